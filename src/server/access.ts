@@ -5,10 +5,11 @@ import { nodeClock } from '../core/ports/node/clock.ts'
 import type { Settings } from './prometheus/settings.ts'
 import type { AccessFile, AccessFileDependencies } from '../web/login/access-file.ts'
 
-/** Null if `path` is ''. Rejects with CONFIG_INVALID. */
+/** Null if `path` is '', because the flag is not given. Rejects with CONFIG_INVALID. */
 export async function openAccess(path: string, deps: AccessFileDependencies): Promise<AccessFile | null> {
   if (path === '') return null
-  return new (await import('../web/login/access-file.ts')).AccessFile(path, deps)
+  const accessFileModule = await import('../web/login/access-file.ts')
+  return new accessFileModule.AccessFile(path, deps)
 }
 
 /** The access file of `promhive serve`, which its Alertmanager and Pushgateway share. */
@@ -19,7 +20,7 @@ export function serverAccess(
 ): Promise<AccessFile | null> {
   // The labels that tell the two servers of an HA pair apart. They cannot serve as the tenant label
   const replicaLabels = [...flags['web.remote-write-receiver.replica-label'], ...flags['query.replica-label']]
-  // The secret for login cookies, unless the file names one: that of the hive, or else the one stored at `path`
+  // If the access file names no secret for login cookies, the hive's secret is used, or else one stored at `path`
   const ownSecret = { shared: hiveSecret, path: `${dataDirectory}/promhive/cookie-secret` }
   return openAccess(flags['web.access.file'], { clock: nodeClock(), logger, replicaLabels, ownSecret })
 }

@@ -31,6 +31,7 @@ export function readBelow(directory: string, path: string): Uint8Array | null {
     const root = realpathSync(directory)
     const file = realpathSync(join(root, path))
     if (!file.startsWith(root + sep)) return null
+
     const { size } = statSync(file)
     if (!statSync(file).isFile()) return null
     if (size > limits.configBytesMax)
@@ -47,20 +48,21 @@ export function readBelow(directory: string, path: string): Uint8Array | null {
 /** The web application that `npm run build` has made from src/web/ui; null if it has not been built. */
 export function webApplication(): AssetsBackend | null {
   // The first path applies when this code runs from the built bundle, and the second when it runs from src/
-  const built = ['../../ui', '../../dist/ui'].map((path) => fileURLToPath(new URL(path, import.meta.url)))
-  const directory = built.find((path) => pathExists(`${path}/index.html`))
+  const candidates = ['../../ui', '../../dist/ui'].map((path) => fileURLToPath(new URL(path, import.meta.url)))
+  const directory = candidates.find((path) => pathExists(`${path}/index.html`))
   return directory === undefined ? null : userAssets(directory)
 }
 
-/** Null if no directory was given. */
+/** Serves the files of a directory. Null if `directory` is '', because the flag is not given. */
 export function userAssets(directory: string): AssetsBackend | null {
   if (directory === '') return null
   return {
     find: async (path) => {
       const bytes = readBelow(directory, path)
-      return bytes === null
-        ? null
-        : { bytes, contentType: contentTypes[extname(path).toLowerCase()] ?? 'application/octet-stream' }
+      if (bytes === null) return null
+
+      const extension = extname(path).toLowerCase()
+      return { bytes, contentType: contentTypes[extension] ?? 'application/octet-stream' }
     },
   }
 }

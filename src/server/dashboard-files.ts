@@ -12,8 +12,12 @@ import { documentKinds } from '../config/saved/kinds.ts'
 import { decodeUtf16 } from '../core/base/text-file.ts'
 
 const depthMax = 8
+/** Paths are relative to the directory of dashboards, so this is the directory itself. */
+const rootPath = ''
+/** What `whyReadOnly` returns for a file that can be saved. */
+const writable = ''
 
-/** Replaces invalid bytes, which `encodingProblem` then reports. */
+/** Decodes UTF-16 or UTF-8. Invalid bytes become replacement characters, which `encodingProblem` then reports. */
 export function decodeDashboardFile(bytes: Uint8Array): string {
   return decodeUtf16(bytes) ?? new TextDecoder('utf-8', { ignoreBOM: true }).decode(bytes)
 }
@@ -23,7 +27,7 @@ export function dashboardFiles(directory: string): DashboardFiles | null {
   if (directory === '') return null
   return {
     name: '--web.dashboards',
-    list: () => filesBelow(directory, '', 0),
+    list: () => filesBelow(directory, rootPath),
     read: (path) => {
       const bytes = readBelow(directory, path)
       return bytes === null ? null : decodeDashboardFile(bytes)
@@ -46,38 +50,40 @@ export function savedFiles(directory: string): DashboardFiles {
   }
 }
 
-/**
- * Why a dashboard cannot be saved to this file; '' if it can.
- * @param path '' for the directory itself.
- */
+/** Why a dashboard cannot be saved to this file, or below `rootPath`; `writable` if it can. */
 function whyReadOnly(directory: string, path: string): string {
   // `ifUsable` gives null if an access below is denied, or the file is missing
   const why = ifUsable(() => {
     const file = join(realpathSync(directory), path)
     if (realpathSync(file) !== file) return 'its file is a link, as in a mounted ConfigMap'
     accessSync(file, constants.W_OK)
-    if (path === '') return ''
+    if (path === rootPath) return writable
+
     accessSync(dirname(file), constants.W_OK)
     // Saving would replace the invalid bytes
-    return isUtf8(readFileSync(file)) ? '' : 'its file is not in UTF-8'
+    return isUtf8(readFileSync(file)) ? writable : 'its file is not in UTF-8'
   })
   return why ?? 'the server may not write its file'
 }
 
-function filesBelow(directory: string, folder: string, depth: number): ReturnType<DashboardFiles['list']> {
+function filesBelow(directory: string, folder: string, depth = 0): ReturnType<DashboardFiles['list']> {
   const names = readdirSync(join(directory, folder)).toSorted()
   return names.flatMap((name) => {
     // Kubernetes stores the versions of a ConfigMap in hidden directories. The visible names link to their files
-    // "Foreign" files are those that operating systems and file managers leave behind
-    if (name.startsWith('.') || isForeignFile(name)) return []
-    const path = folder === '' ? name : `${folder}/${name}`
-    const found = ifUsable(() => {
+    if (name.startsWith('.')) return []
+    // Skips the files that operating systems and file managers leave behind
+    if (isForeignFile(name)) return []
+
+    const path = folder === rootPath ? name : `${folder}/${name}`
+    const files = ifUsable(() => {
       const stat = statSync(join(directory, path))
       if (stat.isDirectory()) return depth < depthMax ? filesBelow(directory, path, depth + 1) : []
-      return /\.(json|ya?ml)$/i.test(name)
-        ? [{ path, sizeBytes: stat.size, version: `${stat.ino} ${stat.mtimeMs} ${stat.ctimeMs}` }]
-        : []
+      if (!/\.(json|ya?ml)$/i.test(name)) return []
+
+      // Changes whenever the file is written or replaced
+      const version = `${stat.ino} ${stat.mtimeMs} ${stat.ctimeMs}`
+      return [{ path, sizeBytes: stat.size, version }]
     })
-    return found ?? []
+    return files ?? []
   })
 }

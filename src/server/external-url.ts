@@ -7,21 +7,33 @@ import { parseHttpUrl } from '../core/ports/http-url.ts'
 /**
  * Returns an absolute URL without a trailing slash.
  * @param given '' or a path (`prom`, `/prom`) stands for that path on this machine.
- * @param own the scheme and port of this program's listener.
+ * @param listener the scheme and port of this program's listener.
  * @throws PromhiveError CONFIG_INVALID
  */
-export function absoluteExternalUrl(given: string, own: Readonly<{ scheme: 'http' | 'https'; port: string }>): string {
-  const url = parseHttpUrl(completed(given, own.scheme, own.port))
+export function absoluteExternalUrl(
+  given: string,
+  listener: Readonly<{ scheme: 'http' | 'https'; port: string }>,
+): string {
+  const url = parseHttpUrl(completeUrl(given, listener.scheme, listener.port))
   if (url === null)
     throw new PromhiveError('CONFIG_INVALID', `cannot use --web.external-url=${redactUrl(given)}: it is not a URL`)
   return url.href.replace(/\/+$/, '')
 }
 
-function completed(given: string, scheme: string, port: string): string {
+/** Matches `name:9090` in `name:9090` and `name:9090/x`. */
+const leadingHostAndPort = /^[a-z][a-z0-9.-]*:\d+(?=\/|$)/i
+
+/** Adds the scheme, host and port that a partial URL lacks. */
+function completeUrl(given: string, scheme: string, port: string): string {
   if (given.startsWith('//')) return `${scheme}:${given}`
-  // Go reads `name:9090/x` as a URL with the scheme `name` and no path, so Prometheus serves at the root.
-  const hostAndPort = /^[a-z][a-z0-9.-]*:\d+(?=\/|$)/i.exec(given)?.[0]
+
+  // The path is dropped, as in Prometheus: Go reads `name:9090/x` as a URL with the scheme `name` and no path
+  const [hostAndPort] = leadingHostAndPort.exec(given) ?? []
   if (hostAndPort !== undefined) return `${scheme}://${hostAndPort}`
+
   const hasScheme = /^[^/]*:/.test(given)
-  return hasScheme ? given : `${scheme}://${hostname()}:${port}/${given.replace(/^\//, '')}`
+  if (hasScheme) return given
+
+  const path = given.replace(/^\//, '')
+  return `${scheme}://${hostname()}:${port}/${path}`
 }

@@ -20,14 +20,19 @@ export type FallbackFiles = ConfigSource &
     loadFirst<T>(load: () => T): T
     /** True from a `loadFirst` that needed the copy, until `applied`. */
     usesCopy(): boolean
-    /** Makes what was read the new copy. Later reads go to the real files and variables. */
+    /**
+     * To be called when a configuration has been applied. Saves what was read for it as the new copy. Later reads go to
+     * the real files and variables.
+     */
     applied(): void
   }>
 
-/** Contents are in base64. Copies of release 0.7 and earlier have no variables. */
 type Copy = Readonly<{
+  /** By path: the file's content in base64. */
   contents: Record<string, string>
+  /** By pattern: the matching paths. */
   globs: Record<string, readonly string[]>
+  /** Missing in the copies of release 0.7 and earlier. */
   variables?: Record<string, string>
 }>
 
@@ -45,14 +50,17 @@ export const withoutFallback: FallbackFiles = {
 export function fallbackFiles(directory: string, name: string, logger: Logger): FallbackFiles {
   if (directory === '') return withoutFallback
 
-  const file = `${directory}/${name}.json`
-  // Records the real reads, or replays the stored ones
+  const copyPath = `${directory}/${name}.json`
+  // Normally this collects the results of the real reads. After a failed load, it is the stored copy, which reads use
   let copy: Copy = { contents: {}, globs: {} }
   let replayed: Replayed = 'nothing'
   const variablesRead = new Map<string, string | undefined>()
   const usesCopy = (): boolean => replayed !== 'nothing'
 
-  /** Tries the current variables first: a mistake in a file must not bring back a token that has been replaced. */
+  /**
+   * Runs `load` on the copy. Tries the current variables first, because a mistake in a file must not bring back a
+   * token that has been replaced.
+   */
   function loadCopy<T>(load: () => T): T {
     try {
       replayed = 'files'
@@ -67,11 +75,16 @@ export function fallbackFiles(directory: string, name: string, logger: Logger): 
   return {
     readFile(path) {
       if (!usesCopy()) copy.contents[path] = Buffer.from(nodeConfigFiles.readFile(path)).toString('base64')
-      if (copy.contents[path] === undefined) throw new Error(`it is not in ${file}`)
+      if (copy.contents[path] === undefined) throw new Error(`it is not in ${copyPath}`)
       return Buffer.from(copy.contents[path], 'base64')
     },
-    glob: (pattern, warn) =>
-      usesCopy() ? (copy.globs[pattern] ?? []) : (copy.globs[pattern] = nodeConfigFiles.glob(pattern, warn)),
+    glob(pattern, warn) {
+      if (usesCopy()) return copy.globs[pattern] ?? []
+
+      const paths = nodeConfigFiles.glob(pattern, warn)
+      copy.globs[pattern] = paths
+      return paths
+    },
     env(name) {
       const value = replayed === 'files and variables' ? copy.variables?.[name] : nodeConfigFiles.env(name)
       variablesRead.set(name, value)
@@ -82,10 +95,10 @@ export function fallbackFiles(directory: string, name: string, logger: Logger): 
         return load()
       } catch (thrown) {
         try {
-          copy = JSON.parse(readFileSync(file, 'utf8')) as Copy
+          copy = JSON.parse(readFileSync(copyPath, 'utf8')) as Copy
           const loaded = loadCopy(load)
           logger.error(
-            { copy: file, using: replayed, err: messageOf(thrown) },
+            { copy: copyPath, using: replayed, err: messageOf(thrown) },
             'The configuration is invalid. Starting with the last valid one',
           )
           return loaded
@@ -99,8 +112,8 @@ export function fallbackFiles(directory: string, name: string, logger: Logger): 
       try {
         const text = JSON.stringify({ ...copy, variables: Object.fromEntries(variablesRead) })
         makeDirectory(directory)
-        writeFileSync(`${file}.tmp`, text, { mode: 0o600, flush: true })
-        renameSync(`${file}.tmp`, file)
+        writeFileSync(`${copyPath}.tmp`, text, { mode: 0o600, flush: true })
+        renameSync(`${copyPath}.tmp`, copyPath)
       } catch (thrown) {
         logger.warn({ err: messageOf(thrown) }, 'Cannot save the configuration in --config.fallback-path')
       }

@@ -9,12 +9,8 @@ import type { HistorySetup } from '../storage/bucket/service/protocol.ts'
 import { startHistory } from '../storage/bucket/service/worker.ts'
 
 export function worker(port: WorkerPort, setup: unknown): void {
-  const history = setup as HistorySetup
-  const http = nodeHttp({ environment: process.env, userAgent: history.userAgent })
-  startHistory(
-    port,
-    history,
-    { clock: nodeClock(), disk: nodeDisk(), http, keys: nodeKeys(), environment: process.env },
-    collectGarbage,
-  )
+  const historySetup = setup as HistorySetup
+  const http = nodeHttp({ environment: process.env, userAgent: historySetup.userAgent })
+  const adapters = { clock: nodeClock(), disk: nodeDisk(), http, keys: nodeKeys(), environment: process.env }
+  startHistory(port, historySetup, adapters, collectGarbage)
 }

@@ -99,8 +99,8 @@ export type ServerHistory = Readonly<{
    * Repairs damaged blocks from the bucket now, as far as that is possible. Returns what the bucket itself has lost.
    */
   repair: () => Promise<readonly string[]>
-  /** The data for the history page. @param works the result of `work` on each node; empty outside a hive. */
-  overview(works: readonly HistoryWork[]): Promise<HistoryOverview>
+  /** The data for the history page. @param nodeReports the result of `work` on each node; empty outside a hive. */
+  overview(nodeReports: readonly HistoryWork[]): Promise<HistoryOverview>
   /** This node's pending uploads and problems, as a list of one; empty outside a hive. */
   work(): Promise<readonly HistoryWork[]>
   /** Sets the external labels after a reload. */
@@ -109,8 +109,11 @@ export type ServerHistory = Readonly<{
 }>
 
 const hourMs = 3_600_000
+/** The shortest retention of raw samples, and of points of 5 minutes. Less would remove them before downsampling. */
+const rawRetentionMsMin = 40 * hourMs
+const fiveMinutesRetentionMsMin = 240 * hourMs
 const listEveryMsUsual = 5 * 60_000
-/** How long a start waits for the list of the bucket. The first one waits longer, to report a wrong configuration. */
+/** How long a start waits for the bucket's listing. The first start waits longer, to report a wrong configuration. */
 const startListMs = { first: 10_000, later: 2_000 }
 
 /** Checks the settings without a request to the bucket. @throws PromhiveError CONFIG_INVALID */
@@ -119,11 +122,14 @@ export function checkHistory(settings: Settings, disk: Pick<Disk, 'read'>): void
   const file = flags['objstore.config-file']
   if (file !== '' && flags['objstore.config'] !== '')
     throw new PromhiveError('CONFIG_INVALID', 'cannot use both --objstore.config-file and --objstore.config')
-  objstoreConfigOf(file === '' ? flags['objstore.config'] : decodeText(disk.read(file)), file || '--objstore.config')
+  const configText = file === '' ? flags['objstore.config'] : decodeText(disk.read(file))
+  // Throws if the configuration is invalid
+  objstoreConfigOf(configText, file || '--objstore.config')
 
   // The bucket's retention for each resolution, in milliseconds; 0 keeps the samples for ever
   const { raw, fiveMinutes, hour } = retentionOf(settings)
-  if (flags['history.compact'] === 'off' && raw + fiveMinutes + hour > 0)
+  const hasRetention = raw + fiveMinutes + hour > 0
+  if (flags['history.compact'] === 'off' && hasRetention)
     throw new PromhiveError(
       'CONFIG_INVALID',
       'cannot use --retention.resolution-raw, -5m or -1h with --history.compact=off: compaction removes old blocks',
@@ -131,19 +137,19 @@ export function checkHistory(settings: Settings, disk: Pick<Disk, 'read'>): void
   if (flags['history.delete-other-servers'] && flags['history.compact'] !== 'on')
     throw new PromhiveError('CONFIG_INVALID', 'cannot use --history.delete-other-servers without --history.compact=on')
 
-  if (raw > 0 && raw < 40 * hourMs)
+  if (raw > 0 && raw < rawRetentionMsMin)
     throw new PromhiveError(
       'CONFIG_INVALID',
       'cannot keep samples for less than 40h (--retention.resolution-raw): they are downsampled after two days',
     )
-  if (fiveMinutes > 0 && fiveMinutes < 240 * hourMs)
+  if (fiveMinutes > 0 && fiveMinutes < fiveMinutesRetentionMsMin)
     throw new PromhiveError(
       'CONFIG_INVALID',
       'cannot keep points of 5 minutes for less than 10d (--retention.resolution-5m): they are downsampled after two weeks',
     )
 }
 
-function maintenanceOf(settings: Settings): MaintenanceOptions {
+function maintenanceOptionsOf(settings: Settings): MaintenanceOptions {
   const { flags } = settings
   return {
     compacts: flags['history.compact'] as 'auto' | 'on' | 'off',
@@ -162,7 +168,7 @@ function retentionOf({ flags }: Settings): HistoryRetention {
   }
 }
 
-function setupOf(
+function threadSetupOf(
   settings: Settings,
   storage: Storage,
   options: Omit<HistoryOptions, 'cacheBytes'>,
@@ -173,7 +179,7 @@ function setupOf(
       ...options,
       cacheBytes: flags['history.cache-size'],
       pageCacheBytes: cacheBytes(settings.memory, 'history', pageCacheBytesDefault),
-      maintenance: maintenanceOf(settings),
+      maintenance: maintenanceOptionsOf(settings),
     },
     config: flags['objstore.config'],
     configFile: flags['objstore.config-file'],
@@ -201,7 +207,7 @@ export async function openHistory(
   const membership = member?.hive.membership ?? null
 
   // The downtime is the time since the newest local sample. If this disk is an old copy, only the bucket has the
-  // samples of that time. A node of a hive has no downtime, because other nodes may have samples of any time
+  // samples of that time. A node of a hive has no downtime (Infinity), because other nodes may have samples of any time
   const newestMs = member === null ? await newestSampleMs(storage) : Infinity
   const downtime = downtimeOf(newestMs, storage.chunkRangeMs, clock.nowMs())
 
@@ -220,31 +226,28 @@ export async function openHistory(
   const writer = { seed: randomId(ports.random), hive: membership?.table.hive ?? '', node: membership?.number ?? 0 }
   const claim = { ...writer, renewEveryMs, origin }
 
-  // The bucket's earlier deletions must not be applied to samples of unknown origin, such as those of a Prometheus.
-  // `hasHead` finds a Prometheus' head that awaits its import. With other nodes, the shards have the hive's samples, so
-  // only blocks from elsewhere (foreign blocks) count as this node's own
+  // The bucket's earlier deletions must not be applied to samples of unknown origin, such as those of a Prometheus
   const isAlone = membership === null || membership.table.nodes.length === 1
-  const hasSamples =
-    hasHead(disk, dataDirectory) ||
-    (isAlone ? (await newestSampleMs(storage)) > -Infinity : await hasForeignBlocks(storage))
+  const hasPrometheusHeadToImport = hasHead(disk, dataDirectory)
+  const hasSamples = hasPrometheusHeadToImport || (await hasSamplesOfItsOwn(storage, { isAlone }))
   const unknownOrigin = unknownOriginOf({ disk, dataDirectory }, { hasSamples, isInHive: member !== null, isAlone })
 
   const ledger = await readLedgers(storage.workers)
   // The first check of the claim must know which deletions are the storage's own. `owner` has the external labels under
   // which a deletion was made, and an inherited deletion came with a backup or a joining node
-  const deletions = requestsOf(ledger).map((one) => ({
-    ...one,
-    owner: one.owner ?? externalLabels,
-    isInherited: one.isInherited === true,
+  const deletions = requestsOf(ledger).map((deletion) => ({
+    ...deletion,
+    owner: deletion.owner ?? externalLabels,
+    isInherited: deletion.isInherited === true,
   }))
 
   const client = new HistoryClient({
     entry: historyWorker,
     ...ports,
-    setup: { ...setupOf(settings, storage, options), claim, deletions },
+    setup: { ...threadSetupOf(settings, storage, options), claim, deletions },
   })
   try {
-    await firstList(client, directory, ports)
+    await listAtStart(client, directory, ports)
     const opened = { client, directory, listEveryMs, renewEveryMs, downtime, ledger, origin, unknownOrigin, lastBucket }
     return await startParts(settings, storage, ports, member, opened)
   } catch (thrown) {
@@ -253,6 +256,13 @@ export async function openHistory(
     await client.close()
     throw thrown
   }
+}
+
+/** With other nodes, the shards have the hive's samples, so only blocks from elsewhere count as this node's own. */
+async function hasSamplesOfItsOwn(storage: Storage, { isAlone }: Readonly<{ isAlone: boolean }>): Promise<boolean> {
+  if (!isAlone) return hasForeignBlocks(storage)
+  const newestMs = await newestSampleMs(storage)
+  return newestMs > -Infinity
 }
 
 /** What `openHistory` has prepared for `startParts`. */
@@ -278,39 +288,39 @@ async function startParts(
 ): Promise<ServerHistory> {
   const { disk, clock, logger } = ports
   const membership = member?.hive.membership ?? null
-  // The latest status that the bucket's thread has reported. `firstList` has set it
+  // The latest status that the bucket's thread has reported. `listAtStart` has set it
   const status = (): HistoryStatus => client.status!
 
   // Local samples that match a missed deletion are kept and reported, because they may have been written after it
-  const kept = new KeptSamples('storage', { ...ports, externalUrl })
-  kept.report(member?.missedDeletions ?? [])
+  const undeletedLocally = new KeptSamples('storage', { ...ports, externalUrl })
+  undeletedLocally.report(member?.missedDeletions ?? [])
   // The same report for matching samples in the bucket
-  const keptInBucket = new KeptSamples('bucket', { ...ports, externalUrl })
+  const undeletedInBucket = new KeptSamples('bucket', { ...ports, externalUrl })
 
   // The stored comparison of storage and bucket, and the known deletions, which reads of the bucket must apply
   const state = new HistoryState({
     ...ports,
     directory,
     hive: membership?.table.hive ?? '',
-    target: () => targetOf(status()),
-    onDeletions(all) {
-      kept.update(all)
-      keptInBucket.update(all)
-      return client.hide(all)
+    target: () => uploadTargetOf(status()),
+    onDeletions(deletions) {
+      undeletedLocally.update(deletions)
+      undeletedInBucket.update(deletions)
+      return client.hide(deletions)
     },
   })
-  const shared = { ...ports, state, status, list: () => client.call('list', null) }
+  const commonDeps = { ...ports, state, status, list: () => client.call('list', null) }
 
   // Uploads, and the checks of uploaded blocks that precede the expiry of local ones
   const freeBytes = (): number =>
     membership === null ? freeBytesOf(disk, dataDirectory) : freeBytesForWindow(membership)
-  const checks = new BlockChecks({ ...shared, check: (request) => client.call('check', request) })
+  const checks = new BlockChecks({ ...commonDeps, check: (request) => client.call('check', request) })
   const shipping = new Shipping({
-    ...shared,
+    ...commonDeps,
     checks,
     rangeMs: storage.chunkRangeMs,
     directory: `${directory}/collected`,
-    storage: connectStorage({ ...shared, checks, storage, hive: member?.storage ?? null, listEveryMs, freeBytes }),
+    storage: connectStorage({ ...commonDeps, checks, storage, hive: member?.storage ?? null, listEveryMs, freeBytes }),
     discard: (ulid) => client.call('discard', ulid),
     ship: (window) => client.call('ship', window),
   })
@@ -319,7 +329,7 @@ async function startParts(
   const hive = member && {
     membership: member.hive.membership,
     turns: new HiveShipping({
-      ...shareOf(member.hive.membership),
+      ...uploaderRoleOf(member.hive.membership),
       clock,
       shipping,
       uploadedUntilMs: () => status().uploadedUntilMs,
@@ -328,15 +338,15 @@ async function startParts(
   }
 
   // Deletions. Missed ones are repeated in blocks that came from a backup; a node of a hive did that before it joined
-  const restored = member === null ? restoredKeys(disk, `${dataDirectory}/promhive`, logger) : []
+  const restoredBlockKeys = member === null ? restoredKeys(disk, `${dataDirectory}/promhive`, logger) : []
   const deleting = new Deleting({
-    ...shared,
-    ...localDeletions(storage, restored, clock),
+    ...commonDeps,
+    ...localDeletions(storage, restoredBlockKeys, clock),
     renewEveryMs,
     unknownOrigin,
-    kept,
+    kept: undeletedLocally,
     lastBucket,
-    reportEarlier: async () => keptInBucket.report(await client.call('earlierDeletions', null)),
+    reportEarlier: async () => undeletedInBucket.report(await client.call('earlierDeletions', null)),
     ofAllServers: flags['history.delete-other-servers'],
     announce: async () => hive?.exchange.announce(),
     upload: () => client.call('uploadDeletions', null),
@@ -345,15 +355,19 @@ async function startParts(
 
   // Catches up on what has happened while this server was down
   try {
-    if (hive !== null) await hive.exchange.pull()
-    else if (status().listedMs !== null) await shipping.observe().then(() => deleting.repeatMissed())
+    if (hive !== null) {
+      await hive.exchange.pull()
+    } else if (status().listedMs !== null) {
+      // The bucket has been listed, so a single server can compare its blocks with it
+      await shipping.observe().then(() => deleting.repeatMissed())
+    }
   } catch (thrown) {
     logger.warn({ err: messageOf(thrown) }, 'The storage cannot be compared with the bucket now: it is tried again')
   }
 
   // Repair of damaged local blocks from the bucket
   const repair = new BucketRepair({
-    ...shared,
+    ...commonDeps,
     client,
     workers: storage.workers,
     selectUploaded: (blocks) => storage.shipping!.uploaded(blocks),
@@ -364,33 +378,38 @@ async function startParts(
 
   // The loop that drives these parts. Its `troubles` have the current error of each task, or null
   const uploads = startUploadLoop({ ...ports, client, shipping, deleting, repair, hive })
-  const withTrouble = (problems: readonly string[]): string[] =>
-    [...new Set([...Object.values(uploads.troubles), ...problems])].filter(
-      (one): one is string => one !== null && one !== '',
-    )
-  ports.metrics.collect(async () =>
-    historyMetrics(await client.call('status', null).catch(status), shipping.waiting().length, storage.removals.local, {
+  const withUploadErrors = (problems: readonly string[]): string[] => {
+    const distinct = new Set([...Object.values(uploads.troubles), ...problems])
+    return [...distinct].filter((problem): problem is string => problem !== null && problem !== '')
+  }
+
+  ports.metrics.collect(async () => {
+    // If the bucket's thread fails to answer, its last reported status is used
+    const currentStatus = await client.call('status', null).catch(status)
+    const waitingWindows = shipping.waiting().length
+    const expiredBlocks = storage.removals.local
+    return historyMetrics(currentStatus, waitingWindows, expiredBlocks, {
       upload: uploads.troubles.upload !== null,
       deletion: uploads.troubles.deletion !== null,
       check: checks.isFailing,
-    }),
-  )
+    })
+  })
 
   return {
     deleting,
     async repair() {
       await repair.run({ isUrgent: true })
-      await shared.list().catch(() => {})
-      // One node downloads the blocks for the whole hive
-      return [
-        ...(membership === null || shareOf(membership).isOwn() ? await checks.verify() : []),
-        ...bucketLosses(status(), state),
-      ]
+      await commonDeps.list().catch(() => {})
+
+      // Verifying downloads the blocks, so one node does it for the whole hive
+      const shouldVerify = membership === null || uploaderRoleOf(membership).isOwn()
+      const verifyProblems = shouldVerify ? await checks.verify() : []
+      return [...verifyProblems, ...bucketLosses(status(), state)]
     },
     queries: new HistoryQueries({
       client,
       clock,
-      scope: readScopes({ ...shared, storage, downtime }),
+      scope: readScopes({ ...commonDeps, storage, downtime }),
       lacksDeletions: () => deleting.lacksDeletions(),
       // A refused claim means that another server uses the same external labels
       sharesLabels: () => status().standing.state === 'refused',
@@ -400,17 +419,16 @@ async function startParts(
       timeoutMs: flags['query.timeout'],
       downsampling: flags['query.auto-downsampling'],
     }),
-    async overview(works) {
-      const found = await client.call('overview', null)
-      return works.length > 0
-        ? withWorks(found, works)
-        : { ...found, waiting: shipping.waiting(), problems: withTrouble(found.problems) }
+    async overview(nodeReports) {
+      const overview = await client.call('overview', null)
+      if (nodeReports.length > 0) return withNodeReports(overview, nodeReports)
+      return { ...overview, waiting: shipping.waiting(), problems: withUploadErrors(overview.problems) }
     },
     async work() {
       if (membership === null) return []
       const node = nodeOf(membership.table, membership.number)?.name ?? ''
       const { problems } = await client.call('overview', null)
-      return [{ node, waiting: shipping.waiting(), problems: withTrouble(problems) }]
+      return [{ node, waiting: shipping.waiting(), problems: withUploadErrors(problems) }]
     },
     identify: (labels) => client.identify(identityOf(flags, labels)),
     close() {
@@ -425,34 +443,35 @@ function identityOf(flags: Settings['flags'], externalLabels: Labels): HistoryId
   return { externalLabels, replicaLabels: flags['query.replica-label'] }
 }
 
-/** Identifies where a node uploads to: the bucket and the external labels. */
-function targetOf({ bucket, identity }: HistoryStatus, labels = identity.externalLabels): string {
+/** A text that identifies where a node uploads to, its upload target: the bucket and the external labels. */
+function uploadTargetOf({ bucket, identity }: HistoryStatus, labels = identity.externalLabels): string {
   return `${bucket} ${printLabels(labels)}`
 }
 
 /** The blocks that nodes of this hive have uploaded under other external labels, as during a change of the labels. */
-function blocksOfOtherNodes(status: HistoryStatus, { targets: { last, all } }: StateExchange): SourceExtent[] {
-  // `last` has the latest target of each other node, and `all` every target that was reported since the start
-  const own = targetOf(status)
-  const others = new Set(last.values().filter((target) => target !== own))
-  const among = (targets: ReadonlySet<string>, servers: readonly SourceExtent[]): SourceExtent[] =>
-    targets.size === 0 ? [] : servers.filter(({ labels }) => targets.has(targetOf(status, labels)))
+function blocksOfOtherNodes(status: HistoryStatus, exchange: StateExchange): SourceExtent[] {
+  const { last: latestTargetByNode, all: targetsSinceStart } = exchange.targets
+  const localTarget = uploadTargetOf(status)
+  const otherTargets = new Set(latestTargetByNode.values().filter((target) => target !== localTarget))
+
+  const uploadedTo = (targets: ReadonlySet<string>, sources: readonly SourceExtent[]): SourceExtent[] =>
+    targets.size === 0 ? [] : sources.filter(({ labels }) => targets.has(uploadTargetOf(status, labels)))
   // When all nodes have the new labels, the status still lists the blocks with the old ones as another server's
   // (`duplicates`), until the bucket is listed again
-  return [...among(others, status.sources), ...among(all, status.duplicates)]
+  return [...uploadedTo(otherTargets, status.sources), ...uploadedTo(targetsSinceStart, status.duplicates)]
 }
 
 /** Messages for the operator about this server's damaged or lost blocks in the bucket. */
 function bucketLosses({ ownBlocks, trouble }: HistoryStatus, { coverage }: HistoryState): string[] {
   if (trouble !== null) return [`the bucket cannot be checked: ${trouble}`]
-  return [
-    ...ownBlocks.flatMap(({ ulid, state }) =>
-      state === 'damaged' ? [`block ${ulid} in the bucket is damaged: restore it, or mark it for deletion`] : [],
-    ),
-    ...knownLosses(coverage, ownBlocks).map(
-      (range) => `the bucket has lost samples ${printSpan(range)}: the local ones are uploaded again`,
-    ),
-  ]
+
+  const damaged = ownBlocks
+    .filter(({ state }) => state === 'damaged')
+    .map(({ ulid }) => `block ${ulid} in the bucket is damaged: restore it, or mark it for deletion`)
+  const lost = knownLosses(coverage, ownBlocks).map(
+    (range) => `the bucket has lost samples ${printSpan(range)}: the local ones are uploaded again`,
+  )
+  return [...damaged, ...lost]
 }
 
 /**
@@ -472,24 +491,27 @@ function localDeletions(
         : (deletions) => storage.workers.requestAll(repairOperations.deleteInBlocks, { keys, deletions }),
     matchingSamples: (deletions) => matchingSamples(storage.holders, deletions),
     async append(deletion) {
-      if ((await storage.appender.appendDeletion(deletion)).pending) await awaitDeletions(storage.appender, clock)
+      const { pending } = await storage.appender.appendDeletion(deletion)
+      if (pending) await awaitDeletions(storage.appender, clock)
     },
   }
 }
 
 /** Adds what the nodes of a hive report to this node's overview. */
-function withWorks(found: Omit<HistoryOverview, 'waiting'>, works: readonly HistoryWork[]): HistoryOverview {
+function withNodeReports(overview: Omit<HistoryOverview, 'waiting'>, reports: readonly HistoryWork[]): HistoryOverview {
   // The shortest list of waiting blocks is the most current one: its node knows of the most uploads
-  const waiting = works.map((work) => work.waiting).reduce((least, one) => (one.length < least.length ? one : least))
-  const known = new Set(found.problems)
-  const problems = works.flatMap(({ node, problems: all }) =>
-    all.flatMap((one) => (known.has(one) ? [] : [`${node}: ${one}`])),
+  const waitingLists = reports.map((report) => report.waiting)
+  const waiting = waitingLists.reduce((shortest, list) => (list.length < shortest.length ? list : shortest))
+
+  const localProblems = new Set(overview.problems)
+  const nodeProblems = reports.flatMap(({ node, problems }) =>
+    problems.filter((problem) => !localProblems.has(problem)).map((problem) => `${node}: ${problem}`),
   )
-  return { ...found, waiting, problems: [...problems, ...found.problems] }
+  return { ...overview, waiting, problems: [...nodeProblems, ...overview.problems] }
 }
 
 /** Sets `client.status`, and lists the bucket. Throws if the bucket refuses that on its first use by this directory. */
-async function firstList(
+async function listAtStart(
   client: HistoryClient,
   directory: string,
   { disk, clock, logger }: HistoryPorts,
@@ -498,8 +520,11 @@ async function firstList(
   const usedMarker = `${directory}/used`
   // Either file shows that this directory has used a bucket before
   const isFirstUse = !disk.exists(usedMarker) && !disk.exists(`${directory}/servers.json`)
+
   const listed = client.call('list', null).then(
-    () => void (isFirstUse && replaceFile(disk, usedMarker, new Uint8Array(0))),
+    () => {
+      if (isFirstUse) replaceFile(disk, usedMarker, new Uint8Array(0))
+    },
     (thrown: unknown) => {
       if (isFirstUse && isRefusal(thrown)) throw thrown
       logger.warn({ err: messageOf(thrown) }, 'The history cannot be read now')
@@ -512,7 +537,9 @@ async function firstList(
  * One node does the bucket's work for the whole hive. `isOwn` says whether it is this node, and `rank` staggers the
  * others, so that they do not all take over at once.
  */
-function shareOf(membership: HistoryOfHive['hive']['membership']): Pick<HiveShippingDependencies, 'isOwn' | 'rank'> {
+function uploaderRoleOf(
+  membership: HistoryOfHive['hive']['membership'],
+): Pick<HiveShippingDependencies, 'isOwn' | 'rank'> {
   const { number, work } = membership
   return {
     isOwn: () => work.isOwn(taskItem('history')),

@@ -19,7 +19,7 @@ export function reportLastStall(dataDirectory: string, { disk, clock, notices, l
   const path = stallRecordPath(dataDirectory)
   try {
     if (!disk.exists(path)) return
-    const { text, details } = describe(disk.read(path))
+    const { text, details } = describeStall(disk.read(path))
     notices.add(text, details, manualTopics.processStuck)
     clock.after(shownMs, () => notices.remove(text))
     logger.warn({}, [text, ...details].join(' '))
@@ -29,13 +29,15 @@ export function reportLastStall(dataDirectory: string, { disk, clock, notices, l
   }
 }
 
-function describe(bytes: Uint8Array): Readonly<{ text: string; details: readonly string[] }> {
+function describeStall(bytes: Uint8Array): Readonly<{ text: string; details: readonly string[] }> {
   try {
     const { atMs, thread, timeoutMs, lastWork } = JSON.parse(new TextDecoder().decode(bytes)) as StallRecord
-    const at = new Date(atMs).toISOString().slice(0, 19).replace('T', ' ')
-    const what = thread === 'main' ? 'its main thread' : 'a storage worker'
+    const isoTime = new Date(atMs).toISOString()
+    const time = isoTime.slice(0, 'YYYY-MM-DDThh:mm:ss'.length).replace('T', ' ')
+    const threadName = thread === 'main' ? 'its main thread' : 'a storage worker'
+    const duration = printDuration(timeoutMs)
     return {
-      text: `The previous process ended itself at ${at} UTC, because ${what} had been stuck for ${printDuration(timeoutMs)}.`,
+      text: `The previous process ended itself at ${time} UTC, because ${threadName} had been stuck for ${duration}.`,
       details: lastWork === null ? [] : [`Last work: ${lastWork}`],
     }
   } catch {

@@ -18,15 +18,20 @@ export async function listenForReloads(
   logger: Logger,
 ): Promise<void> {
   const server = createServer({ allowHalfOpen: true }, (socket) => {
-    // The client may stop waiting
-    socket.on('error', () => {}).unref()
+    // Errors are ignored, because the client may stop waiting
+    socket.on('error', () => {})
+    socket.unref()
     void reload().then((result) => socket.end(JSON.stringify(result), () => socket.destroy()))
   })
 
   try {
     // An earlier process may have left its socket behind
-    if (lstatSync(path, { throwIfNoEntry: false })?.isSocket()) rmSync(path)
-    await once(server.listen({ path }).unref(), 'listening')
+    const existingFile = lstatSync(path, { throwIfNoEntry: false })
+    if (existingFile?.isSocket()) rmSync(path)
+
+    server.listen({ path })
+    server.unref()
+    await once(server, 'listening')
     chmodSync(path, 0o600)
     server.on('error', (error) => logger.warn({ err: error.message }, 'Cannot accept a request to reload'))
   } catch (thrown) {

@@ -5,14 +5,14 @@ import { collectGarbage } from '../core/ports/node/garbage/collect-garbage.ts'
 import { residentBytes } from '../core/ports/node/resident-memory.ts'
 
 /** While the process uses less than this share of its memory limit, a garbage collection is not worth its pause. */
-const collectFrom = 0.6
+const collectAboveShare = 0.6
 
 /** @param limitBytes the memory limit of the process; Infinity: none. */
 export function requestLimits(limitBytes: number): Pick<EdgeOptions, 'requestBytesMax' | 'collectGarbage'> {
   return {
     requestBytesMax: clientBytes(limitBytes, 'requests'),
     collectGarbage() {
-      if (residentBytes() > limitBytes * collectFrom) collectGarbage()
+      if (residentBytes() > limitBytes * collectAboveShare) collectGarbage()
     },
   }
 }

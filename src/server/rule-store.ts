@@ -9,7 +9,7 @@
 import { HivePeer, type GossipHive } from '../../cluster/shared-state/hive-peer.ts'
 import { requestIfSupported } from '../../cluster/shared-state/older-peers.ts'
 import type { SharedState } from '../../cluster/shared-state/state.ts'
-import { splitDelimited } from '../../protocols/alertmanager/delimited.ts'
+import { splitDelimited, type Delimited } from '../../protocols/alertmanager/delimited.ts'
 import { hiveSupports } from '../../protocols/bus/older-members.ts'
 import { decodeEntry, encodeEntry, type Period } from '../../protocols/bus/rule-records.ts'
 import type { Membership } from '../../actors/membership/membership.ts'
@@ -49,9 +49,15 @@ const syncMsMax = 1_000
 const discoveryMsMax = 30_000
 /** After a scrape could not be stored, the node counts as not working until one is stored, but at most this long. */
 const refusedMsMax = 300_000
-/** A server that crashes has run for a little longer than its file says. */
-const unrecordedMsMin = 2 * uptimeEveryMs
+/** A server that crashes may have run for this much longer than its file says. */
+const crashMarginMs = 2 * uptimeEveryMs
 const sweepEveryMs = 3_600_000
+/** How long `#shareUptime` has the uptime broadcast. */
+const shareUptimeForMs = 3 * uptimeEveryMs
+/** How often `#exchange` checks whether all other nodes have been asked. */
+const exchangePollMs = 20
+/** The idle time after which a link to another node is probed. */
+const neverProbeIdleLinks = Infinity
 
 export class DurableRuleStore implements RuleStore, GossipedState {
   /** Names this state in messages between nodes. */
@@ -73,35 +79,39 @@ export class DurableRuleStore implements RuleStore, GossipedState {
   /** `discovering` until the targets are known. */
   #state: 'discovering' | 'working' | 'ended' = 'discovering'
   /** The last poll, by both clocks, because the monotonic one stops while a machine sleeps. */
-  #polled = { wallMs: -Infinity, monotonicMs: -Infinity }
+  #lastPoll = { wallMs: -Infinity, monotonicMs: -Infinity }
   // The next five times are on the monotonic clock.
   #startedMs = 0
-  #publishedMs = -Infinity
-  #sweptMs = 0
+  #uptimePublishedMs = -Infinity
+  #lastSweepMs = 0
   /** Until when the uptime is broadcast; see `#shareUptime`. */
   #sharesUntilMs = -Infinity
   /** When a scrape last failed to be stored; −Infinity once one has been stored. */
-  #refusedMs = -Infinity
+  #scrapeRefusedMs = -Infinity
   /** The original extent of a downtime that `noteEarlierWork` has shortened, because another program ran during it. */
-  #shortened: Downtime | undefined
+  #originalDowntime: Downtime | undefined
   /** The running `#exchange`, for which evaluations wait. */
   #exchanging: Promise<void> | undefined
   /** The latest write of a record while it is running; null once it has ended. */
-  #writing: Promise<unknown> | null = null
+  #pendingWrite: Promise<unknown> | null = null
   /** The latest task that waits in `whenDurable`; null once it has run. */
-  #waiting: Promise<void> | null = null
+  #pendingTask: Promise<void> | null = null
 
   /** Reads the file. If the disk fails, the state is kept in memory until it works again. */
   constructor(deps: RuleStoreDependencies) {
-    const { clock, disk, hive, dataDirectory } = (this.#deps = deps)
+    const { clock, disk, hive, dataDirectory } = deps
+    this.#deps = deps
     this.#path = `${dataDirectory}/rule-state/records`
     this.incidents = deps.incidents
     this.uptime = new Uptime(clock)
     this.records = new RuleRecords({
       publish: (entry) => {
-        const writing = (this.#writing = this.#publish(encodeEntry(entry)))
-        // Clears `#writing`, unless a later write has replaced it
-        void writing.then(() => (this.#writing = this.#writing === writing ? null : this.#writing))
+        const write = this.#publish(encodeEntry(entry))
+        this.#pendingWrite = write
+        void write.then(() => {
+          // A later write may have replaced this one
+          if (this.#pendingWrite === write) this.#pendingWrite = null
+        })
       },
       isShared: hive !== null,
       // False while some node of the hive runs an older release, which has no such records
@@ -113,11 +123,14 @@ export class DurableRuleStore implements RuleStore, GossipedState {
   /** To be called when scraping and rules start. */
   start(): void {
     const { clock, hive } = this.#deps
-    this.#startedMs = this.#sweptMs = clock.monotonicMs()
+    this.#startedMs = clock.monotonicMs()
+    this.#lastSweepMs = this.#startedMs
+
     if (hive !== null) {
       const { membership, gossip } = hive
       const request = requestIfSupported(gossip, membership, 'ruleRecords')
-      this.#peer = new HivePeer(this.key, { ...gossip, request }, [this, ...(this.#deps.companions ?? [])], clock)
+      const sharedStates = [this, ...(this.#deps.companions ?? [])]
+      this.#peer = new HivePeer(this.key, { ...gossip, request }, sharedStates, clock)
     }
     this.#poll()
   }
@@ -127,24 +140,26 @@ export class DurableRuleStore implements RuleStore, GossipedState {
    * like a step back into a time that already has samples.
    */
   get #hasWrongClock(): boolean {
-    return (this.#deps.hive?.membership.clocks.problem ?? null) !== null
+    const problem = this.#deps.hive?.membership.clocks.problem ?? null
+    return problem !== null
   }
 
   /** Whether this node scrapes and stores samples as a member of its hive. */
   get isWorking(): boolean {
-    const isStoring = this.#deps.clock.monotonicMs() - this.#refusedMs > refusedMsMax && !this.#hasWrongClock
-    return (
-      this.#state === 'working' &&
-      isStoring &&
-      this.#deps.hive?.membership.isIsolated !== true &&
-      this.#peer?.isMember !== false
-    )
+    const { clock, hive } = this.#deps
+    const sinceRefusedMs = clock.monotonicMs() - this.#scrapeRefusedMs
+    const isStoring = sinceRefusedMs > refusedMsMax && !this.#hasWrongClock
+    if (this.#state !== 'working' || !isStoring) return false
+
+    if (hive?.membership.isIsolated === true) return false
+    return this.#peer?.isMember !== false
   }
 
   /** Resolves when the records of other nodes have been fetched; undefined if there is nothing to wait for. */
   whenCurrent(): Promise<void> | undefined {
     // After a stall, an evaluation may be due before the next poll
-    if (this.#timer !== null && (this.#hasStalled() || this.#state === 'discovering')) this.#poll()
+    const isPolling = this.#timer !== null
+    if (isPolling && (this.#hasStalled() || this.#state === 'discovering')) this.#poll()
     return this.#exchanging
   }
 
@@ -155,51 +170,60 @@ export class DurableRuleStore implements RuleStore, GossipedState {
 
     // The clock may have been set since the last poll
     if (this.isWorking) this.uptime.extend()
+
     // `repeated` has the periods that the wall clock passes a second time, because it was set back
-    const [, untilMs] = this.uptime.repeated.find(([fromMs, toMs]) => clock.nowMs() >= fromMs && slotMs <= toMs) ?? []
-    if (untilMs === undefined) return null
+    const repeatedPeriod = this.uptime.repeated.find(([fromMs, toMs]) => clock.nowMs() >= fromMs && slotMs <= toMs)
+    if (repeatedPeriod === undefined) return null
+
+    const [, untilMs] = repeatedPeriod
     return `the clock was set back, and until ${new Date(untilMs).toISOString()} queries see the samples from before`
   }
 
   /** Runs tasks in order, each after the last record has reached the disk, or after `syncMsMax`. */
   whenDurable(task: () => void): void {
-    if (this.#writing === null && this.#waiting === null) return task()
+    if (this.#pendingWrite === null && this.#pendingTask === null) return task()
 
     const timeout = Promise.withResolvers<void>()
     const timer = this.#deps.clock.after(syncMsMax, timeout.resolve)
-    const waiting = (this.#waiting = Promise.all([this.#waiting, Promise.race([this.#writing, timeout.promise])])
+    const writtenOrTimedOut = Promise.race([this.#pendingWrite, timeout.promise])
+    const queuedTask: Promise<void> = Promise.all([this.#pendingTask, writtenOrTimedOut])
       .then(task)
       .catch((thrown: unknown) =>
         this.#deps.logger.error({ err: thrown instanceof Error ? thrown.stack : thrown }, 'BUG: cannot send alerts'),
       )
       .finally(() => {
         timer.cancel()
-        if (this.#waiting === waiting) this.#waiting = null
-      }))
+        if (this.#pendingTask === queuedTask) this.#pendingTask = null
+      })
+    this.#pendingTask = queuedTask
   }
 
   /** The part of the last downtime in which a program without records, such as Prometheus, may have run the rules. */
   unrecorded(): Period | null {
-    const last = this.uptime.downtimes().at(-1)
-    if (last === undefined) return null
+    const lastDowntime = this.uptime.downtimes().at(-1)
+    if (lastDowntime === undefined) return null
+
     // Use the downtime's original start if another rule group has since shortened it
-    const { startMs } = this.#shortened !== undefined && last.startMs < this.#shortened.endMs ? this.#shortened : last
-    // A start of -Infinity marks the time before the server's first start
-    return startMs === -Infinity ? null : [startMs + unrecordedMsMin, last.endMs]
+    const original = this.#originalDowntime
+    const wasShortened = original !== undefined && lastDowntime.startMs < original.endMs
+    const { startMs } = wasShortened ? original : lastDowntime
+
+    const isBeforeFirstStart = startMs === -Infinity
+    return isBeforeFirstStart ? null : [startMs + crashMarginMs, lastDowntime.endMs]
   }
 
-  /** Counts the time until `untilMs` as uptime, because a rule group has found that such a program ran until then. */
+  /** Counts the time until `untilMs` as uptime, because a rule group has found that another program ran until then. */
   noteEarlierWork(untilMs: number): void {
     const downtime = this.uptime.noteEarlierWork(untilMs)
     if (downtime === undefined) return
-    this.#shortened ??= { ...downtime, endMs: Math.min(downtime.endMs, this.#deps.clock.nowMs()) }
+    this.#originalDowntime ??= { ...downtime, endMs: Math.min(downtime.endMs, this.#deps.clock.nowMs()) }
     // The earlier program has not recorded whether it received samples, so assume that it did
     if (this.#deps.hasReceivers) this.uptime.receivedMs = Math.max(this.uptime.receivedMs, untilMs)
   }
 
   /** Scrapes that cannot be stored, as on a full disk, leave the same gap as a downtime. */
   noteScrape(isStored: boolean): void {
-    this.#refusedMs = isStored ? -Infinity : this.#deps.clock.monotonicMs()
+    this.#scrapeRefusedMs = isStored ? -Infinity : this.#deps.clock.monotonicMs()
   }
 
   /** To be called when samples arrive by remote write or OTLP. */
@@ -210,22 +234,26 @@ export class DurableRuleStore implements RuleStore, GossipedState {
 
   /** The uptime and the records written since this time, for another node. */
   encode(sinceMs = -Infinity): Uint8Array {
-    return Buffer.concat(this.#entries(sinceMs))
+    return Buffer.concat(this.#encodeEntries(sinceMs))
   }
 
   /** Adopts the records and the uptime that another node has sent. */
   merge(data: Uint8Array): void {
-    splitDelimited(data, ({ whole, message }) => {
+    splitDelimited(data, ({ whole: messageWithLength, message }) => {
       const entry = decodeEntry(message)
-      // `merge` tells whether it has adopted the record. `whole` is the message with its length prefix
-      if (entry.kind === 'record' && this.records.merge(entry)) void this.#open().append(new Uint8Array(whole))
+      if (entry.kind === 'record') {
+        const isAdopted = this.records.merge(entry)
+        if (isAdopted) void this.#open().append(new Uint8Array(messageWithLength))
+      }
       if (entry.kind !== 'uptime') return
 
       this.uptime.merge(entry)
       if (!entry.isWorking) this.#shareUptime()
       // While the sender works, the hive has no downtime, even if this node is not working
-      // The argument is the end of the sender's last period of work
-      if (entry.isWorking && !this.#hasWrongClock) this.uptime.extend(entry.periods.at(-1)?.[1])
+      if (entry.isWorking && !this.#hasWrongClock) {
+        const [, senderWorkedUntilMs] = entry.periods.at(-1) ?? []
+        this.uptime.extend(senderWorkedUntilMs)
+      }
     })
   }
 
@@ -240,32 +268,32 @@ export class DurableRuleStore implements RuleStore, GossipedState {
     this.#timer?.cancel()
     this.#timer = null
     this.#publishUptime()
-    await Promise.all([this.#waiting, this.#peer?.close()])
-    // Closing the file waits for the rewrite
+    await Promise.all([this.#pendingTask, this.#peer?.close()])
+    // `compact` rewrites the file. It need not be awaited, because `close` waits for it
     this.#file?.compact().catch(() => {})
     await this.#file?.close()
   }
 
-  #entries(sinceMs: number): Uint8Array[] {
-    return [
-      this.uptime.entry(this.isWorking),
-      ...this.records.published().filter(({ version }) => version >= sinceMs),
-    ].map(encodeEntry)
+  /** Encodes the uptime, and the records written since this time. A record's `version` is its evaluation's time. */
+  #encodeEntries(sinceMs: number): Uint8Array[] {
+    const uptimeEntry = this.uptime.entry(this.isWorking)
+    const records = this.records.published().filter(({ version }) => version >= sinceMs)
+    return [uptimeEntry, ...records].map(encodeEntry)
   }
 
   /** Returns the file. The first call reads its entries into `records` and `uptime`. */
   #open(): StateFile {
+    if (this.#file !== null) return this.#file
+
     const { clock, logger, disk } = this.#deps
-    const read = (message: Uint8Array): void => {
+    const loadEntry = ({ message }: Delimited): void => {
       const entry = decodeEntry(message)
       if (entry.kind === 'record') this.records.merge(entry)
       else this.uptime.load(entry)
     }
-    return (this.#file ??= new StateFile(
-      { clock, logger, disk, path: this.#path },
-      ({ message }) => read(message),
-      () => this.#entries(-Infinity),
-    ))
+    const entriesForRewrite = (): Uint8Array[] => this.#encodeEntries(-Infinity)
+    this.#file = new StateFile({ clock, logger, disk, path: this.#path }, loadEntry, entriesForRewrite)
+    return this.#file
   }
 
   #publish(bytes: Uint8Array): Promise<boolean> {
@@ -274,10 +302,11 @@ export class DurableRuleStore implements RuleStore, GossipedState {
   }
 
   #publishUptime(): void {
-    this.#publishedMs = this.#deps.clock.monotonicMs()
+    this.#uptimePublishedMs = this.#deps.clock.monotonicMs()
     if (!this.records.hasRules) return
+
     const bytes = encodeEntry(this.uptime.entry(this.isWorking))
-    if (!this.isWorking || this.#publishedMs < this.#sharesUntilMs) this.broadcast(bytes)
+    if (!this.isWorking || this.#uptimePublishedMs < this.#sharesUntilMs) this.broadcast(bytes)
     void this.#open().append(bytes)
   }
 
@@ -287,42 +316,44 @@ export class DurableRuleStore implements RuleStore, GossipedState {
    */
   #shareUptime(): void {
     const nowMs = this.#deps.clock.monotonicMs()
-    if (nowMs > this.#sharesUntilMs) this.#publishedMs = -Infinity
-    this.#sharesUntilMs = nowMs + 3 * uptimeEveryMs
+    // If sharing begins now, the next poll publishes without waiting for the usual interval
+    if (nowMs > this.#sharesUntilMs) this.#uptimePublishedMs = -Infinity
+    this.#sharesUntilMs = nowMs + shareUptimeForMs
   }
 
   #hasStalled(): boolean {
     const { clock } = this.#deps
-    return (
-      Math.max(Math.abs(clock.nowMs() - this.#polled.wallMs), clock.monotonicMs() - this.#polled.monotonicMs) > stallMs
-    )
+    const wallChangeMs = Math.abs(clock.nowMs() - this.#lastPoll.wallMs)
+    const elapsedMs = clock.monotonicMs() - this.#lastPoll.monotonicMs
+    return Math.max(wallChangeMs, elapsedMs) > stallMs
   }
 
   #poll(): void {
     const { clock, hasTargets } = this.#deps
     const hasStalled = this.#hasStalled()
-    const { wallMs, monotonicMs } = (this.#polled = { wallMs: clock.nowMs(), monotonicMs: clock.monotonicMs() })
+    const wallMs = clock.nowMs()
+    const monotonicMs = clock.monotonicMs()
+    this.#lastPoll = { wallMs, monotonicMs }
     this.#timer?.cancel()
     this.#timer = clock.after(untilSecond(clock, pollEveryMs), () => this.#poll())
 
-    if (this.#state === 'discovering' && (hasTargets() || monotonicMs - this.#startedMs >= discoveryMsMax))
-      this.#state = 'working'
+    const isDiscoveryOverdue = monotonicMs - this.#startedMs >= discoveryMsMax
+    if (this.#state === 'discovering' && (hasTargets() || isDiscoveryOverdue)) this.#state = 'working'
     if (this.isWorking) this.uptime.extend()
     else this.#shareUptime()
 
     // The first poll counts as a stall too, so a start also fetches the records of other nodes
     if (hasStalled) this.resumedMs = wallMs
     if (hasStalled && this.#peer !== null) this.#exchanging ??= this.#exchange(this.#peer)
-    // Infinity: links to other nodes are not probed merely because they are idle
-    this.#peer?.poll(Infinity)
+    this.#peer?.poll(neverProbeIdleLinks)
 
     // Publishes the records that were withheld while some node ran a release without records
     this.records.publishAfterUpgrade()
     // The tolerance of half a poll keeps a slightly early poll from missing its turn
-    if (monotonicMs - this.#publishedMs >= uptimeEveryMs - pollEveryMs / 2) this.#publishUptime()
+    if (monotonicMs - this.#uptimePublishedMs >= uptimeEveryMs - pollEveryMs / 2) this.#publishUptime()
 
-    if (monotonicMs - this.#sweptMs < sweepEveryMs) return
-    this.#sweptMs = monotonicMs
+    if (monotonicMs - this.#lastSweepMs < sweepEveryMs) return
+    this.#lastSweepMs = monotonicMs
     // Forgets the records of removed rules, if they were last written over an hour ago
     this.records.sweep(wallMs - sweepEveryMs)
   }
@@ -332,7 +363,7 @@ export class DurableRuleStore implements RuleStore, GossipedState {
     const { clock } = this.#deps
     const untilMs = clock.monotonicMs() + exchangeMsMax
     peer.reconnect()
-    do await clock.sleep(20)
+    do await clock.sleep(exchangePollMs)
     while (!peer.hasTriedAll && clock.monotonicMs() < untilMs)
     this.#exchanging = undefined
   }

@@ -24,13 +24,14 @@ export class SkippedDirectories {
   refuseLoss(inUse: Iterable<string>, loaded: Iterable<string>): void {
     if (this.#skipped.length === 0) return
 
-    const kept = new Set(Array.from(loaded, (file) => resolve(file)))
-    const dropped = Array.from(inUse, (file) => resolve(file)).filter((file) => !kept.has(file))
+    const loadedPaths = new Set(Array.from(loaded, (file) => resolve(file)))
+    const pathsInUse = Array.from(inUse, (file) => resolve(file))
+    const droppedPaths = pathsInUse.filter((file) => !loadedPaths.has(file))
 
     for (const { warning, path } of this.#skipped) {
-      const lost = dropped.find((file) => file === path || file.startsWith(path + sep))
-      if (lost !== undefined)
-        throw new PromhiveError('CONFIG_INVALID', `cannot reload ${lost}, which is in use: ${warning}`)
+      const lostFile = droppedPaths.find((file) => file === path || file.startsWith(path + sep))
+      if (lostFile !== undefined)
+        throw new PromhiveError('CONFIG_INVALID', `cannot reload ${lostFile}, which is in use: ${warning}`)
     }
   }
 }

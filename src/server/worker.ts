@@ -32,8 +32,11 @@ export function worker(port: WorkerPort, setup: unknown): void {
  * quarter each to label sets, their texts, open chunks and full chunks.
  */
 function limitQueryCaches({ memory = memoryBudget(Infinity), workers = 1 }: WorkerSetup): void {
-  const bytes = cacheBytes(memory, 'queries', Infinity) / workers / 4
-  labelTexts.bytesMax = Math.min(labelTexts.bytesMax, Math.floor(bytes))
-  limitDecodedChunks(Math.min(decodedBytesMax, bytes))
+  const asMuchAsBudgetAllows = Infinity
+  const bytesPerWorker = cacheBytes(memory, 'queries', asMuchAsBudgetAllows) / workers
+  const bytesPerCache = bytesPerWorker / 4
+
+  labelTexts.bytesMax = Math.min(labelTexts.bytesMax, Math.floor(bytesPerCache))
+  limitDecodedChunks(Math.min(decodedBytesMax, bytesPerCache))
   limitThreadCaches(memory, workers)
 }

@@ -17,17 +17,17 @@ export function ownLabelledTargets({ discovered, membership }: NodeSetup): WorkI
 
 /**
  * A warning about this node's targets that have the same labels as targets of `otherNode`; null if there are none.
- * @param own the result of `ownLabelledTargets`.
- * @param hashes the `labelsHash` of each target that `ownLabelledTargets` has returned on the other node.
+ * @param ownTargets the result of `ownLabelledTargets`.
+ * @param otherHashes the `labelsHash` of each target that `ownLabelledTargets` has returned on the other node.
  */
 export function collisionWarning(
-  own: readonly WorkItem[],
+  ownTargets: readonly WorkItem[],
   otherNode: string,
-  hashes: readonly number[],
+  otherHashes: readonly number[],
 ): string | null {
-  const theirs = new Set(hashes)
-  const colliding = own
-    .filter(({ labelsHash }) => theirs.has(labelsHash!))
+  const otherHashSet = new Set(otherHashes)
+  const colliding = ownTargets
+    .filter(({ labelsHash }) => otherHashSet.has(labelsHash!))
     .map(({ job, instance = '' }) => ({ job, instance }))
   if (colliding.length === 0) return null
 

@@ -19,9 +19,9 @@ export type NodeSetup = Readonly<{
   settings: Readonly<{
     flags: ServeFlags
     features: ReadonlySet<FeatureName>
-    /** Whether the node has a bucket. */
+    /** Whether the node has a bucket, the object storage for older samples. */
     hasHistory: boolean
-    /** Set if the node runs the example configuration. */
+    /** Set if the node has no configuration file, and runs the built-in example, which scrapes only the node itself. */
     example: object | undefined
   }>
   /** Whether the bucket is a directory (type FILESYSTEM). */
@@ -32,7 +32,10 @@ export type NodeSetup = Readonly<{
     Readonly<{
       /** The checksum of a node's configuration. */
       configurationOf: (node: NodeId) => string | undefined
-      /** The number of targets that no other member knows; undefined while this node takes no work. */
+      /**
+       * The number of targets that no other member has discovered; undefined while this node does not take part in
+       * scraping and rule evaluation.
+       */
       soleTargetCount: number | undefined
       /** The targets of this node's configuration that no node scrapes, each with the reason. */
       unscrapedTargets: readonly UnscrapedTarget[]

@@ -15,7 +15,10 @@ import { isLoopbackUrl } from '../../core/model/net/url.ts'
 import type { Clock } from '../../core/ports/clock.ts'
 import type { RouteTester } from '../../core/ports/route-tester.ts'
 
-/** An integration whose attempts on this node have all failed from `sinceMs` to `atMs`, by the wall clock. */
+/**
+ * An integration of a receiver, such as its email or webhook, whose deliveries from this node have all failed. The
+ * first failure was at `sinceMs` and the latest at `atMs`, by the wall clock.
+ */
 export type OwnFailure = Readonly<{ name: string; sinceMs: number; atMs: number; isDeliveredByOthers: boolean }>
 
 export type ReceiverCheckDependencies = Readonly<{
@@ -42,13 +45,13 @@ const failureShownForMs = 86_400_000
 
 export class ReceiverCheck {
   readonly #deps: ReceiverCheckDependencies
-  /** By route, as JSON: when it was last open. */
-  readonly #openMs = new Map<string, number>()
-  /** The routes, as JSON, that were closed in their last test. */
-  readonly #closed = new Set<string>()
-  /** When the last test of all routes began, by the wall clock; null if none has ended. */
-  #allTestedMs: number | null = null
-  #testOfAll: Promise<void> | null = null
+  /** By route key: when the route was last open, on the monotonic clock. */
+  readonly #lastOpenMs = new Map<string, number>()
+  /** The keys of the routes that were closed in their last test. */
+  readonly #closedKeys = new Set<string>()
+  /** When the last completed test of all routes began, by the wall clock; null if none has been completed. */
+  #lastFullTestMs: number | null = null
+  #runningFullTest: Promise<void> | null = null
 
   constructor(deps: ReceiverCheckDependencies) {
     this.#deps = deps
@@ -69,40 +72,49 @@ export class ReceiverCheck {
         failedSecondsAgo: Math.max(0, Math.round((nowMs - atMs) / 1000)),
         isDeliveredByOthers,
       }))
+
     const unreachable = this.#closedRoutes.map((route) => this.#machineDependentAddress(route) ?? route.server)
     return {
-      ...(this.#allTestedMs !== null && { unreachableReceivers: distinctAddresses(unreachable) }),
+      ...(this.#lastFullTestMs !== null && { unreachableReceivers: distinctAddresses(unreachable) }),
       ...(failingReceivers.length > 0 && { failingReceivers }),
     }
   }
 
   get #closedRoutes(): ServerRoute[] {
-    if (this.#closed.size === 0) return []
-    return distinctRoutes(this.#deps.routes()).filter((route) => this.#closed.has(JSON.stringify(route)))
+    if (this.#closedKeys.size === 0) return []
+    return distinctRoutes(this.#deps.routes()).filter((route) => this.#closedKeys.has(routeKey(route)))
   }
 
   /** Tests the closed routes, and those that depend on the machine. Tests all if a delivery has begun to fail. */
   async poll(): Promise<void> {
     const { routes, failures, clock } = this.#deps
-    if (failures().some(({ sinceMs }) => sinceMs > (this.#allTestedMs ?? -Infinity))) return this.testAll()
+    const hasNewFailure = failures().some(({ sinceMs }) => sinceMs > (this.#lastFullTestMs ?? -Infinity))
+    if (hasNewFailure) return this.testAll()
 
-    const sinceMs = clock.monotonicMs() - trustedForMs
-    const isDue = (route: ServerRoute): boolean => {
-      const key = JSON.stringify(route)
-      if (this.#closed.has(key)) return true
-      return this.#machineDependentAddress(route) !== null && (this.#openMs.get(key) ?? -Infinity) <= sinceMs
+    const trustedAfterMs = clock.monotonicMs() - trustedForMs
+    const needsTest = (route: ServerRoute): boolean => {
+      const key = routeKey(route)
+      if (this.#closedKeys.has(key)) return true
+      if (this.#machineDependentAddress(route) === null) return false
+
+      const lastOpenMs = this.#lastOpenMs.get(key) ?? -Infinity
+      return lastOpenMs <= trustedAfterMs
     }
-    await this.#testRoutes(distinctRoutes(routes()).filter(isDue))
+    await this.#testRoutes(distinctRoutes(routes()).filter(needsTest))
   }
 
   /** Tests all routes. If such a test is already running, waits for that one instead. */
   testAll(): Promise<void> {
     const { routes, clock } = this.#deps
     const startMs = clock.nowMs()
-    this.#testOfAll ??= this.#testRoutes(distinctRoutes(routes()))
-      .then(() => void (this.#allTestedMs = startMs))
-      .finally(() => (this.#testOfAll = null))
-    return this.#testOfAll
+    this.#runningFullTest ??= this.#testRoutes(distinctRoutes(routes()))
+      .then(() => {
+        this.#lastFullTestMs = startMs
+      })
+      .finally(() => {
+        this.#runningFullTest = null
+      })
+    return this.#runningFullTest
   }
 
   /** The routes that work from this node now, and that must therefore work from a new node too. */
@@ -131,16 +143,19 @@ export class ReceiverCheck {
 
   async #test(route: ServerRoute): Promise<boolean> {
     const { tester, clock, endFailures } = this.#deps
-    const key = JSON.stringify(route)
+    const key = routeKey(route)
     if (!(await tester.isOpen(route))) {
-      this.#closed.add(key)
+      this.#closedKeys.add(key)
       return false
     }
 
-    this.#openMs.set(key, clock.monotonicMs())
-    if (this.#closed.delete(key)) endFailures(route)
+    this.#lastOpenMs.set(key, clock.monotonicMs())
+    const wasClosed = this.#closedKeys.delete(key)
+    if (wasClosed) endFailures(route)
     return true
   }
 }
+
+const routeKey = (route: ServerRoute): string => JSON.stringify(route)
 
 const distinctAddresses = (addresses: readonly Address[]): string[] => [...new Set(addresses.map(printAddress))]

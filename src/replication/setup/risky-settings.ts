@@ -36,16 +36,17 @@ export function* riskySettings(setup: NodeSetup): Iterable<RiskySetting> {
 
   yield* unscrapedTargets(membership)
 
-  // The rest concerns loopback addresses. They are harmless if all nodes run on one machine, as with `npm run hive`
-  if (currentNodes(membership.table).every(({ address }) => isLoopbackUrl(address))) return
+  // The remaining checks concern loopback addresses, which are harmless on one machine, as with `npm run hive`
+  const isOnOneMachine = currentNodes(membership.table).every(({ address }) => isLoopbackUrl(address))
+  if (isOnOneMachine) return
 
   const { targets, alertmanagers } = discovered()
   // A local target, such as localhost:9100, is another program on each machine. It needs no warning if one of its
   // labels names a node, because it is then meant for that node's machine alone
-  const isNamed = (target: WorkItem): boolean =>
+  const namesNode = (target: WorkItem): boolean =>
     target.nodeLabel !== undefined || membership.table.nodes.some((node) => isNamedAfter(target, node))
-  const unnamed = targets.filter((target) => target.local !== undefined && !isNamed(target))
-  const jobs = new Set(unnamed.map(({ job }) => `job ${quote(job)}`))
+  const ambiguousTargets = targets.filter((target) => target.local !== undefined && !namesNode(target))
+  const jobs = new Set(ambiguousTargets.map(({ job }) => `job ${quote(job)}`))
   // With the example configuration, each node scrapes only itself
   if (jobs.size > 0 && settings.example === undefined)
     yield {
@@ -53,14 +54,14 @@ export function* riskySettings(setup: NodeSetup): Iterable<RiskySetting> {
       warning: `A target at a loopback address is scraped from only one machine. To watch the others too, use host names or the label ${nodeLabelName} in ${[...jobs].join(', ')}`,
     }
 
-  const destinations = {
+  const destinationsBySection = {
     remote_write: config().remoteWrite,
     remote_read: config().remoteRead,
     alerting: alertmanagers,
   }
-  const sections = Object.entries(destinations).flatMap(([section, all]) =>
-    all.some(({ url }) => isLoopbackUrl(url)) ? [section] : [],
-  )
+  const sections = Object.entries(destinationsBySection)
+    .filter(([, destinations]) => destinations.some(({ url }) => isLoopbackUrl(url)))
+    .map(([section]) => section)
   if (sections.length > 0)
     yield {
       kind: 'loopback-destinations',

@@ -3,7 +3,7 @@
 import { isNamedAfter } from '../../../cluster/placement/local-targets.ts'
 import { hashOf } from '../../../cluster/placement/plan-work.ts'
 import type { WorkItem } from '../../../cluster/placement/work-item.ts'
-import type { SetupSummary } from '../../../protocols/bus/subjects.ts'
+import type { NamedChecksums, SetupSummary } from '../../../protocols/bus/subjects.ts'
 import { quote } from '../../core/model/labels.ts'
 import type { NodeSetup } from './node-setup.ts'
 
@@ -13,7 +13,7 @@ type DifferenceKind = (typeof differenceKinds)[number]
 /** `key` changes whenever either checksum does, so that the caller can tell how long a difference has lasted. */
 export type Difference = Readonly<{ key: string; kind: DifferenceKind; warning: string }>
 
-/** Flags that change what is stored or returned. */
+/** These flags must be equal on all nodes, because they change what is stored or returned. */
 const equalFlags = [
   'enable-feature',
   'query.lookback-delta',
@@ -27,35 +27,51 @@ const differenceTexts = {
     `Nodes discover different targets for job ${quote(job)}, so each target depends on the nodes that know it, and a removed one may still be scraped. Give all nodes the same target files and discovery servers`,
 }
 
-export function summaryOf({ settings, config, discovered, membership }: NodeSetup): SetupSummary {
+export function summarizeSetup(setup: NodeSetup): SetupSummary {
+  const jobs = jobChecksums(setup)
+  const flags = flagChecksums(setup)
+  return { node: setup.membership.number, flags, jobs }
+}
+
+/** A job's checksum is the sum of its targets' hashes, so the order of the targets does not matter. */
+function jobChecksums({ config, discovered, membership }: NodeSetup): NamedChecksums {
   const { nats, nodes } = membership.table
   // In a hive that runs NATS itself, each node puts its own name on the targets of its machine, so these always differ
-  const isOfOneNode = (target: WorkItem): boolean =>
-    nats !== undefined && nodes.some((node) => isNamedAfter(target, node))
+  const runsNatsItself = nats !== undefined
+  const isNodeSpecific = (target: WorkItem): boolean =>
+    runsNatsItself && nodes.some((node) => isNamedAfter(target, node))
 
-  // A job's checksum is the sum of its targets' hashes, so their order does not matter
-  const jobs = new Map(config().scrapeJobs.map(({ options }) => [options.jobName, 0]))
-  // `>>> 0` keeps the sum within 32 bits
-  for (const { job, fullKeyHash = 0 } of discovered().targets.filter((target) => !isOfOneNode(target)))
-    jobs.set(job, ((jobs.get(job) ?? 0) + fullKeyHash) >>> 0)
+  const checksums = new Map(config().scrapeJobs.map(({ options }) => [options.jobName, 0]))
+  const comparedTargets = discovered().targets.filter((target) => !isNodeSpecific(target))
+  // `fullKeyHash` covers a target's URL, labels and scrape options
+  for (const { job, fullKeyHash = 0 } of comparedTargets) {
+    const sum = (checksums.get(job) ?? 0) + fullKeyHash
+    // `>>> 0` keeps the sum within 32 bits
+    checksums.set(job, sum >>> 0)
+  }
+  return [...checksums]
+}
 
-  // The order of a flag's values does not matter either
-  const flags = equalFlags.map((name) => [name, hashOf(String(settings.flags[name]).split(',').sort().join())] as const)
-  // The paths of these files may differ, so only their presence is compared
-  const given = [
-    ['objstore.config-file', Number(settings.hasHistory)],
-    ['web.access.file', Number(settings.flags['web.access.file'] !== '')],
-  ] as const
-  return { node: membership.number, flags: [...flags, ...given], jobs: [...jobs] }
+function flagChecksums({ settings }: NodeSetup): NamedChecksums {
+  const valueChecksums = equalFlags.map((name) => {
+    // The order of a flag's values must not matter
+    const sortedValues = String(settings.flags[name]).split(',').sort()
+    return [name, hashOf(sortedValues.join())] as const
+  })
+
+  // The paths of these files may differ between nodes, so the checksum only says whether the flag is given
+  const hasBucket = settings.hasHistory
+  const hasAccessFile = settings.flags['web.access.file'] !== ''
+  return [...valueChecksums, ['objstore.config-file', hasBucket ? 1 : 0], ['web.access.file', hasAccessFile ? 1 : 0]]
 }
 
 /** Flags and jobs that only one of the nodes has are left out. */
-export function differencesOf(kind: DifferenceKind, own: SetupSummary, other: SetupSummary): Difference[] {
-  const theirs = new Map(other[kind])
-  return own[kind]
-    .filter(([name, checksum]) => theirs.has(name) && theirs.get(name) !== checksum)
+export function findDifferences(kind: DifferenceKind, local: SetupSummary, other: SetupSummary): Difference[] {
+  const otherChecksums = new Map(other[kind])
+  return local[kind]
+    .filter(([name, checksum]) => otherChecksums.has(name) && otherChecksums.get(name) !== checksum)
     .map(([name, checksum]) => ({
-      key: [other.node, kind, name, checksum, theirs.get(name)].join(),
+      key: [other.node, kind, name, checksum, otherChecksums.get(name)].join(),
       kind,
       warning: differenceTexts[kind](name),
     }))

@@ -1,6 +1,9 @@
 // Warns of setups in which results depend on the node that does the work: in the log, in the hive's status, and by
 // metrics. Some are evident from this node's settings (risky-settings.ts). To find the others, each node publishes a
-// summary of its flags and targets (setup-differences.ts), with the receivers that it lacks (receiver-check.ts).
+// summary of its flags and targets (setup-differences.ts), with the receivers that it cannot reach (receiver-check.ts).
+//
+// A receiver is any server that gets a node's notifications, alerts or samples. A *missing* receiver is an unreachable
+// one whose route depends on the machine: it is at a loopback address, or behind a proxy from environment variables.
 import { requestDeadlineMs } from '../../../actors/membership/timers.ts'
 import { publish, sendRequest, serve, subscribe } from '../../../cluster/messaging.ts'
 import type { WorkItem } from '../../../cluster/placement/work-item.ts'
@@ -18,7 +21,7 @@ import { collisionWarning, ownLabelledTargets } from './colliding-targets.ts'
 import type { NodeSetup } from './node-setup.ts'
 import type { ReceiverCheck } from './receiver-check.ts'
 import { riskySettings, type RiskySetting } from './risky-settings.ts'
-import { differenceKinds, differencesOf, summaryOf, type Difference } from './setup-differences.ts'
+import { differenceKinds, findDifferences, summarizeSetup, type Difference } from './setup-differences.ts'
 
 export type SetupDependencies = NodeSetup &
   Readonly<{
@@ -28,8 +31,7 @@ export type SetupDependencies = NodeSetup &
     logger: Logger
   }>
 
-/** `node` is the name of the other node. */
-type NodeDifference = Difference & Readonly<{ node: string }>
+type NodeDifference = Difference & Readonly<{ otherNodeName: string }>
 
 /** The check at the start may precede service discovery, so another one follows after this time. */
 const firstDiscoveryMs = 1_000
@@ -53,8 +55,8 @@ export class SetupWarnings {
   /** When each current difference was first seen, by its key. */
   #differingSinceMs = new Map<string, number>()
   /** The differences that have lasted for `graceMs`. */
-  #lasting: readonly NodeDifference[] = []
-  #risky: readonly RiskySetting[] = []
+  #lastingDifferences: readonly NodeDifference[] = []
+  #riskySettings: readonly RiskySetting[] = []
   #warnings: readonly string[] = []
 
   constructor(deps: SetupDependencies) {
@@ -77,7 +79,7 @@ export class SetupWarnings {
     return this.#warnings
   }
 
-  /** The addresses of receivers to which a live node cannot connect. */
+  /** The addresses of a live node's missing receivers. */
   missingReceiversOf(node: number): readonly string[] {
     const { membership, receivers } = this.#deps
     if (!this.#hasSeveralMachines || !membership.isAlive(node)) return []
@@ -93,11 +95,10 @@ export class SetupWarnings {
   /** Makes all live nodes test their routes to all receivers, for `receiverStatusOf`. */
   async testReceivers(): Promise<void> {
     const { membership, bus } = this.#deps
-    const testOn = async (node: number): Promise<void> =>
-      void this.#receiverStatuses.set(
-        node,
-        await sendRequest(bus, subjects.testReceivers(node), null, requestDeadlineMs),
-      )
+    const testOn = async (node: number): Promise<void> => {
+      const status = await sendRequest(bus, subjects.testReceivers(node), null, requestDeadlineMs)
+      this.#receiverStatuses.set(node, status)
+    }
     const others = otherNodes(membership.table, membership.number).filter(({ number }) => membership.isAlive(number))
     await Promise.allSettled([this.#testOwnReceivers(), ...others.map(({ number }) => testOn(number))])
   }
@@ -112,15 +113,18 @@ export class SetupWarnings {
   soleTargetsOf(node: number): number {
     const { membership } = this.#deps
     if (!membership.isAlive(node)) return 0
-    return (node === membership.number ? membership.soleTargetCount : this.#summaries.get(node)?.soleTargets) ?? 0
+    if (node === membership.number) return membership.soleTargetCount ?? 0
+    return this.#summaries.get(node)?.soleTargets ?? 0
   }
 
   metrics(): MetricFamily[] {
     const { table, number, soleTargetCount } = this.#deps.membership
     const member = nodeOf(table, number)?.name ?? ''
-    const riskyKinds = new Set(this.#risky.map(({ kind }) => kind))
-    const countOf = (kind: string): number =>
-      new Set(this.#lasting.filter((one) => one.kind === kind).map(({ warning }) => warning)).size
+    const riskyKinds = new Set(this.#riskySettings.map(({ kind }) => kind))
+    const countDistinctDifferences = (kind: string): number => {
+      const differences = this.#lastingDifferences.filter((difference) => difference.kind === kind)
+      return new Set(differences.map(({ warning }) => warning)).size
+    }
 
     return [
       {
@@ -130,7 +134,7 @@ export class SetupWarnings {
         samples: differenceKinds.map((kind) => ({
           suffix: '',
           labels: ['kind', kind],
-          value: countOf(kind),
+          value: countDistinctDifferences(kind),
         })),
       },
       {
@@ -162,7 +166,7 @@ export class SetupWarnings {
     ]
   }
 
-  /** Drained nodes count, because a receiver may have run only on the machine that has left. */
+  /** Nodes that have left the hive count too, because a receiver may have run only on the machine of such a node. */
   get #hasSeveralMachines(): boolean {
     return new Set(this.#deps.membership.table.nodes.map(({ address }) => machineOf(address))).size > 1
   }
@@ -174,51 +178,69 @@ export class SetupWarnings {
   }
 
   stop(): void {
-    for (const end of this.#cleanups) end()
+    for (const cleanUp of this.#cleanups) cleanUp()
   }
 
   /** Publishes this node's summary, computes the warnings again, and logs those that are new. */
   #check(): void {
-    const { bus, clock, logger, receivers } = this.#deps
+    const { logger, receivers } = this.#deps
     if (this.#hasSeveralMachines) void receivers.poll()
 
-    const own = summaryOf(this.#deps)
-    const labelled = ownLabelledTargets(this.#deps)
+    const summary = summarizeSetup(this.#deps)
+    const labelledTargets = ownLabelledTargets(this.#deps)
+    this.#publish(summary, labelledTargets)
+
+    this.#updateLastingDifferences(summary)
+    this.#riskySettings = [...riskySettings(this.#deps), ...this.#collisions(labelledTargets)]
+
+    const warnings = this.#describeProblems()
+    for (const warning of warnings) if (!this.#warnings.includes(warning)) logger.warn({}, warning)
+    this.#warnings = warnings
+  }
+
+  #publish(summary: SetupSummary, labelledTargets: readonly WorkItem[]): void {
+    const { bus, logger, receivers } = this.#deps
     try {
       publish(bus, subjects.setup, {
-        ...own,
+        ...summary,
         missingReceivers: receivers.missing,
         receivers: receivers.status,
-        soleTargets: this.soleTargetsOf(own.node),
-        labelledTargets: labelled.slice(0, labelledTargetsMax).map(({ labelsHash }) => labelsHash!),
+        soleTargets: this.soleTargetsOf(summary.node),
+        labelledTargets: labelledTargets.slice(0, labelledTargetsMax).map(({ labelsHash }) => labelsHash!),
       })
     } catch (thrown) {
       logger.debug({ err: messageOf(thrown) }, 'Cannot publish the checksums of flags and targets')
     }
+  }
 
-    const nowMs = clock.monotonicMs()
-    const differences = this.#differences(own)
+  #updateLastingDifferences(summary: SetupSummary): void {
+    const nowMs = this.#deps.clock.monotonicMs()
+    const differences = this.#differences(summary)
     this.#differingSinceMs = new Map(differences.map(({ key }) => [key, this.#differingSinceMs.get(key) ?? nowMs]))
-    this.#lasting = differences.filter(({ key }) => nowMs - this.#differingSinceMs.get(key)! >= graceMs)
+    this.#lastingDifferences = differences.filter(({ key }) => nowMs - this.#differingSinceMs.get(key)! >= graceMs)
+  }
 
-    this.#risky = [...riskySettings(this.#deps), ...this.#collisions(labelled)]
-    const list = this.#risky.map(({ warning }) => warning)
-    for (const [warning, same] of Map.groupBy(this.#lasting, (one) => one.warning))
-      list.push(`${warning} (this node differs from ${same.map(({ node }) => node).join(', ')})`)
+  #describeProblems(): string[] {
+    const warnings = this.#riskySettings.map(({ warning }) => warning)
+
+    const differencesByWarning = Map.groupBy(this.#lastingDifferences, ({ warning }) => warning)
+    for (const [warning, differences] of differencesByWarning) {
+      const nodeNames = differences.map(({ otherNodeName }) => otherNodeName)
+      warnings.push(`${warning} (this node differs from ${nodeNames.join(', ')})`)
+    }
+
     for (const { name, address } of this.#missingReceivers)
-      list.push(`The node ${name} cannot connect to the receiver at ${address}. ${receiverAdvice(address)}`)
-    for (const warning of this.#unreachableWarnings()) list.push(warning)
-
-    for (const warning of list) if (!this.#warnings.includes(warning)) logger.warn({}, warning)
-    this.#warnings = list
+      warnings.push(`The node ${name} cannot connect to the receiver at ${address}. ${receiverAdvice(address)}`)
+    for (const warning of this.#unreachableWarnings()) warnings.push(warning)
+    return warnings
   }
 
   /** Warnings about targets that name this node in `__promhive_node__`, and write the same series as another node's. */
-  #collisions(labelled: readonly WorkItem[]): RiskySetting[] {
+  #collisions(labelledTargets: readonly WorkItem[]): RiskySetting[] {
     const { membership } = this.#deps
     return otherNodes(membership.table, membership.number).flatMap(({ number, name }) => {
       const hashes = membership.isAlive(number) ? this.#summaries.get(number)?.labelledTargets : undefined
-      const warning = collisionWarning(labelled, name, hashes ?? [])
+      const warning = collisionWarning(labelledTargets, name, hashes ?? [])
       return warning === null ? [] : [{ kind: 'colliding-targets', warning }]
     })
   }
@@ -236,16 +258,17 @@ export class SetupWarnings {
   }
 
   /** The flags and jobs whose checksums differ on other live nodes. */
-  #differences(own: SetupSummary): NodeDifference[] {
+  #differences(local: SetupSummary): NodeDifference[] {
     const { membership } = this.#deps
-    return otherNodes(membership.table, own.node).flatMap(({ number, name }) => {
+    return otherNodes(membership.table, local.node).flatMap(({ number, name }) => {
       const other = this.#summaries.get(number)
       if (other === undefined || !membership.isAlive(number)) return []
 
       // Compare targets only if both nodes have the same configuration. A differing one has a warning of its own
-      const isConfiguredAlike = membership.configurationOf(number) === membership.configurationOf(own.node)
-      const jobs = isConfiguredAlike ? differencesOf('jobs', own, other) : []
-      return [...differencesOf('flags', own, other), ...jobs].map((difference) => ({ ...difference, node: name }))
+      const isConfiguredAlike = membership.configurationOf(number) === membership.configurationOf(local.node)
+      const jobDifferences = isConfiguredAlike ? findDifferences('jobs', local, other) : []
+      const flagDifferences = findDifferences('flags', local, other)
+      return [...flagDifferences, ...jobDifferences].map((difference) => ({ ...difference, otherNodeName: name }))
     })
   }
 }

@@ -50,7 +50,7 @@ export class AutoSplit {
   readonly #tooManyNodes = new LastingCondition()
   readonly #tooManySeries = new LastingCondition()
   #timer: Timer | null = null
-  #stopped = false
+  #isStopped = false
 
   constructor(deps: AutoSplitDependencies) {
     this.#deps = deps
@@ -58,7 +58,7 @@ export class AutoSplit {
   }
 
   #schedulePoll(): void {
-    if (this.#stopped) return
+    if (this.#isStopped) return
     this.#timer = this.#deps.clock.after(checkEveryMs, () => {
       void this.#poll()
         .catch((thrown: unknown) => {
@@ -72,42 +72,48 @@ export class AutoSplit {
   async #poll(): Promise<void> {
     const { membership, clock, logger } = this.#deps
     const { table, isPartitioned } = membership
-    const shards = table.rows.length
+    const shardCount = table.rows.length
     const nodes = currentNodes(table)
     const areAllMembersUp =
       !isPartitioned && nodes.every(({ number, state }) => state === 'member' && membership.isAlive(number))
-    // No other split may be pending.
-    const mayGrow =
-      areAllMembersUp && shards === wantedShards(table) && shards < hiveShardsMax && allSupport(table, 'splits')
-    const series = mayGrow ? await this.#mostSeries() : 0
+    const isSplitPending = shardCount !== wantedShards(table)
+    const canHaveMoreShards = shardCount < hiveShardsMax && allSupport(table, 'splits')
+    const mayGrow = areAllMembersUp && !isSplitPending && canHaveMoreShards
+    const series = mayGrow ? await this.#seriesOfLargestShard() : 0
 
     // With no more nodes than replicas of a shard (`copies`), every node has all series, and more shards would only add
     // logs.
-    this.#tooManyNodes.note(mayGrow && nodes.length > Math.max(shards, table.copies), clock.monotonicMs())
+    const hasSpareNodes = nodes.length > Math.max(shardCount, table.copies)
+    this.#tooManyNodes.note(mayGrow && hasSpareNodes, clock.monotonicMs())
     this.#tooManySeries.note(series > shardSeriesMax, clock.monotonicMs())
     const isOutnumbered = this.#tooManyNodes.hasLasted(outnumberedForMs)
     const isOversized = this.#tooManySeries.hasLasted(oversizedForMs)
     if (!isOutnumbered && !isOversized) return
 
     // Every node gets at least one shard. Series are spread by hash, so if one shard is too large, all are split.
-    const to = isOutnumbered ? powerOfTwoAbove(nodes.length) : 2 * shards
+    const newShardCount = isOutnumbered ? powerOfTwoAbove(nodes.length) : 2 * shardCount
     // Another node may have raised the number while this one counted its series.
-    if (wantedShards(membership.table) !== shards) return
-    await membership.reshard(to)
-    logger.warn({ from: shards, to, nodes: nodes.length, series }, 'The hive has outgrown its shards, and splits them')
+    if (wantedShards(membership.table) !== shardCount) return
+
+    await membership.reshard(newShardCount)
+    logger.warn(
+      { from: shardCount, to: newShardCount, nodes: nodes.length, series },
+      'The hive has outgrown its shards, and splits them',
+    )
   }
 
   /** The highest number of active series among the shards that this node leads. */
-  async #mostSeries(): Promise<number> {
+  async #seriesOfLargestShard(): Promise<number> {
     const { membership, activeSeries } = this.#deps
-    let most = 0
+    let mostSeries = 0
     for (const shard of membership.table.rows.keys())
-      if (leaderOf(membership, shard) === membership.number) most = Math.max(most, await activeSeries(shard))
-    return most
+      if (leaderOf(membership, shard) === membership.number)
+        mostSeries = Math.max(mostSeries, await activeSeries(shard))
+    return mostSeries
   }
 
   stop(): void {
-    this.#stopped = true
+    this.#isStopped = true
     this.#timer?.cancel()
   }
 }

@@ -31,11 +31,11 @@ export type ShardSplitterDependencies = Readonly<{
   logger: Logger
 }>
 
-/**
- * The publisher id of markers. An id names the writer of a record: a node number times `publisherEpochs`, plus an epoch
- * that grows with each start. This node number collides neither with real nodes nor with the aliases of fenced-exit.ts.
- */
-const markerPublisher = (2 ** 20 + 1) * publisherEpochs
+/** A made-up node that writes the markers. Its number is above those of real nodes and of fenced-exit.ts' aliases. */
+const markerNode = 2 ** 20 + 1
+/** A publisher id names the writer of a record: a node number times `publisherEpochs`, plus an epoch, here 0. */
+const markerPublisher = markerNode * publisherEpochs
+const firstOffsetOfNewLog = 1
 
 export class ShardSplitter {
   readonly #deps: ShardSplitterDependencies
@@ -43,11 +43,11 @@ export class ShardSplitter {
    * The current and the wanted number of shards, and the table revision in which this node first saw that pair (see
    * `#isAnnounced`).
    */
-  #seen = { shards: 0, wanted: 0, revision: 0 }
+  #requestedSplit = { shards: 0, wanted: 0, revision: 0 }
   /** Why NATS refused this node's last attempt to create a stream or append a marker; null if it did not. */
-  #failure: string | null = null
+  #lastFailure: string | null = null
   #timer: Timer | null = null
-  #stopped = false
+  #isStopped = false
 
   constructor(deps: ShardSplitterDependencies) {
     this.#deps = deps
@@ -55,11 +55,12 @@ export class ShardSplitter {
   }
 
   #schedulePoll(): void {
-    if (!this.#stopped)
-      this.#timer = this.#deps.clock.after(
-        untilSecond(this.#deps.clock, pollEveryMs),
-        () => void this.#poll().finally(() => this.#schedulePoll()),
-      )
+    if (this.#isStopped) return
+
+    const { clock } = this.#deps
+    // Polls that run at a whole second share one wake-up of the process
+    const delayMs = untilSecond(clock, pollEveryMs)
+    this.#timer = clock.after(delayMs, () => void this.#poll().finally(() => this.#schedulePoll()))
   }
 
   /** A status message for users on the progress of the splits; [] if the hive has all its shards. */
@@ -67,46 +68,51 @@ export class ShardSplitter {
     const { table } = this.#deps.membership
     const shard = nextToSplit(table)
     if (shard === null) return []
-    const why = this.#obstacle(shard) ?? this.#failure
-    return [
-      `shards are splitting: ${table.rows.length} of ${wantedShards(table)} exist${why === null ? '' : ` (${why})`}`,
-    ]
+
+    const delayReason = this.#waitReason(shard) ?? this.#lastFailure
+    const message = `shards are splitting: ${table.rows.length} of ${wantedShards(table)} exist`
+    return [delayReason === null ? message : `${message} (${delayReason})`]
   }
 
   /** What a shard's split waits for; null if it can begin. */
-  #obstacle(shard: ShardId): string | null {
+  #waitReason(shard: ShardId): string | null {
     const { membership } = this.#deps
     const { rows, nodes } = membership.table
-    const down = currentNodes(membership.table).filter(({ number }) => !membership.isAlive(number))
-    if (down.length > 0) return `waiting until ${down.map(({ name }) => name).join(' and ')} responds or is drained`
+    const downNodes = currentNodes(membership.table).filter(({ number }) => !membership.isAlive(number))
+    if (downNodes.length > 0)
+      return `waiting until ${downNodes.map(({ name }) => name).join(' and ')} responds or is drained`
 
-    // The nodes with an in-sync replica, those that build one, and those with one that was built from the log alone
+    // These list the nodes with an in-sync replica, with one that is being built, and with one that lacks older samples
     const { ready, learning, partial = [] } = rows[shard]!
     const space = diskSpaceOf(membership)
-    const full = nodes.filter(({ number }) => ready.includes(number) && !space.fitsSplit(number, rows.length))
-    if (full.length > 0) return `waiting for disk space on ${full.map(({ name }) => name).join(' and ')}`
+    const child = rows.length
+    const fullNodes = nodes.filter(({ number }) => ready.includes(number) && !space.fitsSplit(number, child))
+    if (fullNodes.length > 0) return `waiting for disk space on ${fullNodes.map(({ name }) => name).join(' and ')}`
 
-    // No replica may be incomplete, and no node may still have samples of a lost log to append
-    const isSettled = learning.length + partial.length === 0 && owedUntilMs(membership, shard) === -Infinity
-    return isSettled ? null : `waiting for a replica of shard ${shard}`
+    const hasIncompleteReplica = learning.length > 0 || partial.length > 0
+    // After NATS has lost a log, nodes owe the new log those samples that only they have. -Infinity means none are owed
+    const areSamplesOwed = owedUntilMs(membership, shard) !== -Infinity
+    return hasIncompleteReplica || areSamplesOwed ? `waiting for a replica of shard ${shard}` : null
   }
 
   /**
-   * Whether all members have seen the table that asks for the next split. The marker must not be appended earlier: only
-   * a writer that knows of the split spools the shard's records before it stops waiting for their acks, so that the
-   * records reach the child even if the writer crashes (`spoolUnacked` in shard-writer.ts).
+   * Whether all members have seen the table that asks for the next split. The marker must not be appended earlier. A
+   * writer that knows of the split saves the shard's records on its disk before it stops waiting for their acks, so
+   * they reach the child even if the writer crashes (`spoolUnacked` in shard-writer.ts). Other writers do not.
    */
   #isAnnounced(): boolean {
     const { membership } = this.#deps
-    return currentNodes(membership.table).every(({ number }) => membership.revisionOf(number) >= this.#seen.revision)
+    return currentNodes(membership.table).every(
+      ({ number }) => membership.revisionOf(number) >= this.#requestedSplit.revision,
+    )
   }
 
-  #noteRevision(): void {
+  #noteRequestedSplit(): void {
     const { table } = this.#deps.membership
     const shards = table.rows.length
     const wanted = wantedShards(table)
-    if (shards !== this.#seen.shards || wanted !== this.#seen.wanted)
-      this.#seen = { shards, wanted, revision: table.revision }
+    if (shards !== this.#requestedSplit.shards || wanted !== this.#requestedSplit.wanted)
+      this.#requestedSplit = { shards, wanted, revision: table.revision }
   }
 
   /** Whether this node's replica has read its whole log, and still has not split to this modulus. */
@@ -129,37 +135,40 @@ export class ShardSplitter {
     )
   }
 
+  #mayBeginSplit(shard: ShardId): boolean {
+    return this.#isAnnounced() && this.#waitReason(shard) === null && this.#isWorkingLeader(shard)
+  }
+
   async #poll(): Promise<void> {
     const { membership, log, logger } = this.#deps
     const { table, isPartitioned } = membership
     // `split` is missing if the hive has never been asked for more shards
     if (table.split === undefined || isPartitioned) return
-    const total = table.rows.length
+
+    const shardCount = table.rows.length
     try {
       // If NATS loses a log with a marker, the shard may continue from a replica that never received the marker,
       // although the table already lists the child. Repeat the marker, so that this replica splits too.
       for (const shard of table.rows.keys()) {
-        const modulus = modulusOf(shard, total)
+        const modulus = modulusOf(shard, shardCount)
         if (this.#hasMissedMarker(shard, modulus)) await this.#appendMarker(shard, modulus)
       }
 
       const shard = nextToSplit(table)
-      if (shard !== null) this.#noteRevision()
-      const isDue = shard !== null && this.#isAnnounced() && this.#obstacle(shard) === null
-      if (isDue && this.#isWorkingLeader(shard)) {
-        // Create the child's stream first: a split cannot be undone, so it must not begin if NATS has no room for that
-        // stream.
-        // The child gets the next shard number, and `restart` creates its stream with the first offset 1.
-        const child = total
-        await log.restart(child, 1)
-        await this.#appendMarker(shard, 2 * modulusOf(shard, total))
+      if (shard !== null) this.#noteRequestedSplit()
+      if (shard !== null && this.#mayBeginSplit(shard)) {
+        // The child gets the next shard number. `restart` creates its log. That comes first, because a split cannot be
+        // undone, and so must not begin if NATS has no room for the log.
+        const child = shardCount
+        await log.restart(child, firstOffsetOfNewLog)
+        await this.#appendMarker(shard, 2 * modulusOf(shard, shardCount))
       }
-      this.#failure = null
+      this.#lastFailure = null
     } catch (thrown) {
       if (!(thrown instanceof PromhiveError)) throw thrown
-      if (this.#failure !== messageOf(thrown))
+      if (this.#lastFailure !== messageOf(thrown))
         logger.warn({ err: messageOf(thrown) }, 'Cannot split a shard now: retrying')
-      this.#failure = messageOf(thrown)
+      this.#lastFailure = messageOf(thrown)
     }
   }
 
@@ -172,13 +181,16 @@ export class ShardSplitter {
   async stepDown(shard: ShardId): Promise<void> {
     const { membership } = this.#deps
     const { number } = membership
+    // Returns null if the row must stay as it is
     const demoted = (row: TableRow): TableRow | null => {
       const space = diskSpaceOf(membership)
+      if (!row.ready.includes(number)) return null
+
       const others = row.ready.filter((node) => node !== number)
-      if (!row.ready.includes(number) || !others.some((node) => membership.isAlive(node) && !space.isFull(node)))
-        return null
-      return { ...row, ready: others, learning: [...row.learning, number] }
+      const canOtherTakeOver = others.some((node) => membership.isAlive(node) && !space.isFull(node))
+      return canOtherTakeOver ? { ...row, ready: others, learning: [...row.learning, number] } : null
     }
+
     const row = membership.table.rows[shard]
     // If NATS is unavailable, the next failed attempt to split calls this again.
     if (row !== undefined && demoted(row) !== null) await membership.changeRow(shard, demoted).catch(() => {})
@@ -186,14 +198,15 @@ export class ShardSplitter {
 
   async #appendMarker(shard: ShardId, modulus: number): Promise<void> {
     const { log, clock } = this.#deps
-    const marker = markModulus(new WriteBatchBuilder().encode(clock.nowMs()), modulus)
+    const emptyRecord = new WriteBatchBuilder().encode(clock.nowMs())
+    const marker = markModulus(emptyRecord, modulus)
     // The modulus serves as the sequence, because it grows with each split of the shard
     const outcome = await log.append(shard, marker, { publisher: markerPublisher, sequence: modulus })
     if ('why' in outcome) throw new PromhiveError('UNAVAILABLE', `cannot append to shard ${shard}: ${outcome.why}`)
   }
 
   stop(): void {
-    this.#stopped = true
+    this.#isStopped = true
     this.#timer?.cancel()
   }
 }

@@ -9,7 +9,8 @@
 //     sent it.
 //   - while the parent's spooled records are being copied to a child (spool-split.ts).
 //
-// A shard has the series whose hash, modulo its modulus, is its number. A split doubles the modulus.
+// Shard `s` has the series with `hash % modulus === s`, and a split doubles the shard's modulus. The spool is where
+// this node's records wait on its disk while NATS is down.
 import { firstShardsOf, logOf } from '../../../protocols/bus/cluster-table.ts'
 import type { ShardId } from '../../core/model/ids.ts'
 import { modulusOf, parentOf } from '../../../protocols/bus/shard-numbers.ts'
@@ -26,16 +27,20 @@ export type SplitWriterDependencies = Readonly<{
 
 export class SplitWriter {
   readonly #deps: SplitWriterDependencies
-  /** By shard: the number of its children that have yet to get its spooled records. */
-  readonly #copying: number[] = []
+  /** By parent shard: the number of its children that have yet to get its spooled records. */
+  readonly #pendingCopyCounts: number[] = []
   /** The acks that are held back, in order of arrival. */
   #heldAcks: Parameters<OnApplied>[] = []
 
   constructor(deps: SplitWriterDependencies) {
     this.#deps = deps
     // The spool may have records that an earlier run of this node made before any of the splits, so repeat the copy for
-    // every child. This run has no records to pass on yet, hence the sequence 0.
-    for (let child = firstShardsOf(deps.membership.table); child < deps.appender.shards; child++) this.#passOn(child, 0)
+    // every child. This run has no records of its own yet, so no sequence is below `firstResentSequence`.
+    const firstResentSequence = 0
+    const originalShardCount = firstShardsOf(deps.membership.table)
+    for (let child = originalShardCount; child < deps.appender.shards; child++)
+      this.#copyToChild(child, firstResentSequence)
+
     this.followTable()
   }
 
@@ -44,39 +49,41 @@ export class SplitWriter {
     const { membership, appender, hiveLog } = this.#deps
     while (appender.shards < membership.table.rows.length) {
       const child = appender.shards
-      // `logOf` is the first offset of the child's log
-      hiveLog.writer(child).setLogStart(logOf(membership.table.rows[child]!))
+      const firstLogOffset = logOf(membership.table.rows[child]!)
+      hiveLog.writer(child).setLogStart(firstLogOffset)
       const firstResentSequence = appender.split()
-      this.#passOn(child, firstResentSequence)
+      this.#copyToChild(child, firstResentSequence)
     }
     this.#retryHeldAcks()
   }
 
   /**
-   * Copies the parent's records to a child. The appender itself sends the child the records from `beforeSequence` on.
+   * Copies the parent's older records to a child. The appender itself sends the child those from `firstResentSequence`
+   * on.
    */
-  #passOn(child: ShardId, beforeSequence: number): void {
+  #copyToChild(child: ShardId, firstResentSequence: number): void {
     const parent = parentOf(child)
     const { hiveLog } = this.#deps
-    const copied = hiveLog.writer(parent).passOn(hiveLog.writer(child), beforeSequence)
-    // `passOn` returns null if there is nothing to copy
+    const copied = hiveLog.writer(parent).passOn(hiveLog.writer(child), firstResentSequence)
+    // There is nothing to copy
     if (copied === null) return
-    this.#copying[parent] = (this.#copying[parent] ?? 0) + 1
+
+    this.#pendingCopyCounts[parent] = (this.#pendingCopyCounts[parent] ?? 0) + 1
     void copied.then(() => {
-      this.#copying[parent]!--
+      this.#pendingCopyCounts[parent]!--
       this.#retryHeldAcks()
     })
   }
 
   /**
-   * Passes an ack on to the log and the appender, or holds it back. `refusals` are the rejected samples. `isPartial`:
-   * the ack is from a replica that lacks older samples.
+   * Passes an ack on to the log and the appender, or holds it back. `refusals` are the rejected samples, and
+   * `isPartial` says that the ack is from a replica that lacks older samples.
    */
   readonly onAck: OnApplied = (...ack) => {
     const { appender, hiveLog } = this.#deps
     const [shard, offset, refusals, isPartial, modulus] = ack
     const hasFollowedSplits = shard < appender.shards && modulus <= modulusOf(shard, appender.shards)
-    const isCopying = (this.#copying[shard] ?? 0) > 0
+    const isCopying = (this.#pendingCopyCounts[shard] ?? 0) > 0
     if (!hasFollowedSplits || isCopying) {
       this.#heldAcks.push(ack)
       return

@@ -3,8 +3,11 @@
 // ignore those of the child, so the record must go to both logs.
 //
 // New records for the child must wait until the copy is complete: replicas drop a record as a duplicate if they have
-// applied a later record from the same publisher. For the same reason, it is harmless that a restart copies the records
+// applied a later record from the same writer. For the same reason, it is harmless that a restart copies the records
 // again.
+//
+// Shard `s` has the series with `hash % modulus === s`, and a split doubles the modulus. A record carries the modulus
+// with which it was made. The type `HintedRecord` is simply a record with its writer's id and its sequence number.
 import { modulusOfRecord } from '../../../protocols/bus/write-batch.ts'
 import { messageOf } from '../../core/base/errors.ts'
 import { isInaccessible } from '../../core/base/file-errors.ts'
@@ -30,8 +33,9 @@ export class SpoolSplit {
   /**
    * Runs one copy at a time, because a child must have its parent's records before they are copied to its own children.
    */
-  readonly #copies = new Serial()
-  readonly #pending = new Map<ShardId, Promise<void>>()
+  readonly #copyQueue = new Serial()
+  /** By child: the copy that is queued or running. */
+  readonly #pendingCopies = new Map<ShardId, Promise<void>>()
   #isWaitingForDisk = false
 
   constructor(deps: SpoolSplitDependencies) {
@@ -40,12 +44,12 @@ export class SpoolSplit {
 
   /** Whether the copy to this child is queued or running. */
   isPending(child: ShardId): boolean {
-    return this.#pending.has(child)
+    return this.#pendingCopies.has(child)
   }
 
   /** Whether a copy to any child of this shard is queued or running. */
   isCopyingFrom(parent: ShardId): boolean {
-    return this.#pending.size > 0 && this.#pending.keys().some((child) => parentOf(child) === parent)
+    return this.#pendingCopies.size > 0 && this.#pendingCopies.keys().some((child) => parentOf(child) === parent)
   }
 
   /**
@@ -53,37 +57,37 @@ export class SpoolSplit {
    * the disk.
    */
   async whenCopied(child: ShardId): Promise<boolean> {
-    while (this.#pending.has(child) && !this.#isWaitingForDisk)
-      await Promise.race([this.#pending.get(child), this.#deps.clock.sleep(retryMs)])
-    return !this.#pending.has(child)
+    while (this.#pendingCopies.has(child) && !this.#isWaitingForDisk)
+      await Promise.race([this.#pendingCopies.get(child), this.#deps.clock.sleep(retryMs)])
+    return !this.#pendingCopies.has(child)
   }
 
   /**
-   * Copies the parent's unapplied spooled records, and then `later`: its unacked records that are not in its spool.
-   * Never rejects.
+   * Copies the parent's unapplied spooled records, and then its unacked records that are only in memory. Never rejects.
    */
-  copy(parent: ShardId, child: ShardId, later: readonly HintedRecord[]): Promise<void> {
-    const copied = this.#copies
-      .run(() => this.#copy(parent, child, later))
+  copy(parent: ShardId, child: ShardId, inMemoryRecords: readonly HintedRecord[]): Promise<void> {
+    const copied = this.#copyQueue
+      .run(() => this.#copy(parent, child, inMemoryRecords))
       .catch((thrown: unknown) =>
         this.#deps.logger.error(
           { parent, child, err: messageOf(thrown) },
           'Cannot copy spooled records to a new shard',
         ),
       )
-      .then(() => void this.#pending.delete(child))
-    this.#pending.set(child, copied)
+      .then(() => void this.#pendingCopies.delete(child))
+    this.#pendingCopies.set(child, copied)
     return copied
   }
 
-  async #copy(parent: ShardId, child: ShardId, later: readonly HintedRecord[]): Promise<void> {
+  async #copy(parent: ShardId, child: ShardId, inMemoryRecords: readonly HintedRecord[]): Promise<void> {
     const { spool, saveSeries, clock } = this.#deps
     let hasCopied = false
 
     const copyRecord = async (record: HintedRecord): Promise<void> => {
-      // A record that was made after the split has none of the child's series. It has the doubled modulus, with which
-      // the child began.
-      if (modulusOfRecord(record.bytes) >= firstModulusOf(child)) return
+      // A record that was made after the split has none of the child's series
+      const isAfterSplit = modulusOfRecord(record.bytes) >= firstModulusOf(child)
+      if (isAfterSplit) return
+
       if (!hasCopied) await saveSeries(parent, child)
       hasCopied = true
 
@@ -97,12 +101,15 @@ export class SpoolSplit {
     }
 
     for await (const record of this.#spooledRecords(parent)) await copyRecord(record)
-    for (const record of later) await copyRecord(record)
+    for (const record of inMemoryRecords) await copyRecord(record)
     // Sends the copies to the child's replicas directly, so that queries see them
     if (hasCopied) void spool.show(child)
   }
 
-  /** Waits while a file cannot be opened, because the parent's spool is trimmed after the copy. Ends at damage. */
+  /**
+   * Yields the parent's unapplied records. If a file cannot be opened for now, it waits and tries again, because the
+   * records are removed after the copy, and would be lost to the child. If a file is damaged, it ends early.
+   */
   async *#spooledRecords(parent: ShardId): AsyncGenerator<HintedRecord> {
     const { spool, clock, logger } = this.#deps
     let lastOffset = 0
@@ -115,9 +122,11 @@ export class SpoolSplit {
         break
       } catch (thrown) {
         const mayRecover = isInaccessible(thrown)
-        if (!mayRecover || !this.#isWaitingForDisk)
+        const isAlreadyLogged = mayRecover && this.#isWaitingForDisk
+        if (!isAlreadyLogged)
           logger.error({ parent, err: messageOf(thrown) }, 'Cannot read spooled records for a new shard')
         if (!mayRecover) break
+
         this.#isWaitingForDisk = true
         await clock.sleep(retryMs)
       }

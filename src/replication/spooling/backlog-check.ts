@@ -2,7 +2,7 @@
 // its disk for NATS. If they cannot, the node leaves its work to others (actors/membership/backlogged-nodes.ts).
 //
 // Rules cannot read the samples if all replicas of a shard that keep up with its log still lack the spooled records.
-// The check polls the nodes over HTTP to find that out, and `confirmOwn` then marks this node as backlogged.
+// The check asks the nodes over HTTP whether that is so, and then marks this node as backlogged.
 import { pollEveryMs } from '../../../actors/membership/timers.ts'
 import { every } from '../../core/ports/clock.ts'
 import { ViewPoller, type ViewPollerDependencies } from '../reading/view-poller.ts'
@@ -13,8 +13,8 @@ export type BacklogCheckDependencies = ViewPollerDependencies &
 
 /** Returns the function that stops the checks. */
 export function checkBacklog(deps: BacklogCheckDependencies): () => void {
-  const { membership, own, spool, clock } = deps
-  const { number, backloggedNodes } = membership
+  const { membership, own: localReplicas, spool, clock } = deps
+  const { number: localNode, backloggedNodes } = membership
   const poller = new ViewPoller(deps)
   let isChecking = false
 
@@ -24,15 +24,21 @@ export function checkBacklog(deps: BacklogCheckDependencies): () => void {
     if (shards.length === 0) return
 
     const view = await poller.poll(shards, { onlyOwnSpool: true })
-    if (shards.some((shard) => view.isBacklogged(shard, number))) backloggedNodes.confirmOwn()
+    const isBacklogged = shards.some((shard) => view.isBacklogged(shard, localNode))
+    // Marks this node for a limited time, so each check has to confirm the mark
+    if (isBacklogged) backloggedNodes.confirmOwn()
   }
 
   return every(clock, pollEveryMs, () => {
     // Only a large spool makes the node backlogged, but the checks then continue while the spool shrinks
-    const isDue = spool.hasBacklog || backloggedNodes.has(number)
-    if (!isDue || isChecking || membership.isPartitioned || own.areLogsDown) return
+    const needsCheck = spool.hasBacklog || backloggedNodes.has(localNode)
+    if (!needsCheck || isChecking) return
+    const isNatsUnavailable = membership.isPartitioned || localReplicas.areLogsDown
+    if (isNatsUnavailable) return
 
     isChecking = true
-    void check().finally(() => (isChecking = false))
+    void check().finally(() => {
+      isChecking = false
+    })
   })
 }

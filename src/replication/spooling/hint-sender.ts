@@ -39,9 +39,12 @@ export type HintSenderDependencies = Readonly<{
 /** Limits the attempts of one delivery, which are `quickRetryMs` apart. */
 const triesMax = 4
 const quickRetryMs = 100
+/** After a full request that takes longer than this, sending pauses. */
 const slowRequestMs = 250
 const requestBytesMax = 4 << 20
 const warnEveryMs = 60_000
+/** Spool offsets begin at 1. */
+const beforeFirstOffset = 0
 
 /** The last record of a shard that a node has received, with its offset in the spool. */
 type Delivered = SpooledId & Readonly<{ offset: Offset }>
@@ -87,7 +90,7 @@ export class HintSender {
   readonly #deps: HintSenderDependencies
   readonly #recipients = new Map<NodeId, Recipient>()
   #timer: Timer | null = null
-  #stopped = false
+  #isStopped = false
 
   constructor(deps: HintSenderDependencies) {
     this.#deps = deps
@@ -115,7 +118,7 @@ export class HintSender {
   }
 
   stop(): void {
-    this.#stopped = true
+    this.#isStopped = true
     this.#timer?.cancel()
   }
 
@@ -123,10 +126,13 @@ export class HintSender {
   #queriedNodes(shard: ShardId): number[] {
     const { membership } = this.#deps
     const { ready, partial = [] } = membership.table.rows[shard]!
-    const listed = [...ready, ...partial]
-    // `isTakenOver`: the node is dead or unreachable. `nodesWithFiles` have a replica that the table need not list.
-    const areAllDown = listed.every((node) => membership.isTakenOver(node))
-    return areAllDown ? [...new Set([...listed, ...nodesWithFiles(membership, shard)])] : listed
+    const listedNodes = [...ready, ...partial]
+    // A node is taken over when it is dead or unreachable
+    const areAllDown = listedNodes.every((node) => membership.isTakenOver(node))
+    if (!areAllDown) return listedNodes
+
+    // Other nodes may have the files of a replica that the table does not list
+    return [...new Set([...listedNodes, ...nodesWithFiles(membership, shard)])]
   }
 
   /** The shards with spooled records that replicas have yet to apply from the log. */
@@ -142,12 +148,13 @@ export class HintSender {
   /** Repeats the deliveries while spooled records are unapplied, to notice nodes that have lost their hints. */
   #poll(): void {
     const shards = this.#spooledShards()
-    for (const node of new Set(shards.flatMap((shard) => this.#queriedNodes(shard)))) void this.#scheduleDelivery(node)
+    const nodes = new Set(shards.flatMap((shard) => this.#queriedNodes(shard)))
+    for (const node of nodes) void this.#scheduleDelivery(node)
     if (shards.length > 0) this.#pollLater()
   }
 
   #pollLater(): void {
-    if (this.#stopped) return
+    if (this.#isStopped) return
     this.#timer ??= this.#deps.clock.after(pollEveryMs, () => {
       this.#timer = null
       this.#poll()
@@ -169,7 +176,9 @@ export class HintSender {
       this.#recipients.set(node, recipient)
     }
 
-    const { promise } = (recipient.nextDelivery ??= Promise.withResolvers())
+    recipient.nextDelivery ??= Promise.withResolvers()
+    // Read the promise first, because `#runDeliveries` clears `nextDelivery` at once
+    const { promise } = recipient.nextDelivery
     if (!recipient.isSending) void this.#runDeliveries(node, recipient)
     return promise
   }
@@ -188,12 +197,12 @@ export class HintSender {
   /** Sends the node all spooled records that it lacks. Never rejects. */
   async #deliverWithRetries(node: NodeId, recipient: Recipient): Promise<void> {
     const { membership, clock } = this.#deps
-    for (let tries = 1; tries <= triesMax && !this.#stopped; tries++) {
+    for (let tries = 1; tries <= triesMax && !this.#isStopped; tries++) {
       try {
         if (recipient.state === 'unresponsive') await this.#probe(node)
 
         const refusals: Refusals = { withoutReplica: new Set(), behindLog: new Set() }
-        while (!this.#stopped) {
+        while (!this.#isStopped) {
           const hasMore = await this.#sendBatch(node, recipient.delivered, refusals)
           if (!hasMore) break
           recipient.state = 'catchingUp'
@@ -212,7 +221,7 @@ export class HintSender {
 
   #logFailure(node: NodeId, recipient: Recipient, thrown: unknown): void {
     const { clock, logger } = this.#deps
-    if (this.#stopped || clock.monotonicMs() - recipient.warnedMs < warnEveryMs) return
+    if (this.#isStopped || clock.monotonicMs() - recipient.warnedMs < warnEveryMs) return
 
     recipient.warnedMs = clock.monotonicMs()
     recipient.isFailureLogged = true
@@ -223,7 +232,7 @@ export class HintSender {
   }
 
   #logRecovery(node: NodeId, recipient: Recipient): void {
-    if (this.#stopped || !recipient.isFailureLogged) return
+    if (this.#isStopped || !recipient.isFailureLogged) return
 
     recipient.isFailureLogged = false
     this.#deps.logger.info({ node }, 'Spooled samples reach a node again')
@@ -234,9 +243,9 @@ export class HintSender {
    * dead node, or add them to the queue of a worker that is still busy with the last attempt.
    */
   async #probe(node: NodeId): Promise<void> {
-    // Only a request that names a record of a shard reaches its worker. Any record will do
-    const after = this.#spooledShardsOf(node).map((shard) => ({ shard, publisher: 0, sequence: 0 }))
-    await this.#request(node, missingRecordsRequest(after))
+    // A request reaches the worker of a shard only if it names a record of that shard. The record need not exist
+    const dummyIds = this.#spooledShardsOf(node).map((shard) => ({ shard, publisher: 0, sequence: 0 }))
+    await this.#request(node, missingRecordsRequest(dummyIds))
   }
 
   /** Sends a node one request with records that it lacks. Returns whether another request should follow at once. */
@@ -247,13 +256,15 @@ export class HintSender {
     const batch = await this.#readBatch(node, shards, delivered, refusals)
 
     const startMs = clock.monotonicMs()
-    const refused = await this.#request(node, { kind: 'early', records: batch.records, after: batch.after })
+    const refusedShards = await this.#request(node, { kind: 'early', records: batch.records, after: batch.after })
     // After a full and slow request, pause as long again: the node must also apply the log and evaluate rules
     const durationMs = clock.monotonicMs() - startMs
-    if (batch.isFull && node !== membership.number && durationMs > slowRequestMs) await clock.sleep(durationMs)
+    const isRemote = node !== membership.number
+    const wasSlow = durationMs > slowRequestMs
+    if (batch.isFull && isRemote && wasSlow) await clock.sleep(durationMs)
 
-    for (const [shard, last] of batch.lastByShard) if (!refused.includes(shard)) delivered.set(shard, last)
-    const mustRetry = noteRefusals(refused, batch, delivered, refusals)
+    for (const [shard, last] of batch.lastByShard) if (!refusedShards.includes(shard)) delivered.set(shard, last)
+    const mustRetry = noteRefusals(refusedShards, batch, delivered, refusals)
     return mustRetry || batch.isFull
   }
 
@@ -283,15 +294,18 @@ export class HintSender {
         lastByShard.set(shard, last)
       }
 
-      for await (const { offset, ...record } of spool.unapplied(shard, last?.offset ?? 0)) {
+      for await (const { offset, ...record } of spool.unapplied(shard, last?.offset ?? beforeFirstOffset)) {
         // The publisher's previous record, if that went through the log instead of the spool
         const previousInLog = skippedBefore(record, lastByShard.get(shard))
         let announcements: HintedRecord[] = []
-        if (previousInLog !== null && behindLog.has(shard))
-          announcements = await this.#missingAnnouncements(node, { shard, ...previousInLog }, record)
-        else if (previousInLog !== null) {
-          after.push({ shard, ...previousInLog })
-          assumedCaughtUp.add(shard)
+        if (previousInLog !== null) {
+          const previous = { shard, ...previousInLog }
+          if (behindLog.has(shard)) {
+            announcements = await this.#missingAnnouncements(node, previous, record)
+          } else {
+            after.push(previous)
+            assumedCaughtUp.add(shard)
+          }
         }
 
         for (const hint of [...announcements, record]) {
@@ -313,8 +327,8 @@ export class HintSender {
    * @param previous the record before `record`, which went through the log.
    */
   async #missingAnnouncements(node: NodeId, previous: SpooledId, record: RecordId): Promise<HintedRecord[]> {
-    const lacking = await this.#request(node, missingRecordsRequest([previous]))
-    return lacking.length === 0 ? [] : this.#deps.hiveLog.writer(previous.shard).announcementsFor(record)
+    const lackingShards = await this.#request(node, missingRecordsRequest([previous]))
+    return lackingShards.length === 0 ? [] : this.#deps.hiveLog.writer(previous.shard).announcementsFor(record)
   }
 
   /**
@@ -325,11 +339,12 @@ export class HintSender {
     let { first, last } = this.#deps.spool.unappliedRange(shard)
     let resumePoint: Delivered | undefined
     while (last - first >= backlogRecordsMin) {
-      const middle = await this.#recordFrom(shard, Math.floor((first + last) / 2))
+      const middleOffset = Math.floor((first + last) / 2)
+      const middle = await this.#recordFrom(shard, middleOffset)
       if (middle === undefined) break
 
-      const lacking = await this.#request(node, missingRecordsRequest([middle]))
-      if (lacking.length > 0) last = Math.floor((first + last) / 2)
+      const lackingShards = await this.#request(node, missingRecordsRequest([middle]))
+      if (lackingShards.length > 0) last = middleOffset
       else {
         resumePoint = middle
         first = middle.offset
@@ -353,18 +368,18 @@ export class HintSender {
 }
 
 /**
- * Prepares the next request after a node has refused the hints of some shards. A refusal names no reason, so that is
- * inferred from what the batch has demanded.
+ * Prepares the next request after a node has refused the hints of some shards. A refusal names no reason, so the reason
+ * is inferred from the records that the request has required the node to have.
  * @returns whether a retry can succeed at once.
  */
 function noteRefusals(
-  refused: readonly ShardId[],
+  refusedShards: readonly ShardId[],
   { assumedCaughtUp }: HintBatch,
   delivered: Map<ShardId, Delivered>,
   { withoutReplica, behindLog }: Refusals,
 ): boolean {
   let mustRetry = false
-  for (const shard of refused) {
+  for (const shard of refusedShards) {
     if (assumedCaughtUp.has(shard)) {
       // The replica may lack the preceding record from the log. The next attempt checks that first
       behindLog.add(shard)
@@ -391,14 +406,14 @@ export async function addHints(
   { records, after = [] }: HintRequest,
 ): Promise<number[]> {
   const shards = [...new Set([...records, ...after].map(({ shard }) => shard))]
-  const isTaken = await Promise.all(
+  const areAccepted = await Promise.all(
     shards.map((shard) =>
       workers.requestOwner(shard, operations.addHints, {
         shard,
-        after: after.filter((one) => one.shard === shard),
-        records: records.flatMap((one) => (one.shard === shard ? [one.record] : [])),
+        after: after.filter((id) => id.shard === shard),
+        records: records.filter((hint) => hint.shard === shard).map(({ record }) => record),
       }),
     ),
   )
-  return shards.filter((_, i) => !isTaken[i])
+  return shards.filter((_, i) => !areAccepted[i])
 }

@@ -1,5 +1,6 @@
 // Saves the samples of spooled records that replicas refuse because the run that wrote them is superseded. Each run of
-// a node has an epoch, and a replica refuses a node's records once it has seen a newer epoch of that node.
+// a node has an epoch, and a replica refuses a node's records once it has seen a newer epoch of that node. The spool is
+// where this node's records wait on its disk while NATS is down.
 //
 // Six hours after a drained node was last heard of, the hive supersedes the node's last run with a made-up epoch
 // (departed-writers.ts). If the node starts after all, replicas refuse the records that this run has left in the spool.
@@ -50,29 +51,31 @@ export class RefusedRecords {
    * By shard: the superseding epoch of the last refusal. Further refusals with that epoch are ignored, because the
    * first one saves the records of all earlier runs.
    */
-  readonly #epochs = new Map<ShardId, number>()
-  #writing = Promise.resolve()
+  readonly #refusalEpochs = new Map<ShardId, number>()
+  /** The end of the queue of saves, which run one at a time. */
+  #lastSave = Promise.resolve()
   #isStopped = false
 
   constructor(deps: RefusedRecordsDependencies) {
     this.#deps = deps
-    this.#logKept()
+    this.#logWarnings()
   }
 
   /** To be called before the spool gets the ack of a record that a newer epoch of this node has superseded. */
   noteRefusal(shard: ShardId, epoch: number): void {
     const { membership, hiveLog, disk } = this.#deps
-    if (this.#epochs.get(shard) === epoch) return
-    this.#epochs.set(shard, epoch)
+    if (this.#refusalEpochs.get(shard) === epoch) return
+    this.#refusalEpochs.set(shard, epoch)
 
-    const isOfOwnRun = epoch === membership.previousEpoch || epoch === membership.epoch
-    if (isOfOwnRun && !disk.exists(this.#markerOf(shard))) return
+    const isEpochOfRealRun = epoch === membership.previousEpoch || epoch === membership.epoch
+    if (isEpochOfRealRun && !disk.exists(this.#markerPath(shard))) return
 
     const { first } = hiveLog.spool.unappliedRange(shard)
     // The spool keeps the records until they are saved
     const release = hiveLog.spool.holdRecords(shard)
-    this.#writing = this.#writing.then(async () => {
-      if (await this.#keepUntilDone(shard, first, epoch)) release()
+    this.#lastSave = this.#lastSave.then(async () => {
+      const isSaved = await this.#saveWithRetries(shard, first, epoch)
+      if (isSaved) release()
     })
   }
 
@@ -96,26 +99,27 @@ export class RefusedRecords {
   }
 
   /**
-   * A file that exists while refused samples of the shard have yet to be saved. It is needed after a restart, when the
-   * epochs no longer show that.
+   * The marker is a file that exists while refused samples of the shard have yet to be saved. After a restart, the
+   * epochs no longer show that a refusal loses samples, so only the marker does.
    */
-  #markerOf(shard: ShardId): string {
+  #markerPath(shard: ShardId): string {
     return `${this.#deps.dataDirectory}/promhive/refused-${shard}`
   }
 
-  #logKept(): void {
+  #logWarnings(): void {
     for (const warning of this.warnings()) this.#deps.logger.warn({}, warning)
   }
 
   /**
-   * Retries `#keep` until it succeeds. Returns false if this node stops first. The next run then resends the records,
+   * Retries `#save` until it succeeds. Returns false if this node stops first. The next run then resends the records,
    * and saves them when they are refused again.
    */
-  async #keepUntilDone(shard: ShardId, from: Offset, epoch: number): Promise<boolean> {
+  async #saveWithRetries(shard: ShardId, from: Offset, epoch: number): Promise<boolean> {
     const { clock, logger } = this.#deps
-    for (let loggedError: string | null = null; !this.#isStopped; await clock.sleep(retryEveryMs)) {
+    let loggedError: string | null = null
+    while (!this.#isStopped) {
       try {
-        await this.#keep(shard, from, epoch)
+        await this.#save(shard, from, epoch)
         return !this.#isStopped
       } catch (thrown) {
         const err = messageOf(thrown)
@@ -123,6 +127,7 @@ export class RefusedRecords {
           logger.error({ shard, err }, 'Cannot write refused samples as blocks: they stay in the spool')
         loggedError = err
       }
+      await clock.sleep(retryEveryMs)
     }
     return false
   }
@@ -130,23 +135,23 @@ export class RefusedRecords {
   /**
    * Writes the samples of the spooled records from the offset `from` on as blocks, unless this refusal loses nothing.
    */
-  async #keep(shard: ShardId, from: Offset, epoch: number): Promise<void> {
+  async #save(shard: ShardId, from: Offset, epoch: number): Promise<void> {
     const { membership, fenced, disk } = this.#deps
-    const marker = this.#markerOf(shard)
+    const marker = this.#markerPath(shard)
     if (!disk.exists(marker)) {
       if (!(await this.#mayBeMadeUpEpoch(epoch))) return
       replaceFile(disk, marker, new Uint8Array(0))
     }
 
-    let blocks = 0
+    let blockCount = 0
     for await (const batch of this.#batches(shard, from)) {
       if (this.#isStopped) return
-      blocks += await this.#writeBlock(shard, batch)
+      blockCount += await this.#writeBlock(shard, batch)
     }
-    if (blocks > 0) this.#logKept()
+    if (blockCount > 0) this.#logWarnings()
 
-    // If this process is fenced, because it is superseded itself, its own records are refused too, and are safe only
-    // once fenced-exit.ts has resent them
+    // `fence` is set if this process is superseded itself. Its own records are then refused too, so the marker must
+    // stay until fenced-exit.ts has resent them
     if (membership.fence === null) disk.remove(marker)
     else fenced.then(() => disk.remove(marker)).catch(() => {})
   }
@@ -168,9 +173,14 @@ export class RefusedRecords {
     let batch: HintedRecord[] = []
     let batchBytes = 0
     for await (const { publisher, sequence, bytes } of hiveLog.spool.read(shard, from)) {
-      if (publisher === appender.publisher) break
+      // A publisher id names one run of a node
+      const isOfThisRun = publisher === appender.publisher
+      if (isOfThisRun) break
+
       const record = { publisher, sequence, bytes }
-      if (batch.length > 0 && (batchBytes >= batchBytesMax || !follows(record, batch.at(-1)!))) {
+      const previous = batch.at(-1)
+      const isBatchFull = batchBytes >= batchBytesMax
+      if (previous !== undefined && (isBatchFull || !follows(record, previous))) {
         yield batch
         batch = []
         batchBytes = 0
@@ -187,21 +197,23 @@ export class RefusedRecords {
     const first = batch[0]!
     // Records name their series by refs, so the announcements of their labels go first
     const records = [...hiveLog.writer(shard).announcementsFor(first), ...batch]
-    const unfinished = `${this.#directory}.tmp`
-    disk.remove(unfinished)
-    const request = { shard, records, directory: unfinished, ignoresReplica: true }
+
+    const temporaryDirectory = `${this.#directory}.tmp`
+    disk.remove(temporaryDirectory)
+    const request = { shard, records, directory: temporaryDirectory, ignoresReplica: true }
     await workers.request(foreignBlocksWorker, operations.sealRecords, request)
 
-    const names = blockNames(disk, unfinished)
+    const names = blockNames(disk, temporaryDirectory)
     makeDurableDirectory(disk, this.#directory)
     for (const name of names) {
       // The same records give the same name, so a second attempt adds no duplicate
       const salt = `${shard} ${first.publisher} ${first.sequence}`
-      const ulid = makeBlockForeign(disk, unfinished, name, salt)
-      if (!disk.exists(`${this.#directory}/${ulid}`)) disk.rename(`${unfinished}/${ulid}`, `${this.#directory}/${ulid}`)
+      const ulid = makeBlockForeign(disk, temporaryDirectory, name, salt)
+      const destination = `${this.#directory}/${ulid}`
+      if (!disk.exists(destination)) disk.rename(`${temporaryDirectory}/${ulid}`, destination)
     }
     disk.syncDirectory(this.#directory)
-    disk.remove(unfinished)
+    disk.remove(temporaryDirectory)
     return names.length
   }
 }
@@ -211,6 +223,7 @@ export class RefusedRecords {
  * announced series, so the next block must begin with the announcements again.
  */
 function follows(record: HintedRecord, previous: HintedRecord): boolean {
+  // A record and its spooled copy have the same sequence of the appender, hence the step 0
   const step = appenderSequenceOf(record.sequence) - appenderSequenceOf(previous.sequence)
   return record.publisher === previous.publisher && (step === 0 || step === 1)
 }

@@ -32,7 +32,7 @@ const idleShare = 0.25
 
 export class SpoolPace {
   readonly #deps: SpoolPaceDependencies
-  /** A pause is due when only this many records are unsent; null until NATS accepts a record. */
+  /** The next pause begins when only this many records are unsent; null until NATS accepts a record. */
   #pauseAtUnsent: number | null = null
   /** `lastAcked` when the previous pause began. */
   #ackedAtPause: Offset | null = null
@@ -47,8 +47,8 @@ export class SpoolPace {
   }
 
   /**
-   * Returns whether a pause is due, which depends on how far the spool has shrunk. Counting sent records instead could
-   * slow sending below the rate of new records.
+   * Called after each sent record. Returns whether sending should pause now, which depends on how far the spool has
+   * shrunk. Counting sent records instead could slow sending below the rate of new records.
    * @param unsent the number of records that remain after the one that was just sent.
    */
   noteSent(unsent: number): boolean {
@@ -61,33 +61,38 @@ export class SpoolPace {
   }
 
   /**
-   * @param offset of the last sent record in the shared log. Later records do not count, because other writers may
-   * never pause.
+   * Waits until the replicas have caught up, and then rests briefly.
+   * @param lastSentOffset the offset of the last sent record in the shared log. The replicas need not apply later
+   * records, because other writers may never pause.
    */
-  async pause(offset: Offset): Promise<void> {
+  async pause(lastSentOffset: Offset): Promise<void> {
     const { clock, lastAcked, awaitsAck, isStopped } = this.#deps
     const startMs = clock.monotonicMs()
+    const elapsedMs = (): number => clock.monotonicMs() - startMs
     const ackedAtStart = lastAcked()
-    while (this.#mustWait(offset, clock.monotonicMs() - startMs) && !isStopped()) await clock.sleep(busyPollMs)
+    while (this.#mustWait(lastSentOffset, elapsedMs()) && !isStopped()) await clock.sleep(busyPollMs)
     this.#ackedAtPause = ackedAtStart
 
-    const waitedMs = clock.monotonicMs() - startMs
+    const waitedMs = elapsedMs()
     const haveCaughtUp = !awaitsAck() && waitedMs < applyMsMax
     if (haveCaughtUp) await clock.sleep(waitedMs * idleShare)
   }
 
-  #mustWait(offset: Offset, waitedMs: number): boolean {
+  #mustWait(lastSentOffset: Offset, waitedMs: number): boolean {
     const { lastAcked, awaitsAck, appliedHere } = this.#deps
     // If no ack has come since the previous pause began, perhaps no replica is running, so wait only briefly.
-    const ackMsMax = lastAcked() === this.#ackedAtPause ? replyMs : applyMsMax
+    const areAcksStalled = lastAcked() === this.#ackedAtPause
+    const ackMsMax = areAcksStalled ? replyMs : applyMsMax
     if (awaitsAck() && waitedMs < ackMsMax) return true
 
-    // This node's replica may be the only one that has got all spooled records directly from the spool, so it must keep
-    // up to serve queries. If it is already far behind, as after a partition, queries do not read it.
-    const applied = appliedHere()
-    if (applied === null) return false
+    // Also wait for this node's replica. It may be the only one that has got all spooled records directly from the
+    // spool, so queries depend on it.
+    const locallyApplied = appliedHere()
+    if (locallyApplied === null) return false
 
-    const recordsBehind = offset - applied
-    return recordsBehind > 0 && recordsBehind <= farBehindRecords && waitedMs < applyMsMax
+    const recordsBehind = lastSentOffset - locallyApplied
+    // Queries do not read a replica that is far behind, as after a partition, so it is not worth waiting for
+    if (recordsBehind > farBehindRecords) return false
+    return recordsBehind > 0 && waitedMs < applyMsMax
   }
 }

@@ -8,7 +8,7 @@
 //
 //   removed (up to `trimmed`) │ applied (up to `applied`) │ accepted by NATS (up to `sent`) │ still to be sent
 //
-// A record counts as applied once its ack has arrived.
+// A record counts as applied once its ack has arrived. Its id is its publisher (one run of a node) and its sequence.
 import { messageOf } from '../../core/base/errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import type { Clock } from '../../core/ports/clock.ts'
@@ -57,7 +57,7 @@ type ShardPosition = {
   applied: Offset
   /** Spool offset of the last record that was removed. */
   trimmed: Offset
-  /** While there are holds, no record is removed (see `holdRecords`). */
+  /** The number of calls of `holdRecords` that have not been released. While there are any, no record is removed. */
   holds: number
   /**
    * Number of records that `append` is still writing to disk and that NATS has not accepted. Newer records must not
@@ -75,7 +75,7 @@ type ShardPosition = {
   /** The last record for which `append` or `appendCopy` has succeeded. After a start, the last record on disk. */
   newest: Readonly<{ id: RecordId; offset: Offset }> | null
   /** Resolves when `newest` includes the records of earlier runs. */
-  readonly isLoaded: Promise<void>
+  readonly loaded: Promise<void>
   /** Pauses the sending of a backlog, so that replicas keep up. */
   readonly pace: SpoolPace
 }
@@ -83,7 +83,9 @@ type ShardPosition = {
 /** A shard's last spooled record. Never rejects: an unreadable record is reported when it is sent. */
 async function lastRecord(log: Log, shard: ShardId): Promise<ShardPosition['newest']> {
   try {
-    for await (const { publisher, sequence, offset } of log.read(shard, Math.max(log.first(shard), log.end(shard))))
+    // In an empty log, `end` is below `first`
+    const lastOffset = Math.max(log.first(shard), log.end(shard))
+    for await (const { publisher, sequence, offset } of log.read(shard, lastOffset))
       return { id: { publisher, sequence }, offset }
   } catch {
     return null
@@ -91,7 +93,10 @@ async function lastRecord(log: Log, shard: ShardId): Promise<ShardPosition['newe
   return null
 }
 
-/** Appends may end out of order: one waits for a slow replica in `show`, and the next one no longer does. */
+/**
+ * Updates `newest`, unless it is already a later record. Appends may end out of order, because one may wait for a slow
+ * replica in `show` while the next one does not.
+ */
 function noteNewest(position: ShardPosition, { publisher, sequence }: RecordId, offset: Offset): void {
   if (offset > (position.newest?.offset ?? -Infinity)) position.newest = { id: { publisher, sequence }, offset }
 }
@@ -108,7 +113,7 @@ export class Spool {
   readonly #positions: ShardPosition[] = []
   /** The shards for which `#sendAll` is running. */
   readonly #sendingShards = new Set<number>()
-  /** Why the last attempt to send failed. */
+  /** Why the last attempt to send failed, for the warning; '' if none has. */
   #lastFailure = ''
   #hasWarned = false
   #isWarningScheduled = false
@@ -119,33 +124,34 @@ export class Spool {
     for (let shard = 0; shard < deps.shards; shard++) this.#positionOf(shard)
   }
 
-  /**
-   * A shard's position, created on first use because splits add shards. Creating a position starts sending what an
-   * earlier run left on disk.
-   */
+  /** A shard's position. The shard is opened on first use, because splits add shards. */
   #positionOf(shard: ShardId): ShardPosition {
-    const { log } = this.#deps
-    for (let next = this.#positions.length; next <= shard; next++) {
-      const before = log.first(next) - 1
-      const isLoaded = lastRecord(log, next).then((last) => {
-        if (last !== null) noteNewest(this.#positionOf(next), last.id, last.offset)
-      })
-      this.#positions.push({
-        sent: before,
-        applied: before,
-        trimmed: before,
-        holds: 0,
-        writesInProgress: 0,
-        awaitingAck: [],
-        ackedSharedOffset: 0,
-        pace: this.#newPace(next),
-        generation: 0,
-        newest: null,
-        isLoaded,
-      })
-      if (this.#hasUnsent(next)) this.#startSending(next)
-    }
+    for (let next = this.#positions.length; next <= shard; next++) this.#openShard(next)
     return this.#positions[shard]!
+  }
+
+  /** Adds the position of the next shard, and starts sending the records that an earlier run has left on disk. */
+  #openShard(shard: ShardId): void {
+    const { log } = this.#deps
+    const beforeFirstRecord = log.first(shard) - 1
+    const loaded = lastRecord(log, shard).then((last) => {
+      if (last !== null) noteNewest(this.#positionOf(shard), last.id, last.offset)
+    })
+
+    this.#positions.push({
+      sent: beforeFirstRecord,
+      applied: beforeFirstRecord,
+      trimmed: beforeFirstRecord,
+      holds: 0,
+      writesInProgress: 0,
+      awaitingAck: [],
+      ackedSharedOffset: 0,
+      pace: this.#newPace(shard),
+      generation: 0,
+      newest: null,
+      loaded,
+    })
+    if (this.#hasUnsent(shard)) this.#startSending(shard)
   }
 
   /**
@@ -211,7 +217,8 @@ export class Spool {
     if (!isInNats) position.writesInProgress--
     if (outcome.kind !== 'ok') return outcome
 
-    // A record that NATS already has need not be sent, if it directly follows the sent records of the same log.
+    // A record that NATS already has need not be sent, if it directly follows the sent records, and sending has not
+    // started over meanwhile.
     const followsSent = position.generation === generation && position.sent === outcome.offset - 1
     if (isInNats && followsSent) {
       this.#noteAccepted(shard, outcome.offset, sharedOffset)
@@ -255,12 +262,13 @@ export class Spool {
   }
 
   async whenLoaded(): Promise<void> {
-    await Promise.all(this.#positions.map(({ isLoaded }) => isLoaded))
+    await Promise.all(this.#positions.map(({ loaded }) => loaded))
   }
 
   /** The spooled records that no replica has applied, limited to those after the spool offset `after`. */
   unapplied(shard: ShardId, after: number): AsyncIterable<LogRecord> {
-    return this.#deps.log.read(shard, Math.max(after, this.#positionOf(shard).applied) + 1)
+    const firstOffset = Math.max(after, this.#positionOf(shard).applied) + 1
+    return this.#deps.log.read(shard, firstOffset)
   }
 
   /** The records from a spool offset on, including applied ones that have not been removed. */
@@ -292,19 +300,21 @@ export class Spool {
     this.ack(shard, position.ackedSharedOffset)
   }
 
-  /** Handles an ack up to `offset` of the shared log, and trims the spool accordingly after `recentMs`. */
+  /** Handles an ack of all records up to `offset` of the shared log. */
   ack(shard: ShardId, offset: Offset): void {
     const position = this.#positionOf(shard)
     const { awaitingAck } = position
     position.ackedSharedOffset = Math.max(position.ackedSharedOffset, offset)
     if (awaitingAck.length === 0 || awaitingAck[0]!.sharedOffset > offset) return
 
-    const firstUnacked = awaitingAck.findIndex((one) => one.sharedOffset > offset)
-    const acked = awaitingAck.splice(0, firstUnacked < 0 ? awaitingAck.length : firstUnacked)
+    const firstUnacked = awaitingAck.findIndex(({ sharedOffset }) => sharedOffset > offset)
+    const ackedCount = firstUnacked < 0 ? awaitingAck.length : firstUnacked
+    const acked = awaitingAck.splice(0, ackedCount)
     position.applied = acked.at(-1)!.spoolOffset
     this.#trimLater(shard)
   }
 
+  /** Removes the applied records after `recentMs`, by when even a slow replica has written them to its disk. */
   #trimLater(shard: ShardId): void {
     const position = this.#positionOf(shard)
     const { applied, generation } = position

@@ -1,11 +1,12 @@
-// Stores on disk the announcements that spooled records, which wait on this node's disk for NATS, depend on. A record
-// names its series by refs, whose labels earlier records have announced. If NATS loses those earlier records, a replica
-// may not know the refs. A running writer announces them again from memory (OpenSeries), but the spool outlives a
-// restart, and then only this file has the labels.
+// Stores the labels of the series in spooled records, which wait on this node's disk for NATS.
+//
+// A record names its series by numbers (refs), whose labels earlier records have announced. If NATS loses those earlier
+// records, a replica may not know the refs. A running writer announces them again from memory (OpenSeries), but the
+// spool outlives a restart, so the announcements must be on disk too.
 //
 // When a process first spools a record for a shard, it stores all its announcements for that shard, and with later
-// records only the new announcements. Announcements are stored as entries of OpenSeries, each with the series that one
-// record announced and released, in a log of their own: ‹data›/promhive/announced/
+// records only the new announcements. They are stored in a log of their own, ‹data›/promhive/announced/, as entries of
+// OpenSeries. Each entry has the series that one record announced and released. A publisher is one run of this node.
 import { decodePeerMessage, encodePeerMessage } from '../../../protocols/bus/peer-message.ts'
 import type { Log } from '../../../cluster/ports.ts'
 import { messageOf } from '../../core/base/errors.ts'
@@ -16,12 +17,12 @@ import { OpenSeries, type OpenSeriesEntry } from '../../storage/shards/main/open
 export class SpooledSeries {
   readonly #log: Log
   /** By shard and publisher: the series that earlier runs of this node have announced. */
-  readonly #earlier: Map<number, OpenSeries>[] = []
+  readonly #seriesOfEarlierRuns: Map<number, OpenSeries>[] = []
   /**
    * By shard: each entry's pending write, or 'stored' afterwards. Finished promises are not kept, because an outage of
    * days collects too many to await each one again.
    */
-  readonly #saved: WeakMap<OpenSeriesEntry, Promise<void> | 'stored'>[] = []
+  readonly #writeStates: WeakMap<OpenSeriesEntry, Promise<void> | 'stored'>[] = []
 
   constructor(log: Log) {
     this.#log = log
@@ -32,8 +33,10 @@ export class SpooledSeries {
     for (const shard of shards) {
       const entries: (OpenSeriesEntry & Readonly<{ publisher: number }>)[] = []
       try {
-        for await (const { publisher, bytes } of this.#log.read(shard, this.#log.first(shard)))
-          entries.push({ ...(decodePeerMessage(bytes.slice()) as OpenSeriesEntry), publisher })
+        for await (const { publisher, bytes } of this.#log.read(shard, this.#log.first(shard))) {
+          const entry = decodePeerMessage(bytes.slice()) as OpenSeriesEntry
+          entries.push({ ...entry, publisher })
+        }
       } catch (thrown) {
         logger.warn(
           { shard, err: messageOf(thrown) },
@@ -42,7 +45,8 @@ export class SpooledSeries {
         continue
       }
 
-      const byPublisher = (this.#earlier[shard] = new Map<number, OpenSeries>())
+      const byPublisher = new Map<number, OpenSeries>()
+      this.#seriesOfEarlierRuns[shard] = byPublisher
       // Sort by sequence, because an entry whose first write failed is stored after newer entries.
       for (const entry of entries.sort((a, b) => a.sequence - b.sequence)) {
         if (!byPublisher.has(entry.publisher)) byPublisher.set(entry.publisher, new OpenSeries())
@@ -55,7 +59,7 @@ export class SpooledSeries {
    * The series that an earlier run of this node, `publisher`, has announced to a shard; undefined if none were loaded.
    */
   earlier(shard: ShardId, publisher: number): OpenSeries | undefined {
-    return this.#earlier[shard]?.get(publisher)
+    return this.#seriesOfEarlierRuns[shard]?.get(publisher)
   }
 
   /**
@@ -63,9 +67,9 @@ export class SpooledSeries {
    * the writes have failed.
    */
   async inherit(parent: ShardId, child: ShardId): Promise<void> {
-    for (const [publisher, series] of this.#earlier[parent] ?? []) {
-      this.#earlier[child] ??= new Map()
-      this.#earlier[child].set(publisher, series)
+    for (const [publisher, series] of this.#seriesOfEarlierRuns[parent] ?? []) {
+      this.#seriesOfEarlierRuns[child] ??= new Map()
+      this.#seriesOfEarlierRuns[child].set(publisher, series)
       // The child's spool is about to get the parent's records, so no stored entry may be removed.
       const isSpoolEmpty = false
       await this.save(child, publisher, series, isSpoolEmpty)
@@ -81,28 +85,29 @@ export class SpooledSeries {
     const log = this.#log
     // If even the first entry is not stored, the process has restarted or `OpenSeries.tidy` has merged the entries. The
     // stored entries are then obsolete, and are removed if no spooled record needs them.
-    const areStoredObsolete = entries.length > 0 && this.#saved[shard]?.has(entries[0]!) !== true
+    const [firstEntry] = entries
+    const areStoredObsolete = firstEntry !== undefined && !this.#writeStates[shard]?.has(firstEntry)
     if (isSpoolEmpty && areStoredObsolete) {
-      this.#saved[shard] = new WeakMap()
-      this.#earlier[shard]?.clear()
+      this.#writeStates[shard] = new WeakMap()
+      this.#seriesOfEarlierRuns[shard]?.clear()
       // If this fails, the old entries only take space.
       log.trim(shard, log.end(shard) + 1).catch(() => {})
     }
 
-    const saved = (this.#saved[shard] ??= new WeakMap())
+    this.#writeStates[shard] ??= new WeakMap()
+    const writeStates = this.#writeStates[shard]
     const write = async (entry: OpenSeriesEntry): Promise<void> => {
-      const { kind } = await log.append(shard, new Uint8Array(encodePeerMessage(entry)), {
-        publisher,
-        sequence: entry.sequence,
-      })
-      if (kind === 'ok' || kind === 'tooBig') saved.set(entry, 'stored')
-      else saved.delete(entry)
+      const bytes = new Uint8Array(encodePeerMessage(entry))
+      const { kind } = await log.append(shard, bytes, { publisher, sequence: entry.sequence })
+      const shouldRetry = kind !== 'ok' && kind !== 'tooBig'
+      if (shouldRetry) writeStates.delete(entry)
+      else writeStates.set(entry, 'stored')
     }
 
     const writes: Promise<void>[] = []
     for (const entry of entries) {
-      if (!saved.has(entry)) saved.set(entry, write(entry))
-      const writing = saved.get(entry)!
+      if (!writeStates.has(entry)) writeStates.set(entry, write(entry))
+      const writing = writeStates.get(entry)!
       if (writing !== 'stored') writes.push(writing)
     }
     await Promise.all(writes)

@@ -4,7 +4,7 @@
 // are still building one. The API calls replicas "copies". A hive is settled when nothing remains to be moved or
 // repaired.
 //
-// A node is apart (`isApart`, `cutOff`) while it is partitioned, or while the logs on NATS do not respond.
+// A node is cut off while it is partitioned, or while the logs on NATS do not respond.
 import { diskSpaceOf, plannedRows } from '../../../actors/membership/membership.ts'
 import type { NodeMembership } from '../../../actors/membership/node-membership.ts'
 import { isNatsMoving } from '../../../actors/membership/retired-logs.ts'
@@ -13,7 +13,7 @@ import { capacityBytes, usedBytes, type DiskSpace } from '../../../cluster/place
 import type { LocalTargetHome } from '../../../cluster/placement/local-target-homes.ts'
 import { shardsWithoutRoom } from '../../../cluster/placement/plan-shards.ts'
 import { wantedShards } from '../../../cluster/placement/plan-splits.ts'
-import type { ClusterTable } from '../../../protocols/bus/cluster-table.ts'
+import type { ClusterTable, TableRow } from '../../../protocols/bus/cluster-table.ts'
 import type { ClusterNodeStatus, ClusterStatus, ReceiverStatus } from '../../../protocols/http/cluster-responses.ts'
 import { currentNodes } from '../../../protocols/http/node-states.ts'
 import { withoutCredentials } from '../../core/model/net/url.ts'
@@ -35,13 +35,14 @@ export function clusterStatus(
   membership: NodeMembership,
   details: NodeDetails | undefined,
 ): Omit<ClusterStatus, 'recordsKept' | 'natsFull' | 'warnings'> {
-  const { table, isApart, localTargets } = membership
+  const { table, isApart: isCutOff, localTargets } = membership
   const names = new Map(table.nodes.map(({ number, name }) => [number, name]))
-  const named = (numbers: readonly number[]): string[] => numbers.map((number) => names.get(number) ?? String(number))
+  const namesOf = (numbers: readonly number[]): string[] => numbers.map((number) => names.get(number) ?? String(number))
   const space = diskSpaceOf(membership)
   const underWay = [...stepsLeft(membership, space), ...(details?.unsettled() ?? [])]
   // Each node's share of the targets and rule groups, from 0 to 1
-  const work = membership.workShares()
+  const workShares = membership.workShares()
+
   const setupStatus = (node: number): Pick<ClusterNodeStatus, 'missingReceivers' | 'soleTargets'> & ReceiverStatus => {
     const missingReceivers = details?.missingReceiversOf?.(node) ?? []
     const soleTargets = details?.soleTargetsOf?.(node) ?? 0
@@ -56,8 +57,9 @@ export function clusterStatus(
     hive,
     node: names.get(membership.number) ?? '',
     revision: table.revision,
-    cutOff: isApart,
+    cutOff: isCutOff,
     copies: table.copies,
+    // The records that are lost for good
     gone: goneStatus(table),
     nodes: table.nodes.map(({ number, ...node }) => ({
       ...node,
@@ -69,45 +71,54 @@ export function clusterStatus(
       silentSeconds: Math.round(membership.sinceHeartbeatMs(number) / 1000),
       shards: table.rows.filter(({ ready }) => ready.includes(number)).length,
       copying: table.rows.filter(({ learning }) => learning.includes(number)).length,
-      workPercent: Math.round(100 * (work.get(number) ?? 0)),
+      workPercent: Math.round(100 * (workShares.get(number) ?? 0)),
       configuration: membership.configurationOf(number) ?? '',
       ...setupStatus(number),
       ...localTargetStatus(localTargets, number),
       ...diskStatus(membership, number, space),
     })),
-    shards: table.rows.map(({ ready, learning }) => ({ ready: named(ready), copying: named(learning) })),
+    shards: table.rows.map(({ ready, learning }) => ({ ready: namesOf(ready), copying: namesOf(learning) })),
     shardsWanted: wantedShards(table),
     settled: underWay.length === 0,
     underWay,
   }
 }
 
-/** The targets at loopback addresses that belong to this node's machine. */
+/**
+ * The targets at loopback addresses that belong to a node's machine.
+ * @param homes all such targets, each with the `members` that run on its machine.
+ */
 function localTargetStatus(homes: readonly LocalTargetHome[], node: number): Pick<ClusterNodeStatus, 'localTargets'> {
-  const own = homes.filter(({ members }) => members.includes(node))
-  return own.length === 0 ? {} : { localTargets: own.map(({ members: _, ...target }) => target) }
+  const onMachine = homes.filter(({ members }) => members.includes(node))
+  if (onMachine.length === 0) return {}
+  return { localTargets: onMachine.map(({ members: _, ...target }) => target) }
 }
 
 function diskStatus(membership: NodeMembership, node: number, space: DiskSpace): Pick<ClusterNodeStatus, 'disk'> {
   const report = membership.diskOf(node)
+  if (report === undefined) return {}
   // Without a size or a limit, there is no capacity to show
-  if (report === undefined || (report.isSizeUnknown && report.limitBytes === 0)) return {}
+  const hasLimit = report.limitBytes !== 0
+  if (report.isSizeUnknown && !hasLimit) return {}
+
   const used = usedBytes(report)
-  // A node has room if one of the shards that it lacks would fit. If it has all shards, its current data must fit
-  const otherSizes = membership.table.rows.flatMap(({ ready }, shard) =>
+  const missingShardSizes = membership.table.rows.flatMap(({ ready }, shard) =>
     ready.includes(node) ? [] : [space.sizeOf(node, shard)],
   )
-  const hasRoom =
-    otherSizes.length === 0 ? space.fits(node, used) : otherSizes.some((bytes) => space.fits(node, used + bytes))
+  // A node has room if one of the shards that it lacks would fit. If it has all shards, its current data must fit
+  const hasAllShards = missingShardSizes.length === 0
+  const hasRoom = hasAllShards
+    ? space.fits(node, used)
+    : missingShardSizes.some((bytes) => space.fits(node, used + bytes))
   return { disk: { usedBytes: used, capacityBytes: capacityBytes(report), hasRoom } }
 }
 
 /** Descriptions of what remains to be done until the hive is settled. */
 function stepsLeft(membership: NodeMembership, space: DiskSpace): string[] {
   const { table } = membership
-  const counted = (count: number, one: string, more: string): string[] =>
-    count === 0 ? [] : [`${count} ${count === 1 ? one : more}`]
-  const copying = table.rows.reduce((sum, { learning }) => sum + learning.length, 0)
+  const copyingCount = table.rows.reduce((sum, { learning }) => sum + learning.length, 0)
+  // `verified` is set while the remaining replicas are checked before one is dropped
+  const verifyingCount = table.rows.filter(({ verified }) => verified !== undefined).length
   const underReplicated = underReplicatedShards(membership)
   const leaving = table.nodes.filter(({ state }) => state === 'draining')
   // After `lostMs` without a heartbeat, the hive replaces a node's replicas
@@ -118,22 +129,26 @@ function stepsLeft(membership: NodeMembership, space: DiskSpace): string[] {
 
   const steps = [
     ...wrongClocks.map(({ name }) => `the clock of ${name} is wrong`),
+    // `fence` is set once this process may no longer act as a member
     ...(membership.fence === null ? [] : [`this process takes no more writes: ${membership.fence.why}`]),
     ...missingTableSteps(membership),
-    ...counted(copying, 'copy is being made', 'copies are being made'),
-    ...counted(
-      // `verified` is set while the remaining replicas are checked before one is dropped
-      table.rows.filter(({ verified }) => verified !== undefined).length,
+    ...countedStep(copyingCount, 'copy is being made', 'copies are being made'),
+    ...countedStep(
+      verifyingCount,
       'shard is verified before a copy is dropped',
       'shards are verified before copies are dropped',
     ),
-    ...counted(
+    ...countedStep(
       unavailableShards(membership),
       'shard has no whole copy on a living node',
       'shards have no whole copy on a living node',
     ),
-    ...counted(underReplicated, 'shard has fewer copies than it should', 'shards have fewer copies than they should'),
-    ...counted(
+    ...countedStep(
+      underReplicated,
+      'shard has fewer copies than it should',
+      'shards have fewer copies than they should',
+    ),
+    ...countedStep(
       shardsWithoutRoom(table, isNotLost, space).length,
       'copy waits for disk space',
       'copies wait for disk space',
@@ -149,33 +164,40 @@ function stepsLeft(membership: NodeMembership, space: DiskSpace): string[] {
   return steps.length > 0 || isAsPlanned ? steps : ['shards are about to move']
 }
 
-/**
- * While NATS lacks the hive's table, `here` lists the members whose heartbeats still arrive. Otherwise it is undefined.
- */
+/** One step, such as "2 copies are being made"; no step if the count is 0. */
+function countedStep(count: number, singular: string, plural: string): string[] {
+  if (count === 0) return []
+  return [`${count} ${count === 1 ? singular : plural}`]
+}
+
+/** One step while the NATS servers lack the hive's table; otherwise no step. */
 function missingTableSteps(membership: NodeMembership): string[] {
-  const { table, here } = membership
-  if (here === undefined) return []
+  // `here` is set only while the table is missing. It lists the nodes whose heartbeats still arrive
+  const { table, here: connectedNodes } = membership
+  if (connectedNodes === undefined) return []
   if (isNatsMoving(membership)) return ['the table is moving to the new NATS servers']
 
   // A drained node sends heartbeats until it is stopped, but is not counted
   const members = currentNodes(table)
-  const connected = members.filter(({ number }) => here.includes(number))
+  const connected = members.filter(({ number }) => connectedNodes.includes(number))
   return [
     `the NATS servers of this node do not have the table: ${connected.length} of ${members.length} nodes are there`,
   ]
 }
 
-/** Replicas on unresponsive nodes are not counted, because they may be lost. */
+/** The number of shards with too few replicas. Those on unresponsive nodes do not count, because they may be lost. */
 export function underReplicatedShards(membership: NodeMembership): number {
   const { table } = membership
-  return table.rows.filter(
-    ({ ready }) => ready.filter((node) => membership.isAlive(node)).length < wantedReplicas(table),
-  ).length
+  return table.rows.filter((row) => countLiveReplicas(membership, row) < wantedReplicas(table)).length
 }
 
-/** The number of shards without an in-sync replica on a live node: answers lack their older samples, or all. */
+/** The number of shards without an in-sync replica on a live node. Queries lack some or all of their samples. */
 export function unavailableShards(membership: NodeMembership): number {
-  return membership.table.rows.filter(({ ready }) => !ready.some((node) => membership.isAlive(node))).length
+  return membership.table.rows.filter((row) => countLiveReplicas(membership, row) === 0).length
+}
+
+function countLiveReplicas(membership: NodeMembership, { ready }: TableRow): number {
+  return ready.filter((node) => membership.isAlive(node)).length
 }
 
 /** The number of replicas per shard, limited by the number of nodes. */

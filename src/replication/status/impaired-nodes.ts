@@ -12,8 +12,15 @@ export function nodeWarnings(membership: NodeMembership, nodes: readonly Cluster
     ...slowNodes(membership).map(slowNodeText),
     ...live.filter(({ number }) => membership.fullNodes.has(number)).map(fullNodeText),
     ...live.filter(({ number }) => membership.backloggedNodes.has(number)).map(backloggedNodeText),
-    ...nodes.flatMap(({ name, scrapes }) => (scrapes === undefined ? [] : scrapeTexts[scrapes](name))),
+    ...nodes.flatMap(scrapeWarnings),
   ]
+}
+
+/** `scrapes` is set only while the node's scrapes fail. */
+function scrapeWarnings({ name, scrapes }: ClusterNodeStatus): string[] {
+  if (scrapes === undefined) return []
+  const describe = scrapeTexts[scrapes]
+  return [describe(name)]
 }
 
 /** The warnings for a node whose scrapes fail, by whether other nodes have taken over its targets. */
@@ -32,6 +39,7 @@ function backloggedNodeText({ name }: Readonly<{ name: string }>): string {
   return `The node ${name} is sending a large spool: it offers its work to others until a current replica has those samples`
 }
 
+/** `part` says what is slow, such as the node's disk. */
 type SlowNode = Readonly<{ name: string; part: SlowPart }>
 
 export function slowNodes(membership: NodeMembership): SlowNode[] {

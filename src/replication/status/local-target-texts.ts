@@ -4,13 +4,14 @@ import type { LocalTargetStatus } from '../../../protocols/http/cluster-response
 import { shellWord } from '../../core/base/escapes.ts'
 import { quote } from '../../core/model/labels.ts'
 
+/** A warning names this many targets, and only counts the others. */
 const namedMax = 10
 
 /** For example: `localhost:9090 of job "prometheus"`. */
 export function describeTargets(targets: readonly LocalTargetStatus[]): string {
   const names = [...new Set(targets.map(({ instance, job }) => `${instance} of job ${quote(job)}`))]
-  const rest = names.length > namedMax ? ` and ${names.length - namedMax} more` : ''
-  return names.slice(0, namedMax).join(', ') + rest
+  const omittedText = names.length > namedMax ? ` and ${names.length - namedMax} more` : ''
+  return names.slice(0, namedMax).join(', ') + omittedText
 }
 
 /** Lists all instances, so that the command can be copied into a shell. */

@@ -2,6 +2,7 @@
 // NATS does not accept them.
 import type { Membership } from '../../../actors/membership/membership.ts'
 import { owedUntilMs } from '../../../cluster/placement/later-logs.ts'
+import type { TableRow } from '../../../protocols/bus/cluster-table.ts'
 import { singleMetric, type MetricFamily } from '../../core/base/metrics.ts'
 import type { StorageWorkers } from '../../storage/shards/main/workers.ts'
 import type { ShardReplicas } from '../replicas/shard-replicas.ts'
@@ -22,14 +23,16 @@ export function unsettledLogs(
   replicas: ShardReplicas,
 ): string[] {
   const { rows } = membership.table
-  // Some nodes have samples of these shards' lost logs, and have yet to write them to the new logs. Each shard is
-  // counted only by its first in-sync replica's node
-  const shardsLackingSamples = rows.filter(
-    ({ ready }, shard) => ready[0] === membership.number && owedUntilMs(membership, shard) > -Infinity,
-  ).length
+
+  // After NATS has lost a log, nodes owe the new log those samples that only they have. -Infinity means none are owed
+  const areSamplesOwed = (shard: number): boolean => owedUntilMs(membership, shard) > -Infinity
+  // So that each shard is reported once, only the node of its first in-sync replica counts it
+  const isReportedByThisNode = ({ ready: inSyncNodes }: TableRow): boolean => inSyncNodes[0] === membership.number
+  const shardsLackingSamples = rows.filter((row, shard) => isReportedByThisNode(row) && areSamplesOwed(shard)).length
+
   // A replica follows no log while it waits for a new one, which is normal during a split
   const withoutLog = [...rows.keys()].filter((shard) => !workers.isFollowing(shard) && !replicas.isSplitting(shard))
-  // The replica is still in a log that a planned move of NATS has left behind
+  // Whether the replica's position is still in a retired log, one on the servers that NATS is moving away from
   const isMoving = (shard: number): boolean => {
     const retiredLog = membership.retiredLogs?.[shard]
     return retiredLog !== undefined && workers.positionOf(shard)?.log === retiredLog
@@ -39,17 +42,15 @@ export function unsettledLogs(
   const { outdated } = replicas
   const recordsSpooled = hiveLog.spool.unsentCount
 
-  return [
-    ...(shardsMoving === 0 ? [] : [`the logs of ${shardsMoving} shards are moving to the new NATS servers`]),
-    ...(shardsWithoutLog === 0
-      ? []
-      : [`the NATS servers lack the logs of ${shardsWithoutLog} shards: starting new logs`]),
-    ...(shardsLackingSamples === 0
-      ? []
-      : [`${shardsLackingSamples} shards lack samples that other nodes may have, and wait for them`]),
-    ...(outdated === 0 ? [] : [`${outdated} replicas of this node have missed records, and wait to be updated`]),
-    ...(recordsSpooled === 0 ? [] : [`${recordsSpooled} records wait on this node’s disk for the NATS servers`]),
-  ]
+  const steps: string[] = []
+  if (shardsMoving !== 0) steps.push(`the logs of ${shardsMoving} shards are moving to the new NATS servers`)
+  if (shardsWithoutLog !== 0)
+    steps.push(`the NATS servers lack the logs of ${shardsWithoutLog} shards: starting new logs`)
+  if (shardsLackingSamples !== 0)
+    steps.push(`${shardsLackingSamples} shards lack samples that other nodes may have, and wait for them`)
+  if (outdated !== 0) steps.push(`${outdated} replicas of this node have missed records, and wait to be updated`)
+  if (recordsSpooled !== 0) steps.push(`${recordsSpooled} records wait on this node’s disk for the NATS servers`)
+  return steps
 }
 
 export function slowServerWarnings(server: string | null): string[] {

@@ -21,9 +21,9 @@ const natsWeaknesses = {
 export function machineLoss(hive: HiveFacts, nats: NatsRedundancy, isInPods: boolean): MachineLoss {
   if (hive.cutOff) return verdict('unknown', 'This node has no contact to NATS')
 
-  const weakness = weaknessOf(hive, ({ address }) => machineOf(address))
+  const weakness = findWeakness(hive, ({ address }) => machineOf(address))
   if (weakness !== null) return verdict('no', weakness)
-  if (isInPods && weaknessOf(hive, ({ zone }) => zone) !== null)
+  if (isInPods && findWeakness(hive, ({ zone }) => zone) !== null)
     return verdict('unknown', 'Pods of one zone may share a machine')
 
   if (nats === 'unknown') return verdict('unknown', 'NATS has not reported on all streams')
@@ -32,19 +32,20 @@ export function machineLoss(hive: HiveFacts, nats: NatsRedundancy, isInPods: boo
   return isInPods ? verdict('unknown', 'The nodes would, but the pods of NATS may share a machine') : verdict('yes')
 }
 
-function verdict(survives: MachineLoss['survives'], why = ''): MachineLoss {
-  return { survives, text: `Survives the loss of any one machine: ${answers[survives]}${why && `. ${why}`}` }
+function verdict(survives: MachineLoss['survives'], reason?: string): MachineLoss {
+  const answer = `Survives the loss of any one machine: ${answers[survives]}`
+  return { survives, text: reason === undefined ? answer : `${answer}. ${reason}` }
 }
 
 /**
  * Describes what the hive would lack after the loss of one failure domain; null if nothing.
  * @param domainOf the machine or zone of a node. All nodes of a domain fail together.
  */
-function weaknessOf(hive: HiveFacts, domainOf: (node: ClusterNodeStatus) => string): string | null {
+function findWeakness(hive: HiveFacts, domainOf: (node: ClusterNodeStatus) => string): string | null {
   const live = currentNodes(hive).filter(({ alive }) => alive)
   // `ready` has the names of the nodes with an in-sync replica
-  if (hive.shards.some(({ ready }) => !live.some(({ name }) => ready.includes(name))))
-    return 'Some shards are unavailable already'
+  const areAllShardsAvailable = hive.shards.every(({ ready }) => live.some(({ name }) => ready.includes(name)))
+  if (!areAllShardsAvailable) return 'Some shards are unavailable already'
 
   const domains = [...Map.groupBy(live, domainOf).values()]
   if (domains.length === 1)
@@ -56,8 +57,8 @@ function weaknessOf(hive: HiveFacts, domainOf: (node: ClusterNodeStatus) => stri
     if (loss !== undefined) return `Without ${namesOf(nodes)}, ${loss.consequence}`
   }
 
-  // Also check the hive with all its nodes. A problem that all nodes share, such as an unreachable receiver, forbids no
-  // stop, but a hive that cannot page must not be called safe
-  const [present] = lossesWithout({ nodes: [], kind: 'stop' }, hive)
-  return present === undefined ? null : `Even with all machines, ${present.consequence}`
+  // Also check the hive with all its nodes. The loop above ignores a problem that all nodes share, such as an
+  // unreachable receiver, but a hive that cannot page must not be called safe
+  const [existingLoss] = lossesWithout({ nodes: [], kind: 'stop' }, hive)
+  return existingLoss === undefined ? null : `Even with all machines, ${existingLoss.consequence}`
 }

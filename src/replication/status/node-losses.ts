@@ -1,7 +1,7 @@
 // Finds what a hive would lack without some of its nodes. The status (machine-loss.ts), `ok-to-stop` and `drain` all
 // ask `lossesWithout`, so they cannot contradict each other. It needs only the hive's status, so tools can call it too.
 // In the status, a shard's `ready` has the names of the nodes with in-sync replicas. `cutOff` means that the node that
-// made the status has no contact to NATS.
+// made the status has no contact to NATS. A loss that is an obstacle forbids stopping the nodes; others are warnings.
 import { isNamedAfter, replaces } from '../../../cluster/placement/local-targets.ts'
 import { nodeLabelName } from '../../../cluster/placement/work-item.ts'
 import type { ClusterNodeStatus, ClusterStatus, LocalTargetStatus } from '../../../protocols/http/cluster-responses.ts'
@@ -67,7 +67,11 @@ const noNodeLoss: Loss = {
 /** The nodes that would do the work. */
 function remainingNodes({ nodes, kind }: Departure, hive: HiveFacts): Nodes {
   const others = currentNodes(hive).filter((node) => !nodes.includes(node))
-  if (kind === 'stop') return others.filter(({ number, alive }) => alive && (hive.reports?.has(number) ?? true))
+  if (kind === 'stop') {
+    const { reports } = hive
+    const hasPassedTest = (node: NodeId): boolean => reports === undefined || reports.has(node)
+    return others.filter(({ number, alive }) => alive && hasPassedTest(number))
+  }
 
   // `drain --dead` is run while NATS is down. No heartbeat arrives then, so all other nodes seem to be down
   return others.filter(({ state, alive }) => state === 'member' && (alive || hive.cutOff))
@@ -76,7 +80,9 @@ function remainingNodes({ nodes, kind }: Departure, hive: HiveFacts): Nodes {
 function* shardLosses(departure: Departure, remaining: Nodes, hive: HiveFacts): Iterable<Loss> {
   const isDrain = departure.kind === 'drain'
   const lost = hive.shards.filter((_, shard) =>
-    isDrain ? isGivenUp(shard, departure.nodes, hive) : isUnavailable(shard, departure.nodes, remaining, hive),
+    isDrain
+      ? isLostByDrain(shard, departure.nodes, hive)
+      : isUnavailableAfterStop(shard, departure.nodes, remaining, hive),
   )
   if (lost.length === 0) return
 
@@ -93,27 +99,36 @@ function* shardLosses(departure: Departure, remaining: Nodes, hive: HiveFacts): 
  * Whether a drain loses a shard, because all its in-sync replicas are on drained nodes that are down. A drain copies
  * the shard from any running node, and waits for a node that is down but not drained.
  */
-function isGivenUp(shard: ShardId, drained: Nodes, { shards }: HiveFacts): boolean {
-  return shards[shard]!.ready.every((holder) => drained.some(({ name, alive }) => name === holder && !alive))
+function isLostByDrain(shard: ShardId, drained: Nodes, { shards }: HiveFacts): boolean {
+  const isDrainedAndDown = (nodeName: string): boolean => drained.some(({ name, alive }) => name === nodeName && !alive)
+  return shards[shard]!.ready.every(isDrainedAndDown)
 }
 
-function isUnavailable(shard: ShardId, stopped: Nodes, remaining: Nodes, { shards, reports }: HiveFacts): boolean {
+/** Whether a stop leaves a shard without an in-sync replica, or takes away its last complete one. */
+function isUnavailableAfterStop(
+  shard: ShardId,
+  stopped: Nodes,
+  remaining: Nodes,
+  { shards, reports }: HiveFacts,
+): boolean {
   const isListed = ({ name }: ClusterNodeStatus): boolean => shards[shard]!.ready.includes(name)
   const isInSync = (node: ClusterNodeStatus): boolean =>
     reports?.get(node.number)?.inSync.includes(shard) ?? isListed(node)
   const isComplete = ({ number }: ClusterNodeStatus): boolean =>
     reports?.get(number)?.incomplete.includes(shard) !== true
 
-  // With no other node in sync, the shard may depend on a stopped node even if its replica lacks older samples
+  // If no remaining node is in sync, the shard needs a stopped node, even one whose replica lacks older samples
   const inSync = remaining.filter(isInSync)
   if (inSync.length === 0) return true
+  if (inSync.some(isComplete)) return false
+
   // If the replicas of the stopped nodes are incomplete too, the stop makes nothing worse
-  return !inSync.some(isComplete) && stopped.filter(isListed).some(isComplete)
+  return stopped.filter(isListed).some(isComplete)
 }
 
 function* workLosses(remaining: Nodes): Iterable<Loss> {
-  // `configuration` is a checksum, which is empty until the node has applied a configuration. It is also empty for a
-  // node without heartbeats, of which nothing is known
+  // `configuration` is a checksum, which is empty until the node has applied a configuration. Nothing is known of a
+  // node without heartbeats, so it is assumed to work
   const working = remaining.filter(({ alive, configuration }) => !alive || configuration !== '')
   if (working.length === 0)
     yield {
@@ -182,15 +197,17 @@ export function targetsWithoutMachine(
 ): Record<'assignable' | 'named', LocalTargetStatus[]> {
   const others = currentNodes(hive).filter((node) => !nodes.includes(node))
   const keyOf = ({ job, instance, nodeLabel }: LocalTargetStatus): string => JSON.stringify([job, instance, nodeLabel])
-  const kept = new Set(others.flatMap(({ localTargets = [] }) => localTargets.map(keyOf)))
-  const lostWith = ({ localTargets = [] }: ClusterNodeStatus) => localTargets.filter((one) => !kept.has(keyOf(one)))
+  const keysOnOtherNodes = new Set(others.flatMap(({ localTargets = [] }) => localTargets.map(keyOf)))
+  const exclusiveTargetsOf = ({ localTargets = [] }: ClusterNodeStatus): LocalTargetStatus[] =>
+    localTargets.filter((target) => !keysOnOtherNodes.has(keyOf(target)))
 
   const isNamedByInstance = (target: LocalTargetStatus): boolean =>
     target.nodeLabel === undefined && hive.nodes.some((node) => isNamedAfter(target, node))
   // A node that replaces the drained one takes over all targets except those with the old node's name in `instance`
-  const lost = nodes.flatMap((old) => {
-    const isReplaced = kind === 'drain' && others.some((node) => replaces(node, old))
-    return lostWith(old).filter((target) => !isReplaced || isNamedByInstance(target))
+  const lost = nodes.flatMap((departing) => {
+    const isReplaced = kind === 'drain' && others.some((node) => replaces(node, departing))
+    const targets = exclusiveTargetsOf(departing)
+    return isReplaced ? targets.filter(isNamedByInstance) : targets
   })
 
   const isNamed = (target: LocalTargetStatus): boolean => target.nodeLabel !== undefined || isNamedByInstance(target)

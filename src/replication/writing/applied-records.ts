@@ -10,7 +10,7 @@ import { modulusOf } from '../../../protocols/bus/shard-numbers.ts'
 import type { Offset, ShardId } from '../../core/model/ids.ts'
 import { publisherEpochs } from '../../storage/shards/shared/publishers.ts'
 import type { ReceivedRecords } from './received-records.ts'
-import type { RecordAcks } from './record-acks.ts'
+import { unsplitModulus, type RecordAcks } from './record-acks.ts'
 
 type Dependencies = Readonly<{ membership: Membership; acks: RecordAcks; received: ReceivedRecords }>
 
@@ -31,30 +31,30 @@ export function acknowledge({ membership, acks, received }: Dependencies, record
   // A split creates the replica of a new shard before the table lists that shard.
   if (shard >= table.rows.length) return
 
-  // `acknowledges`: this node is the one that sends the shard's acks
-  const mustWaitForDisk = acks.acknowledges(shard) && mayBeOnlyCopy(membership, record)
-  const written = mustWaitForDisk ? received.writeSoon() : undefined
+  const sendsAcks = acks.acknowledges(shard)
+  const mustWaitForDisk = sendsAcks && mayBeOnlyCopy(membership, record)
+  const diskWrite = mustWaitForDisk ? received.writeSoon() : undefined
 
   // The ack's modulus tells the writer which series it covers. Replica and table learn of a split at different times,
-  // so the larger modulus counts. A shard that has never split sends 1: the ack covers the whole record.
+  // so the larger modulus counts.
   const modulus = Math.max(record.modulus, modulusOf(shard, table.rows.length))
-  const modulusAtFounding = firstShardsOf(table)
-  const hasSplit = modulus > modulusAtFounding
-  acks.applied(shard, offset, refusals, publisher, hasSplit ? modulus : 1, written)
+  // Before any split, each shard's modulus is the number of shards with which the hive was founded
+  const hasSplit = modulus > firstShardsOf(table)
+  acks.applied(shard, offset, refusals, publisher, hasSplit ? modulus : unsplitModulus, diskWrite)
 }
 
 /** Whether no other node can be assumed to have the record. */
 function mayBeOnlyCopy(membership: Membership, { shard, publisher }: AppliedRecord): boolean {
-  const { ready } = membership.table.rows[shard]!
-  // `ready` lists the nodes with in-sync replicas
-  const others = ready.filter((node) => node !== membership.number)
+  const { ready: inSyncNodes } = membership.table.rows[shard]!
+  const others = inSyncNodes.filter((node) => node !== membership.number)
 
   // Another node's record proves that NATS delivers between nodes. For this node's own record, only a recent heartbeat
   // from another replica proves that.
-  const isOwn = Math.floor(publisher / publisherEpochs) === membership.number
-  if (isOwn) return !others.some((node) => membership.sinceHeartbeatMs(node) < heartbeatDueMs)
+  const writerNode = Math.floor(publisher / publisherEpochs)
+  const hasRecentHeartbeat = (node: number): boolean => membership.sinceHeartbeatMs(node) < heartbeatDueMs
+  if (writerNode === membership.number) return !others.some(hasRecentHeartbeat)
 
   // A shard with a single replica relies on the copy that the writer, another node, keeps for some seconds.
-  if (ready.length <= 1) return false
+  if (inSyncNodes.length <= 1) return false
   return !others.some((node) => membership.isAlive(node))
 }

@@ -15,28 +15,39 @@ import type { NodeId } from '../../core/model/ids.ts'
 
 export type DepartedWritersDependencies = Readonly<{ membership: Membership; log: Pick<Log, 'append'>; clock: Clock }>
 
+/** The series of a node that has left are released once it has sent no heartbeat for this long. */
 const downMsMin = 6 * 3_600_000
-/** How far in the past the epoch of the empty record lies. */
+/**
+ * How far in the past the epoch of the empty record lies. The node was already down at that time, so the epoch
+ * supersedes its last run. That time is also before any future start, so replicas would still accept the node's records
+ * if it returned.
+ */
 export const releaseEpochAgeMs = downMsMin / 2
 const checkEveryMs = abandonedMs
 
 /** Checks periodically for departed nodes. Returns a function that stops the checks. */
 export function releaseDepartedWriters(deps: DepartedWritersDependencies): () => void {
   const { membership, clock } = deps
-  const done = new Set<NodeId>()
+  const releasedNodes = new Set<NodeId>()
+
   const poll = async (): Promise<void> => {
     for (const node of membership.table.nodes) {
       const { number } = node
-      if (!hasLeft(node) || membership.sinceHeartbeatMs(number) < downMsMin) done.delete(number)
-      else if (isPlanner(membership) && !done.has(number)) {
-        // An epoch is the start time of a process in seconds. The middle of the last six hours is after the node's last
-        // start, so an epoch from that time supersedes the last run. That time is also before any future start, so
-        // replicas would still accept the node's records if it returned.
-        const epoch = Math.floor((clock.nowMs() - releaseEpochAgeMs) / 1000)
-        if (await supersede(number * publisherEpochs + epoch, deps)) done.add(number)
+      const mayStillWrite = !hasLeft(node) || membership.sinceHeartbeatMs(number) < downMsMin
+      if (mayStillWrite) {
+        releasedNodes.delete(number)
+        continue
       }
+      if (!isPlanner(membership) || releasedNodes.has(number)) continue
+
+      // An epoch is the start time of a process in seconds
+      const epoch = Math.floor((clock.nowMs() - releaseEpochAgeMs) / 1000)
+      const publisher = number * publisherEpochs + epoch
+      const isReleased = await supersede(publisher, deps)
+      if (isReleased) releasedNodes.add(number)
     }
   }
+
   return every(clock, checkEveryMs, () => void poll())
 }
 

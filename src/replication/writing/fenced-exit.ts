@@ -1,14 +1,17 @@
 // What a fenced process, one that may no longer act as a member of its hive, does before it exits. It takes no more
 // writes, but it may hold acknowledged samples that exist nowhere else. How it saves them depends on why it is fenced:
 //
-//   superseded   Replicas refuse its records: a newer incarnation of its node has started, or the hive has given up the
+//   superseded   Replicas refuse its records: a newer process of its node has started, or the hive has given up the
 //                node (departed-writers.ts). It resends the unacked ones under an alias: a publisher id of no node.
-//   displaced    Its hive must join an older one of the same name. It seals its replicas and its unacked records as
-//                blocks (sealed-blocks.ts), which the older hive imports once the node has joined it.
+//   displaced    Its hive must join an older one of the same name. It *seals* its replicas and its unacked records: it
+//                writes them as blocks (sealed-blocks.ts), which the older hive imports once the node has joined it.
 //
 // The nodes of a displaced hive need not coordinate their sealing. Each record is either still with its writer, or was
 // acked by a replica that had not been fenced yet. Writers and replicas both seal what they have, so no record is left
 // out.
+//
+// A publisher id names the process that wrote a record: its node's number times `publisherEpochs`, plus its epoch,
+// which grows with each start.
 import { messageOf } from '../../core/base/errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import type { Clock } from '../../core/ports/clock.ts'
@@ -79,8 +82,8 @@ async function resendRecords({
   random,
 }: FencedExitDependencies): Promise<void> {
   const aliasNode = aliasNodes + Math.floor(random.next() * aliasNodes)
-  // A publisher id is node × `publisherEpochs` + epoch. The alias keeps the epoch of this process.
-  const alias = aliasNode * publisherEpochs + (appender.publisher % publisherEpochs)
+  const epoch = appender.publisher % publisherEpochs
+  const alias = aliasNode * publisherEpochs + epoch
   await hiveLog.resendAs(alias)
 
   // If a shard has split, its child needs the resent records too. This process gets no acks, which would reveal a
@@ -95,15 +98,17 @@ async function resendRecords({
     return shardsBefore === appender.shards && nextToSplit(membership.table) === null
   }
 
-  await appender.drain()
-  while (!(await hiveLog.isFlushed()) || !(await knowsAllShards())) {
-    await clock.sleep(retryMs)
+  for (;;) {
     await appender.drain()
+    const isFlushed = await hiveLog.isFlushed()
+    if (isFlushed && (await knowsAllShards())) break
+    await clock.sleep(retryMs)
   }
 
-  // Nobody will write under the alias again. An empty record with its next epoch makes the replicas release its open
-  // series.
-  await supersede(alias + 1, { membership, log, clock })
+  // Nobody will write under the alias again. An empty record with its next epoch makes the replicas free the series
+  // that they keep in memory for the alias.
+  const aliasWithNextEpoch = alias + 1
+  await supersede(aliasWithNextEpoch, { membership, log, clock })
 }
 
 /**
@@ -112,28 +117,26 @@ async function resendRecords({
  */
 async function sealSamples(deps: FencedExitDependencies): Promise<void> {
   const { membership, appender, workers, hiveLog, clock, logger } = deps
-  const write = async (directory: string): Promise<void> => {
+  const writeBlocks = async (directory: string): Promise<void> => {
     const shards = [...membership.table.rows.keys()]
     // Wait until the replicas have replayed the records on their disk, so that the blocks include these records.
-    // `positionOf` is null until then.
-    while (shards.some((shard) => workers.holds(shard) && workers.positionOf(shard) === null))
-      await clock.sleep(retryMs)
+    const isReplaying = (shard: number): boolean => workers.holds(shard) && workers.positionOf(shard) === null
+    while (shards.some(isReplaying)) await clock.sleep(retryMs)
 
-    for (const shard of shards)
-      await workers.requestOwner(shard, operations.sealRecords, {
-        shard,
-        records: await hiveLog.writer(shard).unapplied(),
-        directory,
-      })
-    // `false` does not skip the heads
-    await workers.snapshotTo(directory, false)
+    for (const shard of shards) {
+      const records = await hiveLog.writer(shard).unapplied()
+      await workers.requestOwner(shard, operations.sealRecords, { shard, records, directory })
+    }
+
+    const skipHead = false
+    await workers.snapshotTo(directory, skipHead)
   }
 
   await appender.drain()
   let lastLoggedError: string | null = null
   for (;;) {
     try {
-      return await seal(deps, write)
+      return await seal(deps, writeBlocks)
     } catch (thrown) {
       if (messageOf(thrown) !== lastLoggedError)
         logger.error({ err: messageOf(thrown) }, 'Cannot write the samples of this node as blocks: retrying')

@@ -4,6 +4,9 @@
 //
 // All writers share the spool, where records wait on this node's disk while NATS is down. When a shard (the parent)
 // splits, `SpoolSplit` copies its spooled records to the new shard (the child).
+//
+// A publisher id names the process that wrote a record. The appender makes this node's records; it is also called the
+// announcer, because it can announce the labels of its series to a replica again.
 import type { Log, LogReadFailure, LogRecord, SharedLog } from '../../../cluster/ports.ts'
 import type { HiddenAppends } from '../../../protocols/bus/append-report.ts'
 import type { SpooledId } from '../../../protocols/bus/peer-message.ts'
@@ -36,11 +39,14 @@ export type HiveLogDependencies = Readonly<{
   invariants: ShardWriterDependencies['invariants']
 }>
 
+/** An offset before any record. A reader that needs it needs the whole log. */
+const wholeLog: Offset = 0
+
 type ShardState = {
   readonly writer: ShardWriter
   /** The first offset that the local replica would need after a restart; undefined without a replica. */
   replicaNeeds: Offset | undefined
-  /** The first offset that remote write needs; 0 for the whole log. */
+  /** The first offset that remote write needs, or `wholeLog`. */
   remoteWriteNeeds: Offset
   /** Remote write's reader of the records that the local replica receives. */
   listener: ((record: LogRecord) => void) | null
@@ -65,10 +71,12 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
 
     const send: Log['append'] = (shard, bytes, { publisher, sequence }) =>
       this.writer(shard).send({ publisher, sequence, bytes })
-    // Stores the labels that the child's spooled records need. `false` keeps those that are stored already.
+    // Stores the labels that the child's spooled records need: those of earlier runs, and then those of this run
     const saveSeries = async (parent: ShardId, child: ShardId): Promise<void> => {
       await series.inherit(parent, child)
-      await series.save(child, this.#announcer!.publisher, this.#announcer!.openSeries(child), false)
+      const announcer = this.#announcer!
+      const isSpoolEmpty = false
+      await series.save(child, announcer.publisher, announcer.openSeries(child), isSpoolEmpty)
     }
     const spool = new Spool({ ...deps.spool, shards: logStarts.length, send, clock, logger })
     const spoolSplit = new SpoolSplit({ spool, saveSeries, clock, logger })
@@ -95,19 +103,20 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
   }
 
   #stateOf(shard: ShardId): ShardState {
-    return (this.#shards[shard] ??= {
+    this.#shards[shard] ??= {
       writer: new ShardWriter(shard, this.#writerDeps),
       replicaNeeds: undefined,
-      remoteWriteNeeds: 0,
+      remoteWriteNeeds: wholeLog,
       listener: null,
-    })
+    }
+    return this.#shards[shard]
   }
 
   writer(shard: ShardId): ShardWriter {
     return this.#stateOf(shard).writer
   }
 
-  /** The writers of the shards that this node has seen in the table. */
+  /** The writers of the shards that this node has seen in the table. Only those have a `logStart`. */
   get #writers(): ShardWriter[] {
     return this.#shards.flatMap(({ writer }) => (writer.logStart === null ? [] : [writer]))
   }
@@ -136,15 +145,17 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     // Until this node has followed a split, the records of the child are in the spool of its parent.
     const isStillInParent = (shard: ShardId): boolean =>
       this.writer(shard).logStart === null || this.#writerDeps.spoolSplit.isPending(shard)
-    const sourceOf = (shard: ShardId): ShardId => (isStillInParent(shard) ? sourceOf(parentOf(shard)) : shard)
+    const spoolingShardOf = (shard: ShardId): ShardId =>
+      isStillInParent(shard) ? spoolingShardOf(parentOf(shard)) : shard
 
-    const ids = shards.map((shard) => this.spool.newest(sourceOf(shard)))
+    const ids = shards.map((shard) => this.spool.newest(spoolingShardOf(shard)))
     return ids.flatMap((id, i) => (id === null ? [] : [{ shard: shards[i]!, ...id }]))
   }
 
   /**
    * The newest records whose appends have succeeded although no replica has acked them: in the spool, and in memory.
-   * @param overdue by shard, the appender's newest record whose appends have stopped waiting for its ack.
+   * @param overdue pairs of a shard and a sequence. Each names the shard's newest record whose appends were reported as
+   * successful because the wait for its ack took too long.
    */
   newestUnapplied(overdue: HiddenAppends['unacked'] = []): SpooledId[] {
     const inMemory = overdue.flatMap(([shard, sequence]) => {
@@ -158,26 +169,28 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
   /**
    * Passes each record from an offset on to the local replica, to remote write, and to the copy on disk
    * (received-records.ts). Returns a function that stops this.
-   * @param room awaited before each batch, so that a backlog is not read faster than it is applied.
+   * @param waitForRoom awaited before each batch, so that a backlog is not read faster than it is applied.
    */
   follow(
     shard: ShardId,
     from: Offset,
     handler: (record: LogRecord) => void,
-    failed: (why: LogReadFailure) => void,
-    room?: () => Promise<void>,
+    onFailure: (why: LogReadFailure) => void,
+    waitForRoom?: () => Promise<void>,
   ): () => void {
     const { log, status, received } = this.#deps
     const state = this.#stateOf(shard)
     state.replicaNeeds ??= from
+    // The replica already has the records before `from`
     status.confirmed.receive(shard, from - 1)
-    const take = (record: LogRecord): void => {
+
+    const onRecord = (record: LogRecord): void => {
       status.confirmed.receive(shard, record.offset)
       state.listener?.(record)
       received.take(shard, record)
       handler(record)
     }
-    return log.follow(shard, from, take, failed, room)
+    return log.follow(shard, from, onRecord, onFailure, waitForRoom)
   }
 
   /**
@@ -217,7 +230,11 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
   /** Sets whether remote write is configured, in which case the logs are also retained for remote write. */
   setRemoteWrite(isConfigured: boolean): void {
     this.#hasRemoteWrite = isConfigured
-    if (!isConfigured) this.#shards.forEach((state) => (state.remoteWriteNeeds = 0))
+    if (isConfigured) return
+
+    this.#shards.forEach((state) => {
+      state.remoteWriteNeeds = wholeLog
+    })
   }
 
   /** The first record of a shard that this node still needs; undefined if no local replica has said so yet. */
@@ -229,7 +246,9 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
 
   /** Called when the local replica of a shard has been dropped. */
   forget(shard: ShardId): void {
-    Object.assign(this.#stateOf(shard), { replicaNeeds: undefined, remoteWriteNeeds: 0 })
+    const state = this.#stateOf(shard)
+    state.replicaNeeds = undefined
+    state.remoteWriteNeeds = wholeLog
     this.#deps.received.forget(shard)
   }
 

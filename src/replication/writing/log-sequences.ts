@@ -15,10 +15,11 @@ export const logSequenceOf = (appenderSequence: number): number => appenderSeque
 export const appenderSequenceOf = (logSequence: number): number => Math.floor(logSequence / 2)
 
 /**
- * The record to spool after attempts to send `record` have failed. Such an attempt may still reach the log, but so late
- * that shards reject its samples as out of order. Shards accept late samples from a spool, so the copy gets its own
- * sequence and is not dropped as a duplicate. Applying a sample twice is harmless. Applying a deletion twice is not, so
- * records with deletions keep their sequence.
+ * The record to spool after attempts to send `record` have failed.
+ *
+ * Such an attempt may still reach the log, but so late that shards reject its samples as out of order. Shards do accept
+ * late samples from a spool, so the copy must not be dropped as a duplicate, and gets its own sequence. Applying a
+ * sample twice is harmless. Applying a deletion twice is not, so records with deletions keep their sequence.
  */
 export function spooledCopyOf(record: HintedRecord): HintedRecord {
   const { publisher, sequence, bytes } = record
@@ -33,20 +34,22 @@ export function numberedBefore(
   { publisher, sequence }: RecordId,
   announcements: readonly Uint8Array[],
 ): HintedRecord[] {
-  return announcements.map((bytes, i) => ({
-    publisher,
-    sequence: sequence - 1 + (i + 1) / (announcements.length + 1),
-    bytes,
-  }))
+  // The announcements are spaced evenly between `sequence - 1` and `sequence`, both exclusive
+  return announcements.map((bytes, i) => {
+    const fraction = (i + 1) / (announcements.length + 1)
+    return { publisher, sequence: sequence - 1 + fraction, bytes }
+  })
 }
 
 /**
- * For hint-sender.ts, which reads `record` after `known` in the spool. If the publisher wrote records in between, which
- * went straight to NATS, returns the id of the last of them; otherwise null.
+ * If the publisher wrote other records between two neighbours in the spool, those went straight to NATS. Returns the id
+ * of the last such record; null if there is none.
+ * @param previousSpooled the record before `record` in the spool, if there is one.
  */
-export function skippedBefore(record: RecordId, known: RecordId | undefined): RecordId | null {
+export function skippedBefore(record: RecordId, previousSpooled: RecordId | undefined): RecordId | null {
   const { publisher } = record
-  const sequence = logSequenceOf(appenderSequenceOf(record.sequence) - 1)
-  const knownSequence = known?.publisher === publisher ? known.sequence : 0
-  return sequence > knownSequence ? { publisher, sequence } : null
+  const precedingSequence = logSequenceOf(appenderSequenceOf(record.sequence) - 1)
+  // Sequences begin above 0
+  const lastSpooledSequence = previousSpooled?.publisher === publisher ? previousSpooled.sequence : 0
+  return precedingSequence > lastSpooledSequence ? { publisher, sequence: precedingSequence } : null
 }

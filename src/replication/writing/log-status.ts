@@ -16,7 +16,7 @@ const countsAsFullMs = 30_000
 export class LogStatus {
   /** Up to what time each local replica is known to be complete. */
   readonly confirmed = new ConfirmedEnds()
-  /** Gets the duration of each append that has succeeded or timed out. */
+  /** Writers call this with the duration of each append that has succeeded or timed out. */
   readonly onAppend: (shard: ShardId, durationMs: number) => void
   readonly #log: Pick<SharedLog, 'refresh'>
   readonly #clock: Clock
@@ -34,7 +34,10 @@ export class LogStatus {
     this.onAppend = onAppend
     this.#log = log
     this.#clock = clock
-    this.#lastResponseMs = this.#sureSinceMs = clock.monotonicMs()
+
+    const nowMs = clock.monotonicMs()
+    this.#lastResponseMs = nowMs
+    this.#sureSinceMs = nowMs
   }
 
   /**
@@ -60,13 +63,13 @@ export class LogStatus {
    * relays them.
    */
   get isUnresponsive(): boolean {
-    return (
-      this.#lastFailureMs > this.#lastResponseMs && this.#clock.monotonicMs() - this.#lastResponseMs > unresponsiveMs
-    )
+    const hasLastRequestFailed = this.#lastFailureMs > this.#lastResponseMs
+    return hasLastRequestFailed && this.#clock.monotonicMs() - this.#lastResponseMs > unresponsiveMs
   }
 
   /**
-   * Whether all appends have failed for several seconds. The spool keeps trying, so nobody else needs to wait for NATS.
+   * Whether all appends have failed for several seconds. Callers then need not try NATS themselves: the records that
+   * wait on this node's disk are retried all the time, and their first success ends this state.
    */
   get isDown(): boolean {
     return this.#clock.monotonicMs() - this.#appendsFailSinceMs > partitionedMs
@@ -109,7 +112,7 @@ export class LogStatus {
 
   /** Notes the outcome of an append that began at `startMs`. */
   noteAppend({ kind }: AppendOutcome, startMs: number): void {
-    // Such a record is refused before it is sent, which says nothing about NATS
+    // A record that is too big is refused before it is sent, which says nothing about NATS
     if (kind === 'tooBig') return
 
     const hasResponded = kind === 'ok' || kind === 'full'
@@ -120,7 +123,9 @@ export class LogStatus {
 
   #noteRequest({ hasResponded }: Readonly<{ hasResponded: boolean }>): void {
     const nowMs = this.#clock.monotonicMs()
-    if (this.unsureMs > partitionedMs) this.#sureSinceMs = nowMs
+    const isInLongOutage = this.unsureMs > partitionedMs
+    if (isInLongOutage) this.#sureSinceMs = nowMs
+
     if (hasResponded) this.#lastResponseMs = nowMs
     else this.#lastFailureMs = nowMs
   }

@@ -24,20 +24,21 @@ const skipMs = 3_000
 const claimsPerRequestMax = 200
 
 /**
- * Serves the other nodes until the bus is closed.
+ * Returns the function that has claims decided by the elector. Also answers the requests of other nodes until the bus
+ * is closed.
  * @param hive null for a lone node.
- * @param headBytes the memory for series.
+ * @param headBytes the memory for series, which limits the number of targets whose elections are remembered.
  */
 export function pairElections(clock: Clock, hive: Hive | null, headBytes = Infinity): Elect {
   const elections = new Elections(electedTargetsMax(headBytes))
-  const electHere = (claims: readonly Claim[]): Timeline[] => elections.elect(claims, clock.monotonicMs())
-  if (hive === null) return async (claims) => electHere(claims)
+  const electLocally = (claims: readonly Claim[]): Timeline[] => elections.elect(claims, clock.monotonicMs())
+  if (hive === null) return async (claims) => electLocally(claims)
 
   const { bus, membership } = hive
-  serve(bus, subjects.pairElections(membership.number), electHere)
+  serve(bus, subjects.pairElections(membership.number), electLocally)
 
   const skippedUntilMs = new Map<number, number>()
-  const request: Elect = async (claims) => {
+  const askElector: Elect = async (claims) => {
     // Try the nodes that precede this one in the table. If none responds, this node is the elector
     for (const node of membership.table.nodes) {
       const { number } = node
@@ -52,13 +53,13 @@ export function pairElections(clock: Clock, hive: Hive | null, headBytes = Infin
         skippedUntilMs.set(number, clock.monotonicMs() + skipMs)
       }
     }
-    return electHere(claims)
+    return electLocally(claims)
   }
 
   return async (claims) => {
-    const parts: ReturnType<Elect>[] = []
+    const requests: ReturnType<Elect>[] = []
     for (let from = 0; from < claims.length; from += claimsPerRequestMax)
-      parts.push(request(claims.slice(from, from + claimsPerRequestMax)))
-    return (await Promise.all(parts)).flat()
+      requests.push(askElector(claims.slice(from, from + claimsPerRequestMax)))
+    return (await Promise.all(requests)).flat()
   }
 }

@@ -5,6 +5,9 @@
 //   ‹directory›/NNNNNNNN.records     magic 'PHRR', version 1, parts …
 //   part    length u32 │ CRC-32 of the entries u32 │ entries
 //   entry   length of the bytes u32 │ shard u32 │ offset f64 │ publisher f64 │ sequence f64 │ bytes
+//
+// Each write adds one part. An entry is one record: `offset` is its place in the shard's log, `publisher` the id of its
+// writer, and `sequence` its number among that writer's records.
 import { ByteWriter } from '../../core/base/bytes.ts'
 import { crc32 } from '../../core/base/crc32.ts'
 import { messageOf } from '../../core/base/errors.ts'
@@ -34,20 +37,23 @@ const version = 1
 const fileHeadBytes = 8
 const partHeadBytes = 8
 const entryHeadBytes = 32
+/** The byte positions of the fields in the heads of a file, a part and an entry. All numbers are little-endian. */
+const fileField = { magic: 0, version: 4 } as const
+const partField = { length: 0, checksum: 4 } as const
+const entryField = { length: 0, shard: 4, offset: 8, publisher: 16, sequence: 24 } as const
+const littleEndian = true
 /** A new file begins at this size. Only whole files are removed, so smaller files free their space sooner. */
 const fileBytesDefault = 16 << 20
-/**
- * Above `writeNowBytes`, waiting records are written immediately; above `waitingBytesMax`, the disk is too slow and new
- * records are not stored.
- */
+/** Above this size, waiting records are written immediately. */
 const writeNowBytes = 1 << 20
+/** Above this size of the waiting records, the disk is too slow, and new records are not stored. */
 const waitingBytesMax = 64 << 20
 
 type Entry = LogRecord & Readonly<{ shard: ShardId }>
 /** A file on disk. `lastOffsets` has each shard's last record in it, until a snapshot covers that record. */
 type RecordsFile = { readonly path: string; readonly lastOffsets: Map<number, number> }
-/** The file that is being appended to. `listed` is its entry in `#files`. */
-type OpenFile = { readonly file: DiskFile; size: number; readonly listed: RecordsFile }
+/** The file that is being appended to. `metadata` is its element of `#files`. */
+type OpenFile = { readonly file: DiskFile; size: number; readonly metadata: RecordsFile }
 
 export class ReceivedRecords {
   readonly #deps: ReceivedRecordsDependencies
@@ -57,15 +63,16 @@ export class ReceivedRecords {
   readonly #receivedTo = new Map<number, number>()
   /** By shard: the last offset that a snapshot covers. */
   readonly #snapshotTo = new Map<number, number>()
-  /** Two buffers that swap roles: `#next` collects entries while `#spare` is being written. */
-  #next = emptyPart()
-  #spare = emptyPart()
-  #open: OpenFile | null = null
+  /** Two buffers that swap roles: `#nextPart` collects entries while `#sparePart` is being written. */
+  #nextPart = emptyPart()
+  #sparePart = emptyPart()
+  #currentFile: OpenFile | null = null
   #lastFileNumber = 0
   #isWriteScheduled = false
   /** Whether the last write has failed. Writes are then retried less often, without further warnings. */
   #hasFailed = false
-  #writing: Promise<void> = Promise.resolve()
+  /** The end of the queue of writes, which run one at a time. */
+  #lastWrite: Promise<void> = Promise.resolve()
   #pendingWriteSoon: Promise<void> | null = null
   /**
    * Whether the disk had no record files at this start, so that what the replicas received before a crash cannot be
@@ -82,9 +89,11 @@ export class ReceivedRecords {
     const { disk, directory } = deps
     makeDurableDirectory(disk, directory)
     for (const name of disk.list(directory).filter((name) => name.endsWith('.records'))) {
-      this.#lastFileNumber = Math.max(this.#lastFileNumber, Number.parseInt(name, 10) || 0)
+      const fileNumber = Number.parseInt(name, 10) || 0
+      this.#lastFileNumber = Math.max(this.#lastFileNumber, fileNumber)
+
       const path = `${directory}/${name}`
-      const lastOffsets = this.#lastOffsetsOf(path)
+      const lastOffsets = this.#readLastOffsets(path)
       for (const [shard, offset] of lastOffsets)
         this.#receivedTo.set(shard, Math.max(offset, this.#receivedTo.get(shard) ?? 0))
       this.#files.push({ path, lastOffsets })
@@ -92,7 +101,7 @@ export class ReceivedRecords {
     this.isNew = this.#files.length === 0
   }
 
-  #lastOffsetsOf(path: string): Map<number, number> {
+  #readLastOffsets(path: string): Map<number, number> {
     const lastOffsets = new Map<number, number>()
     try {
       this.#forEachEntry(path, ({ shard, offset }) => lastOffsets.set(shard, offset))
@@ -107,19 +116,21 @@ export class ReceivedRecords {
 
   /** Stores a record that has arrived for the replica of a shard. Copies its bytes. */
   take(shard: ShardId, { offset, publisher, sequence, bytes }: LogRecord): void {
-    // Skip records that are read again after a node or worker restart, and all records while the disk is too slow.
-    if (offset <= (this.#receivedTo.get(shard) ?? 0) || this.#next.length > waitingBytesMax) return
+    // Records are read again after a node or worker restart
+    const isDuplicate = offset <= (this.#receivedTo.get(shard) ?? 0)
+    const isDiskTooSlow = this.#nextPart.length > waitingBytesMax
+    if (isDuplicate || isDiskTooSlow) return
     this.#receivedTo.set(shard, offset)
 
-    const next = this.#next
-    next.u32(bytes.length)
-    next.u32(shard)
-    next.f64(offset)
-    next.f64(publisher)
-    next.f64(sequence)
-    next.raw(bytes)
+    const part = this.#nextPart
+    part.u32(bytes.length)
+    part.u32(shard)
+    part.f64(offset)
+    part.f64(publisher)
+    part.f64(sequence)
+    part.raw(bytes)
 
-    if (next.length > writeNowBytes && !this.#hasFailed) void this.write()
+    if (part.length > writeNowBytes && !this.#hasFailed) void this.write()
     this.#writeLater()
   }
 
@@ -134,37 +145,43 @@ export class ReceivedRecords {
 
   /** Calls `write` after a short delay, so that many callers can share one write. */
   writeSoon(): Promise<void> {
-    return (this.#pendingWriteSoon ??= this.#deps.clock.sleep(writeSoonMs).then(() => {
+    this.#pendingWriteSoon ??= this.#deps.clock.sleep(writeSoonMs).then(() => {
       this.#pendingWriteSoon = null
       return this.write()
-    }))
+    })
+    return this.#pendingWriteSoon
   }
 
   /** Resolves when the records that `take` has accepted so far are on disk, or the write has failed. */
   write(): Promise<void> {
-    return (this.#writing = this.#writing.then(() => this.#writePart()))
+    this.#lastWrite = this.#lastWrite.then(() => this.#writePart())
+    return this.#lastWrite
   }
 
   async #writePart(): Promise<void> {
-    const part = this.#next
-    // The part has no entries
-    if (part.length === partHeadBytes) return
+    const part = this.#nextPart
+    const hasEntries = part.length !== partHeadBytes
+    if (!hasEntries) return
 
-    this.#next = this.#spare
-    this.#spare = part
+    this.#nextPart = this.#sparePart
+    this.#sparePart = part
     const bytes = part.written()
-    part.view.setUint32(0, part.length - partHeadBytes, true)
-    part.view.setUint32(4, crc32(bytes.subarray(partHeadBytes)), true)
+    part.view.setUint32(partField.length, part.length - partHeadBytes, littleEndian)
+    part.view.setUint32(partField.checksum, crc32(bytes.subarray(partHeadBytes)), littleEndian)
 
     try {
-      const open = (this.#open ??= await this.#openFile())
-      await this.writeTimer.time(() => open.file.writeSynced([bytes], open.size))
-      open.size += part.length
-      for (const { shard, offset } of entriesIn(bytes, partHeadBytes))
-        if (offset > (this.#snapshotTo.get(shard) ?? 0)) open.listed.lastOffsets.set(shard, offset)
-      if (open.size > (this.#deps.fileBytes ?? fileBytesDefault)) this.#closeFile()
+      this.#currentFile ??= await this.#createFile()
+      const current = this.#currentFile
+      await this.writeTimer.time(() => current.file.writeSynced([bytes], current.size))
+      current.size += part.length
+
+      for (const { shard, offset } of readEntries(bytes, partHeadBytes)) {
+        const isNewerThanSnapshot = offset > (this.#snapshotTo.get(shard) ?? 0)
+        if (isNewerThanSnapshot) current.metadata.lastOffsets.set(shard, offset)
+      }
+      if (current.size > (this.#deps.fileBytes ?? fileBytesDefault)) this.#closeFile()
       this.#hasFailed = false
-      part.length = partHeadBytes
+      removeEntries(part)
     } catch (thrown) {
       // Readers stop at a torn write, so the next write must go to a new file.
       this.#closeFile()
@@ -176,20 +193,21 @@ export class ReceivedRecords {
       this.#hasFailed = true
 
       // Retry this part, followed by the records that have arrived since.
-      part.raw(this.#next.written().subarray(partHeadBytes))
-      this.#next.length = partHeadBytes
-      this.#spare = this.#next
-      this.#next = part
+      part.raw(this.#nextPart.written().subarray(partHeadBytes))
+      removeEntries(this.#nextPart)
+      this.#sparePart = this.#nextPart
+      this.#nextPart = part
       this.#writeLater()
     }
   }
 
-  async #openFile(): Promise<OpenFile> {
+  async #createFile(): Promise<OpenFile> {
     const { disk, directory } = this.#deps
-    const path = `${directory}/${String(++this.#lastFileNumber).padStart(8, '0')}.records`
-    const listed = { path, lastOffsets: new Map<number, number>() }
+    this.#lastFileNumber++
+    const path = `${directory}/${String(this.#lastFileNumber).padStart(8, '0')}.records`
+    const metadata = { path, lastOffsets: new Map<number, number>() }
     const file = disk.open(path, 'create')
-    this.#files.push(listed)
+    this.#files.push(metadata)
 
     const head = new ByteWriter(fileHeadBytes)
     head.u32(magic)
@@ -201,12 +219,12 @@ export class ReceivedRecords {
       file.close()
       throw thrown
     }
-    return { file, size: head.length, listed }
+    return { file, size: head.length, metadata }
   }
 
   #closeFile(): void {
-    this.#open?.file.close()
-    this.#open = null
+    this.#currentFile?.file.close()
+    this.#currentFile = null
   }
 
   /** Called when a snapshot covers a shard up to `offset`. Removes the files that are no longer needed. */
@@ -246,17 +264,18 @@ export class ReceivedRecords {
     if ((this.#receivedTo.get(shard) ?? 0) < from) return
     await this.write()
 
-    let next = from
+    let nextOffset = from
     for (const { path, lastOffsets } of this.#files.slice()) {
-      if ((lastOffsets.get(shard) ?? 0) < next) continue
+      if ((lastOffsets.get(shard) ?? 0) < nextOffset) continue
       // At a start, all shards read at once. Each copies only its own records, so that it does not hold the whole file
       // while it yields.
       const records: LogRecord[] = []
       this.#forEachEntry(path, ({ shard: entryShard, ...record }) => {
-        if (entryShard === shard && record.offset === next + records.length)
+        const expectedOffset = nextOffset + records.length
+        if (entryShard === shard && record.offset === expectedOffset)
           records.push({ ...record, bytes: record.bytes.slice() })
       })
-      next += records.length
+      nextOffset += records.length
       yield* records
     }
   }
@@ -267,9 +286,11 @@ export class ReceivedRecords {
    */
   #forEachEntry(path: string, visit: (entry: Entry) => void): void {
     const file = this.#deps.disk.read(path)
-    for (const entry of entriesOf(file)) visit(entry)
+    for (const entry of readFileEntries(file)) visit(entry)
     // A small file may share its buffer with other data, and must not be freed then.
-    if (file.byteLength === file.buffer.byteLength) freeColumn(file)
+    const ownsBuffer = file.byteLength === file.buffer.byteLength
+    // `freeColumn` frees the memory of any typed array at once, without waiting for the garbage collector
+    if (ownsBuffer) freeColumn(file)
   }
 
   async close(): Promise<void> {
@@ -280,36 +301,52 @@ export class ReceivedRecords {
 
 /** A part without entries. `#writePart` fills in its header. */
 function emptyPart(): ByteWriter {
-  const part = new ByteWriter(16 << 10)
-  part.length = partHeadBytes
+  const initialBytes = 16 << 10
+  const part = new ByteWriter(initialBytes)
+  removeEntries(part)
   return part
 }
 
-/** The entries of a whole file, up to the first incomplete write. */
-function* entriesOf(file: Uint8Array): Generator<Entry, void, undefined> {
-  const view = new DataView(file.buffer, file.byteOffset, file.byteLength)
-  if (file.length < fileHeadBytes || view.getUint32(0, true) !== magic || view.getUint32(4, true) !== version) return
+/** Leaves only the room for the part's head. */
+function removeEntries(part: ByteWriter): void {
+  part.length = partHeadBytes
+}
 
-  for (let at = fileHeadBytes; at + partHeadBytes <= file.length;) {
-    const from = at + partHeadBytes
-    const end = from + view.getUint32(at, true)
-    if (end === from || end > file.length || crc32(file.subarray(from, end)) !== view.getUint32(at + 4, true)) return
-    yield* entriesIn(file.subarray(0, end), from)
-    at = end
+/** The entries of a whole file, up to the first incomplete write. */
+function* readFileEntries(file: Uint8Array): Generator<Entry, void, undefined> {
+  const view = new DataView(file.buffer, file.byteOffset, file.byteLength)
+  if (file.length < fileHeadBytes) return
+  if (view.getUint32(fileField.magic, littleEndian) !== magic) return
+  if (view.getUint32(fileField.version, littleEndian) !== version) return
+
+  let partStart = fileHeadBytes
+  while (partStart + partHeadBytes <= file.length) {
+    const entriesBytes = view.getUint32(partStart + partField.length, littleEndian)
+    const entriesStart = partStart + partHeadBytes
+    const partEnd = entriesStart + entriesBytes
+    if (entriesBytes === 0 || partEnd > file.length) return
+
+    const checksum = view.getUint32(partStart + partField.checksum, littleEndian)
+    if (crc32(file.subarray(entriesStart, partEnd)) !== checksum) return
+
+    yield* readEntries(file.subarray(0, partEnd), entriesStart)
+    partStart = partEnd
   }
 }
 
-function* entriesIn(bytes: Uint8Array, from: number): Generator<Entry, void, undefined> {
+/** The entries from the position `from` to the end of `bytes`. */
+function* readEntries(bytes: Uint8Array, from: number): Generator<Entry, void, undefined> {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
-  for (let at = from; at < bytes.length;) {
-    const end = at + entryHeadBytes + view.getUint32(at, true)
+  let start = from
+  while (start < bytes.length) {
+    const end = start + entryHeadBytes + view.getUint32(start + entryField.length, littleEndian)
     yield {
-      shard: view.getUint32(at + 4, true),
-      offset: view.getFloat64(at + 8, true),
-      publisher: view.getFloat64(at + 16, true),
-      sequence: view.getFloat64(at + 24, true),
-      bytes: bytes.subarray(at + entryHeadBytes, end),
+      shard: view.getUint32(start + entryField.shard, littleEndian),
+      offset: view.getFloat64(start + entryField.offset, littleEndian),
+      publisher: view.getFloat64(start + entryField.publisher, littleEndian),
+      sequence: view.getFloat64(start + entryField.sequence, littleEndian),
+      bytes: bytes.subarray(start + entryHeadBytes, end),
     }
-    at = end
+    start = end
   }
 }

@@ -4,7 +4,7 @@
 //
 // A replica drops a record as a duplicate unless its sequence is above the last sequence from the same publisher. So
 // the lost records must reach the new log before any later record, even one that is ahead of them in the spool. They
-// are *due* until NATS has accepted them.
+// stay in the resend queue until NATS has accepted them.
 //
 // A publisher is one run of a node, and its sequence numbers its records. The spool has the records that wait on disk
 // for NATS. The type `HintedRecord` is simply a record with publisher and sequence.
@@ -17,53 +17,59 @@ export type SentRecord = Readonly<{ offset: Offset; record: HintedRecord; sentMs
 
 export class RecentRecords {
   /** Acked and resent records of the current log, in the order in which they were added. */
-  #kept: SentRecord[] = []
+  #sent: SentRecord[] = []
   /** Records of a lost log that the current log lacks, in the order of their sequences. */
-  #due: HintedRecord[] = []
+  #resendQueue: HintedRecord[] = []
   /** The offset of the last record that `add` has discarded because of its age; 0 if none. */
   discardedTo: Offset = 0
 
   /** The sequence of the oldest record; Infinity if there is none. */
   get firstSequence(): number {
-    return (this.#kept[0]?.record ?? this.#due[0])?.sequence ?? Infinity
+    const oldest = this.#sent[0]?.record ?? this.#resendQueue[0]
+    return oldest?.sequence ?? Infinity
   }
 
   /** Adds a record, and discards the records that were sent more than `recentMs` ago. */
   add(record: SentRecord, nowMs: number): void {
-    this.#kept.push(record)
-    while (this.#kept.length > 0 && this.#kept[0]!.sentMs < nowMs - recentMs)
-      this.discardedTo = this.#kept.shift()!.offset
+    this.#sent.push(record)
+
+    const cutoffMs = nowMs - recentMs
+    while (this.#sent.length > 0 && this.#sent[0]!.sentMs < cutoffMs) {
+      const discarded = this.#sent.shift()!
+      this.discardedTo = discarded.offset
+    }
   }
 
-  /** Removes and returns the kept records, when a new log has replaced a lost log. */
-  takeKept(): SentRecord[] {
-    return this.#kept.splice(0)
+  /** Removes and returns the records that `add` has stored. Called when a new log has replaced a lost log. */
+  takeSent(): SentRecord[] {
+    return this.#sent.splice(0)
   }
 
-  addDue(records: readonly HintedRecord[]): void {
-    this.#due = [...new Set([...records, ...this.#due])].sort((a, b) => a.sequence - b.sequence)
+  queueForResend(records: readonly HintedRecord[]): void {
+    const distinctRecords = new Set([...records, ...this.#resendQueue])
+    this.#resendQueue = [...distinctRecords].sort((a, b) => a.sequence - b.sequence)
   }
 
   /**
-   * The record to resend before the given record: the oldest due record, if it has the same publisher and a lower
+   * The record to resend before the given record: the oldest in the queue, if it has the same publisher and a lower
    * sequence.
    */
-  dueBefore({ publisher, sequence }: RecordId): HintedRecord | undefined {
-    const first = this.#due[0]
+  nextResendBefore({ publisher, sequence }: RecordId): HintedRecord | undefined {
+    const first = this.#resendQueue[0]
     return first?.publisher === publisher && first.sequence < sequence ? first : undefined
   }
 
-  /** Notes that NATS has accepted a record, which is then no longer due. */
-  accepted({ publisher, sequence }: RecordId): void {
-    const first = this.#due[0]
-    if (first?.publisher === publisher && first.sequence === sequence) this.#due.shift()
+  /** Notes that NATS has accepted a record, which then leaves the resend queue. */
+  noteAccepted({ publisher, sequence }: RecordId): void {
+    const first = this.#resendQueue[0]
+    if (first?.publisher === publisher && first.sequence === sequence) this.#resendQueue.shift()
   }
 
   /** Makes a copy for the child of a shard that has split, because the records also have the child's series. */
   clone(): RecentRecords {
     const copy = new RecentRecords()
-    copy.#kept = this.#kept.slice()
-    copy.#due = this.#due.slice()
+    copy.#sent = this.#sent.slice()
+    copy.#resendQueue = this.#resendQueue.slice()
     return copy
   }
 }

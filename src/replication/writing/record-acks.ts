@@ -15,8 +15,8 @@
 //   3. `#awaitingOldLeader`    until no old leader claims the shard
 //
 // Two processes can run as the same node, for example on a cloned disk, and both receive that node's acks. So an ack
-// has the epoch of the node's newest incarnation that the replica has seen. An older incarnation learns from the epoch
-// that it is superseded, and ignores the ack.
+// has the epoch of the node's newest process that the replica has seen. An older process learns from the epoch that it
+// is superseded, and ignores the ack.
 //
 // A publisher id names the run that wrote a record: its node's number times `publisherEpochs`, plus the run's epoch. A
 // superseded process is fenced: it may no longer act as a member.
@@ -37,12 +37,7 @@ import {
 } from '../../../actors/membership/timers.ts'
 import type { NodeId, Offset, ShardId } from '../../core/model/ids.ts'
 
-/**
- * `refusals`: the samples that the replica has rejected; null if none. `isPartial`: the ack is from a replica without
- * older samples, which may have accepted some that in-sync ones reject. `modulus`: tells which series the replica has;
- * 1 if the hive has never split. If the shard was split after the record was written, the ack covers only the series
- * that stayed in the shard (split-writer.ts).
- */
+/** Gets the ack of one of this node's records. The parameters are the fields of `Ack`. */
 export type OnApplied = (
   shard: ShardId,
   offset: Offset,
@@ -55,11 +50,24 @@ export type OnSuperseded = (shard: ShardId, epoch: number) => void
 type Ack = Readonly<{
   shard: ShardId
   offset: Offset
+  /** The samples that the replica has rejected; null if none. */
   refusals: Uint32Array | null
   publisher: number
+  /** The replica lacks older samples, so it may have accepted samples that in-sync replicas reject. */
   isPartial: boolean
+  /**
+   * The replica has the series with `hash % modulus === shard`. If the shard was split after the record was written,
+   * the ack covers only those series (split-writer.ts).
+   */
   modulus: number
 }>
+
+/** The modulus in the acks of a shard that has never split. Such an ack covers the whole record. */
+export const unsplitModulus = 1
+/** What `supersededBy` returns for a record that no newer process has superseded. */
+const notSuperseded = 0
+/** `AckBatch.offsets` has a shard and an offset for each ack. */
+const numbersPerAck = 2
 
 /**
  * Acks are sent together only up to this size of their rejections, so that the message stays below the limit of NATS.
@@ -110,17 +118,21 @@ export class RecordAcks {
 
   /** Handles another node's acks of this node's records. `#addToBatch` describes the layout. */
   #receive({ epoch = 0, offsets, refusals, partial = [], moduli }: AckBatch): void {
-    for (const [index, ofRecord] of refusals) this.#noteIfSuperseded(offsets[index]!, ofRecord)
+    for (const [index, recordRefusals] of refusals) {
+      const shard = offsets[index]!
+      this.#noteIfSuperseded(shard, recordRefusals)
+    }
     // A newer epoch of this node fences this process.
     this.#membership.noteEpoch(epoch)
     if (this.#membership.fence !== null) return
 
-    const refused = new Map(refusals)
-    const ofPartial = new Set(partial)
-    for (let i = 0; i < offsets.length; i += 2) {
-      const shard = offsets[i]!
-      const offset = offsets[i + 1]!
-      this.#onApplied(shard, offset, refused.get(i) ?? null, ofPartial.has(i), moduli?.[i / 2] ?? 1)
+    const refusalsByIndex = new Map(refusals)
+    const partialIndexes = new Set(partial)
+    for (let index = 0; index < offsets.length; index += numbersPerAck) {
+      const shard = offsets[index]!
+      const offset = offsets[index + 1]!
+      const modulus = moduli?.[index / numbersPerAck] ?? unsplitModulus
+      this.#onApplied(shard, offset, refusalsByIndex.get(index) ?? null, partialIndexes.has(index), modulus)
     }
   }
 
@@ -140,8 +152,7 @@ export class RecordAcks {
 
   #noteIfSuperseded(shard: ShardId, refusals: Uint32Array | null): void {
     const epoch = supersededBy(refusals)
-    // 0 means that no newer run has superseded the record
-    if (epoch === 0) return
+    if (epoch === notSuperseded) return
     this.#supersedingEpochs.set(shard, epoch)
     this.#onSuperseded(shard, epoch)
   }
@@ -160,7 +171,7 @@ export class RecordAcks {
     offset: Offset,
     refusals: Uint32Array | null,
     publisher: number,
-    modulus = 1,
+    modulus = unsplitModulus,
     diskWrite?: Promise<void>,
   ): void {
     const record = { shard, offset, refusals, publisher, modulus }
@@ -184,34 +195,40 @@ export class RecordAcks {
     // Without heartbeats, this node cannot know whether it is the leader. After a reconnect, they arrive within a
     // second.
     this.#awaitingHeartbeats.push(ack)
-    if (this.#awaitingHeartbeats.length === 1)
-      this.#clock.after(heartbeatDueMs, () =>
-        this.#awaitingHeartbeats.splice(0).forEach((one) => this.#queueForOldLeader(one)),
-      )
+    const isTimerRunning = this.#awaitingHeartbeats.length > 1
+    if (isTimerRunning) return
+
+    this.#clock.after(heartbeatDueMs, () => {
+      for (const waitingAck of this.#awaitingHeartbeats.splice(0)) this.#queueForOldLeader(waitingAck)
+    })
   }
 
   #queueForOldLeader(ack: Ack): void {
     const { shard } = ack
-    const held = this.#awaitingOldLeader.get(shard)
-    if (held === undefined && !this.#mustWaitForOldLeader(shard)) return this.#deliverIfResponsible(ack)
+    const heldAcks = this.#awaitingOldLeader.get(shard)
+    if (heldAcks === undefined && !this.#mustWaitForOldLeader(shard)) return this.#deliverIfResponsible(ack)
 
-    const one = { ack, sinceMs: this.#clock.monotonicMs() }
-    if (held !== undefined) return void held.push(one)
-    this.#awaitingOldLeader.set(shard, [one])
-    this.#releaseLater(shard)
+    const heldAck = { ack, sinceMs: this.#clock.monotonicMs() }
+    if (heldAcks === undefined) {
+      this.#awaitingOldLeader.set(shard, [heldAck])
+      this.#releaseLater(shard)
+    } else {
+      heldAcks.push(heldAck)
+    }
   }
 
   /** Delivers the held acks once no old leader claims the shard, and each at the latest after `claimedMsMax`. */
   #releaseLater(shard: ShardId): void {
     this.#clock.after(busyPollMs, () => {
-      const held = this.#awaitingOldLeader.get(shard)!
+      const heldAcks = this.#awaitingOldLeader.get(shard)!
       const overdueUntilMs = this.#clock.monotonicMs() - claimedMsMax
-      const overdueCount = held.findLastIndex(({ sinceMs }) => sinceMs <= overdueUntilMs) + 1
-      const due = held.splice(0, this.#mustWaitForOldLeader(shard) ? overdueCount : held.length)
+      const overdueCount = heldAcks.findLastIndex(({ sinceMs }) => sinceMs <= overdueUntilMs) + 1
+      const releaseCount = this.#mustWaitForOldLeader(shard) ? overdueCount : heldAcks.length
+      const released = heldAcks.splice(0, releaseCount)
 
-      if (held.length > 0) this.#releaseLater(shard)
+      if (heldAcks.length > 0) this.#releaseLater(shard)
       else this.#awaitingOldLeader.delete(shard)
-      for (const { ack } of due) this.#deliverIfResponsible(ack)
+      for (const { ack } of released) this.#deliverIfResponsible(ack)
     })
   }
 
@@ -251,16 +268,17 @@ export class RecordAcks {
     if (this.#isActingLeader(shard)) this.#lastLedMs[shard] = this.#clock.monotonicMs()
     else if (!this.#hasLedRecently(shard)) return
 
-    const writer = Math.floor(publisher / publisherEpochs)
-    // If the replica has refused the record because of a newer incarnation, the ack has that incarnation's epoch.
-    const epoch = supersededBy(refusals) || publisher % publisherEpochs
-    if (writer === number) {
+    const writerNode = Math.floor(publisher / publisherEpochs)
+    // If the replica has refused the record because of a newer process, the ack has that process's epoch.
+    const newerEpoch = supersededBy(refusals)
+    const epoch = newerEpoch === notSuperseded ? publisher % publisherEpochs : newerEpoch
+    if (writerNode === number) {
       this.#noteIfSuperseded(shard, refusals)
       // As in `#receive`, a newer epoch fences this process, which must then ignore the ack.
       this.#membership.noteEpoch(epoch)
       if (this.#membership.fence === null) this.#onApplied(shard, offset, refusals, isPartial, modulus)
-    } else if (writer !== nodeOutsideHive) {
-      this.#addToBatch(writer, epoch, ack)
+    } else if (writerNode !== nodeOutsideHive) {
+      this.#addToBatch(writerNode, epoch, ack)
     }
   }
 
@@ -274,30 +292,41 @@ export class RecordAcks {
   }
 
   /** Acks for the same writer share a message, which is sent in a microtask. */
-  #addToBatch(writer: NodeId, epoch: number, { shard, offset, refusals, isPartial, modulus }: Ack): void {
-    const batchedBytes =
-      this.#batches.get(writer)?.refusals.reduce((sum, [, { byteLength }]) => sum + byteLength, 0) ?? 0
-    if (batchedBytes > 0 && batchedBytes + (refusals?.byteLength ?? 0) > batchBytesMax) this.#sendBatches()
+  #addToBatch(writerNode: NodeId, epoch: number, { shard, offset, refusals, isPartial, modulus }: Ack): void {
+    const batchedBytes = refusalBytesOf(this.#batches.get(writerNode))
+    const addedBytes = refusals?.byteLength ?? 0
+    if (batchedBytes > 0 && batchedBytes + addedBytes > batchBytesMax) this.#sendBatches()
     if (this.#batches.size === 0) queueMicrotask(() => this.#sendBatches())
 
-    const batch = this.#batches.get(writer) ?? { offsets: [], refusals: [] }
-    this.#batches.set(writer, batch)
+    const batch = this.#batches.get(writerNode) ?? { offsets: [], refusals: [] }
+    this.#batches.set(writerNode, batch)
     batch.epoch = Math.max(batch.epoch ?? 0, epoch)
 
-    // `offsets` has two numbers for each ack. The rarely used lists refer to an ack by its index there.
+    // `refusals` and `partial` name an ack by its index in `offsets`. `moduli` has one position for each ack.
     const index = batch.offsets.length
     batch.offsets.push(shard, offset)
     if (refusals !== null) batch.refusals.push([index, refusals])
-    if (isPartial) (batch.partial ??= []).push(index)
-    if (modulus > 1) (batch.moduli ??= [])[index / 2] = modulus
+    if (isPartial) {
+      batch.partial ??= []
+      batch.partial.push(index)
+    }
+    if (modulus > unsplitModulus) {
+      batch.moduli ??= []
+      batch.moduli[index / numbersPerAck] = modulus
+    }
   }
 
   #sendBatches(): void {
-    for (const [writer, acks] of this.#batches) publish(this.#bus, subjects.acks(writer), acks)
+    for (const [writerNode, acks] of this.#batches) publish(this.#bus, subjects.acks(writerNode), acks)
     this.#batches.clear()
   }
 
   stop(): void {
     this.#unsubscribe()
   }
+}
+
+function refusalBytesOf(batch: AckBatch | undefined): number {
+  if (batch === undefined) return 0
+  return batch.refusals.reduce((sum, [, refusals]) => sum + refusals.byteLength, 0)
 }

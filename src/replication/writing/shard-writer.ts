@@ -39,6 +39,9 @@ import type { InvariantMonitor } from '../../../actors/membership/invariant-moni
 /** The first wait before an append is repeated. The wait doubles until the record is spooled. */
 const firstRetryMs = 50
 
+/** Stands for the offset of a record that the current log lacks. */
+const notInLog = null
+
 const justReplaced: AppendOutcome = { kind: 'unavailable', why: 'the log has just been replaced' }
 
 /** This node's appender. It can repeat its announcements, the entries that map series refs to labels. */
@@ -77,8 +80,8 @@ export class ShardWriter {
   readonly #unacked: UnackedRecords
   #recent = new RecentRecords()
   #logStart: Offset | null = null
-  #written: Offset = 0
-  /** Grows when resending begins. If it changes during an append, the record may have gone to the lost log. */
+  #writtenTo: Offset = 0
+  /** Incremented when resending begins. If it changes during an append, the record may be in the lost log. */
   #generation = 0
   /**
    * The publisher that last announced its open series in the log. The spool may also have records of this node's
@@ -105,7 +108,7 @@ export class ShardWriter {
    * none.
    */
   get written(): Offset {
-    return this.#written
+    return this.#writtenTo
   }
 
   /** The offset of this node's last record that a replica has acked; 0 if none. */
@@ -186,7 +189,7 @@ export class ShardWriter {
     // Older records must enter the spool first.
     void this.spoolUnacked()
 
-    const spooled = await this.#spoolWithSeries(spooledCopyOf(record), null)
+    const spooled = await this.#spoolWithSeries(spooledCopyOf(record), notInLog)
     return spooled.kind === 'ok' ? { kind: 'spooled' } : spooled
   }
 
@@ -212,30 +215,31 @@ export class ShardWriter {
 
   /** Sets the start of the shard's current log. If the start changes, a new log has replaced a lost log. */
   setLogStart(first: Offset): void {
-    const before = this.#logStart
-    if (before === first) return
+    const previousStart = this.#logStart
+    if (previousStart === first) return
     this.#logStart = first
     // From now on, an append that gets an offset below `first` does not count as stored
     this.#deps.log.expect(this.#shard, first)
-    if (before === null) return
+    if (previousStart === null) return
 
     // The replicas may have crashed before they stored recently acked records, so resend those too
     this.#deps.spool.unapply(this.#shard)
-    void this.resend(this.#recent.takeKept()).then(() => this.#deps.announcer()?.replaced(this.#shard, first))
+    const recentlyAcked = this.#recent.takeSent()
+    void this.resend(recentlyAcked).then(() => this.#deps.announcer()?.replaced(this.#shard, first))
   }
 
   /**
    * Starts over in a new log, or under an alias. Marks the given recent records and all unacked records as lost, and
-   * spools them; the spool then resends them. They also become *due* (recent-records.ts): `send` puts them before any
-   * later record, even one that is ahead of them in the spool.
+   * spools them; the spool then resends them. They also enter the resend queue (recent-records.ts), so that `send` puts
+   * them before any later record, even one that is ahead of them in the spool.
    */
   resend(recent: readonly SentRecord[] = []): Promise<void> {
     this.#generation++
     this.announceAgain()
-    this.#written = 0
+    this.#writtenTo = 0
     this.#deps.spool.resend(this.#shard)
     this.#unacked.lose(recent)
-    this.#recent.addDue(this.#unacked.all.map(({ record }) => record))
+    this.#recent.queueForResend(this.#unacked.all.map(({ record }) => record))
     return this.spoolUnacked()
   }
 
@@ -247,8 +251,10 @@ export class ShardWriter {
   /** Whether NATS has accepted all records. Tries to send the lost records that did not fit into the spool. */
   async isFlushed(): Promise<boolean> {
     if (this.#isSpoolingOrCopying) return false
-    for (let lost = this.#unacked.nextLost; lost !== undefined; lost = this.#unacked.nextLost)
-      if ((await this.send(lost)).kind !== 'ok') return false
+    for (let lost = this.#unacked.nextLost; lost !== undefined; lost = this.#unacked.nextLost) {
+      const outcome = await this.send(lost)
+      if (outcome.kind !== 'ok') return false
+    }
     return true
   }
 
@@ -260,14 +266,15 @@ export class ShardWriter {
     const records = this.#unacked.beginSpooling()
     if (records.length === 0) return
 
-    const offsets = records.map(({ state }) => (state.kind === 'lost' ? null : state.offset))
+    const offsets = records.map(({ state }) => (state.kind === 'lost' ? notInLog : state.offset))
     const outcomes = await Promise.all(records.map(({ record }, i) => this.#spoolWithSeries(record, offsets[i]!)))
-    this.#unacked.endSpooling(records, new Set(records.filter((_, i) => outcomes[i]!.kind === 'ok')))
+    const spooled = records.filter((_, i) => outcomes[i]!.kind === 'ok')
+    this.#unacked.endSpooling(records, new Set(spooled))
 
-    // Queries wait until their replica reaches `written`. They now get these records as hints, so lower it to the last
-    // ack, unless a newer record was written meanwhile.
-    const isNewestSpooled = this.#written === offsets.at(-1)
-    if (isNewestSpooled) this.#written = this.ackedTo
+    // Queries wait until their replica reaches `written`. Replicas now get these records as hints, so `written` is
+    // lowered to the last ack, unless a newer record was written meanwhile.
+    const isNewestSpooled = this.#writtenTo === offsets.at(-1)
+    if (isNewestSpooled) this.#writtenTo = this.ackedTo
     this.#scheduleAckCheck()
   }
 
@@ -278,11 +285,14 @@ export class ShardWriter {
   async unapplied(): Promise<HintedRecord[]> {
     await this.spoolUnacked()
     const records: HintedRecord[] = []
-    for await (const record of this.#deps.spool.unapplied(this.#shard, 0)) records.push(record)
+    const afterOffset = 0
+    for await (const record of this.#deps.spool.unapplied(this.#shard, afterOffset)) records.push(record)
     for (const { record } of this.#unacked.all) records.push(record)
-    return records.flatMap((record, i) =>
-      record.publisher === records[i - 1]?.publisher ? [record] : [...this.announcementsFor(record), record],
-    )
+
+    return records.flatMap((record, i) => {
+      const isFirstOfPublisher = record.publisher !== records[i - 1]?.publisher
+      return isFirstOfPublisher ? [...this.announcementsFor(record), record] : [record]
+    })
   }
 
   /**
@@ -298,7 +308,10 @@ export class ShardWriter {
     const unacked = this.#unacked.all
       .map(({ record }) => record)
       .filter(({ sequence }) => sequence < logSequenceOf(beforeSequence))
-    if (unacked.length === 0 && spool.isApplied(this.#shard) && !spoolSplit.isPending(this.#shard)) return null
+
+    // A pending copy from this shard's own parent is about to add records to its spool
+    const mayHaveSpooledRecords = !spool.isApplied(this.#shard) || spoolSplit.isPending(this.#shard)
+    if (unacked.length === 0 && !mayHaveSpooledRecords) return null
     return spoolSplit.copy(this.#shard, child.#shard, unacked)
   }
 
@@ -306,15 +319,15 @@ export class ShardWriter {
   async send(record: HintedRecord): Promise<AppendOutcome> {
     const generation = this.#generation
     for (;;) {
-      // Send the due records (see `resend`) that precede `record`, one in each round, and then `record` itself
-      const next = this.#recent.dueBefore(record) ?? record
+      // Send the lost records (see `resend`) that precede `record`, one in each round, and then `record` itself
+      const next = this.#recent.nextResendBefore(record) ?? record
       const outcome = await this.#announceAndAppend(next)
-      const isDue = next !== record
+      const isFromResendQueue = next !== record
       if (outcome.kind === 'ok' && generation === this.#generation)
-        this.#updateResendProgress(next, outcome.offset, isDue)
-      if (!isDue) return outcome
+        this.#updateResendProgress(next, outcome.offset, isFromResendQueue)
+      if (!isFromResendQueue) return outcome
 
-      // A due record that fails blocks `record`. The caller must not conclude that `record` itself is too big.
+      // A lost record that fails blocks `record`. The caller must not conclude that `record` itself is too big.
       if (outcome.kind === 'tooBig') return { kind: 'unavailable', why: whyTooBig(next.bytes, outcome.bytesMax) }
       if (outcome.kind !== 'ok') return outcome
       if (generation !== this.#generation) return justReplaced
@@ -322,15 +335,15 @@ export class ShardWriter {
   }
 
   /** Called for each record that NATS has accepted. If the record was lost with a log, it now counts as resent. */
-  #updateResendProgress(record: HintedRecord, offset: Offset, wasDue: boolean): void {
+  #updateResendProgress(record: HintedRecord, offset: Offset, isFromResendQueue: boolean): void {
     const nowMs = this.#deps.clock.monotonicMs()
     const sent = { record, offset, sentMs: nowMs }
-    this.#recent.accepted(record)
+    this.#recent.noteAccepted(record)
     this.#unacked.resent(sent)
 
-    // Keep a due record as recent, so that it becomes due again if the new log is lost too. Its spooled copy is not
+    // Keep the record as recent, so that it is queued again if the new log is lost too. Its spooled copy is not
     // enough, because that may lie behind later records.
-    if (wasDue) this.#recent.add(sent, nowMs)
+    if (isFromResendQueue) this.#recent.add(sent, nowMs)
   }
 
   /** Appends one record to the log, after the announcements of its publisher if the log may lack them. */
@@ -338,19 +351,21 @@ export class ShardWriter {
     const { log, status, clock, announcer, alias } = this.#deps
     const startMs = clock.monotonicMs()
     const isOfThisRun = record.publisher === announcer()?.publisher
+    // Records of earlier runs keep their publisher id, even if this run has an alias
     const publisher = isOfThisRun ? (alias() ?? record.publisher) : record.publisher
 
     if (!isOfThisRun) this.#noteRecordOfEarlierRun(record)
 
     const isAnnounced = this.#announcedPublisher === record.publisher
-    const failure = isAnnounced ? null : await this.#announce(record, publisher)
-    const outcome = failure ?? (await log.append(this.#shard, record.bytes, { publisher, sequence: record.sequence }))
+    const failedAnnouncement = isAnnounced ? null : await this.#announce(record, publisher)
+    const id = { publisher, sequence: record.sequence }
+    const outcome = failedAnnouncement ?? (await log.append(this.#shard, record.bytes, id))
 
     status.noteAppend(outcome, startMs)
     // An `ambiguous` append may or may not be stored, as after a timeout. The durations show a slow NATS server.
     if (outcome.kind === 'ok' || outcome.kind === 'ambiguous')
       status.onAppend(this.#shard, clock.monotonicMs() - startMs)
-    if (outcome.kind === 'ok') this.#written = outcome.offset
+    if (outcome.kind === 'ok') this.#writtenTo = outcome.offset
     return outcome
   }
 
@@ -383,21 +398,19 @@ export class ShardWriter {
     const { log, series, clock, announcer } = this.#deps
     const appender = publisher === announcer()?.publisher ? announcer() : null
     const openSeries = appender?.openSeries(this.#shard) ?? series.earlier(this.#shard, publisher)
-    // Announcements carry the series limits. Those of an earlier run have none, because the series that the run
-    // exempted are not known.
-    const records =
-      openSeries?.recordsBefore(
-        appenderSequenceOf(sequence),
-        log.recordBytesMax / 2,
-        clock.nowMs(),
-        appender?.limitsOf(this.#shard),
-      ) ?? []
+    if (openSeries === undefined) return []
+
+    // Announcements carry the limits on the number of series. Those of an earlier run have no limits, because it is not
+    // known which series that run has exempted from them.
+    const limits = appender?.limitsOf(this.#shard)
+    const bytesPerRecord = log.recordBytesMax / 2
+    const records = openSeries.recordsBefore(appenderSequenceOf(sequence), bytesPerRecord, clock.nowMs(), limits)
     return numberedBefore({ publisher, sequence }, records)
   }
 
   /**
    * Spools a record, together with the announcements that it depends on.
-   * @param offset null if the current log lacks the record.
+   * @param offset the record's offset in the current log, or `notInLog`.
    */
   async #spoolWithSeries(record: HintedRecord, offset: Offset | null): Promise<AppendOutcome> {
     const { spool, series } = this.#deps
@@ -418,7 +431,8 @@ export class ShardWriter {
     this.#isAckCheckScheduled = true
     clock.after(unackedMs / 2, () => {
       this.#isAckCheckScheduled = false
-      if (this.#unacked.all.some(({ sentMs }) => sentMs < clock.monotonicMs() - unackedMs)) void this.spoolUnacked()
+      const isAckOverdue = this.#unacked.all.some(({ sentMs }) => sentMs < clock.monotonicMs() - unackedMs)
+      if (isAckOverdue) void this.spoolUnacked()
       this.#scheduleAckCheck()
     })
   }

@@ -53,10 +53,13 @@ const trialResultWithinMs = waitForOtherServerMs
 const waitForSameServerMs = windowMs
 /** Lets the notification and the requests to step down go out before this node disconnects from a slow server. */
 const leaveAfterMs = 1_000
-/** How long a server counts as slow. Without streams, nothing shows that it has recovered. */
+/** A server counts as slow for this fixed time. It leads no streams any more, so no append could show its recovery. */
 const countsAsSlowMs = 600_000
 
-/** A server that was slow in one window, with the shards whose streams it leads. */
+/**
+ * A server that was slow in one window, with the shards whose streams it leads. `isSoleLeader` means that there is no
+ * quick stream to compare them with.
+ */
 type Suspect = Readonly<{ server: string; shards: readonly ShardId[]; isSoleLeader: boolean }>
 /** An attempt by any node to make appends quick by moving all streams away from `server`. */
 type Trial = Readonly<{
@@ -81,7 +84,7 @@ export class SlowServers {
   /** The latest trial. It stays until a window has only quick appends, so a trial that has not helped remains here. */
   #trial: Trial | null = null
   /** The last server that any node has found slow. */
-  #lastFinding = { server: '', atMs: -Infinity }
+  #lastFinding: Readonly<{ server: string; atMs: number }> | null = null
   /** Set from the first append of a window until it has been examined. */
   #windowTimer: Timer | null = null
   #isStopped = false
@@ -96,7 +99,12 @@ export class SlowServers {
 
   /** The name of the server that a node has recently found slow. */
   get server(): string | null {
-    return this.#deps.clock.monotonicMs() - this.#lastFinding.atMs < countsAsSlowMs ? this.#lastFinding.server : null
+    if (this.#lastFinding === null) return null
+    return this.#sinceLastFindingMs < countsAsSlowMs ? this.#lastFinding.server : null
+  }
+
+  get #sinceLastFindingMs(): number {
+    return this.#lastFinding === null ? Infinity : this.#deps.clock.monotonicMs() - this.#lastFinding.atMs
   }
 
   /** Notes an append that has succeeded or timed out. */
@@ -109,7 +117,7 @@ export class SlowServers {
   stop(): void {
     this.#isStopped = true
     this.#windowTimer?.cancel()
-    for (const end of this.#unsubscribers) end()
+    for (const unsubscribe of this.#unsubscribers) unsubscribe()
   }
 
   async #endWindow(): Promise<void> {
@@ -118,41 +126,50 @@ export class SlowServers {
     this.#suspect = suspect
     if (this.#isStopped) return
 
-    if (suspect !== null && suspect.server === previousSuspect?.server)
-      await (suspect.isSoleLeader ? this.#beginTrial(suspect) : this.#moveFromSlowServer(suspect))
-    else if (this.#quickestAppendMs.values().every((durationMs) => durationMs <= slowAppendMs)) this.#endTrial()
+    const isRepeatedSuspect = suspect !== null && suspect.server === previousSuspect?.server
+    if (isRepeatedSuspect) {
+      if (suspect.isSoleLeader) await this.#beginTrial(suspect)
+      else await this.#moveFromSlowServer(suspect)
+    } else {
+      const areAllQuick = this.#quickestAppendMs.values().every((durationMs) => durationMs <= slowAppendMs)
+      if (areAllQuick) this.#endTrial()
+    }
+
     this.#quickestAppendMs.clear()
     this.#windowTimer = null
   }
 
   /** The shards with appends in the current window, and the slow ones among them. */
-  #classifyShards(): Readonly<{ all: ShardId[]; slow: ShardId[]; areAllSlow: boolean }> {
+  #classifyShards(): Readonly<{ activeShards: ShardId[]; slowShards: ShardId[]; areAllSlow: boolean }> {
     const quickestMs = smallest([...this.#quickestAppendMs.values()])
     const areAllSlow = quickestMs > verySlowAppendMs
     const limitMs = areAllSlow ? verySlowAppendMs : Math.max(slowAppendMs, slowFactor * quickestMs)
-    const all = [...this.#quickestAppendMs.keys()]
-    const slow = all.filter((shard) => this.#quickestAppendMs.get(shard)! > limitMs)
-    return { all, slow, areAllSlow }
+    const activeShards = [...this.#quickestAppendMs.keys()]
+    const slowShards = activeShards.filter((shard) => this.#quickestAppendMs.get(shard)! > limitMs)
+    return { activeShards, slowShards, areAllSlow }
   }
 
   async #findSuspect(): Promise<Suspect | null> {
-    const { all, slow, areAllSlow } = this.#classifyShards()
+    const { activeShards, slowShards, areAllSlow } = this.#classifyShards()
 
-    if (slow.length > 0 || this.#mayLeadersBeOutdated(all)) await this.#lookUpLeaders(all)
+    if (slowShards.length > 0 || this.#mayLeadersBeOutdated(activeShards)) await this.#lookUpLeaders(activeShards)
 
     // If the server was already slow when this node started, no lookup has returned its name. Wait longer for it
     const leaders = this.#leaders
-    const isSlowLeaderUnknown = slow.length > 0 && !slow.some((shard) => leaders.has(shard))
-    if (isSlowLeaderUnknown) await this.#lookUpLeaders(slow, { waitsForSync: true })
+    const isSlowLeaderUnknown = slowShards.length > 0 && !slowShards.some((shard) => leaders.has(shard))
+    if (isSlowLeaderUnknown) await this.#lookUpLeaders(slowShards, { waitsForSync: true })
 
     // Slow streams may get a new leader. Learn its name in the next window, while that server still responds
-    for (const shard of slow) if (leaders.has(shard)) this.#mayHaveNewLeader.add(shard)
+    for (const shard of slowShards) if (leaders.has(shard)) this.#mayHaveNewLeader.add(shard)
 
     // There is a suspect only if one server leads all slow streams, and leads no quick one
-    const [server, ...others] = new Set(slow.flatMap((shard) => leaders.get(shard) ?? []))
-    const shards = all.filter((shard) => leaders.get(shard) === server)
-    if (server === undefined || others.length > 0 || !shards.every((shard) => slow.includes(shard))) return null
-    return { server, shards, isSoleLeader: areAllSlow }
+    const leadersOfSlowShards = new Set(slowShards.flatMap((shard) => leaders.get(shard) ?? []))
+    const [server] = leadersOfSlowShards
+    if (server === undefined || leadersOfSlowShards.size > 1) return null
+
+    const ledShards = activeShards.filter((shard) => leaders.get(shard) === server)
+    const leadsQuickShard = ledShards.some((shard) => !slowShards.includes(shard))
+    return leadsQuickShard ? null : { server, shards: ledShards, isSoleLeader: areAllSlow }
   }
 
   #mayLeadersBeOutdated(shards: readonly ShardId[]): boolean {
@@ -178,25 +195,28 @@ export class SlowServers {
 
   async #beginTrial({ server, shards }: Suspect): Promise<void> {
     const lastTrial = this.#trial
-    const sinceMs = this.#deps.clock.monotonicMs() - (lastTrial?.atMs ?? -Infinity)
+    const sinceLastTrialMs = this.#deps.clock.monotonicMs() - (lastTrial?.atMs ?? -Infinity)
     // If the last trial suspected another server, moving the streams has not helped, so wait much longer
-    if (sinceMs < (lastTrial?.server === server ? waitForSameServerMs : waitAfterFailedTrialMs)) return
+    const waitMs = lastTrial?.server === server ? waitForSameServerMs : waitAfterFailedTrialMs
+    if (sinceLastTrialMs < waitMs) return
 
     // Confirm that the suspect still leads. Appends also time out if it is dead, or its successor is just as slow
     const leaders = await this.#lookUpLeaders(shards, { waitsForSync: true })
     const ledShards = shards.filter((_, i) => leaders[i] === server)
-    // Another node may have begun a trial during the lookup
-    if (ledShards.length === 0 || this.#trial !== lastTrial || this.#isStopped) return
+    const hasOtherNodeBegunTrial = this.#trial !== lastTrial
+    if (ledShards.length === 0 || hasOtherNodeBegunTrial || this.#isStopped) return
 
     this.#noteTrial(server)
     this.#notifyOtherNodes(subjects.suspectedServer, server)
     // A failure to move streams is worth a warning only in the first trial
-    await this.#askToStepDown(server, ledShards, lastTrial === null ? 'warn' : 'debug')
+    const failureLogLevel = lastTrial === null ? 'warn' : 'debug'
+    await this.#askToStepDown(server, ledShards, failureLogLevel)
   }
 
   #noteTrial(server: string): void {
-    const wasSuspectedHere =
-      this.#suspect?.server === server || (this.#trial?.server === server && this.#trial.wasSuspectedHere)
+    const isSuspectedNow = this.#suspect?.server === server
+    const wasSuspectedInLastTrial = this.#trial?.server === server && this.#trial.wasSuspectedHere
+    const wasSuspectedHere = isSuspectedNow || wasSuspectedInLastTrial
     this.#trial = { server, atMs: this.#deps.clock.monotonicMs(), wasSuspectedHere }
   }
 
@@ -208,15 +228,18 @@ export class SlowServers {
     if (this.#trial === null) return
     const { server, atMs, wasSuspectedHere } = this.#trial
     this.#trial = null
-    const hasMoved = this.#quickestAppendMs.keys().every((shard) => this.#leaders.get(shard) !== server)
-    if (!wasSuspectedHere || !hasMoved || this.#deps.clock.monotonicMs() - atMs > trialResultWithinMs) return
+
+    const haveStreamsMoved = this.#quickestAppendMs.keys().every((shard) => this.#leaders.get(shard) !== server)
+    const isTrialRecent = this.#deps.clock.monotonicMs() - atMs <= trialResultWithinMs
+    const hasTrialHelped = wasSuspectedHere && haveStreamsMoved && isTrialRecent
+    if (!hasTrialHelped) return
 
     this.#noteFinding(server)
     this.#notifyOtherNodes(subjects.slowServer, server)
   }
 
   async #moveFromSlowServer({ server, shards }: Suspect): Promise<void> {
-    const sinceFoundMs = this.#deps.clock.monotonicMs() - this.#lastFinding.atMs
+    const sinceFoundMs = this.#sinceLastFindingMs
     const waitMs = server === this.server ? waitForSameServerMs : waitForOtherServerMs
     if (sinceFoundMs < waitMs) return
 

@@ -27,29 +27,40 @@ export type TrimmingDependencies = Readonly<{
   needed: (shard: ShardId) => Offset | undefined
 }>
 
+/** An offset before any record. A node that needs it needs the whole log. */
+const wholeLog: Offset = 0
+
 /** Starts publishing offsets and trimming logs, and returns a function that stops both. */
 export function trimLogs({ bus, clock, membership, log, needed }: TrimmingDependencies): () => void {
   const neededByNode = new Map<NodeId, ReadonlyMap<ShardId, Offset>>()
   const noteNeeds = ({ node, needs }: NeededOffsets): void => void neededByNode.set(node, new Map(needs))
   const unsubscribe = subscribe(bus, subjects.neededOffsets, noteNeeds)
 
-  const trim = (shard: ShardId, { ready: listed, learning, verified }: TableRow): void => {
-    const { number } = membership
-    // A node that is down stays listed until its replica is replaced, and its untrimmed log would fill the NATS
-    // servers. The wait is longer during a replacement, which may find that the other replicas are damaged.
-    // `verified` is set while the planner waits to remove a replica.
+  /** The nodes with an in-sync replica, except those that have been down for too long to keep the log for them. */
+  const awaitedInSyncNodes = ({ ready, learning, verified }: TableRow): NodeId[] => {
+    // A replica is being replaced while a new one is built, or while the others are verified before it is dropped.
     const isReplacing = learning.length > 0 || verified !== undefined
-    const waitMs = isReplacing ? abandonedMs : lostMs
-    const ready = listed.filter((node) => node === number || membership.sinceHeartbeatMs(node) < waitMs)
+    // The wait is longer during a replacement, which may find that the other replicas are damaged. It must end, because
+    // a node that is down stays listed until its replica is replaced, and the log would fill the NATS servers.
+    const downMsMax = isReplacing ? abandonedMs : lostMs
+    return ready.filter((node) => node === membership.number || membership.sinceHeartbeatMs(node) < downMsMax)
+  }
 
+  const trim = (shard: ShardId, row: TableRow): void => {
+    const inSyncNodes = awaitedInSyncNodes(row)
     // A node that has not published an offset yet may need the whole log.
-    const before = smallest([...ready, ...learning].map((node) => neededByNode.get(node)?.get(shard) ?? 0))
-    if (before <= log.first(shard)) return
+    const neededBy = (node: NodeId): Offset => neededByNode.get(node)?.get(shard) ?? wholeLog
+    const firstNeeded = smallest([...inSyncNodes, ...row.learning].map(neededBy))
+    if (firstNeeded <= log.first(shard)) return
 
-    if (ready[0] === number) void log.trim(shard, before)
-    // Replicas remember for remote write which samples of each record they have rejected. They free that memory when
-    // they learn the new start of the log.
-    else if (ready.includes(number)) log.refresh(shard).catch(() => {})
+    const [trimmingNode] = inSyncNodes
+    if (trimmingNode === membership.number) {
+      void log.trim(shard, firstNeeded)
+    } else if (inSyncNodes.includes(membership.number)) {
+      // Look up the new start of the log. Replicas remember for remote write which samples of each record they have
+      // rejected, and free that memory only when they learn that the record is trimmed.
+      log.refresh(shard).catch(() => {})
+    }
   }
 
   const stop = every(clock, housekeepingEveryMs, () => {
@@ -58,9 +69,11 @@ export function trimLogs({ bus, clock, membership, log, needed }: TrimmingDepend
     // process of that node may need other records.
     if (fence !== null) return
 
-    const needs = table.rows.flatMap((_, shard) =>
-      needed(shard) === undefined ? [] : [[shard, needed(shard)!] as const],
-    )
+    const needs: [ShardId, Offset][] = []
+    for (const shard of table.rows.keys()) {
+      const offset = needed(shard)
+      if (offset !== undefined) needs.push([shard, offset])
+    }
     noteNeeds({ node: number, needs })
     publish(bus, subjects.neededOffsets, { node: number, needs })
 

@@ -3,8 +3,8 @@
 //
 //   accepted ──the log is lost──▶ lost ──NATS accepts the record again──▶ resent ──the log is lost──▶ lost
 //
-// A record leaves the list by an ack, unless it is lost, or when it has been written to the spool. During that write it
-// keeps its place, because the write may fail.
+// A record leaves the list in two ways: by an ack, which does not apply to a lost record, or by being written to the
+// spool. During that write it keeps its place, because the write may fail.
 //
 // Invariant: the records are in the order of their sequences. A replica drops a record that arrives after a later one.
 // Invariant: a record that an ack covers stays only while it is being spooled.
@@ -51,12 +51,9 @@ export class UnackedRecords {
 
   /** Adds a record that NATS has accepted. Its ack may have come before the response of NATS. */
   add({ record, offset, sentMs }: SentRecord): void {
-    this.#records.splice(this.#countUpTo(record.sequence), 0, {
-      record,
-      state: { kind: 'accepted', offset },
-      sentMs,
-      isSpooling: false,
-    })
+    const unacked: UnackedRecord = { record, state: { kind: 'accepted', offset }, sentMs, isSpooling: false }
+    const insertIndex = this.#countUpTo(record.sequence)
+    this.#records.splice(insertIndex, 0, unacked)
     this.#removeAcked()
   }
 
@@ -83,7 +80,7 @@ export class UnackedRecords {
    */
   lose(acked: readonly SentRecord[]): void {
     for (const unacked of this.#records) unacked.state = { kind: 'lost' }
-    const returned = acked.map(({ record, sentMs }): UnackedRecord => ({
+    const lostAfterAck = acked.map(({ record, sentMs }): UnackedRecord => ({
       record,
       state: { kind: 'lost' },
       sentMs,
@@ -91,18 +88,18 @@ export class UnackedRecords {
     }))
 
     // A record that was resent before may be both in `acked` and in this list. Keep the entry of this list.
-    const bySequence = new Map([...returned, ...this.#records].map((unacked) => [unacked.record.sequence, unacked]))
+    const bySequence = new Map([...lostAfterAck, ...this.#records].map((unacked) => [unacked.record.sequence, unacked]))
     this.#records = [...bySequence.values()].sort((a, b) => a.record.sequence - b.record.sequence)
   }
 
   /** Called for every record that NATS accepts. Only the oldest lost record becomes 'resent', to keep the order. */
   resent({ record: { publisher, sequence }, offset, sentMs }: SentRecord): void {
-    const at = this.#countUpTo(sequence) - 1
-    const unacked = this.#records[at]
+    const index = this.#countUpTo(sequence) - 1
+    const unacked = this.#records[index]
     if (unacked === undefined) return
 
     const isSameRecord = unacked.record.publisher === publisher && unacked.record.sequence === sequence
-    const isOldestLost = unacked.state.kind === 'lost' && this.#records[at - 1]?.state.kind !== 'lost'
+    const isOldestLost = unacked.state.kind === 'lost' && this.#records[index - 1]?.state.kind !== 'lost'
     if (!isSameRecord || !isOldestLost) return
 
     unacked.state = { kind: 'resent', offset }
@@ -128,24 +125,30 @@ export class UnackedRecords {
   }
 
   /**
-   * Removes the acked records from the front of the list, in place. Those that are being spooled move up and stay.
-   * Stops at the first record that no ack covers: NATS accepts records in order, and with a full disk the list may be
-   * very long.
+   * Removes the acked records from the front of the list, in place. Acked records that are being spooled stay, and are
+   * moved to the very front. Stops at the first record that no ack covers: NATS accepts records in order, and with a
+   * full disk the list may be very long.
    */
   #removeAcked(): void {
-    let keptCount = 0
+    let spoolingCount = 0
     let ackedCount = 0
     for (const unacked of this.#records) {
       const { record, state, sentMs, isSpooling } = unacked
-      this.#invariants.check(
-        record.sequence <= (this.#records[ackedCount + 1]?.record.sequence ?? Infinity),
-        'unacked records are out of order',
-      )
+      // All earlier records were acked, so `ackedCount` is this record's index
+      const nextSequence = this.#records[ackedCount + 1]?.record.sequence ?? Infinity
+      this.#invariants.check(record.sequence <= nextSequence, 'unacked records are out of order')
       if (state.kind === 'lost' || state.offset > this.#ackedTo) break
+
       ackedCount++
-      if (isSpooling) this.#records[keptCount++] = unacked
-      else this.#onAcked({ record, offset: state.offset, sentMs })
+      if (isSpooling) {
+        this.#records[spoolingCount] = unacked
+        spoolingCount++
+      } else {
+        this.#onAcked({ record, offset: state.offset, sentMs })
+      }
     }
-    if (keptCount < ackedCount) this.#records.splice(keptCount, ackedCount - keptCount)
+
+    const removedCount = ackedCount - spoolingCount
+    if (removedCount > 0) this.#records.splice(spoolingCount, removedCount)
   }
 }

@@ -74,33 +74,40 @@ export type OpenAlertmanager = Readonly<{
   close: () => Promise<void>
 }>
 
+/** How long `close` waits for the actors to end. */
+const actorStopMsMax = 1_000
+
 /** Throws if the address cannot be used, or if the configuration is invalid. */
 export async function openAlertmanager(
   settings: AlertmanagerSettings,
   config: AlertmanagerConfig,
   ports: AlertmanagerPorts,
 ): Promise<OpenAlertmanager> {
-  const { flags, features, options, dataDirectory } = settings
+  const { flags, options, dataDirectory } = settings
   const { clock, random, disk, logger, metrics, embedded, tenancy = () => noTenancy } = ports
   const incidents = embedded?.incidents
-  const onProblemOf = storageProblems(metrics, ports.notices)
+  const isEmbedded = embedded !== undefined
+  const isInHive = Boolean(embedded?.hive)
+
+  const problemReporterFor = storageProblems(metrics, ports.notices)
   const stateOptions = (name: StateFileName) => ({
     clock,
     logger: logger.child({ component: name }),
     metrics,
-    file: { disk, path: `${dataDirectory}/${name}`, onProblem: onProblemOf(name) },
+    file: { disk, path: `${dataDirectory}/${name}`, onProblem: problemReporterFor(name) },
     retentionMs: flags['data.retention'],
     maintenanceMs: flags['data.maintenance-interval'],
   })
 
-  // `lacksAlerts`: an embedded Alertmanager has run before, but has no file of alerts. Its notifications must then wait
-  // until the rules have sent their alerts again.
   // On a single server, entries in the notification log show that it has run before. In a hive, an empty log file
   // counts too: other nodes may be waiting, and their delayed turns to notify could coincide with this node's
-  const hasRunInHive = Boolean(embedded?.hive) && disk.exists(`${dataDirectory}/nflog`)
-  const log = new NotificationStore(stateOptions('nflog'), embedded !== undefined)
-  const lacksAlerts =
-    embedded !== undefined && (hasRunInHive || !log.isEmpty) && !disk.exists(`${dataDirectory}/alerts`)
+  const hasRunInHive = isInHive && disk.exists(`${dataDirectory}/nflog`)
+  // The alerts of an embedded Alertmanager survive restarts, and sending their resolution needs the expired entries
+  const loadsExpired = isEmbedded
+  const notificationLog = new NotificationStore(stateOptions('nflog'), loadsExpired)
+  const hasRunEmbedded = isEmbedded && (hasRunInHive || !notificationLog.isEmpty)
+  // If an earlier run has left no file of alerts, notifications wait until the rules have sent their alerts again
+  const lacksAlerts = hasRunEmbedded && !disk.exists(`${dataDirectory}/alerts`)
 
   const silenceOptions: SilenceOptions = {
     ...stateOptions('silences'),
@@ -120,12 +127,12 @@ export async function openAlertmanager(
   await schedules.update()
 
   // The peer: Alertmanager's own gossip cluster if one is configured, wrapped for an embedded Alertmanager
-  const hasPeers = isClustered(settings) || Boolean(embedded?.hive)
+  const hasPeers = isClustered(settings) || isInHive
   metrics
     .gauge('alertmanager_cluster_enabled', 'Indicates whether the clustering is enabled or not.')
     .set(hasPeers ? 1 : 0)
   // Tells peers which notifications are still being sent, so that they do not repeat them
-  const sends = new RunningSends(clock, (): string => peer.name)
+  const runningSends = new RunningSends(clock, (): string => peer.name)
   const gossip: Peer = isClustered(settings)
     ? await openPeer(gossipOptions(flags, ports.clusterTls), {
         sockets: ports.sockets,
@@ -133,39 +140,26 @@ export async function openAlertmanager(
         random,
         logger: logger.child({ component: 'cluster' }),
         metrics,
-        states: [log, silenceStore, sends],
+        states: [notificationLog, silenceStore, runningSends],
       })
     : lonePeer
   const embeddedPeer = embedded && new EmbeddedPeer({ ...ports, ...embedded, gossip, lacksAlerts })
   const peer = embeddedPeer ?? gossip
 
-  const notificationMetrics = new NotificationMetrics(metrics, {
-    receiverNames: features.has('receiver-name-in-metrics'),
-  })
-  if (!features.has('receiver-name-in-metrics'))
-    for (const name of integrationNames) notificationMetrics.prepare(name, '')
-
-  const events = features.has('event-recorder')
-    ? new EventRecorder({
-        ...ports.events,
-        clock,
-        random,
-        metrics,
-        http: ports.receivers.http,
-        logger: logger.child({ component: 'eventrecorder' }),
-        position: () => peer.position(),
-      })
-    : null
+  const notificationMetrics = createNotificationMetrics(settings, metrics)
+  const events = createEventRecorder(settings, ports, peer)
   if (events === null && config.eventOutputs !== noEventOutputs) {
     logger.warn({}, 'event_recorder of the configuration has no effect without --enable-feature=event-recorder')
   }
 
-  // A node that was cut off from its hive may lack silences. Once the others respond again, the guard fails its sends
-  // until it has fetched them
+  // A node that was cut off from its hive may lack silences. Once the other nodes respond again, the guard makes this
+  // node's notifications fail until it has fetched the silences
   const rejoin = embedded?.hive?.rejoin
   const guard = rejoin && new SendGuard(rejoin, clock)
   const runtime = new ActorRuntime({ clock, random, logger, metrics })
-  // Resolved alerts are not swept while a node is down, because it could bring back their older, firing versions
+
+  // Alerts that were resolved until this time are removed from memory. None are removed while a node is down, because
+  // that node could bring back their older, firing versions
   const sweepUntilMs = (): number => (embeddedPeer!.hasAllNodes ? clock.nowMs() - resolvedKeptMs : -Infinity)
   const alertmanager: Alertmanager = new Alertmanager(options, {
     clock,
@@ -175,9 +169,9 @@ export async function openAlertmanager(
     notificationMetrics,
     runtime,
     silences,
-    log,
+    log: notificationLog,
     peer,
-    sends: hasPeers ? sends : undefined,
+    sends: hasPeers ? runningSends : undefined,
     events,
     incidents,
     tenancy,
@@ -197,7 +191,7 @@ export async function openAlertmanager(
     }),
   })
 
-  // Decisions explain to users why an alert was or was not notified
+  // Decisions explain to users why an alert was or was not notified. Deliveries are the last results of each receiver
   const decisionsFile = new DecisionsFile(
     { disk, path: `${dataDirectory}/decisions.json`, clock, logger, everyMs: flags['data.maintenance-interval'] },
     alertmanager.decisions,
@@ -207,6 +201,7 @@ export async function openAlertmanager(
     { disk, path: `${dataDirectory}/deliveries.json`, clock, logger },
     deliveries,
   )
+
   alertmanager.apply(config)
   void schedules.useRoutes(() => alertmanager.routes())
   incidents?.watch({ alerts: () => alertmanager.store.all(), silences: silenceStore })
@@ -219,11 +214,11 @@ export async function openAlertmanager(
       sweepUntilMs,
       onSave: incidents?.received.bind(incidents),
     })
-  // The list has the states that the nodes of a hive share in addition to the alerts
-  embeddedPeer?.start(
-    durableAlerts!,
-    embedded?.hive ? [silenceStore, log, sends, sharedDecisions(decisions, store), deliveries] : [],
-  )
+  // What the nodes of a hive share in addition to the alerts
+  const hiveStates = isInHive
+    ? [silenceStore, notificationLog, runningSends, sharedDecisions(decisions, store), deliveries]
+    : []
+  embeddedPeer?.start(durableAlerts!, hiveStates)
   events?.record(started(alertmanagerVersion, `(promhive ${buildInfo.version})`))
 
   return {
@@ -237,12 +232,43 @@ export async function openAlertmanager(
       deliveriesFile.close()
       events?.record(stopped())
       await events?.close()
-      await runtime.stop(1_000)
+      await runtime.stop(actorStopMsMax)
       await schedules.close()
-      await Promise.all([silenceStore.close(), log.close()])
+      await Promise.all([silenceStore.close(), notificationLog.close()])
       await peer.close()
     },
   }
+}
+
+function createNotificationMetrics({ features }: AlertmanagerSettings, metrics: MetricsRegistry): NotificationMetrics {
+  const hasReceiverLabel = features.has('receiver-name-in-metrics')
+  const notificationMetrics = new NotificationMetrics(metrics, { receiverNames: hasReceiverLabel })
+  if (!hasReceiverLabel) {
+    // The series do not depend on the configuration then, so they can all appear with 0 from the start
+    const noReceiverName = ''
+    for (const integration of integrationNames) notificationMetrics.prepare(integration, noReceiverName)
+  }
+  return notificationMetrics
+}
+
+/** Null without --enable-feature=event-recorder. */
+function createEventRecorder(
+  { features }: AlertmanagerSettings,
+  ports: AlertmanagerPorts,
+  peer: Peer,
+): EventRecorder | null {
+  if (!features.has('event-recorder')) return null
+
+  const { clock, random, metrics, logger } = ports
+  return new EventRecorder({
+    ...ports.events,
+    clock,
+    random,
+    metrics,
+    http: ports.receivers.http,
+    logger: logger.child({ component: 'eventrecorder' }),
+    position: () => peer.position(),
+  })
 }
 
 function isClustered({ flags }: AlertmanagerSettings): boolean {

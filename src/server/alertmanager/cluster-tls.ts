@@ -11,12 +11,13 @@ import { webFiles } from '../../config/node/web-files.ts'
 
 /** @throws PromhiveError CONFIG_INVALID with the problems of the file */
 export function readClusterTls(path: string): NonNullable<GossipOptions['tls']> {
-  const { tls, problems } = parseClusterTls(decodeText(webFiles.read(path)), path, {
-    readFile: (file) => webFiles.read(file),
-  })
+  const text = decodeText(webFiles.read(path))
+  const { tls, problems } = parseClusterTls(text, path, { readFile: (file) => webFiles.read(file) })
   if (tls === null)
     throw new PromhiveError('CONFIG_INVALID', `cannot use ${path}:\n${problems.map(printProblem).join('\n')}`)
+
   return {
+    // The settings for one incoming connection. `clientProblem` says why a peer's certificate is refused, if it is
     server: () =>
       ({
         ...secureContext(tls.server, webFiles),

@@ -17,13 +17,12 @@ import { explainProblem } from '../../core/schema/problem.ts'
 import type { ServeFlags } from '../../config/serve-flags.ts'
 
 /** Returns the loaded configuration, or throws CONFIG_INVALID with all its problems. */
-export function checked(path: string, { config, problems }: AlertmanagerLoadResult): AlertmanagerConfig {
+export function configOrThrow(path: string, { config, problems }: AlertmanagerLoadResult): AlertmanagerConfig {
   if (config !== null) return config
-  const { length } = problems
-  throw new PromhiveError(
-    'CONFIG_INVALID',
-    `cannot load ${path}: ${length} problem${length === 1 ? '' : 's'}\n${problems.map(explainProblem).join('\n')}`,
-  )
+
+  const summary = problems.length === 1 ? '1 problem' : `${problems.length} problems`
+  const explanations = problems.map(explainProblem).join('\n')
+  throw new PromhiveError('CONFIG_INVALID', `cannot load ${path}: ${summary}\n${explanations}`)
 }
 
 export type LoadedTemplates = Readonly<{ templates: Templates; paths: readonly string[]; warnings: readonly string[] }>
@@ -35,32 +34,31 @@ export function loadTemplates(
   clock: Clock,
   localZone?: TimeZone,
 ): LoadedTemplates {
-  const files = config.templates
-    .flatMap((pattern) => templateFiles.glob(pattern))
-    .map((path) => {
-      try {
-        return { path, text: decodeText(templateFiles.readFile(path)) }
-      } catch (thrown) {
-        throw new PromhiveError(
-          'CONFIG_INVALID',
-          `cannot load the template file ${path}: ${messageOf(thrown)}`,
-          { path },
-          thrown,
-        )
-      }
-    })
+  const paths = config.templates.flatMap((pattern) => templateFiles.glob(pattern))
+  const files = paths.map((path) => ({ path, text: readTemplateFile(templateFiles, path) }))
+
   // A configuration that was saved by API contains the texts of its templates
   const opened = openTemplates(config.saved?.templateFiles ?? files, clock, localZone)
   if (opened.kind === 'failed')
     throw new PromhiveError('CONFIG_INVALID', `cannot load the template file ${opened.path}: ${opened.message}`)
-  return { templates: opened.templates, paths: files.map(({ path }) => path), warnings: opened.warnings }
+  return { templates: opened.templates, paths, warnings: opened.warnings }
+}
+
+function readTemplateFile(files: ConfigFiles, path: string): string {
+  try {
+    return decodeText(files.readFile(path))
+  } catch (thrown) {
+    const message = `cannot load the template file ${path}: ${messageOf(thrown)}`
+    throw new PromhiveError('CONFIG_INVALID', message, { path }, thrown)
+  }
 }
 
 /** A text that changes with the configuration file and its templates. Null if one of them cannot be read. */
 export function fingerprintOf(path: string, { templates }: AlertmanagerConfig, files: ConfigFiles): string | null {
+  const ignoreWarning = (): void => {}
   try {
-    const paths = [path, ...templates.flatMap((pattern) => files.glob(pattern, () => {}))]
-    return JSON.stringify(paths.map((one) => [one, crc32c(files.readFile(one))]))
+    const paths = [path, ...templates.flatMap((pattern) => files.glob(pattern, ignoreWarning))]
+    return JSON.stringify(paths.map((filePath) => [filePath, crc32c(files.readFile(filePath))]))
   } catch {
     return null
   }
@@ -71,7 +69,7 @@ export function checkAlertmanagerFiles(flags: ServeFlags, files: ConfigSource): 
   const path = flags['alertmanager.config.file']
   const env = flags['config.expand-env'] ? files.env : undefined
   // The mode `fallback` accepts both the UTF-8 and the classic syntax of matchers
-  const config = checked(path, loadAlertmanagerConfig(path, { readFile: files.readFile, mode: 'fallback', env }))
+  const config = configOrThrow(path, loadAlertmanagerConfig(path, { readFile: files.readFile, mode: 'fallback', env }))
   const { warnings } = loadTemplates(config, files, nodeClock())
   return { ...config, warnings: [...config.warnings, ...warnings] }
 }

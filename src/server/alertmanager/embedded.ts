@@ -18,11 +18,16 @@ import { AlertmanagerServer, type Host } from './server.ts'
 import { alertmanagerSettings } from './settings.ts'
 import type { AlertmanagerTrial } from './outside.ts'
 
+type ServerSettings = Pick<Settings, 'flags' | 'features' | 'dataDirectory'>
+
 export type EmbeddedAlertmanager = Readonly<{
   start: (host: Pick<Host, 'notices' | 'store' | 'hive' | 'incidents' | 'incidentRoutes'>) => Promise<void>
   /** The interface through which the server's own rules deliver alerts. Null before the start. */
   own: () => OwnAlertmanager | null
-  /** Looks up a handler of the Alertmanager's API by a key of the form `‹right› ‹method› ‹path›`; null if none. */
+  /**
+   * Looks up a handler of the Alertmanager's API; null if there is none.
+   * @param key the access right that the route needs, its HTTP method and its path, separated by spaces.
+   */
   handler: (key: string) => Handler | null
   /** Null before the start. */
   running: () => Alertmanager | null
@@ -34,9 +39,16 @@ export type EmbeddedAlertmanager = Readonly<{
   stop: () => Promise<void>
 }>
 
-/** Reads the configuration. @throws PromhiveError CONFIG_INVALID */
+/** By default, alerts may take up to this share of the memory. */
+const alertsMemoryShare = 1 / 8
+
+/**
+ * Reads the configuration.
+ * @param trial set by `promhive try`, in which nobody is notified.
+ * @throws PromhiveError CONFIG_INVALID
+ */
 export function embeddedAlertmanager(
-  { flags, features, dataDirectory }: Pick<Settings, 'flags' | 'features' | 'dataDirectory'>,
+  { flags, features, dataDirectory }: ServerSettings,
   access: AccessFile | null,
   logger: Logger,
   trial?: AlertmanagerTrial,
@@ -44,30 +56,14 @@ export function embeddedAlertmanager(
   // Where the receivers that users save through the API may connect
   const destinations = new Destinations(flags['alertmanager.allowed-destination'].filter((text) => text !== ''))
 
-  // Translates the server's --alertmanager.‹name› flags into the command line of a standalone Alertmanager
-  const args = embeddedAlertmanagerFlagTable.flatMap((flag) => {
-    const { name } = flag
-    // A standalone Alertmanager does not have these two flags
-    if (name === 'alertmanager.allowed-destination' || name === 'web.enable-silences') return []
-    const value =
-      name === 'alertmanager.storage.path' && flags[name] === '' ? `${dataDirectory}/alertmanager` : flags[name]
-    const ownName = name.slice('alertmanager.'.length)
-    if (typeof value === 'boolean') return value ? [`--${ownName}`] : []
-    // A list is the value of a repeatable flag
-    const texts = typeof value === 'object' ? value : [printFlag(flag, value)]
-    return texts.map((text) => `--${ownName}=${text}`)
-  })
-  if (flags['config.expand-env']) args.push('--config.expand-env')
-  if (flags['config.auto-reload'] || features.has('auto-reload-config'))
-    args.push('--config.auto-reload', `--config.auto-reload-interval=${flags['config.auto-reload-interval']}ms`)
-  args.push(`--config.fallback-path=${flags['config.fallback-path']}`)
-
+  const args = standaloneArguments({ flags, features, dataDirectory })
   const parsed = parseAlertmanagerFlags(args, { name: 'alertmanager', version: '' })
   if (parsed.kind !== 'flags')
     throw new PromhiveError('CONFIG_INVALID', parsed.kind === 'problem' ? parsed.message : parsed.text)
 
-  // By default, alerts may take up to an eighth of the memory
-  const settings = alertmanagerSettings(parsed.flags, parsed.features, memoryLimit(1) / 8, budgetOf(flags).limitBytes)
+  const shareOfMachine = 1
+  const alertsBytes = memoryLimit(shareOfMachine) * alertsMemoryShare
+  const settings = alertmanagerSettings(parsed.flags, parsed.features, alertsBytes, budgetOf(flags).limitBytes)
   const server = new AlertmanagerServer(settings, logger, access, trial)
 
   return {
@@ -82,4 +78,28 @@ export function embeddedAlertmanager(
     reloadZones: () => server.reloadZones(),
     stop: () => server.stop(),
   }
+}
+
+/** Translates the server's flags, mostly --alertmanager.‹name›, into the command line of a standalone Alertmanager. */
+function standaloneArguments({ flags, features, dataDirectory }: ServerSettings): string[] {
+  const args = embeddedAlertmanagerFlagTable.flatMap((flag) => {
+    const { name } = flag
+    // A standalone Alertmanager does not have these two flags
+    if (name === 'alertmanager.allowed-destination' || name === 'web.enable-silences') return []
+
+    const needsDefaultPath = name === 'alertmanager.storage.path' && flags[name] === ''
+    const value = needsDefaultPath ? `${dataDirectory}/alertmanager` : flags[name]
+    const standaloneName = name.slice('alertmanager.'.length)
+    if (typeof value === 'boolean') return value ? [`--${standaloneName}`] : []
+
+    // The value of a repeatable flag is a list
+    const texts = typeof value === 'object' ? value : [printFlag(flag, value)]
+    return texts.map((text) => `--${standaloneName}=${text}`)
+  })
+
+  if (flags['config.expand-env']) args.push('--config.expand-env')
+  if (flags['config.auto-reload'] || features.has('auto-reload-config'))
+    args.push('--config.auto-reload', `--config.auto-reload-interval=${flags['config.auto-reload-interval']}ms`)
+  args.push(`--config.fallback-path=${flags['config.fallback-path']}`)
+  return args
 }

@@ -18,15 +18,19 @@ import type { AlertmanagerSettings } from './settings.ts'
 
 export type ConfigPorts = Readonly<{ clock: Clock; http: Http; metrics: MetricsRegistry; logger: Logger }>
 
+/** The parsers take the path of a file, only to name it in their messages. */
+const noPath = ''
+
 /**
- * @param text returns the current configuration file.
+ * Creates the watcher of the resources, which the caller must start.
+ * @param readFileText returns the current configuration file.
  * @throws PromhiveError CONFIG_INVALID if there is no way to reach the API server.
  */
 export function followConfigs(
   { flags, options }: AlertmanagerSettings,
-  text: () => string,
+  readFileText: () => string,
   { clock, http, metrics, logger }: ConfigPorts,
-  changed: () => void,
+  onChange: () => void,
 ): AlertmanagerConfigs {
   return new AlertmanagerConfigs(
     configOptions(flags),
@@ -40,24 +44,34 @@ export function followConfigs(
       registry: metrics,
       hostname: hostname(),
     },
-    (sections) => {
-      // Validates the sections in a minimal configuration that takes only `global` from the real file. Returns the
-      // problems, or null if there are none
-      const global = valueAt(parseYaml(text(), '').root, 'global')
-      const alone = `{global: ${global === undefined ? 'null' : printFlow(global)}, route: {receiver: default}, receivers: [{name: default}]}`
-      const { problems } = parseAlertmanagerConfig(withSections(alone, sections), '', options.matcherMode)
-      return problems.length === 0
-        ? null
-        : problems.map(({ path, message }) => (path === '' ? message : `${path}: ${message}`)).join('; ')
-    },
-    changed,
+    (sections) => findProblems(sections, readFileText(), options.matcherMode),
+    onChange,
   )
+}
+
+/**
+ * Validates the sections in a minimal configuration that takes only `global` from the real file. Returns the problems,
+ * or null if there are none.
+ */
+function findProblems(
+  sections: readonly AlertmanagerSections[],
+  fileText: string,
+  matcherMode: AlertmanagerSettings['options']['matcherMode'],
+): string | null {
+  const global = valueAt(parseYaml(fileText, noPath).root, 'global')
+  const globalText = global === undefined ? 'null' : printFlow(global)
+  const minimalConfig = `{global: ${globalText}, route: {receiver: default}, receivers: [{name: default}]}`
+
+  const { problems } = parseAlertmanagerConfig(withSections(minimalConfig, sections), noPath, matcherMode)
+  if (problems.length === 0) return null
+  return problems.map(({ path, message }) => (path === '' ? message : `${path}: ${message}`)).join('; ')
 }
 
 const configOptions = (flags: AlertmanagerFlags) => ({
   kubeconfigFile: flags['kubernetes.configs.kubeconfig-file'],
   namespaces: flags['kubernetes.configs.namespaces'].filter((name) => name !== ''),
   selector: flags['kubernetes.configs.selector'],
+  // Whether routes match only the alerts of their resource's namespace
   isEnforced: !flags['kubernetes.configs.any-namespace'],
   fileAccess: {
     namespaces: flags['kubernetes.configs.file-namespaces'].filter((name) => name !== ''),
@@ -67,26 +81,25 @@ const configOptions = (flags: AlertmanagerFlags) => ({
 
 /**
  * Adds the sections of the resources to the text of a configuration file. The resources' routes come first, and pass
- * alerts on to the file's routes.
+ * alerts on to the file's routes. The result is YAML in flow style, with braces and brackets.
  */
 export function withSections(text: string, sections: readonly AlertmanagerSections[]): string {
   if (sections.length === 0) return text
-  const { root } = parseYaml(text, '')
+  const { root } = parseYaml(text, noPath)
   const route = valueAt(root, 'route')
-  // Prints the list at `key` of `map`, with the resources' items of the kind `added` in front
-  const extended = (map: YamlNode | undefined, key: string, added: keyof AlertmanagerSections): string => {
-    const own = valueAt(map, key)
-    const items = [
-      ...sections.flatMap((one) => one[added].map(printJson)),
-      ...(own?.kind === 'list' ? own.items.map(printFlow) : []),
-    ]
-    return `[${items.join(', ')}]`
+
+  // Prints the resources' items of one section, followed by those of the file
+  const printMerged = (section: keyof AlertmanagerSections, fileList: YamlNode | undefined): string => {
+    const resourceItems = sections.flatMap((resource) => resource[section].map(printJson))
+    const fileItems = fileList?.kind === 'list' ? fileList.items.map(printFlow) : []
+    return `[${[...resourceItems, ...fileItems].join(', ')}]`
   }
+
   return printWith(root, {
-    route: printWith(route, { routes: extended(route, 'routes', 'routes') }),
-    receivers: extended(root, 'receivers', 'receivers'),
-    inhibit_rules: extended(root, 'inhibit_rules', 'inhibitRules'),
-    time_intervals: extended(root, 'time_intervals', 'timeIntervals'),
+    route: printWith(route, { routes: printMerged('routes', valueAt(route, 'routes')) }),
+    receivers: printMerged('receivers', valueAt(root, 'receivers')),
+    inhibit_rules: printMerged('inhibitRules', valueAt(root, 'inhibit_rules')),
+    time_intervals: printMerged('timeIntervals', valueAt(root, 'time_intervals')),
   })
 }
 
@@ -96,7 +109,9 @@ const valueAt = (map: YamlNode | undefined, name: string): YamlNode | undefined 
 
 /** Prints a map, with the given YAML texts as the values of some keys. */
 function printWith(map: YamlNode | undefined, replaced: Readonly<Record<string, string>>): string {
-  const kept = pairsOf(map).filter(({ key }) => !Object.hasOwn(replaced, key.text))
-  const pairs = [...kept.map(({ key, value }) => [printFlow(key), printFlow(value)]), ...Object.entries(replaced)]
-  return `{${pairs.map((pair) => pair.join(': ')).join(', ')}}`
+  const unchangedPairs = pairsOf(map)
+    .filter(({ key }) => !Object.hasOwn(replaced, key.text))
+    .map(({ key, value }) => `${printFlow(key)}: ${printFlow(value)}`)
+  const replacedPairs = Object.entries(replaced).map(([key, value]) => `${key}: ${value}`)
+  return `{${[...unchangedPairs, ...replacedPairs].join(', ')}}`
 }

@@ -24,10 +24,10 @@ export function alertmanagerOutside(
   metrics: MetricsRegistry,
   trial: AlertmanagerTrial | undefined,
 ): AlertmanagerOutside {
-  // `countsOf` counts the connections of each client in metrics
   const http = nodeHttp({
     environment: process.env,
     userAgent: `Alertmanager/${alertmanagerVersion}`,
+    // Counts the connections of each HTTP client in metrics
     countsOf: dialMetrics(metrics),
   })
   const ports = {

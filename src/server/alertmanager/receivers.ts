@@ -25,43 +25,49 @@ export type ReceiverOpening = Omit<ReceiverDependencies, 'templates'> &
     standIn?: ((receiver: Receiver) => Receiver) | undefined
   }>
 
-/** `used` has the names of the receivers that routes refer to. */
-type OpenReceivers = (config: AlertmanagerConfig, used: ReadonlySet<string>) => OpenedReceivers
+/** `usedNames` has the names of the receivers that routes refer to. */
+type OpenReceivers = (config: AlertmanagerConfig, usedNames: ReadonlySet<string>) => OpenedReceivers
 
 /** The returned function throws CONFIG_INVALID if a template file cannot be read, or is invalid. */
 export function receiverOpener(deps: ReceiverOpening): OpenReceivers {
-  let pathsInUse: readonly string[] = []
+  let templatePathsInUse: readonly string[] = []
 
-  return (config, used) => {
+  return (config, usedNames) => {
     // An unreadable directory causes only a warning, unless it has template files that are in use
     const skipped = new SkippedDirectories(deps.templateFiles)
     const { templates, paths, warnings } = loadTemplates(config, skipped.files, deps.clock, deps.localZone)
     // Throws if a file that was in use is now missing because its directory cannot be read
-    skipped.refuseLoss(pathsInUse, paths)
+    skipped.refuseLoss(templatePathsInUse, paths)
     for (const warning of [...skipped.warnings, ...warnings]) deps.logger.warn({}, warning)
 
-    const opened = openWithTemplates(config, used, templates, deps)
+    const opened = openWithTemplates(config, usedNames, templates, deps)
     // A configuration that was saved by API has no files, and is used beside the main one
-    if (config.saved === undefined) pathsInUse = paths
+    const isFromFile = config.saved === undefined
+    if (isFromFile) templatePathsInUse = paths
     return opened
   }
 }
 
 function openWithTemplates(
   config: AlertmanagerConfig,
-  used: ReadonlySet<string>,
+  usedNames: ReadonlySet<string>,
   templates: LoadedTemplates['templates'],
   deps: ReceiverOpening,
 ): OpenedReceivers {
   const { externalUrl, logger, standIn = (receiver) => receiver } = deps
   // Receivers that were saved by API may connect only to the allowed destinations
-  const confined = config.saved && confinedPorts(deps, deps.destinations ?? new Destinations([]))
+  const restrictedPorts = config.saved && confinedPorts(deps, deps.destinations ?? new Destinations([]))
+
+  // Each integration of a configured receiver, such as its email or webhook, is opened as one `Receiver`
+  const integrationsByName = new Map<string, Receiver[]>()
+  for (const receiver of config.receivers) {
+    if (!usedNames.has(receiver.name)) continue
+    const integrations = openReceivers(receiver, { ...deps, ...restrictedPorts, templates })
+    integrationsByName.set(receiver.name, integrations.map(standIn))
+  }
+
   return {
-    receivers: new Map(
-      config.receivers
-        .filter(({ name }) => used.has(name))
-        .map((receiver) => [receiver.name, openReceivers(receiver, { ...deps, ...confined, templates }).map(standIn)]),
-    ),
+    receivers: integrationsByName,
     // Expands the templates in a route's `labels` for one alert group
     routeLabels({ route, labels }, alerts) {
       const labelTemplates = labelsFromObject(route.labels)

@@ -18,26 +18,30 @@ export function handleRouteChannels(
   node: string,
   clock: Clock,
 ): void {
-  const groups = (): AlertGroup[] => alertmanager?.groups() ?? []
-  // `own` are the route's alert groups. `dueMs` is the time of a group's next flush
-  const statusOf = (route: Route, own: readonly AlertGroup[] = []): RouteStatus => ({
+  const allGroups = (): AlertGroup[] => alertmanager?.groups() ?? []
+  const statusOf = (route: Route, routeGroups: readonly AlertGroup[] = []): RouteStatus => ({
     node,
     route: route.id,
     receiver: route.receiver,
-    groups: own.map((group) => {
-      const dueMs = Math.round(clock.nowMs() + Math.max(0, alertmanager!.untilDueMs(group)))
-      return { key: group.key, labels: group.labels, alerts: group.size, dueMs }
+    groups: routeGroups.map((group) => {
+      const nextFlushMs = clock.nowMs() + Math.max(0, alertmanager!.untilDueMs(group))
+      return { key: group.key, labels: group.labels, alerts: group.size, dueMs: Math.round(nextFlushMs) }
     }),
   })
+
   control.handle(channels.routes, () => {
-    const byRoute = Map.groupBy(groups(), ({ route }) => route)
-    return alertmanager?.routes().map((route) => statusOf(route, byRoute.get(route))) ?? []
+    const groupsByRoute = Map.groupBy(allGroups(), ({ route }) => route)
+    return alertmanager?.routes().map((route) => statusOf(route, groupsByRoute.get(route))) ?? []
   })
+
   control.handle(channels.flushGroup, async (key) => {
-    const found = groups().filter((group) => group.key === key)
+    const matchingGroups = allGroups().filter((group) => group.key === key)
     const flushed = alertmanager?.flushNow(key)
     // Only the first peer notifies at once. The others wait for their turn, which may outlast the request's timeout
-    if (alertmanager?.peer.position() === 0) await flushed
-    return found.map((group) => statusOf(group.route, group.size === 0 ? [] : [group]))
+    const isFirstPeer = alertmanager?.peer.position() === 0
+    if (isFirstPeer) await flushed
+
+    // A group that has no alerts after the flush is left out of its route's status
+    return matchingGroups.map((group) => statusOf(group.route, group.size === 0 ? [] : [group]))
   })
 }

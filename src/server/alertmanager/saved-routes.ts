@@ -28,14 +28,16 @@ export type SavedRoutesDependencies = Readonly<{
 }>
 
 /** The name of the document in the store. Each owner has one. */
-const name = 'alertmanager'
-const problemsShown = 10
+const documentName = 'alertmanager'
+const problemsShownMax = 10
+/** Makes `#parse` accept receivers with any destination. */
+const anyDestination = null
 const invalidNotice = 'A saved configuration of the Alertmanager is invalid.'
 
 export class SavedRoutes implements SavedRoutesBackend {
   readonly #deps: SavedRoutesDependencies
   /** The last version of each owner that was tried, and its problem if it could not be applied. */
-  readonly #tried = new Map<string, Readonly<{ version: string; problem: string | null }>>()
+  readonly #lastAttempts = new Map<string, Readonly<{ version: string; problem: string | null }>>()
   readonly stop: () => void
 
   constructor(deps: SavedRoutesDependencies) {
@@ -45,16 +47,16 @@ export class SavedRoutes implements SavedRoutesBackend {
   }
 
   get(owner: string) {
-    return this.#deps.store.get({ owner, name })
+    return this.#deps.store.get({ owner, name: documentName })
   }
 
   /** @param version the version to show; '' for the current one. The problems are always those of the current one. */
   describe(owner: string, version: string): SavedRoutesData {
     const { store, destinations } = this.#deps
     const current = this.get(owner)
-    const text = version === '' ? current?.text : store.text({ owner, name }, version)
+    const text = version === '' ? current?.text : store.text({ owner, name: documentName }, version)
 
-    // `conflict` describes another current version, which a partitioned node has saved
+    // `conflict` is a message about a competing version, which another node has saved during a partition
     const problems = current?.conflict === undefined ? [] : [current.conflict]
     try {
       if (current !== null) appendAll(problems, this.#parse(current.text, destinations).warnings)
@@ -65,7 +67,7 @@ export class SavedRoutes implements SavedRoutesBackend {
     return {
       parts: text === undefined ? null : readSavedParts(text).parts,
       version: current?.version ?? '',
-      versions: store.versions({ owner, name }),
+      versions: store.versions({ owner, name: documentName }),
       destinations: destinations.patterns,
       problems,
     }
@@ -73,19 +75,23 @@ export class SavedRoutes implements SavedRoutesBackend {
 
   /** Checks and saves a configuration, and returns the new version. A `text` of null removes it. */
   async change({ text, ...change }: RoutesChange): Promise<string> {
+    // Throws if the configuration is invalid
     if (text !== null) this.#parse(text, this.#deps.destinations)
-    return this.#deps.store.change({ ...change, name, edit: () => text })
+    return this.#deps.store.change({ ...change, name: documentName, edit: () => text })
   }
 
   /**
-   * Throws BAD_REQUEST with the problems.
-   * @param destinations where receivers may connect; null skips this check.
+   * Parses and validates a configuration with its templates. Throws BAD_REQUEST with the problems.
+   * @param destinations where receivers may connect, or `anyDestination`.
    */
   #parse(text: string, destinations: Destinations | null): AlertmanagerConfig {
     const { alertmanager, clock } = this.#deps
     const { config, problems } = parseSavedConfig(text, alertmanager.options.matcherMode, destinations)
-    if (config === null)
-      throw new PromhiveError('BAD_REQUEST', problems.slice(0, problemsShown).map(printProblem).join('\n'))
+    if (config === null) {
+      const lines = problems.slice(0, problemsShownMax).map(printProblem)
+      throw new PromhiveError('BAD_REQUEST', lines.join('\n'))
+    }
+
     const templates = openTemplates(config.saved!.templateFiles, clock)
     if (templates.kind === 'failed') throw new PromhiveError('BAD_REQUEST', `template_files: ${templates.message}`)
     return config
@@ -93,18 +99,23 @@ export class SavedRoutes implements SavedRoutesBackend {
 
   #applyChanges(): void {
     const { store, alertmanager, notices } = this.#deps
-    for (const owner of this.#tried.keys()) {
+
+    // Stop the configurations that have been removed
+    for (const owner of this.#lastAttempts.keys()) {
       if (this.get(owner) !== null) continue
-      this.#tried.delete(owner)
+      this.#lastAttempts.delete(owner)
       alertmanager.remove(owner)
     }
 
-    for (const { owner, version, text } of store.list().filter((one) => one.name === name)) {
-      if (this.#tried.get(owner)?.version !== version)
-        this.#tried.set(owner, { version, problem: this.#apply(owner, text) })
+    // Apply the new versions
+    const documents = store.list().filter((document) => document.name === documentName)
+    for (const { owner, version, text } of documents) {
+      if (this.#lastAttempts.get(owner)?.version === version) continue
+      const problem = this.#tryApply(owner, text)
+      this.#lastAttempts.set(owner, { version, problem })
     }
 
-    const problems = [...this.#tried.values()].flatMap(({ problem }) => problem ?? [])
+    const problems = [...this.#lastAttempts.values()].flatMap(({ problem }) => problem ?? [])
     if (problems.length === 0) notices.remove(invalidNotice)
     else notices.add(invalidNotice, problems, manualTopics.savedRoutes)
   }
@@ -113,11 +124,11 @@ export class SavedRoutes implements SavedRoutesBackend {
    * Returns the problem, or null on success. A document from a node of another release may be invalid here. Then the
    * previous version keeps running.
    */
-  #apply(owner: string, text: string): string | null {
+  #tryApply(owner: string, text: string): string | null {
     try {
       // Destinations are checked whenever a receiver connects, so one that is no longer allowed need not disable the
       // whole configuration
-      this.#deps.alertmanager.apply(this.#parse(text, null), owner)
+      this.#deps.alertmanager.apply(this.#parse(text, anyDestination), owner)
       return null
     } catch (thrown) {
       this.#deps.logger.error({ tenant: owner, err: messageOf(thrown) }, 'Cannot use a saved configuration')

@@ -2,12 +2,15 @@
 // `promhive serve` embeds the same class; that server is called the "host" below. AlertmanagerConfigs are Kubernetes
 // resources whose routes and receivers are added to those of the configuration file.
 //
-//   start: configuration ─▶ silences and notification log ─▶ cluster ─▶ accepts alerts (notifications wait until the cluster has settled) ─▶ listens
+//   start: configuration ─▶ silences and notification log ─▶ cluster ─▶ accepts alerts ─▶ listens
 //   stop:  listeners ─▶ running notifications ─▶ files ─▶ cluster
+//
+// After the start, notifications wait until the cluster has settled.
 import { availableParallelism, hostname } from 'node:os'
 import { manualTopics, type ManualTopic } from '../../../protocols/http/manual-topics.ts'
 import type { GossipHive } from '../../../cluster/shared-state/hive-peer.ts'
 import { alertmanagerSurface } from '../../web/api/alertmanager/alertmanager-api.ts'
+import type { AlertmanagerBackend } from '../../web/api/alertmanager/backend.ts'
 import { hostHandlers } from '../../web/api/alertmanager/host-handlers.ts'
 import type { Handler, Route } from '../../web/api/edge/routes.ts'
 import { startEdge, type Api } from '../../web/api/edge/server.ts'
@@ -49,7 +52,7 @@ import type { Alertmanager } from '../../../actors/alertmanager/alertmanager.ts'
 import { openAlertmanager, type OpenAlertmanager } from './assemble.ts'
 import { alertmanagerBackend } from './backend.ts'
 import { readClusterTls } from './cluster-tls.ts'
-import { checked, fingerprintOf, loadTemplates } from './config-file.ts'
+import { configOrThrow, fingerprintOf, loadTemplates } from './config-file.ts'
 import type * as KubernetesModule from './kubernetes-configs.ts'
 import { reportLastStall } from '../last-stall.ts'
 import { listenAddresses } from '../listen-addresses.ts'
@@ -70,7 +73,15 @@ const autoReloadIntervalMsMin = 1_000
  */
 const unchangedMsMin = 500
 
-const reloadFailed = 'Configuration reload of the Alertmanager has failed.'
+/**
+ * Prometheus closes idle connections after five minutes. If they were closed earlier here, it could lose alerts that it
+ * sends at that moment.
+ */
+const readTimeoutMs = 6 * 60_000
+/** As a limit of the HTTP server, 0 means none. */
+const noLimit = 0
+
+const reloadFailedNotice = 'Configuration reload of the Alertmanager has failed.'
 
 /**
  * The version of Alertmanager whose API this is. amtool, karma and others use it to decide which requests are possible.
@@ -89,7 +100,7 @@ export type Host = Readonly<{
   /** Null if the server is alone. */
   hive: GossipHive | null
   incidents: IncidentRecorder
-  /** The routes of the server's incidents, which amtool expects at this address. */
+  /** The server's HTTP routes for incidents. They are served here too, because amtool asks the Alertmanager. */
   incidentRoutes: readonly Route[]
 }>
 
@@ -103,7 +114,7 @@ export class AlertmanagerServer {
   readonly #random = nodeRandom()
   readonly #metrics = new MetricsRegistry()
   /** The ports for disk and network. */
-  readonly #outside: AlertmanagerOutside
+  readonly #ports: AlertmanagerOutside
   /** Set by `promhive try`, which replaces ports and receivers, so that nobody is notified. */
   readonly #trial: AlertmanagerTrial | undefined
   readonly #tracing: Tracing
@@ -119,14 +130,18 @@ export class AlertmanagerServer {
       this.#shownNotices.set(text, { details, manual })
       this.#hostNotices?.add(text, details, manual)
     },
-    remove: (text) => (this.#shownNotices.delete(text), this.#hostNotices?.remove(text)),
+    remove: (text) => {
+      this.#shownNotices.delete(text)
+      this.#hostNotices?.remove(text)
+    },
   }
-  #open: OpenAlertmanager | null = null
+  /** Null before the start. */
+  #running: OpenAlertmanager | null = null
   #api: Api | null = null
   /** The API handlers that the host serves on its own port; see `handler`. */
   #hostHandlers: ReadonlyMap<string, Handler> = new Map()
   /** Applies the routes and receivers that users have saved through the host's API; null without a host. */
-  #saved: SavedRoutes | null = null
+  #savedRoutes: SavedRoutes | null = null
   /** Loaded only with --kubernetes.configs. */
   #kubernetesModule: typeof KubernetesModule | null = null
   #kubernetesConfigs: AlertmanagerConfigs | null = null
@@ -143,7 +158,7 @@ export class AlertmanagerServer {
     hostAccess: AccessFile | null = null,
     trial?: AlertmanagerTrial,
   ) {
-    this.#outside = alertmanagerOutside(this.#metrics, trial)
+    this.#ports = alertmanagerOutside(this.#metrics, trial)
     this.#trial = trial
     this.#files = fallbackFiles(settings.flags['config.fallback-path'], 'alertmanager', logger)
     this.#hostAccess = hostAccess
@@ -156,14 +171,14 @@ export class AlertmanagerServer {
       if (settings.flags['config.fallback-path'] !== '') loadTemplates(config, this.#files, this.#clock)
       return config
     })
-    const ports = { clock: this.#clock, random: this.#random, http: this.#outside.http, metrics: this.#metrics, logger }
+    const ports = { clock: this.#clock, random: this.#random, http: this.#ports.http, metrics: this.#metrics, logger }
     this.#tracing = openTracing('alertmanager', alertmanagerVersion, ports)
     this.#metrics.collect(processMetrics(this.#clock.nowMs(), apiVersionInfo, 'alertmanager'))
   }
 
   /** Null before the start. */
   get alertmanager(): Alertmanager | null {
-    return this.#open?.alertmanager ?? null
+    return this.#running?.alertmanager ?? null
   }
 
   /**
@@ -178,8 +193,8 @@ export class AlertmanagerServer {
         manual: manualTopics.trial,
       })
 
-    const { options, flags, routePrefix } = this.#settings
-    // Taken now, because the files may change while the start waits for the cluster
+    const { flags } = this.#settings
+    // The fingerprint is taken now, because the files may change while the start waits for the cluster
     const fingerprint = flags['config.auto-reload'] ? this.#fingerprint() : null
     const clock = this.#clock
     const logger = this.#logger
@@ -190,8 +205,8 @@ export class AlertmanagerServer {
     metrics.collect(() => access?.metrics() ?? [])
 
     const config = flags['kubernetes.configs'] ? await this.#followConfigs() : this.#fileConfig
-    const { disk, sockets, mail, openKafka, openLineFile } = this.#outside
-    this.#open = await openAlertmanager(this.#settings, config, {
+    const { disk, sockets, mail, openKafka, openLineFile } = this.#ports
+    this.#running = await openAlertmanager(this.#settings, config, {
       clock,
       random: this.#random,
       disk,
@@ -203,7 +218,7 @@ export class AlertmanagerServer {
       tenancy: () => ({ label: access?.current().scopeLabel ?? '', separatesGroups: host?.separatesGroups ?? false }),
       receivers: {
         ...(host && { destinations: host.destinations }),
-        http: tracedHttp(this.#outside.http, this.#tracing),
+        http: tracedHttp(this.#ports.http, this.#tracing),
         mail,
         standIn: this.#trial?.standIn,
         files: disk,
@@ -219,26 +234,44 @@ export class AlertmanagerServer {
       },
       clusterTls: flags['cluster.tls-config'] === '' ? null : readClusterTls(flags['cluster.tls-config']),
     })
-    const { alertmanager, runtime } = this.#open
+    const { alertmanager, runtime } = this.#running
+
     // Shows a notice if the previous process was ended because its main thread was stuck. A host does that itself
     if (host === undefined)
       reportLastStall(this.#settings.dataDirectory, { disk, clock, notices: this.#notices, logger })
-    const usesCopy = this.#files.usesCopy()
+
+    const usesFallbackCopy = this.#files.usesCopy()
     await this.#finishApplying(config)
     // After a start with the fallback copy, this reload of the real files is expected to fail. The failure shows the
     // problem in the log, on pages and in metrics
-    if (usesCopy || this.#hasUnappliedConfigs) await this.reload().catch(() => {})
+    if (usesFallbackCopy || this.#hasUnappliedConfigs) await this.reload().catch(() => {})
     if (flags['config.auto-reload']) this.#stopAutoReload = this.#reloadOnChanges(fingerprint)
 
-    const edgeTools = { clock, logger: logger.child({ component: 'web' }), tracer: this.#tracing }
-    const backend = alertmanagerBackend(this.#open, clock, () => this.reload(), this.#shownNotices)
+    const backend = alertmanagerBackend(this.#running, clock, () => this.reload(), this.#shownNotices)
     if (host !== undefined) {
-      this.#saved = new SavedRoutes({ ...host, alertmanager, clock, logger, notices: this.#notices })
-      this.#hostHandlers = hostHandlers(backend, this.#saved, apiVersionInfo, clock)
+      this.#savedRoutes = new SavedRoutes({ ...host, alertmanager, clock, logger, notices: this.#notices })
+      this.#hostHandlers = hostHandlers(backend, this.#savedRoutes, apiVersionInfo, clock)
     }
 
+    this.#api = await this.#listen(backend, runtime, access, host?.incidentRoutes ?? [])
+  }
+
+  /** Starts the HTTP listeners. */
+  #listen(
+    backend: AlertmanagerBackend,
+    runtime: OpenAlertmanager['runtime'],
+    access: AccessFile | null,
+    hostRoutes: readonly Route[],
+  ): Promise<Api> {
+    const { options, flags, routePrefix } = this.#settings
+    const clock = this.#clock
+    const logger = this.#logger
+    const metrics = this.#metrics
+    const httpDeps = { clock, logger: logger.child({ component: 'web' }), tracer: this.#tracing }
+
+    const noWorkers = { threads: () => [] }
     const profiles = profilesBackend({
-      profiler: nodeProfiler({ threads: () => [] }, logger),
+      profiler: nodeProfiler(noWorkers, logger),
       clock,
       version: buildInfo.version,
       actors: () => runtime.list(),
@@ -247,18 +280,15 @@ export class AlertmanagerServer {
       commandLine: commandLineForApi(process.argv),
     })
 
-    const getRequestsMax =
-      flags['web.get-concurrency'] > 0 ? flags['web.get-concurrency'] : Math.max(8, availableParallelism())
-    // Starts the HTTP listeners. A `connectionsMax` or `responseBytesMax` of 0 means no limit
-    this.#api = await startEdge(
+    const getRequestsMax = positiveOr(flags['web.get-concurrency'], Math.max(8, availableParallelism()))
+    // The "edge" is the HTTP server, and its "surface" the routes that it serves
+    return startEdge(
       {
         listenAddresses: listenAddresses(flags),
         webConfig: flags['web.config.file'] === '' ? null : { path: flags['web.config.file'], files: webFiles },
-        // Prometheus closes idle connections after five minutes.
-        // If they were closed earlier here, it could lose alerts that it sends at that moment
-        readTimeoutMs: 6 * 60_000,
-        connectionsMax: 0,
-        responseBytesMax: 0,
+        readTimeoutMs,
+        connectionsMax: noLimit,
+        responseBytesMax: noLimit,
         ...requestLimits(this.#settings.limitBytes),
         http2WithoutTls: true,
       },
@@ -270,72 +300,63 @@ export class AlertmanagerServer {
             corsOrigin: flags['web.cors.origin'],
             getRequestsMax,
             requestTimeoutMs: flags['web.timeout'],
-            rpc: {
-              unaryMax:
-                flags['api.connect.unary-concurrency'] > 0 ? flags['api.connect.unary-concurrency'] : getRequestsMax,
-              streamsMax:
-                flags['api.connect.stream-concurrency'] > 0 ? flags['api.connect.stream-concurrency'] : getRequestsMax,
-              timeoutMs: flags['api.connect.unary-timeout'] || flags['web.timeout'],
-              streamIdleMs: flags['api.connect.stream-idle-timeout'],
-              streamLifetimeMs: flags['api.connect.stream-lifetime'],
-              readBytesMax: flags['api.connect.read-max-bytes'],
-              sendBytesMax: flags['api.connect.send-max-bytes'],
-              bodyBytesMax: flags['api.connect.max-request-body-bytes'],
-            },
+            rpc: rpcLimits(flags, getRequestsMax),
             versionInfo: apiVersionInfo,
             application: webApplication(),
             profiles,
-            hostRoutes: host?.incidentRoutes ?? [],
+            hostRoutes,
           },
           backend,
-          { ...edgeTools, metrics, gather: () => metrics.gather() },
+          { ...httpDeps, metrics, gather: () => metrics.gather() },
           closing,
         ),
-      { ...edgeTools, access },
+      { ...httpDeps, access },
     )
   }
 
   /** Starts to watch AlertmanagerConfigs, and reloads when they change. Returns the configuration to start with. */
   async #followConfigs(): Promise<AlertmanagerConfig> {
     this.#kubernetesModule = await import('./kubernetes-configs.ts')
-    const ports = { clock: this.#clock, http: this.#outside.http, metrics: this.#metrics, logger: this.#logger }
+    const ports = { clock: this.#clock, http: this.#ports.http, metrics: this.#metrics, logger: this.#logger }
     this.#kubernetesConfigs = this.#kubernetesModule.followConfigs(
       this.#settings,
       () => this.#fileConfig.text,
       ports,
       () => {
         // reload has logged the error
-        if (this.#open !== null) this.reload().catch(() => {})
+        if (this.#running !== null) this.reload().catch(() => {})
         else this.#hasUnappliedConfigs = true
       },
     )
 
     this.#kubernetesConfigs.start()
+    // `first` resolves once the resources have been read
     await Promise.race([this.#kubernetesConfigs.first, this.#clock.sleep(configsWaitMs)])
     this.#hasUnappliedConfigs = false
-    return this.#withResources()
+    return this.#mergedConfig()
   }
 
   /** Reloads when the files change, and at each interval after a failed reload. Returns a stop function. */
   #reloadOnChanges(initialFingerprint: string | null): () => void {
     const intervalMs = Math.max(autoReloadIntervalMsMin, this.#settings.flags['config.auto-reload-interval'])
-    let previous = initialFingerprint
-    let wait: Timer | undefined
+    let loadedFingerprint = initialFingerprint
+    let pendingReload: Timer | undefined
     const stop = every(this.#clock, intervalMs, () => {
-      const current = this.#fingerprint()
-      if (current === previous && !this.#shownNotices.has(reloadFailed)) return
+      const currentFingerprint = this.#fingerprint()
+      const hasReloadFailed = this.#shownNotices.has(reloadFailedNotice)
+      if (currentFingerprint === loadedFingerprint && !hasReloadFailed) return
 
-      wait?.cancel()
-      wait = this.#clock.after(unchangedMsMin, () => {
-        if (this.#fingerprint() !== current) return
-        previous = current
+      pendingReload?.cancel()
+      pendingReload = this.#clock.after(unchangedMsMin, () => {
+        if (this.#fingerprint() !== currentFingerprint) return
+        loadedFingerprint = currentFingerprint
         // reload logs its error
         this.reload().catch(() => {})
       })
     })
     return () => {
       stop()
-      wait?.cancel()
+      pendingReload?.cancel()
     }
   }
 
@@ -350,23 +371,24 @@ export class AlertmanagerServer {
   async reload(): Promise<void> {
     const file = this.#settings.flags['config.file']
     try {
-      if (this.#open === null) throw new PromhiveError('UNAVAILABLE', 'cannot reload: the server is not ready')
+      if (this.#running === null) throw new PromhiveError('UNAVAILABLE', 'cannot reload: the server is not ready')
       reloadZones()
       this.#fileConfig = this.#loadFile()
       this.#kubernetesConfigs?.refresh()
-      const config = this.#withResources()
-      this.#open.alertmanager.apply(config)
+      const config = this.#mergedConfig()
+      this.#running.alertmanager.apply(config)
       // Works out the windows of scheduled silences anew, because the time zones were read again
-      await this.#open.schedules.replan()
+      await this.#running.schedules.replan()
       await this.#finishApplying(config)
-      this.#notices.remove(reloadFailed)
+      this.#notices.remove(reloadFailedNotice)
       this.#logger.info({ file }, 'Completed loading of configuration file')
     } catch (thrown) {
       this.#reloadMetrics.successful.set(0)
-      if (this.#open !== null) this.#notices.add(reloadFailed, reloadProblems(thrown), manualTopics.reloadFailed)
+      if (this.#running !== null)
+        this.#notices.add(reloadFailedNotice, reloadProblems(thrown), manualTopics.reloadFailed)
       this.#logger.error({ file, err: messageOf(thrown) }, 'Loading configuration file failed')
       // The time zones were reloaded before the failure, and the schedules of silences depend on them
-      await this.#open?.schedules.replan()
+      await this.#running?.schedules.replan()
       throw thrown
     }
   }
@@ -374,53 +396,54 @@ export class AlertmanagerServer {
   /** Reads only the time zones again. Never rejects. */
   async reloadZones(): Promise<void> {
     reloadZones()
-    await this.#open?.schedules.replan()
+    await this.#running?.schedules.replan()
   }
 
   /** The interface through which the host's rules deliver alerts. Null before the start. */
   get own(): OpenAlertmanager['own'] {
-    const own = this.#open?.own ?? null
-    return (
-      own && {
-        ...own,
-        listensAt: (url) => leadsToListener(url, this.#api?.addresses ?? [], () => this.#machineHosts()),
-      }
-    )
+    const alertReceiver = this.#running?.own ?? null
+    if (alertReceiver === null) return null
+
+    return {
+      ...alertReceiver,
+      listensAt: (url) => leadsToListener(url, this.#api?.addresses ?? [], () => this.#machineHosts()),
+    }
   }
 
   #machineHosts(): readonly string[] {
     try {
-      return [hostname(), ...this.#outside.sockets.ownAddresses()]
+      return [hostname(), ...this.#ports.sockets.ownAddresses()]
     } catch {
       // A service that may not open netlink sockets cannot list the interfaces
       return [hostname()]
     }
   }
 
-  /** Looks up an API handler that the host serves on its own port. @param key `‹right› ‹method› ‹path›` */
+  /**
+   * Looks up an API handler that the host serves on its own port.
+   * @param key the access right that the route needs, its HTTP method and its path, separated by spaces.
+   */
   handler(key: string): Handler | null {
     return this.#hostHandlers.get(key) ?? null
   }
 
   /** The configuration file with the sections of AlertmanagerConfigs. */
-  #withResources(): AlertmanagerConfig {
+  #mergedConfig(): AlertmanagerConfig {
     const path = this.#settings.flags['config.file']
     const file = this.#fileConfig
     if (this.#kubernetesConfigs === null || this.#kubernetesModule === null) return file
     const text = this.#kubernetesModule.withSections(file.text, this.#kubernetesConfigs.sections())
     if (text === file.text) return file
 
-    const merged = checked(path, parseAlertmanagerConfig(text, path, this.#settings.options.matcherMode))
+    const merged = configOrThrow(path, parseAlertmanagerConfig(text, path, this.#settings.options.matcherMode))
     return { ...merged, warnings: [...file.variables.warnings, ...merged.warnings] }
   }
 
   #loadFile(): AlertmanagerConfig {
     const path = this.#settings.flags['config.file']
     const env = this.#settings.flags['config.expand-env'] ? this.#files.env : undefined
-    return checked(
-      path,
-      loadAlertmanagerConfig(path, { readFile: this.#files.readFile, mode: this.#settings.options.matcherMode, env }),
-    )
+    const mode = this.#settings.options.matcherMode
+    return configOrThrow(path, loadAlertmanagerConfig(path, { readFile: this.#files.readFile, mode, env }))
   }
 
   /** Keeps the applied files as the last valid ones, and updates tracing and the metrics of reloads. */
@@ -429,24 +452,41 @@ export class AlertmanagerServer {
     await this.#tracing.apply(config.tracing)
     this.#reloadMetrics.successful.set(1)
     this.#reloadMetrics.time.set(this.#clock.nowMs() / 1000)
-    this.#reloadMetrics.hash.set(hashOf(config.text))
+    this.#reloadMetrics.hash.set(configHash(config.text))
   }
 
   async stop(): Promise<void> {
-    // Keeps the process alive until running notifications have been sent, because timers of the clock do not
-    const alive = setInterval(() => {}, 2 ** 30)
+    // The clock's timers do not keep the process alive. This one does, until running notifications have been sent
+    const neverMs = 2 ** 30
+    const keepAlive = setInterval(() => {}, neverMs)
     try {
       this.#stopAutoReload?.()
       this.#kubernetesConfigs?.stop()
-      this.#saved?.stop()
+      this.#savedRoutes?.stop()
       await this.#api?.close()
-      await this.#open?.close()
+      await this.#running?.close()
       await this.#tracing.close()
     } finally {
-      clearInterval(alive)
+      clearInterval(keepAlive)
     }
   }
 }
+
+/** The limits of the Connect API. */
+function rpcLimits(flags: AlertmanagerSettings['flags'], getRequestsMax: number) {
+  return {
+    unaryMax: positiveOr(flags['api.connect.unary-concurrency'], getRequestsMax),
+    streamsMax: positiveOr(flags['api.connect.stream-concurrency'], getRequestsMax),
+    timeoutMs: flags['api.connect.unary-timeout'] || flags['web.timeout'],
+    streamIdleMs: flags['api.connect.stream-idle-timeout'],
+    streamLifetimeMs: flags['api.connect.stream-lifetime'],
+    readBytesMax: flags['api.connect.read-max-bytes'],
+    sendBytesMax: flags['api.connect.send-max-bytes'],
+    bodyBytesMax: flags['api.connect.max-request-body-bytes'],
+  }
+}
+
+const positiveOr = (value: number, fallback: number): number => (value > 0 ? value : fallback)
 
 function reloadMetrics(metrics: MetricsRegistry) {
   return {
@@ -466,8 +506,7 @@ function reloadMetrics(metrics: MetricsRegistry) {
 }
 
 /** Six bytes of the MD5 hash, as in Alertmanager, so that rules can compare the metric between peers. */
-function hashOf(text: string): number {
-  return md5(utf8Bytes(text))
-    .subarray(0, 6)
-    .reduceRight((sum, byte) => sum * 256 + byte, 0)
+function configHash(text: string): number {
+  const littleEndianBytes = md5(utf8Bytes(text)).subarray(0, 6)
+  return littleEndianBytes.reduceRight((sum, byte) => sum * 256 + byte, 0)
 }

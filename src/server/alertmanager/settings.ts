@@ -18,8 +18,9 @@ export type AlertmanagerSettings = Readonly<{
   limitBytes: number
 }>
 
-/** Room for about 400,000 alerts. */
-const alertsBytesMax = 1 << 30
+/** The default memory for alerts, unless the process has little: room for about 400,000 alerts. */
+const alertsBytesDefault = 1 << 30
+const defaultPort = '9093'
 
 /**
  * @param memoryBytes how much of the process's memory alerts may take by default.
@@ -32,26 +33,23 @@ export function alertmanagerSettings(
   memoryBytes = Infinity,
   limitBytes = Infinity,
 ): AlertmanagerSettings {
-  const externalUrl = externalUrlOf(flags)
+  const externalUrl = resolveExternalUrl(flags)
   const prefix = flags['web.route-prefix'] === '' ? parseHttpUrl(externalUrl)!.pathname : flags['web.route-prefix']
   return {
     flags,
     features,
     limitBytes,
+    // Removes trailing slashes, but leaves the root directory `/`
     dataDirectory: flags['storage.path'].replace(/(?<=.)\/+$/, ''),
-    routePrefix: `/${prefix.replace(/^\/+|\/+$/g, '')}`,
+    routePrefix: `/${trimSlashes(prefix)}`,
     options: {
-      matcherMode: features.has('classic-mode')
-        ? 'classic'
-        : features.has('utf8-strict-mode')
-          ? 'utf8-strict'
-          : 'fallback',
+      matcherMode: matcherModeOf(features),
       externalUrl,
       peerTimeoutMs: flags['cluster.peer-timeout'],
       startDelayMs: flags['dispatch.start-delay'],
       sweepIntervalMs: flags['alerts.gc-interval'],
       alertsPerNameMax: flags['alerts.per-alertname-limit'],
-      alertsBytesMax: flags['alerts.max-memory'] || Math.min(alertsBytesMax, memoryBytes),
+      alertsBytesMax: flags['alerts.max-memory'] || Math.min(alertsBytesDefault, memoryBytes),
       sendsSilencedResolved: flags['silences.send-resolved'],
       mutedInLog: features.has('muted-alerts-in-nflog'),
       groupKeysInMetrics: features.has('group-key-in-metrics'),
@@ -60,16 +58,26 @@ export function alertmanagerSettings(
   }
 }
 
-function externalUrlOf(flags: AlertmanagerFlags): string {
-  const given = flags['web.external-url']
-  const port = /:(\d+)$/.exec(flags['web.listen-address'][0] ?? '')?.[1] ?? '9093'
-  const url = parseHttpUrl(given === '' ? `http://${hostname()}:${port}` : given)
+const trimSlashes = (path: string): string => path.replace(/^\/+|\/+$/g, '')
+
+function matcherModeOf(features: ReadonlySet<AlertmanagerFeature>): AlertmanagerOptions['matcherMode'] {
+  if (features.has('classic-mode')) return 'classic'
+  if (features.has('utf8-strict-mode')) return 'utf8-strict'
+  return 'fallback'
+}
+
+function resolveExternalUrl(flags: AlertmanagerFlags): string {
+  const flagValue = flags['web.external-url']
+  const [listenAddress = ''] = flags['web.listen-address']
+  const [, port = defaultPort] = /:(\d+)$/.exec(listenAddress) ?? []
+
+  const url = parseHttpUrl(flagValue === '' ? `http://${hostname()}:${port}` : flagValue)
   if (url === null)
-    throw new PromhiveError('CONFIG_INVALID', `cannot use --web.external-url=${redactUrl(given)}: it is not a URL`)
+    throw new PromhiveError('CONFIG_INVALID', `cannot use --web.external-url=${redactUrl(flagValue)}: it is not a URL`)
   if (url.protocol !== 'http:' && url.protocol !== 'https:') {
     throw new PromhiveError(
       'CONFIG_INVALID',
-      `cannot use --web.external-url=${redactUrl(given)}: its scheme is neither http nor https`,
+      `cannot use --web.external-url=${redactUrl(flagValue)}: its scheme is neither http nor https`,
     )
   }
   return url.href.replace(/\/+$/, '')

@@ -1,5 +1,6 @@
 // Runs the checks for blind spots (src/alerting/blind-spots/) on a timer. A blind spot is a failure of the monitoring
-// itself, such as a sender that has stopped, a job without targets, or a rule that can no longer fire.
+// itself, such as a sender (of remote write or OTLP) that has stopped, a job without targets, or a rule that can no
+// longer fire.
 //
 // The intervals derive from --query.lookback-delta, which says how long a user accepts a sample as current. With its
 // default of five minutes, the checks that read only memory run every 15 s, and those that read samples every minute.
@@ -44,10 +45,11 @@ export type CheckedParts = Readonly<{
 }>
 
 const ticksPerLookback = 20
-const tickMsRange = [1_000, 15_000] as const
+const tickMsMin = 1_000
+const tickMsMax = 15_000
 /** The checks that read samples run at every fourth tick. */
 const ticksPerRead = 4
-/** How long senders get to reconnect, in lookbacks. */
+/** How long senders get to reconnect after this node was disturbed, in multiples of the lookback. */
 const graceLookbacks = 2
 /** After a start, the resources of Kubernetes and the reports of other nodes take a while to arrive. */
 const settlingMs = 60_000
@@ -61,36 +63,41 @@ const sendersTask = taskItem('blind-spots')
 export class BlindSpotChecks {
   readonly #context: RoleContext
   readonly #parts: CheckedParts
-  readonly #senders: SilentSenders
-  readonly #jobs: EmptyJobs
-  readonly #rules: DeadRules
+  readonly #silentSenders: SilentSenders
+  readonly #emptyJobs: EmptyJobs
+  readonly #deadRules: DeadRules
   readonly #abort = new AbortController()
   readonly #lookbackMs: number
   readonly #tickMs: number
   #timer: Timer | null = null
-  #ticks = 0
+  #tickCount = 0
   /** The wall time of the last tick. */
-  #tickedMs = 0
+  #lastTickMs = 0
   // The next three times are on the monotonic clock.
   #startedMs = 0
-  #sweptMs = 0
+  #lastSweepMs = 0
   /** The last time that this node may have missed data, as during its start, a freeze or a partition. */
-  #disturbedMs = 0
+  #lastDisturbedMs = 0
   /** The checks that are still reading samples. A slow check skips its next turns, and does not delay the others. */
-  readonly #reading = new Set<SilentSenders | DeadRules>()
+  readonly #runningChecks = new Set<SilentSenders | DeadRules>()
   #hasWarnedOfLimit = false
 
   constructor(context: RoleContext, parts: CheckedParts) {
-    const { settings, storage, ports } = (this.#context = context)
-    const { records, ruleStore } = (this.#parts = parts)
-    const lookbackMs = (this.#lookbackMs = settings.flags['query.lookback-delta'])
-    this.#tickMs = Math.min(Math.max(Math.round(lookbackMs / ticksPerLookback), tickMsRange[0]), tickMsRange[1])
+    this.#context = context
+    this.#parts = parts
+    const { settings, storage, ports } = context
+    const { records, ruleStore } = parts
+
+    const lookbackMs = settings.flags['query.lookback-delta']
+    const idealTickMs = Math.round(lookbackMs / ticksPerLookback)
+    this.#lookbackMs = lookbackMs
+    this.#tickMs = Math.min(Math.max(idealTickMs, tickMsMin), tickMsMax)
 
     const { signal } = this.#abort
     const shards = shardsQueryable(storage)
     const reads = selectorReads(shards, signal)
     const { nativeAsClassic } = settings.promql
-    this.#senders = new SilentSenders({
+    this.#silentSenders = new SilentSenders({
       records,
       latest: (selection) => reads.latest(selection),
       lastSamples: lastSampleReads(shards, signal),
@@ -98,8 +105,8 @@ export class BlindSpotChecks {
       tenantLabel: () => ports.scopeLabel?.() ?? '',
       onRefused: () => this.#warnOfLimit(),
     })
-    this.#jobs = new EmptyJobs(records)
-    this.#rules = new DeadRules({
+    this.#emptyJobs = new EmptyJobs(records)
+    this.#deadRules = new DeadRules({
       records,
       features: settings.promql,
       stored: (owner) => new StoredSeries(reads, { nowMs: ports.clock.nowMs(), lookbackMs, owner, nativeAsClassic }),
@@ -109,16 +116,19 @@ export class BlindSpotChecks {
     })
   }
 
-  /** To be called for each series that remote write or OTLP opens, with its label bytes. */
+  /** To be called with the encoded labels of each series that remote write or OTLP begins to write. */
   noteReceived(labels: Uint8Array): void {
     const series = senderSeries(labels)
-    if (series !== null) this.#senders.noteReceived(series)
+    if (series !== null) this.#silentSenders.noteReceived(series)
   }
 
   start(): void {
     const { clock } = this.#context.ports
-    this.#startedMs = this.#sweptMs = this.#disturbedMs = clock.monotonicMs()
-    this.#tickedMs = clock.nowMs()
+    const startMs = clock.monotonicMs()
+    this.#startedMs = startMs
+    this.#lastSweepMs = startMs
+    this.#lastDisturbedMs = startMs
+    this.#lastTickMs = clock.nowMs()
     this.#tickLater()
   }
 
@@ -129,7 +139,9 @@ export class BlindSpotChecks {
 
   #tickLater(): void {
     const { clock } = this.#context.ports
-    this.#timer = clock.after(untilMark(clock, this.#tickMs), () => {
+    // Ticks fall on multiples of the interval
+    const delayMs = untilMark(clock, this.#tickMs)
+    this.#timer = clock.after(delayMs, () => {
       this.#tickLater()
       try {
         this.#tick()
@@ -143,26 +155,39 @@ export class BlindSpotChecks {
     const { ports, loaded } = this.#context
     const { records, rules, scrapes } = this.#parts
     const { clock, disk, hive } = ports
-    const round = this.#round()
+    const round = this.#beginRound()
 
     this.#checkReceivers(round)
-    listFaults(records, 'unscraped-target', hive?.membership.unscrapedTargets.map(unscrapedTarget) ?? [], round)
-    this.#jobs.check(scrapeJobsOf(loaded().config.scrapeJobs, scrapes, disk), round)
+    const unscrapedTargets = hive?.membership.unscrapedTargets.map(unscrapedTarget) ?? []
+    // `listFaults` opens an entry for each fault, and ends the other entries of that kind
+    listFaults(records, 'unscraped-target', unscrapedTargets, round)
+    this.#emptyJobs.check(scrapeJobsOf(loaded().config.scrapeJobs, scrapes, disk), round)
 
-    if (++this.#ticks % ticksPerRead !== 0) return
+    this.#tickCount++
+    if (this.#tickCount % ticksPerRead !== 0) return
+
     // The rules with the results of their selector checks; null while these are not known
-    const checked = rules.checked()
-    if (checked !== null) this.#read(this.#rules, () => this.#rules.check(checked, round))
-    // Every node checks the senders while older members of the hive do not know this task
-    const checksSenders = hive === null || !hiveSupports(hive, 'blindSpots') || hive.membership.work.isOwn(sendersTask)
-    if (checksSenders) this.#read(this.#senders, () => this.#senders.check(round))
-    else this.#senders.reset()
+    const checkedRules = rules.checked()
+    if (checkedRules !== null)
+      this.#startUnlessRunning(this.#deadRules, () => this.#deadRules.check(checkedRules, round))
 
-    if (clock.monotonicMs() - this.#sweptMs < sweepEveryMs) return
-    this.#sweptMs = clock.monotonicMs()
+    if (this.#isResponsibleForSenders())
+      this.#startUnlessRunning(this.#silentSenders, () => this.#silentSenders.check(round))
+    else this.#silentSenders.reset()
+
+    if (clock.monotonicMs() - this.#lastSweepMs < sweepEveryMs) return
+    this.#lastSweepMs = clock.monotonicMs()
     records.sweep()
   }
 
+  #isResponsibleForSenders(): boolean {
+    const { hive } = this.#context.ports
+    // Every node checks the senders while older members of the hive do not know this task
+    if (hive === null || !hiveSupports(hive, 'blindSpots')) return true
+    return hive.membership.work.isOwn(sendersTask)
+  }
+
+  /** Lists the integrations of receivers, such as an email or a webhook, whose notifications fail. */
   #checkReceivers(round: Round): void {
     const { ownAlertmanager, scopeLabel } = this.#context.ports
     const { records } = this.#parts
@@ -170,52 +195,66 @@ export class BlindSpotChecks {
     const tenantLabel = scopeLabel?.() ?? ''
 
     const hasEntries = records.subjects('failing-receiver').length > 0
-    for (const one of hasEntries ? integrations : []) {
-      if (one.failure === null && one.lastSuccess !== null)
-        endAfterDelivery(records, failingReceiver(one, tenantLabel), one.lastSuccess.atMs)
+    if (hasEntries) {
+      // End the entries of the integrations that have delivered since
+      for (const integration of integrations) {
+        const { failure, lastSuccess } = integration
+        if (failure !== null || lastSuccess === null) continue
+        endAfterDelivery(records, failingReceiver(integration, tenantLabel), lastSuccess.atMs)
+      }
     }
 
-    const faults = integrations.filter(({ isFailing }) => isFailing).map((one) => failingReceiver(one, tenantLabel))
+    const faults = integrations
+      .filter(({ isFailing }) => isFailing)
+      .map((integration) => failingReceiver(integration, tenantLabel))
     listFaults(records, 'failing-receiver', faults, round)
   }
 
   /**
-   * What the checks of one tick need to know. `isSteady` says that this node has been undisturbed for so long that
-   * missing data is not its own fault.
+   * Returns what the checks of one tick need to know. `isSteady` says that this node has been undisturbed for so long
+   * that missing data is not its own fault.
    */
-  #round(): Round {
+  #beginRound(): Round {
     const { settings, ports } = this.#context
     const nowMs = Math.floor(ports.clock.nowMs())
     const monotonicMs = ports.clock.monotonicMs()
-    const isLate = Math.abs(nowMs - this.#tickedMs) > this.#tickMs + lateMsMax
-    this.#tickedMs = nowMs
-    if (isLate || !this.#parts.ruleStore.isWorking || ports.hive?.membership.isPartitioned === true)
-      this.#disturbedMs = monotonicMs
+    const isLate = Math.abs(nowMs - this.#lastTickMs) > this.#tickMs + lateMsMax
+    this.#lastTickMs = nowMs
 
-    const isSettled = monotonicMs - this.#startedMs >= Math.min(settlingMs, graceLookbacks * this.#lookbackMs)
+    const isCollectingSamples = this.#parts.ruleStore.isWorking
+    const isPartitioned = ports.hive?.membership.isPartitioned === true
+    if (isLate || !isCollectingSamples || isPartitioned) this.#lastDisturbedMs = monotonicMs
+
+    const isSettled = monotonicMs - this.#startedMs >= Math.min(settlingMs, this.#graceMs)
     return {
       nowMs,
       lookbackMs: this.#lookbackMs,
       expectAfterMs: settings.flags['blind-spots.expect-after'],
-      isSteady: monotonicMs - this.#disturbedMs >= graceLookbacks * this.#lookbackMs,
+      isSteady: monotonicMs - this.#lastDisturbedMs >= this.#graceMs,
       mayForget: (record) => isSettled && this.#isResponsibleFor(record),
     }
+  }
+
+  get #graceMs(): number {
+    return graceLookbacks * this.#lookbackMs
   }
 
   /** Whether this node may remove a record. While the node that observed the subject is alive, only that node may. */
   #isResponsibleFor({ node }: SubjectRecord): boolean {
     const membership = this.#context.ports.hive?.membership
     if (membership === undefined || node === null || node === membership.number) return true
-    const member = currentNodes(membership.table).find(({ number }) => number === node)
-    return member === undefined || membership.sinceHeartbeatMs(node as NodeId) > graceLookbacks * this.#lookbackMs
+
+    const isObserverMember = currentNodes(membership.table).some(({ number }) => number === node)
+    return !isObserverMember || membership.sinceHeartbeatMs(node as NodeId) > this.#graceMs
   }
 
-  #read(check: SilentSenders | DeadRules, run: () => Promise<void>): void {
-    if (this.#reading.has(check)) return
-    this.#reading.add(check)
+  /** Starts a check that reads samples, unless its previous run has not ended. */
+  #startUnlessRunning(check: SilentSenders | DeadRules, run: () => Promise<void>): void {
+    if (this.#runningChecks.has(check)) return
+    this.#runningChecks.add(check)
     void run()
       .catch((thrown: unknown) => this.#logFailure(thrown))
-      .finally(() => this.#reading.delete(check))
+      .finally(() => this.#runningChecks.delete(check))
   }
 
   /**
@@ -227,21 +266,22 @@ export class BlindSpotChecks {
     const scope = owner && Array.from(labelPairs(owner), ([label, value]) => equals(label, value))
     return async (query, timeMs) => {
       const origin = { ruleGroup: { file, name } }
-      const { labels, lacks } = await this.#parts.queries.ruleQuery(
+      const { labels, lacks: incompleteReasons } = await this.#parts.queries.ruleQuery(
         query,
         timeMs - offsetMs,
         this.#abort.signal,
         origin,
         scope,
       )
-      if (lacks !== undefined) throw new PromhiveError('UNAVAILABLE', lacks.join('; '))
+      if (incompleteReasons !== undefined) throw new PromhiveError('UNAVAILABLE', incompleteReasons.join('; '))
       return labels
     }
   }
 
   #logFailure(thrown: unknown): void {
-    // Evaluations of rules report the same failures of the storage
-    const level = thrown instanceof PromhiveError || this.#abort.signal.aborted ? 'debug' : 'warn'
+    // An expected failure needs no warning here, because evaluations of rules report the same failures of the storage
+    const isExpected = thrown instanceof PromhiveError || this.#abort.signal.aborted
+    const level = isExpected ? 'debug' : 'warn'
     this.#context.ports.logger[level]({ err: messageOf(thrown) }, 'Cannot check for blind spots')
   }
 

@@ -42,9 +42,10 @@ export class BlindSpots implements BlindSpotsBackend {
     })
     if (!settings.isAgent) ports.metrics.collect(() => this.metrics())
 
-    // The heartbeat of `init` reads this metric. A hive stores the server's metrics of every node, but often scrapes
-    // only the first machine's Alertmanager. Once that machine is down, the heartbeat would miss a failing receiver.
-    // The metric names every receiver, so it is only for users who may also read the Alertmanager
+    // The server also exposes the Alertmanager's metric of deliveries, which the heartbeat alert of `promhive init`
+    // reads. A hive stores the server's metrics of every node, but often scrapes only the first machine's Alertmanager.
+    // Once that machine is down, the heartbeat would otherwise miss a failing receiver.
+    // The metric names every receiver, so it is left out if the server's users may not read the Alertmanager
     if (!hasSeparateAlertmanagerUsers(settings.flags))
       ports.metrics.collect(() => ports.ownAlertmanager?.deliveryMetrics() ?? [])
   }
@@ -53,10 +54,11 @@ export class BlindSpots implements BlindSpotsBackend {
     return blindSpotMetrics(this.store.records.listed(), this.#existingAlerts())
   }
 
+  /** @param scope the series that a tenant may see; null for the operator, who sees everything. */
   list(scope: Scope | null): BlindSpotList {
     const visible = this.#visible(scope)
     const shown = withinLimit(visible)
-    // An alerting rule is suggested only to the operator (no scope), because a tenant's rule could not read the metric
+    // An alerting rule is suggested only to the operator, because a tenant's rule could not read the metric
     const lacksAlert = scope === null && this.#existingAlerts().list === undefined
     return {
       data: shown.map(entryOf),
@@ -66,7 +68,7 @@ export class BlindSpots implements BlindSpotsBackend {
   }
 
   async dismiss(id: string, scope: Scope | null): Promise<BlindSpot> {
-    const record = this.#visible(scope).find((one) => one.id === id)
+    const record = this.#visible(scope).find((candidate) => candidate.id === id)
     if (record === undefined) throw new PromhiveError('NOT_FOUND', `there is no blind spot with the id ${quote(id)}`)
     this.store.records.dismiss(record)
     this.#logger.info({ id, kind: record.kind, subject: record.report.subject }, 'A blind spot was dismissed')
@@ -81,13 +83,15 @@ export class BlindSpots implements BlindSpotsBackend {
   #isExempt({ kind, labels }: Subject): boolean {
     const selectors = this.#loaded().config.blindSpotExemptions
     if (selectors.length === 0) return false
-    if (!this.#exemptions.has(selectors))
-      this.#exemptions.set(
-        selectors,
-        selectors.map((matchers) => new Scope(matchers)),
-      )
-    const withKind = withLabel(labels, 'kind', kind)
-    return this.#exemptions.get(selectors)!.some((exemption) => exemption.includes(withKind))
+
+    let exemptions = this.#exemptions.get(selectors)
+    if (exemptions === undefined) {
+      exemptions = selectors.map((matchers) => new Scope(matchers))
+      this.#exemptions.set(selectors, exemptions)
+    }
+
+    const labelsWithKind = withLabel(labels, 'kind', kind)
+    return exemptions.some((exemption) => exemption.includes(labelsWithKind))
   }
 
   /** Which of the loaded rules already alert on blind spots. `list` is set if one alerts on the whole list. */
@@ -104,6 +108,9 @@ export class BlindSpots implements BlindSpotsBackend {
  * as {env!="secret"} would include the operator's entries.
  */
 function isWithin(scope: Scope, { kind, labels }: Subject): boolean {
-  const hasAllLabels = scope.matchers.every(({ name }) => labelValue(labels, name) !== '')
-  return scope.includes(labels) && (hasAllLabels || (kind === 'silent-sender' && labelValue(labels, 'instance') !== ''))
+  if (!scope.includes(labels)) return false
+
+  const hasLabel = (name: string): boolean => labelValue(labels, name) !== ''
+  const isSingleSender = kind === 'silent-sender' && hasLabel('instance')
+  return isSingleSender || scope.matchers.every(({ name }) => hasLabel(name))
 }

@@ -17,9 +17,9 @@ export function scrapeJobsOf(
   /** The jobs, and the pairs of file and job, that have targets now. Labels are flat lists of names and values. */
   const withTargets: Labels[] = []
   /** The ordinary jobs that should have targets. */
-  const names = new Set<string>()
+  const expectedJobNames = new Set<string>()
   /** The directories of `promhive add` that some job reads. */
-  const directories = new Set<string>()
+  const addedDirectories = new Set<string>()
   /** The jobs that have targets in each file. */
   const jobsByFile = new Map<string, Set<string>>()
 
@@ -27,16 +27,21 @@ export function scrapeJobsOf(
     const name = job.options.jobName
     const directory = addedDirectoryOf(job)
     if (directory === null) {
-      if (listsTargets(job)) names.add(name)
+      if (expectsTargets(job)) expectedJobNames.add(name)
       if (scrapes.hasTargets(name)) withTargets.push(['job', name])
       continue
     }
-    directories.add(directory)
+
+    addedDirectories.add(directory)
     for (const { labels } of scrapes.targetGroups(name)) {
       const file = labelValue(labels, '__meta_filepath')
-      jobsByFile.set(file, (jobsByFile.get(file) ?? new Set<string>()).add(labelValue(labels, 'job') || name))
+      const jobLabel = labelValue(labels, 'job') || name
+      const jobs = jobsByFile.get(file) ?? new Set<string>()
+      jobs.add(jobLabel)
+      jobsByFile.set(file, jobs)
     }
   }
+
   for (const [file, jobs] of jobsByFile) for (const job of jobs) withTargets.push(['file', file, 'job', job])
 
   return {
@@ -45,20 +50,32 @@ export function scrapeJobsOf(
     isConfigured(labels) {
       const job = labelValue(labels, 'job')
       const file = labelValue(labels, 'file')
-      if (file === '') return names.has(job)
-      return jobsByFile.get(file)?.has(job) ?? (directories.has(directoryOf(file)) && disk.exists(file))
+      const isOrdinaryJob = file === ''
+      if (isOrdinaryJob) return expectedJobNames.has(job)
+
+      const jobsInFile = jobsByFile.get(file)
+      if (jobsInFile !== undefined) return jobsInFile.has(job)
+      // The file yields no targets now, which is a fault as long as it exists and a job reads its directory
+      return addedDirectories.has(directoryOf(file)) && disk.exists(file)
     },
   }
 }
 
 /** False if a user has removed the last static target of a job without service discovery. */
-function listsTargets({ discovery }: ScrapeJob): boolean {
-  return discovery.some((one) => one.kind !== 'static' || one.groups.some(({ targets }) => targets.length > 0))
+function expectsTargets({ discovery }: ScrapeJob): boolean {
+  return discovery.some((section) => {
+    if (section.kind !== 'static') return true
+    return section.groups.some(({ targets }) => targets.length > 0)
+  })
 }
 
 /** The directory of `promhive add` that the job reads; null if it has any other source of targets. */
-function addedDirectoryOf({ discovery: [section, ...others] }: ScrapeJob): string | null {
-  if (section?.kind !== 'file' || others.length > 0 || section.files.length !== 1) return null
+function addedDirectoryOf({ discovery }: ScrapeJob): string | null {
+  const [section] = discovery
+  if (discovery.length > 1 || section?.kind !== 'file') return null
+  if (section.files.length !== 1) return null
+
+  // The pattern may be relative, hence the slash before it
   const pattern = section.files[0]!
   const isAdded = Object.values(targetDirectories).some((path) => `/${pattern}`.endsWith(`/${path}/*.yml`))
   return isAdded ? directoryOf(pattern) : null

@@ -2,7 +2,7 @@
 // messages as the records of rules (../rule-store.ts). Release 0.9 ignores both the file and this part of the messages.
 // A blind spot is a failure of the monitoring itself. A record has what is known of one subject, such as a job.
 import type { SharedState } from '../../../cluster/shared-state/state.ts'
-import { splitDelimited } from '../../../protocols/alertmanager/delimited.ts'
+import { splitDelimited, type Delimited } from '../../../protocols/alertmanager/delimited.ts'
 import { decodeBlindSpotRecord, encodeBlindSpotRecord } from '../../../protocols/bus/blind-spot-records.ts'
 import { blindSpotsFile } from '../../../protocols/http/backup-responses.ts'
 import { StateFile } from '../../alerting/alertmanager/state-file.ts'
@@ -25,7 +25,7 @@ export class BlindSpotStore implements SharedState {
   /** Null while there is nothing to store. */
   #file: StateFile | null = null
   /** The result of the latest write. */
-  #written: Promise<boolean> = Promise.resolve(true)
+  #lastWrite: Promise<boolean> = Promise.resolve(true)
   #isClosed = false
 
   /** Reads the file. If the disk fails, the records are kept in memory until it works again. */
@@ -46,7 +46,7 @@ export class BlindSpotStore implements SharedState {
 
   /** Resolves when all changes so far are on the disk, or have failed to be written. */
   async whenWritten(): Promise<void> {
-    await this.#written
+    await this.#lastWrite
   }
 
   /** The records that have changed since this time, by default all. A record's `version` is the time of its change. */
@@ -55,10 +55,11 @@ export class BlindSpotStore implements SharedState {
     return Buffer.concat(records.map(encodeBlindSpotRecord))
   }
 
-  /** Takes records from another node, and stores those that change something. `whole` includes the length prefix. */
+  /** Takes records from another node, and stores those that change something. */
   merge(data: Uint8Array): void {
-    splitDelimited(data, ({ whole, message }) => {
-      if (this.records.merge(decodeBlindSpotRecord(message))) this.#append(new Uint8Array(whole))
+    splitDelimited(data, ({ whole: messageWithLength, message }) => {
+      const hasChanged = this.records.merge(decodeBlindSpotRecord(message))
+      if (hasChanged) this.#append(new Uint8Array(messageWithLength))
     })
   }
 
@@ -69,16 +70,17 @@ export class BlindSpotStore implements SharedState {
 
   #append(bytes: Uint8Array): void {
     // Incoming remote write and OTLP can still cause changes while the server stops
-    if (!this.#isClosed) this.#written = this.#open().append(bytes)
+    if (!this.#isClosed) this.#lastWrite = this.#open().append(bytes)
   }
 
-  /** The first call reads the file into `records`. The second callback gives all records when the file is rewritten. */
+  /** Returns the file. The first call creates it, or reads it into `records`. */
   #open(): StateFile {
+    if (this.#file !== null) return this.#file
+
     const { clock, logger, disk } = this.#deps
-    return (this.#file ??= new StateFile(
-      { clock, logger, disk, path: this.#path },
-      ({ message }) => void this.records.merge(decodeBlindSpotRecord(message)),
-      () => this.records.all().values().map(encodeBlindSpotRecord),
-    ))
+    const loadRecord = ({ message }: Delimited): void => void this.records.merge(decodeBlindSpotRecord(message))
+    const recordsForRewrite = () => this.records.all().values().map(encodeBlindSpotRecord)
+    this.#file = new StateFile({ clock, logger, disk, path: this.#path }, loadRecord, recordsForRewrite)
+    return this.#file
   }
 }

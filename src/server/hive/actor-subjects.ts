@@ -24,117 +24,122 @@ export type SubjectDependencies = Omit<ControlDependencies, 'request'> &
   Pick<Edge, 'options' | 'logger'> &
   Readonly<{ request: RequestAll }>
 
-/** The names of the parameters that a NATS subject accepts, and its handler. */
-type Subject = readonly [parameters: readonly string[], respond: (form: Form) => Promise<unknown>]
+/** The names of the parameters that a NATS subject accepts, and its handler. A `Form` has a request's parameters. */
+type Subject = Readonly<{ parameters: readonly string[]; respond: (form: Form) => Promise<unknown> }>
 
 const requestBytesMax = 64 << 10
 /** The most requests that are handled at a time. */
 const pendingMax = 32
 
-/**
- * Subjects that end in `.status` only read. All others are orders, which must be enabled, and are logged for audits.
- */
+/** All other subjects are orders, which must be enabled, and are logged for audits. */
+const isReadOnly = (subjectName: string): boolean => subjectName.endsWith('.status')
+
 export function actorSubjects(deps: SubjectDependencies): ServiceHandler {
   const audit = deps.logger.child({}, { ignoresLevel: true })
 
   const run = async (name: string, body: Uint8Array, warnings: Set<string>): Promise<unknown> => {
     // The handlers are built for each request, so that unresponsive nodes appear in that request's warnings
     const onMissing = (node: string): void => void warnings.add(`node ${node} has not responded`)
-    const subjects = new Map(
-      Object.entries(subjectsOf({ ...deps, request: (channel, payload) => deps.request(channel, payload, onMissing) })),
-    )
+    const subjectTable = buildSubjects({
+      ...deps,
+      request: (channel, payload) => deps.request(channel, payload, onMissing),
+    })
+    const subjects = new Map(Object.entries(subjectTable))
+
     const subject = subjects.get(name)
     if (subject === undefined)
       throw new PromhiveError('NOT_FOUND', `unknown subject, expected one of: ${[...subjects.keys()].join(', ')}`)
 
-    const [parameters, respond] = subject
-    const form = formOf(body, parameters)
-    if (name.endsWith('.status')) return respond(form)
+    const { parameters, respond } = subject
+    const form = parseParameters(body, parameters)
+    if (isReadOnly(name)) return respond(form)
 
-    const fields = { credential: 'nats', subject: name, parameters: JSON.stringify(form.entries()) }
+    const auditFields = { credential: 'nats', subject: name, parameters: JSON.stringify(form.entries()) }
     try {
       // Throws unless orders are enabled
       demandOrders(deps.options)
       const data = await respond(form)
-      audit.info({ ...fields, outcome: 'done' }, 'Audit')
+      audit.info({ ...auditFields, outcome: 'done' }, 'Audit')
       return data
     } catch (thrown) {
-      audit.info({ ...fields, outcome: 'failed', err: messageOf(thrown) }, 'Audit')
+      audit.info({ ...auditFields, outcome: 'failed', err: messageOf(thrown) }, 'Audit')
       throw thrown
     }
   }
 
-  let pending = 0
+  let pendingCount = 0
   // `name` is the subject, and `bytesMax` the largest reply that NATS accepts. Replies have the HTTP API's envelope
   return async (name, body, bytesMax) => {
-    pending++
+    pendingCount++
     try {
-      if (pending > pendingMax)
+      if (pendingCount > pendingMax)
         throw new PromhiveError('UNAVAILABLE', `cannot respond: ${pendingMax} requests are pending`)
 
       const warnings = new Set<string>()
-      const reply = success(await run(name, body, warnings), [...warnings]).body as string
+      const data = await run(name, body, warnings)
+      const reply = success(data, [...warnings]).body as string
       if (Buffer.byteLength(reply) <= bytesMax) return reply
 
-      const why = `the data exceeds the ${bytesMax} bytes of a NATS message: narrow the request, or use the HTTP API`
-      if (name.endsWith('.status')) throw new PromhiveError('TOO_LARGE', why)
+      const note = `the data exceeds the ${bytesMax} bytes of a NATS message: narrow the request, or use the HTTP API`
+      if (isReadOnly(name)) throw new PromhiveError('TOO_LARGE', note)
       // The order was carried out, so it must not look like a failure.
-      return success(null, [...warnings, why]).body as string
+      return success(null, [...warnings, note]).body as string
     } catch (thrown) {
       return failureOf(thrown, deps.logger).body as string
     } finally {
-      pending--
+      pendingCount--
     }
   }
 }
 
-function subjectsOf(
+function buildSubjects(
   deps: ControlDependencies & Pick<SubjectDependencies, 'options'>,
 ): Readonly<Record<string, Subject>> {
   const { options, request } = deps
   const backend = { targets: targetsBackend(deps), rules: rulesBackend(deps) }
   const orders = actorOrders(backend, options)
-  // An absent parameter selects everything
-  const selects = (form: Form, name: string, value: string): boolean => ['', value].includes(form.first(name))
 
-  const targets = async (form: Form) => {
-    const all = await backend.targets.active({ pool: form.first('scrapePool') })
-    return {
-      activeTargets: all
-        .filter((one) => selects(form, 'scrapeUrl', one.scrapeUrl))
-        .map((one) => targetData(one, options)),
-    }
+  const listTargets = async (form: Form) => {
+    const targets = await backend.targets.active({ pool: form.first('scrapePool') })
+    const selected = targets.filter(({ scrapeUrl }) => matchesParameter(form, 'scrapeUrl', scrapeUrl))
+    return { activeTargets: selected.map((target) => targetData(target, options)) }
   }
 
-  const rules = async (form: Form) => {
-    const all = options.agent ? [] : await backend.rules.groups()
-    return {
-      groups: all
-        .filter((one) => selects(form, 'group', one.name))
-        .map((one) => groupData(one, one.rules, { excludeAlerts: false })),
-    }
+  const listRuleGroups = async (form: Form) => {
+    const groups = options.agent ? [] : await backend.rules.groups()
+    const selected = groups.filter(({ name }) => matchesParameter(form, 'group', name))
+    return { groups: selected.map((group) => groupData(group, group.rules, { excludeAlerts: false })) }
   }
 
-  const routes = async (form: Form) =>
-    routesData((await request(channels.routes, null)).filter((one) => selects(form, 'receiver', one.receiver)))
+  const listRoutes = async (form: Form) => {
+    const routes = await request(channels.routes, null)
+    return routesData(routes.filter(({ receiver }) => matchesParameter(form, 'receiver', receiver)))
+  }
 
-  const flush = async (form: Form) => {
-    // `demanded` returns the parameter, and throws if it is missing
-    const found = await request(channels.flushGroup, demanded(form, 'group'))
-    if (found.length === 0) throw new PromhiveError('NOT_FOUND', `there is no group ${form.first('group')} now`)
-    return routesData(found)
+  const flushGroup = async (form: Form) => {
+    // Throws if the parameter is missing
+    const groupKey = demanded(form, 'group')
+    const routes = await request(channels.flushGroup, groupKey)
+    if (routes.length === 0) throw new PromhiveError('NOT_FOUND', `there is no group ${form.first('group')} now`)
+    return routesData(routes)
   }
 
   return {
-    'targets.status': [['scrapePool', 'scrapeUrl'], targets],
-    'targets.scrape': [['scrapePool', 'scrapeUrl'], orders['targets/scrape']],
-    'targets.pause': [['scrapePool', 'scrapeUrl', 'duration'], orders['targets/pause']],
-    'rules.status': [['group'], rules],
-    'rules.evaluate': [['group', 'file'], orders['rules/evaluate']],
-    'rules.pause': [['group', 'file', 'duration'], orders['rules/pause']],
-    'routes.status': [['receiver'], routes],
-    'routes.flush': [['group'], flush],
+    'targets.status': { parameters: ['scrapePool', 'scrapeUrl'], respond: listTargets },
+    'targets.scrape': { parameters: ['scrapePool', 'scrapeUrl'], respond: orders['targets/scrape'] },
+    'targets.pause': { parameters: ['scrapePool', 'scrapeUrl', 'duration'], respond: orders['targets/pause'] },
+    'rules.status': { parameters: ['group'], respond: listRuleGroups },
+    'rules.evaluate': { parameters: ['group', 'file'], respond: orders['rules/evaluate'] },
+    'rules.pause': { parameters: ['group', 'file', 'duration'], respond: orders['rules/pause'] },
+    'routes.status': { parameters: ['receiver'], respond: listRoutes },
+    'routes.flush': { parameters: ['group'], respond: flushGroup },
   }
+}
+
+/** An absent parameter, which reads as '', matches every value. */
+function matchesParameter(form: Form, name: string, value: string): boolean {
+  const wanted = form.first(name)
+  return wanted === '' || wanted === value
 }
 
 const routesData = (routes: readonly RouteStatus[]) => ({
@@ -150,8 +155,9 @@ const routesData = (routes: readonly RouteStatus[]) => ({
 })
 
 /** Unknown parameters are refused, because a misspelt `scrapeUrl` would pause a whole pool. */
-function formOf(body: Uint8Array, known: readonly string[]): Form {
+function parseParameters(body: Uint8Array, allowedNames: readonly string[]): Form {
   if (body.length > requestBytesMax) throw new PromhiveError('TOO_LARGE', `a request may have ${requestBytesMax} bytes`)
+
   let parsed: unknown
   try {
     parsed = JSON.parse(decodeJsonText(body).trim() || '{}')
@@ -163,7 +169,8 @@ function formOf(body: Uint8Array, known: readonly string[]): Form {
 
   const form = new Form()
   for (const [name, value] of Object.entries(parsed)) {
-    if (!known.includes(name)) throw badRequest(`unknown parameter ${quote(name)}, expected: ${known.join(', ')}`)
+    if (!allowedNames.includes(name))
+      throw badRequest(`unknown parameter ${quote(name)}, expected: ${allowedNames.join(', ')}`)
     if (typeof value !== 'string') throw badRequest(`the parameter ${name} must be a string`)
     form.append(name, value)
   }

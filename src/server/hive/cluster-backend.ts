@@ -31,17 +31,17 @@ export type StatusSources = NodeDetails &
     isInPods: boolean
   }>
 
-/** `hive` is the hive's name. `replicas` asks all nodes for their replicas, which the API calls `copies`. */
+/** @param listReplicas asks all nodes for their replicas, which the API calls `copies`. */
 export function clusterBackend(
-  hive: string,
+  hiveName: string,
   membership: NodeMembership,
-  replicas: ClusterBackend['copies'],
+  listReplicas: ClusterBackend['copies'],
   sources?: StatusSources,
 ): ClusterBackend {
-  const find = (nameOrNumber: string): ClusterNode => nodeNamed(membership.table.nodes, nameOrNumber)
+  const requireNode = (nameOrNumber: string): ClusterNode => nodeNamed(membership.table.nodes, nameOrNumber)
   return {
     status() {
-      const status = clusterStatus(hive, membership, sources)
+      const status = clusterStatus(hiveName, membership, sources)
       const natsServers = sources?.natsHealth.servers ?? []
       return {
         ...status,
@@ -56,12 +56,13 @@ export function clusterBackend(
         ],
       }
     },
+    // A node whose clock is wrong is not ready
     whyNotReady: () => membership.clocks.problem,
     whyNotAvailable: () => sources?.whyNotAvailable() ?? null,
     testReceivers: async () => sources?.testReceivers(),
     async okToStop(nameOrNumber) {
       // Without a name, the question is about this node
-      const number = nameOrNumber === '' ? membership.number : find(nameOrNumber).number
+      const number = nameOrNumber === '' ? membership.number : requireNode(nameOrNumber).number
       // The test of receivers is awaited only for its effect: its results appear in `status` below
       const [reports = new Map(), laggingServers = null] = await Promise.all([
         sources?.nodeReports(),
@@ -70,14 +71,15 @@ export function clusterBackend(
       ])
 
       const status = this.status()
-      const node = status.nodes.find((one) => one.number === number)!
+      const node = status.nodes.find((candidate) => candidate.number === number)!
+      // The NATS servers that the hive runs itself; none with external NATS
       const managedServers = membership.table.nats?.servers ?? []
       return stopCheck(node, { status, reports, laggingServers, managedServers })
     },
-    copies: replicas,
-    drain: async (nodes) => membership.drain(nodes.map((node) => find(node).number)),
-    restore: async (node) => membership.restore(find(node).number),
-    assign: async (node, instances) => membership.assign(find(node).number, instances),
+    copies: listReplicas,
+    drain: async (nodes) => membership.drain(nodes.map((node) => requireNode(node).number)),
+    restore: async (node) => membership.restore(requireNode(node).number),
+    assign: async (node, instances) => membership.assign(requireNode(node).number, instances),
     rebalance: () => membership.rebalance(),
     reshard: (shards) => membership.reshard(shards),
   }
@@ -88,8 +90,8 @@ export function nodeNamed<Node extends Pick<ClusterNode, 'name' | 'number' | 'st
   nodes: readonly Node[],
   nameOrNumber: string,
 ): Node {
-  const found = findNode(nodes, nameOrNumber)
-  if (found !== undefined) return found
+  const node = findNode(nodes, nameOrNumber)
+  if (node !== undefined) return node
 
   const names = [...new Set(nodes.map(({ name }) => name))].join(', ')
   throw new PromhiveError('NOT_FOUND', `the hive has no node ${JSON.stringify(nameOrNumber)}; it has ${names}`, {

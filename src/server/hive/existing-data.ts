@@ -2,7 +2,8 @@
 // restored backup.
 //
 // A node that brings samples into an existing hive first seals them: it writes them all as blocks that the hive can
-// import. `startOver` then resets the data directory to these blocks, and does nothing if it is not sealed.
+// import. `startOver` then resets the data directory to these blocks.
+//
 // A node that founds a hive keeps its shards. Only with --cluster.init can --cluster.shards change their number
 // (src/storage/data-directory/founder-shards.ts).
 import type { Deletion } from '../../../protocols/bus/history-messages.ts'
@@ -21,7 +22,7 @@ import { shardsOf } from '../../storage/data-directory/layout.ts'
 import type { Storage } from '../storage/storage.ts'
 import type { JoinDependencies } from './join.ts'
 import type { ManagedNode } from './managed/managed-node.ts'
-import { sendRest } from './send-rest.ts'
+import { sendRemoteWriteBacklog } from './send-rest.ts'
 import { originOf } from '../../storage/data-directory/origin.ts'
 import { readOrigin } from '../../storage/shards/shared/origin-file.ts'
 import { originFile } from '../../../protocols/http/backup-responses.ts'
@@ -62,9 +63,9 @@ export async function prepareExistingData(node: StartingNode): Promise<ExistingD
   if (isNewMember && managed === null) disk.remove(`${dataDirectory}/cluster/roster.json`)
   if (isNewMember && hasStorageRun) await finishSingleServerLog(node)
 
-  // Blocks at the top of the directory, or the file that names the storage of a backup (its origin), come from
-  // elsewhere
-  const isRestored = blockNames(disk, dataDirectory).length > 0 || disk.exists(`${dataDirectory}/${originFile}`)
+  // A restored backup has blocks at the top of the directory, or a file that names the storage it was taken from
+  const hasTopLevelBlocks = blockNames(disk, dataDirectory).length > 0
+  const isRestored = hasTopLevelBlocks || disk.exists(`${dataDirectory}/${originFile}`)
   const bringsSamples = isNewMember && (hasStorageRun || isRestored)
 
   // A backup may have samples that were deleted after it was taken. The bucket knows these deletions, which are applied
@@ -76,27 +77,30 @@ export async function prepareExistingData(node: StartingNode): Promise<ExistingD
 
   let missedDeletions: readonly Deletion[] = []
   const sealForImport = async (): Promise<void> => {
-    await sealSamples(node, bucketDeletions, (found) => (missedDeletions = found))
+    await sealSamples(node, bucketDeletions, (deletions) => {
+      missedDeletions = deletions
+    })
     startOver(disk, dataDirectory)
     warnOfRetention(node)
   }
+
   return { foundingShards, sealForImport: bringsSamples ? sealForImport : null, missedDeletions: () => missedDeletions }
 }
 
 /**
- * A former single server has a log of its own. Opening its storage applies that log to the shards, and `sendRest` sends
- * the backlog of remote write.
+ * A former single server has a log of its own, which the hive does not read. Opening the storage applies that log to
+ * the shards. Remote write must also send what it has not sent of that log.
  */
 async function finishSingleServerLog({ settings, loaded, openAlone, deps }: StartingNode): Promise<void> {
   const storage = await openAlone()
-  await sendRest(settings, loaded, storage, deps.logger)
+  await sendRemoteWriteBacklog(settings, loaded, storage, deps.logger)
   await storage.close()
 }
 
 /** Prepares a founder's data for --cluster.shards, if that differs. Returns the number of shards for a new hive. */
 async function prepareFoundingShards(node: StartingNode, storedShards: number): Promise<number> {
-  const { flags, given, dataDirectory } = node.settings
-  const wantsOtherShards = given.has('cluster.shards') && storedShards !== flags['cluster.shards']
+  const { flags, given: givenFlags, dataDirectory } = node.settings
+  const wantsOtherShards = givenFlags.has('cluster.shards') && storedShards !== flags['cluster.shards']
   if (node.managed?.mayFound !== true || !wantsOtherShards) return storedShards
 
   const storage = await node.openAlone()
@@ -129,7 +133,9 @@ async function sealSamples(
 
   try {
     const origin = await currentOrigin()
-    if (bucketDeletions !== null && origin !== null && isIdentified(origin, dataDirectory, deps)) {
+    const canFindMissedDeletions =
+      bucketDeletions !== null && origin !== null && isIdentified(origin, dataDirectory, deps)
+    if (canFindMissedDeletions) {
       const unapplied = await bucketDeletions.missedDeletions(origin, externalLabels, settings, deps)
       onMissed(await matchingSamples(storage.workers, unapplied))
     }
@@ -143,11 +149,14 @@ async function sealSamples(
 function warnOfRetention({ settings, loaded, deps }: StartingNode): void {
   // With a bucket, the retention removes only local blocks that have been uploaded
   if (settings.hasHistory) return
-  const metas = readableMetas(deps.disk, `${broughtDirectory(settings.dataDirectory)}/blocks`)
+
+  const sealedBlocksDirectory = `${broughtDirectory(settings.dataDirectory)}/blocks`
+  const metas = readableMetas(deps.disk, sealedBlocksDirectory)
   if (metas.length === 0) return
 
-  const addition = { oldestMs: smallest(metas.map(({ minTime }) => minTime)), nowMs: deps.clock.nowMs() }
-  for (const warning of removalWarnings(retentionOf(loaded.config.storage, loaded.retention), addition))
+  const addedSamples = { oldestMs: smallest(metas.map(({ minTime }) => minTime)), nowMs: deps.clock.nowMs() }
+  const retention = retentionOf(loaded.config.storage, loaded.retention)
+  for (const warning of removalWarnings(retention, addedSamples))
     deps.logger.warn({}, `This node brings samples of its own into the hive. ${warning}`)
 }
 

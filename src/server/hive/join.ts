@@ -33,7 +33,7 @@ export type JoinOptions = Readonly<{
   managed: ManagedNode | null
   /** The node's availability zone; '' for none. Null if it is unknown, in which case the previous zone is kept. */
   zone: string | null
-  /** Returns the SHA-256 of this node's current certificate; null for plain HTTP. */
+  /** Returns the SHA-256 of this node's current TLS certificate; null for plain HTTP. */
   certificate: (() => string) | null
   /** The node's memory for series. */
   headBytes: number
@@ -55,7 +55,7 @@ export interface Hive {
   /** Sets the handler for requests of other programs on NATS (actor-subjects.ts). */
   readonly serve: NatsHive['serve']
   readonly log: SharedLog
-  /** The shared progress of remote write in a shard. */
+  /** How far remote write has sent a shard's log. This value is stored in NATS, and shared by all nodes. */
   sent(shard: number): VersionedValue
   readonly membership: NodeMembership
   /** Why JetStream currently rejects writes for lack of storage; null if it does not. */
@@ -70,20 +70,22 @@ export interface Hive {
  * chart's startup probe allows five minutes.
  */
 const podNatsWaitMs = 240_000
+const defaultPort = '9090'
 
 /** @throws PromhiveError if flags or servers are unusable, or if the data directory belongs to another hive. */
 export async function joinHive(options: JoinOptions, deps: JoinDependencies): Promise<Hive> {
   const { flags, dataDirectory, managed } = options
   const { clock, random, disk, logger } = deps
   const directory = `${dataDirectory}/promhive`
-  const { servers, tls, credentials } = parseNatsAddresses(
-    managed?.servers.current().addresses.join() ?? flags['cluster.nats'],
-  )
+  const natsAddresses = managed?.servers.current().addresses.join() ?? flags['cluster.nats']
+  const { servers, tls, credentials } = parseNatsAddresses(natsAddresses)
 
-  const port = /:(\d+)$/.exec(flags['web.listen-address'][0] ?? '')?.[1] ?? '9090'
+  const [, port = defaultPort] = /:(\d+)$/.exec(firstListenAddress(flags)) ?? []
+  const isReachedAtWebPort = flags['cluster.address'] === '' && managed === null
   // Port 0 is not refused, because a hive of one node works with it
-  if (Number(port) === 0 && flags['cluster.address'] === '' && managed === null)
+  if (isReachedAtWebPort && Number(port) === 0)
     logger.warn({}, 'Other nodes cannot reach this one, because --web.listen-address has port 0: give it a fixed port')
+
   const name = managed?.name ?? (flags['cluster.name'] || `${hostname()}:${port}`)
   const layout = managed?.layout ?? { shards: flags['cluster.shards'], copies: flags['cluster.replicas'] }
 
@@ -95,7 +97,7 @@ export async function joinHive(options: JoinOptions, deps: JoinDependencies): Pr
       hive: flags['cluster.hive'],
       credentials:
         flags['cluster.nats-credentials'] === '' ? credentials : credentialsOfFile(flags['cluster.nats-credentials']),
-      tls: natsTlsOf(flags, tls),
+      tls: natsTlsOptions(flags, tls),
       // These two flags are 0 by default, which leaves the choice to `openNatsHive`
       replicas: flags['cluster.nats-replicas'] || null,
       streamBytesMax: flags['cluster.nats-log-size'] || null,
@@ -106,14 +108,13 @@ export async function joinHive(options: JoinOptions, deps: JoinDependencies): Pr
       clock,
       logger,
     },
-    // A random id for this process
-    Array.from(random.bytes(8), (byte) => byte.toString(36)).join(''),
+    randomProcessId(random),
   )
 
   try {
-    // Refuses to start if another process is running as the same node
     const storedIdentity = readIdentity(disk, directory)
     const startsWithoutNats = !nats.link.connected
+    // Throws if another process is running as the same node
     if (storedIdentity !== null) await checkIsOnly(nats.bus, storedIdentity, dataDirectory)
 
     const membership = await NodeMembership.open(
@@ -122,9 +123,9 @@ export async function joinHive(options: JoinOptions, deps: JoinDependencies): Pr
         hive: flags['cluster.hive'],
         name,
         zone: options.zone,
-        address: addressOf(options, port, nats),
+        address: advertisedUrl(options, port, nats),
         // The address and the certificate can change while the node runs
-        reachedBy: () => ({ address: addressOf(options, port, nats), certificate: options.certificate?.() ?? '' }),
+        reachedBy: () => ({ address: advertisedUrl(options, port, nats), certificate: options.certificate?.() ?? '' }),
         headBytes: options.headBytes,
         setDataAside: options.setDataAside,
         ...(isPod && { natsWaitMs: podNatsWaitMs }),
@@ -145,7 +146,7 @@ export async function joinHive(options: JoinOptions, deps: JoinDependencies): Pr
       const checked = startsWithoutNats ? checkIsOnly(nats.bus, identity, dataDirectory) : Promise.resolve()
       void checked
         .catch((thrown: unknown) => logger.error({}, `${messageOf(thrown)}. End this process`))
-        .then(() => announcePresence(nats.bus, identity, () => addressOf(options, port, nats)))
+        .then(() => announcePresence(nats.bus, identity, () => advertisedUrl(options, port, nats)))
     })
 
     logger.info(
@@ -173,8 +174,8 @@ export async function joinHive(options: JoinOptions, deps: JoinDependencies): Pr
       async close() {
         natsHealth.stop()
         membership.stop()
-        // A sealed directory means that this node has exported its samples for another hive, which displaces this one.
-        // The abandoned streams would count against the limits of NATS for ever
+        // The directory is sealed if this hive is being replaced by another, for which this node has written its
+        // samples as blocks. The abandoned streams would count against the limits of NATS for ever
         if (isSealed(disk, dataDirectory))
           await streams
             .remove()
@@ -195,22 +196,37 @@ export function checkHiveFlags(flags: ServeFlags): void {
   const refuse = (name: keyof ServeFlags, why: string): never => {
     throw new PromhiveError('CONFIG_INVALID', `cannot use --${name}=${redactUrl(String(flags[name]))}: ${why}`)
   }
+
   const shards = flags['cluster.shards']
-  if (shards < 1 || shards > 256 || (shards & (shards - 1)) !== 0)
-    refuse('cluster.shards', 'it must be a power of two up to 256')
-  if (flags['cluster.replicas'] < 1 || flags['cluster.replicas'] > 3) refuse('cluster.replicas', 'it must be 1, 2 or 3')
-  if (
-    flags['cluster.nats'] !== '' &&
-    flags['cluster.address'] !== '' &&
-    parseHttpUrl(flags['cluster.address']) === null
-  )
-    refuse('cluster.address', 'it is not a URL')
-  if ((flags['cluster.nats-cert'] === '') !== (flags['cluster.nats-key'] === ''))
+  const isPowerOfTwo = shards >= 1 && (shards & (shards - 1)) === 0
+  if (!isPowerOfTwo || shards > 256) refuse('cluster.shards', 'it must be a power of two up to 256')
+
+  const replicas = flags['cluster.replicas']
+  if (replicas < 1 || replicas > 3) refuse('cluster.replicas', 'it must be 1, 2 or 3')
+
+  // With external NATS the address is a URL. A hive that runs NATS itself takes a host and a port instead
+  const hasExternalNats = flags['cluster.nats'] !== ''
+  const address = flags['cluster.address']
+  if (hasExternalNats && address !== '' && parseHttpUrl(address) === null) refuse('cluster.address', 'it is not a URL')
+
+  const hasCert = flags['cluster.nats-cert'] !== ''
+  const hasKey = flags['cluster.nats-key'] !== ''
+  if (hasCert !== hasKey)
     refuse('cluster.nats-cert', '--cluster.nats-cert and --cluster.nats-key must be given together')
 }
 
+/** The first --web.listen-address; '' if there is none. */
+function firstListenAddress(flags: ServeFlags): string {
+  return flags['web.listen-address'][0] ?? ''
+}
+
+/** Letters and digits that differ after each restart. */
+function randomProcessId(random: Random): string {
+  return Array.from(random.bytes(8), (byte) => byte.toString(36)).join('')
+}
+
 /** Null unless a flag or a tls:// address asks for TLS. */
-function natsTlsOf(flags: ServeFlags, hasTlsAddress: boolean): NatsOptions['tls'] {
+function natsTlsOptions(flags: ServeFlags, hasTlsAddress: boolean): NatsOptions['tls'] {
   const ca = flags['cluster.nats-ca']
   const cert = flags['cluster.nats-cert']
   const key = flags['cluster.nats-key']
@@ -220,7 +236,7 @@ function natsTlsOf(flags: ServeFlags, hasTlsAddress: boolean): NatsOptions['tls'
 }
 
 /** The URL at which other nodes reach this one. */
-function addressOf(
+function advertisedUrl(
   { flags, routePrefix, certificate, managed }: JoinOptions,
   port: string,
   { link }: NatsHive,
@@ -228,8 +244,10 @@ function addressOf(
   if (managed !== null) return managed.address
   if (flags['cluster.address'] !== '') return flags['cluster.address'].replace(/\/+$/, '')
 
-  const listens = splitHostPort(flags['web.listen-address'][0] ?? '').host
-  const host = isWildcard(listens) ? (link.clientAddress ?? hostname()) : listens
+  const listenHost = splitHostPort(firstListenAddress(flags)).host
+  // A node that listens on all interfaces uses the address of its connection to NATS
+  const host = isWildcard(listenHost) ? (link.clientAddress ?? hostname()) : listenHost
+  const scheme = certificate === null ? 'http' : 'https'
   const prefix = routePrefix === '/' ? '' : routePrefix
-  return `${certificate !== null ? 'https' : 'http'}://${printAddress({ host, port })}${prefix}`
+  return `${scheme}://${printAddress({ host, port })}${prefix}`
 }

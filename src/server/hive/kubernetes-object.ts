@@ -20,6 +20,7 @@ type KubernetesObject = Readonly<{
 }>
 
 const timeoutMs = 10_000
+const bodyBytesMax = 1 << 20
 
 /**
  * Throws if the object cannot be read.
@@ -30,17 +31,20 @@ export async function readObject(
   kubeconfigFile: string,
   { disk, http, environment }: PodDependencies,
 ): Promise<KubernetesObject> {
-  const namespaces = { ownNamespace: typeof path !== 'string', names: [] }
+  const needsOwnNamespace = typeof path !== 'string'
+  const namespaces = { ownNamespace: needsOwnNamespace, names: [] }
   // Finds the API server and the credentials: in the kubeconfig file or, if that is '', from the pod's service account
   const access = kubernetesAccess(
     { apiServer: '', kubeconfigFile, http: defaultHttpClientOptions, namespaces },
     { disk, environment },
   )
+
   const client = http.client(access.http)
   try {
-    const url = access.server + (typeof path === 'string' ? path : path(access.ownNamespace))
+    const resolvedPath = needsOwnNamespace ? path(access.ownNamespace) : path
+    const url = access.server + resolvedPath
     const headers = { accept: 'application/json' }
-    const { status, body } = await client.request({ method: 'GET', url, headers, timeoutMs, bodyBytesMax: 1 << 20 })
+    const { status, body } = await client.request({ method: 'GET', url, headers, timeoutMs, bodyBytesMax })
     if (status !== 200) throw new PromhiveError('UNAVAILABLE', `GET ${url}: status ${status}`)
     return JSON.parse(utf8Text(body)) as KubernetesObject
   } finally {

@@ -26,8 +26,8 @@ export type LocalRecords = Readonly<{
 const spoolBytesMax = 16 * 2 ** 30
 
 /**
- * `status` caches what NATS reports of each log. `replicas` lets the spool show its records to queries, and see how far
- * the local replicas have got.
+ * @param status caches what NATS reports of each log.
+ * @param replicas lets the spool show its records to queries, and see how far the local replicas have got.
  */
 export async function openMemberLog(
   deps: MemberStorageDependencies,
@@ -39,20 +39,20 @@ export async function openMemberLog(
   const logChecks = await Promise.allSettled(membership.table.rows.map((_, shard) => checkLog(shard, status, deps)))
 
   const spoolLog = await openEmbeddedLog({ disk, directory: `${dataDirectory}/promhive/kept` })
-  const series = new SpooledSeries(await openEmbeddedLog({ disk, directory: `${dataDirectory}/promhive/announced` }))
-  // Only shards with spooled records need their labels
-  // The table has one row for each shard. A spool is empty if its first offset lies after its end
-  await series.load(
-    [...membership.table.rows.keys()].filter((shard) => spoolLog.first(shard) <= spoolLog.end(shard)),
-    logger,
-  )
+  const seriesLog = await openEmbeddedLog({ disk, directory: `${dataDirectory}/promhive/announced` })
+  const series = new SpooledSeries(seriesLog)
+
+  // The table has one row for each shard. Only shards with spooled records need their labels
+  const shards = [...membership.table.rows.keys()]
+  const hasSpooledRecords = (shard: ShardId): boolean => spoolLog.first(shard) <= spoolLog.end(shard)
+  await series.load(shards.filter(hasSpooledRecords), logger)
 
   const received = new ReceivedRecords({ disk, directory: `${dataDirectory}/promhive/received`, clock, logger })
   const spool = { log: spoolLog, bytes: () => spoolLog.size().bytes, bytesMax: spoolBytesMax, ...replicas }
-  // `logOf` gives the first offset of a shard's current log, which identifies that log
   const hiveLog = new HiveLog({
     log,
     status,
+    // The first offset of each shard's current log
     logStarts: membership.table.rows.map(logOf),
     spool,
     series,
@@ -77,10 +77,15 @@ async function checkLog(shard: ShardId, status: LogStatus, deps: MemberStorageDe
   await status.refresh(shard)
   const row = membership.table.rows[shard]!
 
-  // Only the node with the shard's sole replica (`isAlone`) creates the log, and only if there has never been another:
-  // `row.logs` is undefined until the shard's first log has been replaced
-  const mayCreateLog = !membership.isPartitioned && isAlone(row, membership.number) && row.logs === undefined
-  if (!mayCreateLog || (await log.isThere(shard))) return
-  // If this node founds a hive with existing data, the log continues after its snapshots
-  await log.restart(shard, newestSnapshotOffset(disk, dataDirectory, shard) + 1)
+  const hasSoleReplica = isAlone(row, membership.number)
+  const hasEverReplacedLog = row.logs !== undefined
+  const mayCreateLog = !membership.isPartitioned && hasSoleReplica && !hasEverReplacedLog
+  if (!mayCreateLog) return
+
+  const logExists = await log.isThere(shard)
+  if (logExists) return
+
+  // `restart` creates the log. If this node founds a hive with existing data, the log continues after its snapshots
+  const firstOffset = newestSnapshotOffset(disk, dataDirectory, shard) + 1
+  await log.restart(shard, firstOffset)
 }

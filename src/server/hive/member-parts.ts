@@ -54,7 +54,7 @@ import { unsettledLogs } from '../../replication/status/log-reports.ts'
 export type MemberStorageDependencies = Readonly<{
   bus: Bus
   log: SharedLog
-  /** The shared progress of remote write in a shard. */
+  /** How far remote write has sent a shard's log. This value is stored in NATS, and shared by all nodes. */
   sent: (shard: ShardId) => VersionedValue
   membership: Membership
   disk: Disk
@@ -113,7 +113,7 @@ export type MemberParts = Readonly<{
   splitter: ShardSplitter
   /** Resolves when this process may no longer act as a member. */
   fenced: Promise<Fence>
-  /** To be called when a replica begins to follow a log that replaces a lost one. */
+  /** To be called when a replica begins to follow a log that replaces a lost one, and starts at `first`. */
   onLogReplaced(shard: ShardId, first: Offset): void
   /** Descriptions of what this node still has to do for its replicas; empty if there is nothing. */
   unsettled(): string[]
@@ -156,40 +156,43 @@ export function startMemberParts(deps: MemberStorageDependencies & OpenMember): 
     handOver: (...args) => handOver({ ...deps, holders }, ...args),
   })
 
-  // Queries, also while NATS is down. `own` reads this node's replicas, and `holders` chooses a replica for each shard
-  const own = new ReplicaResponder({ ...deps, replicas })
-  const unsentSpools = new UnsentSpools({ membership, own, peers, clock })
-  const holders: HiveHolders = new HiveHolders({ membership, own, peers, clock, unsentSpools })
+  // Queries, also while NATS is down. `localReader` reads this node's replicas, and `holders` chooses a replica for
+  // each shard
+  const localReader = new ReplicaResponder({ ...deps, replicas })
+  const unsentSpools = new UnsentSpools({ membership, own: localReader, peers, clock })
+  const holders: HiveHolders = new HiveHolders({ membership, own: localReader, peers, clock, unsentSpools })
   // Queries assume for a while that other nodes have spooled records: NATS may have been down together with this node,
   // and their reports have not arrived yet
   holders.noteBacklog(absentPeerMs)
   const hints = new HintSender(deps)
 
-  // `fenced` resolves when this process must exit, because it may no longer act as a member. `refused` keeps the
-  // spooled samples of an earlier run that the hive has given up
+  // Resolves when this process must exit, because it may no longer act as a member
   const fenced = fencedExit({ ...deps, origin: () => originOf(deps, workers) })
-  const refused = new RefusedRecords({ ...deps, fenced })
-  deps.acks.onSuperseded((shard, epoch) => refused.noteRefusal(shard, epoch))
+  // Saves the spooled samples of an earlier run that the hive has given up
+  const refusedRecords = new RefusedRecords({ ...deps, fenced })
+  deps.acks.onSuperseded((shard, epoch) => refusedRecords.noteRefusal(shard, epoch))
 
   // Rebuilds the replicas that could not follow their logs
   for (const shard of deps.outdated) replicas.renew(shard)
 
   // Requests of other nodes, and repair. Brought blocks are those that a node had before it joined. They are normally
-  // imported as foreign blocks, and only sent to every node while a member lacks `blockImports`
+  // imported as foreign blocks. Only while a member runs a release that cannot import are they sent to every node
   const receiveBrought = broughtBlocksReceiver(fetcher, deps)
   // A round of maintenance makes the workers open the blocks that have appeared on the disk
-  const openBlocks = async (): Promise<void> => void (await workers.requestAll(operations.maintain, null))
-  const availability = new Availability({ ...deps, replicas, own })
+  const openBlocks = async (): Promise<void> => {
+    await workers.requestAll(operations.maintain, null)
+  }
+  const availability = new Availability({ ...deps, replicas, own: localReader })
   const responder = new PeerResponder({
     ...deps,
     availability,
     replicas,
-    own,
+    own: localReader,
     recordsSpooled: () => hiveLog.spool.unsentCount,
     bring: (files, from) => receiveBrought(files, from).then(openBlocks),
     exchangeImports: (...args) => imports.exchange(...args),
   })
-  const repair = new ReplicaRepair({ ...deps, imports, replicas, own, fetcher, responder })
+  const repair = new ReplicaRepair({ ...deps, imports, replicas, own: localReader, fetcher, responder })
   const lossReports = new LossReports(deps, workers.losses, imports, origins)
 
   // Background tasks, each of which returns the function that stops it
@@ -197,10 +200,10 @@ export function startMemberParts(deps: MemberStorageDependencies & OpenMember): 
     syncTimer.probe(deps.disk, `${deps.dataDirectory}/promhive/received`),
     origins.watch(clock, () => void openBlocks().catch(() => {})),
     () => availability.stop(),
-    () => refused.stop(),
+    () => refusedRecords.stop(),
     logDataLoss(deps),
     // Hands this node's work to other nodes while its spool has more samples than `hints` can make visible to rules
-    checkBacklog({ ...deps, own }),
+    checkBacklog({ ...deps, own: localReader }),
     // Offers this node's brought blocks to the other nodes
     distributeBroughtBlocks({ ...deps, give: (...args) => responder.give(...args) }),
     // Removes the records from the logs that nobody needs any more
@@ -227,7 +230,8 @@ export function startMemberParts(deps: MemberStorageDependencies & OpenMember): 
     splitter,
     fenced,
     onLogReplaced(shard, first) {
-      repeatLostDeletions({ ...deps, holders }, shard, first, () => !isStopped).catch((thrown: unknown) =>
+      const isRunning = (): boolean => !isStopped
+      repeatLostDeletions({ ...deps, holders }, shard, first, isRunning).catch((thrown: unknown) =>
         logger.warn(
           { shard, err: String(thrown) },
           'Cannot check whether NATS has lost a deletion: if deleted samples reappear, send delete_series again',
@@ -235,12 +239,12 @@ export function startMemberParts(deps: MemberStorageDependencies & OpenMember): 
       )
     },
     unsettled: () => [...lossReports.texts(), ...splitter.progress(), ...unsettledLogs(deps, replicas)],
-    nodeReports: () => nodeReports({ membership, own, peers }),
-    lossWarnings: () => [...lossReports.warnings(), ...refused.warnings()],
+    nodeReports: () => nodeReports({ membership, own: localReader, peers }),
+    lossWarnings: () => [...lossReports.warnings(), ...refusedRecords.warnings()],
     stop() {
       isStopped = true
-      for (const part of [replicas, unsentSpools, hints, responder, splitter, autoSplit, repair, lossReports, diskRoom])
-        part?.stop()
+      const parts = [replicas, unsentSpools, hints, responder, splitter, autoSplit, repair, lossReports, diskRoom]
+      for (const part of parts) part?.stop()
       for (const stop of stops) stop()
     },
   }

@@ -60,6 +60,9 @@ type GossipKind = 'gossip' | 'rules' | 'incidents'
 /** `obey` executes this node's part of an admin order. `pushgateway` responds to the Pushgateway of another node. */
 type PeerHandlers = Pick<PeerResponderDependencies, 'obey' | 'pushgateway'>
 
+/** Every replica has reached this offset, which lies before any record. */
+const noOffset: Offset = 0
+
 export class MemberStorage implements HivePart {
   /** The id of the hive. */
   readonly id: string
@@ -139,7 +142,7 @@ export class MemberStorage implements HivePart {
     if (split !== undefined) this.#splitRequested.resolve()
   }
 
-  /** Runs before blocks are opened. Adds those that this node has brought into the hive (the sealed blocks). */
+  /** Runs before blocks are opened. Adds the blocks with the samples that this node had before it joined the hive. */
   prepareBlocks: HivePart['prepareBlocks'] = (previous) => {
     this.#origins.prepare(previous)
     placeSealed(this.#deps.disk, this.#deps.dataDirectory, this.#deps.membership.number)
@@ -183,18 +186,20 @@ export class MemberStorage implements HivePart {
   #appliedHere(shard: ShardId): Offset | null {
     const workers = this.#workers
     if (workers === null || !workers.holds(shard) || !workers.isFollowing(shard)) return null
-    // Flush the records that are deferred for a batch (see `OtherReplicas.mayWait`), so that the offset advances
+
+    // A replica may collect records to apply them in a batch. Send it those now, so that the offset advances
     workers.sendDeferred([shard])
     return workers.appliedTo(shard)
   }
 
   /**
-   * Begins a new epoch of this node, which fences its earlier processes. Returns the id that this run's records carry:
-   * the node's number combined with the epoch.
+   * Begins a new epoch of this node, after which its earlier processes may no longer write. Returns the publisher id,
+   * which this run's records carry: the node's number combined with the epoch.
    */
   publisher(newestEpoch: number, hasEndedCleanly: boolean): number {
     const { membership } = this.#deps
-    return membership.number * publisherEpochs + membership.incarnate(newestEpoch, hasEndedCleanly)
+    const epoch = membership.incarnate(newestEpoch, hasEndedCleanly)
+    return membership.number * publisherEpochs + epoch
   }
 
   /**
@@ -210,20 +215,23 @@ export class MemberStorage implements HivePart {
   /** Whether the table lists this node first among the in-sync replicas. Heartbeats are not considered. */
   isLeader(shard: ShardId): boolean {
     const { membership } = this.#deps
-    return membership.table.rows[shard]!.ready[0] === membership.number
+    const [firstInSyncNode] = membership.table.rows[shard]!.ready
+    return firstInSyncNode === membership.number
   }
 
-  /** Whether this node has an in-sync or partial replica of the shard. */
+  /** Whether this node has an in-sync replica of the shard, or a partial one, which lacks older samples. */
   serves(shard: ShardId): boolean {
     const { membership } = this.#deps
-    return membership.table.rows[shard]?.ready.includes(membership.number) === true || this.recovery.isPartial(shard)
+    const isInSync = membership.table.rows[shard]?.ready.includes(membership.number) === true
+    return isInSync || this.recovery.isPartial(shard)
   }
 
   /** Called before appends to an unresponsive shard succeed without an ack. */
   async beforeUnacked(shard: ShardId): Promise<void> {
-    // Records that land after the split marker reach only the parent. This node must send them to the child too, even
-    // after a crash.
-    if (nextToSplit(this.#deps.membership.table) === shard) await this.#hiveLog.writer(shard).spoolUnacked()
+    // Records that are appended after a split reach only the parent. This node must send them to the child too, even
+    // after a crash, so they go to its disk.
+    const isAboutToSplit = nextToSplit(this.#deps.membership.table) === shard
+    if (isAboutToSplit) await this.#hiveLog.writer(shard).spoolUnacked()
   }
 
   noteReceivedWrite(): void {
@@ -354,21 +362,22 @@ export class MemberStorage implements HivePart {
   }
 
   /**
-   * Sends an admin order to the other nodes, or `only` to the one with that name.
-   * @param own this node's execution of the same order.
+   * Sends an admin command ("order") to the other nodes.
+   * @param onlyNodeName if it is given, only this node gets the order.
+   * @param localExecution this node's execution of the same order.
    */
   order<Order extends AdminOrder>(
     order: Order,
-    only?: string,
-    own?: Promise<unknown>,
+    onlyNodeName?: string,
+    localExecution?: Promise<unknown>,
   ): Promise<Map<string, PeerResponse<Order> | Error>> {
-    return orderOthers(order, only, this.#deps.membership, this.#peers, own)
+    return orderOthers(order, onlyNodeName, this.#deps.membership, this.#peers, localExecution)
   }
 
   /** Resolves when this node's in-sync replicas have applied all acknowledged records. Throws UNAVAILABLE. */
   catchUp(): Promise<void> {
-    // No offset is needed, because the replicas look up the ends of their logs themselves
-    return this.#waitUntilApplied(async () => 0)
+    // The replicas look up the ends of their logs themselves
+    return this.#waitUntilApplied(async () => noOffset)
   }
 
   /** Waits until the in-sync replicas have reached these offsets, by sending them a read whose result is ignored. */
@@ -376,10 +385,19 @@ export class MemberStorage implements HivePart {
     const { table, number } = this.#deps.membership
     const shards = table.rows.flatMap(({ ready }, shard) => (ready.includes(number) ? [shard] : []))
     const offsets = await Promise.all(shards.map(offsetOf))
-    // `isLookedUp` makes the replicas first fetch the end offsets of their logs from NATS, and catch up to them too.
-    // `isLastAttempt` makes them wait longer. The operation does not matter: `lacking` is one that reads no samples
-    const readOptions = { shards, total: totalOf(table), offsets, isLookedUp: true, isLastAttempt: true }
-    await this.#parts!.responder.respond(operationRequest(operations.lacking, null, readOptions), new Cancel())
+
+    const readOptions = {
+      shards,
+      total: totalOf(table),
+      offsets,
+      // Makes the replicas first fetch the end offsets of their logs from NATS, and catch up to them too
+      isLookedUp: true,
+      // Makes them wait longer
+      isLastAttempt: true,
+    }
+    // Any operation would do. This one is cheap, because it reads no samples
+    const request = operationRequest(operations.lacking, null, readOptions)
+    await this.#parts!.responder.respond(request, new Cancel())
   }
 
   get isOpen(): boolean {
@@ -390,7 +408,10 @@ export class MemberStorage implements HivePart {
    * Applies the logs to their ends, even if they accept no more records, and writes these records to this node's disk.
    */
   async saveRecords(): Promise<void> {
-    await this.#waitUntilApplied(async (shard) => (await this.#deps.log.refresh(shard)).end)
+    await this.#waitUntilApplied(async (shard) => {
+      const { end } = await this.#deps.log.refresh(shard)
+      return end
+    })
     await this.#localRecords!.received.write()
   }
 
@@ -404,33 +425,35 @@ export class MemberStorage implements HivePart {
     })
   }
 
+  /** Lists the blocks of the replicas that `collectWindow` would read. */
   collectedBlocks(): Promise<BlockLists> {
     return collectedBlocks({ ...this.#deps, peers: this.#peers, own: this.#parts!.responder })
   }
 
   /** The embedded Alertmanager's link to other nodes. It is usable while the storage is still opening. */
   get gossip(): GossipHive {
-    return this.#gossipOf('gossip')
+    return this.#gossipLink('gossip')
   }
 
   get ruleGossip(): GossipHive {
-    return this.#gossipOf('rules')
+    return this.#gossipLink('rules')
   }
 
   get incidentGossip(): GossipHive {
-    return this.#gossipOf('incidents')
+    return this.#gossipLink('incidents')
   }
 
-  #gossipOf(kind: GossipKind): GossipHive {
+  #gossipLink(kind: GossipKind): GossipHive {
     return {
       membership: this.#deps.membership,
       rejoin: this.#rejoin,
       request: (node, request, timeoutMs) => this.requestPeer(node, { ...request, kind }, timeoutMs),
-      serve: (handler) =>
-        void (this.#gossipHandlers[kind] = async (request) => {
+      serve: (handler) => {
+        this.#gossipHandlers[kind] = async (request) => {
           await this.#rejoin.onExchangeRequest(request.from)
           return handler(request)
-        }),
+        }
+      },
     }
   }
 
@@ -464,6 +487,7 @@ export class MemberStorage implements HivePart {
   refusal(isScrape: boolean): string | null {
     const { clocks, isAdmitted } = this.#deps.membership
     if (!isScrape && !isAdmitted) return 'this node has joined the hive, and no member knows of it yet'
+    // Null unless this node's clock is wrong
     return clocks.problem
   }
 
@@ -480,7 +504,7 @@ export class MemberStorage implements HivePart {
     return shardHeadBytes(this.#deps.membership.table, shard)
   }
 
-  /** Makes the next record repeat the labels of this node's open series, for a replica that does not know them. */
+  /** Makes the next record repeat the labels of the series that this node writes, for a replica that lacks them. */
   announceAgain(shard: ShardId): void {
     this.#hiveLog.writer(shard).announceAgain()
   }

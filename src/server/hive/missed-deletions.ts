@@ -47,18 +47,20 @@ export async function deleteInRestoredBlocks(
   const { dataDirectory } = settings
   const origin = readOriginIn(disk, dataDirectory, logger)
   // These keys identify the blocks that came from the backup
-  const keys = new Set(restoredKeys(disk, dataDirectory, logger))
-  if (origin === null || keys.size === 0) return
+  const restoredBlockKeys = new Set(restoredKeys(disk, dataDirectory, logger))
+  if (origin === null || restoredBlockKeys.size === 0) return
 
   const catalog = await readCatalog(settings, deps)
   // This storage may have reused the external labels of another server, whose deletions must not remove samples here
-  const own = deletionsSinceReuse(deletionsOfOrigin(origin, externalLabels, catalog), catalog)
-  const missed = missingFrom(origin.deletions, own)
+  const deletionsUnderLabels = deletionsOfOrigin(origin, externalLabels, catalog)
+  const applicable = deletionsSinceReuse(deletionsUnderLabels, catalog)
+  const missed = missingFrom(origin.deletions, applicable)
   if (missed.length === 0) return
 
   const { blocks } = openBlocks(disk, new PageCache(cacheBytes), dataDirectory)
   try {
-    for (const block of blocks.filter(({ meta }) => keys.has(importKey(meta))))
+    const restoredBlocks = blocks.filter(({ meta }) => restoredBlockKeys.has(importKey(meta)))
+    for (const block of restoredBlocks)
       for (const { matchers, startMs, endMs } of missed) block.delete(matchers, startMs, endMs)
   } finally {
     for (const block of blocks) block.close()
@@ -78,9 +80,11 @@ export async function missedDeletions(
   settings: Settings,
   deps: Dependencies,
 ): Promise<Deletion[]> {
-  return missingFrom(origin.deletions, deletionsOfOrigin(origin, externalLabels, await readCatalog(settings, deps)))
+  const catalog = await readCatalog(settings, deps)
+  return missingFrom(origin.deletions, deletionsOfOrigin(origin, externalLabels, catalog))
 }
 
+/** Gives an empty catalog, with a warning, during an outage of the bucket. */
 function readCatalog({ flags }: Settings, deps: Dependencies): Promise<Catalog> {
   const file = flags['objstore.config-file']
   const environment = process.env

@@ -34,7 +34,7 @@ export type HiveNode = Readonly<{
   storage: MemberStorage
   /** Set if the hive runs its own NATS servers; null with external ones (--cluster.nats). */
   managed: ManagedNode | null
-  /** The hive's part of the API. @param request asks all nodes. */
+  /** Creates the hive's part of the API. `request` asks all nodes, and `setupWarnings` gives null until they exist. */
   backend: (request: BackendDependencies['request'], setupWarnings: () => SetupWarnings | null) => ClusterBackend
   /** The deletions in the bucket that match samples with which this node has just joined. */
   missedDeletions: readonly Deletion[]
@@ -53,17 +53,20 @@ export async function openHiveNode(
 ): Promise<HiveNode> {
   const { flags, dataDirectory, routePrefix } = settings
   const deps = { clock: nodeClock(), random: nodeRandom(), disk: nodeDisk(), logger }
-  const webConfig = flags['web.config.file']
-  const web = webConfig === '' ? null : new WebConfigFile(webConfig, webFiles)
+  const webConfigPath = flags['web.config.file']
+  const web = webConfigPath === '' ? null : new WebConfigFile(webConfigPath, webFiles)
   checkHiveFlags(flags)
-  // A node seals its samples, writing them all as blocks, to bring them into another hive. If the last run ended just
-  // after that, this resets the data directory to these blocks. Otherwise it does nothing
+
+  // To bring its samples into another hive, a node writes them all as blocks. If the last run ended just after that,
+  // `startOver` resets the data directory to these blocks. Otherwise it does nothing
   startOver(deps.disk, dataDirectory)
 
-  const managed =
-    flags['cluster.nats'] === ''
-      ? await (await import('./managed/managed-node.ts')).ManagedNode.open(settings, deps)
-      : null
+  let managed: ManagedNode | null = null
+  const runsNatsItself = flags['cluster.nats'] === ''
+  if (runsNatsItself) {
+    const managedModule = await import('./managed/managed-node.ts')
+    managed = await managedModule.ManagedNode.open(settings, deps)
+  }
 
   const existingData = await prepareExistingData({ settings, loaded, openAlone, managed, deps })
 
@@ -72,14 +75,18 @@ export async function openHiveNode(
   const statefulSet = flags['cluster.stateful-set']
   const kubeconfig = flags['kubernetes.monitors.kubeconfig-file']
   const kubernetesPorts = { disk: deps.disk, http, environment: process.env, logger }
+
+  const zone = flags['cluster.zone'] || (await podZone(kubeconfig, kubernetesPorts))
+  // With external NATS, other nodes connect to this node's web port, and check the fingerprint of its certificate
+  const isReachedByWebTls = managed === null && web !== null && Boolean(web.current().tls)
   const hive = await joinHive(
     {
       flags,
       dataDirectory,
       routePrefix,
       managed,
-      zone: flags['cluster.zone'] || (await podZone(kubeconfig, kubernetesPorts)),
-      certificate: managed === null && web?.current().tls ? () => web.fingerprint() : null,
+      zone,
+      certificate: isReachedByWebTls ? () => web.fingerprint() : null,
       headBytes: settings.memory.headBytes,
       shards: existingData.foundingShards,
       setDataAside: existingData.sealForImport,
@@ -100,8 +107,11 @@ export async function openHiveNode(
   storage.watchAvailability()
 
   const leave = async (): Promise<void> => {
-    if (statefulSet === '' || !(await isScaledAway(statefulSet, flags['cluster.name'], kubeconfig, kubernetesPorts)))
-      return
+    if (statefulSet === '') return
+    const podName = flags['cluster.name']
+    const isPodRemoved = await isScaledAway(statefulSet, podName, kubeconfig, kubernetesPorts)
+    if (!isPodRemoved) return
+
     logger.info(
       { statefulSet },
       'The StatefulSet was scaled down: this node moves its replicas to other nodes, and then exits',
@@ -109,19 +119,20 @@ export async function openHiveNode(
     await hive.membership.leave()
   }
 
-  const backend = apiBackendOf(flags['cluster.hive'], { hive, storage, managed })
+  const backend = apiBackendFactory(flags['cluster.hive'], { hive, storage, managed })
   const { clocks, table } = hive.membership
   const otherNodeCount = currentNodes(table).length - 1
   const clockChecked = clocks.whenCompared(otherNodeCount)
   return { hive, storage, managed, backend, missedDeletions: existingData.missedDeletions(), clockChecked, leave }
 }
 
-function apiBackendOf(
+function apiBackendFactory(
   hiveName: string,
   { hive, storage, managed }: Pick<HiveNode, 'hive' | 'storage' | 'managed'>,
 ): HiveNode['backend'] {
   return (request, setupWarnings) => {
-    const common = clusterBackend(hiveName, hive.membership, () => request(channels.shardReplicas, null), {
+    const listReplicas = () => request(channels.shardReplicas, null)
+    const baseBackend = clusterBackend(hiveName, hive.membership, listReplicas, {
       recordsSpooled: () => storage.recordsSpooled,
       unsettled: () => storage.unsettled(),
       natsFull: () => hive.natsFull(),
@@ -135,6 +146,6 @@ function apiBackendOf(
       natsHealth: hive.natsHealth,
       isInPods: process.env['KUBERNETES_SERVICE_HOST'] !== undefined,
     })
-    return managed?.extend(common) ?? common
+    return managed?.extend(baseBackend) ?? baseBackend
   }
 }

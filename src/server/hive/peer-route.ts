@@ -19,16 +19,15 @@ import { RequestMemory } from '../../web/api/edge/request-memory.ts'
 const requestBytesMax = 64 << 20
 
 type Reply = Readonly<{ status: number; body: Uint8Array }>
-type Responder = Readonly<{ respond(secret: string, body: Uint8Array, gone: Cancellation): Promise<Reply> }>
+type Responder = Readonly<{ respond(secret: string, body: Uint8Array, clientGone: Cancellation): Promise<Reply> }>
 
 /** The response to a wrong secret; null if it is correct. */
 function secretRefusal(secret: string, hiveSecret: string): Reply | null {
   const given = utf8Bytes(secret)
   const wanted = utf8Bytes(hiveSecret)
   const isCorrect = given.length === wanted.length && timingSafeEqual(given, wanted)
-  return isCorrect
-    ? null
-    : { status: 403, body: utf8Bytes('only nodes of the hive may use this path: the secret is missing or wrong') }
+  if (isCorrect) return null
+  return { status: 403, body: utf8Bytes('only nodes of the hive may use this path: the secret is missing or wrong') }
 }
 
 /** The HTTP side: checks the secret before it reads the body, and cancels the work if the client disconnects. */
@@ -38,21 +37,22 @@ export async function servePeer(
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
-  const gone = new Cancel()
-  response.once('close', () => gone.cancel())
+  const clientGone = new Cancel()
+  response.once('close', () => clientGone.cancel())
   const secret = String(request.headers[peerSecretHeader] ?? '')
 
   let reply = secretRefusal(secret, hiveSecret)
   if (reply === null) {
     const body = await readBody({ raw: request, memory: new RequestMemory() }, requestBytesMax).catch(() => null)
-    reply =
-      body === null
-        ? { status: 413, body: utf8Bytes('the request is too large') }
-        : await node.respond(secret, body.bytes, gone)
-    body?.release()
+    if (body === null) {
+      reply = { status: 413, body: utf8Bytes('the request is too large') }
+    } else {
+      reply = await node.respond(secret, body.bytes, clientGone)
+      body.release()
+    }
   }
 
-  if (gone.aborted) return
+  if (clientGone.aborted) return
   response.writeHead(reply.status, { 'content-type': 'application/octet-stream', 'content-length': reply.body.length })
   response.end(reply.body)
 }
@@ -71,9 +71,11 @@ export async function respondToPeer(
   try {
     const refusal = secretRefusal(secret, membership.table.secret)
     if (refusal !== null) return refusal
+
     // A fenced process may no longer act as a member, for example because a newer one has replaced it
     const { fence } = membership
     if (fence !== null) throw new PromhiveError('UNAVAILABLE', fence.why)
+
     const response = handle(decodePeerRequest(body))
     if (response === undefined) throw new PromhiveError('UNAVAILABLE', 'this node is starting')
     return { status: 200, body: encodePeerMessage(await response) }

@@ -4,13 +4,17 @@
 import { messageOf } from '../../core/base/errors.ts'
 import { readObject, type PodDependencies } from './kubernetes-object.ts'
 
-/** Returns '' if there is no zone, and null if the request to Kubernetes fails. */
+const noZone = ''
+
+/** Returns `noZone` if the pod has none, and null if that is unknown, because the request to Kubernetes has failed. */
 export async function podZone(kubeconfigFile: string, deps: PodDependencies): Promise<string | null> {
   const { PROMHIVE_POD_ZONE: zone = '', PROMHIVE_KUBERNETES_NODE: machine = '' } = deps.environment
-  if (zone !== '' || machine === '') return zone
+  if (zone !== '') return zone
+  if (machine === '') return noZone
+
   try {
     const { metadata } = await readObject(`/api/v1/nodes/${encodeURIComponent(machine)}`, kubeconfigFile, deps)
-    return metadata?.labels?.['topology.kubernetes.io/zone'] ?? ''
+    return metadata?.labels?.['topology.kubernetes.io/zone'] ?? noZone
   } catch (thrown) {
     deps.logger.warn(
       { err: messageOf(thrown) },

@@ -15,22 +15,21 @@ export async function isScaledAway(
   kubeconfigFile: string,
   deps: PodDependencies,
 ): Promise<boolean> {
-  const number = Number(/-(\d+)$/.exec(pod)?.[1] ?? NaN)
-  if (Number.isNaN(number)) return false
+  const [, podNumber] = /-(\d+)$/.exec(pod) ?? []
+  if (podNumber === undefined) return false
+
   try {
+    // Reversed, because the namespace is optional
     const [name = '', namespace] = statefulSet.split('/').reverse()
     const pathIn = (inNamespace: string): string => `/apis/apps/v1/namespaces/${inNamespace}/statefulsets/${name}`
     // Given a function, `readObject` fills in the pod's own namespace
-    const { metadata, spec } = await readObject(
-      namespace === undefined ? pathIn : pathIn(namespace),
-      kubeconfigFile,
-      deps,
-    )
+    const path = namespace === undefined ? pathIn : pathIn(namespace)
+    const { metadata, spec } = await readObject(path, kubeconfigFile, deps)
 
     const podCount = spec?.replicas ?? 1
     // If the StatefulSet is deleted or scaled to zero, no node remains to take the data
     const areAllPodsEnding = metadata?.deletionTimestamp !== undefined || podCount <= 0
-    return !areAllPodsEnding && number >= podCount
+    return !areAllPodsEnding && Number(podNumber) >= podCount
   } catch (thrown) {
     deps.logger.warn(
       { err: messageOf(thrown) },

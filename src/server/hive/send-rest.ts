@@ -13,8 +13,10 @@ import type { Loaded } from '../prometheus/configuration.ts'
 import type { Settings } from '../prometheus/settings.ts'
 import type { Storage } from '../storage/storage.ts'
 
-/** Sends the backlog. Like a shutdown, it gives up after --storage.remote.flush-deadline. */
-export async function sendRest(
+const pollEveryMs = 50
+
+/** Like a shutdown, it gives up after --storage.remote.flush-deadline. */
+export async function sendRemoteWriteBacklog(
   { flags, dataDirectory }: Settings,
   { config }: Loaded,
   storage: Storage,
@@ -29,10 +31,11 @@ export async function sendRest(
   const userAgent = `Prometheus/${buildInfo.version}`
   const clock = nodeClock()
   const flushDeadlineMs = flags['storage.remote.flush-deadline']
-  // Records name series by numbers, whose labels `announced` gives. `decisions` says which samples the shards accepted
   const remoteWrite = new RemoteWrite({
     log,
+    // The labels of a shard's series, which records name only by numbers
     announced: (shard) => workers.requestOwner(shard, operations.announced, { shard }),
+    // Which samples the shards have accepted
     decisions: workers.decisions,
     metadata: () => Promise.resolve([]),
     dataDirectory,
@@ -48,8 +51,8 @@ export async function sendRest(
   })
   await remoteWrite.apply(config.remoteWrite, config.global.externalLabels)
 
-  const endMs = clock.monotonicMs() + flushDeadlineMs
-  while (!remoteWrite.isCaughtUp && clock.monotonicMs() < endMs) await clock.sleep(50)
+  const deadlineMs = clock.monotonicMs() + flushDeadlineMs
+  while (!remoteWrite.isCaughtUp && clock.monotonicMs() < deadlineMs) await clock.sleep(pollEveryMs)
 
   if (!remoteWrite.isCaughtUp)
     logger.error(

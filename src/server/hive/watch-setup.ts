@@ -36,20 +36,22 @@ export async function watchSetup(
   // The integrations whose last notification from this node has failed
   const failures = () => alertmanager?.running()?.deliveries.ownFailures() ?? []
   // Called when a test could connect over this route. It clears the failures of the integrations that use the route
-  const endFailures = (opened: ServerRoute): void => {
-    const integrations = receiverRoutes().filter(({ route }) => JSON.stringify(route) === JSON.stringify(opened))
+  const endFailures = (workingRoute: ServerRoute): void => {
+    const integrations = receiverRoutes().filter(({ route }) => JSON.stringify(route) === JSON.stringify(workingRoute))
     alertmanager?.running()?.deliveries.endOwnFailures(integrations)
   }
+
   const receivers = new ReceiverCheck({ ...deps, routes, failures, endFailures })
   const isBucketDirectory = await hasFilesystemBucket(settings, disk)
   return { warnings: new SetupWarnings({ ...deps, receivers, isBucketDirectory }), receivers }
 }
 
-async function hasFilesystemBucket({ flags, hasHistory }: Settings, disk: Disk): Promise<boolean> {
-  if (!hasHistory) return false
+async function hasFilesystemBucket({ flags, hasHistory: hasBucket }: Settings, disk: Disk): Promise<boolean> {
+  if (!hasBucket) return false
+
   const { parseObjstoreConfig } = await import('../../config/objstore/config.ts')
   const file = flags['objstore.config-file']
-  return (
-    parseObjstoreConfig(flags['objstore.config'] || decodeText(disk.read(file)), file).config?.kind === 'FILESYSTEM'
-  )
+  const text = flags['objstore.config'] || decodeText(disk.read(file))
+  const { config } = parseObjstoreConfig(text, file)
+  return config?.kind === 'FILESYSTEM'
 }

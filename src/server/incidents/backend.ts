@@ -37,6 +37,8 @@ type Series = Pick<SeriesBackend, 'reserving' | 'samples' | 'labelValues'>
  * Limits the samples that one request reads: those of 100 alerts that are active for 35 days, at an interval of 15 s.
  */
 const samplesMax = 20_000_000
+/** A gap of this many evaluation intervals in an alert's samples ends the alert, if it also exceeds the lookback. */
+const gapIntervals = 1.5
 
 /**
  * Also sets `incidents.sampleSource`, through which the record finds targets that went down, and deployments: changes
@@ -47,12 +49,12 @@ export function incidentsBackend(deps: IncidentDependencies, series: Series): In
     deps.incidents.sampleSource = () => (deps.state() === 'ready' ? sampleSource(deps, series) : null)
 
   // The server and its embedded Alertmanager both serve incidents, and may have different users. A client of one port
-  // must not see the other's data if the other port would refuse its login. Each check takes an
-  // Authorization header, and returns true if the port in its name would refuse it
+  // must not see the other's data if the other port would refuse its login. Each check takes an Authorization header
   const { 'web.config.file': serverWebConfig, 'alertmanager.web.config.file': alertmanagerWebConfig } =
     deps.settings.flags
-  const serverExcludes = exclusionCheck(serverWebConfig, alertmanagerWebConfig, deps.incidents.store.options)
-  const alertmanagerExcludes = exclusionCheck(alertmanagerWebConfig, serverWebConfig, deps.incidents.store.options)
+  const clockAndLogger = deps.incidents.store.options
+  const isRefusedByServer = exclusionCheck(serverWebConfig, alertmanagerWebConfig, clockAndLogger)
+  const isRefusedByAlertmanager = exclusionCheck(alertmanagerWebConfig, serverWebConfig, clockAndLogger)
 
   // Checks the client's access, runs `work` on the incidents that it may see, and collects the warnings. With a filter,
   // this also warns if matching alerts are only in the bucket
@@ -62,24 +64,25 @@ export function incidentsBackend(deps: IncidentDependencies, series: Series): In
     filter?: IncidentFilter,
   ): Promise<WithWarnings<T>> => {
     const login = request.authorization ?? ''
-    if (request.port === 'alertmanager' && (await serverExcludes(login)))
+    if (request.port === 'alertmanager' && (await isRefusedByServer(login)))
       throw new PromhiveError(
         'FORBIDDEN',
         'the server has its own users (--web.config.file): request incidents at its address',
       )
-    const hidesAlertmanager = request.port === 'server' && (await alertmanagerExcludes(login))
+    const hidesAlertmanager = request.port === 'server' && (await isRefusedByAlertmanager(login))
 
     const samples = {
       select: sampleReader(series, request),
-      gapMs: gapMsOf(deps),
+      gapMs: alertGapMs(deps),
+      // Whether the samples reach the present, so that they can show an active incident
       isLive: deps.hasOnlySamples === true,
     }
     const reader = await deps.incidents.reader({ scope: request.scope, samples, hidesAlertmanager })
     const data = await work(reader)
 
-    const ofBucket =
+    const extraWarnings =
       filter === undefined ? [] : await bucketWarnings(deps, series, request, filter, reader.recordedSinceMs)
-    return { data, warnings: [...reader.warnings, ...ofBucket] }
+    return { data, warnings: [...reader.warnings, ...extraWarnings] }
   }
 
   return {
@@ -108,8 +111,8 @@ function sampleSource({ storage, settings }: IncidentDependencies, series: Serie
 }
 
 /**
- * Only local samples are read, because the list of incidents must not wait for the bucket, and downsampled points do
- * not show when an alert ended. Warns if the bucket has earlier alerts.
+ * Warns if the bucket has earlier alerts than the local samples. Incidents are derived only from local samples, because
+ * the list must not wait for the bucket, and downsampled points do not show when an alert ended.
  */
 async function bucketWarnings(
   { settings: { flags }, queries }: IncidentDependencies,
@@ -119,15 +122,19 @@ async function bucketWarnings(
   recordedSinceMs: number,
 ): Promise<readonly string[]> {
   const hasBucket = flags['objstore.config'] !== '' || flags['objstore.config-file'] !== ''
-  // Samples name no receivers, and are not needed for times that the record covers
-  if (!hasBucket || filter.receiver !== '' || filter.isUndelivered || filter.startMs >= recordedSinceMs) return []
+  // Samples say nothing about notifications, so none would match such a filter
+  const filtersByNotifications = filter.receiver !== '' || filter.isUndelivered
+  const isCoveredByRecord = filter.startMs >= recordedSinceMs
+  if (!hasBucket || filtersByNotifications || isCoveredByRecord) return []
 
   try {
     // The part of the range that precedes both the record and the local samples
-    const endMs = Math.min(filter.endMs, recordedSinceMs, (await queries().queryable.statistics()).oldestMs - 1)
+    const { oldestMs: oldestLocalMs } = await queries().queryable.statistics()
+    const endMs = Math.min(filter.endMs, recordedSinceMs, oldestLocalMs - 1)
     if (filter.startMs > endMs) return []
 
-    const matchers = selectorsOrAll(filter.selectors).map((ofUser) => [equals(metricNameLabel, 'ALERTS'), ...ofUser])
+    const selectors = selectorsOrAll(filter.selectors)
+    const matchers = selectors.map((selector) => [equals(metricNameLabel, 'ALERTS'), ...selector])
     const query = {
       matchers,
       startMs: filter.startMs,
@@ -135,10 +142,10 @@ async function bucketWarnings(
       limit: 1,
       ...(scope !== null && { scope: scope.matchers }),
     }
+    // Asking for the metric's name shows whether any series matches, without reading samples
     const { values, warnings } = await series.labelValues(metricNameLabel, query, cancellation)
-    return values.length === 0
-      ? warnings
-      : ['incidents from before the record are missing if only the bucket has their samples: query ALERTS']
+    if (values.length === 0) return warnings
+    return ['incidents from before the record are missing if only the bucket has their samples: query ALERTS']
   } catch (thrown) {
     if (!(thrown instanceof PromhiveError)) throw thrown
     return [`incidents from before the record may be missing: ${thrown.message}`]
@@ -163,18 +170,20 @@ function sampleReader(
       ...(scope !== null && { scope: scope.matchers }),
     }
     // `reserving` runs the read within the memory for queries. `advice` goes into the error if that is too little
-    const found = await series.reserving(cancellation, advice, (reservation) => series.samples(query, reservation))
-    for (const { times } of found) samplesLeft -= times.length
-    return found
+    const selectedSeries = await series.reserving(cancellation, advice, (reservation) =>
+      series.samples(query, reservation),
+    )
+    for (const { times } of selectedSeries) samplesLeft -= times.length
+    return selectedSeries
   }
 }
 
 /** The gap between samples that ends an alert: the lookback, or more if a rule group has a long interval. */
-function gapMsOf({ settings, loaded }: IncidentDependencies): number {
+function alertGapMs({ settings, loaded }: IncidentDependencies): number {
   const { config, groups } = loaded()
-  const intervalMs = groups.reduce(
-    (most, group) => Math.max(most, group.intervalMs ?? 0),
+  const longestIntervalMs = groups.reduce(
+    (longestMs, group) => Math.max(longestMs, group.intervalMs ?? 0),
     config.global.evaluationIntervalMs,
   )
-  return Math.max(settings.flags['query.lookback-delta'], 1.5 * intervalMs)
+  return Math.max(settings.flags['query.lookback-delta'], gapIntervals * longestIntervalMs)
 }

@@ -35,16 +35,21 @@ export type IncidentPorts = Readonly<{
 
 /** How often the exchange with other nodes is driven. */
 const pollEveryMs = 1_000
+/**
+ * The idle time after which a link to another node is probed. No probe is needed, because nothing waits for these
+ * links, and the nodes repair what they have missed by comparing digests.
+ */
+const neverProbeIdleLinks = Infinity
 const reviewEveryMs = 60_000
 /**
  * Expired incidents are hidden at once, but deleted only when the clock has not been set for this long. That leaves
  * time to correct a wrong clock.
  */
-const steadyMs = 6 * 3_600_000
+const steadyClockMs = 6 * 3_600_000
 /** A larger step of the wall clock counts as setting it. */
-const clockSetMs = 3_600_000
+const clockStepMsMax = 3_600_000
 /** How long a request waits for the file to be read, or for deployments. */
-const loadMsMax = 10_000
+const requestWaitMsMax = 10_000
 
 export class Incidents {
   readonly store: IncidentStore
@@ -75,10 +80,12 @@ export class Incidents {
     { flags, dataDirectory, memory }: Pick<Settings, 'flags' | 'dataDirectory' | 'memory'>,
     ports: IncidentPorts,
   ) {
-    const { clock, disk, hive, scopeLabel = () => '' } = (this.#ports = ports)
+    const { clock, disk, hive, scopeLabel = () => '' } = ports
+    this.#ports = ports
     this.#tenantLabel = scopeLabel
     this.#clockSteps = new ClockSteps(clock)
-    this.#expireAfterMs = clock.monotonicMs() + steadyMs
+    this.#expireAfterMs = clock.monotonicMs() + steadyClockMs
+
     this.store = new IncidentStore({
       clock,
       disk,
@@ -88,9 +95,11 @@ export class Incidents {
       sizeMax: Math.min(flags['incidents.max-size'], clientBytes(memory.limitBytes, 'incidents')),
     })
     this.#deployments = new DeploymentRecorder(this.store, scopeLabel)
+    // These marks are made only if all members of the hive run a release that knows them
     this.#dataEnds = new DataEndRecorder(this.store, () =>
       hiveSupports(hive, 'dataEnds') ? this.sampleSource() : null,
     )
+
     // Whether the store has what other nodes have recorded. Until then, an incident that has ended may look active
     const isCurrent = (): boolean => hive === null || this.#exchange?.isCurrent === true
     this.recorder = new IncidentRecorder({
@@ -112,11 +121,13 @@ export class Incidents {
   #start(): void {
     if (this.#isClosed) return
     const { clock, hive } = this.#ports
-    const exchange = (this.#exchange = hive && new IncidentExchange(this.store, hive, this.recorder.hasAlertmanager))
-    // Infinity: idle links to other nodes are never probed. Nothing waits for them, and comparing digests repairs what
-    // they have missed
-    if (exchange !== null) this.#timerStops.push(every(clock, pollEveryMs, () => exchange.peer.poll(Infinity)))
+    if (hive !== null) {
+      const exchange = new IncidentExchange(this.store, hive, this.recorder.hasAlertmanager)
+      this.#exchange = exchange
+      this.#timerStops.push(every(clock, pollEveryMs, () => exchange.peer.poll(neverProbeIdleLinks)))
+    }
     this.#timerStops.push(every(clock, reviewEveryMs, () => this.#review()))
+
     // Handles the reports that have waited for the file
     this.recorder.resume()
     this.#loaded.resolve()
@@ -128,23 +139,26 @@ export class Incidents {
     this.recorder.review(this.ruleSlots(), this.#exchange?.hasAlertmanager)
     void this.recordDeployments()
 
-    if (Math.abs(this.#clockSteps.read().stepMs) > clockSetMs) this.#expireAfterMs = nowMs + steadyMs
+    const wasClockSet = Math.abs(this.#clockSteps.read().stepMs) > clockStepMsMax
+    if (wasClockSet) this.#expireAfterMs = nowMs + steadyClockMs
     if (nowMs < this.#expireAfterMs) return
-    this.#expireAfterMs = nowMs + steadyMs
+
+    this.#expireAfterMs = nowMs + steadyClockMs
     this.store.removeExpired()
   }
 
   /** Brings the deployments of the latest incidents up to date. A slow round goes on in the background. */
   async recordDeployments(): Promise<void> {
     const source = this.store.isLoaded ? this.sampleSource() : null
-    if (source !== null) await Promise.race([this.#deployments.update(source), this.#ports.clock.sleep(loadMsMax)])
+    if (source !== null)
+      await Promise.race([this.#deployments.update(source), this.#ports.clock.sleep(requestWaitMsMax)])
   }
 
   /** Throws UNAVAILABLE if the file has not been read. */
   async reader(request: Pick<ReaderDependencies, 'scope' | 'samples' | 'hidesAlertmanager'>): Promise<IncidentReader> {
     const { store } = this
     if (!store.isLoaded && store.problem === null)
-      await Promise.race([this.#loaded.promise, this.#ports.clock.sleep(loadMsMax)])
+      await Promise.race([this.#loaded.promise, this.#ports.clock.sleep(requestWaitMsMax)])
     if (!store.isLoaded)
       throw new PromhiveError(
         'UNAVAILABLE',
@@ -156,12 +170,14 @@ export class Incidents {
   #hiveWarnings(): string[] {
     if (this.#exchange === null) return []
     const { peer, isCatchingUp } = this.#exchange
-    return [
-      !peer.isMember && 'this node is not a member of its hive, so it lacks the latest incidents',
-      isCatchingUp && 'this node is still fetching incidents from the others',
-      peer.mayMissAlerts && 'a node of the hive does not respond, so its latest incidents may be missing',
-      peer.addresses('absent').length > 0 && 'some nodes run a release before 0.5, which records no incidents',
-    ].filter((warning) => warning !== false)
+
+    const warnings: string[] = []
+    if (!peer.isMember) warnings.push('this node is not a member of its hive, so it lacks the latest incidents')
+    if (isCatchingUp) warnings.push('this node is still fetching incidents from the others')
+    if (peer.mayMissAlerts) warnings.push('a node of the hive does not respond, so its latest incidents may be missing')
+    const hasNodesWithoutRecord = peer.addresses('absent').length > 0
+    if (hasNodesWithoutRecord) warnings.push('some nodes run a release before 0.5, which records no incidents')
+    return warnings
   }
 
   metrics(): MetricFamily[] {
@@ -191,7 +207,7 @@ export class Incidents {
         'gauge',
         'promhive_incidents_file_failing',
         'Whether the file of incidents cannot be read or written.',
-        Number(problem !== null),
+        problem === null ? 0 : 1,
       ),
     ]
   }

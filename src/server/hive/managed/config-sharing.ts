@@ -1,8 +1,9 @@
 // Shares configuration between the nodes of a hive. Nodes regularly send each other greetings, which carry digests:
 // - a digest of the target files of `promhive add`. A node that sees a different digest fetches the files;
 // - digests of the Alertmanager's configuration ("routes") and of its variables. A difference is only reported.
-// A digest is '' if the node has no such files. A node that is installed as a service also serves its configuration
-// directory, for `promhive join` and `promhive cluster pull`.
+//
+// A node that is installed as a service also serves its configuration directory, for `promhive join` and `promhive
+// cluster pull`.
 import { hash } from 'node:crypto'
 import { dirname, resolve } from 'node:path'
 import type { Membership } from '../../../../actors/membership/membership.ts'
@@ -34,16 +35,22 @@ type Dependencies = Readonly<{
 type RouteDigests = Pick<Greeting, 'routesDigest' | 'routeVariablesDigest'>
 
 const timeoutMs = 2_000
+/** The digest of a node that has no such files or variables. */
+const noDigest = ''
+/** As the `root` that is put before all paths, this selects the real file system. */
+const realRoot = ''
 
 /**
  * Digests of the Alertmanager's file, and of the values of its variables. They are separate because older releases hash
  * only the file, and would report a combined digest as a difference.
  */
 export function routeDigests(content: Uint8Array, expandsEnv: boolean): RouteDigests {
-  const values = variableValuesIn(Buffer.from(content).toString(), expandsEnv ? processEnvironment : () => undefined)
+  const lookUpVariable = expandsEnv ? processEnvironment : () => undefined
+  // The values are wrapped as a secret, which `reveal` unwraps
+  const values = variableValuesIn(Buffer.from(content).toString(), lookUpVariable)
   return {
     routesDigest: hash('sha256', content),
-    routeVariablesDigest: values.isEmpty ? '' : hash('sha256', values.reveal()),
+    routeVariablesDigest: values.isEmpty ? noDigest : hash('sha256', values.reveal()),
   }
 }
 
@@ -54,7 +61,7 @@ export class ConfigSharing implements SharedFiles {
   membership: Pick<Membership, 'number' | 'table'> | null = null
   readonly #deps: Dependencies
   readonly #targets: SharedTargets
-  #routes: RouteDigests = { routesDigest: '' }
+  #routeDigests: RouteDigests = { routesDigest: noDigest }
 
   constructor(deps: Dependencies) {
     const { settings, port } = deps
@@ -65,8 +72,9 @@ export class ConfigSharing implements SharedFiles {
     port.handle('serviceFiles', () => {
       // Only an installed service serves its configuration directory. For any other server, that directory could be
       // anything, such as a user's home
-      if (settings.flags['cluster.secret-file'] === serviceSecretFile)
-        return readConfiguration(settings.flags, this.loadedFiles, { root: '', environment: process.env })
+      const isInstalledService = settings.flags['cluster.secret-file'] === serviceSecretFile
+      if (isInstalledService)
+        return readConfiguration(settings.flags, this.loadedFiles, { root: realRoot, environment: process.env })
       throw new PromhiveError(
         'BAD_REQUEST',
         'that member is not a service that `cluster invite` or `join` has set up, so copy its files yourself, and use `promhive serve --cluster.join`',
@@ -75,7 +83,7 @@ export class ConfigSharing implements SharedFiles {
   }
 
   get digests(): Pick<Greeting, 'targetsDigest'> & RouteDigests {
-    return { targetsDigest: this.#targets.digest, ...this.#routes }
+    return { targetsDigest: this.#targets.digest, ...this.#routeDigests }
   }
 
   /** Reads this node's files again, and fetches the targets of the nodes whose greetings show a difference. */
@@ -84,32 +92,34 @@ export class ConfigSharing implements SharedFiles {
     const routesFile = settings.flags['alertmanager.config.file']
     if (routesFile !== '') {
       const content = ifUsable(() => disk.read(routesFile)) ?? new Uint8Array()
-      this.#routes = routeDigests(content, settings.flags['config.expand-env'])
+      this.#routeDigests = routeDigests(content, settings.flags['config.expand-env'])
     }
 
     // Reads the target files again, which updates their digest
     this.#targets.scan()
-    if (this.#targets.digest === '') return
+    if (this.#targets.digest === noDigest) return
 
-    // Marks the target directories as shared. That fails if they are read-only, which does no harm while all nodes have
-    // the same files
-    ifUsable(() => this.#mark())
+    // `ifUsable` ignores the failure in read-only directories, which does no harm while all nodes have the same files
+    ifUsable(() => this.#markAsShared())
 
     for (const contact of others) {
-      const digest = greetingOf(contact.node)?.targetsDigest ?? ''
-      if (digest === '' || digest === this.#targets.digest) continue
+      const digest = greetingOf(contact.node)?.targetsDigest ?? noDigest
+      if (digest === noDigest || digest === this.#targets.digest) continue
 
-      const theirs = await client.send(contact, 'targetFiles', null, timeoutMs).catch(() => [])
-      for (const { path, base64 } of this.#targets.merge(theirs))
-        logger.info(
-          { file: path, from: contact.host },
-          `Another node has ${base64 === null ? 'removed' : 'written'} a file of targets`,
-        )
+      const remoteFiles = await client.send(contact, 'targetFiles', null, timeoutMs).catch(() => [])
+      const changedFiles = this.#targets.merge(remoteFiles)
+      for (const { path, base64 } of changedFiles) {
+        const change = base64 === null ? 'removed' : 'written'
+        logger.info({ file: path, from: contact.host }, `Another node has ${change} a file of targets`)
+      }
     }
   }
 
-  /** Writes this node's name and its former names beside the target files, where `promhive add` reads them. */
-  #mark(): void {
+  /**
+   * Marks the target directories as shared, by writing this node's name and its former names beside the target files,
+   * where `promhive add` reads them.
+   */
+  #markAsShared(): void {
     if (this.membership === null) return
     const { table, number } = this.membership
     const node = nodeOf(table, number)

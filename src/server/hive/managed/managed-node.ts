@@ -2,7 +2,9 @@
 // the API. These parts start before the node becomes a member, and end after it. Only loaded with
 // --cluster.secret-file.
 //
-// A generation is one set of nodes that run the NATS servers. The peer port takes direct requests of other nodes.
+// A generation is one set of nodes that run the NATS servers. The peer port takes direct requests of other nodes. With
+// `promhive cluster drain --dead`, the surviving nodes take over from nodes that are gone for good. A node's lineage
+// identifies the last such takeover that it knows.
 //
 // The server calls `open` first, and `attach` once the node is a member. It passes its API through `extend` and each
 // configuration through `adapt`, and calls `ready` when its start is complete.
@@ -54,14 +56,16 @@ type Parts = Readonly<{
   lock: DiskLock
 }>
 
+/** With these defaults, a small hive has all series on every node, which costs least. */
+const defaultShards = 1
+const defaultReplicas = 3
+const conflictStatus = 409
+
 export class ManagedNode {
   readonly name: string
   /** Whether this node may found a new hive. */
   readonly mayFound: boolean
-  /**
-   * The numbers of shards and of replicas (`copies`) if this node founds a hive. With the defaults, a small hive has
-   * all series on every node, which costs least.
-   */
+  /** The numbers of shards and of replicas (`copies`) if this node founds a hive. */
   readonly layout: Readonly<{ shards: number; copies: number }>
   /** Tells the NATS client which servers to connect to, and when they change. */
   readonly servers: ManagedServers
@@ -75,16 +79,16 @@ export class ManagedNode {
 
   private constructor(parts: Parts) {
     const { settings, generations, client } = parts
-    const { flags, given } = settings
+    const { flags, given: givenFlags } = settings
     this.#parts = parts
     this.name = parts.name
     this.mayFound = generations.isFounder
     this.layout = {
-      shards: given.has('cluster.shards') ? flags['cluster.shards'] : 1,
-      copies: given.has('cluster.replicas') ? flags['cluster.replicas'] : 3,
+      shards: givenFlags.has('cluster.shards') ? flags['cluster.shards'] : defaultShards,
+      copies: givenFlags.has('cluster.replicas') ? flags['cluster.replicas'] : defaultReplicas,
     }
     this.servers = parts.servers
-    // Adds a header with this node's lineage, which identifies the last `drain --dead` takeover that it knows
+    // Adds a header with this node's lineage to each request
     this.http = withLineage(client.http, generations)
   }
 
@@ -93,7 +97,7 @@ export class ManagedNode {
     const { flags, dataDirectory } = settings
     const { disk, logger } = ports
     const node = nodeOptionsOf(flags)
-    const seeds = seedsOf(flags['cluster.join'])
+    const seeds = parseSeeds(flags['cluster.join'])
     const secret = openSecret(settings, ports)
 
     // This lock keeps a second process from starting a NATS server in the directory. The storage's lock comes too late
@@ -148,12 +152,13 @@ export class ManagedNode {
     const { generations, port } = this.#parts
     this.#membership = membership
 
-    const { serve } = storage.endpoint('/')
+    const routePrefix = '/'
+    const { serve } = storage.endpoint(routePrefix)
     port.servePeer = (request, response) => {
       // If `drain --dead` was used during a partition, the two sides have continued as separate hives. They then have
       // different lineages, and must not exchange data
       if (hasOwnLineage(request.headers, generations)) serve(request, response)
-      else response.writeHead(409).end()
+      else response.writeHead(conflictStatus).end()
     }
 
     // Settled means that all replicas are on their intended nodes
@@ -169,11 +174,15 @@ export class ManagedNode {
       status: () => generations.extendStatus(backend.status()),
       async okToStop(node) {
         const check = await backend.okToStop(node)
-        // While the set of NATS servers is being changed (`progress` is not null), no node may be stopped
+        // While the set of NATS servers is being changed, `progress` describes that, and no node may be stopped
         const { progress } = generations
-        return progress === null ? check : { ...check, ok: false, reasons: [...check.reasons, progress] }
+        if (progress === null) return check
+        return { ...check, ok: false, reasons: [...check.reasons, progress] }
       },
-      drainDead: (names) => generations.drainDead(names.map((name) => nodeNamed(backend.status().nodes, name).number)),
+      drainDead(names) {
+        const numbers = names.map((name) => nodeNamed(backend.status().nodes, name).number)
+        return generations.drainDead(numbers)
+      },
     }
     return this.#backend
   }
@@ -190,7 +199,7 @@ export class ManagedNode {
     sharing.membership = this.#membership
 
     const name = nodeOf(table, number)?.name ?? this.name
-    // Makes the jobs with which each node watches itself name this machine
+    // All nodes share the jobs with which a node watches its own machine. This puts this machine's name into them
     const adapted = withOwnMachine(loaded, name)
     return settings.flags['cluster.self-monitoring'] ? withSelfMonitoring(adapted, name, settings) : adapted
   }
@@ -210,7 +219,7 @@ export class ManagedNode {
 }
 
 /** The seeds are the members that a new node contacts to join. */
-function seedsOf(list: string): Address[] {
+function parseSeeds(list: string): Address[] {
   const seeds = list.split(',').filter((seed) => seed !== '')
   return seeds.map((seed) => parsePeerAddress(seed, '--cluster.join'))
 }
@@ -218,7 +227,8 @@ function seedsOf(list: string): Address[] {
 /** Reads the hive's secret. A new node with --cluster.init writes one if there is none. */
 function openSecret({ flags, dataDirectory }: Settings, { disk, logger }: Ports): string {
   const file = flags['cluster.secret-file']
-  if (flags['cluster.init'] && !disk.exists(file) && !disk.exists(`${dataDirectory}/promhive/member.json`)) {
+  const isMember = (): boolean => disk.exists(`${dataDirectory}/promhive/member.json`)
+  if (flags['cluster.init'] && !disk.exists(file) && !isMember()) {
     writeNewSecret(file)
     logger.info({ file }, 'Wrote a new secret. Other nodes need a copy of this file to join')
   }

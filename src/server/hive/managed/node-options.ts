@@ -20,9 +20,13 @@ export function nodeOptionsOf(flags: NodeFlags): NodeOptions {
     )
 
   return {
-    name: flags['cluster.name'] || (listen.port === defaultPeerPort ? hostname() : `${hostname()}:${listen.port}`),
+    name: flags['cluster.name'] || defaultName(listen.port),
     listen,
     // A node that listens on all interfaces learns its address from other nodes
     advertised: isWildcard(advertised.host) ? null : advertised,
   }
+}
+
+function defaultName(port: number): string {
+  return port === defaultPeerPort ? hostname() : `${hostname()}:${port}`
 }

@@ -24,20 +24,26 @@ export function withSelfMonitoring(loaded: Loaded, nodeName: string, settings: S
     throw new PromhiveError('CONFIG_INVALID', `--cluster.self-monitoring needs the job name ${ownMetricsJob}`)
 
   // An alert of the same name in the operator's files replaces the shipped one
-  const names = new Set(groups.flatMap(({ rules }) => rules.map(({ name }) => name)))
-  const added = shippedGroups(settings)
-    .map((group) => ({ ...group, rules: group.rules.filter(({ name }) => !names.has(name)) }))
+  const existingRuleNames = new Set(groups.flatMap(({ rules }) => rules.map(({ name }) => name)))
+  const addedGroups = shippedGroups(settings)
+    .map((group) => ({ ...group, rules: group.rules.filter(({ name }) => !existingRuleNames.has(name)) }))
     .filter(({ rules }) => rules.length > 0)
 
   // Nodes with equal checksums are assumed to have the same groups. So the additions must change the checksum, or an
   // added group could be assigned to a node that lacks it
-  const addedNames = utf8Bytes([ownMetricsJob, ...added.map(({ name }) => name)].join('\0'))
+  const addedNames = [ownMetricsJob, ...addedGroups.map(({ name }) => name)]
   return {
     ...loaded,
-    config: { ...config, scrapeJobs: [...config.scrapeJobs, ownJob(nodeName, settings)] },
-    groups: [...groups, ...added],
-    sharedChecksum: crc32c(addedNames, 0, addedNames.length, loaded.sharedChecksum),
+    config: { ...config, scrapeJobs: [...config.scrapeJobs, selfScrapeJob(nodeName, settings)] },
+    groups: [...groups, ...addedGroups],
+    sharedChecksum: extendChecksum(loaded.sharedChecksum, addedNames),
   }
+}
+
+function extendChecksum(checksum: number, names: readonly string[]): number {
+  const bytes = utf8Bytes(names.join('\0'))
+  const start = 0
+  return crc32c(bytes, start, bytes.length, checksum)
 }
 
 function shippedGroups({ promql }: Settings): readonly RuleGroup[] {
@@ -48,13 +54,16 @@ function shippedGroups({ promql }: Settings): readonly RuleGroup[] {
 }
 
 /** The job inherits nothing from `global`, whose limits could make its scrapes fail. */
-function ownJob(nodeName: string, { flags }: Settings): ScrapeJob {
-  const { port } = splitHostPort(flags['web.listen-address'][0] ?? '')
+function selfScrapeJob(nodeName: string, { flags }: Settings): ScrapeJob {
+  const [listenAddress = ''] = flags['web.listen-address']
+  const { port } = splitHostPort(listenAddress)
   const job = {
     job_name: ownMetricsJob,
     scrape_interval: '15s',
     static_configs: [{ targets: [`localhost:${port}`], labels: { instance: `${nodeName}:${port}` } }],
   }
+
+  // The parser of configurations, which reads JSON too, fills in all other settings
   const text = JSON.stringify({ scrape_configs: [job] })
   const { config } = parseConfig(text, ownMetricsJob, { ...nodeConfigFiles, env: () => undefined })
   assert(config !== null, 'the job of --cluster.self-monitoring is invalid')

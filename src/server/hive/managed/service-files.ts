@@ -7,7 +7,7 @@
 //   elsewhere        only digests, of the files with jobs, rules or routes that are outside that directory
 //   variables        the environment variables on which the service depends
 import { hash } from 'node:crypto'
-import { readdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
+import { readdirSync, readFileSync, realpathSync, statSync, type Stats } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
 import type { ServiceConfiguration, ServiceFile, ServiceFiles } from '../../../../protocols/bus/member-messages.ts'
 import { PromhiveError } from '../../../core/base/errors.ts'
@@ -29,24 +29,33 @@ const readableByAll = 0o004
 const notCopied = [basename(serviceSecretFile), localDirectory, ...Object.values(targetDirectories)]
 
 /** Whether a relative path is copied. Hidden names are not, which also excludes `..` and absolute paths. */
-export const isCopied = (path: string): boolean =>
-  path.split('/').every((name) => /^[^.]/.test(name)) && !notCopied.some((other) => `${path}/`.startsWith(`${other}/`))
+export function isCopied(path: string): boolean {
+  const hasOnlyVisibleNames = path.split('/').every((name) => name !== '' && !name.startsWith('.'))
+  const isExcluded = notCopied.some((excluded) => `${path}/`.startsWith(`${excluded}/`))
+  return hasOnlyVisibleNames && !isExcluded
+}
 
-/** Whether a file is outside the service's directory. */
+/** Whether a file is outside the service's directory. False for '', the value of a flag that is not given. */
 export const isOutside = (path: string): boolean => path !== '' && !resolve(path).startsWith(`${serviceDirectory}/`)
 
 /** The SHA-256 of a file; '' unless the path leads to a readable file. */
-export const digestOf = (path: string): string =>
-  ifUsable(() => (statSync(path).isFile() ? hash('sha256', readFileSync(path)) : null)) ?? ''
+export function digestOf(path: string): string {
+  // `ifUsable` gives null if the file is absent, damaged or denied
+  const digest = ifUsable(() => (statSync(path).isFile() ? hash('sha256', readFileSync(path)) : null))
+  return digest ?? ''
+}
 
 /** @param root is put before every path, as in src/core/ports/host.ts; '' for the real file system. */
-export const configFilesBelow = (root: string): ConfigFiles => ({
-  readFile: (path) => nodeConfigFiles.readFile(root + path),
-  glob: (pattern, warn) =>
-    nodeConfigFiles
-      .glob(root + pattern, (warning, path) => warn?.(warning, path.slice(root.length)))
-      .map((path) => path.slice(root.length)),
-})
+export function configFilesBelow(root: string): ConfigFiles {
+  const withoutRoot = (path: string): string => path.slice(root.length)
+  return {
+    readFile: (path) => nodeConfigFiles.readFile(root + path),
+    glob: (pattern, warn) => {
+      const paths = nodeConfigFiles.glob(root + pattern, (warning, path) => warn?.(warning, withoutRoot(path)))
+      return paths.map(withoutRoot)
+    },
+  }
+}
 
 /** @param loadedFiles the paths of the main configuration file, and of the files with its jobs and rules. */
 export function readConfiguration(
@@ -58,9 +67,8 @@ export function readConfiguration(
     .filter(isOutside)
     .map((path) => ({ path: resolve(path), digest: digestOf(root + path) }))
 
-  const named = namedPaths(flags, configFilesBelow(root), (name) =>
-    Object.hasOwn(environment, name) ? environment[name] : undefined,
-  )
+  const lookUpVariable = (name: string) => (Object.hasOwn(environment, name) ? environment[name] : undefined)
+  const named = namedPaths(flags, configFilesBelow(root), lookUpVariable)
   const outside = readNamedOutside(named, root)
   const inside = readServiceFiles(root + serviceDirectory)
   const variables = serviceVariablesOf(environment, [...inside.files, ...outside.files])
@@ -81,9 +89,19 @@ function readNamedOutside(named: ReturnType<typeof namedPaths>, root: string): S
 
 /** Whether all users may enter the directories that lead to a file, after symbolic links are resolved. */
 function isReachableByAll(path: string, root = ''): boolean {
-  const canAllEnter = (directory: string): boolean =>
-    directory === '/' || ((statSync(root + directory).mode & enterableByAll) !== 0 && canAllEnter(dirname(directory)))
-  return canAllEnter(dirname(realpathSync(root + path)).slice(root.length) || '/')
+  const canAllEnter = (directory: string): boolean => {
+    if (directory === '/') return true
+    return hasModeBit(statSync(root + directory), enterableByAll) && canAllEnter(dirname(directory))
+  }
+
+  const realParent = dirname(realpathSync(root + path))
+  const parentBelowRoot = realParent.slice(root.length) || '/'
+  return canAllEnter(parentBelowRoot)
+}
+
+/** False if `stat` is null, because the file cannot be examined. */
+function hasModeBit(stat: Stats | null, bit: number): boolean {
+  return stat !== null && (stat.mode & bit) !== 0
 }
 
 /** Leaves out directories. Files that cannot be read, or that do not fit into `roomBytes`, are listed as skipped. */
@@ -95,6 +113,7 @@ export function readOutsideFiles(paths: readonly string[], root: string, roomByt
   for (const path of paths) {
     const stat = ifUsable(() => statSync(root + path))
     if (stat?.isDirectory()) continue
+
     const fits = stat !== null && stat.isFile() && bytes + stat.size <= roomBytes
     const base64 = fits ? ifUsable(() => readFileSync(root + path, 'base64')) : null
     if (stat === null || base64 === null) {
@@ -103,7 +122,7 @@ export function readOutsideFiles(paths: readonly string[], root: string, roomByt
     }
 
     bytes += stat.size
-    const isSecret = (stat.mode & readableByAll) === 0 || !isReachableByAll(path, root)
+    const isSecret = !hasModeBit(stat, readableByAll) || !isReachableByAll(path, root)
     files.push({ path, base64, isSecret })
   }
   return { files, skipped }
@@ -122,11 +141,13 @@ export function readServiceFiles(base: string): ServiceFiles {
     for (const entry of entries ?? []) {
       const path = join(directory, entry.name)
       if (!isCopied(path)) continue
-      const stat = ifUsable(() => statSync(join(base, path)))
-      const linksIntoSecretDirectory = stat !== null && entry.isSymbolicLink() && !isReachableByAll(join(base, path))
-      const isSecret = isInSecretDirectory || linksIntoSecretDirectory || ((stat?.mode ?? 0) & readableByAll) === 0
+
+      const fullPath = join(base, path)
+      const stat = ifUsable(() => statSync(fullPath))
+      const linksIntoSecretDirectory = stat !== null && entry.isSymbolicLink() && !isReachableByAll(fullPath)
+      const isSecret = isInSecretDirectory || linksIntoSecretDirectory || !hasModeBit(stat, readableByAll)
       if (entry.isDirectory()) {
-        visit(path, { isInSecretDirectory: isSecret || ((stat?.mode ?? 0) & enterableByAll) === 0 })
+        visit(path, { isInSecretDirectory: isSecret || !hasModeBit(stat, enterableByAll) })
         continue
       }
 
@@ -136,12 +157,14 @@ export function readServiceFiles(base: string): ServiceFiles {
           'TOO_LARGE',
           `cannot copy ${base}: it has over ${directoryBytesMax >> 20} MiB. Move large files to ${localDirectory}/`,
         )
-      const base64 = stat?.isFile() === true ? ifUsable(() => readFileSync(join(base, path), 'base64')) : null
+
+      const base64 = stat?.isFile() === true ? ifUsable(() => readFileSync(fullPath, 'base64')) : null
       if (base64 === null) skipped.push(path)
       else files.push({ path, base64, isSecret })
     }
   }
 
-  visit('', { isInSecretDirectory: false })
+  const topDirectory = ''
+  visit(topDirectory, { isInSecretDirectory: false })
   return { files, skipped }
 }

@@ -5,13 +5,12 @@ import type { ServiceFile, ServiceVariables } from '../../../../protocols/bus/me
 export const isProxyVariable = (name: string): boolean => /^(https?|no)_proxy$/i.test(name)
 
 /** The variables that the server itself reads: for logins to clouds and discovery, certificates, and the time zone. */
-const isReadByServer = (name: string): boolean =>
-  /^(AWS|AZURE|CONSUL|GCE|GOOGLE|LINODE|OCI|OS|OTEL|SSL_CERT|STACKIT)_|^(NODE_EXTRA_CA_CERTS|NODE_USE_ENV_PROXY|TZ)$/.test(
-    name,
-  )
+const serverPrefixes = /^(AWS|AZURE|CONSUL|GCE|GOOGLE|LINODE|OCI|OS|OTEL|SSL_CERT|STACKIT)_/
+const serverNames = ['NODE_EXTRA_CA_CERTS', 'NODE_USE_ENV_PROXY', 'TZ']
+const isReadByServer = (name: string): boolean => serverPrefixes.test(name) || serverNames.includes(name)
 
-/** `${env:NAME}` anywhere, and `$NAME` or `${NAME}` in external labels. */
-const references = /\$\{?(?:env:)?([A-Za-z_]\w*)/g
+/** Matches `${env:NAME}`, which a file may use anywhere, and `$NAME` or `${NAME}`, which external labels may use. */
+const variableReference = /\$\{?(?:env:)?([A-Za-z_]\w*)/g
 
 /**
  * Gives the proxy variables with their values, and only the names of the others. `files` are the service's
@@ -21,20 +20,21 @@ export function serviceVariablesOf(
   environment: Readonly<Record<string, string | undefined>>,
   files: readonly ServiceFile[],
 ): ServiceVariables {
-  const referenced = new Set(files.filter(({ path }) => /\.ya?ml$/.test(path)).flatMap(referencedNames))
-  const variables = Object.entries(environment).flatMap(([name, value = '']) =>
-    value === '' ? [] : [[name, value] as const],
-  )
+  const yamlFiles = files.filter(({ path }) => /\.ya?ml$/.test(path))
+  const referenced = new Set(yamlFiles.flatMap(referencedNames))
 
-  return {
-    proxy: Object.fromEntries(variables.filter(([name]) => isProxyVariable(name))),
-    otherNames: variables
-      .map(([name]) => name)
-      .filter((name) => !isProxyVariable(name) && (isReadByServer(name) || referenced.has(name))),
+  const proxy: Record<string, string> = {}
+  const otherNames: string[] = []
+  for (const [name, value = ''] of Object.entries(environment)) {
+    if (value === '') continue
+    if (isProxyVariable(name)) proxy[name] = value
+    else if (isReadByServer(name) || referenced.has(name)) otherNames.push(name)
   }
+  return { proxy, otherNames }
 }
 
 function referencedNames({ base64 }: ServiceFile): string[] {
-  const withoutComments = String(Buffer.from(base64, 'base64')).replace(/^[ \t]*#.*/gm, '')
-  return Array.from(withoutComments.matchAll(references), ([, name]) => name!)
+  const text = Buffer.from(base64, 'base64').toString()
+  const withoutComments = text.replace(/^[ \t]*#.*/gm, '')
+  return Array.from(withoutComments.matchAll(variableReference), ([, name]) => name!)
 }
