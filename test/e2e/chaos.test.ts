@@ -38,8 +38,8 @@ it('a link can be cut in one direction, and what was sent meanwhile comes when i
   )
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
   const network = new Network()
-  network.runs('caller', process.pid)
-  const door = await network.door('server', (server.address() as { port: number }).port)
+  network.registerProcess('caller', process.pid)
+  const door = await network.openProxy('server', (server.address() as { port: number }).port)
   const socket = createConnection(door, '127.0.0.1').on('data', (bytes) => heard.push(bytes.toString()))
   // only Linux says whose connection it is
   const from = process.platform === 'linux' ? 'caller' : 'outside'

@@ -1,16 +1,18 @@
 // Scenarios of `promhive chaos` with faults between an alert and the people who are notified. The pager is a test
 // webhook that records notifications. In every scenario, the host h1 fails during the fault and must cause a page.
 //
-// `whole` is an installation with three nodes, three NATS servers, and the Alertmanagers a1 and a2. `wait` lasts for
-// the scenario's `seconds`. `timeline.begin` records the start of an event, and returns the function that ends it.
+// The full installation has three nodes, three NATS servers, and the Alertmanagers a1 and a2. `wait` lasts for the
+// scenario's `seconds`. `timeline.begin` records the start of an event, and returns the function that ends it.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { onPath } from './on-path.ts'
 import { hasSilence, silenceHost } from './alertmanager-api.ts'
-import { whole } from './node-scenarios.ts'
+import { fullInstallation } from './node-scenarios.ts'
 import { until } from './catch-up.ts'
 import type { Scenario } from './scenario.ts'
 
 const deliveryMsMax = 30_000
+/** How long a scenario goes on after a page, so that a duplicate of the page is recorded too. */
+const duplicateWaitMs = 5_000
 /** The path of Prometheus' Alertmanager, if it is installed. Debian's package gives it another name. */
 const stockAlertmanager = onPath('alertmanager') ?? onPath('prometheus-alertmanager')
 
@@ -18,7 +20,7 @@ export const alertScenarios: readonly Scenario[] = [
   {
     name: 'alertmanagers-apart',
     about: 'two Alertmanagers do not hear each other, and one gets a silence',
-    needs: whole,
+    needs: fullInstallation,
     seconds: 20,
     // Each Alertmanager notifies of the failed host
     limits: { doublePages: 1 },
@@ -40,7 +42,7 @@ export const alertScenarios: readonly Scenario[] = [
   {
     name: 'pager-fails',
     about: 'the pager refuses every call, and then takes them',
-    needs: whole,
+    needs: fullInstallation,
     seconds: 30,
     async run({ installation: { pager }, timeline, report, wait }) {
       const endFault = timeline.begin('pager', 'refuses calls')
@@ -51,7 +53,7 @@ export const alertScenarios: readonly Scenario[] = [
 
       if (pager.refused === 0) report('nobody called the pager')
       await until('the pager has heard', deliveryMsMax, async () => pager.last('h1') === 'firing')
-      await sleep(5_000)
+      await sleep(duplicateWaitMs)
     },
   },
   {
@@ -59,7 +61,7 @@ export const alertScenarios: readonly Scenario[] = [
     about: "Prometheus' own Alertmanager is a peer, is killed, and started again",
     // Prometheus' Alertmanager notifies at its own times, so both may notify at the same moment
     limits: { doublePages: 1 },
-    needs: { ...whole, ...(stockAlertmanager !== null && { stockAlertmanager }) },
+    needs: { ...fullInstallation, ...(stockAlertmanager !== null && { stockAlertmanager }) },
     seconds: 15,
     missing: () => (stockAlertmanager === null ? 'there is no alertmanager on the PATH' : ''),
     async run({ installation: { alertmanagers }, wait }) {

@@ -4,22 +4,23 @@ import { readdirSync, readFileSync, readlinkSync } from 'node:fs'
 
 /** The address of a socket as in /proc/net/tcp: 127.0.0.1 in the byte order of the machine, and the port. */
 const localAddress = (port: number): string => `0100007F:${port.toString(16).toUpperCase().padStart(4, '0')}`
+/** The column of /proc/net/tcp with the socket's inode, by which /proc/PID/fd names the socket. */
 const inodeColumn = 9
 
 /**
  * The name of the process that has a connection between these ports; null if there is none, or if it cannot be found.
  * Both ports are needed, because connections to other servers may come from the same port.
  */
-export function callerOf(
+export function findCaller(
   fromPort: number,
   toPort: number,
   processes: Iterable<readonly [name: string, pid: number]>,
 ): string | null {
   try {
-    const wanted = `${localAddress(fromPort)} ${localAddress(toPort)}`
+    const addressPair = `${localAddress(fromPort)} ${localAddress(toPort)}`
     const line = readFileSync('/proc/net/tcp', 'utf8')
       .split('\n')
-      .find((one) => one.includes(`: ${wanted} `))
+      .find((row) => row.includes(`: ${addressPair} `))
     const inode = line?.trim().split(/\s+/)[inodeColumn]
     if (inode === undefined) return null
     const socket = `socket:[${inode}]`

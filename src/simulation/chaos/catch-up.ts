@@ -5,13 +5,13 @@ import { clientMetric, writtenRange, type Client } from './client.ts'
 import { clusterStatus, values } from './node-api.ts'
 
 /** A node as it is seen from outside. */
-export type Asked = Readonly<{ name: string; url: string; isRunning: boolean }>
+export type NodeHandle = Readonly<{ name: string; url: string; isRunning: boolean }>
 
 export const catchUpMsMax = 120_000
-export const askEveryMs = 250
+export const pollEveryMs = 250
 
 /** Whether all running nodes agree that every shard has its replicas. */
-export async function isSettled(nodes: readonly Asked[]): Promise<boolean> {
+export async function isSettled(nodes: readonly NodeHandle[]): Promise<boolean> {
   const statuses = await Promise.all(nodes.filter(({ isRunning }) => isRunning).map(({ url }) => clusterStatus(url)))
   // `cutOff` means that the node is partitioned from the hive, so that it cannot tell
   return statuses.every(({ settled, cutOff }) => settled && !cutOff)
@@ -22,36 +22,40 @@ export async function isSettled(nodes: readonly Asked[]): Promise<boolean> {
  * silently after `catchUpMsMax`.
  * @returns the seconds that it has waited.
  */
-export async function catchUp(nodes: readonly Asked[], clients: readonly Client[]): Promise<number> {
+export async function catchUp(nodes: readonly NodeHandle[], clients: readonly Client[]): Promise<number> {
   const startMs = performance.now()
-  const counts = new Map(clients.map((client) => [client, client.acknowledged.length]))
-  const isAll = async (url: string): Promise<boolean> => {
-    for (const [{ name }, count] of counts) {
-      const [found = 0] = await values(
+  const acknowledgedCounts = new Map(clients.map((client) => [client, client.acknowledged.length]))
+  const hasAllSamples = async (url: string): Promise<boolean> => {
+    for (const [{ name }, count] of acknowledgedCounts) {
+      const [storedCount = 0] = await values(
         url,
         `min(count_over_time(${clientMetric}{client="${name}"}[${writtenRange(clients)}]))`,
       )
-      if (found < count) return false
+      if (storedCount < count) return false
     }
     return true
   }
+
   await until('the hive has caught up', catchUpMsMax, async () => {
-    for (const { url, isRunning } of nodes) if (isRunning && !(await isAll(url))) return false
+    for (const { url, isRunning } of nodes) {
+      if (isRunning && !(await hasAllSamples(url))) return false
+    }
     return isSettled(nodes)
   }).catch(() => {})
   return (performance.now() - startMs) / 1000
 }
 
-/** Repeats a check until it is true. An exception counts as false. */
-export async function until(what: string, mostMs: number, check: () => Promise<boolean>): Promise<void> {
-  let why = ''
-  for (const endMs = performance.now() + mostMs; ;) {
+/** Repeats a check until it is true. An exception counts as false. Throws after `timeoutMs`. */
+export async function until(description: string, timeoutMs: number, check: () => Promise<boolean>): Promise<void> {
+  let lastErrorSuffix = ''
+  const endMs = performance.now() + timeoutMs
+  for (;;) {
     const isTrue = await check().catch((thrown: unknown) => {
-      why = `: ${messageOf(thrown)}`
+      lastErrorSuffix = `: ${messageOf(thrown)}`
       return false
     })
     if (isTrue) return
-    if (performance.now() > endMs) throw new Error(`${what}: not within ${mostMs / 1000} s${why}`)
-    await sleep(askEveryMs)
+    if (performance.now() > endMs) throw new Error(`${description}: not within ${timeoutMs / 1000} s${lastErrorSuffix}`)
+    await sleep(pollEveryMs)
   }
 }

@@ -4,36 +4,42 @@ import snappy from 'snappyjs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { encodeWriteV1 } from '../../../protocols/remote/write-encode.ts'
 
-/**
- * `value` is the number of the sample. `ackedMs` is Infinity until a node has accepted it, and `by` is the URL of that
- * node.
- */
-export type Written = { readonly timeMs: number; readonly value: number; ackedMs: number; by: string }
+export type WrittenSample = {
+  readonly timeMs: number
+  /** The sequence number of the sample. */
+  readonly value: number
+  /** When a node accepted the sample; Infinity until then. */
+  ackedMs: number
+  /** The node to which the sample was last sent. */
+  nodeUrl: string
+}
 
 export const clientMetric = 'chaos_written'
 /** A client writes this number of series at a time, with the same value in each. */
-export const seriesOfClient = 10
-const everyMs = 100
+export const seriesPerClient = 10
+const pauseMs = 100
 const responseMsMax = 5_000
+const acceptedStatus = 204
+const noResponse = { status: 0, text: '' }
 /** How long a client that is stopped may still retry its last sample. */
-const lastTriesMs = 30_000
+const retryAfterStopMs = 30_000
 
 export class Client {
   readonly name: string
-  readonly written: Written[] = []
+  readonly written: WrittenSample[] = []
   /** The 4xx responses, after which a sample is not retried. */
   readonly refusals: string[] = []
   /** The longest time that one sample has taken, including its retries. */
   slowestMs = 0
-  readonly #nodes: () => readonly string[]
+  readonly #nodeUrls: () => readonly string[]
   /** performance.now() at which `stop` was called; Infinity before. */
-  #endMs = Infinity
+  #stoppedAtMs = Infinity
   #running: Promise<void> | null = null
 
   /** @param nodes URLs of the nodes that it may write to. It begins with the first. */
   constructor(name: string, nodes: () => readonly string[]) {
     this.name = name
-    this.#nodes = nodes
+    this.#nodeUrls = nodes
   }
 
   start(): void {
@@ -42,43 +48,49 @@ export class Client {
 
   /** Stops after the present sample. */
   async stop(): Promise<void> {
-    this.#endMs = performance.now()
+    this.#stoppedAtMs = performance.now()
     await this.#running
   }
 
-  get acknowledged(): Written[] {
+  get acknowledged(): WrittenSample[] {
     return this.written.filter(({ ackedMs }) => ackedMs < Infinity)
   }
 
   async #run(): Promise<void> {
-    let preferred = 0
-    while (this.#endMs === Infinity) {
+    let nodeIndex = 0
+    const mayRetry = (): boolean => performance.now() < this.#stoppedAtMs + retryAfterStopMs
+
+    while (this.#stoppedAtMs === Infinity) {
+      // Timestamps must rise even if the clock has not moved
       const timeMs = Math.max(Date.now(), (this.written.at(-1)?.timeMs ?? 0) + 1)
-      const sample: Written = { timeMs, value: this.written.length, ackedMs: Infinity, by: '' }
+      const sample: WrittenSample = { timeMs, value: this.written.length, ackedMs: Infinity, nodeUrl: '' }
       this.written.push(sample)
-      const body = this.#encoded(sample)
+      const body = this.#encode(sample)
+
       const beganMs = performance.now()
-      for (let tries = 0; sample.ackedMs === Infinity && performance.now() < this.#endMs + lastTriesMs; tries++) {
-        const nodes = this.#nodes()
-        sample.by = nodes[preferred % nodes.length]!
-        const response = await post(sample.by, body)
-        if (response.status === 204) sample.ackedMs = Date.now()
-        else {
-          if (response.status >= 400 && response.status < 500) {
-            this.refusals.push(`sample ${sample.value}, try ${tries + 1}: ${response.status} ${response.text}`)
-            break
-          }
-          preferred++
-          await sleep(everyMs)
+      for (let tries = 0; mayRetry(); tries++) {
+        const nodes = this.#nodeUrls()
+        sample.nodeUrl = nodes[nodeIndex % nodes.length]!
+        const response = await post(sample.nodeUrl, body)
+        if (response.status === acceptedStatus) {
+          sample.ackedMs = Date.now()
+          break
         }
+        if (response.status >= 400 && response.status < 500) {
+          this.refusals.push(`sample ${sample.value}, try ${tries + 1}: ${response.status} ${response.text}`)
+          break
+        }
+        nodeIndex++
+        await sleep(pauseMs)
       }
+
       this.slowestMs = Math.max(this.slowestMs, performance.now() - beganMs)
-      await sleep(everyMs)
+      await sleep(pauseMs)
     }
   }
 
-  #encoded({ value, timeMs }: Written): Uint8Array<ArrayBuffer> {
-    const series = Array.from({ length: seriesOfClient }, (_, n) => ({
+  #encode({ value, timeMs }: WrittenSample): Uint8Array<ArrayBuffer> {
+    const series = Array.from({ length: seriesPerClient }, (_, n) => ({
       labels: ['__name__', clientMetric, 'client', this.name, 'n', String(n)],
       family: clientMetric,
       value,
@@ -88,13 +100,20 @@ export class Client {
   }
 }
 
+/** Two clients, which begin with different nodes. They also use nodes that are added to the list later. */
+export function createClients(nodes: readonly Readonly<{ url: string }>[], namePrefix = ''): Client[] {
+  const urlsFrom = (first: number): string[] => [...nodes.slice(first), ...nodes.slice(0, first)].map(({ url }) => url)
+  return [0, 1].map((index) => new Client(`${namePrefix}${index}`, () => urlsFrom(index)))
+}
+
 /** A range for queries that reaches back to the first sample of the clients, with an hour to spare for wrong clocks. */
 export function writtenRange(clients: readonly Client[]): string {
   const firstMs = clients.reduce((first, { written }) => Math.min(first, written[0]?.timeMs ?? first), Date.now())
-  return `${Math.ceil((Date.now() - firstMs) / 1000) + 3_600}s`
+  const spareSeconds = 3_600
+  return `${Math.ceil((Date.now() - firstMs) / 1000) + spareSeconds}s`
 }
 
-/** The status is 0 if there was no response. */
+/** Sends a remote write request. Never throws. */
 async function post(url: string, body: Uint8Array<ArrayBuffer>): Promise<{ status: number; text: string }> {
   const headers = { 'Content-Encoding': 'snappy', 'Content-Type': 'application/x-protobuf' }
   try {
@@ -106,6 +125,6 @@ async function post(url: string, body: Uint8Array<ArrayBuffer>): Promise<{ statu
     })
     return { status: response.status, text: (await response.text()).trim() }
   } catch {
-    return { status: 0, text: '' }
+    return noResponse
   }
 }

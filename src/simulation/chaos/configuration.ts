@@ -1,8 +1,8 @@
 // Configuration files for the programs that `promhive chaos` runs. All intervals are short, so that a minute is enough
 // to see what normally takes an hour.
 //
-// Hosts are the simulated scrape targets, and the pager is the webhook that receives notifications. A door is the port
-// of a proxy in front of a server, where network faults are injected (network.ts).
+// Hosts are the simulated scrape targets, and the pager is the webhook that receives notifications. Each server has a
+// proxy in front of it, where network faults are injected (network.ts).
 import { appendAll } from '../../core/base/append-all.ts'
 import { discoveryPath, hostNames } from './hosts.ts'
 
@@ -27,23 +27,20 @@ export const rules = `groups:
   rules: [{alert: Down, expr: up == 0, for: 1s}]
 `
 
-/**
- * @param hosts port of the hosts.
- * @param alertmanagers ports of the Alertmanagers.
- * @param discovery port of the service discovery; null: the hosts are listed in the configuration.
- */
+/** @param discoveryPort null if there is no service discovery, so that the configuration lists the hosts. */
 export function prometheusConfiguration(
-  hosts: number,
-  alertmanagers: readonly number[],
-  discovery: number | null,
+  hostsPort: number,
+  alertmanagerPorts: readonly number[],
+  discoveryPort: number | null,
 ): string {
   const discoverySection =
-    discovery === null
+    discoveryPort === null
       ? `static_configs: [{targets: [${hostNames.join()}]}]`
-      : `http_sd_configs: [{url: 'http://127.0.0.1:${discovery}${discoveryPath}', refresh_interval: 5s}]`
+      : `http_sd_configs: [{url: 'http://127.0.0.1:${discoveryPort}${discoveryPath}', refresh_interval: 5s}]`
+  const alertmanagerTargets = alertmanagerPorts.map((port) => `'127.0.0.1:${port}'`).join()
   return `global: {scrape_interval: 2s, scrape_timeout: 2s, evaluation_interval: 3s}
 rule_files: [rules.yml]
-alerting: {alertmanagers: [{timeout: 2s, static_configs: [{targets: [${alertmanagers.map((door) => `'127.0.0.1:${door}'`).join()}]}]}]}
+alerting: {alertmanagers: [{timeout: 2s, static_configs: [{targets: [${alertmanagerTargets}]}]}]}
 scrape_configs:
 - job_name: hosts
   ${discoverySection}
@@ -51,7 +48,7 @@ scrape_configs:
   - {source_labels: [__address__], target_label: __param_host}
   - {source_labels: [__address__], target_label: instance}
   - {source_labels: [__address__], regex: 'h[1357]', target_label: team, replacement: ${team}}
-  - {target_label: __address__, replacement: '127.0.0.1:${hosts}'}
+  - {target_label: __address__, replacement: '127.0.0.1:${hostsPort}'}
 `
 }
 
@@ -60,10 +57,10 @@ scrape_configs:
  * that one Alertmanager waits for the other; otherwise both might notify at the same moment.
  * @param skipsTeam leaves the team's alerts to the routes that the team has saved.
  */
-export function alertmanagerConfiguration(pager: number, skipsTeam = false): string {
+export function alertmanagerConfiguration(pagerPort: number, skipsTeam = false): string {
   const routes = skipsTeam ? `{matchers: [team=${team}], receiver: nobody}` : ''
   return `route: {receiver: pager, group_by: [alertname, instance], group_wait: 1s, group_interval: 5s, repeat_interval: 4h, routes: [${routes}]}
-receivers: [{name: nobody}, {name: pager, webhook_configs: [{url: 'http://127.0.0.1:${pager}/'}]}]
+receivers: [{name: nobody}, {name: pager, webhook_configs: [{url: 'http://127.0.0.1:${pagerPort}/'}]}]
 `
 }
 
@@ -77,31 +74,32 @@ const limitedAccount = [
 ]
 
 /**
- * Servers announce the addresses of the doors to clients and to each other, so that nobody connects directly.
- * `doors.others` are the cluster doors of the other servers; empty for a single server.
+ * Servers announce the addresses of their proxies to clients and to each other, so that nobody connects directly.
+ * `proxyPorts.others` lead to the cluster ports of the other servers; the list is empty for a single server.
  */
 export function natsConfiguration(
   name: string,
   ports: Readonly<{ client: number; cluster: number; monitor: number }>,
-  doors: Readonly<{ client: number; cluster: number; others: readonly number[] }>,
-  store: string,
-  { isLimited = false, syncsAlways = false }: Readonly<{ isLimited?: boolean; syncsAlways?: boolean }>,
+  proxyPorts: Readonly<{ client: number; cluster: number; others: readonly number[] }>,
+  storeDirectory: string,
+  { hasNatsQuota = false, syncsAlways = false }: Readonly<{ hasNatsQuota?: boolean; syncsAlways?: boolean }>,
 ): string {
+  const syncSetting = syncsAlways ? ', sync_interval: always' : ''
   const lines = [
     `server_name: ${name}`,
     `listen: "127.0.0.1:${ports.client}"`,
     `http: "127.0.0.1:${ports.monitor}"`,
-    `client_advertise: "127.0.0.1:${doors.client}"`,
-    `jetstream { store_dir: ${JSON.stringify(store)}, max_mem: 64MB, max_file: 4GB${syncsAlways ? ', sync_interval: always' : ''} }`,
+    `client_advertise: "127.0.0.1:${proxyPorts.client}"`,
+    `jetstream { store_dir: ${JSON.stringify(storeDirectory)}, max_mem: 64MB, max_file: 4GB${syncSetting} }`,
   ]
-  if (isLimited) appendAll(lines, limitedAccount)
-  if (doors.others.length > 0)
+  if (hasNatsQuota) appendAll(lines, limitedAccount)
+  if (proxyPorts.others.length > 0)
     lines.push(
       'cluster {',
       '  name: chaos',
       `  listen: "127.0.0.1:${ports.cluster}"`,
-      `  advertise: "127.0.0.1:${doors.cluster}"`,
-      `  routes: [${doors.others.map((door) => `"nats://127.0.0.1:${door}"`).join(', ')}]`,
+      `  advertise: "127.0.0.1:${proxyPorts.cluster}"`,
+      `  routes: [${proxyPorts.others.map((port) => `"nats://127.0.0.1:${port}"`).join(', ')}]`,
       '}',
     )
   return `${lines.join('\n')}\n`

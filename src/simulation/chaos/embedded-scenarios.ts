@@ -8,12 +8,12 @@ import { natsScenarios } from './nats-scenarios.ts'
 import { nodeScenarios } from './node-scenarios.ts'
 import type { Scenario } from './scenario.ts'
 
-const repeated = ['node-killed', 'node-paused', 'join-and-drain', 'nats-minority', 'one-way', 'survivor-of-two']
+const repeatedNames = ['node-killed', 'node-paused', 'join-and-drain', 'nats-minority', 'one-way', 'survivor-of-two']
 const silencedHost = 'h3'
 const silenceMsMax = 30_000
 
 /** Also checks that a silenced host causes no page during the faults, and that no host is resolved while down. */
-function embedded(scenario: Scenario): Scenario {
+function withEmbeddedAlertmanagers(scenario: Scenario): Scenario {
   return {
     ...scenario,
     name: `own-${scenario.name}`,
@@ -39,5 +39,5 @@ function embedded(scenario: Scenario): Scenario {
 }
 
 export const embeddedScenarios: readonly Scenario[] = [...nodeScenarios, ...natsScenarios, ...machineScenarios]
-  .filter(({ name }) => repeated.includes(name))
-  .map(embedded)
+  .filter(({ name }) => repeatedNames.includes(name))
+  .map(withEmbeddedAlertmanagers)

@@ -1,7 +1,7 @@
 // Checks the outcome of a scenario from outside, using the records of the clients and the pager, and the final query
 // results of all nodes. Clients write samples, hosts are the scrape targets, and a page is a notification that the
 // pager, a test webhook, has received. A slot is the scheduled time of a scrape or of a rule's evaluation.
-import { clientMetric, seriesOfClient, type Client } from './client.ts'
+import { clientMetric, seriesPerClient, type Client } from './client.ts'
 import { evaluationMs, ruleSeries, scrapeMs } from './configuration.ts'
 import { hostNames } from './hosts.ts'
 import { samples, type Series } from './node-api.ts'
@@ -42,9 +42,15 @@ export type Limits = Readonly<{
   ruleSlotsMissed: number
   catchUpSeconds: number
 }>
-export const usualLimits: Limits = { longestGapSeconds: 12, doublePages: 0, ruleSlotsMissed: 0, catchUpSeconds: 60 }
+export const defaultLimits: Limits = { longestGapSeconds: 12, doublePages: 0, ruleSlotsMissed: 0, catchUpSeconds: 60 }
 
 type Report = (problem: string) => void
+
+/** A PromQL range that reaches back to a little before `startMs`. */
+export function rangeSince(startMs: number): string {
+  const spareSeconds = 5
+  return `${Math.ceil((Date.now() - startMs) / 1000) + spareSeconds}s`
+}
 
 /** Compares the samples that a node returns with those that the clients wrote. */
 export async function checkSamples(
@@ -55,26 +61,30 @@ export async function checkSamples(
 ): Promise<{ lost: number; wrong: number }> {
   let lost = 0
   let wrong = 0
-  const found = await samples(node.url, `${clientMetric}[${range}]`)
+  const returnedSeries = await samples(node.url, `${clientMetric}[${range}]`)
   for (const client of clients) {
-    const own = found.filter(({ metric }) => metric['client'] === client.name)
-    const missingSeries = seriesOfClient - own.length
+    const clientSeries = returnedSeries.filter(({ metric }) => metric['client'] === client.name)
+    const missingSeries = seriesPerClient - clientSeries.length
     lost += missingSeries * client.acknowledged.length
     if (missingSeries > 0 && client.acknowledged.length > 0)
       report(`${node.name} lacks ${missingSeries} series of client ${client.name}`)
-    for (const { metric, values } of own) {
-      const there = new Map(values)
-      const missing = client.acknowledged.filter(({ timeMs }) => !there.has(timeMs))
+
+    for (const { metric, values } of clientSeries) {
+      const returnedValues = new Map(values)
+      const missing = client.acknowledged.filter(({ timeMs }) => !returnedValues.has(timeMs))
       for (const { timeMs, value } of client.written) {
-        if (there.has(timeMs) && there.get(timeMs) !== value) wrong++
-        there.delete(timeMs)
+        if (returnedValues.has(timeMs) && returnedValues.get(timeMs) !== value) wrong++
+        returnedValues.delete(timeMs)
       }
-      // What remains in `there` was never written
-      wrong += there.size
+      // The remaining values were never written
+      wrong += returnedValues.size
       lost += missing.length
-      if (missing.length > 0)
+
+      const [firstMissing] = missing
+      if (firstMissing !== undefined)
         report(
-          `${node.name} lacks ${missing.length} samples of series ${metric['n']} of client ${client.name}; the first is ${missing[0]!.value}, acknowledged at ${clockTime(missing[0]!.ackedMs)}`,
+          `${node.name} lacks ${missing.length} samples of series ${metric['n']} of client ${client.name}; ` +
+            `the first is ${firstMissing.value}, acknowledged at ${clockTime(firstMissing.ackedMs)}`,
         )
     }
   }
@@ -93,14 +103,15 @@ export async function checkSlots(
   let gapMs = 0
   let longestMs = 0
   for (const host of hostNames) {
-    const own = scraped.find(({ metric }) => metric['instance'] === host)
-    for (const [fromMs, toMs] of gapsIn(own, scrapeMs, sinceMs)) {
-      const lackMs = toMs - fromMs - scrapeMs
-      gapMs += lackMs
-      longestMs = Math.max(longestMs, lackMs)
-      timeline.note(host, `not scraped for ${(lackMs / 1000).toFixed(1)} s`, fromMs, toMs)
+    const upSeries = scraped.find(({ metric }) => metric['instance'] === host)
+    for (const [fromMs, toMs] of gapsIn(upSeries, scrapeMs, sinceMs)) {
+      const missedMs = toMs - fromMs - scrapeMs
+      gapMs += missedMs
+      longestMs = Math.max(longestMs, missedMs)
+      timeline.note(host, `not scraped for ${(missedMs / 1000).toFixed(1)} s`, fromMs, toMs)
     }
   }
+
   const [evaluated] = await samples(url, `${ruleSeries}[${range}]`)
   let ruleSlotsMissed = 0
   for (const [fromMs, toMs] of gapsIn(evaluated, evaluationMs, sinceMs)) {
@@ -112,10 +123,11 @@ export async function checkSlots(
 }
 
 /** The gaps of more than 1.5 intervals between two samples, as [from, to]. Without samples, all the time is a gap. */
-function gapsIn(series: Series | undefined, everyMs: number, sinceMs: number): (readonly [number, number])[] {
-  const known = (series?.values ?? []).map(([timeMs]) => timeMs).filter((timeMs) => timeMs >= sinceMs)
-  const times = known.length === 0 ? [sinceMs, Date.now()] : known
-  return times.slice(1).flatMap((toMs, i) => (toMs - times[i]! > everyMs * 1.5 ? [[times[i]!, toMs] as const] : []))
+function gapsIn(series: Series | undefined, intervalMs: number, sinceMs: number): (readonly [number, number])[] {
+  const sampleTimes = (series?.values ?? []).map(([timeMs]) => timeMs).filter((timeMs) => timeMs >= sinceMs)
+  const times = sampleTimes.length === 0 ? [sinceMs, Date.now()] : sampleTimes
+  const spans = times.slice(1).map((toMs, i) => [times[i]!, toMs] as const)
+  return spans.filter(([fromMs, toMs]) => toMs - fromMs > intervalMs * 1.5)
 }
 
 /** @param expected the last notification that the pager should have had for each host. */
@@ -131,18 +143,19 @@ export function checkPages(
 export function judge(figures: Figures, limits: Limits): string[] {
   const { lost, wrong, silent, longestGapSeconds, ruleSlotsMissed, doublePages, missedPages, catchUpSeconds } = figures
   const seconds = (value: number): string => `${value.toFixed(1)} s`
-  return [
-    ...(lost > 0 ? [`${lost} acknowledged samples are lost`] : []),
-    ...(wrong > 0 ? [`${wrong} samples are there that nobody wrote`] : []),
-    ...(silent > 0 ? [`${silent} answers lacked samples without a warning`] : []),
-    ...(longestGapSeconds > limits.longestGapSeconds
-      ? [`a host was not scraped for ${seconds(longestGapSeconds)}`]
-      : []),
-    ...(ruleSlotsMissed > limits.ruleSlotsMissed ? [`${ruleSlotsMissed} evaluations of a rule are missing`] : []),
-    ...(doublePages > limits.doublePages ? [`${doublePages} pages came twice`] : []),
-    ...(missedPages > 0 ? [`${missedPages} pages never came`] : []),
-    ...(catchUpSeconds > limits.catchUpSeconds ? [`it took ${seconds(catchUpSeconds)} to catch up`] : []),
-  ]
+
+  const violations: string[] = []
+  if (lost > 0) violations.push(`${lost} acknowledged samples are lost`)
+  if (wrong > 0) violations.push(`${wrong} samples are there that nobody wrote`)
+  if (silent > 0) violations.push(`${silent} answers lacked samples without a warning`)
+  if (longestGapSeconds > limits.longestGapSeconds)
+    violations.push(`a host was not scraped for ${seconds(longestGapSeconds)}`)
+  if (ruleSlotsMissed > limits.ruleSlotsMissed) violations.push(`${ruleSlotsMissed} evaluations of a rule are missing`)
+  if (doublePages > limits.doublePages) violations.push(`${doublePages} pages came twice`)
+  if (missedPages > 0) violations.push(`${missedPages} pages never came`)
+  if (catchUpSeconds > limits.catchUpSeconds) violations.push(`it took ${seconds(catchUpSeconds)} to catch up`)
+  return violations
 }
 
+/** The time of day in UTC, such as 12:34:56.789. */
 const clockTime = (atMs: number): string => new Date(atMs).toISOString().slice(11, 23)

@@ -1,5 +1,5 @@
-// Hosts that are scraped. All have the same address, and a parameter distinguishes them. Each of them can be made to
-// fail.
+// The scrape targets of `promhive chaos`. One HTTP server stands for all hosts, and the query parameter `host`
+// distinguishes them. Each host can be made to fail.
 import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 

@@ -1,12 +1,12 @@
 // A complete installation in a temporary directory and on loopback: nats-servers, nodes, Alertmanagers, the hosts that
 // they scrape, and the pager that they notify.
 //
-//   n1 n2 n3 ── s1 s2 s3        all of them connect through the doors of the network, where links can fail
+//   n1 n2 n3 ── s1 s2 s3        all of them connect through proxies, where links can fail
 //     │    a1 a2 ── pager
 //   hosts
 //
 // `promhive chaos` runs each scenario on a new installation. Nodes are named n1…, nats-servers s1…, and Alertmanagers
-// a1…. A door (network.ts) is the port of a proxy in front of a program, at which a scenario can cut or delay traffic.
+// a1…. Each program has a proxy in front of it (network.ts), at which a scenario can cut or delay traffic.
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -25,12 +25,15 @@ import { freePort } from '../../core/ports/node/net/free-port.ts'
 import { Hosts } from './hosts.ts'
 import { Network } from './network.ts'
 import { Pager } from './pager.ts'
-import { SetClock } from './set-clock.ts'
+import { AdjustableClock } from './set-clock.ts'
 import { Program, type ProgramOptions } from './program.ts'
 import type { Timeline } from './timeline.ts'
 
 /** The script that starts this version of Promhive. */
 export const ownLauncher = fileURLToPath(new URL('../../../src/cli/promhive.js', import.meta.url))
+
+/** How long a process that was killed may still write a file. */
+const killGraceMs = 300
 
 /** The programs and settings that a scenario needs. */
 export type Needs = Readonly<{
@@ -44,15 +47,15 @@ export type Needs = Readonly<{
   /** The path of an original Alertmanager, which runs in place of the last of ours. */
   stockAlertmanager?: string
   /** Returns a wrapper command to put before the first node's command line, for example to give it a small disk. */
-  firstNodeBy?: (dataDirectory: string) => readonly string[]
+  firstNodeWrapper?: (dataDirectory: string) => readonly string[]
   /** Whether the clock of the first node can be changed. */
-  hasClock?: true
-  /** Another version of Promhive, with which nodes are started at first. */
+  hasAdjustableClock?: true
+  /** The start script of another version of Promhive, with which nodes are started at first. */
   launcher?: string
   /** Whether hosts are found by HTTP service discovery, whose server is called `discovery` in the network. */
   hasDiscovery?: true
   /** Whether the hive has a NATS account with a storage quota, which other programs can use up. */
-  isLimited?: true
+  hasNatsQuota?: true
   /** Whether NATS syncs each record, as the manual recommends. */
   syncsAlways?: true
 }>
@@ -65,15 +68,15 @@ export class Installation {
   readonly nodes: Program[] = []
   readonly alertmanagers: Program[] = []
   /** The clock of the first node. */
-  readonly clock = new SetClock(this.directory)
-  /** The version of Promhive with which nodes are started from now on. */
+  readonly clock = new AdjustableClock(this.directory)
+  /** The start script of the version of Promhive with which nodes are started from now on. */
   launcher: string
   readonly hosts: Hosts
   readonly pager: Pager
   readonly #timeline: Timeline
   readonly #needs: Needs
-  #natsDoors: readonly number[] = []
-  #pagerDoor = 0
+  #natsProxyPorts: readonly number[] = []
+  #pagerProxyPort = 0
   /** The nats-servers that `replaceNats` has replaced. They must still be ended with the installation. */
   #oldNatsServers: readonly Program[] = []
   /** Number of nodes that have a name, including those that are still starting. */
@@ -90,7 +93,7 @@ export class Installation {
   /** Resolves when everything is ready. All programs end with the installation, at the latest with this process. */
   static async open(needs: Needs, timeline: Timeline): Promise<Installation> {
     const installation = new Installation(needs, timeline, await Hosts.start(), await Pager.start(timeline))
-    process.on('exit', installation.#endNow)
+    process.on('exit', installation.#killNow)
     try {
       await installation.#open()
       return installation
@@ -104,7 +107,7 @@ export class Installation {
     return [...this.#oldNatsServers, ...this.natsServers, ...this.nodes, ...this.alertmanagers]
   }
   get natsAddresses(): readonly string[] {
-    return this.#natsDoors.map((door) => `127.0.0.1:${door}`)
+    return this.#natsProxyPorts.map((proxyPort) => `127.0.0.1:${proxyPort}`)
   }
   /** Whether any Alertmanager runs, separate or embedded. */
   get notifies(): boolean {
@@ -120,28 +123,28 @@ export class Installation {
     const name = `n${number}`
     const home = this.#makeHome(name)
     const port = await freePort()
-    const door = await this.network.door(name, port)
-    const { firstNodeBy, hasClock } = number === 1 ? this.#needs : {}
-    const data = join(home, 'data')
-    mkdirSync(data)
+    const proxyPort = await this.network.openProxy(name, port)
+    const { firstNodeWrapper, hasAdjustableClock } = number === 1 ? this.#needs : {}
+    const dataDirectory = join(home, 'data')
+    mkdirSync(dataDirectory)
 
-    const node = this.#program({
+    const node = this.#createProgram({
       name,
       url: `http://127.0.0.1:${port}`,
       readyPath: '/-/ready',
       directory: home,
-      ...(hasClock === true && { environment: this.clock.environment }),
+      ...(hasAdjustableClock === true && { environment: this.clock.environment }),
       command: () => [
-        ...(firstNodeBy?.(data) ?? []),
+        ...(firstNodeWrapper?.(dataDirectory) ?? []),
         process.execPath,
         this.launcher,
         'serve',
         `--config.file=${join(this.directory, 'prometheus.yml')}`,
-        `--storage.tsdb.path=${data}`,
+        `--storage.tsdb.path=${dataDirectory}`,
         `--web.listen-address=127.0.0.1:${port}`,
         `--cluster.nats=${this.natsAddresses.join()}`,
         `--cluster.name=${name}`,
-        `--cluster.address=http://127.0.0.1:${door}`,
+        `--cluster.address=http://127.0.0.1:${proxyPort}`,
         '--cluster.shards=4',
         `--cluster.replicas=${this.#needs.replicas ?? 2}`,
         '--storage.workers=1',
@@ -163,10 +166,10 @@ export class Installation {
    * @returns the previous ones.
    */
   async replaceNats(): Promise<readonly Program[]> {
-    const before = this.natsServers
-    this.#oldNatsServers = [...this.#oldNatsServers, ...before]
+    const previousServers = this.natsServers
+    this.#oldNatsServers = [...this.#oldNatsServers, ...previousServers]
     await this.#startNats()
-    return before
+    return previousServers
   }
 
   /** Deletes the storage of a nats-server, which must not be running. */
@@ -174,19 +177,18 @@ export class Installation {
     rmSync(join(this.directory, natsServer.name, 'store'), { recursive: true })
   }
 
-  /** Ends all programs. @param keep keeps the directory. */
-  async close(keep = false): Promise<void> {
+  /** Ends all programs, and removes the directory unless it is to be kept. */
+  async close(keepsDirectory = false): Promise<void> {
     await Promise.all(this.programs.map((program) => program.end()))
     await Promise.all([this.network.close(), this.hosts.close(), this.pager.close()])
-    process.off('exit', this.#endNow)
-    if (!keep) rmSync(this.directory, { recursive: true, force: true })
+    process.off('exit', this.#killNow)
+    if (!keepsDirectory) rmSync(this.directory, { recursive: true, force: true })
   }
 
   /** The cleanup at the exit of this process, where nothing can be awaited. */
-  readonly #endNow = (): void => {
-    for (const program of this.programs) program.endNow()
-    // Sleeps for a moment, because a process that was killed may still write a file
-    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 300)
+  readonly #killNow = (): void => {
+    for (const program of this.programs) program.killNow()
+    sleepSync(killGraceMs)
     try {
       rmSync(this.directory, { recursive: true, force: true, maxRetries: 10, retryDelay: 50 })
     } catch {
@@ -197,22 +199,22 @@ export class Installation {
   async #open(): Promise<void> {
     const { nodes, stockAlertmanager, hasDiscovery, embedsAlertmanagers = false } = this.#needs
     await this.#startNats()
-    const doors = await this.#createAlertmanagers(stockAlertmanager)
+    const alertmanagerPorts = await this.#createAlertmanagers(stockAlertmanager)
 
-    const hosts = await this.network.door('hosts', this.hosts.port)
-    this.#pagerDoor = await this.network.door('pager', this.pager.port)
-    this.#write('alertmanager.yml', alertmanagerConfiguration(this.#pagerDoor, embedsAlertmanagers))
-    if (embedsAlertmanagers) this.#write('access.yml', accessFile)
-    const discovery = hasDiscovery === true ? await this.network.door('discovery', this.hosts.port) : null
-    this.#write('prometheus.yml', prometheusConfiguration(hosts, doors, discovery))
-    this.#write('rules.yml', rules)
+    const hostsPort = await this.network.openProxy('hosts', this.hosts.port)
+    this.#pagerProxyPort = await this.network.openProxy('pager', this.pager.port)
+    this.#writeFile('alertmanager.yml', alertmanagerConfiguration(this.#pagerProxyPort, embedsAlertmanagers))
+    if (embedsAlertmanagers) this.#writeFile('access.yml', accessFile)
+    const discoveryPort = hasDiscovery === true ? await this.network.openProxy('discovery', this.hosts.port) : null
+    this.#writeFile('prometheus.yml', prometheusConfiguration(hostsPort, alertmanagerPorts, discoveryPort))
+    this.#writeFile('rules.yml', rules)
 
     // The first node has to found the hive before others can join it
     const founder = await this.addNode()
-    if (embedsAlertmanagers) await saveRoutes(founder.url, team, alertmanagerConfiguration(this.#pagerDoor))
+    if (embedsAlertmanagers) await saveRoutes(founder.url, team, alertmanagerConfiguration(this.#pagerProxyPort))
     await Promise.all([
       ...Array.from({ length: nodes - 1 }, () => this.addNode()),
-      ...this.alertmanagers.map((one) => one.start()),
+      ...this.alertmanagers.map((alertmanager) => alertmanager.start()),
     ])
   }
 
@@ -220,7 +222,7 @@ export class Installation {
     return [
       `--alertmanager.config.file=${join(this.directory, 'alertmanager.yml')}`,
       '--alertmanager.web.listen-address=127.0.0.1:0',
-      `--alertmanager.allowed-destination=http://127.0.0.1:${this.#pagerDoor}`,
+      `--alertmanager.allowed-destination=http://127.0.0.1:${this.#pagerProxyPort}`,
       `--web.access.file=${join(this.directory, 'access.yml')}`,
       '--web.enable-config-api',
     ]
@@ -233,48 +235,58 @@ export class Installation {
         'a hive needs NATS, and there is no nats-server on the PATH: apt install nats-server, or https://nats.io/download',
       )
 
-    const names = Array.from({ length: this.#needs.natsServers }, (_, i) => `s${this.#oldNatsServers.length + i + 1}`)
+    const firstNumber = this.#oldNatsServers.length + 1
+    const names = Array.from({ length: this.#needs.natsServers }, (_, i) => `s${firstNumber + i}`)
     const ports = await Promise.all(
       names.map(async () => ({ client: await freePort(), cluster: await freePort(), monitor: await freePort() })),
     )
-    this.#natsDoors = await Promise.all(names.map((name, i) => this.network.door(name, ports[i]!.client)))
-    const clusterDoors = await Promise.all(names.map((name, i) => this.network.door(name, ports[i]!.cluster)))
+    this.#natsProxyPorts = await Promise.all(names.map((name, i) => this.network.openProxy(name, ports[i]!.client)))
+    const clusterProxyPorts = await Promise.all(names.map((name, i) => this.network.openProxy(name, ports[i]!.cluster)))
 
     this.natsServers = names.map((name, i) => {
       const home = this.#makeHome(name)
       const file = join(home, 'nats.conf')
-      const doors = {
-        client: this.#natsDoors[i]!,
-        cluster: clusterDoors[i]!,
-        others: clusterDoors.filter((_, other) => other !== i),
+      const proxyPorts = {
+        client: this.#natsProxyPorts[i]!,
+        cluster: clusterProxyPorts[i]!,
+        others: clusterProxyPorts.filter((_, other) => other !== i),
       }
-      writeFileSync(file, natsConfiguration(name, ports[i]!, doors, join(home, 'store'), this.#needs))
+      writeFileSync(file, natsConfiguration(name, ports[i]!, proxyPorts, join(home, 'store'), this.#needs))
       const url = `http://127.0.0.1:${ports[i]!.monitor}`
-      return this.#program({ name, url, readyPath: '/healthz', directory: home, command: () => [program, '-c', file] })
+      return this.#createProgram({
+        name,
+        url,
+        readyPath: '/healthz',
+        directory: home,
+        command: () => [program, '-c', file],
+      })
     })
     await Promise.all(this.natsServers.map((server) => server.start()))
   }
 
-  /** Creates the Alertmanagers without starting them. @returns the doors at which they take alerts. */
-  async #createAlertmanagers(stock: string | undefined): Promise<number[]> {
+  /** Creates the Alertmanagers without starting them. @returns the proxy ports at which they take alerts. */
+  async #createAlertmanagers(stockAlertmanager: string | undefined): Promise<number[]> {
     const names = Array.from({ length: this.#needs.alertmanagers }, (_, i) => `a${i + 1}`)
     const ports = await Promise.all(names.map(async () => ({ web: await freePort(), gossip: await freePort() })))
-    // With `isGossip`, a door also forwards UDP
-    const gossipDoors = await Promise.all(
-      names.map((name, i) => this.network.door(name, ports[i]!.gossip, { isGossip: true })),
+    // With `isGossip`, a proxy also forwards UDP
+    const gossipProxyPorts = await Promise.all(
+      names.map((name, i) => this.network.openProxy(name, ports[i]!.gossip, { isGossip: true })),
     )
+
     for (const [i, name] of names.entries()) {
       const home = this.#makeHome(name)
       const { web, gossip } = ports[i]!
-      const isStock = stock !== undefined && i === names.length - 1
+      const isStock = stockAlertmanager !== undefined && i === names.length - 1
       const command = [
-        ...(isStock ? [stock] : [process.execPath, ownLauncher, 'alertmanager']),
+        ...(isStock ? [stockAlertmanager] : [process.execPath, ownLauncher, 'alertmanager']),
         `--config.file=${join(this.directory, 'alertmanager.yml')}`,
         `--storage.path=${join(home, 'data')}`,
         `--web.listen-address=127.0.0.1:${web}`,
         `--cluster.listen-address=127.0.0.1:${gossip}`,
-        `--cluster.advertise-address=127.0.0.1:${gossipDoors[i]}`,
-        ...gossipDoors.filter((_, other) => other !== i).map((door) => `--cluster.peer=127.0.0.1:${door}`),
+        `--cluster.advertise-address=127.0.0.1:${gossipProxyPorts[i]}`,
+        ...gossipProxyPorts
+          .filter((_, other) => other !== i)
+          .map((proxyPort) => `--cluster.peer=127.0.0.1:${proxyPort}`),
         '--cluster.peer-timeout=3s',
         '--cluster.probe-interval=1s',
         '--cluster.pushpull-interval=5s',
@@ -282,7 +294,7 @@ export class Installation {
         '--cluster.settle-timeout=5s',
       ]
       this.alertmanagers.push(
-        this.#program({
+        this.#createProgram({
           name,
           url: `http://127.0.0.1:${web}`,
           readyPath: '/-/ready',
@@ -291,10 +303,10 @@ export class Installation {
         }),
       )
     }
-    return Promise.all(names.map((name, i) => this.network.door(name, ports[i]!.web)))
+    return Promise.all(names.map((name, i) => this.network.openProxy(name, ports[i]!.web)))
   }
 
-  #program(options: ProgramOptions): Program {
+  #createProgram(options: ProgramOptions): Program {
     return new Program(options, this.network, this.#timeline)
   }
 
@@ -305,7 +317,13 @@ export class Installation {
     return home
   }
 
-  #write(name: string, text: string): void {
+  #writeFile(name: string, text: string): void {
     writeFileSync(join(this.directory, name), text)
   }
+}
+
+/** Blocks the thread, by waiting for a notification that never comes. */
+function sleepSync(durationMs: number): void {
+  const cell = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT))
+  Atomics.wait(cell, 0, 0, durationMs)
 }

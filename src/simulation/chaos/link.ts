@@ -19,11 +19,11 @@ export class Link {
     this.#isCut = false
     const waiting = this.#waiting
     this.#waiting = []
-    for (const go of waiting) go()
+    for (const wake of waiting) wake()
   }
 
   /** Resolves when the link is not cut. */
-  async open(): Promise<void> {
+  async whenConnected(): Promise<void> {
     while (this.#isCut) await new Promise<void>((resolve) => this.#waiting.push(resolve))
   }
 }

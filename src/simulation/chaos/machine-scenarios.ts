@@ -2,7 +2,7 @@
 // the first Alertmanager, and so on. The survivors must record, page and resolve before the other machines return, as
 // the survivor of an HA pair of Prometheus does.
 //
-// `whole` is the full installation: three nodes, three nats-servers and two Alertmanagers. Hosts are the scrape
+// The full installation has three nodes, three nats-servers and two Alertmanagers. Hosts are the scrape
 // targets, and the pager is the webhook that records notifications. `wait` waits for the scenario's `seconds`.
 import { messageOf } from '../../core/base/errors.ts'
 import { until } from './catch-up.ts'
@@ -10,7 +10,7 @@ import { ruleSeries } from './configuration.ts'
 import { hostNames } from './hosts.ts'
 import type { Installation } from './installation.ts'
 import { values } from './node-api.ts'
-import { whole } from './node-scenarios.ts'
+import { fullInstallation } from './node-scenarios.ts'
 import type { Program } from './program.ts'
 import type { Scenario, Stage } from './scenario.ts'
 
@@ -28,8 +28,11 @@ async function checkSurvivor({ installation: { hosts, pager, nodes }, report }: 
   const expect = (what: string, check: () => Promise<boolean>): Promise<void> =>
     until(`the survivor ${what}`, notifiedMsMax, check).catch((thrown: unknown) => report(messageOf(thrown)))
   // The recording rule is `sum(up)`
-  const isRecorded = async (): Promise<boolean> =>
-    (await values(nodes[1]!.url, ruleSeries))[0] === hostNames.length - hosts.down.size
+  const isRecorded = async (): Promise<boolean> => {
+    const [, survivor] = nodes
+    const [hostsUp] = await values(survivor!.url, ruleSeries)
+    return hostsUp === hostNames.length - hosts.down.size
+  }
 
   hosts.down.add(failingHost)
   await Promise.all([
@@ -42,7 +45,7 @@ async function checkSurvivor({ installation: { hosts, pager, nodes }, report }: 
 }
 
 /** A scenario's `run` that kills all programs on these machines, checks the survivor, and starts them again. */
-function kill(...machines: readonly number[]): Scenario['run'] {
+function killMachines(...machines: readonly number[]): Scenario['run'] {
   return async (stage) => {
     const programs = machines.flatMap((machine) => programsOn(stage.installation, machine))
 
@@ -56,23 +59,23 @@ export const machineScenarios: readonly Scenario[] = [
   {
     name: 'machine-killed',
     about: 'one of three machines dies with its node, nats-server and Alertmanager',
-    needs: whole,
+    needs: fullInstallation,
     seconds: 30,
-    run: kill(1),
+    run: killMachines(1),
   },
   {
     name: 'survivor-of-two',
     about: 'one of two machines dies with its node, Alertmanager and the only nats-server',
     needs: twoMachines,
     seconds: 30,
-    run: kill(1),
+    run: killMachines(1),
   },
   {
     name: 'survivor-of-three',
     about: 'two of three machines die, and the third has a replica of every shard',
-    needs: { ...whole, replicas: 3 },
+    needs: { ...fullInstallation, replicas: 3 },
     seconds: 30,
-    run: kill(1, 3),
+    run: killMachines(1, 3),
   },
   {
     name: 'two-machines-apart',

@@ -1,34 +1,34 @@
 // Scenarios of `promhive chaos` in which the nats-servers of a hive are replaced, lose their storage, or have no room.
 //
-// `whole` is an installation with three nodes, three nats-servers and two Alertmanagers. `wait` waits for the
+// The full installation has three nodes, three nats-servers and two Alertmanagers. `wait` waits for the
 // scenario's `seconds`. `timeline.begin` records the start of an event, and returns the function that ends it.
 import { fillAccount } from './fill-account.ts'
-import { whole } from './node-scenarios.ts'
+import { fullInstallation } from './node-scenarios.ts'
 import type { Scenario } from './scenario.ts'
 
 export const movedNatsScenarios: readonly Scenario[] = [
   {
     name: 'nats-replaced',
     about: 'nodes go to other, empty nats-servers, one after the other',
-    needs: whole,
+    needs: fullInstallation,
     seconds: 5,
     async run({ installation, timeline, wait }) {
       // Starts empty servers, which each node uses from its next start on, and returns the old ones
-      const before = await installation.replaceNats()
-      const over = timeline.begin('hive', 'moves')
+      const oldServers = await installation.replaceNats()
+      const endEvent = timeline.begin('hive', 'moves')
       for (const node of installation.nodes) {
         await node.stop()
         await node.start()
         await wait()
       }
-      over()
-      await Promise.all(before.map((server) => server.stop()))
+      endEvent()
+      await Promise.all(oldServers.map((server) => server.stop()))
     },
   },
   {
     name: 'nats-storage-lost',
     about: 'all nats-servers are killed, and start again without what they had stored',
-    needs: whole,
+    needs: fullInstallation,
     seconds: 10,
     async run({ installation, wait }) {
       const { natsServers } = installation
@@ -41,14 +41,14 @@ export const movedNatsScenarios: readonly Scenario[] = [
   {
     name: 'nats-account-full',
     about: 'the hive has an account with tight limits, and a stream of somebody else takes all its room',
-    needs: { ...whole, isLimited: true },
+    needs: { ...fullInstallation, hasNatsQuota: true },
     seconds: 30,
     async run({ installation: { natsServers, natsAddresses }, timeline, wait }) {
-      const over = timeline.begin(natsServers[0]!.name, 'has no room for the account')
-      const giveBack = await fillAccount(natsAddresses)
+      const endEvent = timeline.begin(natsServers[0]!.name, 'has no room for the account')
+      const freeAccount = await fillAccount(natsAddresses)
       await wait()
-      await giveBack()
-      over()
+      await freeAccount()
+      endEvent()
     },
   },
 ]

@@ -6,11 +6,12 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { messageOf } from '../../core/base/errors.ts'
 import { largest } from '../../core/base/extremes.ts'
 import { catchUp, catchUpMsMax, isSettled, until } from './catch-up.ts'
-import { Client, seriesOfClient } from './client.ts'
-import { checkSamples, type Figures } from './findings.ts'
+import { createClients, seriesPerClient } from './client.ts'
+import { checkSamples, rangeSince, type Figures } from './findings.ts'
 import type { Result } from './scenario.ts'
 import { Timeline } from './timeline.ts'
 
+/** The nodes and processes that the user has named on the command line, and what to do to them. */
 export type Named = Readonly<{
   /** URLs of nodes, which belong to one hive. */
   nodes: readonly string[]
@@ -22,10 +23,9 @@ export type Named = Readonly<{
   onLine: (line: string) => void
 }>
 
-/** The pause after each fault. */
-const restMs = 5_000
+const pauseAfterFaultMs = 5_000
 /** How long the hive may take to recover after a process was killed. */
-const backMsMax = 120_000
+const recoveryMsMax = 120_000
 
 /** The reason why a process must not be touched; null if it may. */
 export function refusal(pid: number): string | null {
@@ -36,18 +36,17 @@ export function refusal(pid: number): string | null {
     return `there is no process ${pid}, or this system does not tell what it is`
   }
   const [program = '', script = ''] = command.map((word) => basename(word))
-  if (program === 'nats-server' || (program.startsWith('node') && /^promhive(\.[jt]s)?$/.test(script))) return null
+  const isPromhive = program.startsWith('node') && /^promhive(\.[jt]s)?$/.test(script)
+  if (program === 'nats-server' || isPromhive) return null
   return `process ${pid} is neither Promhive nor a nats-server: ${command.join(' ').slice(0, 80)}`
 }
 
 export async function runNamed({ nodes: urls, pids, isKilled, seconds, onLine }: Named): Promise<Result> {
   const timeline = new Timeline(onLine)
   const nodes = urls.map((url) => ({ name: new URL(url).host, url: url.replace(/\/$/, ''), isRunning: true }))
-  // Names of this run only, because an earlier run may have written to the same hive
-  const clients = ['0', '1'].map(
-    (name, i) =>
-      new Client(`${timeline.startMs}-${name}`, () => [...nodes.slice(i), ...nodes.slice(0, i)].map(({ url }) => url)),
-  )
+  // The clients' names include the time, because an earlier run may have written to the same hive
+  const clients = createClients(nodes, `${timeline.startMs}-`)
+
   const paused = new Set<number>()
   // If the user interrupts this program, the processes must not stay paused
   const resumeAll = (): void => {
@@ -55,41 +54,47 @@ export async function runNamed({ nodes: urls, pids, isKilled, seconds, onLine }:
     paused.clear()
   }
   process.on('exit', resumeAll)
-  /** The violations that were found. */
-  const broken: string[] = []
+
+  const violations: string[] = []
   let figures: Partial<Figures> | null = null
   try {
     if (!(await isSettled(nodes))) throw new Error('the hive has something under way: see promhive cluster status')
     for (const client of clients) client.start()
-    await until('a node takes samples', restMs * 2, () =>
+    await until('a node takes samples', pauseAfterFaultMs * 2, () =>
       Promise.resolve(clients.every(({ acknowledged }) => acknowledged.length > 0)),
     )
+
     for (const pid of pids) {
-      const over = timeline.begin(String(pid), isKilled ? 'is killed' : 'stands still')
+      const endEvent = timeline.begin(String(pid), isKilled ? 'is killed' : 'stands still')
       if (!isKilled) paused.add(pid)
       process.kill(pid, isKilled ? 'SIGKILL' : 'SIGSTOP')
       await sleep(seconds * 1000)
       resumeAll()
-      if (isKilled) await until('all nodes answer again', backMsMax, () => isSettled(nodes))
-      over()
-      await sleep(restMs)
+      if (isKilled) await until('all nodes answer again', recoveryMsMax, () => isSettled(nodes))
+      endEvent()
+      await sleep(pauseAfterFaultMs)
     }
+
     const catchUpSeconds = await catchUp(nodes, clients)
-    if (catchUpSeconds * 1000 >= catchUpMsMax) broken.push('the hive has not recovered: see promhive cluster status')
+    if (catchUpSeconds * 1000 >= catchUpMsMax)
+      violations.push('the hive has not recovered: see promhive cluster status')
     await Promise.all(clients.map((client) => client.stop()))
-    const range = `${Math.ceil((Date.now() - timeline.startMs) / 1000) + 5}s`
-    const checked = []
-    for (const node of nodes) checked.push(await checkSamples(node, clients, range, (problem) => broken.push(problem)))
+
+    const range = rangeSince(timeline.startMs)
+    const sampleChecks = []
+    for (const node of nodes)
+      sampleChecks.push(await checkSamples(node, clients, range, (problem) => violations.push(problem)))
     figures = {
-      acknowledged: clients.reduce((sum, { acknowledged }) => sum + acknowledged.length, 0) * seriesOfClient,
-      lost: largest(checked.map(({ lost }) => lost)),
-      wrong: largest(checked.map(({ wrong }) => wrong)),
+      acknowledged: clients.reduce((sum, { acknowledged }) => sum + acknowledged.length, 0) * seriesPerClient,
+      lost: largest(sampleChecks.map(({ lost }) => lost)),
+      wrong: largest(sampleChecks.map(({ wrong }) => wrong)),
       slowestWriteSeconds: largest(clients.map(({ slowestMs }) => slowestMs)) / 1000,
       catchUpSeconds,
     }
   } catch (thrown) {
-    broken.push(`it could not go on: ${messageOf(thrown)}`)
+    violations.push(`it could not go on: ${messageOf(thrown)}`)
   }
+
   resumeAll()
   process.off('exit', resumeAll)
   for (const client of clients) void client.stop()
@@ -101,7 +106,7 @@ export async function runNamed({ nodes: urls, pids, isKilled, seconds, onLine }:
     endMs: Date.now(),
     events: timeline.events,
     figures,
-    broken,
+    broken: violations,
     // There is no directory with logs and data to keep
     kept: '',
   }

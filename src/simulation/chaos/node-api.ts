@@ -3,6 +3,11 @@ import type { ClusterStatus } from '../../../protocols/http/cluster-responses.ts
 
 const responseMsMax = 10_000
 
+/** A sample as the query API returns it. */
+type Point = [seconds: number, text: string]
+
+const pointValue = ([, text]: Point): number => Number(text)
+
 export type Series = Readonly<{
   metric: Readonly<Record<string, string>>
   values: readonly (readonly [timeMs: number, value: number])[]
@@ -25,11 +30,9 @@ async function request<T>(
 
 /** Raw samples of a selector with a range. */
 export async function samples(url: string, query: string): Promise<Series[]> {
-  const { result } = await request<{ result: { metric: Record<string, string>; values: [number, string][] }[] }>(
-    url,
-    'query',
-    { query },
-  )
+  const { result } = await request<{ result: { metric: Record<string, string>; values: Point[] }[] }>(url, 'query', {
+    query,
+  })
   return result.map(({ metric, values }) => ({
     metric,
     values: values.map(([seconds, text]) => [Math.round(seconds * 1000), Number(text)] as const),
@@ -47,17 +50,17 @@ export async function valuesBy(
   const response = await fetch(`${url}/api/v1/query?${form}`, { signal: AbortSignal.timeout(responseMsMax) })
   if (!response.ok) throw new Error(`${url}: ${response.status} ${await response.text()}`)
   const { data, warnings = [] } = (await response.json()) as {
-    data: { result: { metric: Record<string, string>; value: [number, string] }[] }
+    data: { result: { metric: Record<string, string>; value: Point }[] }
     warnings?: string[]
   }
-  const values = new Map(data.result.map(({ metric, value }) => [metric[label] ?? '', Number(value[1])]))
+  const values = new Map(data.result.map(({ metric, value }) => [metric[label] ?? '', pointValue(value)]))
   return { values, isPartial: warnings.some((warning) => warning.startsWith('partial response')) }
 }
 
-/** The value of each series. */
+/** Runs an instant query, and returns the value of each series. */
 export async function values(url: string, query: string): Promise<number[]> {
-  const { result } = await request<{ result: { value: [number, string] }[] }>(url, 'query', { query })
-  return result.map(({ value }) => Number(value[1]))
+  const { result } = await request<{ result: { value: Point }[] }>(url, 'query', { query })
+  return result.map(({ value }) => pointValue(value))
 }
 
 export const clusterStatus = (url: string): Promise<ClusterStatus> => request(url, 'cluster')
@@ -66,11 +69,15 @@ export const clusterStatus = (url: string): Promise<ClusterStatus> => request(ur
  * Sends an operator's command about the node named `node` to the node at `url`.
  * @param verb drain, restore or rebalance.
  */
-export const order = (url: string, verb: string, node: string): Promise<unknown> =>
+export const sendCommand = (url: string, verb: string, node: string): Promise<unknown> =>
   request(url, `cluster/${verb}`, { node }, 'POST')
 
-/** Runs a range query over the last `seconds` only for its load, and drops the result. @param step in seconds. */
-export async function rangeQuery(url: string, query: string, seconds: number, step: number): Promise<void> {
+/** Runs a range query that ends now, only for its load, and drops the result. */
+export async function rangeQuery(
+  url: string,
+  { query, rangeSeconds, stepSeconds }: Readonly<{ query: string; rangeSeconds: number; stepSeconds: number }>,
+): Promise<void> {
   const end = Date.now() / 1000
-  await request(url, 'query_range', { query, start: String(end - seconds), end: String(end), step: String(step) })
+  const start = end - rangeSeconds
+  await request(url, 'query_range', { query, start: String(start), end: String(end), step: String(stepSeconds) })
 }

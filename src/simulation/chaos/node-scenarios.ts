@@ -8,10 +8,10 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { hasLeft } from '../../../protocols/http/node-states.ts'
 import { flipBits } from './damage.ts'
-import { clusterStatus, order, rangeQuery } from './node-api.ts'
+import { clusterStatus, rangeQuery, sendCommand } from './node-api.ts'
 import { until } from './catch-up.ts'
 import type { Scenario } from './scenario.ts'
-import { fillDisk, onSmallDisk, smallDiskMissing } from './small-disk.ts'
+import { fillDisk, onSmallDisk, whyNoSmallDisk } from './small-disk.ts'
 import { clientMetric } from './client.ts'
 
 /** The pause after a node has returned, before the next fault or the checks. */
@@ -19,21 +19,24 @@ const recoveryMs = 5_000
 const clockOffsetMs = 300_000
 const drainMsMax = 120_000
 const hardQueriesAtOnce = 8
+/** A query with 10,000 steps. */
+const hardQuery = { query: `quantile_over_time(0.9, ${clientMetric}[10m])`, rangeSeconds: 600, stepSeconds: 0.06 }
+const queryRetryMs = 100
 const slowDiscoveryMs = 15_000
 
-/** The full installation, which most scenarios use. */
-export const whole = { natsServers: 3, nodes: 3, alertmanagers: 2 } as const
+/** The installation that most scenarios use. */
+export const fullInstallation = { natsServers: 3, nodes: 3, alertmanagers: 2 } as const
 /**
  * Limits for scenarios in which some shards cannot be read for 40 seconds. Recording rules write nothing meanwhile, and
  * so miss up to 13 evaluations.
  */
-export const partLimits = { ruleSlotsMissed: 13 } as const
+export const unreadableShardLimits = { ruleSlotsMissed: 13 } as const
 
 export const nodeScenarios: readonly Scenario[] = [
   {
     name: 'node-killed',
     about: 'each node is killed in turn, and started again',
-    needs: whole,
+    needs: fullInstallation,
     seconds: 15,
     async run({ installation: { nodes }, wait }) {
       for (const node of nodes) {
@@ -47,9 +50,9 @@ export const nodeScenarios: readonly Scenario[] = [
   {
     name: 'most-nodes-killed',
     about: 'two of three nodes are killed at once, as many as there are copies, and started again',
-    needs: whole,
+    needs: fullInstallation,
     seconds: 40,
-    limits: partLimits,
+    limits: unreadableShardLimits,
     async run({ installation: { nodes }, wait }) {
       const killed = nodes.slice(1)
       await Promise.all(killed.map((node) => node.kill()))
@@ -60,7 +63,7 @@ export const nodeScenarios: readonly Scenario[] = [
   {
     name: 'discovery-slow',
     about: `a node starts again, and service discovery answers it ${slowDiscoveryMs / 1000} s late`,
-    needs: { ...whole, hasDiscovery: true },
+    needs: { ...fullInstallation, hasDiscovery: true },
     seconds: 30,
     async run({ installation: { nodes, network }, timeline, wait }) {
       const [node] = nodes
@@ -76,7 +79,7 @@ export const nodeScenarios: readonly Scenario[] = [
   {
     name: 'node-paused',
     about: 'a node stands still, others take over its work, and it goes on where it was',
-    needs: whole,
+    needs: fullInstallation,
     seconds: 30,
     async run({ installation: { nodes }, wait }) {
       nodes[0]!.pause()
@@ -88,14 +91,14 @@ export const nodeScenarios: readonly Scenario[] = [
   {
     name: 'join-and-drain',
     about: 'two nodes join, and another one is drained while they are still getting their copies',
-    needs: whole,
+    needs: fullInstallation,
     seconds: 1,
     async run({ installation, timeline, wait }) {
       const endEvent = timeline.begin('hive', 'two nodes join, n2 is drained')
       const [first, leaving] = installation.nodes
       await Promise.all([installation.addNode(), installation.addNode()])
       await wait()
-      await order(first!.url, 'drain', leaving!.name)
+      await sendCommand(first!.url, 'drain', leaving!.name)
       await until(`${leaving!.name} has left`, drainMsMax, async () =>
         (await clusterStatus(first!.url)).nodes.some((node) => node.name === leaving!.name && hasLeft(node)),
       )
@@ -106,12 +109,12 @@ export const nodeScenarios: readonly Scenario[] = [
   {
     name: 'clock-set',
     about: 'the clock of a node is set five minutes forward, then five minutes back, then right',
-    needs: { ...whole, hasClock: true },
+    needs: { ...fullInstallation, hasAdjustableClock: true },
     seconds: 15,
     async run({ installation: { clock }, timeline, wait }) {
-      for (const byMs of [clockOffsetMs, -clockOffsetMs]) {
-        const endEvent = timeline.begin('n1', `is ${byMs / 1000} s off`)
-        clock.set(byMs)
+      for (const offsetMs of [clockOffsetMs, -clockOffsetMs]) {
+        const endEvent = timeline.begin('n1', `is ${offsetMs / 1000} s off`)
+        clock.set(offsetMs)
         await wait()
         endEvent()
       }
@@ -121,9 +124,9 @@ export const nodeScenarios: readonly Scenario[] = [
   {
     name: 'disk-full',
     about: 'the disk of a node is full',
-    needs: { ...whole, firstNodeBy: onSmallDisk },
+    needs: { ...fullInstallation, firstNodeWrapper: onSmallDisk },
     seconds: 20,
-    missing: smallDiskMissing,
+    missing: whyNoSmallDisk,
     async run({ installation, timeline, wait }) {
       const [node] = installation.nodes
       const endEvent = timeline.begin(node!.name, 'has a full disk')
@@ -136,7 +139,7 @@ export const nodeScenarios: readonly Scenario[] = [
   {
     name: 'bits-flipped',
     about: 'a node is stopped, a bit is turned in every file of its samples, and it is started again',
-    needs: whole,
+    needs: fullInstallation,
     seconds: 5,
     async run({ installation, timeline, report, wait }) {
       const [node] = installation.nodes
@@ -152,17 +155,14 @@ export const nodeScenarios: readonly Scenario[] = [
   {
     name: 'hard-queries',
     about: 'a node answers queries that take all it has',
-    needs: whole,
+    needs: fullInstallation,
     seconds: 20,
     async run({ installation: { nodes }, timeline, wait }) {
       const endEvent = timeline.begin('n1', `answers ${hardQueriesAtOnce} hard queries at once`)
       let isOver = false
       const queryLoops = Array.from({ length: hardQueriesAtOnce }, async () => {
-        // Each query covers 600 s in 10,000 steps. Only the load matters, so errors are ignored
-        while (!isOver)
-          await rangeQuery(nodes[0]!.url, `quantile_over_time(0.9, ${clientMetric}[10m])`, 600, 0.06).catch(() =>
-            sleep(100),
-          )
+        // Only the load matters, so errors are ignored
+        while (!isOver) await rangeQuery(nodes[0]!.url, hardQuery).catch(() => sleep(queryRetryMs))
       })
       await wait()
       isOver = true

@@ -11,7 +11,7 @@ export class Pager {
   readonly pages: Page[] = []
   /** While a scenario sets this, every call gets the status 500. */
   isFailing = false
-  /** The number of such calls. */
+  /** The number of calls that got the status 500. */
   refused = 0
   readonly #server: Server
 
@@ -53,11 +53,12 @@ export class Pager {
     return this.pages.findLast((page) => page.host === host)?.status ?? null
   }
 
-  /** Notifications that repeat the previous one. */
+  /** Notifications that repeat the previous one for their host. */
   doubles(): Page[] {
-    return this.pages.filter(
-      (page, i) => this.pages.slice(0, i).findLast(({ host }) => host === page.host)?.status === page.status,
-    )
+    return this.pages.filter((page, i) => {
+      const previous = this.pages.slice(0, i).findLast(({ host }) => host === page.host)
+      return previous?.status === page.status
+    })
   }
 
   async close(): Promise<void> {

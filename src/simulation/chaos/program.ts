@@ -7,6 +7,8 @@ import type { Network } from './network.ts'
 import type { Timeline } from './timeline.ts'
 
 const readyMsMax = 60_000
+const probeMsMax = 2_000
+const probeEveryMs = 100
 
 export type ProgramOptions = Readonly<{
   name: string
@@ -55,16 +57,20 @@ export class Program {
     const child = new Child(name, program!, args, log, environment)
     this.#children.push(child)
     // The network's proxies need the process ID to tell which program a connection comes from
-    if (child.pid !== undefined) this.#network.runs(name, child.pid)
-    for (const endMs = performance.now() + readyMsMax; ;) {
-      if (!child.running) throw new Error(`${name} ${await child.ended}; it said in ${log}:\n${lastLines(child)}`)
-      const response = await fetch(`${this.url}${readyPath}`, { signal: AbortSignal.timeout(2_000) }).catch(() => null)
+    if (child.pid !== undefined) this.#network.registerProcess(name, child.pid)
+
+    const endMs = performance.now() + readyMsMax
+    for (;;) {
+      if (!child.running) throw new Error(`${name} ${await child.ended}; it said in ${log}:\n${child.lastLines()}`)
+      const signal = AbortSignal.timeout(probeMsMax)
+      const response = await fetch(`${this.url}${readyPath}`, { signal }).catch(() => null)
       await response?.arrayBuffer().catch(() => {})
       if (response?.ok === true) break
       if (performance.now() > endMs)
-        throw new Error(`${name} is not ready after ${readyMsMax / 1000} s; it said in ${log}:\n${lastLines(child)}`)
-      await sleep(100)
+        throw new Error(`${name} is not ready after ${readyMsMax / 1000} s; it said in ${log}:\n${child.lastLines()}`)
+      await sleep(probeEveryMs)
     }
+
     this.#endEvent()
     this.#endEvent = () => {}
   }
@@ -102,9 +108,7 @@ export class Program {
   }
 
   /** Kills the program without waiting. */
-  endNow(): void {
+  killNow(): void {
     this.#children.at(-1)?.kill()
   }
 }
-
-const lastLines = (child: Child): string => child.output().trim().split('\n').slice(-5).join('\n')

@@ -4,10 +4,19 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { messageOf } from '../../core/base/errors.ts'
 import { largest } from '../../core/base/extremes.ts'
-import { askEveryMs, catchUp, isSettled, until } from './catch-up.ts'
+import { pollEveryMs, catchUp, isSettled, until } from './catch-up.ts'
 import { Asker } from './asker.ts'
-import { Client, seriesOfClient } from './client.ts'
-import { checkPages, checkSamples, checkSlots, judge, usualLimits, type Figures, type Limits } from './findings.ts'
+import { createClients, seriesPerClient, type Client } from './client.ts'
+import {
+  checkPages,
+  checkSamples,
+  checkSlots,
+  defaultLimits,
+  judge,
+  rangeSince,
+  type Figures,
+  type Limits,
+} from './findings.ts'
 import { hostNames } from './hosts.ts'
 import { Installation, type Needs } from './installation.ts'
 import { values } from './node-api.ts'
@@ -51,13 +60,12 @@ export type Stage = Readonly<{
 
 const warmUpMsMax = 180_000
 /** Time until an Alertmanager knows of the other one's notifications. */
-const passedOnMs = 1_000
+const gossipDelayMs = 1_000
 /** A host that works again before this time may not have caused a notification. */
 const notifiedMsMax = 15_000
 /** The host that goes down before the faults, and stays down. Its notification must not be repeated. */
-const downBefore = 'h0'
-/** The host that is down during the faults. */
-const downMeanwhile = 'h1'
+const alwaysDownHost = 'h0'
+const downDuringFaultsHost = 'h1'
 
 export async function runScenario(
   scenario: Scenario,
@@ -65,26 +73,26 @@ export async function runScenario(
 ): Promise<Result> {
   const { name, about, needs, limits, run } = scenario
   const timeline = new Timeline(options.onLine)
-  const broken: string[] = []
-  const report = (problem: string): void => void broken.push(problem)
+  const violations: string[] = []
+  const report = (problem: string): void => void violations.push(problem)
   let figures: Figures | null = null
   let installation: Installation | null = null
   let clients: Client[] = []
   let asker: Asker | null = null
+
   try {
-    const started = timeline.begin('all', 'start')
+    const endStartEvent = timeline.begin('all', 'start')
     installation = await Installation.open(needs, timeline)
     const { nodes, hosts, pager } = installation
-    // Each client prefers another node
-    clients = ['0', '1'].map(
-      (client, i) => new Client(client, () => [...nodes.slice(i), ...nodes.slice(0, i)].map(({ url }) => url)),
-    )
+    clients = createClients(nodes)
     for (const client of clients) client.start()
-    hosts.down.add(downBefore)
+    hosts.down.add(alwaysDownHost)
     await warmUp(installation, clients)
-    if (needs.alertmanagers > 1 || needs.embedsAlertmanagers === true) await sleep(passedOnMs)
-    started()
-    const sinceMs = Date.now()
+    if (needs.alertmanagers > 1 || needs.embedsAlertmanagers === true) await sleep(gossipDelayMs)
+    endStartEvent()
+
+    // Cause the faults
+    const faultsStartMs = Date.now()
     asker = new Asker(nodes, clients, timeline)
     const stage: Stage = {
       installation,
@@ -92,50 +100,56 @@ export async function runScenario(
       report,
       wait: () => sleep((options.seconds ?? scenario.seconds) * 1000),
     }
-    hosts.down.add(downMeanwhile)
+    hosts.down.add(downDuringFaultsHost)
     await run(stage)
-    hosts.down.delete(downMeanwhile)
-    const downMs = Date.now() - sinceMs
-    const catchingUp = timeline.begin('all', 'catch up')
+    hosts.down.delete(downDuringFaultsHost)
+    const faultsDurationMs = Date.now() - faultsStartMs
+
+    // Let the hive recover
+    const endCatchUpEvent = timeline.begin('all', 'catch up')
     const catchUpSeconds = await catchUp(nodes, clients)
-    catchingUp()
+    endCatchUpEvent()
     await asker.stop()
     await Promise.all(clients.map((client) => client.stop()))
-    const expected = new Map<string, 'firing' | 'resolved'>()
-    if (installation.notifies) expected.set(downBefore, 'firing')
-    if (installation.notifies && downMs > notifiedMsMax) expected.set(downMeanwhile, 'resolved')
-    const range = `${Math.ceil((Date.now() - timeline.startMs) / 1000) + 5}s`
-    const checked = []
-    for (const node of nodes) if (node.isRunning) checked.push(await checkSamples(node, clients, range, report))
+
+    // Check the guarantees
+    const expectedPages = new Map<string, 'firing' | 'resolved'>()
+    if (installation.notifies) expectedPages.set(alwaysDownHost, 'firing')
+    if (installation.notifies && faultsDurationMs > notifiedMsMax) expectedPages.set(downDuringFaultsHost, 'resolved')
+    const range = rangeSince(timeline.startMs)
+    const sampleChecks = []
+    for (const node of nodes) if (node.isRunning) sampleChecks.push(await checkSamples(node, clients, range, report))
     // Counts the scrapes and rule evaluations that were missed
-    const slots = await checkSlots(nodes[0]!.url, range, sinceMs, timeline)
+    const slots = await checkSlots(nodes[0]!.url, range, faultsStartMs, timeline)
     // Pages are counted right after this wait, because a late page may still be followed by one that corrects it
-    for (
-      let waitedMs = 0;
-      waitedMs < warmUpMsMax && checkPages(pager, expected).missedPages > 0;
-      waitedMs += askEveryMs
-    )
-      await sleep(askEveryMs)
+    for (let waitedMs = 0; waitedMs < warmUpMsMax; waitedMs += pollEveryMs) {
+      if (checkPages(pager, expectedPages).missedPages === 0) break
+      await sleep(pollEveryMs)
+    }
+
     figures = {
-      acknowledged: clients.reduce((sum, { acknowledged }) => sum + acknowledged.length, 0) * seriesOfClient,
-      lost: largest(checked.map(({ lost }) => lost)),
-      wrong: largest(checked.map(({ wrong }) => wrong)),
-      silent: asker.silent,
+      acknowledged: clients.reduce((sum, { acknowledged }) => sum + acknowledged.length, 0) * seriesPerClient,
+      lost: largest(sampleChecks.map(({ lost }) => lost)),
+      wrong: largest(sampleChecks.map(({ wrong }) => wrong)),
+      silent: asker.silentlyIncomplete,
       partial: asker.partial,
       slowestWriteSeconds: largest(clients.map(({ slowestMs }) => slowestMs)) / 1000,
       ...slots,
-      ...checkPages(pager, expected),
+      ...checkPages(pager, expectedPages),
       catchUpSeconds,
     }
-    for (const problem of judge(figures, { ...usualLimits, ...limits }).toReversed()) broken.unshift(problem)
+    // Exceeded limits come first in the report, before the details that were collected above
+    const exceededLimits = judge(figures, { ...defaultLimits, ...limits })
+    for (const problem of exceededLimits.toReversed()) violations.unshift(problem)
     for (const { refusals, name: client } of clients)
       for (const refusal of refusals) report(`client ${client} was refused: ${refusal}`)
   } catch (thrown) {
     report(`the scenario could not go on: ${messageOf(thrown)}`)
   }
+
   for (const client of clients) void client.stop()
   await asker?.stop()
-  const isKept = installation !== null && options.keep && broken.length > 0
+  const isKept = installation !== null && options.keep && violations.length > 0
   await installation?.close(isKept)
   return {
     name,
@@ -144,7 +158,7 @@ export async function runScenario(
     endMs: Date.now(),
     events: timeline.events,
     figures,
-    broken,
+    broken: violations,
     kept: isKept ? installation!.directory : '',
   }
 }
@@ -153,12 +167,13 @@ export async function runScenario(
 async function warmUp({ nodes, pager, notifies }: Installation, clients: readonly Client[]): Promise<void> {
   await until('the hive works', warmUpMsMax, async () => {
     if (!(await isSettled(nodes))) return false
-    if (
-      (await values(nodes[0]!.url, 'count(up)'))[0] !== 8 ||
-      clients.some(({ acknowledged }) => acknowledged.length === 0)
-    )
-      return false
+    const [scrapedHosts] = await values(nodes[0]!.url, 'count(up)')
+    if (scrapedHosts !== hostNames.length) return false
+    if (clients.some(({ acknowledged }) => acknowledged.length === 0)) return false
+    if (!notifies) return true
+
     // On a busy machine the first scrapes may time out, and the pages for that must be resolved before the faults begin
-    return !notifies || hostNames.every((host) => (pager.last(host) === 'firing') === (host === downBefore))
+    const firingHosts = hostNames.filter((host) => pager.last(host) === 'firing')
+    return firingHosts.length === 1 && firingHosts.includes(alwaysDownHost)
   })
 }

@@ -4,7 +4,7 @@ import { renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
 const readEveryMs = 100
-const programOf = (file: string): string => `const { readFileSync } = require('node:fs')
+const preloadScript = (file: string): string => `const { readFileSync } = require('node:fs')
 const now = Date.now
 let byMs = 0
 let readMs = 0
@@ -18,22 +18,22 @@ Date.now = () => {
 }
 `
 
-export class SetClock {
+export class AdjustableClock {
   /** Environment variables for the program whose clock this is. */
   readonly environment: Readonly<Record<string, string>>
   readonly #file: string
 
   constructor(directory: string) {
     this.#file = join(directory, 'clock-is-off-by')
-    const program = join(directory, 'set-clock.cjs')
-    writeFileSync(program, programOf(this.#file))
-    this.environment = { NODE_OPTIONS: `--require=${program}` }
+    const scriptPath = join(directory, 'set-clock.cjs')
+    writeFileSync(scriptPath, preloadScript(this.#file))
+    this.environment = { NODE_OPTIONS: `--require=${scriptPath}` }
     this.set(0)
   }
 
   /** Sets the offset from the real time; 0 makes the clock right again. */
-  set(byMs: number): void {
-    writeFileSync(`${this.#file}.tmp`, String(byMs))
+  set(offsetMs: number): void {
+    writeFileSync(`${this.#file}.tmp`, String(offsetMs))
     renameSync(`${this.#file}.tmp`, this.#file)
   }
 }

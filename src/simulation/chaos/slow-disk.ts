@@ -6,34 +6,28 @@ import { Child } from './children.ts'
 import { onPath } from './on-path.ts'
 import type { Program } from './program.ts'
 
-const scopeFile = '/proc/sys/kernel/yama/ptrace_scope'
-const calls = 'fsync,fdatasync'
+const ptraceScopeFile = '/proc/sys/kernel/yama/ptrace_scope'
+const syncCalls = 'fsync,fdatasync'
 
 /** Why syncs cannot be delayed on this machine; '' if they can. */
 export function whyNoSlowDisk(): string {
   if (onPath('strace') === null) return 'there is no strace on the PATH'
   const isRestricted =
-    process.getuid?.() !== 0 && existsSync(scopeFile) && readFileSync(scopeFile, 'utf8').trim() !== '0'
+    process.getuid?.() !== 0 && existsSync(ptraceScopeFile) && readFileSync(ptraceScopeFile, 'utf8').trim() !== '0'
   return isRestricted ? 'only root may attach strace to a process' : ''
 }
 
-/** Returns a function that ends the delay. It throws if strace has failed. */
+/** Starts the delay, and returns a function that ends it. That function throws if strace has failed. */
 export function slowDisk(
   { name, pid }: Pick<Program, 'name' | 'pid'>,
   delayMs: number,
   directory: string,
 ): () => Promise<void> {
-  const args = [
-    '-f',
-    '-p',
-    `${pid}`,
-    '-o',
-    '/dev/null',
-    '-e',
-    `trace=${calls}`,
-    '-e',
-    `inject=${calls}:delay_enter=${delayMs * 1000}`,
-  ]
+  const attachToAllThreads = ['-f', '-p', `${pid}`]
+  const discardOutput = ['-o', '/dev/null']
+  const delayMicroseconds = delayMs * 1000
+  const delaySyncs = ['-e', `trace=${syncCalls}`, '-e', `inject=${syncCalls}:delay_enter=${delayMicroseconds}`]
+  const args = [...attachToAllThreads, ...discardOutput, ...delaySyncs]
   const strace = new Child('strace', onPath('strace')!, args, join(directory, `strace-${name}.log`))
   return async () => {
     if (!strace.running) throw new Error(`cannot delay the syncs of ${name}: ${strace.output()}`)

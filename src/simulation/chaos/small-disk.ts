@@ -5,8 +5,12 @@ import { closeSync, openSync, rmSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
 
 const sizeMegabytes = 64
+const largestWriteBytes = 1 << 20
 
-/** The command that starts a node with such a disk as its data directory. */
+/**
+ * The wrapper to put before a node's command line, so that its data directory is such a disk. In the shell script, `$0`
+ * is the data directory, and `$@` is the node's command line.
+ */
 export const onSmallDisk = (dataDirectory: string): readonly string[] => [
   'unshare',
   '-rm',
@@ -16,8 +20,8 @@ export const onSmallDisk = (dataDirectory: string): readonly string[] => [
   dataDirectory,
 ]
 
-/** The reason why this machine cannot do it; '' if it can. */
-export function smallDiskMissing(): string {
+/** The reason why this machine cannot make a small disk; '' if it can. */
+export function whyNoSmallDisk(): string {
   try {
     execFileSync('unshare', ['-rm', 'sh', '-c', 'mount -t tmpfs -o size=1m none "$0"', '/mnt'], { stdio: 'ignore' })
     return ''
@@ -30,7 +34,8 @@ export function smallDiskMissing(): string {
 export function fillDisk(pid: number, dataDirectory: string): () => void {
   const path = join(`/proc/${pid}/root`, dataDirectory, 'filling')
   const file = openSync(path, 'w')
-  for (let size = 1 << 20; size >= 1; size >>= 1) {
+  // Writes until the disk is full, and then again with half the size, until not even one byte fits
+  for (let size = largestWriteBytes; size >= 1; size >>= 1) {
     try {
       for (;;) writeSync(file, new Uint8Array(size))
     } catch (thrown) {

@@ -21,11 +21,11 @@ export class Timeline {
   begin(lane: string, text: string): () => void {
     const event: TimelineEvent = { lane, text, atMs: Date.now(), untilMs: null }
     this.events.push(event)
-    this.#onLine(`${this.#seconds()}  ${lane} ${text}`)
+    this.#onLine(`${this.#elapsedText()}  ${lane} ${text}`)
     return () => {
       if (event.untilMs !== null) return
       event.untilMs = Date.now()
-      this.#onLine(`${this.#seconds()}  ${lane} ${text}: over`)
+      this.#onLine(`${this.#elapsedText()}  ${lane} ${text}: over`)
     }
   }
 
@@ -37,10 +37,10 @@ export class Timeline {
   /** Like `note`, and also prints the event at once. */
   emit(lane: string, text: string): void {
     this.note(lane, text)
-    this.#onLine(`${this.#seconds()}  ${lane} ${text}`)
+    this.#onLine(`${this.#elapsedText()}  ${lane} ${text}`)
   }
 
-  #seconds(): string {
+  #elapsedText(): string {
     return `${((Date.now() - this.startMs) / 1000).toFixed(1).padStart(6)} s`
   }
 }

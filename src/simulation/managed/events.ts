@@ -26,6 +26,18 @@ type HiveEvent = Readonly<{ membersMin: number; run: (scene: Scene) => Promise<v
 export const downMsMax = 20_000
 const commandAttemptsMax = 20
 const commandRetryMs = 5_000
+const commandResponseMsMax = 120_000
+const pollEveryMs = 250
+/** How long to wait for a move of NATS to begin, and how far into the move a crash may happen. */
+const moveStartMsMax = 45_000
+const intoMoveMsMax = 8_000
+/** How long the operator waits before looking whether `drain --dead` must be repeated. */
+const recheckDrainMs = 30_000
+const isolationMsMax = 40_000
+/** A node is frozen for between this time and twice as long. */
+const frozenMsMin = 20_000
+/** How long a thawed node and its clone may both run. */
+const duplicateMsMax = 120_000
 
 export const events = {
   join: { membersMin: 1, run: join },
@@ -45,7 +57,7 @@ export const pick = <T>(rng: Rng, items: readonly T[]): T => items[rng.below(ite
 /** Resolves to false if the condition is not met in time. */
 export async function waitFor(clock: Clock, limitMs: number, condition: () => boolean): Promise<boolean> {
   const endMs = clock.monotonicMs() + limitMs
-  while (!condition() && clock.monotonicMs() < endMs) await clock.sleep(250)
+  while (!condition() && clock.monotonicMs() < endMs) await clock.sleep(pollEveryMs)
   return condition()
 }
 
@@ -61,14 +73,14 @@ export async function interrupt(scene: Scene): Promise<void> {
 /** Waits for a random moment of the next move of NATS. */
 async function untilMoving({ hive, rng }: Scene): Promise<void> {
   const { world } = hive
-  const before = hive.generationsOf(hive.members[0]!).current.id
+  const previousId = hive.generationsOf(hive.members[0]!).current.id
   const isMoving = (node: HiveNode): boolean => {
     const { isRetiring, current } = hive.generationsOf(node)
-    return isRetiring || current.id !== before
+    return isRetiring || current.id !== previousId
   }
 
-  await waitFor(world.clock, 45_000, () => world.nodes.some(isMoving))
-  await world.clock.sleep(rng.below(8_000))
+  await waitFor(world.clock, moveStartMsMax, () => world.nodes.some(isMoving))
+  await world.clock.sleep(rng.below(intoMoveMsMax))
 }
 
 async function crash({ hive: { world }, rng }: Scene, nodes: readonly HiveNode[]): Promise<void> {
@@ -88,15 +100,18 @@ async function join({ hive, rng }: Scene): Promise<void> {
 }
 
 async function drain(scene: Scene, node = pick(scene.rng, scene.hive.members)): Promise<void> {
-  await command(scene, `drain ${node.name}`, [], ({ membership }) => membership.drain(node.membership.number))
+  await runOnAnyMember(scene, {
+    text: `drain ${node.name}`,
+    run: ({ membership }) => membership.drain(node.membership.number),
+  })
 }
 
 /** One or two machines die. Sometimes the operator only acts after a page, which must therefore work without NATS. */
 async function loseMachines(scene: Scene): Promise<void> {
   const { hive, rng } = scene
   const dead = [pick(rng, hive.members)]
-  const others = hive.members.filter((node) => node !== dead[0])
-  if (others.length > 1 && rng.chance(0.6)) dead.push(pick(rng, others))
+  const survivors = hive.members.filter((node) => node !== dead[0])
+  if (survivors.length > 1 && rng.chance(0.6)) dead.push(pick(rng, survivors))
 
   for (const node of dead) destroy(scene, node)
   if (rng.chance(0.5)) await scene.paged
@@ -118,7 +133,7 @@ async function loseMachineDuringMove(scene: Scene): Promise<void> {
 
   // The old NATS servers may have stored the drain just before they stopped. The new servers then still wait for the
   // dead machine, and the status tells the operator to run the command again
-  await hive.world.clock.sleep(30_000)
+  await hive.world.clock.sleep(recheckDrainMs)
   // `isApart` means that NATS does not work for the node
   const waitsForDead = (node: HiveNode): boolean =>
     node.membership.isApart && runsNats(hive.generationsOf(node).current, dead.membership.number)
@@ -134,7 +149,7 @@ async function giveUpLiveNode(scene: Scene): Promise<void> {
   await drainDead(scene, [node])
   // Neither side can now know that it lacks the other's samples, so the readers' checks do not require them
   scene.workload.isSplit = true
-  await hive.world.clock.sleep(rng.below(40_000))
+  await hive.world.clock.sleep(rng.below(isolationMsMax))
 
   hive.world.addToLog(`---- ${node.name} is reconnected`)
   hive.setIsolated(node.name, false)
@@ -154,18 +169,17 @@ async function cloneFrozenNode({ hive, rng }: Scene): Promise<void> {
 
   world.addToLog(`---- ${name} freezes, and its clone starts`)
   const thaw = world.cloneNode(name)
-  await world.clock.sleep(20_000 + rng.below(20_000))
+  await world.clock.sleep(frozenMsMin + rng.below(frozenMsMin))
 
   world.addToLog(`---- ${name} thaws`)
   thaw()
-  const hasOneEnded = await waitFor(world.clock, 120_000, () => world.names.length === machines)
+  const hasOneEnded = await waitFor(world.clock, duplicateMsMax, () => world.names.length === machines)
   if (!hasOneEnded) throw new Error(`${name} and its clone both keep running`)
 }
 
 /**
  * Takes a machine away for good. Samples that were still spooled, waiting on its disk for NATS, are lost with it, and
- * no longer count as acknowledged. `readableMs` is Infinity if no replica is known to have applied a sample, and
- * `ackedMs` if it is not acknowledged.
+ * no longer count as acknowledged.
  */
 function destroy({ hive, workload }: Scene, { name }: HiveNode): void {
   const { world } = hive
@@ -175,25 +189,28 @@ function destroy({ hive, workload }: Scene, { name }: HiveNode): void {
   if (!mayHaveSpooled) return
 
   hive.hasLostSpool = true
-  for (const sample of [...workload.written.values()].flat())
-    if (sample.ackedBy === name && sample.readableMs === Infinity) sample.ackedMs = Infinity
+  const never = Infinity
+  for (const sample of [...workload.written.values()].flat()) {
+    const mayBeOnlySpooled = sample.ackedBy === name && sample.readableMs === never
+    if (mayBeOnlySpooled) sample.ackedMs = never
+  }
 }
 
 function drainDead(scene: Scene, dead: readonly HiveNode[]): Promise<void> {
   const names = dead.map(({ name }) => name)
   const numbers = dead.map(({ membership }) => membership.number)
-  return command(scene, `drain --dead ${names.join(' ')}`, names, (node) =>
-    scene.hive.generationsOf(node).drainDead(numbers),
-  )
+  return runOnAnyMember(scene, {
+    text: `drain --dead ${names.join(' ')}`,
+    unreachable: names,
+    run: (node) => scene.hive.generationsOf(node).drainDead(numbers),
+  })
 }
 
+/** An operator's command. `text` is for the log, and `unreachable` names the members that cannot run the command. */
+type Command = Readonly<{ text: string; unreachable?: readonly string[]; run: (node: HiveNode) => Promise<void> }>
+
 /** Runs a command on any reachable member, and repeats it if it is refused or that member crashes. */
-async function command(
-  { hive, rng }: Scene,
-  text: string,
-  unreachable: readonly string[],
-  run: (node: HiveNode) => Promise<void>,
-): Promise<void> {
+async function runOnAnyMember({ hive, rng }: Scene, { text, unreachable = [], run }: Command): Promise<void> {
   const { world } = hive
   const succeedsOn = async (node: HiveNode): Promise<boolean> => {
     let outcome: string | null = null
@@ -201,7 +218,8 @@ async function command(
       () => (outcome = 'done'),
       (thrown: unknown) => (outcome = messageOf(thrown)),
     )
-    await waitFor(world.clock, 120_000, () => outcome !== null || world.node(node.name) !== node)
+    const hasCrashed = (): boolean => world.node(node.name) !== node
+    await waitFor(world.clock, commandResponseMsMax, () => outcome !== null || hasCrashed())
     world.addToLog(`---- ${text}, on ${node.name}: ${outcome ?? 'no response'}`)
     return outcome === 'done'
   }

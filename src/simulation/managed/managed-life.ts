@@ -32,8 +32,14 @@ export type ManagedPlan = Partial<ManagedOptions> &
     isInterrupted?: boolean
   }>
 
-const drawnEvents = 3
+const defaultEventCount = 3
 const settleMsMax = 240_000
+const settlePollMs = 1_000
+const initialNodesMax = 4
+const joinGapMsMax = 8_000
+/** The number of shards is drawn from this list, so that a single shard is twice as likely as two. */
+const shardCounts = [1, 1, 2]
+const noTimeLimit = Infinity
 /**
  * How long the hive must look healthy to count as recovered. It is longer than nodes need to notice a failure, so that
  * the quiet just after a failure is not mistaken for recovery.
@@ -47,22 +53,24 @@ const pageMsMax = 60_000
 /** Runs a plan. The same plan gives the same run. Never rejects: a run that cannot continue counts as a violation. */
 export async function liveManagedHive(plan: ManagedPlan): Promise<HiveLife> {
   const rng = seededRng(plan.seed)
-  const hive = new ManagedWorld(rng.fork(), { shards: pick(rng, [1, 1, 2]), ...plan })
+  const hive = new ManagedWorld(rng.fork(), { shards: pick(rng, shardCounts), ...plan })
   const { world } = hive
   const outages: Outage[] = []
   const workload = new Workload(world, rng.fork(), outages)
-  const { broken } = workload
+  const { broken: violations } = workload
 
-  const live = async (): Promise<void> => {
-    await grow(hive, plan.nodes ?? 1 + rng.below(4), rng)
+  const runEvents = async (): Promise<void> => {
+    await grow(hive, plan.nodes ?? 1 + rng.below(initialNodesMax), rng)
 
-    for (const [i, host] of hosts.slice(0, plan.events?.length ?? drawnEvents).entries()) {
+    const eventCount = plan.events?.length ?? defaultEventCount
+    for (const [i, host] of hosts.slice(0, eventCount).entries()) {
       const name = plan.events?.[i] ?? drawEvent(hive, rng)
       const isInterrupted = plan.isInterrupted ?? rng.chance(0.6)
       world.addToLog(`---- ${name}, and ${host} goes down`)
 
       outages.push({ host, fromMs: world.clock.monotonicMs(), toMs: Infinity })
-      const crashes = Number(isInterrupted) + Number(name === 'power cut')
+      let crashes = isInterrupted ? 1 : 0
+      if (name === 'power cut') crashes++
       const paged = expectPage(world.clock, workload, host, pageMsMax + crashes * downMsMax)
 
       const scene = { hive, workload, rng, paged }
@@ -80,16 +88,20 @@ export async function liveManagedHive(plan: ManagedPlan): Promise<HiveLife> {
   }
 
   try {
-    await world.run(live(), Infinity)
+    await world.run(runEvents(), noTimeLimit)
     // Only the checks of stored samples apply: the others need to know all faults in advance
-    appendAll(broken, await judge(world, workload, { ...planOf(plan.seed), work: 'writes', faults: [], outages: [] }))
+    appendAll(
+      violations,
+      await judge(world, workload, { ...planOf(plan.seed), work: 'writes', faults: [], outages: [] }),
+    )
   } catch (thrown) {
-    broken.push({ promise: messageOf(thrown), atMs: world.clock.monotonicMs() })
+    // A violation's `promise` describes the guarantee that was broken
+    violations.push({ promise: messageOf(thrown), atMs: world.clock.monotonicMs() })
   }
 
   world.end()
-  const written = [...workload.written.values()].flat().filter(({ ackedMs }) => ackedMs < Infinity).length
-  return { broken, events: world.log, written, reads: workload.reads, bulkReads: 0 }
+  const acknowledged = [...workload.written.values()].flat().filter(({ ackedMs }) => ackedMs < Infinity)
+  return { broken: violations, events: world.log, written: acknowledged.length, reads: workload.reads, bulkReads: 0 }
 }
 
 /** Founds the hive. The other nodes join without waiting for each other. */
@@ -99,7 +111,7 @@ async function grow(hive: ManagedWorld, nodes: number, rng: Rng): Promise<void> 
 
   for (let count = 1; count < nodes; count++) {
     hive.addNode(pick(rng, hive.members))
-    await hive.world.clock.sleep(rng.below(8_000))
+    await hive.world.clock.sleep(rng.below(joinGapMsMax))
   }
   await settle(hive)
 }
@@ -112,7 +124,7 @@ async function restartInTurn(hive: ManagedWorld): Promise<void> {
 }
 
 function drawEvent({ members }: ManagedWorld, rng: Rng): EventName {
-  // Most events shrink the hive
+  // Most events shrink the hive, so a small hive gets an extra chance to grow
   if (members.length < 3 && rng.chance(0.5)) return 'join'
 
   const possible = (Object.keys(events) as EventName[]).filter((name) => members.length >= events[name].membersMin)
@@ -135,8 +147,8 @@ async function settle(hive: ManagedWorld): Promise<void> {
   const startMs = clock.monotonicMs()
 
   for (let steadySinceMs = startMs; clock.monotonicMs() - steadySinceMs < steadyMs;) {
-    await clock.sleep(1_000)
-    const [problem] = unsettled(hive)
+    await clock.sleep(settlePollMs)
+    const [problem] = reasonsUnsettled(hive)
     if (problem === undefined) continue
 
     steadySinceMs = clock.monotonicMs()
@@ -149,7 +161,7 @@ async function settle(hive: ManagedWorld): Promise<void> {
 }
 
 /** The reasons why the hive has not recovered yet. */
-function* unsettled(hive: ManagedWorld): Iterable<string> {
+function* reasonsUnsettled(hive: ManagedWorld): Iterable<string> {
   const { world, members, servers } = hive
   for (const name of world.names) if (!world.nodes.some((node) => node.name === name)) yield `${name} does not serve`
 

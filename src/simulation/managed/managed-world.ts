@@ -29,6 +29,8 @@ export type ManagedOptions = Pick<HiveWorldOptions, 'shards' | 'mistake'> &
     tamper?: (deps: GenerationsDependencies) => GenerationsDependencies
   }>
 
+const twoHoursMs = 7_200_000
+
 const peerAddress = (host: string): Address => ({ host, port: defaultPeerPort })
 
 export class ManagedWorld {
@@ -38,9 +40,9 @@ export class ManagedWorld {
   hasLostSpool = false
   readonly #options: ManagedOptions
   readonly #rng: Rng
-  /** By machine: the protocol of its latest process. */
+  /** By machine: the `Generations` of its latest process. */
   readonly #generations = new Map<string, Generations>()
-  /** By machine: --cluster.join. */
+  /** By machine: its seeds, as given by --cluster.join. */
   readonly #seeds = new Map<string, readonly Address[]>()
 
   constructor(rng: Rng, options: ManagedOptions) {
@@ -49,7 +51,7 @@ export class ManagedWorld {
     this.world = new HiveWorld(rng.fork(), {
       ...options,
       replicas: 3,
-      chunkRangeMs: 7_200_000,
+      chunkRangeMs: twoHoursMs,
       isEmbedded: true,
       openLinks: (name, machine, ports) => this.#openLinks(name, machine, ports),
     })
@@ -68,6 +70,7 @@ export class ManagedWorld {
 
   /** Starts a node on a new machine, and returns its name. Without a seed, it founds the hive. */
   addNode(seed: HiveNode | null): string {
+    // Machines are named a, b, c and so on
     const name = String.fromCharCode('a'.charCodeAt(0) + this.#seeds.size)
     this.#seeds.set(name, seed === null ? [] : [peerAddress(seed.name)])
     this.world.startNode(name)
@@ -80,14 +83,14 @@ export class ManagedWorld {
     if (isCut) this.servers.isolated.add(name)
     else this.servers.isolated.delete(name)
 
-    const cut = (client: string, server: string): void => {
+    const setPartitioned = (client: string, server: string): void => {
       const port = printAddress(peerAddress(server))
       network.setPartitioned(client, port, isCut)
       network.setPartitioned(port, client, isCut)
     }
-    for (const other of names.filter((one) => one !== name)) {
-      cut(name, other)
-      cut(other, name)
+    for (const other of names.filter((candidate) => candidate !== name)) {
+      setPartitioned(name, other)
+      setPartitioned(other, name)
     }
   }
 
@@ -140,7 +143,7 @@ export class ManagedWorld {
     generations.onChange(() => {
       const { id, number, servers } = generations.current
       if (id !== loggedId)
-        this.world.addToLog(`${name} adopts generation ${number}: ${servers.map((one) => one.name).join(', ')}`)
+        this.world.addToLog(`${name} adopts generation ${number}: ${servers.map((server) => server.name).join(', ')}`)
       loggedId = id
     })
   }

@@ -24,33 +24,34 @@ export type BlockPart = Readonly<{ block: HistoryBlock }> & TimeRange
 export function coverRange(blocks: readonly HistoryBlock[], range: TimeRange, resolutionMaxMs: number): BlockPart[] {
   const parts = blocks
     .flatMap((block): BlockPart[] => {
-      const within = overlap(range, { startMs: block.minTime, endMs: block.maxTime - 1 })
-      return within === null ? [] : [{ block, ...within }]
+      const common = overlap(range, { startMs: block.minTime, endMs: block.maxTime - 1 })
+      return common === null ? [] : [{ block, ...common }]
     })
     .sort((a, b) => a.startMs - b.startMs)
   const byResolution = Map.groupBy(parts, ({ block }) => block.resolutionMs)
+
   // The order of preference: resolutions that are fine enough, coarsest first, and then the others, finest first
   const rank = (resolutionMs: number): number => (resolutionMs <= resolutionMaxMs ? -resolutionMs : resolutionMs)
-  const found: BlockPart[] = []
+  const byPreference = [...byResolution].sort(([a], [b]) => rank(a) - rank(b))
+
+  const chosen: BlockPart[] = []
   // All parts of the resolutions that came earlier in that order
   const preferred: BlockPart[] = []
-  for (const [, candidates] of [...byResolution].sort(([a], [b]) => rank(a) - rank(b))) {
+  for (const [, candidates] of byPreference) {
     for (const part of candidates) {
       // The times of this part whose samples a preferred block already provides
-      const taken = preferred
+      const covered = preferred
         .filter(
-          ({ block, startMs, endMs }) => startMs <= part.endMs && endMs >= part.startMs && standsFor(block, part.block),
+          ({ block, startMs, endMs }) =>
+            startMs <= part.endMs && endMs >= part.startMs && hasSamplesOf(block, part.block),
         )
         .map((other) => overlap(other, part)!)
-      for (const left of without(
-        part,
-        taken.sort((a, b) => a.startMs - b.startMs),
-      ))
-        found.push({ block: part.block, ...left })
+        .sort((a, b) => a.startMs - b.startMs)
+      for (const uncovered of without(part, covered)) chosen.push({ block: part.block, ...uncovered })
     }
     appendAll(preferred, candidates)
   }
-  return found.sort((a, b) => a.startMs - b.startMs)
+  return chosen.sort((a, b) => a.startMs - b.startMs)
 }
 
 /**
@@ -58,7 +59,7 @@ export function coverRange(blocks: readonly HistoryBlock[], range: TimeRange, re
  * from which `other` was made. A coarser block with fewer sources does not count, because late samples may have been
  * merged into the finer one since.
  */
-function standsFor(block: HistoryBlock, other: HistoryBlock): boolean {
+function hasSamplesOf(block: HistoryBlock, other: HistoryBlock): boolean {
   return (
     hasAll(block.sources, other.sources) ||
     (block.resolutionMs < other.resolutionMs && hasAll(other.sources, block.sources))
@@ -72,14 +73,14 @@ export function overlap(a: TimeRange, b: TimeRange): TimeRange | null {
   return startMs <= endMs ? { startMs, endMs } : null
 }
 
-/** The parts of a range outside of the `taken` ranges. @param taken within the range, sorted by start. */
-export function without(range: TimeRange, taken: readonly TimeRange[]): TimeRange[] {
-  const left: TimeRange[] = []
-  let from = range.startMs
-  for (const { startMs, endMs } of taken) {
-    if (startMs > from) left.push({ startMs: from, endMs: startMs - 1 })
-    from = Math.max(from, endMs + 1)
+/** The parts of a range outside of the `excluded` ranges. @param excluded within the range, sorted by start. */
+export function without(range: TimeRange, excluded: readonly TimeRange[]): TimeRange[] {
+  const remainder: TimeRange[] = []
+  let nextMs = range.startMs
+  for (const { startMs, endMs } of excluded) {
+    if (startMs > nextMs) remainder.push({ startMs: nextMs, endMs: startMs - 1 })
+    nextMs = Math.max(nextMs, endMs + 1)
   }
-  if (from <= range.endMs && from < Infinity) left.push({ startMs: from, endMs: range.endMs })
-  return left
+  if (nextMs <= range.endMs && nextMs < Infinity) remainder.push({ startMs: nextMs, endMs: range.endMs })
+  return remainder
 }

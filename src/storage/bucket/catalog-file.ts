@@ -1,9 +1,9 @@
 // Two local files about a bucket. One lists the servers that have blocks there (`KnownServers`). The other, the
 // catalog, keeps the blocks' meta.json over restarts: a bucket may have ten thousand, and each costs a request.
-// The file is only a cache of the bucket's own descriptions, so an unreadable one is ignored.
+// The catalog is only a cache of the bucket's own descriptions, so an unreadable one is ignored.
 //
-//   {"version":2}                     and a line for each block: its members, with `sources` as the bytes of their
-//                                     numbers in Base64
+// The catalog's first line is {"version":2}. Each further line is a `HistoryBlock` as JSON, with `metaBytes` added, and
+// with the bytes of `sources` in Base64.
 import { utf8Bytes, utf8Text } from '../../core/base/bytes.ts'
 import { ifUsable } from '../../core/base/file-errors.ts'
 import { replaceFile, type Disk } from '../../core/ports/disk.ts'
@@ -14,11 +14,11 @@ import type { SourceExtent } from './sources.ts'
 /** `metaBytes` is the size of its meta.json, by which a listing notices a change. */
 export type KnownBlock = Readonly<{ block: HistoryBlock; metaBytes: number }>
 
-const head = JSON.stringify({ version: 2 })
+const headerLine = JSON.stringify({ version: 2 })
 
-export function writeCatalog(disk: Disk, path: string, known: Iterable<KnownBlock>): void {
-  const lines = [head]
-  for (const { block, metaBytes } of known) {
+export function writeCatalog(disk: Disk, path: string, blocks: Iterable<KnownBlock>): void {
+  const lines = [headerLine]
+  for (const { block, metaBytes } of blocks) {
     const { buffer, byteOffset, byteLength } = block.sources
     lines.push(
       JSON.stringify({ ...block, metaBytes, sources: Buffer.from(buffer, byteOffset, byteLength).toString('base64') }),
@@ -30,8 +30,8 @@ export function writeCatalog(disk: Disk, path: string, known: Iterable<KnownBloc
 /** [] where there is no such file, or it is damaged or of another version. */
 export function readCatalog(disk: Disk, path: string): KnownBlock[] {
   try {
-    const [first, ...lines] = utf8Text(disk.read(path)).trimEnd().split('\n')
-    if (first !== head) return []
+    const [firstLine, ...lines] = utf8Text(disk.read(path)).trimEnd().split('\n')
+    if (firstLine !== headerLine) return []
     return lines.map((line) => {
       const { metaBytes, sources, ...block } = JSON.parse(line) as Omit<HistoryBlock, 'sources'> & {
         metaBytes: number
@@ -52,7 +52,7 @@ export function readCatalog(disk: Disk, path: string): KnownBlock[] {
 export type UsedBuckets = Readonly<{
   /** The bucket of the most recent listing. */
   last: string
-  /** The last one under a release before 0.8. Those releases did not record for which bucket a deletion was made. */
+  /** The last bucket that a release before 0.8 listed. Such releases did not record the bucket of a deletion. */
   beforeUpgrade: string
 }>
 
@@ -82,7 +82,8 @@ export function writeServers(disk: Disk, path: string, servers: KnownServers): v
 
 /** Null if there is no such file, or it is damaged. */
 export function readServers(disk: Disk, path: string): KnownServers | null {
-  const found = ifUsable(() => serversShape(JSON.parse(utf8Text(disk.read(path))), ''))
+  const servers = ifUsable(() => serversShape(JSON.parse(utf8Text(disk.read(path))), ''))
+  if (servers === null) return null
   // Releases before 0.8 wrote no `used`
-  return found && { ...found, used: found.used ?? { last: found.bucket, beforeUpgrade: found.bucket } }
+  return { ...servers, used: servers.used ?? { last: servers.bucket, beforeUpgrade: servers.bucket } }
 }

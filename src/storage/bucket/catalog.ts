@@ -1,8 +1,6 @@
 // The blocks of a bucket: lists the bucket, reads the description of each new block once, and leaves out deleted blocks
 // and duplicates.
 //
-//   list ─▶ files by block ─▶ no meta.json: half uploaded │ known │ new: read meta.json ─▶ without deleted ones and duplicates ─▶ blocks
-//
 // A block's description is its meta.json. Marks are small files beside it, such as the deletion mark. Records are
 // Promhive's own objects in the bucket: deletions of series, changes of external labels (renames), and claims on
 // labels. A duplicate is a block that compaction has merged into a larger one.
@@ -29,15 +27,25 @@ import type { Deletion } from '../../../protocols/bus/history-messages.ts'
  */
 const readAfterMarkMsMax = 24 * 3_600_000
 const descriptionsAtOnce = 32
+/** The range for `Bucket.get` that reads all of an object. */
+const wholeObject = undefined
 
 type BucketRecord = Deletion | Rename | Claim
 const decoders = { [deletionsPrefix]: decodeDeletion, [renamesPrefix]: decodeRename, [claimsPrefix]: decodeClaim }
-const decoderOf = (key: string): ((bytes: Uint8Array, path: string) => BucketRecord) | undefined =>
-  Object.entries(decoders).find(([prefix]) => key.startsWith(prefix))?.[1]
 
-/**
- * The sizes and marks that the list shows of one block. `metaBytes` is −1 without a meta.json; `bytes` is the total.
- */
+function decoderOf(key: string): ((bytes: Uint8Array, path: string) => BucketRecord) | undefined {
+  const [, decode] = Object.entries(decoders).find(([prefix]) => key.startsWith(prefix)) ?? []
+  return decode
+}
+
+const isRecordKey = (key: string): boolean =>
+  key.startsWith('promhive/') && key.endsWith('.json') && decoderOf(key) !== undefined
+
+/** The `metaBytes` of a block without a meta.json. */
+const noDescription = -1
+const ulidLength = 26
+
+/** The sizes and marks that the list shows of one block. `bytes` is the size of all its files. */
 type Files = { metaBytes: number; indexBytes: number; segmentBytes: number[]; marks: Set<string>; bytes: number }
 
 /** `bytes` is the size of all its files, and `marks` has the file names of its marks. */
@@ -85,7 +93,7 @@ export type Records = Partial<Pick<Catalog, 'deletions' | 'renames' | 'claims'>>
 /** Adds records to a list. Each replaces its earlier version. */
 export function withRecords(catalog: Catalog, { deletions = [], renames = [], claims = [] }: Records): Catalog {
   const merged = <T>(records: readonly T[], keyOf: (record: T) => string): T[] => [
-    ...new Map(records.map((one) => [keyOf(one), one])).values(),
+    ...new Map(records.map((record) => [keyOf(record), record])).values(),
   ]
   return {
     ...catalog,
@@ -101,7 +109,7 @@ export class CatalogReader {
   readonly #clock: Pick<Clock, 'nowMs'>
   readonly #readAfterMarkMs: number
   /** By ULID: the descriptions of undamaged blocks, so that the next listing need not read them again. */
-  #known = new Map<string, KnownBlock>()
+  #descriptions = new Map<string, KnownBlock>()
   /** Number of descriptions read since the start. */
   fetched = 0
   /** When blocks were marked. A mark is read once while it is listed. */
@@ -122,12 +130,12 @@ export class CatalogReader {
   }
 
   /** Takes the descriptions that an earlier run has read, so that they are not fetched again. */
-  remember(known: Iterable<KnownBlock>): void {
-    for (const one of known) this.#known.set(one.block.ulid, one)
+  remember(descriptions: Iterable<KnownBlock>): void {
+    for (const description of descriptions) this.#descriptions.set(description.block.ulid, description)
   }
 
   get known(): Iterable<KnownBlock> {
-    return this.#known.values()
+    return this.#descriptions.values()
   }
 
   /**
@@ -136,33 +144,33 @@ export class CatalogReader {
    */
   async read(signal?: Cancellation): Promise<Catalog> {
     // Sort the listed objects into records and files of blocks, by ULID
-    const found = new Map<string, Files>()
+    const filesByUlid = new Map<string, Files>()
     const recordKeys: string[] = []
     for await (const page of this.#bucket.list('', signal))
       for (const { key, sizeBytes } of page) {
-        if (key.startsWith('promhive/') && key.endsWith('.json') && decoderOf(key) !== undefined) recordKeys.push(key)
-        else noteFile(found, key, sizeBytes)
+        if (isRecordKey(key)) recordKeys.push(key)
+        else addFile(filesByUlid, key, sizeBytes)
       }
 
     const problems = await this.#readRecords(recordKeys, signal)
     const damaged: DamagedBlock[] = []
     const known = new Map<string, KnownBlock>()
-    const partial = [...found].filter(([, { metaBytes }]) => metaBytes < 0).map(([ulid]) => ulid)
-    const halfRemoved = partial.filter((ulid) => found.get(ulid)!.marks.has(marks.deletion))
-    const whole = [...found].filter(([, { metaBytes }]) => metaBytes >= 0)
+    const partial = [...filesByUlid].filter(([, { metaBytes }]) => metaBytes === noDescription).map(([ulid]) => ulid)
+    const halfRemoved = partial.filter((ulid) => filesByUlid.get(ulid)!.marks.has(marks.deletion))
+    const describedBlocks = [...filesByUlid].filter(([, { metaBytes }]) => metaBytes !== noDescription)
 
     // Read the descriptions of blocks that are new, have changed, or have a damage mark
-    await inParallel(whole, descriptionsAtOnce, async ([ulid, files]) => {
-      const before = this.#known.get(ulid)
-      if (before !== undefined && hasSameSizes(before, files) && !files.marks.has(marks.damage))
-        return void known.set(ulid, before)
+    await inParallel(describedBlocks, descriptionsAtOnce, async ([ulid, files]) => {
+      const cached = this.#descriptions.get(ulid)
+      if (cached !== undefined && hasSameSizes(cached, files) && !files.marks.has(marks.damage)) {
+        known.set(ulid, cached)
+        return
+      }
+
       const path = `${ulid}/meta.json`
       try {
-        const { block, damage } = readDescription(
-          await this.#bucket.get(path, undefined, signal),
-          `${this.#bucket.name}/${path}`,
-          files,
-        )
+        const bytes = await this.#bucket.get(path, wholeObject, signal)
+        const { block, damage } = readDescription(bytes, `${this.#bucket.name}/${path}`, files)
         // `damage` says that files are missing or truncated. A block with only a damage mark can still be opened.
         if (damage !== null || files.marks.has(marks.damage)) {
           if (files.marks.has(marks.deletion)) return
@@ -175,20 +183,20 @@ export class CatalogReader {
         this.fetched++
       } catch (thrown) {
         // the block is being removed, which begins with its description
-        if (isCode(thrown, 'NOT_FOUND')) return
-        if (!isCode(thrown, 'STORAGE_CORRUPT')) throw thrown
+        if (hasCode(thrown, 'NOT_FOUND')) return
+        if (!hasCode(thrown, 'STORAGE_CORRUPT')) throw thrown
         if (!files.marks.has(marks.deletion)) problems.push(messageOf(thrown))
       }
     })
-    this.#known = known
+    this.#descriptions = known
 
     // Read the times of new deletion marks, and forget marks that are gone
-    const marked = whole.filter(([ulid, files]) => known.has(ulid) && files.marks.has(marks.deletion))
+    const marked = describedBlocks.filter(([ulid, files]) => known.has(ulid) && files.marks.has(marks.deletion))
     for (const ulid of this.#markedMs.keys())
-      if (found.get(ulid)?.marks.has(marks.deletion) !== true) this.#markedMs.delete(ulid)
+      if (filesByUlid.get(ulid)?.marks.has(marks.deletion) !== true) this.#markedMs.delete(ulid)
     await inParallel(marked, descriptionsAtOnce, ([ulid]) => this.#readMark(ulid, signal))
 
-    const entries = this.#entriesOf(whole, known)
+    const entries = this.#toEntries(describedBlocks, known)
     const nowMs = this.#clock.nowMs()
     const readable = entries.filter(({ markedForDeletionMs: ms }) => ms === null || nowMs - ms < this.#readAfterMarkMs)
     return {
@@ -206,8 +214,8 @@ export class CatalogReader {
   }
 
   /** The listed blocks that have a valid description, by start and name. */
-  #entriesOf(whole: readonly [string, Files][], known: ReadonlyMap<string, KnownBlock>): CatalogEntry[] {
-    return whole
+  #toEntries(describedBlocks: readonly [string, Files][], known: ReadonlyMap<string, KnownBlock>): CatalogEntry[] {
+    return describedBlocks
       .filter(([ulid]) => known.has(ulid))
       .map(([ulid, files]): CatalogEntry => {
         const markedForDeletionMs = files.marks.has(marks.deletion) ? (this.#markedMs.get(ulid) ?? null) : null
@@ -219,23 +227,29 @@ export class CatalogReader {
   /** Reads the deletions and renames that are new, and all claims, because these change. Returns the problems. */
   async #readRecords(keys: readonly string[], signal?: Cancellation): Promise<string[]> {
     const problems: string[] = []
-    const found = new Map<string, BucketRecord>()
+    const records = new Map<string, BucketRecord>()
     await inParallel(keys, descriptionsAtOnce, async (key) => {
       const isClaim = key.startsWith(claimsPrefix)
-      const known = this.#records.get(key)
-      if (known !== undefined && !isClaim) return void found.set(key, known)
+      const previous = this.#records.get(key)
+      if (previous !== undefined && !isClaim) {
+        records.set(key, previous)
+        return
+      }
+
       try {
-        const bytes = await (isClaim ? this.#claimsBucket : this.#bucket).get(key, undefined, signal)
-        found.set(key, decoderOf(key)!(bytes, `${this.#bucket.name}/${key}`))
+        const bucket = isClaim ? this.#claimsBucket : this.#bucket
+        const bytes = await bucket.get(key, wholeObject, signal)
+        records.set(key, decoderOf(key)!(bytes, `${this.#bucket.name}/${key}`))
       } catch (thrown) {
         // A corrupt record, or a claim to which access is denied, is only reported. Such a claim keeps its last
         // version.
-        if (!isCode(thrown, 'STORAGE_CORRUPT') && !(isClaim && isRefusal(thrown))) throw thrown
-        if (known !== undefined && isRefusal(thrown)) found.set(key, known)
+        const isDeniedClaim = isClaim && isRefusal(thrown)
+        if (!hasCode(thrown, 'STORAGE_CORRUPT') && !isDeniedClaim) throw thrown
+        if (previous !== undefined && isRefusal(thrown)) records.set(key, previous)
         problems.push(messageOf(thrown))
       }
     })
-    this.#records = found
+    this.#records = records
     return problems
   }
 
@@ -259,13 +273,13 @@ export function stayingBlocks(entries: readonly CatalogEntry[]): HistoryBlock[] 
  */
 export async function readDeletionMark(bucket: Bucket, ulid: string, signal?: Cancellation): Promise<number | null> {
   try {
-    const mark: unknown = JSON.parse(utf8Text(await bucket.get(`${ulid}/${marks.deletion}`, undefined, signal)))
+    const mark: unknown = JSON.parse(utf8Text(await bucket.get(`${ulid}/${marks.deletion}`, wholeObject, signal)))
     const seconds = (mark as { deletion_time?: unknown } | null)?.deletion_time
     return typeof seconds === 'number' ? seconds * 1000 : null
   } catch (thrown) {
-    if (!(thrown instanceof SyntaxError) && !isCode(thrown, 'NOT_FOUND') && !isCode(thrown, 'STORAGE_CORRUPT'))
-      throw thrown
-    return null
+    const isUnreadable = thrown instanceof SyntaxError || hasCode(thrown, 'STORAGE_CORRUPT')
+    if (isUnreadable || hasCode(thrown, 'NOT_FOUND')) return null
+    throw thrown
   }
 }
 
@@ -277,21 +291,28 @@ function hasSameSizes({ block, metaBytes }: KnownBlock, files: Files): boolean {
   )
 }
 
-function isCode(thrown: unknown, code: string): boolean {
+function hasCode(thrown: unknown, code: string): boolean {
   return thrown instanceof Error && 'code' in thrown && thrown.code === code
 }
 
-/** Adds an object to the files of its block. Ignores keys other than `‹ULID of 26 characters›/‹path›`. */
-function noteFile(found: Map<string, Files>, key: string, sizeBytes: number): void {
-  const ulid = key.slice(0, 26)
-  if (key[26] !== '/' || !isUlid(ulid)) return
-  let files = found.get(ulid)
-  if (files === undefined)
-    found.set(ulid, (files = { metaBytes: -1, indexBytes: 0, segmentBytes: [], marks: new Set(), bytes: 0 }))
-  const path = key.slice(27)
+/** Adds an object to the files of its block. Ignores keys other than `‹ULID›/‹path›`. */
+function addFile(filesByUlid: Map<string, Files>, key: string, sizeBytes: number): void {
+  const ulid = key.slice(0, ulidLength)
+  if (key[ulidLength] !== '/' || !isUlid(ulid)) return
+
+  let files = filesByUlid.get(ulid)
+  if (files === undefined) {
+    files = { metaBytes: noDescription, indexBytes: 0, segmentBytes: [], marks: new Set(), bytes: 0 }
+    filesByUlid.set(ulid, files)
+  }
+
+  const path = key.slice(ulidLength + 1)
   files.bytes += sizeBytes
   if (path === 'meta.json') files.metaBytes = sizeBytes
   else if (path === 'index') files.indexBytes = sizeBytes
   else if (path.endsWith('-mark.json')) files.marks.add(path)
-  else if (/^chunks\/\d+$/.test(path)) files.segmentBytes[Number(path.slice(7)) - 1] = sizeBytes
+  else if (/^chunks\/\d+$/.test(path)) {
+    const segmentNumber = Number(path.slice('chunks/'.length))
+    files.segmentBytes[segmentNumber - 1] = sizeBytes
+  }
 }

@@ -9,7 +9,7 @@
 //
 // A patch block adds samples, such as late ones, to a time that the bucket already has. A resolution is the distance of
 // downsampled points; 0 (raw) stands for scraped samples. A block's sources are the blocks it was made from.
-import { labelsKey, type Labels } from '../../core/model/labels.ts'
+import { labelPairs, labelsKey, type Labels } from '../../core/model/labels.ts'
 import { ulidTimeMs } from '../tsdb/block/ulid.ts'
 import { marks } from './blocks/marks.ts'
 import type { Catalog, CatalogEntry } from './catalog.ts'
@@ -31,13 +31,15 @@ const runsAfterBlockMs = 48 * hourMs
 /** Makes one block with `resolutionMs` from the `parents`. A job that downsamples has a single parent. */
 export type CompactionJob = Readonly<{ parents: readonly CatalogEntry[]; resolutionMs: number; makesPatch?: boolean }>
 
-/** The blocks that were uploaded with one set of labels, by start: `all` of them, and those that queries `read`. */
+/** The blocks that were uploaded with one set of labels, sorted by start. */
 export type BlockGroup = Readonly<{
   labels: Labels
+  /** Whether the blocks are this server's. */
   isOwn: boolean
-  all: readonly CatalogEntry[]
-  read: readonly CatalogEntry[]
-  /** Damaged blocks are in neither `all` nor `read`. */
+  entries: readonly CatalogEntry[]
+  /** The entries that queries read. */
+  queried: readonly CatalogEntry[]
+  /** Damaged blocks are not among the entries. */
   damaged: readonly HistoryBlock[]
 }>
 
@@ -45,53 +47,62 @@ export type BlockGroup = Readonly<{
  * The blocks of this server, then those of each other one. Blocks without labels are left out, because Thanos could not
  * read new ones.
  */
-export function blockGroups({ entries, blocks, damaged }: Catalog, own: Labels): BlockGroup[] {
-  const read = new Set(blocks)
-  const ownKey = labelsKey(own)
-  return Array.from(
-    Map.groupBy(entries, ({ block }) => labelsKey(storedLabelsOf(block))),
-    ([key, all]) => ({
-      labels: storedLabelsOf(all[0]!.block),
-      isOwn: labelsKey(all[0]!.block.labels) === ownKey,
-      all,
-      read: all.filter(({ block }) => read.has(block)),
+export function blockGroups({ entries, blocks, damaged }: Catalog, ownLabels: Labels): BlockGroup[] {
+  const queriedBlocks = new Set(blocks)
+  const ownKey = labelsKey(ownLabels)
+  const byStoredLabels = Map.groupBy(entries, ({ block }) => labelsKey(storedLabelsOf(block)))
+  const groups = Array.from(byStoredLabels, ([key, groupEntries]): BlockGroup => {
+    const firstBlock = groupEntries[0]!.block
+    return {
+      labels: storedLabelsOf(firstBlock),
+      isOwn: labelsKey(firstBlock.labels) === ownKey,
+      entries: groupEntries,
+      queried: groupEntries.filter(({ block }) => queriedBlocks.has(block)),
       damaged: damaged.map(({ block }) => block).filter((block) => labelsKey(storedLabelsOf(block)) === key),
-    }),
-  )
-    .filter(({ labels, isOwn }) => isOwn || labels.length > 0)
-    .sort((a, b) => Number(b.isOwn) - Number(a.isOwn))
+    }
+  })
+
+  const ownGroups = groups.filter(({ isOwn }) => isOwn)
+  const otherGroups = groups.filter(({ labels, isOwn }) => !isOwn && labels.length > 0)
+  return [...ownGroups, ...otherGroups]
 }
 
 /**
  * All jobs that are due, the most urgent first: blocks are merged as far as possible before they are downsampled.
- * @param own the blocks of one server, sorted by start.
+ * @param entries the blocks of one server, sorted by start.
  * @param resolutions decides what is due for downsampling.
  */
 export function* dueJobs(
-  own: readonly CatalogEntry[],
+  entries: readonly CatalogEntry[],
   resolutions: Resolutions,
   mergesOverlapping: boolean,
   damaged: readonly HistoryBlock[] = [],
 ): Generator<CompactionJob> {
   for (const resolutionMs of Object.values(resolutionsMs)) {
-    const group = own.filter(({ block }) => block.resolutionMs === resolutionMs)
+    const group = entries.filter(({ block }) => block.resolutionMs === resolutionMs)
     const isRaw = resolutionMs === resolutionsMs.raw
     const { patches = [], others = [] } = Object.groupBy(group, ({ block }) =>
       isPatch(block.ulid) ? 'patches' : 'others',
     )
-    const obstacles = damaged.filter((block) => block.resolutionMs === resolutionMs && !isPatch(block.ulid))
+    const damagedInGroup = damaged.filter((block) => block.resolutionMs === resolutionMs && !isPatch(block.ulid))
+    const patchesEndedMs = Math.max(resolutions.endedMs, entries.at(-1)?.block.minTime ?? -Infinity)
     const merges = [
-      ...(isRaw ? patched(others, patches) : []),
-      ...dueMerges(others, mergesOverlapping && isRaw, resolutions.endedMs, obstacles),
-      ...dueMerges(patches, isRaw, Math.max(resolutions.endedMs, own.at(-1)?.block.minTime ?? -Infinity)),
+      ...(isRaw ? patchMerges(others, patches) : []),
+      ...dueMerges(others, {
+        mergesOverlapping: mergesOverlapping && isRaw,
+        endedMs: resolutions.endedMs,
+        damaged: damagedInGroup,
+      }),
+      ...dueMerges(patches, { mergesOverlapping: isRaw, endedMs: patchesEndedMs }),
     ]
     for (const parents of merges.filter(canMerge))
       yield { parents, resolutionMs, makesPatch: parents.every(({ block }) => isPatch(block.ulid)) }
   }
+
   for (const { entry, resolutionMs } of resolutions.due()) {
     const { block } = entry
     // After late samples, the new points may overlap a longer block that they do not replace
-    const staying = own
+    const unreplaced = entries
       .map((other) => other.block)
       .filter(
         (other) => other.resolutionMs === resolutionMs && !isPatch(other.ulid) && !hasAll(block.sources, other.sources),
@@ -99,7 +110,7 @@ export function* dueJobs(
     yield {
       parents: [entry],
       resolutionMs,
-      makesPatch: isPatch(block.ulid) || touches(staying.map(rangeOf), rangeOf(block)),
+      makesPatch: isPatch(block.ulid) || touches(unreplaced.map(rangeOf), rangeOf(block)),
     }
   }
 }
@@ -108,16 +119,20 @@ export function* dueJobs(
  * Yields each block together with the patches that overlap no other block. A patch may extend the block to the bounds
  * of its first and last two-hour window, because the blocks of Thanos' sidecar do not fill these.
  */
-function* patched(blocks: readonly CatalogEntry[], patches: readonly CatalogEntry[]): Generator<CatalogEntry[]> {
+function* patchMerges(blocks: readonly CatalogEntry[], patches: readonly CatalogEntry[]): Generator<CatalogEntry[]> {
   const targetOf = (patch: CatalogEntry): CatalogEntry | null => {
     const [target, ...others] = blocks.filter(({ block }) => touches([rangeOf(block)], rangeOf(patch.block)))
-    if (target === undefined || others.length > 0 || !isMergeable(target) || !canMerge([target, patch])) return null
-    const first = Math.floor(target.block.minTime / windowMs)
-    const last = Math.ceil(target.block.maxTime / windowMs)
-    return patch.block.minTime >= first * windowMs && patch.block.maxTime <= last * windowMs ? target : null
+    if (target === undefined || others.length > 0) return null
+    if (!isMergeable(target) || !canMerge([target, patch])) return null
+
+    const windowsStartMs = Math.floor(target.block.minTime / windowMs) * windowMs
+    const windowsEndMs = Math.ceil(target.block.maxTime / windowMs) * windowMs
+    const fits = patch.block.minTime >= windowsStartMs && patch.block.maxTime <= windowsEndMs
+    return fits ? target : null
   }
-  for (const [target, its] of Map.groupBy(patches.filter(isMergeable), targetOf))
-    if (target !== null) yield [target, ...its]
+
+  for (const [target, targetPatches] of Map.groupBy(patches.filter(isMergeable), targetOf))
+    if (target !== null) yield [target, ...targetPatches]
 }
 
 /** Blocks that deletions of series affect differently must stay apart. */
@@ -125,21 +140,27 @@ function canMerge(entries: readonly CatalogEntry[]): boolean {
   return haveSameExemptions(entries.map(({ block }) => block))
 }
 
+type MergeRules = Readonly<{
+  mergesOverlapping: boolean
+  /** Ranges that end by this time count as complete. */
+  endedMs: number
+  /** No merge spans a damaged block, because the result would overlap it, which halts Thanos' compactor. */
+  damaged?: readonly HistoryBlock[]
+}>
+
 /**
- * Yields runs of neighbouring blocks that lie in one complete range. Ranges that end by `endedMs` count as complete.
+ * Yields runs of neighbouring blocks that lie in one complete range.
  * @param group blocks of one resolution, by start.
- * @param damaged no merge spans one of these, because the result would overlap it, which halts Thanos' compactor.
  */
 function* dueMerges(
   group: readonly CatalogEntry[],
-  mergesOverlapping: boolean,
-  endedMs: number,
-  damaged: readonly HistoryBlock[] = [],
+  { mergesOverlapping, endedMs, damaged = [] }: MergeRules,
 ): Generator<CatalogEntry[]> {
   const runs = overlappingRuns(group)
   if (mergesOverlapping) yield* runs
+
   // Overlapping blocks are not merged with their neighbours
-  const alone = new Set(runs.flat())
+  const overlapping = new Set(runs.flat())
   const newestMs = Math.max(endedMs, group.at(-1)?.block.minTime ?? -Infinity)
   for (const rangeMs of rangesMs) {
     const windows = Map.groupBy(group, ({ block }) => Math.floor(block.minTime / rangeMs) * rangeMs)
@@ -147,19 +168,19 @@ function* dueMerges(
       const endMs = startMs + rangeMs
       // a range is complete when a newer block follows it, or none is expected any more
       if (endMs > newestMs) continue
+
       let run: CatalogEntry[] = []
       for (const entry of inWindow) {
         const runEndMs = run.at(-1)?.block.maxTime ?? Infinity
-        if (damaged.some(({ minTime, maxTime }) => minTime >= runEndMs && maxTime <= entry.block.minTime)) {
+        const followsDamage = damaged.some(
+          ({ minTime, maxTime }) => minTime >= runEndMs && maxTime <= entry.block.minTime,
+        )
+        const canJoin = isMergeable(entry) && !overlapping.has(entry) && entry.block.maxTime <= endMs
+        if (followsDamage || !canJoin) {
           if (run.length > 1) yield run
           run = []
         }
-        if (isMergeable(entry) && !alone.has(entry) && entry.block.maxTime <= endMs) {
-          run.push(entry)
-          continue
-        }
-        if (run.length > 1) yield run
-        run = []
+        if (canJoin) run.push(entry)
       }
       if (run.length > 1) yield run
     }
@@ -167,11 +188,14 @@ function* dueMerges(
 }
 
 /** Whether no mark prevents merging the block. */
-function isMergeable({ marks: set, markedForDeletionMs }: CatalogEntry): boolean {
-  return markedForDeletionMs === null && !set.has(marks.noCompaction)
+function isMergeable({ marks: markNames, markedForDeletionMs }: CatalogEntry): boolean {
+  return markedForDeletionMs === null && !markNames.has(marks.noCompaction)
 }
 
-/** Blocks in which each overlaps an earlier one. @param group blocks of one resolution, by start. */
+/**
+ * The runs of two or more mergeable blocks in which each block overlaps an earlier one.
+ * @param group blocks of one resolution, by start.
+ */
 export function overlappingRuns(group: readonly CatalogEntry[]): CatalogEntry[][] {
   const runs: CatalogEntry[][] = []
   let endMs = -Infinity
@@ -191,24 +215,23 @@ export function overlappingRuns(group: readonly CatalogEntry[]): CatalogEntry[][
  * Thanos may remove replica labels, so a block with a subset of the labels counts, too.
  */
 export function blockOfOtherCompactor({ entries }: Catalog, labels: Labels, nowMs: number): CatalogEntry | null {
-  const own = new Set<string>()
-  for (let i = 0; i < labels.length; i += 2) own.add(`${labels[i]}=${labels[i + 1]}`)
-  // Labels are a flat list: name, value, name, value, …
-  const isOfThis = (of: Labels): boolean =>
-    of.length > 0 && of.every((name, i) => i % 2 === 1 || own.has(`${name}=${of[i + 1]}`))
+  const ownPairs = new Set(pairTexts(labels))
+  const belongsToThisServer = (candidate: Labels): boolean =>
+    candidate.length > 0 && pairTexts(candidate).every((pair) => ownPairs.has(pair))
+
   let newest: CatalogEntry | null = null
   for (const entry of entries) {
-    const { ulid, maxTime, level, resolutionMs, labels: its } = entry.block
-    // Skips uploads (level 1, raw), Promhive's own blocks, old blocks, and those of other servers
+    const { ulid, maxTime, level, resolutionMs, labels: blockLabels } = entry.block
     const writtenMs = ulidTimeMs(ulid)
-    if (
-      (level === 1 && resolutionMs === 0) ||
-      writtenMs === maxTime ||
-      writtenMs < nowMs - runsAfterBlockMs ||
-      !isOfThis(its)
-    )
-      continue
+    const isUncompacted = level === 1 && resolutionMs === resolutionsMs.raw
+    const isByPromhive = writtenMs === maxTime
+    const isOld = writtenMs < nowMs - runsAfterBlockMs
+    if (isUncompacted || isByPromhive || isOld || !belongsToThisServer(blockLabels)) continue
     if (newest === null || writtenMs > ulidTimeMs(newest.block.ulid)) newest = entry
   }
   return newest
+}
+
+function pairTexts(labels: Labels): string[] {
+  return Array.from(labelPairs(labels), ([name, value]) => `${name}=${value}`)
 }

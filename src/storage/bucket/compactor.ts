@@ -1,18 +1,22 @@
-// Merges or downsamples blocks in the bucket: 2 h ─▶ 8 h ─▶ 2 d ─▶ 14 d, as Thanos' compactor does. Source: thanos pkg/compact/compact.go.
+// Merges or downsamples blocks in the bucket: 2 h ─▶ 8 h ─▶ 2 d ─▶ 14 d, as Thanos' compactor does.
+// Source: thanos pkg/compact/compact.go.
 //
-//   download ─▶ merge or downsample ─▶ upload        the old blocks stay until the bucket lists the new one (blocks/marks.ts)
+//   download ─▶ merge or downsample ─▶ upload
 //
-// Each job starts from the blocks in the bucket, so after a crash the next run completes the work.
+// The old blocks stay until the bucket lists the new one (blocks/marks.ts). Each job starts from the blocks in the
+// bucket, so after a crash the next run completes the work.
 //
 // A job makes one block from its `parents`. A resolution is the distance of downsampled points in ms; 0 stands for raw
 // samples.
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
+import type { Steps } from '../../core/base/steps.ts'
 import type { Labels } from '../../core/model/labels.ts'
 import { SampleColumns } from '../../core/model/samples.ts'
 import type { Clock } from '../../core/ports/clock.ts'
 import { checkRoom, lackingBytes, withinRoom } from '../../core/ports/disk-reserve.ts'
 import type { Disk } from '../../core/ports/disk.ts'
+import { segmentBytesDefault } from '../tsdb/block/chunk-segments.ts'
 import type { BlockMeta } from '../tsdb/block/meta.ts'
 import { PageCache } from '../tsdb/block/pages.ts'
 import { BlockReader } from '../tsdb/block/reader.ts'
@@ -23,6 +27,7 @@ import type { Bucket } from './clients/bucket.ts'
 import { downsampleBlock, joinCoarseBlocks } from './downsampling/coarse-blocks.ts'
 import type { CompactionJob } from './compaction-plan.ts'
 import { decodeParts, downsampledEncoding } from './downsampling/downsampled.ts'
+import { resolutionsMs } from './downsampling/resolutions.ts'
 import { findLocalDamage } from './blocks/local-check.ts'
 import { uploadBlock } from './blocks/upload.ts'
 import { patchUlid } from './blocks/patches.ts'
@@ -79,7 +84,7 @@ export async function compactHistory(
 ): Promise<CompactionResult> {
   const { bucket, disk, clock, logger, directory, node } = deps
   const { parents, resolutionMs } = job
-  const from = parents[0]!.block.resolutionMs
+  const parentResolutionMs = parents[0]!.block.resolutionMs
   disk.remove(directory)
   disk.makeDirectory(directory)
   try {
@@ -90,38 +95,38 @@ export async function compactHistory(
         if (!(thrown instanceof PromhiveError && thrown.code === 'STORAGE_CORRUPT')) throw thrown
         return { kind: 'failed', blamed: [block.ulid], why: thrown.message }
       }
+
     let meta: BlockMeta | null
     try {
-      meta = await merged(job, deps)
+      meta = await writeNewBlock(job, deps)
     } catch (thrown) {
       if (!isCausedByBlocks(thrown)) throw thrown
-      return { kind: 'failed', blamed: await blamedFor(job, deps), why: messageOf(thrown) }
+      return { kind: 'failed', blamed: await findBlamedBlocks(job, deps), why: messageOf(thrown) }
     }
     if (meta === null) return { kind: 'empty' }
     const damage = await findLocalDamage(directory, meta.ulid, deps)
     if (damage !== null) return { kind: 'failed', blamed: [], why: damage.message }
 
-    // what two nodes make of the same blocks may differ in bytes
+    // The name depends on the node, because two nodes may make different bytes from the same blocks
     const name = node === undefined ? meta.ulid : ulidFrom(meta.maxTime, `${meta.ulid} ${node}`)
     // A patch block may overlap others. Its name hides it from Thanos' compactor, which would halt at the overlap.
     const ulid = job.makesPatch === true ? patchUlid(name) : name
     const blocks = parents.map(({ block }) => block)
     // The hints keep the exemptions: the times at which a deletion of series does not apply to the block
     const hints = new Set([...meta.compaction.hints, ...mergedExemptions(blocks, rangeOf(meta)).map(printExemption)])
-    await uploadBlock(
-      bucket,
-      disk,
-      `${directory}/${meta.ulid}`,
-      { ...meta, ulid, compaction: { ...meta.compaction, hints: [...hints] } },
-      {
-        labels,
-        source: 'compactor',
-        resolutionMs,
-        nowMs: clock.nowMs(),
-      },
-    )
-    const what = resolutionMs === from ? 'blocks in the bucket are compacted' : 'a block in the bucket is downsampled'
-    logger.info({ ulid, parents: parents.length, level: meta.compaction.level, resolutionMs }, what)
+    const uploadedMeta = { ...meta, ulid, compaction: { ...meta.compaction, hints: [...hints] } }
+    await uploadBlock(bucket, disk, `${directory}/${meta.ulid}`, uploadedMeta, {
+      labels,
+      source: 'compactor',
+      resolutionMs,
+      nowMs: clock.nowMs(),
+    })
+
+    const message =
+      resolutionMs === parentResolutionMs
+        ? 'blocks in the bucket are compacted'
+        : 'a block in the bucket is downsampled'
+    logger.info({ ulid, parents: parents.length, level: meta.compaction.level, resolutionMs }, message)
     return { kind: 'written', ulid }
   } finally {
     disk.remove(directory)
@@ -129,24 +134,29 @@ export async function compactHistory(
 }
 
 /** Writes the new block beside the downloaded ones. Null: it would be empty. */
-async function merged(
+async function writeNewBlock(
   { parents, resolutionMs }: CompactionJob,
   { disk, clock, directory }: CompactorDependencies,
 ): Promise<BlockMeta | null> {
-  const from = parents[0]!.block.resolutionMs
+  const parentResolutionMs = parents[0]!.block.resolutionMs
   const readers: BlockReader[] = []
   try {
     for (const { block } of parents) readers.push(openBlock(disk, directory, block.ulid))
-    const writing =
-      resolutionMs !== from
-        ? downsampleBlock(disk, directory, readers[0]!, from, resolutionMs)
-        : from === 0
-          ? compactBlocks(disk, directory, readers, undefined, 'xor', joinedBytesMax)
-          : joinCoarseBlocks(disk, directory, readers)
+
+    let writing: Steps<BlockMeta | null>
+    if (resolutionMs !== parentResolutionMs)
+      writing = downsampleBlock(disk, directory, readers[0]!, parentResolutionMs, resolutionMs)
+    else if (resolutionMs === resolutionsMs.raw)
+      writing = compactBlocks(disk, directory, readers, segmentBytesDefault, 'xor', joinedBytesMax)
+    else writing = joinCoarseBlocks(disk, directory, readers)
+
     // `withinRoom` stops the writing if the disk gets too full. The size is not known in advance, hence 0 bytes.
     const steps = withinRoom(disk, directory, { kind: 'rewrite', bytes: 0 }, writing)
     let step = steps.next()
-    for (; step.done !== true; step = steps.next()) await clock.sleep(0) // lets queries run in between
+    while (step.done !== true) {
+      await clock.sleep(0) // lets queries run in between
+      step = steps.next()
+    }
     return step.value
   } finally {
     for (const reader of readers) reader.close()
@@ -164,13 +174,13 @@ function isCausedByBlocks(thrown: unknown): boolean {
 }
 
 /** The blocks that cannot be read to their end. If all are readable, their combination failed, so all are returned. */
-async function blamedFor(
+async function findBlamedBlocks(
   { parents }: CompactionJob,
   { disk, clock, directory }: CompactorDependencies,
 ): Promise<string[]> {
-  const all = parents.map(({ block }) => block.ulid)
+  const parentUlids = parents.map(({ block }) => block.ulid)
   const damaged: string[] = []
-  for (const ulid of all) {
+  for (const ulid of parentUlids) {
     try {
       const reader = openBlock(disk, directory, ulid)
       try {
@@ -191,7 +201,7 @@ async function blamedFor(
       damaged.push(ulid)
     }
   }
-  return damaged.length > 0 ? damaged : all
+  return damaged.length > 0 ? damaged : parentUlids
 }
 
 type Download = Pick<CompactorDependencies, 'bucket' | 'disk' | 'directory'>
@@ -207,8 +217,10 @@ async function download({ bucket, disk, directory }: Download, key: string, size
   checkRoom(disk, directory, { kind: 'transfer', bytes: sizeBytes })
   const file = disk.open(path, 'create')
   try {
-    for (let offset = 0; offset < sizeBytes; offset += copiedAtOnceBytes)
-      file.write(await bucket.get(key, { offset, length: Math.min(copiedAtOnceBytes, sizeBytes - offset) }), offset)
+    for (let offset = 0; offset < sizeBytes; offset += copiedAtOnceBytes) {
+      const length = Math.min(copiedAtOnceBytes, sizeBytes - offset)
+      file.write(await bucket.get(key, { offset, length }), offset)
+    }
   } finally {
     file.close()
   }

@@ -9,11 +9,12 @@
 // proof is a comparison of a window's samples (window.ts), which also uploads what the bucket lacks. It holds until
 // either side changes, and that shows in the blocks' sources: the original blocks from which each was merged.
 //
-//   change                                                           its time becomes
+//   change                       typical causes                      its time becomes
 //   a local source appears       cut, late samples, backfill         pending
 //   an idle head changes         late samples that are never cut     pending
 //   a local source disappears    retention, damage, an old backup    uncovered, and pending
-//   … but its shard has the time a repair, another replica           pending
+//   the same, but other blocks   a repair, another replica           pending
+//   of its shard cover the time
 //   a bucket's source appears    another program, a crash            uncovered, and pending
 //   a bucket's block is lost     damage, removal without a mark      lost, and pending
 //   a deletion appears           a local-only one is repeated        pending, if it is uncovered
@@ -95,7 +96,7 @@ export function uncoveredBy(
     (block) => block.state !== 'damaged' || difference([rangeOf(block)], coverage.expected ?? []).length > 0,
   )
   return intersection(
-    [...coverage.uncovered, ...unreplaced(lost, local), ...unknownIn(current, coverage)],
+    [...coverage.uncovered, ...unreplacedTimes(lost, local), ...timesOfUnknownSources(current, coverage)],
     before(untilMs),
   )
 }
@@ -131,31 +132,37 @@ export function observed(coverage: Coverage, observation: Observation): Coverage
     dueUntilMs,
     leavingUntilMs,
   } = observation
+
+  // The changes of the storage
   const { kept, lost } = splitSources(coverage, local)
-  const known = new Set(kept.map(([name]) => name))
-  const added = local.flatMap(sourcesOf).filter(([name]) => !known.has(name))
-  const uploadedUntilMs = Math.max(neverMs, largest(bucket.map(({ maxTime }) => maxTime)))
+  const recordedNames = new Set(kept.map(([name]) => name))
+  const added = local.flatMap(sourcesOf).filter(([name]) => !recordedNames.has(name))
   const headsUntilMs = dueUntilMs === -Infinity ? coverage.headsUntilMs : dueUntilMs
+  const newlyCompleteWindows = { startMs: coverage.headsUntilMs, endMs: headsUntilMs - 1 }
   // The samples of an idle head become pending once they have settled, and again whenever their `key` changes
-  const noted = new Set(coverage.uncut)
-  const settled = uncut.filter(({ key, isSettled }) => isSettled || noted.has(key))
+  const recordedHeadKeys = new Set(coverage.uncut)
+  const settled = uncut.filter(({ key, isSettled }) => isSettled || recordedHeadKeys.has(key))
   // The record has only the number of deletions, so a different number means that one is new
-  const deleted = deletions.length === coverage.deletions ? [] : intersection(coverage.uncovered, deletions)
+  const hasNewDeletion = deletions.length !== coverage.deletions
+  const newlyDeleted = hasNewDeletion ? intersection(coverage.uncovered, deletions) : []
   // The times of which the storage has samples
-  const stored = union([heads, ...uncut, ...local.map(rangeOf)])
-  const lostInBucket = intersection(lostBy(coverage, bucket), stored)
+  const localTimes = union([heads, ...uncut, ...local.map(rangeOf)])
+
+  // The changes of the bucket
+  const uploadedUntilMs = Math.max(neverMs, largest(bucket.map(({ maxTime }) => maxTime)))
+  const lostInBucket = intersection(lostBy(coverage, bucket), localTimes)
   // Blocks with a deletion mark stay expected until they are released
-  const unchecked = new Set(
+  const unreleased = new Set(
     markedAmong(coverage.expected ?? [], bucket).filter(({ ulid }) => released?.has(ulid) !== true),
   )
-  const unknown = unknownIn(bucket, coverage)
-  // The `heads` add the windows that have become complete since the last observation
+  const unknownTimes = timesOfUnknownSources(bucket, coverage)
+
   const pending = [
-    ...settled.filter(({ key }) => !noted.has(key)),
+    ...settled.filter(({ key }) => !recordedHeadKeys.has(key)),
     ...coverage.pending,
     ...added.map(timeOf),
-    ...difference([...lost.map(timeOf), ...unknown, ...deleted], before(leavingUntilMs)),
-    ...intersection([heads], [{ startMs: coverage.headsUntilMs, endMs: headsUntilMs - 1 }]),
+    ...difference([...lost.map(timeOf), ...unknownTimes, ...newlyDeleted], before(leavingUntilMs)),
+    ...intersection([heads], [newlyCompleteWindows]),
     ...lostInBucket,
   ]
   const expired = intersection(lost.map(timeOf), before(leavingUntilMs))
@@ -168,13 +175,14 @@ export function observed(coverage: Coverage, observation: Observation): Coverage
     uploadedUntilMs,
     headsUntilMs,
     uncovered: intersection(
-      [...uncoveredBy(coverage, local, bucket), ...unknown, ...expired, ...headLosses],
+      [...uncoveredBy(coverage, local, bucket), ...unknownTimes, ...expired, ...headLosses],
       bucket.map(rangeOf),
     ),
-    pending: intersection(pending, stored),
-    expected: [...finestBlocks(bucket), ...unchecked].map(asExpected).filter((block) => touches(stored, block)),
+    pending: intersection(pending, localTimes),
+    expected: [...finestBlocks(bucket), ...unreleased].map(asExpected).filter((block) => touches(localTimes, block)),
     lost: lostInBucket,
   }
+
   const isSame = coverage.revision > 0 && JSON.stringify(next) === JSON.stringify(coverage)
   return isSame ? coverage : { ...next, revision: coverage.revision + 1, observedMs: Math.round(nowMs) }
 }
@@ -225,9 +233,11 @@ export function uploadTest({
   pending,
   observedMs,
 }: Coverage): (block: LocalBlock, sinceMs: number) => boolean {
-  const known = new Set(localSources.map(([name]) => name))
-  return (block, sinceMs) =>
-    !touches(pending, rangeOf(block)) && (sinceMs < observedMs || sourcesOf(block).every(([name]) => known.has(name)))
+  const recordedNames = new Set(localSources.map(([name]) => name))
+  return (block, sinceMs) => {
+    if (touches(pending, rangeOf(block))) return false
+    return sinceMs < observedMs || sourcesOf(block).every(([name]) => recordedNames.has(name))
+  }
 }
 
 /** Each source is [ULID, startMs, endMs, shard]. A block that lists none is its own source. */
@@ -249,9 +259,9 @@ function splitSources(
   const split: Record<'kept' | 'lost', LocalSource[]> = { kept: [], lost: [] }
   for (const source of localSources) {
     const [name, startMs, endMs] = source
-    const found = present.get(name)?.find((one) => touches([timeOf(one)], timeOf(source)))
-    if (found === undefined) split.lost.push(source)
-    else split.kept.push([name, startMs, endMs, found[3] ?? null])
+    const match = present.get(name)?.find((candidate) => touches([timeOf(candidate)], timeOf(source)))
+    if (match === undefined) split.lost.push(source)
+    else split.kept.push([name, startMs, endMs, shardOfSource(match)])
   }
   return split
 }
@@ -261,14 +271,21 @@ function splitSources(
  * replicas of a hive have equal samples under different names, and a replica that lacks some says so itself
  * (docs/internals/repair.md).
  */
-function unreplaced(lost: readonly LocalSource[], local: readonly LocalBlock[]): TimeRange[] {
-  // Exclude what was salvaged from a damaged block. It is recognized by having a parent, but being its own source
-  const whole = local.filter(
-    ({ ulid, compaction: { sources = [], parents = [] } }) => parents.length === 0 || sources[0] !== ulid,
-  )
-  return [...Map.groupBy(lost, (source) => source[3] ?? null)].flatMap(([shard, sources]) =>
-    difference(sources.map(timeOf), whole.filter((block) => shard !== null && shardOf(block) === shard).map(rangeOf)),
-  )
+function unreplacedTimes(lost: readonly LocalSource[], local: readonly LocalBlock[]): TimeRange[] {
+  const unsalvaged = local.filter((block) => !isSalvaged(block))
+  return [...Map.groupBy(lost, shardOfSource)].flatMap(([shard, sources]) => {
+    const replacements = shard === null ? [] : unsalvaged.filter((block) => shardOf(block) === shard)
+    return difference(sources.map(timeOf), replacements.map(rangeOf))
+  })
+}
+
+/** Whether a block has only what could be rescued from a damaged one. It then has a parent, but is its own source. */
+function isSalvaged({ ulid, compaction: { sources = [], parents = [] } }: LocalBlock): boolean {
+  return parents.length > 0 && sources[0] === ulid
+}
+
+function shardOfSource([, , , shard]: LocalSource): number | null {
+  return shard ?? null
 }
 
 /** Null outside a hive, and for blocks of other programs. */
@@ -277,9 +294,9 @@ function shardOf({ promhive }: LocalBlock): number | null {
 }
 
 /** The times of the bucket's blocks that have a source which the record lacks. */
-function unknownIn(bucket: readonly BucketBlock[], { bucketSources }: Coverage): TimeRange[] {
-  const known = new Set(bucketSources)
-  return bucket.filter(({ sources }) => sources.some((source) => !known.has(source))).map(rangeOf)
+function timesOfUnknownSources(bucket: readonly BucketBlock[], { bucketSources }: Coverage): TimeRange[] {
+  const recordedSources = new Set(bucketSources)
+  return bucket.filter(({ sources }) => sources.some((source) => !recordedSources.has(source))).map(rangeOf)
 }
 
 function timeOf([, startMs, endMs]: LocalSource): TimeRange {

@@ -83,37 +83,37 @@ export function deletedIn(
   shownAs: readonly Labels[] = [],
 ): DeletedTimes | null {
   const { resolutionMs } = block
+  const isRaw = resolutionMs === 0
   // Extends a range to whole windows of downsampled points
   const widened = ({ startMs, endMs }: TimeRange): TimeRange => ({
     startMs: beforeWindow(startMs, resolutionMs) + 1,
     endMs: beforeWindow(endMs, resolutionMs) + resolutionMs,
   })
 
-  const applying = deletions.flatMap((deletion) => {
+  const applicable = deletions.flatMap((deletion) => {
     const range = overlap(deletion, rangeOf(block))
     const isOwn = isOwnerOf(block, deletion, shownAs)
     if (range === null || !(isOwn || deletion.ofAllServers)) return []
 
     // The deletion applies only through `shownAs`, as when the other server of an HA pair has made it
-    const isOfPartner = isOwn && !isOwnerOf(block, deletion, [])
+    const isOfPartner = isOwn && !isOwnerOf(block, deletion)
     const exempt = [
       ...exemptionsFrom(deletion.id, block),
       ...(isOfPartner ? rewrittenAfter(deletion, block, deletions) : []),
     ]
     // Seams are small gaps between exemptions, which would delete the downsampled points on both sides
-    const ranges = difference([range], resolutionMs === 0 ? exempt : withoutSeams(exempt))
+    const ranges = difference([range], isRaw ? exempt : withoutSeams(exempt))
     return [
       {
-        // A server sees its own series without external labels, and those of others with them. So do its matchers.
+        // A server's queries show external labels only on the series of other servers, and its matchers see the same
         matches: seriesTest(deletion, isOwn ? [] : block.labels),
-        ranges: resolutionMs === 0 ? ranges : ranges.map(widened),
+        ranges: isRaw ? ranges : ranges.map(widened),
       },
     ]
   })
 
-  return applying.length === 0
-    ? null
-    : (labels) => applying.flatMap(({ matches, ranges }) => (matches(labels) ? ranges : []))
+  if (applicable.length === 0) return null
+  return (labels) => applicable.flatMap(({ matches, ranges }) => (matches(labels) ? ranges : []))
 }
 
 /**
@@ -128,11 +128,10 @@ function rewrittenAfter(
   deletions: readonly Deletion[],
 ): Exemption[] {
   return exemptions.flatMap((exemption) => {
-    const later = exemption.id > id ? deletions.find((one) => one.id === exemption.id) : undefined
-    const range =
-      later !== undefined && JSON.stringify(later.matchers) === JSON.stringify(matchers)
-        ? overlap(later, exemption)
-        : null
+    if (exemption.id <= id) return []
+    const later = deletions.find((candidate) => candidate.id === exemption.id)
+    if (later === undefined || JSON.stringify(later.matchers) !== JSON.stringify(matchers)) return []
+    const range = overlap(later, exemption)
     return range === null ? [] : [{ id, ...range }]
   })
 }
@@ -147,11 +146,12 @@ function rewrittenAfter(
 function isOwnerOf(
   { labels, sharedBy }: HistoryBlock,
   { id, owner, isInherited }: Deletion,
-  shownAs: readonly Labels[],
+  shownAs: readonly Labels[] = [],
 ): boolean {
-  const original = sharedBy?.find((one) => labelsEqual(owner, one.labels))
+  const original = sharedBy?.find((candidate) => labelsEqual(owner, candidate.labels))
   if (original !== undefined) return isInherited === true || ulidTimeMs(id) <= original.untilMs
-  return isInherited !== true && (labelsEqual(owner, labels) || shownAs.some((other) => labelsEqual(owner, other)))
+  if (isInherited === true) return false
+  return labelsEqual(owner, labels) || shownAs.some((other) => labelsEqual(owner, other))
 }
 
 /**

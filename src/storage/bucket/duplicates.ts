@@ -8,26 +8,27 @@ import { isPatch } from './blocks/patches.ts'
 
 /** The blocks that are not superseded, in their order. */
 export function withoutDuplicates(blocks: readonly HistoryBlock[]): HistoryBlock[] {
-  const dropped = new Set<HistoryBlock>()
+  const superseded = new Set<HistoryBlock>()
   const groups = Map.groupBy(blocks, ({ labels, resolutionMs }) => `${resolutionMs} ${JSON.stringify(labels)}`)
   for (const group of groups.values()) {
     const largestFirst = group.toSorted((a, b) => b.sources.length - a.sources.length || (a.ulid < b.ulid ? -1 : 1))
-    /** Blocks by source. A block that covers another one has the first source of that block, too. */
-    const having = new Map<number, HistoryBlock[]>()
+    /** The blocks that stay. A block that covers another one has the first source of that block, too. */
+    const blocksBySource = new Map<number, HistoryBlock[]>()
     for (const block of largestFirst) {
       const { sources } = block
-      if (sources.length > 0 && (having.get(sources[0]!) ?? []).some((larger) => supersedes(larger, block))) {
-        dropped.add(block)
+      const candidates = sources.length > 0 ? blocksBySource.get(sources[0]!) : undefined
+      if (candidates?.some((larger) => supersedes(larger, block))) {
+        superseded.add(block)
         continue
       }
       for (const source of sources) {
-        const others = having.get(source)
-        if (others === undefined) having.set(source, [block])
+        const others = blocksBySource.get(source)
+        if (others === undefined) blocksBySource.set(source, [block])
         else others.push(block)
       }
     }
   }
-  return blocks.filter((block) => !dropped.has(block))
+  return blocks.filter((block) => !superseded.has(block))
 }
 
 /**
@@ -38,12 +39,12 @@ function supersedes(larger: HistoryBlock, block: HistoryBlock): boolean {
   return hasAll(larger.sources, block.sources) && (isPatch(block.ulid) || !isPatch(larger.ulid))
 }
 
-/** Whether `all` contains every number of `some`; both are ascending. */
-export function hasAll(all: Float64Array, some: Float64Array): boolean {
+/** Whether `superset` contains every number of `subset`; both are ascending. */
+export function hasAll(superset: Float64Array, subset: Float64Array): boolean {
   let i = 0
-  for (const one of some) {
-    while (i < all.length && all[i]! < one) i++
-    if (all[i] !== one) return false
+  for (const source of subset) {
+    while (i < superset.length && superset[i]! < source) i++
+    if (superset[i] !== source) return false
   }
   return true
 }

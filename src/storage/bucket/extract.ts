@@ -14,6 +14,7 @@ import { encodeChunks, type ChunkData } from '../tsdb/chunks/encode.ts'
 import { mergeChunks } from '../tsdb/compact/merge-chunks.ts'
 import type { HistoryBlock } from './blocks/description.ts'
 import { coverRange, type BlockPart, type TimeRange } from './block-choice.ts'
+import { resolutionsMs } from './downsampling/resolutions.ts'
 import { difference, rangeOf, touches } from './ranges.ts'
 import { seriesOf, type BucketSeries } from './window-difference.ts'
 import type { WindowDependencies } from './window.ts'
@@ -39,22 +40,25 @@ export async function extractShard(request: BucketExtraction, deps: ExtractionDe
   const { disk, clock, deletions } = deps
   const minTime = ranges[0]!.startMs
   const maxTime = ranges.at(-1)!.endMs + 1
-  const bytes = new ByteWriter(1024)
+  const labelBytes = new ByteWriter(1024)
   const isOfShard = (labels: Labels): boolean => {
-    bytes.length = 0
-    encodeLabels(labels, bytes)
-    return (placementHash(bytes) & (modulus - 1)) === shard
+    labelBytes.length = 0
+    encodeLabels(labels, labelBytes)
+    return (placementHash(labelBytes) & (modulus - 1)) === shard
   }
   const sources = partsFor(ranges, deps).map((part) => seriesOf(part, deletions, deps, isOfShard))
+
   // `room.check` throws if the disk gets too full
   const room = new Room(disk, directory, 'transfer')
-  // The block is named like one with late samples. It comes from no record of the log, hence offset 0.
-  const writer = new BlockWriter(disk, directory, lateBlockUlid(shard, minTime, maxTime, 0))
+  // The block is named like one with late samples, but it comes from no record of the log
+  const noLogOffset = 0
+  const writer = new BlockWriter(disk, directory, lateBlockUlid(shard, minTime, maxTime, noLogOffset))
   try {
-    let series = 0
-    for await (const [labels, chunks] of merged(sources)) {
+    let seriesCount = 0
+    for await (const [labels, chunks] of mergeSeries(sources)) {
       writer.add(labels, chunks)
-      if (++series % seriesPerStep !== 0) continue
+      seriesCount++
+      if (seriesCount % seriesPerStep !== 0) continue
       room.check()
       await clock.sleep(0) // lets queries run in between
     }
@@ -70,31 +74,38 @@ export async function extractShard(request: BucketExtraction, deps: ExtractionDe
 
 /** Blocks with other external labels never count, not even those of an HA partner, whose samples have other times. */
 function partsFor(ranges: readonly TimeRange[], { catalog, labels }: ExtractionDependencies): BlockPart[] {
-  const isMeant = (block: HistoryBlock): boolean => labelsEqual(block.labels, labels) && touches(ranges, rangeOf(block))
-  const damaged = catalog.damaged.find(({ block }) => isMeant(block) && block.resolutionMs === 0)
+  const isRelevant = (block: HistoryBlock): boolean =>
+    labelsEqual(block.labels, labels) && touches(ranges, rangeOf(block))
+  const damaged = catalog.damaged.find(({ block }) => isRelevant(block) && block.resolutionMs === resolutionsMs.raw)
   if (damaged !== undefined) throw new PromhiveError('UNAVAILABLE', damaged.why)
-  // Resolution 0 asks for raw samples. Where there are none, `coverRange` falls back to downsampled blocks.
-  const parts = ranges.flatMap((range) => coverRange(catalog.blocks.filter(isMeant), range, 0))
-  if (parts.some(({ block }) => block.resolutionMs > 0) || difference(ranges, parts).length > 0)
+
+  // Where there are no raw samples, `coverRange` falls back to downsampled blocks.
+  const parts = ranges.flatMap((range) => coverRange(catalog.blocks.filter(isRelevant), range, resolutionsMs.raw))
+  const hasDownsampled = parts.some(({ block }) => block.resolutionMs > resolutionsMs.raw)
+  if (hasDownsampled || difference(ranges, parts).length > 0)
     throw new PromhiveError('UNAVAILABLE', 'the bucket no longer has all raw samples of that time')
   return parts
 }
 
 /** Merges streams of series that are sorted by labels, and joins the samples of equal series. */
-async function* merged(
+async function* mergeSeries(
   sources: readonly AsyncGenerator<BucketSeries, void>[],
 ): AsyncGenerator<readonly [Labels, ChunkData[]], void> {
+  // The next series of each source; undefined when the source has ended
   const current: (BucketSeries | void)[] = []
   for (const source of sources) current.push((await source.next()).value)
+
   for (;;) {
+    // Find the labels that sort first
     let labels: Labels | null = null
     for (const series of current)
       if (series && (labels === null || compareLabels(series.labels, labels) < 0)) labels = series.labels
     if (labels === null) return
+
     const chunks: ChunkData[] = []
     for (const [i, series] of current.entries()) {
       if (!series || !labelsEqual(series.labels, labels)) continue
-      // A counter may have been reset at a deleted sample
+      // Drop the histograms' hints about counter resets, because a reset may have been at a sample that is now deleted
       forgetResets(series.samples, 0)
       appendAll(chunks, encodeChunks(series.samples))
       current[i] = (await sources[i]!.next()).value

@@ -21,8 +21,8 @@ export class MissingBytes extends Error {
   }
 }
 
-/** Share of the free disk space that is left for new samples, which are more important. */
-const leftFreeShare = 0.5
+/** The share of the free disk space that the cache may take. The rest is for new samples, which are more important. */
+const usableShare = 0.5
 
 export class FetchedFiles implements PagedFiles {
   readonly #disk: Disk
@@ -33,7 +33,7 @@ export class FetchedFiles implements PagedFiles {
   /** The fetched bytes of all files. */
   #bytes = 0
   /** A counter that gives each file its name on the disk. */
-  #names = 0
+  #nextFileNumber = 0
 
   /** Empties the directory, because only the running program knows which bytes its files have. */
   constructor(disk: Disk, directory: string, bytesMax: number) {
@@ -50,26 +50,35 @@ export class FetchedFiles implements PagedFiles {
 
   /** The file for an object of the bucket, empty at first. Returns the same file until the object is forgotten. */
   file(key: string, sizeBytes: number): FetchedFile {
-    const known = this.#files.get(key)
-    if (known !== undefined) return known
-    const file = new FetchedFile(this.#disk, `${this.#directory}/${this.#names++}`, key, sizeBytes)
+    const existing = this.#files.get(key)
+    if (existing !== undefined) return existing
+    const file = new FetchedFile(this.#disk, `${this.#directory}/${this.#nextFileNumber++}`, key, sizeBytes)
     this.#files.set(key, file)
     return file
   }
 
-  /** A query begins (1) or ends (−1) to read a file. A file in use is not removed. */
-  use(file: FetchedFile, by: 1 | -1): void {
-    file.users += by
-    // Moves the file to the end, as the most recently used one
+  /** Keeps a file in the cache until `unpin` has been called as often. */
+  pin(file: FetchedFile): void {
+    file.users++
+    this.#markRecentlyUsed(file)
+  }
+
+  unpin(file: FetchedFile): void {
+    file.users--
+    this.#markRecentlyUsed(file)
+  }
+
+  /** Moves the file to the end of `#files`, unless it was forgotten. */
+  #markRecentlyUsed(file: FetchedFile): void {
     if (this.#files.delete(file.key)) this.#files.set(file.key, file)
   }
 
   stat(key: string): { sizeBytes: number } {
-    return this.#known(key)
+    return this.#existingFile(key)
   }
 
   open(key: string): Pick<DiskFile, 'read' | 'close'> {
-    const file = this.#known(key)
+    const file = this.#existingFile(key)
     return { read: (into, position) => file.read(into, position), close: () => {} }
   }
 
@@ -84,7 +93,7 @@ export class FetchedFiles implements PagedFiles {
   }
 
   /** The error for a file that has to be kept, and for which there is no room. */
-  full({ key }: FetchedFile): PromhiveError {
+  noRoomError({ key }: FetchedFile): PromhiveError {
     const bytesMax = Math.floor(this.#allowedBytes())
     return new PromhiveError(
       'STORAGE_FULL',
@@ -109,22 +118,23 @@ export class FetchedFiles implements PagedFiles {
     for (const file of this.#files.values()) this.#empty(file)
   }
 
-  #known(key: string): FetchedFile {
+  #existingFile(key: string): FetchedFile {
     const file = this.#files.get(key)
     if (file === undefined) throw new Error(`BUG: ${key} is read and was never opened`)
     return file
   }
 
   #allowedBytes(): number {
-    return Math.min(this.#bytesMax, (this.#bytes + freeBytesOf(this.#disk, this.#directory)) * leftFreeShare)
+    const freeWithoutCache = this.#bytes + freeBytesOf(this.#disk, this.#directory)
+    return Math.min(this.#bytesMax, freeWithoutCache * usableShare)
   }
 
   /** Empties unused files, least recently used first, until the bytes fit. Returns whether they do. */
-  #makeRoom(bytes: number, wanted: FetchedFile): boolean {
+  #makeRoom(bytes: number, growingFile: FetchedFile): boolean {
     const bytesMax = this.#allowedBytes()
     for (const file of this.#files.values()) {
       if (this.#bytes + bytes <= bytesMax) return true
-      if (file !== wanted && file.users === 0) this.#empty(file)
+      if (file !== growingFile && file.users === 0) this.#empty(file)
     }
     return this.#bytes + bytes <= bytesMax
   }
@@ -180,7 +190,9 @@ export class FetchedFile {
   write(offset: number, bytes: Uint8Array): number {
     this.#file ??= this.#disk.open(this.#path, 'create')
     this.#file.write(bytes, offset)
-    const pages = (this.#pages ??= new Uint8Array(Math.ceil(this.sizeBytes / pageBytes)))
+
+    this.#pages ??= new Uint8Array(Math.ceil(this.sizeBytes / pageBytes))
+    const pages = this.#pages
     let added = 0
     for (let page = offset / pageBytes; page * pageBytes < offset + bytes.length; page++) {
       if (pages[page] === 1) continue

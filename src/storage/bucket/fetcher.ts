@@ -11,7 +11,7 @@ const gapBytesMax = 512 << 10
 /** Ranges with gaps up to this size are always fetched together. */
 export const gapBytesMin = gapBytesMax / 16
 /** Once there are this few ranges, they are not joined over wider gaps, because their requests run in parallel. */
-const apartMax = 4
+const parallelRangesMax = 4
 /** Larger ranges are fetched in several requests, which come over several connections. */
 const requestBytesMax = 8 << 20
 const requestsAtOnce = 32
@@ -41,8 +41,8 @@ export class Fetcher {
       return missing === null ? [] : piecesOf(missing)
     })
     await inParallel(pieces, requestsAtOnce, async (piece) => {
-      await this.#piece(file, piece, signal)
-      if (file.missing(piece.offset, piece.length) !== null) throw this.files.full(file)
+      await this.#fetchPiece(file, piece, signal)
+      if (file.missing(piece.offset, piece.length) !== null) throw this.files.noRoomError(file)
     })
   }
 
@@ -52,13 +52,16 @@ export class Fetcher {
    */
   async copy(file: FetchedFile, offset: number, into: Uint8Array, signal: Cancellation): Promise<void> {
     const end = offset + into.length
-    const missing = file.missing(offset, into.length) ?? { offset: end, length: 0 }
+    const nothingMissing = { offset: end, length: 0 }
+    const missing = file.missing(offset, into.length) ?? nothingMissing
     const missingEnd = missing.offset + missing.length
     // Cached bytes are read first, because the file may be emptied while the others are fetched
     if (missing.offset > offset) file.read(into.subarray(0, missing.offset - offset), offset)
     if (missingEnd < end) file.read(into.subarray(missingEnd - offset), missingEnd)
+
     await inParallel(piecesOf(missing), requestsAtOnce, async (piece) => {
-      const bytes = await this.#piece(file, piece, signal)
+      const bytes = await this.#fetchPiece(file, piece, signal)
+      // A piece has whole pages, so it may begin before the requested bytes and end after them
       const from = Math.max(offset, piece.offset)
       if (from < end) into.set(bytes.subarray(from - piece.offset, end - piece.offset), from - offset)
     })
@@ -68,10 +71,10 @@ export class Fetcher {
    * Runs a synchronous reader; when bytes are missing, fetches them and runs the reader again.
    * @param aheadBytes fetched after the missing bytes.
    */
-  async reading<T>(work: () => T, signal: Cancellation, aheadBytes = 0): Promise<T> {
+  async readWithRetries<T>(reader: () => T, signal: Cancellation, aheadBytes = 0): Promise<T> {
     for (let round = 0; ; round++) {
       try {
-        return work()
+        return reader()
       } catch (thrown) {
         if (!(thrown instanceof MissingBytes) || round === roundsMax) throw thrown
         const { file, range } = thrown
@@ -81,7 +84,7 @@ export class Fetcher {
   }
 
   /** Fetches a range, and stores it in the cache if there is room. */
-  async #piece(file: FetchedFile, piece: ByteRange, signal: Cancellation): Promise<Uint8Array> {
+  async #fetchPiece(file: FetchedFile, piece: ByteRange, signal: Cancellation): Promise<Uint8Array> {
     if (signal.aborted) throw canceled()
     const key = `${piece.offset}+${piece.length} ${file.key}`
     let pending = this.#pending.get(key)
@@ -96,14 +99,13 @@ export class Fetcher {
    * The request continues when the query that began it has ended, because other queries may wait for the same bytes.
    */
   async #request(file: FetchedFile, range: ByteRange): Promise<Uint8Array> {
-    // Keeps the file in the cache until the `use` with −1
-    this.files.use(file, 1)
+    this.files.pin(file)
     try {
       const bytes = await this.#requests.run(() => this.#bucket.get(file.key, range))
       this.files.keep(file, range.offset, bytes)
       return bytes
     } finally {
-      this.files.use(file, -1)
+      this.files.unpin(file)
     }
   }
 }
@@ -115,10 +117,10 @@ function canceled(): PromhiveError {
 /** Settles as the promise does, or rejects as soon as the signal aborts. */
 export function unlessAborted<T>(promise: Promise<T>, signal: Cancellation): Promise<T> {
   return new Promise((resolve, reject) => {
-    const gone = (): void => reject(canceled())
-    if (signal.aborted) gone()
-    else signal.addEventListener('abort', gone, { once: true })
-    promise.then(resolve, reject).finally(() => signal.removeEventListener('abort', gone))
+    const onAbort = (): void => reject(canceled())
+    if (signal.aborted) onAbort()
+    else signal.addEventListener('abort', onAbort, { once: true })
+    promise.then(resolve, reject).finally(() => signal.removeEventListener('abort', onAbort))
   })
 }
 
@@ -132,29 +134,29 @@ function piecesOf({ offset, length }: ByteRange): ByteRange[] {
 }
 
 /** Joins ranges that lie close to each other. @param ranges by offset. */
-export function joined(ranges: Iterable<ByteRange>, gapMax = gapBytesMax): ByteRange[] {
-  const out: { offset: number; length: number }[] = []
+export function joinRanges(ranges: Iterable<ByteRange>, gapMax = gapBytesMax): ByteRange[] {
+  const result: { offset: number; length: number }[] = []
   for (const { offset, length } of ranges) {
-    const last = out.at(-1)
+    const last = result.at(-1)
     if (last !== undefined && offset - (last.offset + last.length) <= gapMax)
       last.length = Math.max(last.length, offset + length - last.offset)
-    else out.push({ offset, length })
+    else result.push({ offset, length })
   }
-  return out
+  return result
 }
 
 /**
  * Joins ranges over gaps as wide as possible, while no more than about four times the needed bytes are fetched: few
  * requests, but no gigabytes for a few series.
  */
-export function joinedSparingly(ranges: readonly ByteRange[]): ByteRange[] {
-  const bytesOf = (some: readonly ByteRange[]): number => some.reduce((sum, { length }) => sum + length, 0)
+export function joinSparingly(ranges: readonly ByteRange[]): ByteRange[] {
+  const bytesOf = (list: readonly ByteRange[]): number => list.reduce((sum, { length }) => sum + length, 0)
   const bytesMax = bytesOf(ranges) * 4 + gapBytesMax
-  let found = joined(ranges, gapBytesMin)
-  for (let gap = gapBytesMax / 8; gap <= gapBytesMax && found.length > apartMax; gap *= 2) {
-    const wider = joined(ranges, gap)
+  let best = joinRanges(ranges, gapBytesMin)
+  for (let gap = gapBytesMin * 2; gap <= gapBytesMax && best.length > parallelRangesMax; gap *= 2) {
+    const wider = joinRanges(ranges, gap)
     if (bytesOf(wider) > bytesMax) break
-    found = wider
+    best = wider
   }
-  return found
+  return best
 }

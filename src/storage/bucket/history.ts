@@ -17,6 +17,7 @@ import { labelsEqual, type Labels } from '../../core/model/labels.ts'
 import type { Clock, Timer } from '../../core/ports/clock.ts'
 import type { Disk } from '../../core/ports/disk.ts'
 import { blockNames } from '../tsdb/block/directory.ts'
+import type { BlockMeta } from '../tsdb/block/meta.ts'
 import type { Bucket } from './clients/bucket.ts'
 import { type Catalog, CatalogReader, withRecords, type Records } from './catalog.ts'
 import type { UsedBuckets } from './catalog-file.ts'
@@ -89,7 +90,8 @@ export const outdatedMs = 60_000
 /** Wait before the bucket is listed again after a failure. */
 const retryMs = 15_000
 /** How long a query waits for the first list. */
-const firstListMs = 10_000
+const firstListWaitMs = 10_000
+const readAttemptsMax = 2
 
 export class History {
   readonly #options: HistoryOptions
@@ -113,14 +115,14 @@ export class History {
    * When this data directory began a new history in the bucket without a known origin; 0 if it did not. It may be a
    * backup of a server that had stopped by then, which is reported in `#duplicates`.
    */
-  #unnamedMs = 0
+  #unknownOriginMs = 0
   /**
    * The last list in three forms: `listed` as the bucket has it, `catalog` with all changes of labels applied, for
    * reading, and `confirmed` with only the final ones, for changing the bucket.
    */
   #view = emptyView()
   /** Deletions, renames and claims that were read or written during the running listing, which may have missed them. */
-  #notedDuringListing: Records[] = []
+  #addedDuringListing: Records[] = []
   /** Messages about changes of labels that the operator has to confirm. */
   #questions: readonly string[] = []
   /** Servers whose blocks may repeat this one's samples. These are guesses, so they raise no alert. */
@@ -128,15 +130,15 @@ export class History {
   /** When the last listing succeeded; null before the first one of this process. */
   #listedMs: number | null = null
   /** The last list on disk. After a restart, it shows which servers had blocks even if the bucket is down. */
-  readonly #saved: SavedCatalog
+  readonly #savedCatalog: SavedCatalog
   /** The storage's deletions, which the last list may lack. */
   #storageDeletions: readonly Deletion[] = []
   readonly #maintenance: Maintenance
   /** Why the last upload failed; null if it did not. */
-  #uploadTrouble: string | null = null
+  #uploadFailure: string | null = null
   #listing: Promise<void> | null = null
   #timer: Timer | null = null
-  #closed = false
+  #isClosed = false
 
   constructor(options: HistoryOptions, deps: HistoryDependencies) {
     const { clock, disk } = deps
@@ -144,10 +146,10 @@ export class History {
     this.#deps = deps
 
     // A directory that had blocks and is empty now counts as not mounted
-    const hadBlocks = (): boolean => this.#saved.servers?.bucket === deps.bucket.name
+    const hadBlocks = (): boolean => this.#savedCatalog.servers?.bucket === deps.bucket.name
     this.#bucket = new GuardedBucket(withMountCheck(withPatches(deps.bucket), hadBlocks), clock)
     this.#catalogReader = new CatalogReader(this.#bucket, clock, options.maintenance?.deleteDelayMs, deps.bucket)
-    this.#saved = new SavedCatalog(options.directory, this.#catalogReader, deps)
+    this.#savedCatalog = new SavedCatalog(options.directory, this.#catalogReader, deps)
     this.#fileCache = new FetchedFiles(disk, `${options.directory}/fetched`, options.cacheBytes)
 
     this.#identity = options.identity
@@ -171,23 +173,27 @@ export class History {
       bucket: this.#bucket,
       removals: this.#removals,
       directory: waitingDirectory(options.directory),
-      labelsOf: (meta) => {
-        // A patch can only be merged into a block with the same labels
-        const patched = this.#view.confirmed.blocks.find(
-          (block) => this.#isOwn(block) && touches([rangeOf(block)], rangeOf(meta)),
-        )
-        return isPatch(meta.ulid) && patched !== undefined ? storedLabelsOf(patched) : this.#identity.externalLabels
-      },
-      // Tells the uploader which blocks the bucket already has, by name or as sources of merged blocks
-      list: async () => {
-        await this.listAgain()
-        const raw = ownBlocksOf(this.#view, this.#identity).filter(
-          ({ resolutionMs, state }) => resolutionMs === 0 && state !== 'damaged',
-        )
-        const names = this.#view.catalog.entries.map(({ block }) => block.ulid)
-        return { names: new Set(names), sources: new Set(raw.flatMap(({ sources }) => [...sources])) }
-      },
+      labelsOf: (meta) => this.#labelsForUpload(meta),
+      list: () => this.#listUploaded(),
     })
+  }
+
+  #labelsForUpload(meta: BlockMeta): Labels {
+    // A patch can only be merged into a block with the same labels
+    const patched = this.#view.confirmed.blocks.find(
+      (block) => this.#isOwn(block) && touches([rangeOf(block)], rangeOf(meta)),
+    )
+    return isPatch(meta.ulid) && patched !== undefined ? storedLabelsOf(patched) : this.#identity.externalLabels
+  }
+
+  /** Lists the bucket, and returns which blocks it already has, by name or as sources of merged blocks. */
+  async #listUploaded(): Promise<{ names: Set<string>; sources: Set<number> }> {
+    await this.listAgain()
+    const rawBlocks = ownBlocksOf(this.#view, this.#identity).filter(
+      ({ resolutionMs, state }) => resolutionMs === 0 && state !== 'damaged',
+    )
+    const names = this.#view.catalog.entries.map(({ block }) => block.ulid)
+    return { names: new Set(names), sources: new Set(rawBlocks.flatMap(({ sources }) => [...sources])) }
   }
 
   get hasWaitingBlocks(): boolean {
@@ -198,9 +204,9 @@ export class History {
   async upload(): Promise<void> {
     try {
       await this.#uploader.run()
-      this.#uploadTrouble = null
+      this.#uploadFailure = null
     } catch (thrown) {
-      this.#uploadTrouble = messageOf(thrown)
+      this.#uploadFailure = messageOf(thrown)
       throw thrown
     }
   }
@@ -221,7 +227,7 @@ export class History {
         ...this.#blockAccess,
         labels: this.#identity.externalLabels,
         node,
-        deletionsInBucket: this.#byBucket(window.deletions).here,
+        deletionsInBucket: this.#splitByBucket(window.deletions).thisBucket,
       },
     )
     await this.upload()
@@ -258,7 +264,7 @@ export class History {
    * does.
    */
   async check({ ulid, ageMsMax }: CheckRequest): Promise<CheckResult> {
-    // The block as it is stored: a copy reads only a part of its time
+    // Uses the unchanged list, because in the other views an inherited block may be cut to a part of its time
     const block = this.#view.listed.entries.find((entry) => entry.block.ulid === ulid)?.block
     if (block === undefined) return { kind: 'unknown' }
 
@@ -277,7 +283,7 @@ export class History {
   async extract(request: BucketExtraction): Promise<void> {
     const labels = this.#identity.externalLabels
     // Deletions of other servers do not apply to the storage, so they must not apply to this block either
-    const deletions = this.#reader.deletions.map((one) => ({ ...one, ofAllServers: false }))
+    const deletions = this.#reader.deletions.map((deletion) => ({ ...deletion, ofAllServers: false }))
     try {
       await extractShard(request, {
         ...this.#deps,
@@ -299,22 +305,22 @@ export class History {
 
   /** Gives the reader the bucket's deletions, and those of the storage that the bucket lacks. */
   #hideDeleted(): void {
-    const own = this.#identity.externalLabels
+    const ownLabels = this.#identity.externalLabels
     // A deletion counts as stored only under this server's labels. Under those of the original, or of another node of
     // the hive, it may not apply to this server's blocks.
     const stored = new Set(
-      this.#view.catalog.deletions.flatMap(({ id, owner }) => (labelsEqual(owner, own) ? [id] : [])),
+      this.#view.catalog.deletions.flatMap(({ id, owner }) => (labelsEqual(owner, ownLabels) ? [id] : [])),
     )
     this.#reader.deletions = [
       ...this.#view.catalog.deletions,
-      ...this.#byBucket(this.#storageDeletions).here.filter(({ id }) => !stored.has(id)),
+      ...this.#splitByBucket(this.#storageDeletions).thisBucket.filter(({ id }) => !stored.has(id)),
     ]
   }
 
   /** The storage's deletions that have yet to be written to the bucket. Inherited ones are never written. */
   unlistedDeletions(): Deletion[] {
     const listed = new Set(this.#view.catalog.deletions.map(({ id }) => id))
-    return this.#byBucket(this.#storageDeletions).here.filter(
+    return this.#splitByBucket(this.#storageDeletions).thisBucket.filter(
       ({ id, isInherited }) => !listed.has(id) && isInherited !== true,
     )
   }
@@ -322,7 +328,7 @@ export class History {
   /** The storage's deletions from before it used this bucket, if it has blocks of their times here. */
   earlierDeletions(): Deletion[] {
     const ranges = ownBlocksOf(this.#view, this.#identity).map(rangeOf)
-    return this.#byBucket(this.#storageDeletions).elsewhere.filter((deletion) => touches(ranges, deletion))
+    return this.#splitByBucket(this.#storageDeletions).otherBuckets.filter((deletion) => touches(ranges, deletion))
   }
 
   /** The bucket's deletions of the servers with these labels that the storage has not applied. */
@@ -332,43 +338,44 @@ export class History {
     const owners = new Set(servers.map(presentOf))
     // Comparing ids is not enough: the storage forgets a deletion when a later one (with a higher id) covers it
     const isApplied = ({ id, matchers, startMs, endMs }: Deletion): boolean =>
-      this.#storageDeletions.some(
-        (one) =>
-          one.id >= id &&
-          one.startMs <= startMs &&
-          one.endMs >= endMs &&
-          JSON.stringify(one.matchers) === JSON.stringify(matchers),
-      )
-    return this.#view.listed.deletions.filter((one) => owners.has(presentOf(one.owner)) && !isApplied(one))
+      this.#storageDeletions.some((applied) => {
+        const coversTime = applied.startMs <= startMs && applied.endMs >= endMs
+        return applied.id >= id && coversTime && JSON.stringify(applied.matchers) === JSON.stringify(matchers)
+      })
+    return this.#view.listed.deletions.filter(
+      (deletion) => owners.has(presentOf(deletion.owner)) && !isApplied(deletion),
+    )
   }
 
   /** Writes the unlisted deletions to the bucket. Throws as the bucket does. */
   async uploadDeletions(): Promise<void> {
     for (const deletion of this.unlistedDeletions()) {
       await putDeletion(this.#bucket, deletion)
-      this.note({ deletions: [deletion] })
+      this.addRecords({ deletions: [deletion] })
     }
   }
 
-  /** Divides deletions of the storage. Those that were made for this bucket, or are stored in it, apply `here`. */
-  #byBucket(deletions: readonly Deletion[]): Readonly<Record<'here' | 'elsewhere', Deletion[]>> {
+  /** Divides the storage's deletions. `thisBucket` has those that were made for this bucket or are stored in it. */
+  #splitByBucket(deletions: readonly Deletion[]): Readonly<Record<'thisBucket' | 'otherBuckets', Deletion[]>> {
     const listed = new Set(this.#view.catalog.deletions.map(({ id }) => id))
     const used = this.#usedBuckets()
-    const isHere = (deletion: Deletion): boolean =>
+    const isForThisBucket = (deletion: Deletion): boolean =>
       isMadeForBucket(deletion, used, this.#deps.bucket.name) || listed.has(deletion.id)
 
-    const groups = Object.groupBy(this.#withPresentOwners(deletions), (one) => (isHere(one) ? 'here' : 'elsewhere'))
-    return { here: [], elsewhere: [], ...groups }
+    const groups = Object.groupBy(this.#withPresentOwners(deletions), (deletion) =>
+      isForThisBucket(deletion) ? 'thisBucket' : 'otherBuckets',
+    )
+    return { thisBucket: [], otherBuckets: [], ...groups }
   }
 
   #usedBuckets(): UsedBuckets {
     const { name, address = name } = this.#deps.bucket
-    return { last: address, beforeUpgrade: this.#saved.servers?.used.beforeUpgrade ?? '' }
+    return { last: address, beforeUpgrade: this.#savedCatalog.servers?.used.beforeUpgrade ?? '' }
   }
 
   /** Updates each deletion's `owner`, the external labels of the server that made it, after renames. */
   #withPresentOwners(deletions: readonly Deletion[]): Deletion[] {
-    return deletions.map((one) => withPresentOwner(one, this.#identity.externalLabels, this.#view.lineage))
+    return deletions.map((deletion) => withPresentOwner(deletion, this.#identity.externalLabels, this.#view.lineage))
   }
 
   /** The last list as the bucket has it; null before the first one. */
@@ -377,8 +384,8 @@ export class History {
   }
 
   /** Adds to the last list what was read or written since. */
-  note(records: Records): void {
-    if (this.#listing !== null) this.#notedDuringListing.push(records)
+  addRecords(records: Records): void {
+    if (this.#listing !== null) this.#addedDuringListing.push(records)
     const listed = withRecords(this.#view.listed, records)
     // Most calls only bring renewed claims. Claims decide the effect of renames, so only without renames can the rest
     // of the view stay as it is.
@@ -399,10 +406,10 @@ export class History {
   }
 
   /** Sets the labels and rights that this server has in the bucket. The `Claimant` calls this after each check. */
-  stand(standing: Standing, unnamedMs: number): void {
-    if (unnamedMs === this.#unnamedMs && JSON.stringify(standing) === JSON.stringify(this.#standing)) return
+  setStanding(standing: Standing, unnamedMs: number): void {
+    if (unnamedMs === this.#unknownOriginMs && JSON.stringify(standing) === JSON.stringify(this.#standing)) return
     this.#standing = standing
-    this.#unnamedMs = unnamedMs
+    this.#unknownOriginMs = unnamedMs
     this.identify({ ...this.#identity, externalLabels: standing.labels })
   }
 
@@ -421,17 +428,17 @@ export class History {
     this.#view = viewOf(listed, this.#identity, this.#deps.clock.nowMs())
     this.#reader.use(this.#view.catalog.blocks, this.#view.catalog.damaged)
     this.#hideDeleted()
-    this.#noteQuestions()
+    this.#updateQuestions()
   }
 
   /** Finds the labels about which the operator has to decide, and logs the new ones. */
-  #noteQuestions(): void {
+  #updateQuestions(): void {
     const logged = new Set(this.#labelProblems())
     const view = { listed: this.#view.listed, lineage: this.#view.lineage, identity: this.#identity }
     this.#questions = openQuestions(this.#view.pasts, view)
     this.#duplicates = possibleDuplicates(this.#reader.extents(), {
       ...view,
-      unnamedMs: this.#unnamedMs,
+      unnamedMs: this.#unknownOriginMs,
       isInHive: this.#options.node !== undefined,
     })
 
@@ -457,7 +464,7 @@ export class History {
       this.#deps.listed?.(this.status())
       this.#timer?.cancel()
       const waitMs = this.#bucket.trouble === null ? this.#options.listEveryMs : retryMs
-      if (!this.#closed) this.#timer = this.#deps.clock.after(waitMs, () => void this.list().catch(() => {}))
+      if (!this.#isClosed) this.#timer = this.#deps.clock.after(waitMs, () => void this.list().catch(() => {}))
     })
     return this.#listing
   }
@@ -471,10 +478,10 @@ export class History {
   /** Runs a query's work on the blocks of the bucket. It may be run twice. */
   async read<T>(scope: ReadScope, signal: Cancellation, work: (reading: Reading) => Promise<T>): Promise<T> {
     await this.#waitForFirstList()
-    for (let isRetry = false; ; isRetry = true) {
-      const reading = this.#reader.begin(scope, signal, this.#unlisted())
+    for (let attempt = 1; ; attempt++) {
+      const reading = this.#reader.begin(scope, signal, this.#possiblyUnlisted())
       const result = await work(reading).finally(() => reading.close())
-      if (isRetry || !reading.isOutdated) return result
+      if (attempt === readAttemptsMax || !reading.isOutdated) return result
       // a compactor may have removed blocks since the last list, and the blocks that replace them are in a new one
       await this.list().catch(() => {})
     }
@@ -515,8 +522,8 @@ export class History {
       ownBlocks: ownBlocksOf(this.#view, this.#identity),
       ...deletionsForStorage(this.#view, this.#identity, this.#standing),
       partnerDeletions: this.#view.catalog.deletions.filter(({ owner }) => kindOf(owner, this.#identity) === 'partner'),
-      unlisted: this.#unlisted(),
-      lastSources: this.#saved.servers?.extents ?? null,
+      unlisted: this.#possiblyUnlisted(),
+      lastSources: this.#savedCatalog.servers?.extents ?? null,
       sources: this.#reader.extents(),
       identity: this.#identity,
       cachedBytes: this.#fileCache.bytes,
@@ -542,7 +549,7 @@ export class History {
     const { trouble, name: bucket } = this.#bucket
     const uploadedUntilMs = this.#uploadedUntilMs()
     const failures = new Set(
-      [trouble, this.#standing.problem, this.#uploadTrouble, this.#maintenance.trouble].filter((why) => why !== null),
+      [trouble, this.#standing.problem, this.#uploadFailure, this.#maintenance.trouble].filter((why) => why !== null),
     )
 
     return {
@@ -567,7 +574,7 @@ export class History {
   }
 
   async close(): Promise<void> {
-    this.#closed = true
+    this.#isClosed = true
     this.#timer?.cancel()
     await this.#listing?.catch(() => {})
     this.#reader.close()
@@ -581,32 +588,31 @@ export class History {
   }
 
   /** The servers and times whose blocks an outdated list may lack. */
-  #unlisted(): Unlisted[] {
+  #possiblyUnlisted(): Unlisted[] {
     if (!this.#isOutdated) return []
     const isListed = this.#listedMs !== null
-    const why =
-      this.#bucket.trouble ??
-      `${this.#bucket.name} ${isListed ? 'has not been listed for some minutes' : 'is still being listed'}`
+    const progress = isListed ? 'has not been listed for some minutes' : 'is still being listed'
+    const why = this.#bucket.trouble ?? `${this.#bucket.name} ${progress}`
     const state = {
       isListed,
       isInHive: this.#options.node !== undefined,
       own: this.#identity.externalLabels,
       nowMs: this.#deps.clock.nowMs(),
     }
-    return unlistedBlocks(this.#saved.servers, state).map((extent) => ({ ...extent, why }))
+    return unlistedBlocks(this.#savedCatalog.servers, state).map((extent) => ({ ...extent, why }))
   }
 
   async #list(): Promise<void> {
     const { clock, logger } = this.#deps
     const earlierTrouble = this.#bucket.trouble
     try {
-      this.#notedDuringListing = []
+      this.#addedDuringListing = []
       const catalog = await this.#catalogReader.read()
       for (const problem of catalog.problems)
         if (!this.#view.catalog.problems.includes(problem))
           logger.error({ problem }, 'a block in the bucket is left out')
 
-      this.#applyList(this.#notedDuringListing.reduce(withRecords, catalog))
+      this.#applyList(this.#addedDuringListing.reduce(withRecords, catalog))
       if (this.#listedMs === null || earlierTrouble !== null)
         logger.info({ bucket: this.#bucket.name, blocks: catalog.blocks.length }, 'the bucket is listed')
       this.#listedMs = clock.nowMs()
@@ -623,7 +629,7 @@ export class History {
 
   #saveCatalog(): void {
     const hasBlocks = this.#view.catalog.entries.some(({ markedForDeletionMs }) => markedForDeletionMs === null)
-    this.#saved.save({
+    this.#savedCatalog.save({
       listedMs: Math.round(this.#listedMs!),
       // For `hadBlocks` in the constructor. A bucket whose blocks are all marked may become empty without a fault.
       bucket: hasBlocks ? this.#bucket.name : '',
@@ -635,6 +641,6 @@ export class History {
   /** Waits a while for the first list, unless it has failed. */
   async #waitForFirstList(): Promise<void> {
     if (this.#listedMs === null && this.#bucket.trouble === null)
-      await Promise.race([this.list().catch(() => {}), this.#deps.clock.sleep(firstListMs)])
+      await Promise.race([this.list().catch(() => {}), this.#deps.clock.sleep(firstListWaitMs)])
   }
 }

@@ -35,11 +35,11 @@ export function rawBlocks(bucket: readonly BucketBlock[]): BucketBlock[] {
  * left.
  */
 export function finestBlocks(bucket: readonly BucketBlock[]): BucketBlock[] {
-  // With `resolutionMs - 1`, the test below asks for a strictly finer block
-  const isHeld = holdingTest(bucket, 'intact')
-  return bucket.filter(
-    ({ state, sources, resolutionMs }) => state === 'intact' && !isHeld({ sources, resolutionMs: resolutionMs - 1 }),
-  )
+  const isInIntactBlock = containmentTest(bucket, 'intact')
+  // The test accepts the given resolution or a finer one, so `resolutionMs - 1` asks for a strictly finer block
+  const hasFinerCopy = ({ sources, resolutionMs }: BucketBlock): boolean =>
+    isInIntactBlock({ sources, resolutionMs: resolutionMs - 1 })
+  return bucket.filter((block) => block.state === 'intact' && !hasFinerCopy(block))
 }
 
 /** The expected blocks that are marked for deletion, although no other block has their samples. */
@@ -60,11 +60,11 @@ function absentAmong(
   expected: readonly ExpectedBlock[],
   bucket: readonly BucketBlock[],
 ): { block: ExpectedBlock; marked: BucketBlock[] }[] {
-  const isIntact = holdingTest(bucket, 'intact')
-  const isDamaged = holdingTest(bucket, 'damaged')
+  const isIntact = containmentTest(bucket, 'intact')
+  const isDamaged = containmentTest(bucket, 'damaged')
   // The mark of a block that was merged into a damaged one does not mean that its samples are unwanted
   const markedAs = (block: ExpectedBlock): BucketBlock[] =>
-    isDamaged(block) ? [] : bucket.filter((one) => one.state === 'marked' && isSameBlock(block, one))
+    isDamaged(block) ? [] : bucket.filter((candidate) => candidate.state === 'marked' && isSameBlock(block, candidate))
   return expected.filter((block) => !isIntact(block)).map((block) => ({ block, marked: markedAs(block) }))
 }
 
@@ -76,9 +76,10 @@ function isSameBlock({ ulid, sources }: ExpectedBlock, block: BucketBlock): bool
 type Content = Readonly<{ sources: readonly number[] | Float64Array; resolutionMs?: number }>
 
 /** Returns a test of whether the blocks in this state have all of some sources, in that resolution or a finer one. */
-function holdingTest(bucket: readonly BucketBlock[], state: BucketBlock['state']): (content: Content) => boolean {
+function containmentTest(bucket: readonly BucketBlock[], state: BucketBlock['state']): (content: Content) => boolean {
+  // By source: the finest resolution in which a block has its samples
   const finestMs = new Map<number, number>()
-  for (const block of bucket.filter((one) => one.state === state))
+  for (const block of bucket.filter((candidate) => candidate.state === state))
     for (const source of block.sources)
       finestMs.set(source, Math.min(block.resolutionMs, finestMs.get(source) ?? Infinity))
   return ({ sources, resolutionMs = 0 }) =>

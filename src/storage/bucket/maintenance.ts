@@ -6,10 +6,10 @@
 // neither this compactor nor that of Thanos tries them again. A failure of the bucket or of the disk pauses all jobs.
 // Removals need more rights than the rest, so they pause separately.
 //
-// Blocks are maintained in groups with the same external labels. A group has `all` its blocks, and those that queries
-// `read`. A job's `parents` are its input blocks. A block is removed in two steps: it gets a deletion mark, and its
-// files are removed after the delete delay, when all readers have seen the mark. Both steps wait until the blocks that
-// take its place have passed a check (successors.ts).
+// Blocks are maintained in groups with the same external labels. A job's `parents` are its input blocks. A block is
+// removed in two steps: it gets a deletion mark, and its files are removed after the delete delay, when all readers
+// have seen the mark. Both steps wait until its successors, the blocks that take its place, have passed a check
+// (successors.ts).
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import { labelsEqual, labelsKey, printLabels, type Labels } from '../../core/model/labels.ts'
 import { readDeletionMark, stayingBlocks, type Catalog, type CatalogEntry } from './catalog.ts'
@@ -74,15 +74,15 @@ export class Maintenance {
   /** By ULID: until when jobs with this block are skipped, and why. */
   readonly #pausedBlocks = new Map<string, Readonly<{ untilMs: number; why: string }>>()
   /** By ULID: the number of failed jobs for which the block was to blame. */
-  readonly #tries = new Map<string, number>()
+  readonly #failedTries = new Map<string, number>()
   /** The damaged blocks that were made again. */
   readonly #rewritten = new Set<string>()
   /** The ULIDs of blocks that replace others, and have passed their check. */
-  #passed = new Set<string>()
+  #verifiedSuccessors = new Set<string>()
   /** Half uploaded blocks, and since when they have been seen. */
   #partialSinceMs: ReadonlyMap<string, number> = new Map()
   /** Problems that were already logged. */
-  #reported: ReadonlySet<string> = new Set()
+  #loggedProblems: ReadonlySet<string> = new Set()
   /** Why the last piece of work failed; null if it did not. */
   trouble: string | null = null
   /** Why blocks could not be marked or removed, and when that is tried again; null if they could. */
@@ -110,16 +110,17 @@ export class Maintenance {
       ...overlaps(this.#queriedEntries(catalog, labels).map(({ block }) => block)),
     ]
     for (const problem of problems)
-      if (!this.#reported.has(problem)) logger.warn({ problem }, 'blocks in the bucket are not compacted')
-    this.#reported = new Set(problems)
+      if (!this.#loggedProblems.has(problem)) logger.warn({ problem }, 'blocks in the bucket are not compacted')
+    this.#loggedProblems = new Set(problems)
 
     if (clock.monotonicMs() < this.#pausedUntilMs) return false
     this.trouble = null
-    if (clock.monotonicMs() >= (this.cleanupFailure?.untilMs ?? Infinity)) this.cleanupFailure = null
+    const isCleanupPauseOver = clock.monotonicMs() >= (this.cleanupFailure?.untilMs ?? Infinity)
+    if (isCleanupPauseOver) this.cleanupFailure = null
     if (this.#otherCompactor(catalog, labels) !== null) return false
 
     try {
-      return await this.#run(catalog, labels)
+      return await this.#cleanUpAndRunJob(catalog, labels)
     } catch (thrown) {
       this.#pausedUntilMs = clock.monotonicMs() + pauseMs
       this.trouble = messageOf(thrown)
@@ -129,7 +130,7 @@ export class Maintenance {
   }
 
   /** Cleans up all groups, and then runs the first due job that is not paused and fits on the disk. */
-  async #run(catalog: Catalog, labels: Labels): Promise<boolean> {
+  async #cleanUpAndRunJob(catalog: Catalog, labels: Labels): Promise<boolean> {
     const { clock } = this.#deps
     const {
       retention = keepAll,
@@ -146,26 +147,28 @@ export class Maintenance {
     await cleanUp?.(() => this.#removePartial(catalog))
     const nowMs = clock.nowMs()
 
-    this.#passed = this.#passed.intersection(new Set(catalog.entries.map(({ block }) => block.ulid)))
+    this.#verifiedSuccessors = this.#verifiedSuccessors.intersection(
+      new Set(catalog.entries.map(({ block }) => block.ulid)),
+    )
     const checkingUntilMs = clock.monotonicMs() + checkingMsMax
     const isOutOfTime = (): boolean => clock.monotonicMs() > checkingUntilMs
-    const checks = new SuccessorChecks({ ...this.#deps, passed: this.#passed, isOutOfTime })
+    const checks = new SuccessorChecks({ ...this.#deps, passed: this.#verifiedSuccessors, isOutOfTime })
 
     // `removeBlocks` updates these counters, so a difference shows that this run has changed the bucket
     const removalsBefore = JSON.stringify(this.#deps.removals)
     const planned: [BlockGroup, Iterable<CompactionJob>][] = []
     for (const group of this.#groups(catalog, labels)) {
-      await cleanUp?.(() => this.#markSuperseded(group.all, checks))
-      await cleanUp?.(() => this.#removeMarked(group.all, deleteDelayMs, catalog, checks))
+      await cleanUp?.(() => this.#markSuperseded(group.entries, checks))
+      await cleanUp?.(() => this.#removeMarked(group.entries, deleteDelayMs, catalog, checks))
 
       const mayDelete = group.isOwn || deletesOthers
-      const staying = group.read.filter(({ markedForDeletionMs }) => markedForDeletionMs === null)
+      const staying = group.queried.filter(({ markedForDeletionMs }) => markedForDeletionMs === null)
       // Another server's ranges that ended by this time count as complete
       const endedMs = labelsEqual(group.labels, labels) ? -Infinity : nowMs - retiredAfterMs
       // Decides which blocks have expired, and which are due for downsampling
       const resolutions = new Resolutions(staying, mayDelete ? retention : keepAll, nowMs, endedMs)
       await cleanUp?.(() => this.#markExpired(resolutions.expired(), staying, checks))
-      planned.push([group, dueJobs(group.read, resolutions, mergesOverlapping && mayDelete, group.damaged)])
+      planned.push([group, dueJobs(group.queried, resolutions, mergesOverlapping && mayDelete, group.damaged)])
     }
     // A block has got a damage mark, so the plan rests on an outdated list
     if (checks.hasFoundDamage) return true
@@ -173,7 +176,7 @@ export class Maintenance {
     for (const [group, jobs] of planned)
       for (const job of jobs) {
         if (this.#isPaused(job)) continue
-        if (hasRoomFor(job, this.#deps)) return this.#carryOut(job, group, labels, catalog)
+        if (hasRoomFor(job, this.#deps)) return this.#runJob(job, group, labels, catalog)
         // smaller blocks may still fit
         this.#pauseJob(job, `too little space is free in ${this.#deps.directory}`)
       }
@@ -188,7 +191,7 @@ export class Maintenance {
   }
 
   #queriedEntries(catalog: Catalog, labels: Labels): CatalogEntry[] {
-    return this.#groups(catalog, labels).flatMap(({ read }) => read)
+    return this.#groups(catalog, labels).flatMap(({ queried }) => queried)
   }
 
   #pauseCleanup(thrown: unknown): void {
@@ -216,10 +219,10 @@ export class Maintenance {
     staying: readonly CatalogEntry[],
     checks: SuccessorChecks,
   ): Promise<void> {
-    const kept = Array.from(new Set(staying).difference(new Set(expired)), ({ block }) => block)
+    const unexpired = Array.from(new Set(staying).difference(new Set(expired)), ({ block }) => block)
     for (const { block } of expired) {
       const { ulid, resolutionMs, maxTime } = block
-      if (await checks.areIntact(downsampledFrom(block, kept)))
+      if (await checks.areIntact(downsampledFrom(block, unexpired)))
         await removeBlocks(this.#deps, [{ ulid, reason: 'expired', resolutionMs, maxTime }])
     }
   }
@@ -234,12 +237,12 @@ export class Maintenance {
     const { bucket, clock } = this.#deps
     const nowMs = clock.nowMs()
     const isDue = (markedMs: number | null): markedMs is number => markedMs !== null && nowMs - markedMs > deleteDelayMs
-    const due = entries.filter(({ markedForDeletionMs }) => isDue(markedForDeletionMs))
-    if (due.length === 0) return
+    const removable = entries.filter(({ markedForDeletionMs }) => isDue(markedForDeletionMs))
+    if (removable.length === 0) return
 
     const staying = stayingBlocks(entries)
     const damaged = catalog.damaged.map(({ block }) => block)
-    for (const { block } of due) {
+    for (const { block } of removable) {
       // Keep a block that was merged into one that is now damaged: it may have the last intact copy of its samples
       if (mergedFrom(block, damaged).length > 0) continue
       // A mark proves nothing, because tools and other compactors mark blocks without a check
@@ -260,27 +263,29 @@ export class Maintenance {
   }
 
   /** Runs a job, and returns whether it has changed the bucket. */
-  async #carryOut(
+  async #runJob(
     job: CompactionJob,
-    { labels, isOwn, all }: BlockGroup,
-    own: Labels,
+    { labels, isOwn, entries }: BlockGroup,
+    ownLabels: Labels,
     { damaged }: Catalog,
   ): Promise<boolean> {
     // The new block's ULID is derived from its parents and `node`. The group's own server may be running the same job,
     // so this server's labels are added, or both would write to the same ULID.
-    const deps = isOwn ? this.#deps : { ...this.#deps, node: `${printLabels(own)} ${this.#deps.node ?? ''}` }
+    const deps = isOwn ? this.#deps : { ...this.#deps, node: `${printLabels(ownLabels)} ${this.#deps.node ?? ''}` }
     const result = await compactHistory(job, labels, deps)
     if (result.kind === 'written') {
       this.done++
       // An earlier result of this job has the same ULID, so its files have just been replaced, but not its marks
       const wasDamaged = damaged.some(({ block }) => block.ulid === result.ulid)
       const isMarked = (await readDeletionMark(deps.bucket, result.ulid)) !== null
-      // Without a pause, the job would be repeated until the marked block is removed
-      if (isMarked || all.some(({ block }) => block.ulid === result.ulid))
+      const wasListed = entries.some(({ block }) => block.ulid === result.ulid)
+      if (isMarked || wasListed) {
+        // Without a pause, the job would be repeated until the marked block is removed
         this.#pauseJob(job, `${result.ulid} is needed, but marked for deletion`)
-      // The same holds for a bucket that damages each upload
-      else if (wasDamaged && this.#rewritten.has(result.ulid))
+      } else if (wasDamaged && this.#rewritten.has(result.ulid)) {
+        // Without a pause, the job would be repeated forever in a bucket that damages each upload
         this.#pauseJob(job, `${result.ulid} was damaged again after it was replaced`)
+      }
       if (wasDamaged) this.#rewritten.add(result.ulid)
       if (wasDamaged || isMarked) await forgetChecks(deps.bucket, result.ulid)
       return true
@@ -300,31 +305,33 @@ export class Maintenance {
 
     // The job has failed because of its blocks
     this.#pauseJob(job, result.why)
-    let marked = false
+    let hasMarkedBlock = false
     for (const { block } of job.parents.filter((parent) => result.blamed.includes(parent.block.ulid))) {
       const { ulid } = block
       // With an age of 0 the block is downloaded again. The check itself marks it if it is damaged.
-      if ((await checkBlock(block, { ageMsMax: 0, isOwn: true }, deps)).kind === 'damaged') {
-        marked = true
+      const check = await checkBlock(block, { ageMsMax: 0, isOwn: true }, deps)
+      if (check.kind === 'damaged') {
+        hasMarkedBlock = true
         continue
       }
 
-      const tries = (this.#tries.get(ulid) ?? 0) + 1
-      this.#tries.set(ulid, tries)
+      const tries = (this.#failedTries.get(ulid) ?? 0) + 1
+      this.#failedTries.set(ulid, tries)
       if (tries < triesMax) continue
       const details = `given up after ${tries} tries: ${result.why}`
-      await (isMerge ? markForNoCompaction : markForNoDownsampling)(bucket, ulid, details, clock.nowMs())
+      const markAsHalted = isMerge ? markForNoCompaction : markForNoDownsampling
+      await markAsHalted(bucket, ulid, details, clock.nowMs())
       this.#deps.logger.error(
         { ulid, err: result.why },
         `a block in the bucket is not ${isMerge ? 'merged' : 'downsampled'} any more`,
       )
-      this.#tries.delete(ulid)
-      marked = true
+      this.#failedTries.delete(ulid)
+      hasMarkedBlock = true
     }
 
     // the blocks that are not to blame need not wait
-    if (marked) for (const { block } of job.parents) this.#pausedBlocks.delete(block.ulid)
-    return marked
+    if (hasMarkedBlock) for (const { block } of job.parents) this.#pausedBlocks.delete(block.ulid)
+    return hasMarkedBlock
   }
 
   #isPaused({ parents }: CompactionJob): boolean {
@@ -346,41 +353,40 @@ export class Maintenance {
    */
   halted(catalog: Catalog, labels: Labels): HaltedBlocks {
     if (this.#options.compacts === 'off') return { overlapping: 0, marked: 0 }
-    const own = this.#queriedEntries(catalog, labels)
-    const groups = Map.groupBy(own, ({ block }) => `${block.resolutionMs} ${labelsKey(storedLabelsOf(block))}`)
+    const entries = this.#queriedEntries(catalog, labels)
+    const groups = Map.groupBy(entries, ({ block }) => `${block.resolutionMs} ${labelsKey(storedLabelsOf(block))}`)
     const overlapping = [...groups.values()].flatMap((group) =>
       overlappingRuns(group.filter(({ block }) => !isPatch(block.ulid))).flat(),
     )
-    return { overlapping: overlapping.length, marked: own.filter(hasHaltingMark).length }
+    return { overlapping: overlapping.length, marked: entries.filter(hasHaltingMark).length }
   }
 
   /** What users should know, in sentences. */
   problems(catalog: Catalog, labels: Labels): string[] {
     if (this.#options.compacts === 'off') return []
-    const other = this.#otherCompactor(catalog, labels)
-    const waits =
-      other === null
-        ? []
-        : [
-            `${other.block.ulid} was made by another compactor: this server leaves ${printLabels(labels)} to that one until it has made no block for two days`,
-          ]
-    const own = this.#queriedEntries(catalog, labels)
+    const problems: string[] = []
 
-    const marked = own.filter(hasHaltingMark)
+    const foreign = this.#otherCompactor(catalog, labels)
+    if (foreign !== null)
+      problems.push(
+        `${foreign.block.ulid} was made by another compactor: ` +
+          `this server leaves ${printLabels(labels)} to that one until it has made no block for two days`,
+      )
+    if (this.cleanupFailure !== null) problems.push(`old blocks are not removed: ${this.cleanupFailure.why}`)
+
+    const entries = this.#queriedEntries(catalog, labels)
     const nowMs = this.#deps.clock.monotonicMs()
-    const pauseReasons = own.flatMap(({ block }) => {
-      const { untilMs = -Infinity, why = '' } = this.#pausedBlocks.get(block.ulid) ?? {}
-      return untilMs > nowMs ? [why] : []
+    const pauseReasons = entries.flatMap(({ block }) => {
+      const pause = this.#pausedBlocks.get(block.ulid)
+      return pause !== undefined && pause.untilMs > nowMs ? [pause.why] : []
     })
-    return [
-      ...waits,
-      ...(this.cleanupFailure === null ? [] : [`old blocks are not removed: ${this.cleanupFailure.why}`]),
-      ...new Set(pauseReasons),
-      ...marked.map(
-        ({ block, marks: set }) =>
-          `${block.ulid} is left as it is: ${[...set].filter(isHalting).join(' and ')} says why`,
-      ),
-    ]
+    for (const reason of new Set(pauseReasons)) problems.push(reason)
+
+    for (const entry of entries.filter(hasHaltingMark)) {
+      const haltingMarks = [...entry.marks].filter(isHalting)
+      problems.push(`${entry.block.ulid} is left as it is: ${haltingMarks.join(' and ')} says why`)
+    }
+    return problems
   }
 
   /** A recent block that another compactor has made of this server's samples. With `auto`, it suspends all work. */
@@ -391,6 +397,6 @@ export class Maintenance {
 
 /** Whether a mark stops the merging or downsampling of its block. */
 const isHalting = (mark: string): boolean => mark === marks.noCompaction || mark === marks.noDownsampling
-function hasHaltingMark({ marks: set }: CatalogEntry): boolean {
-  return [...set].some(isHalting)
+function hasHaltingMark({ marks: markNames }: CatalogEntry): boolean {
+  return [...markNames].some(isHalting)
 }

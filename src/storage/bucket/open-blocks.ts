@@ -10,6 +10,7 @@ import { blocksBySource, type HistoryIdentity, type SourceBlocks, type SourceExt
 import type { Deletion } from '../../../protocols/bus/history-messages.ts'
 
 const openBlocksMax = 64
+const ulidLength = 26
 export const pageCacheBytesDefault = 32 << 20
 
 export class HistoryReader {
@@ -20,7 +21,7 @@ export class HistoryReader {
   readonly #fetcher: Fetcher
   readonly #cache: PageCache
   /** Least recently used first. */
-  readonly #open = new Map<string, Promise<RemoteBlock>>()
+  readonly #openBlocks = new Map<string, Promise<RemoteBlock>>()
   /** The blocks, grouped by the server that wrote them. */
   #sources: readonly SourceBlocks[] = []
 
@@ -34,8 +35,8 @@ export class HistoryReader {
   use(intact: readonly HistoryBlock[], damaged: readonly DamagedBlock[] = []): void {
     // One changed byte must not hide weeks of all series. Queries compare checksums themselves, and report what they
     // cannot read.
-    const { readable = [], unreadable = [] } = Object.groupBy(damaged, (one) =>
-      one.isReadable === true ? 'readable' : 'unreadable',
+    const { readable = [], unreadable = [] } = Object.groupBy(damaged, (entry) =>
+      entry.isReadable === true ? 'readable' : 'unreadable',
     )
     // A damaged block is not read if an intact one that is at least as fine was made from the same blocks (`sources`)
     const isNeeded = ({ labels, resolutionMs, sources }: HistoryBlock): boolean =>
@@ -44,10 +45,11 @@ export class HistoryReader {
       )
     const blocks = [...intact, ...readable.map(({ block }) => block).filter(isNeeded)]
     this.#sources = blocksBySource(blocks, unreadable)
+
     const names = new Set(blocks.map(({ ulid }) => ulid))
-    for (const ulid of this.#open.keys()) if (!names.has(ulid)) this.#close(ulid)
-    // A key begins with the 26 characters of its block's ULID
-    this.#fetcher.files.forget((key) => !names.has(key.slice(0, 26)))
+    for (const ulid of this.#openBlocks.keys()) if (!names.has(ulid)) this.#close(ulid)
+    // A key begins with its block's ULID
+    this.#fetcher.files.forget((key) => !names.has(key.slice(0, ulidLength)))
   }
 
   /** For each server: its labels, and the time range of its blocks. */
@@ -62,35 +64,43 @@ export class HistoryReader {
     return new Reading({ identity, blocks: this.#sources, deletions: this.deletions, unlisted, open }, scope, signal)
   }
 
-  /** Opens a block. Its index stays in the cache until the caller calls `use(-1)` on it. */
+  /** Opens a block. Its index stays in the cache until the caller calls `unpin` on it. */
   async open(description: HistoryBlock, signal: Cancellation = new Cancel()): Promise<RemoteBlock> {
-    const block = await unlessAborted(this.#opened(description), signal)
-    block.use(1)
+    const block = await unlessAborted(this.#getOrOpen(description), signal)
+    block.pin()
     return block
   }
 
   close(): void {
-    for (const ulid of this.#open.keys()) this.#close(ulid)
+    for (const ulid of this.#openBlocks.keys()) this.#close(ulid)
   }
 
-  #opened(block: HistoryBlock): Promise<RemoteBlock> {
+  #getOrOpen(block: HistoryBlock): Promise<RemoteBlock> {
     const { ulid } = block
-    let open = this.#open.get(ulid)
+    let open = this.#openBlocks.get(ulid)
     if (open === undefined) {
       // Not canceled with the query that opens the block, because other queries may wait for it
       open = RemoteBlock.open(block, this.#fetcher, this.#cache, new Cancel())
       const opening = open
       // A failure is forgotten, so that the next query tries again
-      open.catch(() => void (this.#open.get(ulid) === opening && this.#open.delete(ulid)))
-    } else this.#open.delete(ulid)
-    this.#open.set(ulid, open)
-    if (this.#open.size > openBlocksMax) this.#close(this.#open.keys().next().value!)
+      open.catch(() => {
+        if (this.#openBlocks.get(ulid) === opening) this.#openBlocks.delete(ulid)
+      })
+    }
+
+    // Moves the block to the end of the map, as the most recently used one
+    this.#openBlocks.delete(ulid)
+    this.#openBlocks.set(ulid, open)
+    if (this.#openBlocks.size > openBlocksMax) {
+      const [leastRecentlyUsed] = this.#openBlocks.keys()
+      this.#close(leastRecentlyUsed!)
+    }
     return open
   }
 
   #close(ulid: string): void {
-    const open = this.#open.get(ulid)
-    this.#open.delete(ulid)
+    const open = this.#openBlocks.get(ulid)
+    this.#openBlocks.delete(ulid)
     open?.then(
       (block) => block.close(),
       () => {},

@@ -7,15 +7,18 @@ import { isPatch } from './blocks/patches.ts'
 
 /** Groups of the blocks that queries read: this server's first, then by labels and resolution. */
 export function groupsOf({ entries, blocks }: Pick<Catalog, 'entries' | 'blocks'>, ownLabels: Labels): HistoryGroup[] {
-  const read = new Set(blocks)
-  const own = labelsKey(ownLabels)
-  // The keys sort in that order, and begin with 0 for this server
-  const groups = Map.groupBy(
-    entries.filter(({ block }) => read.has(block)),
-    ({ block }) =>
-      `${labelsKey(block.labels) === own ? 0 : 1} ${printLabels(block.labels)} ${String(block.resolutionMs).padStart(9, '0')}`,
-  )
-  return [...groups].sort(([a], [b]) => (a < b ? -1 : 1)).map(([key, group]) => groupOf(group, key.startsWith('0')))
+  const queried = new Set(blocks)
+  const ownKey = labelsKey(ownLabels)
+  const isOwn = ({ block }: CatalogEntry): boolean => labelsKey(block.labels) === ownKey
+  const sortKey = (entry: CatalogEntry): string => {
+    const { labels, resolutionMs } = entry.block
+    const paddedResolution = String(resolutionMs).padStart(9, '0')
+    return `${isOwn(entry) ? 0 : 1} ${printLabels(labels)} ${paddedResolution}`
+  }
+
+  const queriedEntries = entries.filter(({ block }) => queried.has(block))
+  const groups = [...Map.groupBy(queriedEntries, sortKey)].sort(([a], [b]) => (a < b ? -1 : 1))
+  return groups.map(([, group]) => groupOf(group, isOwn(group[0]!)))
 }
 
 /** @param group by start. */
@@ -39,12 +42,15 @@ export function overlaps(blocks: readonly HistoryBlock[]): string[] {
   // Patch blocks, which add late samples to another block, overlap on purpose, and Thanos does not see them
   const visible = blocks.filter(({ ulid }) => !isPatch(ulid))
   const groups = Map.groupBy(visible, (block) => `${block.resolutionMs} ${printLabels(storedLabelsOf(block))}`)
-  return [...groups.values()].flatMap((group) => {
-    let last = group[0]!
-    return group.slice(1).flatMap((block) => {
-      const before = last
-      if (block.maxTime > last.maxTime) last = block
-      return block.minTime < before.maxTime ? [`${block.ulid} and ${before.ulid} have samples of the same time`] : []
-    })
-  })
+
+  const messages: string[] = []
+  for (const group of groups.values()) {
+    let latestEnding = group[0]!
+    for (const block of group.slice(1)) {
+      if (block.minTime < latestEnding.maxTime)
+        messages.push(`${block.ulid} and ${latestEnding.ulid} have samples of the same time`)
+      if (block.maxTime > latestEnding.maxTime) latestEnding = block
+    }
+  }
+  return messages
 }

@@ -26,27 +26,27 @@ import { deletedIn, type DeletedTimes } from './deletions.ts'
 import { writeSeries, type ChunkedSeries } from './downsampling/coarse-blocks.ts'
 import { downsampledEncoding } from './downsampling/downsampled.ts'
 import { pointsWithin } from './downsampling/slice.ts'
-import { difference, rangeOf, touches } from './ranges.ts'
+import { allTime, difference, rangeOf, touches } from './ranges.ts'
 import { printExemption } from './blocks/exemptions.ts'
 import type { Deletion } from '../../../protocols/bus/history-messages.ts'
 
 /** The deletions whose samples are still in the block, and the number of affected series. Reads only the index. */
 export async function findDeleted(
-  open: RemoteBlock,
+  remote: RemoteBlock,
   deletions: readonly Deletion[],
 ): Promise<Readonly<{ found: Deletion[]; series: number }>> {
-  const { block } = open
+  const { block } = remote
   const found = new Set<Deletion>()
   const refs = new Set<number>()
   for (const deletion of deletions) {
     const deleted = deletedIn(block, [deletion])
     if (deleted === null) continue
     // Another server's deletion may match on the block's external labels, which its index does not have
-    const stored = deletion.matchers.filter(
+    const indexMatchers = deletion.matchers.filter(
       ({ name }) => labelsEqual(deletion.owner, block.labels) || labelValue(block.labels, name) === '',
     )
-    await open.select(compileMatchers(stored), { startMs: -Infinity, endMs: Infinity }, new Cancel(), (labels, ref) => {
-      if (!open.hasChunkIn(ref, deleted(labels))) return
+    await remote.select(compileMatchers(indexMatchers), allTime, new Cancel(), (labels, ref) => {
+      if (!remote.hasChunkIn(ref, deleted(labels))) return
       found.add(deletion)
       refs.add(ref)
     })
@@ -70,21 +70,32 @@ export async function purgeBlock(
     reader = openBlock(disk, directory, block.ulid)
     const { minTime, maxTime, compaction } = reader.meta
     const name = ulidFrom(maxTime, `purged ${block.ulid} ${deletions.map(({ id }) => id).join()}`)
-    // Each deletion becomes a source. The block has these already if a purged one was merged into it; its new name is
-    // then added instead.
-    const added = deletions.map(({ id }) => ulidFrom(0, id)).filter((source) => !compaction.sources.includes(source))
+
+    // Each deletion becomes a source. If a purged block was merged into this one, it may have all these sources
+    // already. Its new name is then added instead, so that it still has more sources than before.
+    const newSources = deletions
+      .map(({ id }) => ulidFrom(0, id))
+      .filter((source) => !compaction.sources.includes(source))
     const inherited = compaction.sources.length === 0 ? [block.ulid] : compaction.sources
-    const sources = [...inherited, ...(added.length > 0 ? added : [name])].sort()
+    const sources = [...inherited, ...(newSources.length > 0 ? newSources : [name])].sort()
     // Nothing is left to hide, so hints exempt the block from the deletions. It can then be merged with samples that
     // were written after them.
     const hints = [...compaction.hints, ...deletions.map(({ id }) => printExemption({ id, ...rangeOf(block) }))]
     const description = { minTime, maxTime, compaction: { ...compaction, sources, hints }, shard: null }
     // A patch block, which adds late samples to another block, is recognized by its name and must stay one
     const ulid = isPatch(block.ulid) ? patchUlid(name) : name
-    const writing = writeSeries(disk, directory, ulid, description, remaining(reader, deletedIn(block, deletions)!))
+
+    const writing = writeSeries(
+      disk,
+      directory,
+      ulid,
+      description,
+      remainingSeries(reader, deletedIn(block, deletions)!),
+    )
     // `withinRoom` stops the writing if the disk gets too full. The size is not known in advance, hence 0 bytes.
     const meta = finishSteps(withinRoom(disk, directory, { kind: 'rewrite', bytes: 0 }, writing))
-    const as = {
+
+    const uploadedAs = {
       labels: storedLabelsOf(block),
       source: 'compactor',
       resolutionMs: block.resolutionMs,
@@ -93,11 +104,14 @@ export async function purgeBlock(
     if (meta !== null) {
       const damage = await findLocalDamage(directory, ulid, deps)
       if (damage !== null) throw damage
-      await uploadBlock(bucket, disk, `${directory}/${ulid}`, meta, as)
+      await uploadBlock(bucket, disk, `${directory}/${ulid}`, meta, uploadedAs)
     }
-    const by = meta && ulid
-    await removeBlocks(deps, [{ ulid: block.ulid, reason: 'purged', deletions: deletions.map(({ id }) => id), by }])
-    return by
+
+    const newUlid = meta === null ? null : ulid
+    await removeBlocks(deps, [
+      { ulid: block.ulid, reason: 'purged', deletions: deletions.map(({ id }) => id), by: newUlid },
+    ])
+    return newUlid
   } finally {
     reader?.close()
     disk.remove(directory)
@@ -105,19 +119,21 @@ export async function purgeBlock(
 }
 
 /** A chunk is split around a deleted range, so that the index shows that nothing is left there. */
-function* remaining(block: BlockReader, deletedTimes: DeletedTimes): Generator<ChunkedSeries> {
+function* remainingSeries(block: BlockReader, deletedTimes: DeletedTimes): Generator<ChunkedSeries> {
   for (const ref of block.index.allPostings()) {
     const labels = block.labelsOf(ref)
     const deleted = deletedTimes(labels)
     const chunks = block.chunksOf(ref, -Infinity, Infinity).flatMap((chunk) => {
       const range = { startMs: chunk.minTime, endMs: chunk.maxTime }
-      return touches(deleted, range) ? difference([range], deleted).flatMap((kept) => within(chunk, kept)) : [chunk]
+      if (!touches(deleted, range)) return [chunk]
+      return difference([range], deleted).flatMap((undeleted) => cutChunk(chunk, undeleted))
     })
     yield { labels, chunks }
   }
 }
 
-function within(chunk: ChunkData, range: TimeRange): readonly ChunkData[] {
+/** The samples of a chunk that lie in a range. */
+function cutChunk(chunk: ChunkData, range: TimeRange): readonly ChunkData[] {
   if (chunk.encoding === downsampledEncoding) return pointsWithin(chunk, range)
   return withoutDeleted(chunk, [
     { minTime: -Infinity, maxTime: range.startMs - 1 },

@@ -26,6 +26,7 @@ import {
   type SourceExtent,
   type SourceKind,
 } from './sources.ts'
+import { resolutionsMs } from './downsampling/resolutions.ts'
 import { deletedIn } from './deletions.ts'
 import { allTime, before, difference, intersection } from './ranges.ts'
 import type { Deletion } from '../../../protocols/bus/history-messages.ts'
@@ -36,8 +37,8 @@ export type ReadScope = Readonly<{
   /** Earlier times for which the storage is proven to have all samples of this server's blocks (coverage.ts). */
   covered?: readonly TimeRange[]
   /**
-   * Set if there is neither a list of the bucket nor a record of uploads. The bucket might then have any samples, but
-   * steps from `localFromMs` on only get a warning instead of being left out.
+   * Set if there is neither a list of the bucket nor a record of uploads. The bucket might then have any samples.
+   * Steps before `localFromMs` are left out of the result, and later steps only get a warning.
    */
   isUnrecorded?: boolean
   /**
@@ -80,7 +81,7 @@ export type BucketView = Readonly<{
   deletions: readonly Deletion[]
   /** Empty unless the list of the bucket is outdated. */
   unlisted: readonly Unlisted[]
-  /** Opens a block, whose index stays in the cache until `block.use(-1)`. */
+  /** Opens a block, whose index stays in the cache until `block.unpin()`. */
   open: (block: HistoryBlock) => Promise<RemoteBlock>
 }>
 
@@ -139,7 +140,7 @@ export class Reading {
     sources = this.sources,
     expect: (bytes: number) => void = () => {},
   ): Promise<Selection> {
-    const selection = new Selection(this.#partsOf(selector, sources), this.#signal)
+    const selection = new Selection(this.#chooseParts(selector, sources), this.#signal)
     await selection.list(({ block }) => this.#open(block), expect)
     return selection
   }
@@ -159,8 +160,11 @@ export class Reading {
         why,
       })),
     )
-    const needed = [...failed, ...damaged].flatMap((one) =>
-      intersection([one.range], this.#rangesOf(one.source, selector)).map((range) => ({ ...one, range })),
+    const needed = [...failed, ...damaged].flatMap((problem) =>
+      intersection([problem.range], this.#readableTimes(problem.source, selector)).map((range) => ({
+        ...problem,
+        range,
+      })),
     )
 
     return needed.map(({ source, range, why }) => {
@@ -188,7 +192,9 @@ export class Reading {
 
       const { isUnrecorded = false, localFromMs = Infinity, downtime = [] } = this.scope
       // All these ranges get a warning, but steps are omitted only where blocks probably exist
-      const omitted = isLikely && source.kind !== 'partner' ? before(isUnrecorded ? localFromMs : Infinity) : []
+      const omitsSteps = isLikely && source.kind !== 'partner'
+      const omittedUntilMs = isUnrecorded ? localFromMs : Infinity
+      const omitted = omitsSteps ? before(omittedUntilMs) : []
       const likely = source.kind === 'own' ? difference(omitted, downtime) : omitted
       return ranges.map((range) => ({ ...range, why, uncovered: intersection([range], likely) }))
     })
@@ -197,10 +203,11 @@ export class Reading {
   /** Whether a selector would read other blocks if it preferred raw samples. */
   hasFiner(selector: HistorySelector, sources: readonly Source[]): boolean {
     const names = (resolutionMaxMs: number): string =>
-      this.#partsOf({ ...selector, resolutionMaxMs }, sources)
+      this.#chooseParts({ ...selector, resolutionMaxMs }, sources)
         .map(({ block }) => block.ulid)
         .join()
-    return selector.resolutionMaxMs > 0 && names(selector.resolutionMaxMs) !== names(0)
+    const { raw } = resolutionsMs
+    return selector.resolutionMaxMs > raw && names(selector.resolutionMaxMs) !== names(raw)
   }
 
   /** The times of a selector's range that are left out, because they exist only in a resolution beyond its limit. */
@@ -240,15 +247,17 @@ export class Reading {
 
       // Without matchers, the index has the texts, so no series need be listed
       addTexts(added)
-      if (!isExternalLabel)
-        for (const text of await block.labelTexts(name, this.#signal))
-          if (name !== null || !removed.has(text)) texts.add(text)
+      if (isExternalLabel) return
+      for (const text of await block.labelTexts(name, this.#signal)) {
+        const isRemovedName = name === null && removed.has(text)
+        if (!isRemovedName) texts.add(text)
+      }
     }
 
-    for (const one of selectorsOrAll(matchers)) {
-      const selector = labelSelector(one, { startMs, endMs })
+    for (const selectorMatchers of selectorsOrAll(matchers)) {
+      const selector = labelSelector(selectorMatchers, { startMs, endMs })
       const sources = this.listedSources(selector)
-      const parts = this.#partsOf(selector, sources)
+      const parts = this.#chooseParts(selector, sources)
       await inParallel(parts, partsAtOnce, (part) =>
         readPart(part).catch((thrown: unknown) => noteFailure(part, thrown)),
       )
@@ -268,7 +277,7 @@ export class Reading {
   /** Releases the blocks, so that their indexes may leave the cache. */
   close(): void {
     this.#isClosed = true
-    for (const block of this.#openBlocks.splice(0)) block.use(-1)
+    for (const block of this.#openBlocks.splice(0)) block.unpin()
   }
 
   async #open(description: HistoryBlock): Promise<RemoteBlock> {
@@ -292,7 +301,7 @@ export class Reading {
   }
 
   /** The times at which a source may be read. Unlike `timesRead`, it includes those at which a partner fills gaps. */
-  #rangesOf({ kind }: Source, range: TimeRange): TimeRange[] {
+  #readableTimes({ kind }: Source, range: TimeRange): TimeRange[] {
     return kind === 'own' ? timesRead(kind, range, this.scope) : [range]
   }
 
@@ -308,16 +317,16 @@ export class Reading {
   }
 
   /** Chooses the parts that a selector reads, and remembers them for `isOutdated`. */
-  #partsOf(selector: HistorySelector, sources: readonly Source[]): SelectedPart[] {
+  #chooseParts(selector: HistorySelector, sources: readonly Source[]): SelectedPart[] {
     const { resolutionMaxMs, resolutionLimitMs, readsAround } = selector
     const compiled = compileMatchers(selector.matchers)
-    let replicas: Labels[] | undefined
+    let deletingReplicas: Labels[] | undefined
     const parts = sources.flatMap((source, rank) => {
       const matchers = this.#matchersFor(source, compiled)
       if (matchers === null || overlap(selector, source) === null) return []
 
       const blocks = source.blocks.filter(({ resolutionMs }) => resolutionMs <= resolutionLimitMs)
-      const found = this.#rangesOf(source, allTime).flatMap((bounds) => {
+      const blockParts = this.#readableTimes(source, allTime).flatMap((bounds) => {
         const range = overlap(bounds, selector)
         if (range === null) return []
         return readsAround
@@ -328,8 +337,12 @@ export class Reading {
       // The order of preference among replicas, with this server first
       const replica = source.kind === 'own' ? 0 : rank + 1
       // The servers whose deletions apply to this source's blocks
-      const shownAs = source.kind === 'partner' ? (replicas ??= this.#deletingReplicas()) : [source.labels]
-      return found.map((part): SelectedPart => {
+      let shownAs = [source.labels]
+      if (source.kind === 'partner') {
+        deletingReplicas ??= this.#deletingReplicas()
+        shownAs = deletingReplicas
+      }
+      return blockParts.map((part): SelectedPart => {
         const deleted = deletedIn(part.block, this.#view.deletions, shownAs)
         return { ...part, source, replica, matchers, deleted, series: 0, failure: null }
       })

@@ -1,5 +1,5 @@
-// Sets of times, as closed ranges. Arguments may be in any order and may overlap; results are sorted and do not touch
-// each other.
+// Sets of times, as closed ranges. Arguments may be in any order and may overlap; results are sorted, and neither
+// overlap nor adjoin each other.
 import { overlap, without, type TimeRange } from './block-choice.ts'
 
 export const allTime: TimeRange = { startMs: -Infinity, endMs: Infinity }
@@ -27,19 +27,19 @@ export function union(ranges: readonly TimeRange[]): TimeRange[] {
 
 export function intersection(a: readonly TimeRange[], b: readonly TimeRange[]): TimeRange[] {
   const others = union(b)
-  return union(a).flatMap((one) => others.flatMap((other) => overlap(one, other) ?? []))
+  return union(a).flatMap((range) => others.flatMap((other) => overlap(range, other) ?? []))
 }
 
+/** The times of `a` that are not in `b`. */
 export function difference(a: readonly TimeRange[], b: readonly TimeRange[]): TimeRange[] {
   const others = union(b)
-  return union(a).flatMap((one) =>
-    without(
-      one,
-      others.flatMap((other) => overlap(one, other) ?? []),
-    ),
-  )
+  return union(a).flatMap((range) => {
+    const excluded = others.flatMap((other) => overlap(range, other) ?? [])
+    return without(range, excluded)
+  })
 }
 
+/** Whether `range` has a time in common with any of `ranges`. */
 export function touches(ranges: readonly TimeRange[], range: TimeRange): boolean {
-  return ranges.some((one) => overlap(one, range) !== null)
+  return ranges.some((candidate) => overlap(candidate, range) !== null)
 }

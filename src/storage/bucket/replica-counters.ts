@@ -28,9 +28,13 @@ interface Arithmetic<T> {
 }
 
 const floats: Arithmetic<number> = {
-  at: ({ values, histograms }, i) =>
-    (histograms?.[i] ?? null) === null && Number.isFinite(values[i]) ? values[i]! : null,
-  set: ({ values }, i, value) => void (values[i] = value),
+  at: ({ values, histograms }, i) => {
+    const isFloat = (histograms?.[i] ?? null) === null
+    return isFloat && Number.isFinite(values[i]) ? values[i]! : null
+  },
+  set: ({ values }, i, value) => {
+    values[i] = value
+  },
   falls: (value, before) => value < before,
   plus: (a, b) => a + b,
   minus: (a, b) => a - b,
@@ -68,42 +72,49 @@ const burstFactorMax = 2
 export function continueCounter(merged: SampleColumns, runs: readonly Run[]): void {
   /** Whether the previous run has other values in `merged` than in its replica. */
   let isShifted = false
-  for (let r = 1, at = runs[0]!.to - runs[0]!.from; r < runs.length; r++) {
-    const before = runs[r - 1]!
-    const run = runs[r]!
-    const isFloat = (merged.histograms?.[at] ?? null) === null
+  /** Where the current run begins in `merged`. */
+  let mergedIndex = runs[0]!.to - runs[0]!.from
+  for (let runIndex = 1; runIndex < runs.length; runIndex++) {
+    const previousRun = runs[runIndex - 1]!
+    const run = runs[runIndex]!
+    const isFloat = (merged.histograms?.[mergedIndex] ?? null) === null
     isShifted = isFloat
-      ? continueRun(floats, merged, at, before, run, isShifted)
-      : continueRun(histograms, merged, at, before, run, isShifted)
-    at += run.to - run.from
+      ? continueRun(floats, merged, mergedIndex, previousRun, run, isShifted)
+      : continueRun(histograms, merged, mergedIndex, previousRun, run, isShifted)
+    mergedIndex += run.to - run.from
   }
 }
 
 /**
- * Shifts a run, which begins at `at` in `merged`, up to its first reset. Returns whether its last sample is shifted.
+ * Shifts the values of a run, which begins at `mergedIndex` in `merged`, up to its first reset, so that they continue
+ * the previous run. Returns whether its last sample is shifted.
  */
 function continueRun<T>(
   math: Arithmetic<T>,
   merged: SampleColumns,
-  at: number,
-  before: Run,
+  mergedIndex: number,
+  previousRun: Run,
   run: Run,
   isShifted: boolean,
 ): boolean {
-  const own = run.replica.columns
-  const last = math.at(before.replica.columns, before.to - 1)
-  const first = math.at(own, run.from)
-  let total = math.at(merged, at - 1)
+  const replicaSamples = run.replica.columns
+  const last = math.at(previousRun.replica.columns, previousRun.to - 1)
+  const first = math.at(replicaSamples, run.from)
+  let total = math.at(merged, mergedIndex - 1)
   if (last === null || first === null || total === null) return false
-  const growth = growthOverSwitch(math, sideOf(before, before.to - 1, last), sideOf(run, run.from, first))
+
+  const growth = growthOverSwitch(math, sideOf(previousRun, previousRun.to - 1, last), sideOf(run, run.from, first))
   if (growth === null && !isShifted) return false
+
   let step = growth ?? growthOf(math, first, last)
-  for (let i = run.from; ;) {
+  for (let i = run.from; ; i++) {
     total = math.plus(total, step)
-    math.set(merged, at + i - run.from, total)
-    const previous = math.at(own, i)!
-    const value = ++i < run.to ? math.at(own, i) : null
-    if (value === null) return i === run.to
+    math.set(merged, mergedIndex + i - run.from, total)
+    if (i + 1 === run.to) return true
+
+    const previous = math.at(replicaSamples, i)!
+    const value = math.at(replicaSamples, i + 1)
+    if (value === null) return false
     // After a reset, the replica's own values can be used again, provided that they still show the reset
     if (math.falls(value, previous) && math.falls(value, total)) return false
     step = growthOf(math, value, previous)
@@ -122,16 +133,17 @@ function sideOf<T>({ replica: { columns, resolutions } }: Run, index: number, va
  * that the values need no correction.
  */
 function growthOverSwitch<T>(math: Arithmetic<T>, last: Side<T>, first: Side<T>): T | null {
+  // A witness is a replica with samples on both sides of the other replica's sample at the switch
   const witnesses = [witnessOf(first.columns, last), witnessOf(last.columns, first)].filter(
     (witness) => witness !== null,
   )
   // Only raw samples, not downsampled points, are exact enough to show that both have the same counter
-  const close = last.isRaw && first.isRaw ? witnesses.find(({ isClose }) => isClose) : undefined
-  if (close !== undefined && isOnCounter(math, close.columns, close.sample)) return null
-  const best = close ?? witnesses.sort((a, b) => a.distanceMs - b.distanceMs || b.weight - a.weight)[0]
-  return best === undefined
-    ? growthWithoutOverlap(math, last, first)
-    : growthBetween(math, best.columns, last.timeMs, first.timeMs)
+  const closeWitness = last.isRaw && first.isRaw ? witnesses.find(({ isClose }) => isClose) : undefined
+  if (closeWitness !== undefined && isOnCounter(math, closeWitness.columns, closeWitness.sample)) return null
+
+  const best = closeWitness ?? witnesses.sort(nearestFirst)[0]
+  if (best === undefined) return growthWithoutOverlap(math, last, first)
+  return growthBetween(math, best.columns, last.timeMs, first.timeMs)
 }
 
 /**
@@ -147,6 +159,11 @@ type Witness<T> = Readonly<{
   weight: number
 }>
 
+function nearestFirst<T>(a: Witness<T>, b: Witness<T>): number {
+  return a.distanceMs - b.distanceMs || b.weight - a.weight
+}
+
+/** Null if the replica's samples do not surround the time of `sample`. */
 function witnessOf<T>(columns: SampleColumns, sample: Side<T>): Witness<T> | null {
   const { times, weights, length } = columns
   if (length < 2 || sample.timeMs < times[0]! || sample.timeMs > times[length - 1]!) return null
@@ -154,12 +171,13 @@ function witnessOf<T>(columns: SampleColumns, sample: Side<T>): Witness<T> | nul
   const sinceMs = sample.timeMs - times[next - 1]!
   const untilMs = times[next]! - sample.timeMs
   const isClose = sinceMs + untilMs <= intervalAt(columns, next) * closeIntervals
+  const nearest = sinceMs < untilMs ? next - 1 : next
   return {
     columns,
     sample,
     isClose,
     distanceMs: Math.min(sinceMs, untilMs),
-    weight: weights?.[sinceMs < untilMs ? next - 1 : next] ?? 1,
+    weight: weights?.[nearest] ?? 1,
   }
 }
 
@@ -171,7 +189,8 @@ function isOnCounter<T>(math: Arithmetic<T>, columns: SampleColumns, { timeMs, v
   if (earlier === null || later === null) return true
   const isAfterEarlier = !math.falls(value, earlier)
   const isBeforeLater = !math.falls(later, value)
-  return math.falls(later, earlier) ? isAfterEarlier || isBeforeLater : isAfterEarlier && isBeforeLater
+  const hasResetBetween = math.falls(later, earlier)
+  return hasResetBetween ? isAfterEarlier || isBeforeLater : isAfterEarlier && isBeforeLater
 }
 
 /** The growth of a counter between two times within its samples, if it grows evenly from one sample to the next. */
@@ -182,7 +201,8 @@ function growthBetween<T>(math: Arithmetic<T>, columns: SampleColumns, startMs: 
     const value = math.at(columns, i)
     const previous = math.at(columns, i - 1)
     if (value === null || previous === null) return null
-    const share = (Math.min(endMs, times[i]!) - Math.max(startMs, times[i - 1]!)) / (times[i]! - times[i - 1]!)
+    const overlapMs = Math.min(endMs, times[i]!) - Math.max(startMs, times[i - 1]!)
+    const share = overlapMs / (times[i]! - times[i - 1]!)
     const part = math.times(growthOf(math, value, previous), share)
     growth = growth === null ? part : math.plus(growth, part)
   }
@@ -193,23 +213,27 @@ function growthBetween<T>(math: Arithmetic<T>, columns: SampleColumns, startMs: 
 function growthWithoutOverlap<T>(math: Arithmetic<T>, last: Side<T>, first: Side<T>): T | null {
   const gapMs = first.timeMs - last.timeMs
   // Uses the first two samples of the new replica if it has two, and otherwise the last two of the old one
-  const isAfter = first.columns.length > 1
-  const { columns } = isAfter ? first : last
+  const usesNewReplica = first.columns.length > 1
+  const { columns } = usesNewReplica ? first : last
   // Without any rate, a fall counts as no growth
   if (columns.length < 2) return math.falls(first.value, last.value) ? math.times(first.value, 0) : null
-  const index = isAfter ? 1 : columns.length - 1
+
+  const index = usesNewReplica ? 1 : columns.length - 1
   const startMs = columns.times[index - 1]!
   const endMs = columns.times[index]!
   const nearby = growthBetween(math, columns, startMs, endMs)
   if (nearby === null) return null
   const expected = math.times(nearby, gapMs / (endMs - startMs))
   const plausibleMax = Math.max(1, math.size(expected) * burstFactorMax)
+
   // A counter that is small enough to have started in the gap was really reset
   if (math.falls(first.value, last.value)) return math.size(first.value) <= plausibleMax ? null : expected
   const isTakeover = gapMs <= intervalAt(columns, index) * closeIntervals
-  return isTakeover && math.size(first.value) - math.size(last.value) > plausibleMax ? expected : null
+  const isBurst = math.size(first.value) - math.size(last.value) > plausibleMax
+  return isTakeover && isBurst ? expected : null
 }
 
+/** The growth from `before` to `value`. After a reset, the whole value counts. */
 function growthOf<T>(math: Arithmetic<T>, value: T, before: T): T {
   return math.falls(value, before) ? value : math.minus(value, before)
 }

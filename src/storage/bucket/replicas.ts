@@ -47,6 +47,8 @@ const intervalMsDefault = 60_000
  * for one.
  */
 const surplusMin = 2
+/** In place of the index of a sample. */
+const none = -1
 
 /** Whether raw samples cover a range at a steady interval, so that no other replica needs to be decoded. */
 export function isGapless({ columns, resolutions }: Points, { startMs, endMs }: TimeRange): boolean {
@@ -66,7 +68,8 @@ export function isGapless({ columns, resolutions }: Points, { startMs, endMs }: 
 
 /**
  * The samples of the merged series, in the order of time.
- * @param range the time that was read of both. @param outages those of the series' target; null if they are unknown.
+ * @param range the time that was read of both.
+ * @param outages those of the series' target; null if they are unknown.
  */
 export function chooseRuns(
   preferred: Points,
@@ -76,36 +79,48 @@ export function chooseRuns(
 ): Run[] {
   const { times, length } = preferred.columns
   // 1 for each sample of the preferred replica that is dropped in favour of the other's
-  const isThin = withOutages(thinWindows(preferred, other), preferred, other, outages ?? [])
+  let isDropped = markSparseWindows(preferred, other)
+  isDropped = markOutageSamples(isDropped, preferred, other, outages ?? [])
+
   const runs: Run[] = []
-  const take = (replica: Points, from: number, to: number): void => void (from < to && runs.push({ replica, from, to }))
+  const addRun = (replica: Points, from: number, to: number): void => {
+    if (from < to) runs.push({ replica, from, to })
+  }
   const others = other.columns
-  // Indexes: the preferred replica's first sample that is not taken yet, its last usable sample (−1: none), and the
-  // other replica's next sample. Each round looks at the gap between `previous` and `i`.
+  /** The preferred replica's first sample that is in no run yet. */
   let runStart = 0
-  let previous = -1
+  /** The preferred replica's last usable sample so far. */
+  let previous = none
+  /** The other replica's first sample that has not been looked at. */
   let next = 0
+
+  // Each round looks at the time between `previous` and the next usable sample `i`, or the end of the series
   for (let i = 0; i <= length; i++) {
-    if (i < length && (isStale(preferred.columns, i) || isThin?.[i] === 1)) continue
-    const afterMs = previous < 0 ? -Infinity : times[previous]!
+    if (i < length && (isStale(preferred.columns, i) || isDropped?.[i] === 1)) continue
+    const afterMs = previous === none ? -Infinity : times[previous]!
     const nextMs = i < length ? times[i]! : Infinity
     const resolutionMs = i < length ? (preferred.resolutions?.[i] ?? 0) : 0
     const beforeMs = resolutionMs > 0 ? beforeWindow(nextMs, resolutionMs) : nextMs
-    // The other replica's samples [from, to) fill this gap; −1 if none do
-    let from = -1
-    let to = -1
+    const hasSkippedSamples = i > previous + 1
+
+    // Find the other replica's samples [from, to) that fill this time
+    let from = none
+    let to = none
     for (; next < others.length && others.times[next]! < nextMs; next++) {
-      const standsIn =
-        others.times[next]! > afterMs && others.times[next]! <= beforeMs && isInOutage(outages, other, next)
+      const isBetween = others.times[next]! > afterMs && others.times[next]! <= beforeMs
+      const isDuringOutage = isBetween && isInOutage(outages, other, next)
       // An outage alone is not enough; the series must have a gap too. The results of rules have the labels of a
       // target, but continue while it cannot be reached.
-      const isDue =
-        length === 0 || (standsIn && (i > previous + 1 || nextMs - afterMs > intervalAt(others, next) * gapIntervals))
-      if (!isDue && !fillsGap(other, next, afterMs, beforeMs, range)) continue
-      if (from < 0) from = next
+      const fillsOutage =
+        isDuringOutage && (hasSkippedSamples || nextMs - afterMs > intervalAt(others, next) * gapIntervals)
+      const isNeeded = length === 0 || fillsOutage || fillsGap(other, next, afterMs, beforeMs, range)
+      if (!isNeeded) continue
+      if (from === none) from = next
       to = next + 1
     }
-    if (from >= 0) {
+
+    if (from !== none) {
+      // The preferred replica may have ended the series with a staleness marker, right after `previous`
       const marker = previous + 1
       const markerMs = marker < i && isStale(preferred.columns, marker) ? times[marker]! : Infinity
       const filling = withoutOffsets({ replica: other, from, to }, { afterMs, markerMs, nextMs }, range, outages)
@@ -114,18 +129,17 @@ export function chooseRuns(
         // continue the series at once
         const first = filling[0]!.from
         const continues = first > 0 && !isStale(others, first - 1) && !precedesOutage(outages, markerMs)
-        take(
-          preferred,
-          runStart,
-          markerMs + (continues ? intervalAt(others, first) : 0) < others.times[first]! ? marker + 1 : marker,
-        )
+        const toleranceMs = continues ? intervalAt(others, first) : 0
+        const keepsMarker = markerMs + toleranceMs < others.times[first]!
+        addRun(preferred, runStart, keepsMarker ? marker + 1 : marker)
         for (const run of filling) runs.push(run)
         runStart = i
       }
     }
     previous = i
   }
-  take(preferred, runStart, length)
+
+  addRun(preferred, runStart, length)
   return runs
 }
 
@@ -140,20 +154,33 @@ function withoutOffsets(
   // An outage explains why a marker is missing, and `endAtChanges` adds it
   const lacksMarker = gap.afterMs > -Infinity && gap.markerMs === Infinity && !precedesOutage(outages, gap.afterMs)
   const runs: Run[] = []
-  // Decides on one stretch at a time. A stretch ends at a staleness marker, or at the border of an outage.
-  for (let from = start, to = start + 1; from < end; from = to++) {
+
+  // Decides on one stretch [from, to) at a time. A stretch ends at a staleness marker, or at the border of an outage.
+  let from = start
+  while (from < end) {
     const isOutage = isInOutage(outages, replica, from)
+    let to = from + 1
     while (to < end && !isStale(columns, to - 1) && isInOutage(outages, replica, to) === isOutage) to++
-    const samples = to - from - (isStale(columns, to - 1) ? 1 : 0)
+
+    const markers = isStale(columns, to - 1) ? 1 : 0
+    const samples = to - from - markers
+    const isDownsampled = (resolutions?.[from] ?? 0) > 0
     const isAdjacent = runs.at(-1)?.to === from
     // Whether the merged series still lacks a staleness marker here
-    const isUnended = lacksMarker && (runs.length === 0 || !isStale(columns, runs.at(-1)!.to - 1))
+    const needsMarker = lacksMarker && (runs.length === 0 || !isStale(columns, runs.at(-1)!.to - 1))
+
     let isKept: boolean
-    if (isOutage || (resolutions?.[from] ?? 0) > 0) isKept = true
-    else if (samples === 0) isKept = isAdjacent || isUnended
+    if (isOutage || isDownsampled) isKept = true
+    else if (samples === 0) isKept = isAdjacent || needsMarker
     else if (outages === null) isKept = samples > 1 || !isOffset(columns, from, gap, range)
-    else isKept = samples > offsetSamplesMax || (isUnended && gap.nextMs < Infinity)
-    if (isKept) runs.push({ replica, from: isAdjacent ? runs.pop()!.from : from, to })
+    else isKept = samples > offsetSamplesMax || (needsMarker && gap.nextMs < Infinity)
+
+    if (isKept) {
+      // A stretch that follows the last run directly extends that run
+      const runStart = isAdjacent ? runs.pop()!.from : from
+      runs.push({ replica, from: runStart, to })
+    }
+    from = to
   }
   return runs
 }
@@ -167,9 +194,9 @@ function isOffset(columns: SampleColumns, index: number, { markerMs, nextMs }: G
   const reachMs = intervalAt(columns, index) * edgeIntervals
   const isFirst = index === 0 ? timeMs > range.startMs + reachMs : isStale(columns, index - 1)
   const isLast = index + 1 === columns.length || isStale(columns, index + 1)
-  return (
-    (isFirst && Math.min(nextMs, range.endMs) - timeMs <= reachMs) || (isLast && Math.abs(timeMs - markerMs) <= reachMs)
-  )
+  const isNearStart = Math.min(nextMs, range.endMs) - timeMs <= reachMs
+  const isNearEnd = Math.abs(timeMs - markerMs) <= reachMs
+  return (isFirst && isNearStart) || (isLast && isNearEnd)
 }
 
 function isInOutage(outages: readonly Outage[] | null, { columns, resolutions }: Points, index: number): boolean {
@@ -186,7 +213,8 @@ function precedesOutage(outages: readonly Outage[] | null, timeMs: number): bool
 /** The first outage that does not end before a time. */
 function nextOutage(outages: readonly Outage[], timeMs: number): Outage | undefined {
   let low = 0
-  for (let high = outages.length; low < high;) {
+  let high = outages.length
+  while (low < high) {
     const middle = (low + high) >> 1
     if (outages[middle]!.toMs < timeMs) low = middle + 1
     else high = middle
@@ -198,7 +226,7 @@ function nextOutage(outages: readonly Outage[], timeMs: number): Outage | undefi
  * Adds to `marks` (1 for each sample of the preferred replica to drop) the samples that it wrote while it could not
  * reach the target, such as those of `up` itself.
  */
-function withOutages(
+function markOutageSamples(
   marks: Uint8Array | null,
   preferred: Points,
   { columns: others }: Points,
@@ -209,13 +237,15 @@ function withOutages(
     const first = firstAtOrBeyond(others.times, 0, others.length, fromMs)
     if (first === others.length || others.times[first] !== fromMs) continue
     const intervalMs = intervalAt(others, first)
+    const startMs = Math.max(afterMs + 1, fromMs - intervalMs)
     const endMs = Math.min(untilMs, toMs + intervalMs)
-    for (
-      let i = firstAtOrBeyond(times, 0, length, Math.max(afterMs + 1, fromMs - intervalMs));
-      i < length && times[i]! < endMs;
-      i++
-    )
-      if ((preferred.resolutions?.[i] ?? 0) === 0) (marks ??= new Uint8Array(length))[i] = 1
+
+    for (let i = firstAtOrBeyond(times, 0, length, startMs); i < length && times[i]! < endMs; i++) {
+      const isRaw = (preferred.resolutions?.[i] ?? 0) === 0
+      if (!isRaw) continue
+      marks ??= new Uint8Array(length)
+      marks[i] = 1
+    }
   }
   return marks
 }
@@ -228,29 +258,42 @@ export function endAtChanges(merged: Points, outages: readonly Outage[], into: P
   const { columns } = merged
   const { times, length } = columns
   let copied = 0
+
   // Handles one change: `lastMs` is the old replica's last scrape, and `firstMs` the new one's first
-  const change = (lastMs: number, firstMs: number): void => {
+  const handleChange = (lastMs: number, firstMs: number): void => {
     const next = firstAtOrBeyond(times, copied, length, lastMs) + 1
-    if (next > length || times[next - 1] !== lastMs || isStale(columns, next - 1) || firstMs === Infinity) return
+    const isInLastScrape = next <= length && times[next - 1] === lastMs && !isStale(columns, next - 1)
+    if (!isInLastScrape || firstMs === Infinity) return
+
     // The change itself makes the distances around it longer
     const intervalMs = Math.min(intervalAt(columns, next - 2), intervalAt(columns, next + 1))
-    const dueMs = Math.min(firstMs + intervalMs * (2 - edgeIntervals), lastMs + intervalMs * gapIntervals)
-    const isNear = next < length && times[next]! <= Math.max(firstMs, dueMs)
-    if (isNear && (!isStale(columns, next) || firstMs - times[next]! > gapIntervals * intervalMs)) return
+    const expectedByMs = Math.min(firstMs + intervalMs * (2 - edgeIntervals), lastMs + intervalMs * gapIntervals)
+    const isNextNear = next < length && times[next]! <= Math.max(firstMs, expectedByMs)
+    // Nothing changes if the series continues, or if its marker lies well before the new replica's first scrape
+    if (isNextNear && (!isStale(columns, next) || firstMs - times[next]! > gapIntervals * intervalMs)) return
+
+    // Copy up to the change. If the next sample is near, it is a staleness marker, and is skipped
     into.append(merged, copied, next)
-    copied = isNear ? next + 1 : next
+    copied = isNextNear ? next + 1 : next
     // The new replica has the series, so the old one's marker is only dropped
     if (copied < length && times[copied]! <= firstMs) return
-    // Appends a staleness marker, whose bits replace the 0
-    into.columns.push(firstMs, 0)
-    into.columns.bits.set([staleLow, staleHigh], into.columns.length * 2 - 2)
-    into.setResolution(into.columns.length - 1, into.columns.length, 0)
+    appendMarker(into, firstMs)
   }
+
   for (const { afterMs, fromMs, toMs, untilMs } of outages) {
-    change(afterMs, fromMs)
-    change(toMs, untilMs)
+    handleChange(afterMs, fromMs)
+    handleChange(toMs, untilMs)
   }
   into.append(merged, copied, length)
+}
+
+function appendMarker(into: Points, timeMs: number): void {
+  const index = into.columns.length
+  const rawResolutionMs = 0
+  // The marker's two 32-bit words replace the value 0
+  into.columns.push(timeMs, 0)
+  into.columns.bits.set([staleLow, staleHigh], index * 2)
+  into.setResolution(index, index + 1, rawResolutionMs)
 }
 
 /** Whether a sample belongs between two times, between which the preferred replica has none. */
@@ -268,14 +311,15 @@ function fillsGap(
     const middleMs = (beforeWindow(timeMs, resolutionMs) + timeMs) / 2
     return middleMs > afterMs && middleMs < beforeMs
   }
+
   const intervalMs = intervalAt(columns, index)
   const marginMs = intervalMs * (gapIntervals - edgeIntervals)
   const gapMs = Math.min(beforeMs, range.endMs + marginMs) - Math.max(afterMs, range.startMs - marginMs)
-  return (
-    gapMs > intervalMs * gapIntervals &&
-    (timeMs > afterMs + intervalMs / 2 || isStale(columns, index)) &&
-    timeMs <= beforeMs - intervalMs / 2
-  )
+  const isGap = gapMs > intervalMs * gapIntervals
+  // A sample must keep half an interval from both ends of the gap. A staleness marker may come right after its start
+  const isClearOfStart = timeMs > afterMs + intervalMs / 2
+  const isClearOfEnd = timeMs <= beforeMs - intervalMs / 2
+  return isGap && isClearOfEnd && (isClearOfStart || isStale(columns, index))
 }
 
 /**
@@ -296,22 +340,22 @@ export function intervalAt({ times, length }: SampleColumns, index: number): num
  * Marks the samples in downsampled windows of which the other replica has more, because the preferred one was down for
  * a part of them.
  */
-function thinWindows(preferred: Points, other: Points): Uint8Array | null {
+function markSparseWindows(preferred: Points, other: Points): Uint8Array | null {
   if (preferred.resolutions === null && other.resolutions === null) return null
-  const isThin = new Uint8Array(preferred.columns.length)
+  const isDropped = new Uint8Array(preferred.columns.length)
   for (const { columns, resolutions } of [preferred, other]) {
     if (resolutions === null) continue
-    const own = new WindowCounter(preferred)
-    const theirs = new WindowCounter(other)
+    const preferredCounter = new WindowCounter(preferred)
+    const otherCounter = new WindowCounter(other)
     for (let i = 0; i < columns.length; i++) {
       const resolutionMs = resolutions[i]!
       if (resolutionMs === 0) continue
       const afterMs = beforeWindow(columns.times[i]!, resolutionMs)
-      if (theirs.count(afterMs, resolutionMs) - own.count(afterMs, resolutionMs) >= surplusMin)
-        isThin.fill(1, own.from, own.to)
+      const surplus = otherCounter.count(afterMs, resolutionMs) - preferredCounter.count(afterMs, resolutionMs)
+      if (surplus >= surplusMin) isDropped.fill(1, preferredCounter.from, preferredCounter.to)
     }
   }
-  return isThin
+  return isDropped
 }
 
 /** Counts the scraped samples in windows, from the first to the last. */
@@ -325,14 +369,19 @@ class WindowCounter {
     this.#points = points
   }
 
-  /** NaN if a point in the window stands for a longer time. */
+  /**
+   * Counts the window that begins after `afterMs`, and moves `from` and `to` there. NaN if a point in the window stands
+   * for a longer time.
+   */
   count(afterMs: number, resolutionMs: number): number {
     const { columns, resolutions } = this.#points
     const { times, weights, length } = columns
     while (this.from < length && times[this.from]! <= afterMs) this.from++
     let samples = 0
-    for (this.to = this.from; this.to < length && times[this.to]! <= afterMs + resolutionMs; this.to++)
-      samples += (resolutions?.[this.to] ?? 0) > resolutionMs ? NaN : (weights?.[this.to] ?? 1)
+    for (this.to = this.from; this.to < length && times[this.to]! <= afterMs + resolutionMs; this.to++) {
+      const isCoarser = (resolutions?.[this.to] ?? 0) > resolutionMs
+      samples += isCoarser ? NaN : (weights?.[this.to] ?? 1)
+    }
     return samples
   }
 }

@@ -16,7 +16,7 @@ type SavedCatalogDependencies = Readonly<{ disk: Disk; logger: Logger }>
 export class SavedCatalog {
   readonly #catalogFile: string
   readonly #serversFile: string
-  readonly #catalogs: CatalogReader
+  readonly #reader: CatalogReader
   readonly #deps: SavedCatalogDependencies
   #servers: KnownServers | null
   /** What was last written of the servers, as text, so that an unchanged file is not written again. */
@@ -24,14 +24,14 @@ export class SavedCatalog {
   /** How many of the descriptions read since the start are saved in the file. */
   #savedBlocks = 0
 
-  /** Reads the files, and passes the descriptions of blocks to `catalogs`. */
-  constructor(directory: string, catalogs: CatalogReader, deps: SavedCatalogDependencies) {
+  /** Reads the files, and passes the descriptions of blocks to `reader`. */
+  constructor(directory: string, reader: CatalogReader, deps: SavedCatalogDependencies) {
     this.#catalogFile = `${directory}/blocks.jsonl`
     this.#serversFile = `${directory}/servers.json`
-    this.#catalogs = catalogs
+    this.#reader = reader
     this.#deps = deps
 
-    catalogs.remember(readCatalog(deps.disk, this.#catalogFile))
+    reader.remember(readCatalog(deps.disk, this.#catalogFile))
     this.#servers = readServers(deps.disk, this.#serversFile)
   }
 
@@ -52,9 +52,10 @@ export class SavedCatalog {
       if (content !== this.#savedServers) writeServers(disk, this.#serversFile, this.#servers)
       this.#savedServers = content
 
-      if (this.#catalogs.fetched - this.#savedBlocks < newBlocksToSave) return
-      writeCatalog(disk, this.#catalogFile, this.#catalogs.known)
-      this.#savedBlocks = this.#catalogs.fetched
+      const unsavedBlocks = this.#reader.fetched - this.#savedBlocks
+      if (unsavedBlocks < newBlocksToSave) return
+      writeCatalog(disk, this.#catalogFile, this.#reader.known)
+      this.#savedBlocks = this.#reader.fetched
     } catch (thrown) {
       logger.warn({ err: messageOf(thrown) }, 'cannot keep the list of blocks: it will be read from the bucket again')
     }

@@ -1,8 +1,8 @@
 // The series that a selector finds in a bucket. Their labels are listed first. Their samples then come in batches, so
 // that a query holds the chunks of two batches and the samples of one series, however many it reads.
 //
-//   all parts of blocks ─ index ─▶ series, by labels ─▶ batch: chunks of all parts, and local samples ─▶ one series after the other
-//                                                       the next batch is fetched meanwhile
+// A batch has the chunks of some series from all parts, and their local samples. While its series are decoded one after
+// the other, the next batch is fetched.
 //
 // A part is the time range that the selector reads from one block. Its source is the server that uploaded the block,
 // and replicas are servers that scrape the same targets. A piece is one series' chunks in one part.
@@ -20,6 +20,7 @@ import { withAdded, type Source } from './sources.ts'
 import { utf8Bytes } from '../../core/base/bytes.ts'
 import { crc32c } from '../../core/base/crc32c.ts'
 import type { DeletedTimes } from './deletions.ts'
+import { resolutionsMs } from './downsampling/resolutions.ts'
 import { difference } from './ranges.ts'
 import type { Piece } from './piece.ts'
 
@@ -52,6 +53,8 @@ export interface LocalSeries {
  */
 type Series = { readonly labels: Labels; readonly entries: number[]; isLocal: boolean }
 
+const numbersPerEntry = 3
+
 const partsAtOnce = 32
 /**
  * A batch has this many bytes of chunks for each part, so that requests are not too small, but within the following
@@ -61,6 +64,8 @@ const partBytes = 256 << 10
 const batchBytesMin = 4 << 20
 const batchBytesMax = 32 << 20
 const batchSeriesMax = 4_096
+/** The memory that is counted for chunks, in batches. Two batches are held at a time, and each may exceed its size. */
+const reservedBatches = 3
 /** Memory for a series and for each of its entries, besides the texts of its labels, which series share. */
 const seriesBytes = 400
 const entryBytes = 36
@@ -71,7 +76,7 @@ export class Selection {
   readonly #series = new Map<string, Series>()
   /** The open block of each part, by the part's index. */
   readonly #blocks: RemoteBlock[] = []
-  #entries = 0
+  #entryCount = 0
   /** Whether some series had replica labels of their own. */
   hasReplicaSeries = false
 
@@ -82,24 +87,27 @@ export class Selection {
 
   /**
    * Lists the series of all parts. Those that cannot be read get a `failure`.
-   * @param expect called with the size of the list as it grows; throws if there is no memory for it.
+   * @param reserveMemory called with the size of the list as it grows; throws if there is no memory for it.
    */
-  async list(open: (part: SelectedPart) => Promise<RemoteBlock>, expect: (bytes: number) => void): Promise<void> {
+  async list(
+    open: (part: SelectedPart) => Promise<RemoteBlock>,
+    reserveMemory: (bytes: number) => void,
+  ): Promise<void> {
     await this.#forParts(async (part, index) => {
-      const block = (this.#blocks[index] = await open(part))
+      const block = await open(part)
+      this.#blocks[index] = block
       // The source's series are shown with the external labels `added`, and without the replica labels `removed`
       const { added, removed } = part.source
       await listPart(block, part, this.#signal, (labels, ref) => {
+        // A series with replica labels of its own counts as a replica between the ranks of two servers
         const fraction = replicaFraction(labels, removed)
         this.hasReplicaSeries ||= fraction > 0
-        this.#seriesOf(withAdded(fraction > 0 ? withoutLabels(labels, removed) : labels, added)).entries.push(
-          index,
-          ref,
-          part.replica + fraction,
-        )
+        const withoutReplicaLabels = fraction > 0 ? withoutLabels(labels, removed) : labels
+        const series = this.#getOrAddSeries(withAdded(withoutReplicaLabels, added))
+        series.entries.push(index, ref, part.replica + fraction)
         part.series++
-        this.#entries++
-        expect(this.#listBytes)
+        this.#entryCount++
+        reserveMemory(this.#listBytes)
       })
     })
   }
@@ -111,7 +119,8 @@ export class Selection {
   /** About the memory that the list of series takes, and the chunks while they are read. */
   get sizeBytes(): number {
     const storedBytes = this.parts.reduce((sum, { block }) => sum + block.segmentBytes.reduce((a, b) => a + b, 0), 0)
-    return this.#listBytes + Math.min(storedBytes, this.length === 0 ? 0 : this.#batchBytes * 3)
+    const bufferBytes = this.length === 0 ? 0 : this.#batchBytes * reservedBatches
+    return this.#listBytes + Math.min(storedBytes, bufferBytes)
   }
 
   labels(): Labels[] {
@@ -124,66 +133,81 @@ export class Selection {
 
   /** All series with their samples, by labels. A batch is valid until the next one is requested. */
   async *batches(samples: Pick<SeriesSamples, 'read'>, local: LocalSeries | null = null): AsyncGenerator<SeriesSet> {
-    for (const labels of local?.labels ?? []) this.#seriesOf(labels).isLocal = true
-    const all = [...this.#series.values()].sort((a, b) => compareLabels(a.labels, b.labels))
+    for (const labels of local?.labels ?? []) this.#getOrAddSeries(labels).isLocal = true
+    const sortedSeries = [...this.#series.values()].sort((a, b) => compareLabels(a.labels, b.labels))
+
     // Two sets of buffers take turns: one batch is read while the next is fetched
     const buffers = [0, 1].map(() => this.#blocks.map((block) => block.chunks()))
-    let taken = 0
-    const load = (turn: number): Promise<SeriesSet> | null => {
-      if (taken === all.length) return null
-      const pieces = this.#plan(all, taken, local?.batchLength ?? Infinity, buffers[turn % 2]!)
-      const loading = this.#load(all.slice(taken, (taken += pieces.length)), pieces, buffers[turn % 2]!, local, samples)
+    let plannedCount = 0
+    const startBatch = (turn: number): Promise<SeriesSet> | null => {
+      if (plannedCount === sortedSeries.length) return null
+      const turnBuffers = buffers[turn % 2]!
+      const pieces = this.#planBatch(sortedSeries, plannedCount, local?.batchLength ?? Infinity, turnBuffers)
+      const series = sortedSeries.slice(plannedCount, plannedCount + pieces.length)
+      plannedCount += pieces.length
+      const loading = this.#loadBatch(series, pieces, turnBuffers, local, samples)
       loading.catch(() => {}) // the caller may stop before it waits for this batch
       return loading
     }
-    for (let turn = 0, next = load(turn); next !== null;) {
+
+    let next = startBatch(0)
+    for (let turn = 1; next !== null; turn++) {
       const batch: SeriesSet = await next
-      next = load(++turn)
+      next = startBatch(turn)
       yield batch
     }
   }
 
   get #listBytes(): number {
-    return this.length * seriesBytes + this.#entries * entryBytes
+    return this.length * seriesBytes + this.#entryCount * entryBytes
   }
 
   get #batchBytes(): number {
     return Math.max(batchBytesMin, Math.min(batchBytesMax, this.parts.length * partBytes))
   }
 
-  #seriesOf(labels: Labels): Series {
+  #getOrAddSeries(labels: Labels): Series {
     const key = labelsKey(labels)
     let series = this.#series.get(key)
-    if (series === undefined) this.#series.set(key, (series = { labels, entries: [], isLocal: false }))
+    if (series === undefined) {
+      series = { labels, entries: [], isLocal: false }
+      this.#series.set(key, series)
+    }
     return series
   }
 
   /**
    * Notes the chunks of the series from `from` on, until they fill a batch. Returns the pieces of each of these series.
    */
-  #plan(all: readonly Series[], from: number, localsMax: number, buffers: readonly FetchedChunks[]): Piece[][] {
+  #planBatch(
+    sortedSeries: readonly Series[],
+    from: number,
+    localsMax: number,
+    buffers: readonly FetchedChunks[],
+  ): Piece[][] {
     buffers.forEach((chunks) => chunks.clear())
     const planned: Piece[][] = []
     let bytes = 0
     let locals = 0
-    for (
-      let i = from;
-      i < all.length && bytes < this.#batchBytes && locals < localsMax && planned.length < batchSeriesMax;
-      i++
-    ) {
-      const { entries, isLocal } = all[i]!
+    for (let i = from; i < sortedSeries.length; i++) {
+      const hasRoom = bytes < this.#batchBytes && locals < localsMax && planned.length < batchSeriesMax
+      if (!hasRoom) break
+
+      const { entries, isLocal } = sortedSeries[i]!
       const pieces: Piece[] = []
-      for (let e = 0; e < entries.length; e += 3) {
+      for (let e = 0; e < entries.length; e += numbersPerEntry) {
         const index = entries[e]!
+        const ref = entries[e + 1]!
+        const replica = entries[e + 2]!
         const part = this.parts[index]!
         const chunks = buffers[index]!
         if (part.failure !== null) continue
-        const { length: first, sizeBytes } = chunks
+
+        const { length: firstChunk, sizeBytes: bytesBefore } = chunks
         const block = this.#blocks[index]!
-        const ref = entries[e + 1]!
         chunks.add(block.entry(ref), part)
-        bytes += chunks.sizeBytes - sizeBytes
-        const piece = pieceOf(part, entries[e + 2]!, chunks, first, chunks.length)
+        bytes += chunks.sizeBytes - bytesBefore
+        const piece = pieceOf(part, replica, chunks, firstChunk, chunks.length)
         if (part.deleted === null) pieces.push(piece)
         else for (const range of difference([part], part.deleted(block.labels(ref)))) pieces.push({ ...piece, range })
       }
@@ -193,7 +217,7 @@ export class Selection {
     return planned
   }
 
-  async #load(
+  async #loadBatch(
     series: readonly Series[],
     pieces: readonly Piece[][],
     buffers: readonly FetchedChunks[],
@@ -201,16 +225,18 @@ export class Selection {
     samples: Pick<SeriesSamples, 'read'>,
   ): Promise<SeriesSet> {
     const locals = series.filter(({ isLocal }) => isLocal)
-    const [found] = await Promise.all([
+    const [sampleReaders] = await Promise.all([
       locals.length === 0 ? [] : local!.samples(locals.map(({ labels }) => labels)),
       this.#forParts((_, index) => buffers[index]!.load(this.#signal)),
     ])
-    const localSamples = new Map(locals.map((one, i) => [one, found[i]!]))
+    const localSamples = new Map(locals.map((localSeries, i) => [localSeries, sampleReaders[i]!]))
     return {
       length: series.length,
       labels: (index) => series[index]!.labels,
-      read: (index, into) =>
-        samples.read(series[index]!.labels, pieces[index]!, localSamples.get(series[index]!)?.() ?? null, into),
+      read: (index, into) => {
+        const readLocal = localSamples.get(series[index]!)
+        samples.read(series[index]!.labels, pieces[index]!, readLocal?.() ?? null, into)
+      },
     }
   }
 
@@ -227,13 +253,14 @@ export class Selection {
  */
 export function finestSamples(parts: readonly SelectedPart[]): number {
   let sum = 0
-  for (const part of parts)
-    for (const { block, startMs, endMs } of part.block.resolutionMs === 0
-      ? [part]
-      : coverRange(part.source.blocks, part, 0)) {
+  for (const part of parts) {
+    const isRaw = part.block.resolutionMs === resolutionsMs.raw
+    const finestParts = isRaw ? [part] : coverRange(part.source.blocks, part, resolutionsMs.raw)
+    for (const { block, startMs, endMs } of finestParts) {
       const share = Math.min(1, part.series / Math.max(1, block.series))
       sum += (block.samples * share * (endMs + 1 - startMs)) / (block.maxTime - block.minTime)
     }
+  }
   return sum
 }
 
@@ -257,7 +284,10 @@ function replicaFraction(labels: Labels, names: ReadonlySet<string>): number {
   let values = ''
   for (const name of names) values += `${labelValue(labels, name)},`
   // The text has only its commas if all values are empty
-  return values.length === names.size ? 0 : ((crc32c(utf8Bytes(values)) >>> 0) + 1) / 2 ** 33
+  if (values.length === names.size) return 0
+  // The hash is below 2³², so the result lies in (0, ½]
+  const hash = crc32c(utf8Bytes(values)) >>> 0
+  return (hash + 1) / 2 ** 33
 }
 
 function pieceOf(part: SelectedPart, replica: number, chunks: FetchedChunks, from: number, to: number): Piece {
@@ -269,13 +299,9 @@ function pieceOf(part: SelectedPart, replica: number, chunks: FetchedChunks, fro
       try {
         if (part.failure === null) chunks.decode(from, to, range, aggregate, into)
       } catch (thrown) {
-        const isDamage = thrown instanceof PromhiveError
-        noteFailure(
-          part,
-          isDamage
-            ? new PromhiveError('STORAGE_CORRUPT', `block ${part.block.ulid} is damaged: ${messageOf(thrown)}`)
-            : thrown,
-        )
+        if (!(thrown instanceof PromhiveError)) throw thrown
+        const message = `block ${part.block.ulid} is damaged: ${messageOf(thrown)}`
+        noteFailure(part, new PromhiveError('STORAGE_CORRUPT', message))
       }
     },
   }

@@ -1,6 +1,6 @@
 // Makes the samples of one series from its chunks in many blocks.
 //
-//   for each replica: chunks of its blocks ─▶ points, joined with local samples ─▶ gaps filled from the next replica ─▶ resampled
+//   decode the preferred replica ─▶ join with local samples ─▶ fill gaps from each further replica ─▶ resample
 //
 // Replicas are servers that scrape the same targets; lower numbers are preferred, and 0 is this server. A piece is the
 // series' chunks in one time range of one block. It is coarse if it has downsampled points (`resolutionMs` above 0). An
@@ -40,20 +40,24 @@ export type SampleUse = TimeRange &
  */
 export type ReplicaOrder = (labels: Labels, first: Piece) => ReadonlyMap<number, readonly Outage[] | null>
 
+/** The replica number of this server. */
+const ownReplica = 0
+
 export class SeriesSamples {
-  readonly #order: ReplicaOrder | null
+  readonly #replicaOrder: ReplicaOrder | null
   readonly #use: SampleUse
   #spreader: Spreader | null = null
   /** The series so far. */
   #merged = new Points()
+  /** The previous `#merged`, whose memory is reused. */
   #spare = new Points()
   /** The samples of the replica that fills its gaps next. */
   readonly #other = new Points()
   /** A buffer for decoding. */
-  readonly #piece = new SampleColumns()
+  readonly #buffer = new SampleColumns()
 
   constructor(use: SampleUse, order: ReplicaOrder | null = null) {
-    this.#order = order
+    this.#replicaOrder = order
     this.#use = use
   }
 
@@ -63,40 +67,56 @@ export class SeriesSamples {
    */
   read(labels: Labels, pieces: readonly Piece[], local: SampleColumns | null, into: SampleColumns): void {
     const byReplica = Map.groupBy(pieces, ({ replica }) => replica)
-    const ofTarget = pieces.length === 0 ? undefined : this.#order?.(labels, pieces[0]!)
-    const replicas = new Set([...(local === null ? [] : [0]), ...byReplica.keys(), ...(ofTarget?.keys() ?? [])])
-    const [first = 0, ...others] = [...replicas].sort((a, b) => a - b)
-    this.#readReplica(byReplica.get(first) ?? [], local, others.length > 0, this.#merged)
+    const outagesByReplica = pieces.length === 0 ? undefined : this.#replicaOrder?.(labels, pieces[0]!)
+    const replicas = new Set([
+      ...(local === null ? [] : [ownReplica]),
+      ...byReplica.keys(),
+      ...(outagesByReplica?.keys() ?? []),
+    ])
+    const [first = ownReplica, ...others] = [...replicas].sort((a, b) => a - b)
+    const hasReplicas = others.length > 0
+
+    this.#readReplica(byReplica.get(first) ?? [], local, hasReplicas, this.#merged)
     for (const replica of others) {
-      // A replica that has lost a block, for example, may have the series without its `up`
-      const outages = ofTarget?.has(first) === true ? (ofTarget.get(replica) ?? null) : null
+      // Outages are known only if the first replica has the target's `up`. It may not, as after a lost block
+      const outages = outagesByReplica?.has(first) === true ? (outagesByReplica.get(replica) ?? null) : null
       if (!outages?.length && isGapless(this.#merged, this.#use)) continue
-      this.#readReplica(byReplica.get(replica) ?? [], null, true, this.#other)
+      this.#readReplica(byReplica.get(replica) ?? [], null, hasReplicas, this.#other)
       this.#fillGaps(outages)
     }
+
     const { lookedAt, aggregate } = this.#use
     const merged = this.#merged
     into.clear()
-    if (merged.resolutions === null || lookedAt === null) mergeInto(into, merged.columns)
-    else (this.#spreader ??= new Spreader(lookedAt, aggregate === 'counter')).spread(merged, into)
+    const isAllRaw = merged.resolutions === null
+    if (isAllRaw || lookedAt === null) return mergeInto(into, merged.columns)
+
+    // Downsampled points are resampled at the times that the query's steps look at
+    this.#spreader ??= new Spreader(lookedAt, aggregate === 'counter')
+    this.#spreader.spread(merged, into)
   }
 
   #readReplica(pieces: readonly Piece[], local: SampleColumns | null, hasReplicas: boolean, into: Points): void {
-    if (hasCoarseOverlap(pieces, local)) this.#join(disjointPieces(pieces, local, this.#use), null, hasReplicas, into)
-    else this.#join(pieces, local, hasReplicas, into)
+    if (hasCoarseOverlap(pieces, local))
+      this.#joinPieces(disjointPieces(pieces, local, this.#use), null, hasReplicas, into)
+    else this.#joinPieces(pieces, local, hasReplicas, into)
   }
 
   /** Decodes the pieces of one replica, adds the local samples, and notes which points are downsampled. */
-  #join(pieces: readonly Piece[], local: SampleColumns | null, hasReplicas: boolean, into: Points): void {
+  #joinPieces(pieces: readonly Piece[], local: SampleColumns | null, hasReplicas: boolean, into: Points): void {
     const { aggregate } = this.#use
     const { columns } = into
     into.clear()
+
+    // Decode the pieces up to the last coarse one, and then the raw pieces after it
     const coarseEnd = pieces.findLastIndex(({ resolutionMs }) => resolutionMs > 0) + 1
     if (aggregate === 'counter') this.#readCounter(pieces.slice(0, coarseEnd), columns)
     else for (const piece of pieces.slice(0, coarseEnd)) this.#append(piece, columns)
     const coarseUntilMs = columns.length > 0 ? columns.times[columns.length - 1]! : -Infinity
     for (const piece of pieces.slice(coarseEnd)) this.#append(piece, columns)
     if (local !== null) mergeInto(columns, local)
+
+    // Record the resolution of the points that came from coarse pieces
     for (const piece of pieces.slice(0, coarseEnd)) {
       const { startMs, endMs } = piece.range
       if (piece.resolutionMs === 0) continue
@@ -111,29 +131,35 @@ export class SeriesSamples {
   #append(piece: Piece, into: SampleColumns): void {
     if (into.length === 0 || piece.range.startMs > into.times[into.length - 1]!)
       return piece.decode(piece.range, this.#use.aggregate, into)
-    this.#piece.clear()
-    piece.decode(piece.range, this.#use.aggregate, this.#piece)
-    mergeInto(into, this.#piece)
+    this.#buffer.clear()
+    piece.decode(piece.range, this.#use.aggregate, this.#buffer)
+    mergeInto(into, this.#buffer)
   }
 
   /** Makes one counter without resets, which ends with its last scraped value, so that raw samples can follow. */
   #readCounter(pieces: readonly Piece[], into: SampleColumns): void {
-    const all = this.#piece
-    all.clear()
-    for (const piece of pieces) piece.decode(piece.range, 'counter', all)
-    if (all.histograms === null) return endAt(into, joinCounters(all, into))
-    for (let i = 0; i < all.length; i++)
-      if (into.length === 0 || all.times[i]! > into.times[into.length - 1]!) copySample(all, i, into)
+    const points = this.#buffer
+    points.clear()
+    for (const piece of pieces) piece.decode(piece.range, 'counter', points)
+    if (points.histograms === null) {
+      const lastScrapedValue = joinCounters(points, into)
+      return endAt(into, lastScrapedValue)
+    }
+
+    // Histograms are not added up over resets. They are copied, without points that overlap earlier ones
+    for (let i = 0; i < points.length; i++)
+      if (into.length === 0 || points.times[i]! > into.times[into.length - 1]!) copySample(points, i, into)
   }
 
   /** Gives the points [from, to) their numbers of samples, which show the replica that has more of a window. */
   #weigh(piece: Piece, from: number, to: number, columns: SampleColumns): void {
-    const counts = this.#piece
+    const counts = this.#buffer
     counts.clear()
     piece.decode(piece.range, 'count', counts)
     for (let i = from, j = 0; i < to; i++) {
       while (j < counts.length && counts.times[j]! < columns.times[i]!) j++
-      columns.weigh(i, j < counts.length && counts.times[j] === columns.times[i] ? counts.values[j]! : 0)
+      const hasCount = j < counts.length && counts.times[j] === columns.times[i]
+      columns.weigh(i, hasCount ? counts.values[j]! : 0)
     }
   }
 
@@ -142,20 +168,23 @@ export class SeriesSamples {
     const chosen = chooseRuns(this.#merged, this.#other, this.#use, outages)
     if (chosen.some(({ replica }) => replica === this.#other)) {
       const runs = isCounter ? withoutMarkers(chosen) : chosen
-      const filled = this.#swap()
+      const filled = this.#beginNewMerged()
       for (const { replica, from, to } of runs) filled.append(replica, from, to)
+      // A histogram's hint about a counter reset refers to the previous sample, which may now be another replica's
       forgetResets(filled.columns, 0)
       if (isCounter && runs.length > 0) continueCounter(filled.columns, runs)
     }
     if (isCounter || !outages?.length) return
     // Adds staleness markers where the series ends at a change of replicas
-    const ended = this.#swap()
+    const ended = this.#beginNewMerged()
     endAtChanges(this.#spare, outages, ended)
   }
 
   /** Begins a new merged series. The previous one stays readable as `#spare`. */
-  #swap(): Points {
-    ;[this.#merged, this.#spare] = [this.#spare, this.#merged]
+  #beginNewMerged(): Points {
+    const previous = this.#merged
+    this.#merged = this.#spare
+    this.#spare = previous
     this.#merged.clear()
     return this.#merged
   }
@@ -182,12 +211,12 @@ function withoutMarkers(runs: readonly Run[]): Run[] {
 
 function removeMarkers({ columns, resolutions }: Points): void {
   const { values, bits, length } = columns
-  let kept = 0
+  let keptCount = 0
   for (let i = 0; i < length; i++) {
     if (values[i] !== values[i] && isStaleAt(bits, i)) continue
-    if (resolutions !== null) resolutions[kept] = resolutions[i]!
-    moveSample(columns, i, kept++)
+    if (resolutions !== null) resolutions[keptCount] = resolutions[i]!
+    moveSample(columns, i, keptCount++)
   }
-  columns.length = kept
-  if (columns.histograms !== null) columns.histograms.length = kept
+  columns.length = keptCount
+  if (columns.histograms !== null) columns.histograms.length = keptCount
 }

@@ -50,14 +50,14 @@ const partitionLabels = new Set(['__compactor_shard_id__', '__ingester_id__', '_
  */
 export function blocksBySource(blocks: readonly HistoryBlock[], damaged: readonly DamagedBlock[]): SourceBlocks[] {
   const serverOf = ({ labels }: HistoryBlock): Labels => interned(withoutLabels(labels, partitionLabels))
-  const good = Map.groupBy(blocks, serverOf)
-  const bad = Map.groupBy(damaged, ({ block }) => serverOf(block))
-  return Array.from(new Set([...good.keys(), ...bad.keys()]), (labels) => {
-    const readable = good.get(labels) ?? []
-    const lost = (bad.get(labels) ?? []).filter(({ block }) => !isReplaced(block, readable))
-    const all = [...readable, ...lost.map(({ block }) => block)]
-    const startMs = smallest(all.map(({ minTime }) => minTime))
-    const endMs = largest(all.map(({ maxTime }) => maxTime - 1))
+  const intactByServer = Map.groupBy(blocks, serverOf)
+  const damagedByServer = Map.groupBy(damaged, ({ block }) => serverOf(block))
+  return Array.from(new Set([...intactByServer.keys(), ...damagedByServer.keys()]), (labels) => {
+    const readable = intactByServer.get(labels) ?? []
+    const lost = (damagedByServer.get(labels) ?? []).filter(({ block }) => !isReplaced(block, readable))
+    const allBlocks = [...readable, ...lost.map(({ block }) => block)]
+    const startMs = smallest(allBlocks.map(({ minTime }) => minTime))
+    const endMs = largest(allBlocks.map(({ maxTime }) => maxTime - 1))
     return { labels, startMs, endMs, blocks: readable, damaged: lost }
   })
 }
@@ -69,10 +69,10 @@ function isReplaced({ labels, sources }: HistoryBlock, readable: readonly Histor
 
 export function kindOf(labels: Labels, { externalLabels, replicaLabels }: HistoryIdentity): SourceKind {
   if (labelsKey(labels) === labelsKey(externalLabels)) return 'own'
-  const replicas = new Set(replicaLabels)
-  return labelsKey(withoutLabels(labels, replicas)) === labelsKey(withoutLabels(externalLabels, replicas))
-    ? 'partner'
-    : 'other'
+  const replicaNames = new Set(replicaLabels)
+  const group = labelsKey(withoutLabels(labels, replicaNames))
+  const ownGroup = labelsKey(withoutLabels(externalLabels, replicaNames))
+  return group === ownGroup ? 'partner' : 'other'
 }
 
 /** This server's external labels, with its replica labels replaced by those in `labels`. */
@@ -82,17 +82,17 @@ export function asReplica(labels: Labels, { externalLabels, replicaLabels }: His
 }
 
 /** In the order in which replicas are preferred: this server, then the others by their labels. */
-export function sourcesOf(all: readonly SourceBlocks[], identity: HistoryIdentity): Source[] {
-  const replicas = new Set(identity.replicaLabels)
-  const sources = all.map((source): Source => {
+export function sourcesOf(servers: readonly SourceBlocks[], identity: HistoryIdentity): Source[] {
+  const replicaNames = new Set(identity.replicaLabels)
+  const sources = servers.map((source): Source => {
     const kind = kindOf(source.labels, identity)
-    const shown = withoutLabels(source.labels, replicas)
+    const shown = withoutLabels(source.labels, replicaNames)
     return {
       ...source,
       kind,
       added: kind === 'other' ? shown : [],
       group: shown,
-      removed: kind === 'other' ? replicas : new Set(),
+      removed: kind === 'other' ? replicaNames : new Set(),
     }
   })
   // The empty text sorts first
@@ -106,16 +106,16 @@ export function matchersFor(
   matchers: readonly CompiledMatcher[],
 ): CompiledMatcher[] | null {
   if (kind === 'own') return [...matchers]
-  const left: CompiledMatcher[] = []
+  const remaining: CompiledMatcher[] = []
   for (const matcher of matchers) {
     const value = labelValue(labels, matcher.name)
     // A partner's series are shown as this server's, without external labels. Its replica label can still select it.
-    const isExternal =
-      value !== '' && (kind === 'other' || (labelValue(group, matcher.name) === '' && matcher.matches(value)))
-    if (!isExternal) left.push(matcher)
+    const isReplicaLabel = value !== '' && labelValue(group, matcher.name) === ''
+    const isExternal = kind === 'other' ? value !== '' : isReplicaLabel && matcher.matches(value)
+    if (!isExternal) remaining.push(matcher)
     else if (!matcher.matches(value)) return null
   }
-  return left
+  return remaining
 }
 
 /**
@@ -124,22 +124,19 @@ export function matchersFor(
  * server's series.
  */
 export function isReadByRule(labels: Labels, matchers: readonly CompiledMatcher[], identity: HistoryIdentity): boolean {
-  const own = identity.externalLabels
-  const asks = (matcher: CompiledMatcher): boolean => {
+  const ownLabels = identity.externalLabels
+  const selectsServer = (matcher: CompiledMatcher): boolean => {
     const value = labelValue(labels, matcher.name)
-    const ownValue = labelValue(own, matcher.name)
-    return (
-      value !== '' &&
-      value !== ownValue &&
-      matcher.matches(value) &&
-      !(matcher.matches('') && matcher.matches(ownValue))
-    )
+    const ownValue = labelValue(ownLabels, matcher.name)
+    if (value === '' || value === ownValue || !matcher.matches(value)) return false
+    const onlyFilters = matcher.matches('') && matcher.matches(ownValue)
+    return !onlyFilters
   }
   // Thanos' compactor may merge the blocks of replicas, and then removes their replica labels
   return (
-    labelsEqual(labels, own) ||
-    labelsEqual(labels, withoutLabels(own, new Set(identity.replicaLabels))) ||
-    matchers.some(asks)
+    labelsEqual(labels, ownLabels) ||
+    labelsEqual(labels, withoutLabels(ownLabels, new Set(identity.replicaLabels))) ||
+    matchers.some(selectsServer)
   )
 }
 
@@ -158,18 +155,17 @@ export function partsAround(
   bounds: TimeRange,
   resolutionMaxMs: number,
 ): BlockPart[] {
-  const cover = (marginMs: number): BlockPart[] =>
-    coverRange(
-      blocks,
-      overlap(bounds, { startMs: range.startMs - marginMs, endMs: range.endMs + marginMs })!,
-      resolutionMaxMs,
-    )
-  const parts = cover(0)
+  const coverWithMargin = (marginMs: number): BlockPart[] => {
+    const widened = { startMs: range.startMs - marginMs, endMs: range.endMs + marginMs }
+    return coverRange(blocks, overlap(bounds, widened)!, resolutionMaxMs)
+  }
+
+  const parts = coverWithMargin(0)
   const coarsestMs = largest(parts.map(({ block }) => block.resolutionMs))
   // Resolution 0 means raw samples, which need nothing around them
   if (coarsestMs <= 0) return parts
-  return cover(coarsestMs * 2).flatMap((part) => {
-    const kept = part.block.resolutionMs > 0 ? part : overlap(part, range)
-    return kept === null ? [] : [{ ...part, ...kept }]
+  return coverWithMargin(coarsestMs * 2).flatMap((part) => {
+    const neededRange = part.block.resolutionMs > 0 ? part : overlap(part, range)
+    return neededRange === null ? [] : [{ ...part, ...neededRange }]
   })
 }

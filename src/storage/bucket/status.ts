@@ -41,7 +41,7 @@ export type HistoryStatus = Readonly<{
   ownBlocks: readonly BucketBlock[]
   /** The bucket's deletions that are meant for the storage's samples. */
   deletions: readonly Deletion[]
-  /** Those that may be meant for them, depending on the claim or on the operator's decision. */
+  /** Deletions that may be meant for those samples, depending on the claim or on the operator's decision. */
   unprovenDeletions: readonly Deletion[]
   /** Deletions under this server's labels from before it reused them, or while another server holds them. */
   unrelatedDeletions: readonly Deletion[]

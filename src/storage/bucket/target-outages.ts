@@ -33,7 +33,9 @@ export type OutageDependencies = Readonly<{
   pause: () => Promise<void>
 }>
 
-const targetNames = ['job', 'instance']
+/** The replica number of this server. */
+const ownReplica = 0
+const targetLabelNames = ['job', 'instance']
 /** With more values of a label, it is cheaper to read all targets than to match them. */
 const valuesMax = 500
 
@@ -46,60 +48,74 @@ export async function replicaOrder(
   const groups = Map.groupBy(selection.parts, ({ source }) => labelsKey(source.group))
   const isPair = (parts: readonly SelectedPart[]): boolean =>
     selection.hasReplicaSeries || parts.some(({ source }) => source.kind === 'partner' || source !== parts[0]!.source)
-  const raw = [...groups.values()]
+  const rawParts = [...groups.values()]
     .filter(isPair)
     .flat()
     .filter(({ block }) => block.resolutionMs === 0)
-  if (raw.length === 0 || selection.length === 0) return null
-  const groupOf = new Map(
+  if (rawParts.length === 0 || selection.length === 0) return null
+
+  const groupByReplica = new Map(
     groups.entries().flatMap(([group, parts]) => parts.map(({ replica }) => [replica, group] as const)),
   )
-  const keyOf = (labels: Labels, { replica }: Piece): string =>
-    JSON.stringify([groupOf.get(Math.floor(replica)), ...targetNames.map((name) => labelValue(labels, name))])
+  const targetKey = (labels: Labels, { replica }: Piece): string =>
+    JSON.stringify([
+      groupByReplica.get(Math.floor(replica)),
+      ...targetLabelNames.map((name) => labelValue(labels, name)),
+    ])
 
-  const ofUp = upSelector(selection, selector, raw)
-  const [ups, local] = await Promise.all([deps.reading.select(ofUp, deps.sources, deps.expect), deps.local?.(ofUp)])
+  // Read `up`, and find the outages of each target
+  const selectorOfUp = upSelector(selection, selector, rawParts)
+  const [upSelection, local] = await Promise.all([
+    deps.reading.select(selectorOfUp, deps.sources, deps.expect),
+    deps.local?.(selectorOfUp),
+  ])
   const targets = new Map<string, Target[]>()
-  const finder = new OutageFinder(ofUp)
-  const read: SeriesSamples['read'] = (labels, pieces, own) => {
+  const finder = new OutageFinder(selectorOfUp)
+  const read: SeriesSamples['read'] = (labels, pieces, localSamples) => {
     if (pieces.length === 0) return
-    const key = keyOf(labels, pieces[0]!)
+    const key = targetKey(labels, pieces[0]!)
     if (!targets.has(key)) targets.set(key, [])
-    targets.get(key)!.push({ labels, replicas: finder.find(labels, pieces, own) })
+    targets.get(key)!.push({ labels, replicas: finder.find(labels, pieces, localSamples) })
   }
   // `batch.read` is called only so that it runs `read` above, which fills `targets` and returns no samples
   const unused = new SampleColumns()
-  for await (const batch of ups.batches({ read }, local)) {
+  for await (const batch of upSelection.batches({ read }, local)) {
     for (let i = 0; i < batch.length; i++) batch.read(i, unused)
     await deps.pause()
   }
 
   // Without `up`, all that is known is which replicas have blocks at the end of the range
-  const atEnd = Map.groupBy(
-    raw.filter(({ endMs }) => endMs >= selector.endMs),
-    ({ replica }) => groupOf.get(replica),
+  const partsAtEnd = Map.groupBy(
+    rawParts.filter(({ endMs }) => endMs >= selector.endMs),
+    ({ replica }) => groupByReplica.get(replica),
   )
-  return (labels, piece) =>
-    closest(targets.get(keyOf(labels, piece)) ?? [], labels)?.replicas ??
-    new Map(atEnd.get(groupOf.get(piece.replica))?.map(({ replica }) => [replica, null]))
+  return (labels, piece) => {
+    const target = closestTarget(targets.get(targetKey(labels, piece)) ?? [], labels)
+    if (target !== undefined) return target.replicas
+
+    const groupParts = partsAtEnd.get(groupByReplica.get(piece.replica))
+    const unknownOutages = null
+    return new Map(groupParts?.map(({ replica }) => [replica, unknownOutages]))
+  }
 }
 
+/** Selects the raw samples of `up` for the targets of the selection's series, over the time of these parts. */
 function upSelector(
   selection: Selection,
   selector: HistorySelector,
   parts: readonly SelectedPart[],
 ): HistorySelector & SampleUse {
-  const all = selection.labels()
-  const ofTargets = targetNames.flatMap((name) => {
-    const values = [...new Set(all.map((labels) => labelValue(labels, name)))]
+  const seriesLabels = selection.labels()
+  const targetMatchers = targetLabelNames.flatMap((name) => {
+    const values = [...new Set(seriesLabels.map((labels) => labelValue(labels, name)))]
     return values.length > valuesMax ? [] : [matcherOfValues(name, values)]
   })
   // A selector may choose replicas by their external labels
-  const ofSources = selector.matchers.filter(({ name }) =>
+  const sourceMatchers = selector.matchers.filter(({ name }) =>
     parts.some(({ source }) => source.removed.has(name) || labelValue(source.labels, name) !== ''),
   )
   return {
-    matchers: [equals('__name__', 'up'), ...ofTargets, ...ofSources],
+    matchers: [equals('__name__', 'up'), ...targetMatchers, ...sourceMatchers],
     startMs: smallest(parts.map(({ startMs }) => startMs)),
     endMs: largest(parts.map(({ endMs }) => endMs)),
     resolutionMaxMs: 0,
@@ -112,7 +128,7 @@ function upSelector(
 }
 
 /** The target with the most labels in common. Several may share job and instance, as the paths of a kubelet do. */
-function closest(targets: readonly Target[], labels: Labels): Target | undefined {
+function closestTarget(targets: readonly Target[], labels: Labels): Target | undefined {
   if (targets.length < 2) return targets[0]
   const shared = targets.map(
     (target) => [...labelPairs(target.labels)].filter(([name, value]) => labelValue(labels, name) === value).length,
@@ -135,39 +151,38 @@ class OutageFinder {
 
   /** For each replica with this `up`: the times at which it scraped the target while no preferred replica did. */
   find(labels: Labels, pieces: readonly Piece[], local: SampleColumns | null): Map<number, Outage[]> {
-    const replicas = new Set([...(local === null ? [] : [0]), ...pieces.map(({ replica }) => replica)])
-    const found = new Map<number, Outage[]>()
+    const replicas = new Set([...(local === null ? [] : [ownReplica]), ...pieces.map(({ replica }) => replica)])
+    const outagesByReplica = new Map<number, Outage[]>()
     for (const replica of replicas) {
-      const isFirst = found.size === 0
-      found.set(replica, [])
+      const isFirst = outagesByReplica.size === 0
+      outagesByReplica.set(replica, [])
       if (!isFirst && isGapless(this.#merged, this.#use)) continue
       const { columns } = isFirst ? this.#merged : this.#other
-      this.#samples.read(
-        labels,
-        pieces.filter((piece) => piece.replica === replica),
-        replica === 0 ? local : null,
-        columns,
-      )
+      const replicaPieces = pieces.filter((piece) => piece.replica === replica)
+      this.#samples.read(labels, replicaPieces, replica === ownReplica ? local : null, columns)
       // Turn `up` 0 into a staleness marker, because a failed scrape ends the target's other series
       for (let i = 0; i < columns.length; i++) if (columns.values[i] === 0) columns.bits.set(markerBits, i * 2)
-      if (!isFirst) found.set(replica, this.#merge())
+      if (!isFirst) outagesByReplica.set(replica, this.#merge())
     }
-    return found
+    return outagesByReplica
   }
 
   /** Fills the gaps of `#merged` from `#other`, and returns the filled times. */
   #merge(): Outage[] {
     const filled = this.#spare
     filled.clear()
-    const taken: (readonly [number, number])[] = []
-    for (const { replica, from, to } of chooseRuns(this.#merged, this.#other, this.#use, null)) {
-      if (replica === this.#other) taken.push([filled.columns.length, filled.columns.length + to - from])
+    // The index ranges of `filled` that come from `#other`
+    const filledSpans: (readonly [from: number, to: number])[] = []
+    const unknownOutages = null
+    for (const { replica, from, to } of chooseRuns(this.#merged, this.#other, this.#use, unknownOutages)) {
+      if (replica === this.#other) filledSpans.push([filled.columns.length, filled.columns.length + to - from])
       filled.append(replica, from, to)
     }
     this.#spare = this.#merged
     this.#merged = filled
+
     const times = filled.columns.times.subarray(0, filled.columns.length)
-    return taken.map(([from, to]) => ({
+    return filledSpans.map(([from, to]) => ({
       afterMs: times[from - 1] ?? -Infinity,
       fromMs: times[from]!,
       toMs: times[to - 1]!,

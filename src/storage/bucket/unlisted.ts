@@ -21,30 +21,39 @@ const unknownServer: Labels = ['__server__', 'unknown']
 /** `isListed`: whether there has been a list since the start. `own`: this server's external labels. */
 export type ListState = Readonly<{ isListed: boolean; isInHive: boolean; own: Labels; nowMs: number }>
 
-/** @param known from the last list, which may be that of an earlier run; null if there is none. */
+/** @param lastList the servers of the last list, which may be that of an earlier run; null if there is none. */
 export function unlistedBlocks(
-  known: KnownServers | null,
-  { isListed, isInHive, own, nowMs }: ListState,
+  lastList: KnownServers | null,
+  { isListed, isInHive, own: ownLabels, nowMs }: ListState,
 ): Omit<Unlisted, 'why'>[] {
-  const found: Omit<Unlisted, 'why'>[] = []
+  const unlisted: Omit<Unlisted, 'why'>[] = []
   const latestMs = nowMs - uploadDelayMs
-  if (!isListed) found.push({ ...allTime, labels: own, isLikely: true })
-  if (known === null) return [...found, { ...allTime, endMs: latestMs, labels: unknownServer, isLikely: false }]
+
+  // Before the first list, none of this server's blocks can be read
+  if (!isListed) unlisted.push({ ...allTime, labels: ownLabels, isLikely: true })
+  // Without any list, it is not even known which other servers use the bucket
+  if (lastList === null) return [...unlisted, { ...allTime, endMs: latestMs, labels: unknownServer, isLikely: false }]
+
   // An extent is a server's labels and the time range of its blocks
-  const { mine = [], others = [] } = Object.groupBy(known.extents, ({ labels }) =>
-    labelsEqual(labels, own) ? 'mine' : 'others',
+  const { own = [], others = [] } = Object.groupBy(lastList.extents, ({ labels }) =>
+    labelsEqual(labels, ownLabels) ? 'own' : 'others',
   )
-  // Other nodes may have uploaded new windows, or late samples of any time, and have removed them from their storage
-  if (isListed && isInHive)
-    found.push(
-      { ...allTime, labels: own, isLikely: false },
-      { ...allTime, startMs: (mine[0]?.endMs ?? -Infinity) + 1, labels: own, isLikely: true },
+
+  if (isListed && isInHive) {
+    // Other nodes may have uploaded blocks, and have removed their samples from their storage. Late samples of any time
+    // are possible, and blocks after the known ones are likely
+    const knownEndMs = own[0]?.endMs ?? -Infinity
+    unlisted.push(
+      { ...allTime, labels: ownLabels, isLikely: false },
+      { ...allTime, startMs: knownEndMs + 1, labels: ownLabels, isLikely: true },
     )
-  for (const extent of others) {
-    // Its known blocks cannot be read before the first list, and it may have uploaded newer ones
-    if (!isListed) found.push({ ...extent, isLikely: true })
-    if (extent.endMs > known.listedMs - retiredMs)
-      found.push({ ...extent, startMs: extent.endMs + 1, endMs: latestMs, isLikely: false })
   }
-  return found
+
+  for (const extent of others) {
+    // Another server's known blocks cannot be read before the first list, and it may have uploaded newer ones
+    if (!isListed) unlisted.push({ ...extent, isLikely: true })
+    const wasActive = extent.endMs > lastList.listedMs - retiredMs
+    if (wasActive) unlisted.push({ ...extent, startMs: extent.endMs + 1, endMs: latestMs, isLikely: false })
+  }
+  return unlisted
 }

@@ -53,7 +53,7 @@ export class Uploader {
    * block was damaged.
    */
   run(): Promise<void> {
-    this.#running ??= this.#run().finally(() => (this.#running = null))
+    this.#running ??= this.#uploadAll().finally(() => (this.#running = null))
     return this.#running
   }
 
@@ -64,11 +64,11 @@ export class Uploader {
     const names = blockNames(disk, directory)
     if (names.length === 0) return
     const inBucket = await list()
-    for (const ulid of names) await this.#forget(ulid, inBucket)
+    for (const ulid of names) await this.#discardWaiting(ulid, inBucket)
   }
 
   /** Removes a waiting block from the disk. If its upload is incomplete, also removes its objects from the bucket. */
-  async #forget(ulid: string, inBucket: Uploaded): Promise<void> {
+  async #discardWaiting(ulid: string, inBucket: Uploaded): Promise<void> {
     const { disk, directory } = this.#deps
     try {
       if (!inBucket.names.has(ulid)) await removePartialBlock(this.#deps, ulid, 'not needed')
@@ -79,9 +79,9 @@ export class Uploader {
     deleteBlock(disk, directory, ulid)
   }
 
-  async #run(): Promise<void> {
+  async #uploadAll(): Promise<void> {
     const { bucket, disk, clock, logger, directory, list, labelsOf } = this.#deps
-    const names = blockNames(disk, directory) // names begin with the end of their window
+    const names = blockNames(disk, directory) // oldest first, because a name begins with its block's end time
     if (names.length === 0) return
 
     let inBucket = await list()
@@ -94,7 +94,7 @@ export class Uploader {
         logger.error({ ulid, err: damage.message }, 'a block was damaged before its upload: it is made again')
       }
       if (damage !== null || inBucket.names.has(ulid)) {
-        await this.#forget(ulid, inBucket)
+        await this.#discardWaiting(ulid, inBucket)
         continue
       }
 
@@ -119,7 +119,7 @@ export class Uploader {
         this.uploaded++
         logger.info({ ulid, bucket: bucket.name }, 'a block is uploaded')
       }
-      await this.#forget(ulid, inBucket)
+      await this.#discardWaiting(ulid, inBucket)
     }
     if (firstDamage !== null) throw firstDamage
   }

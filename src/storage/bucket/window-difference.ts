@@ -18,10 +18,10 @@ import type { Deletion } from '../../../protocols/bus/history-messages.ts'
 
 /** `samples`: for downsampled points, their numbers of samples. Valid until the next series is read. */
 export type BucketSeries = Readonly<{ labels: Labels; resolutionMs: number; samples: SampleColumns }>
-/** `current` is undefined before the first series, and null after the last. */
+/** Reads the series of one block. `current` is undefined before the first series, and null after the last. */
 type Cursor = { readonly series: AsyncGenerator<BucketSeries, void>; current?: BucketSeries | null }
 export type BlockAccess = Readonly<{
-  /** Opens a block. Its index stays in the cache until `use(-1)` is called on it. */
+  /** Opens a block. Its index stays in the cache until `unpin` is called on it. */
   open: (block: HistoryBlock) => Promise<RemoteBlock>
   /** Called for a block that cannot be read, and may be damaged. */
   onUnreadable?: (ulid: string) => void
@@ -45,24 +45,30 @@ export class WindowDifference {
     const local = this.#local
     const added = this.#added
     // 1 for each local sample that the bucket has; null while no block has this series
-    let isKnown: Uint8Array | null = null
+    let isInBucket: Uint8Array | null = null
     for (const cursor of this.#cursors) {
       if (cursor.current === undefined) await this.#advance(cursor)
-      for (; cursor.current && compareLabels(cursor.current.labels, labels) < 0; await this.#advance(cursor))
+      // Skip the block's series that sort before this one, which the local side therefore lacks
+      while (cursor.current && compareLabels(cursor.current.labels, labels) < 0) {
         this.#isCovered = false
+        await this.#advance(cursor)
+      }
       if (!cursor.current || compareLabels(cursor.current.labels, labels) > 0) continue
-      if (isKnown === null) {
+
+      if (isInBucket === null) {
         local.clear()
         for (const { encoding, bytes } of chunks) decodeChunk(encoding, bytes, -Infinity, Infinity, local)
-        isKnown = new Uint8Array(local.length)
+        isInBucket = new Uint8Array(local.length)
       }
       const mark = cursor.current.resolutionMs === 0 ? markSamples : markPoints
-      if (!mark(cursor.current, local, isKnown)) this.#isCovered = false
+      const hasAllLocally = mark(cursor.current, local, isInBucket)
+      if (!hasAllLocally) this.#isCovered = false
       await this.#advance(cursor)
     }
-    if (isKnown === null) return chunks
+    if (isInBucket === null) return chunks
+
     added.clear()
-    for (let i = 0; i < local.length; i++) if (isKnown[i] === 0) copySample(local, i, added)
+    for (let i = 0; i < local.length; i++) if (isInBucket[i] === 0) copySample(local, i, added)
     // The hints about counter resets referred to samples that may now be left out
     forgetResets(added, 0)
     return added.length === 0 ? [] : encodeChunks(added)
@@ -93,35 +99,35 @@ export class WindowDifference {
 }
 
 /** Marks the local samples that the bucket has. Returns false if the bucket has samples that `local` lacks. */
-function markSamples({ samples }: BucketSeries, local: SampleColumns, isKnown: Uint8Array): boolean {
-  let found = 0
+function markSamples({ samples }: BucketSeries, local: SampleColumns, isInBucket: Uint8Array): boolean {
+  let matched = 0
   for (let i = 0, k = 0; i < samples.length; i++) {
     while (k < local.length && local.times[k]! < samples.times[i]!) k++
     if (k === local.length || local.times[k] !== samples.times[i]) continue
-    isKnown[k] = 1
-    found++
+    isInBucket[k] = 1
+    matched++
   }
-  return found === samples.length
+  return matched === samples.length
 }
 
 /**
  * Like `markSamples`, for downsampled points. Only numbers of samples can be compared. Downsampling leaves out NaN, so
- * local NaN samples count as known.
+ * local NaN samples count as being in the bucket.
  */
 function markPoints(
   { samples: counts, resolutionMs }: BucketSeries,
   local: SampleColumns,
-  isKnown: Uint8Array,
+  isInBucket: Uint8Array,
 ): boolean {
   let isCovered = true
   for (let i = 0; i < counts.length; i++) {
     const [from, to] = indexesIn(local, spanOf(counts, i, resolutionMs))
     let count = 0
     for (let k = from; k < to; k++) if (!Number.isNaN(local.values[k])) count++
-    if (count <= counts.values[i]!) isKnown.fill(1, from, to)
+    if (count <= counts.values[i]!) isInBucket.fill(1, from, to)
     if (count < counts.values[i]!) isCovered = false
   }
-  for (let k = 0; k < local.length; k++) if (Number.isNaN(local.values[k])) isKnown[k] = 1
+  for (let k = 0; k < local.length; k++) if (Number.isNaN(local.values[k])) isInBucket[k] = 1
   return isCovered
 }
 
@@ -130,7 +136,7 @@ export async function* seriesOf(
   part: BlockPart,
   deletions: readonly Deletion[],
   { open, onUnreadable }: BlockAccess,
-  keeps: (labels: Labels) => boolean = () => true,
+  isWanted: (labels: Labels) => boolean = () => true,
 ): AsyncGenerator<BucketSeries, void> {
   const { resolutionMs } = part.block
   const deleted = deletedIn(part.block, deletions)
@@ -140,28 +146,38 @@ export async function* seriesOf(
   try {
     block = await open(part.block)
     const refs: number[] = []
-    await block.select([], part, signal, (labels, ref) => keeps(labels) && refs.push(ref))
+    const noMatchers: never[] = []
+    await block.select(noMatchers, part, signal, (labels, ref) => {
+      if (isWanted(labels)) refs.push(ref)
+    })
+
+    // Raw samples (resolution 0) are decoded as they are, whatever the aggregate
+    const aggregate = resolutionMs === 0 ? 'average' : 'count'
     const chunks = block.chunks()
-    for (let next = 0; next < refs.length; chunks.clear()) {
+    let next = 0
+    while (next < refs.length) {
       const first = next
       // Series i of this batch has the chunks [bounds[i], bounds[i + 1])
       const bounds = [0]
-      for (; next < refs.length && chunks.sizeBytes < batchBytes; bounds.push(chunks.length))
-        chunks.add(block.entry(refs[next++]!), part)
+      for (; next < refs.length && chunks.sizeBytes < batchBytes; next++) {
+        chunks.add(block.entry(refs[next]!), part)
+        bounds.push(chunks.length)
+      }
       await chunks.load(signal)
+
       for (let i = 0; first + i < next; i++) {
         const labels = block.labels(refs[first + i]!)
         samples.clear()
-        // Raw samples (resolution 0) are decoded as they are, whatever the aggregate
         for (const range of difference([part], deleted?.(labels) ?? []))
-          chunks.decode(bounds[i]!, bounds[i + 1]!, range, resolutionMs === 0 ? 'average' : 'count', samples)
+          chunks.decode(bounds[i]!, bounds[i + 1]!, range, aggregate, samples)
         if (samples.length > 0) yield { labels, resolutionMs, samples }
       }
+      chunks.clear()
     }
   } catch (thrown) {
     if (isDamage(thrown)) onUnreadable?.(part.block.ulid)
     throw thrown
   } finally {
-    block?.use(-1)
+    block?.unpin()
   }
 }

@@ -24,6 +24,7 @@ import { stayingBlocks, type Catalog } from './catalog.ts'
 import { coverRange, overlap, type TimeRange } from './block-choice.ts'
 import type { Comparison } from './coverage.ts'
 import { seriesTest } from './deletions.ts'
+import { resolutionsMs } from './downsampling/resolutions.ts'
 import { rangeOf, touches } from './ranges.ts'
 import { WindowDifference, type BlockAccess } from './window-difference.ts'
 import { printExemption } from './blocks/exemptions.ts'
@@ -65,32 +66,35 @@ const cacheBytes = 8 << 20
 const seriesPerStep = 256
 
 /**
- * Writes the block to the directory `to`, unless it would be empty. Throws as the bucket and the disk do. In the
+ * Writes the block to `targetDirectory`, unless it would be empty. Throws as the bucket and the disk do. In the
  * result, `isCovered` says that the window has all samples of the bucket; `source` is null if nothing was written.
  */
 export async function prepareUpload(
   window: CollectedWindow,
-  to: string,
+  targetDirectory: string,
   deps: WindowDependencies,
 ): Promise<Comparison> {
   const { disk, catalog, labels, node, deletionsInBucket = window.deletions } = deps
   const range = { startMs: window.startMs, endMs: window.endMs - 1 }
-  const isMeant = (block: HistoryBlock): boolean =>
+  const isOwnInWindow = (block: HistoryBlock): boolean =>
     labelsEqual(block.labels, labels) && overlap(rangeOf(block), range) !== null
   const { isLost = false } = window
-  // `listed`: all of this server's blocks of that time. `staying`: those whose samples need no upload. `present`: those
-  // that the new block may overlap only as a patch, a block that Thanos does not see until it is merged into them.
-  const listed = [...catalog.entries, ...catalog.damaged].map(({ block }) => block).filter(isMeant)
-  const staying = stayingBlocks(
-    catalog.entries.filter(({ block }) => isMeant(block) && (!isLost || block.resolutionMs === 0)),
-  )
-  const present = isLost ? staying.filter(({ ulid }) => !isPatch(ulid)) : listed
-  // Resolution 0 prefers raw samples to downsampled points
-  const difference = new WindowDifference(coverRange(staying, range, 0), deletionsInBucket, deps)
+
+  // All of this server's blocks of that time
+  const listed = [...catalog.entries, ...catalog.damaged].map(({ block }) => block).filter(isOwnInWindow)
+  // The blocks whose samples need no upload. If a block was lost, downsampled points do not make up for it
+  const isUsable = (block: HistoryBlock): boolean => !isLost || block.resolutionMs === resolutionsMs.raw
+  const staying = stayingBlocks(catalog.entries.filter(({ block }) => isOwnInWindow(block) && isUsable(block)))
+  // The blocks that the new one may overlap only as a patch, which Thanos does not see until it is merged into them
+  const overlapped = isLost ? staying.filter(({ ulid }) => !isPatch(ulid)) : listed
+
+  const difference = new WindowDifference(coverRange(staying, range, resolutionsMs.raw), deletionsInBucket, deps)
   try {
-    const meta = await writeAdded(window, present, difference, deps)
-    const isCovered = (await difference.isCovered()) && !catalog.damaged.some(({ block }) => present.includes(block))
+    const meta = await writeAdded(window, overlapped, difference, deps)
+    const hasDamagedBlock = catalog.damaged.some(({ block }) => overlapped.includes(block))
+    const isCovered = (await difference.isCovered()) && !hasDamagedBlock
     if (meta === null) return { isCovered, source: null }
+
     const { minTime, maxTime, stats, compaction } = meta
     // What identifies the new block's samples. Its source and its name are hashes of this.
     const content = [
@@ -101,20 +105,20 @@ export async function prepareUpload(
       compaction.hints,
       listed.map(({ ulid }) => ulid),
     ]
-    // The name of the lost block may have a deletion mark, and other servers may have cached its bytes
+    // The replacement of a lost block needs a new name: the old one may have a deletion mark, and other servers may
+    // have cached its bytes
     if (isLost) content.push(deps.clock.nowMs())
     const source = window.source ?? ulidFrom(maxTime, JSON.stringify(content))
-    const name =
-      node === '' && window.source === undefined ? source : ulidFrom(maxTime, JSON.stringify([source, content, node]))
-    const ulid = touches(present.map(rangeOf), rangeOf(meta)) ? patchUlid(name) : name
-    writeMeta(disk, `${window.directory}/${meta.ulid}`, {
-      ...meta,
-      ulid,
-      compaction: newCompaction(source, compaction.hints),
-    })
-    makeDurableDirectory(disk, to)
-    if (!disk.exists(`${to}/${ulid}`)) disk.rename(`${window.directory}/${meta.ulid}`, `${to}/${ulid}`)
-    disk.syncDirectory(to)
+    const isNamedAsSource = node === '' && window.source === undefined
+    const name = isNamedAsSource ? source : ulidFrom(maxTime, JSON.stringify([source, content, node]))
+    const ulid = touches(overlapped.map(rangeOf), rangeOf(meta)) ? patchUlid(name) : name
+
+    const draftPath = `${window.directory}/${meta.ulid}`
+    const finalPath = `${targetDirectory}/${ulid}`
+    writeMeta(disk, draftPath, { ...meta, ulid, compaction: newCompaction(source, compaction.hints) })
+    makeDurableDirectory(disk, targetDirectory)
+    if (!disk.exists(finalPath)) disk.rename(draftPath, finalPath)
+    disk.syncDirectory(targetDirectory)
     return { isCovered, source: sourceNumber(source) }
   } finally {
     await difference.close()
@@ -123,38 +127,42 @@ export async function prepareUpload(
 }
 
 /**
- * Writes a block to the window's directory, under a temporary name.
- * @param present the bucket's blocks of that time.
+ * Writes the samples that the bucket lacks as a block in the window's directory, under a temporary name.
+ * @param overlapped the bucket's blocks of that time.
  */
 async function writeAdded(
   { directory, from = directory, parts, startMs, endMs, deletions }: CollectedWindow,
-  present: readonly HistoryBlock[],
+  overlapped: readonly HistoryBlock[],
   difference: WindowDifference,
   { disk, clock }: WindowDependencies,
 ): Promise<BlockMeta | null> {
   // The first block of a window spans all of it. A later one starts with an empty range, which grows with its samples.
-  const bounds = present.length === 0 ? { startMs, endMs: endMs - 1 } : { startMs: Infinity, endMs: -Infinity }
-  const tests = deletions.flatMap((deletion) =>
+  const isFirstBlock = overlapped.length === 0
+  const bounds = isFirstBlock ? { startMs, endMs: endMs - 1 } : { startMs: Infinity, endMs: -Infinity }
+
+  const deletionTests = deletions.flatMap((deletion) =>
     overlap(deletion, { startMs, endMs }) ? [{ deletion, matches: seriesTest(deletion) }] : [],
   )
   // The new block is exempt from the deletions that its samples match (deletions.ts). It also copies the exemptions of
-  // the present blocks, because only blocks with equal exemptions can be merged
-  const shared = present.flatMap(({ exemptions = [] }) =>
-    exemptions.filter((one) => overlap(one, { startMs, endMs: endMs - 1 }) !== null),
+  // the bucket's blocks, because only blocks with equal exemptions can be merged
+  const existingExemptions = overlapped.flatMap(({ exemptions = [] }) =>
+    exemptions.filter((exemption) => overlap(exemption, { startMs, endMs: endMs - 1 }) !== null),
   )
-  const exempt = new Set(deletions.flatMap(({ id }) => (shared.some((one) => one.id === id) ? [id] : [])))
+  const existingIds = new Set(existingExemptions.map(({ id }) => id))
+  const exemptIds = new Set(deletions.map(({ id }) => id).filter((id) => existingIds.has(id)))
+
   const blocks: BlockReader[] = []
   const writer = new BlockWriter(disk, directory, ulidFrom(endMs, 'added'))
   try {
     const cache = new PageCache(cacheBytes)
     for (const part of parts) blocks.push(BlockReader.open(disk, cache, `${from}/${part}`))
     // If the bucket already has blocks of this time, usually nothing is written, so no space is needed
-    if (present.length === 0)
-      finishSteps(checkSpaceForRange(disk, blocks, { minTime: startMs, maxTime: endMs }, directory))
+    if (isFirstBlock) finishSteps(checkSpaceForRange(disk, blocks, { minTime: startMs, maxTime: endMs }, directory))
 
-    let series = 0
+    let seriesCount = 0
     for (const { labels, chunks } of mergedSeries(blocks, startMs, endMs)) {
-      if (++series % seriesPerStep === 0) await clock.sleep(0) // lets queries run in between
+      seriesCount++
+      if (seriesCount % seriesPerStep === 0) await clock.sleep(0) // lets queries run in between
       const added = await difference.added(labels, chunks)
       if (added.length === 0) continue
       writer.add(labels, joinChunks(inCommonEncodings(added)))
@@ -162,12 +170,13 @@ async function writeAdded(
       bounds.endMs = Math.max(bounds.endMs, added.at(-1)!.maxTime)
       // A window's first block is exempt even if it has no sample in the deleted time, because its downsampled points
       // may later reach into that time
-      for (const { deletion, matches } of tests)
-        if (matches(labels) && (present.length === 0 || hasSampleIn(added, deletion))) exempt.add(deletion.id)
+      for (const { deletion, matches } of deletionTests)
+        if (matches(labels) && (isFirstBlock || hasSampleIn(added, deletion))) exemptIds.add(deletion.id)
     }
+
     const compaction = newCompaction(
       writer.ulid,
-      Array.from(exempt, (id) => printExemption({ id, ...bounds })),
+      Array.from(exemptIds, (id) => printExemption({ id, ...bounds })),
     )
     const steps = writer.finishing(() => ({
       minTime: bounds.startMs,
@@ -176,7 +185,10 @@ async function writeAdded(
       shard: null,
     }))
     let step = steps.next()
-    for (; step.done !== true; step = steps.next()) await clock.sleep(0)
+    while (step.done !== true) {
+      await clock.sleep(0)
+      step = steps.next()
+    }
     return step.value
   } catch (thrown) {
     writer.abort()
@@ -186,7 +198,10 @@ async function writeAdded(
   }
 }
 
-/** `withoutDeleted` returns the chunk itself if none of its samples is in the range. */
 function hasSampleIn(chunks: readonly ChunkData[], { startMs, endMs }: TimeRange): boolean {
-  return chunks.some((chunk) => withoutDeleted(chunk, [{ minTime: startMs, maxTime: endMs }])[0] !== chunk)
+  return chunks.some((chunk) => {
+    // `withoutDeleted` returns the chunk itself if none of its samples is in the range
+    const remainder = withoutDeleted(chunk, [{ minTime: startMs, maxTime: endMs }])
+    return remainder[0] !== chunk
+  })
 }

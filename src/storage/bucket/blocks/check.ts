@@ -4,8 +4,7 @@
 //   ULID/promhive-check.json   when the last check began, and whether it has passed. It only saves downloads, so it
 //                              need not be written
 //   ULID/damage-mark.json      makes the block count as damaged in every listing, so that its local samples are
-// uploaded
-//                              again
+//                              uploaded again
 import { utf8Bytes, utf8Text } from '../../../core/base/bytes.ts'
 import { isDamage } from '../../tsdb/block/corrupt.ts'
 import { uploadOf, type Bucket } from '../clients/bucket.ts'
@@ -39,29 +38,38 @@ export async function checkBlock(
 ): Promise<CheckResult> {
   const { ulid, indexBytes, segmentBytes } = block
   const key = recordKey(ulid)
-  const last = ageMsMax === 0 ? null : await readRecord(bucket, key)
+  const lastCheck = ageMsMax === 0 ? null : await readRecord(bucket, key)
   const startedMs = Math.floor(clock.nowMs())
-  if (last !== null) {
-    const ageMs = Math.abs(startedMs - last.startedMs)
+  if (lastCheck !== null) {
+    const ageMs = Math.abs(startedMs - lastCheck.startedMs)
     const sizeBytes = segmentBytes.reduce((sum, bytes) => sum + bytes, indexBytes)
-    if (last.hasPassed && ageMs < ageMsMax) return { kind: 'intact', checkedMs: last.startedMs }
-    if (!last.hasPassed && ageMs < startMsMax + sizeBytes / bytesPerMsMin) return { kind: 'unknown' }
+    if (lastCheck.hasPassed && ageMs < ageMsMax) return { kind: 'intact', checkedMs: lastCheck.startedMs }
+    const checkMsMax = startMsMax + sizeBytes / bytesPerMsMin
+    const mayStillRun = !lastCheck.hasPassed && ageMs < checkMsMax
+    if (mayStillRun) return { kind: 'unknown' }
   }
+
   /**
    * Stores the state of the check. Returns false if the block is gone: a file that is written after its removal would
    * look like an abandoned upload.
    */
-  const record = async ({ hasPassed }: Readonly<{ hasPassed: boolean }>): Promise<boolean> => {
+  const storeState = async ({ hasPassed }: Readonly<{ hasPassed: boolean }>): Promise<boolean> => {
     // A block without its meta.json (its description) is being removed
     if (await lacksDescription(bucket, ulid)) return false
     // Errors are ignored: local blocks wait for this check before they expire, and a full bucket must not stop that
     if (isOwn) await writeRecord(bucket, key, { startedMs, hasPassed }).catch(() => {})
     return true
   }
-  if (!(await record({ hasPassed: false }))) return { kind: 'unknown' }
+
+  const existsBefore = await storeState({ hasPassed: false })
+  if (!existsBefore) return { kind: 'unknown' }
+
   // The bytes may have changed on their way here, so damage is confirmed by a second download
-  const damage = (await findDamage(bucket, block)) && (await findDamage(bucket, block))
-  if (!(await record({ hasPassed: damage === null }))) return { kind: 'unknown' }
+  let damage = await findDamage(bucket, block)
+  if (damage) damage = await findDamage(bucket, block)
+
+  const existsAfter = await storeState({ hasPassed: damage === null })
+  if (!existsAfter) return { kind: 'unknown' }
   if (damage === null) return { kind: 'intact', checkedMs: startedMs }
   await markAsDamaged(bucket, ulid, damage, clock.nowMs())
   return { kind: 'damaged' }
@@ -81,14 +89,10 @@ function writeRecord(bucket: Bucket, key: string, outcome: Omit<CheckRecord, 'bu
 /** Null if there is none, or it cannot be understood, or it was copied here from another bucket. */
 async function readRecord(bucket: Bucket, key: string): Promise<CheckRecord | null> {
   try {
-    const {
-      bucket: name,
-      startedMs,
-      hasPassed,
-    } = (JSON.parse(utf8Text(await bucket.get(key))) ?? {}) as Record<string, unknown>
-    return name === bucket.name && typeof startedMs === 'number'
-      ? { bucket: name, startedMs, hasPassed: hasPassed === true }
-      : null
+    const text = utf8Text(await bucket.get(key))
+    const { bucket: name, startedMs, hasPassed } = (JSON.parse(text) ?? {}) as Record<string, unknown>
+    if (name !== bucket.name || typeof startedMs !== 'number') return null
+    return { bucket: name, startedMs, hasPassed: hasPassed === true }
   } catch (thrown) {
     if (!(thrown instanceof SyntaxError) && !isDamage(thrown)) throw thrown
     return null

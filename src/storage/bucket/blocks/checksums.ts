@@ -15,16 +15,24 @@ import type { Bucket } from '../clients/bucket.ts'
 import { readDescription, storedLabelsOf, type HistoryBlock } from './description.ts'
 
 /** Small enough to arrive within the timeout of a read on any link that can take the uploads. */
-const requestBytesUsual = 2 << 20
+const defaultRequestBytes = 2 << 20
 const checksumBytes = 4
 /** The longest length field of a record: a uvarint of 32 bits. */
 const lengthBytesMax = 5
+/** The headers of an index and of a segment have a magic number of four bytes, and then the version. */
+const versionOffset = 4
 
-/**
- * Records of the form ┌ length │ content │ CRC ┐. `align`: each begins at a multiple of it. `uncounted`: bytes that the
- * length omits.
- */
-type Section = Readonly<{ start: number; end: number; length: 'u32' | 'uvarint'; align?: number; uncounted?: number }>
+/** A part of a file with records of the form ┌ length │ content │ CRC ┐. */
+type Section = Readonly<{
+  start: number
+  end: number
+  lengthFormat: 'u32' | 'uvarint'
+  /** Each record begins at a multiple of this. */
+  align?: number
+  /** Bytes of a record's content that its length does not include. */
+  uncountedBytes?: number
+  recordsMax?: number
+}>
 
 type FileSource = Pick<Bucket, 'get'>
 
@@ -32,11 +40,12 @@ type FileSource = Pick<Bucket, 'get'>
 export async function findDamage(
   bucket: Bucket,
   block: HistoryBlock,
-  requestBytes = requestBytesUsual,
+  requestBytes = defaultRequestBytes,
 ): Promise<string | null> {
   try {
     // A block's description is its meta.json
-    await checkFiles(bucket, { ...block, chunks: await checkDescription(bucket, block) }, requestBytes)
+    const chunks = await checkDescription(bucket, block)
+    await checkFiles(bucket, { ...block, chunks }, requestBytes)
     return null
   } catch (thrown) {
     if (!isDamage(thrown)) throw thrown
@@ -51,15 +60,15 @@ export async function findDamage(
 export async function checkFiles(
   source: FileSource,
   block: Pick<HistoryBlock, 'ulid' | 'indexBytes' | 'segmentBytes'> & Readonly<{ chunks: number }>,
-  requestBytes = requestBytesUsual,
+  requestBytes = defaultRequestBytes,
 ): Promise<void> {
-  const fileOf = (name: string, sizeBytes: number): RemoteFile =>
+  const openFile = (name: string, sizeBytes: number): RemoteFile =>
     new RemoteFile(source, `${block.ulid}/${name}`, sizeBytes, requestBytes)
 
-  await checkIndex(fileOf('index', block.indexBytes))
+  await checkIndex(openFile('index', block.indexBytes))
   let chunks = 0
   for (const [i, sizeBytes] of block.segmentBytes.entries())
-    chunks += await checkSegment(fileOf(`chunks/${segmentName(i)}`, sizeBytes ?? 0))
+    chunks += await checkSegment(openFile(`chunks/${segmentName(i)}`, sizeBytes ?? 0))
 
   // Old Thanos sidecars did not list their files, so only the number shows that the last chunks are missing
   if (chunks < block.chunks)
@@ -67,10 +76,10 @@ export async function checkFiles(
 }
 
 /** meta.json has no checksum, so it is compared with what was read before. Returns its number of chunks. */
-async function checkDescription(bucket: Bucket, known: HistoryBlock): Promise<number> {
-  const key = `${known.ulid}/meta.json`
+async function checkDescription(bucket: Bucket, listed: HistoryBlock): Promise<number> {
+  const key = `${listed.ulid}/meta.json`
   const bytes = await bucket.get(key)
-  const essence = (block: HistoryBlock): string =>
+  const fingerprint = (block: HistoryBlock): string =>
     JSON.stringify([
       block.ulid,
       block.minTime,
@@ -79,20 +88,21 @@ async function checkDescription(bucket: Bucket, known: HistoryBlock): Promise<nu
       block.resolutionMs,
       [...block.sources],
     ])
-  if (essence(readDescription(bytes, key, known).block) !== essence(known))
+  if (fingerprint(readDescription(bytes, key, listed).block) !== fingerprint(listed))
     throw corrupt(key, 0, 'it has changed since it was first read')
-  return Number((JSON.parse(utf8Text(bytes)) as { stats?: { numChunks?: unknown } | null }).stats?.numChunks ?? 0)
+
+  const { stats } = JSON.parse(utf8Text(bytes)) as { stats?: { numChunks?: unknown } | null }
+  return Number(stats?.numChunks ?? 0)
 }
 
 /** Skips the label indices, which no program reads any more. */
 async function checkIndex(file: RemoteFile): Promise<void> {
-  const tocAt = file.sizeBytes - tocBytes
-  const toc = await file.view(tocAt, tocBytes)
-  if (
-    crc32c(new Uint8Array(toc.buffer, toc.byteOffset, tocBytes - checksumBytes)) !==
-    toc.getUint32(tocBytes - checksumBytes)
-  )
-    throw corrupt(file.key, tocAt, 'checksum of the table of contents does not match')
+  const tocOffset = file.sizeBytes - tocBytes
+  const toc = await file.view(tocOffset, tocBytes)
+  const tocContent = new Uint8Array(toc.buffer, toc.byteOffset, tocBytes - checksumBytes)
+  if (crc32c(tocContent) !== toc.getUint32(tocContent.length))
+    throw corrupt(file.key, tocOffset, 'checksum of the table of contents does not match')
+
   // The table of contents has the 64-bit offsets of six sections
   const offset = (i: number): number => Number(toc.getBigUint64(i * 8))
   const symbols = offset(0)
@@ -100,29 +110,32 @@ async function checkIndex(file: RemoteFile): Promise<void> {
   const labelIndices = offset(2)
   const labelTable = offset(3)
   const postings = offset(4)
-  const table = offset(5)
+  const postingsTable = offset(5)
+
   const header = await file.view(0, indexHeaderBytes)
-  const version = header.getUint8(4)
+  const version = header.getUint8(versionOffset)
   if (header.getUint32(0) !== indexMagic || version < 1 || version > 3)
     throw corrupt(file.key, 0, 'this is not the header of an index')
+
   // A section ends where the next one begins. Writers differ in which sections they write, and in their order.
-  const seriesEnd = smallest([labelIndices, postings].filter((at) => at >= series))
-  const postingsEnd = labelTable > postings ? Math.min(labelTable, table) : table
-  // The symbols, like the table of postings below, are a single record
-  await file.check({ start: symbols, end: series, length: 'u32' }, 1)
-  await file.check({ start: series, end: seriesEnd, length: 'uvarint', align: version === 1 ? 1 : seriesAlign })
-  // The size of each list is a multiple of 4, so the rest is the padding before the first one
-  await file.check({ start: postings + ((postingsEnd - postings) % 4), end: postingsEnd, length: 'u32' })
-  await file.check({ start: table, end: tocAt, length: 'u32' }, 1)
+  const seriesEnd = smallest([labelIndices, postings].filter((position) => position >= series))
+  const postingsEnd = labelTable > postings ? Math.min(labelTable, postingsTable) : postingsTable
+  // The size of each posting list is a multiple of 4, so the remainder is the padding before the first list
+  const postingsPadding = (postingsEnd - postings) % 4
+
+  await file.check({ start: symbols, end: series, lengthFormat: 'u32', recordsMax: 1 })
+  await file.check({ start: series, end: seriesEnd, lengthFormat: 'uvarint', align: version === 1 ? 1 : seriesAlign })
+  await file.check({ start: postings + postingsPadding, end: postingsEnd, lengthFormat: 'u32' })
+  await file.check({ start: postingsTable, end: tocOffset, lengthFormat: 'u32', recordsMax: 1 })
 }
 
 /** Returns the number of chunks. */
 async function checkSegment(file: RemoteFile): Promise<number> {
   const header = await file.view(0, segmentHeaderBytes)
-  if (header.getUint32(0) !== segmentMagic || header.getUint8(4) !== 1)
+  if (header.getUint32(0) !== segmentMagic || header.getUint8(versionOffset) !== 1)
     throw corrupt(file.key, 0, 'this is not the header of a segment')
   // The length of a chunk does not count its encoding
-  return file.check({ start: segmentHeaderBytes, end: file.sizeBytes, length: 'uvarint', uncounted: 1 })
+  return file.check({ start: segmentHeaderBytes, end: file.sizeBytes, lengthFormat: 'uvarint', uncountedBytes: 1 })
 }
 
 /** An object of which one part is in memory at a time. */
@@ -151,35 +164,41 @@ class RemoteFile {
    * Verifies the CRCs of a section's records, and returns their number. It awaits only when it must fetch bytes,
    * because a block has millions of records. Throws STORAGE_CORRUPT.
    */
-  async check({ start, end, length: form, align = 1, uncounted = 0 }: Section, recordsMax = Infinity): Promise<number> {
-    let at = start
+  async check(section: Section): Promise<number> {
+    const { start, end, lengthFormat, align = 1, uncountedBytes = 0, recordsMax = Infinity } = section
+    let position = start
     for (let records = 0; ; records++) {
-      const first = (at = Math.ceil(at / align) * align)
-      if (at >= end || records === recordsMax) return records
-      if (!this.#has(at, lengthBytesMax)) await this.#load(at, lengthBytesMax)
+      position = Math.ceil(position / align) * align
+      const recordStart = position
+      if (position >= end || records === recordsMax) return records
+
+      // Read the length. A uvarint has seven bits in each byte, and the high bit says that another byte follows
+      if (!this.#has(position, lengthBytesMax)) await this.#load(position, lengthBytesMax)
       let length = 0
-      if (form === 'u32') {
-        length = this.#u32(at)
-        at = at + 4
+      if (lengthFormat === 'u32') {
+        length = this.#u32(position)
+        position = position + 4
       } else
-        for (let scale = 1, byte = 0x80; byte >= 0x80 && at < first + lengthBytesMax; scale *= 128) {
-          byte = this.#bytes[at++ - this.#start]!
+        for (let scale = 1, byte = 0x80; byte >= 0x80 && position < recordStart + lengthBytesMax; scale *= 128) {
+          byte = this.#bytes[position++ - this.#start]!
           length += (byte & 0x7f) * scale
         }
-      const contentEnd = at + length + uncounted
+      const contentEnd = position + length + uncountedBytes
       // Zeroed bytes would pass as empty records, whose CRC is 0
       if (length === 0 || contentEnd + checksumBytes > end)
-        throw corrupt(this.key, first, `a record of ${length} bytes`)
+        throw corrupt(this.key, recordStart, `a record of ${length} bytes`)
+
+      // Compute the CRC piece by piece, because the content may be longer than one request
       let crc = 0
-      while (at < contentEnd) {
-        if (!this.#has(at, 1)) await this.#load(at, 1)
-        const until = Math.min(contentEnd, this.#start + this.#bytes.length)
-        crc = crc32c(this.#bytes, at - this.#start, until - this.#start, crc)
-        at = until
+      while (position < contentEnd) {
+        if (!this.#has(position, 1)) await this.#load(position, 1)
+        const pieceEnd = Math.min(contentEnd, this.#start + this.#bytes.length)
+        crc = crc32c(this.#bytes, position - this.#start, pieceEnd - this.#start, crc)
+        position = pieceEnd
       }
-      if (!this.#has(at, checksumBytes)) await this.#load(at, checksumBytes)
-      if (crc !== this.#u32(at)) throw corrupt(this.key, first, 'checksum does not match')
-      at += checksumBytes
+      if (!this.#has(position, checksumBytes)) await this.#load(position, checksumBytes)
+      if (crc !== this.#u32(position)) throw corrupt(this.key, recordStart, 'checksum does not match')
+      position += checksumBytes
     }
   }
 
@@ -197,7 +216,7 @@ class RemoteFile {
 
   #u32(offset: number): number {
     const bytes = this.#bytes
-    const at = offset - this.#start
-    return ((bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!) >>> 0
+    const i = offset - this.#start
+    return ((bytes[i]! << 24) | (bytes[i + 1]! << 16) | (bytes[i + 2]! << 8) | bytes[i + 3]!) >>> 0
   }
 }

@@ -6,13 +6,14 @@ import type { Cancellation } from '../../../core/base/cancel.ts'
 import { crc32c } from '../../../core/base/crc32c.ts'
 import { growTo } from '../../../core/base/grow-column.ts'
 import type { SampleColumns } from '../../../core/model/samples.ts'
+import { segmentName } from '../../tsdb/block/chunk-segments.ts'
 import { corrupt } from '../../tsdb/block/corrupt.ts'
 import { chunkEncoding, decodeChunk } from '../../tsdb/chunks/decode.ts'
 import { decodeXorWithin, lookAheadBytes } from '../../tsdb/chunks/xor.ts'
 import type { SeriesEntry } from '../../tsdb/index/reader.ts'
 import type { TimeRange } from '../block-choice.ts'
 import { decodeDownsampled, downsampledEncoding, type Aggregate } from '../downsampling/downsampled.ts'
-import { type Fetcher, gapBytesMin, joinedSparingly } from '../fetcher.ts'
+import { type Fetcher, gapBytesMin, joinSparingly } from '../fetcher.ts'
 import { inParallel } from '../../../core/base/concurrency-limit.ts'
 import type { HistoryBlock } from './description.ts'
 
@@ -22,7 +23,9 @@ const chunkBytesGuessed = 2_048
 const lengthBytesMax = 5
 const checksumBytes = 4
 /** A chunk's reference is segment × 2³² + offset. */
-const refUnit = 4294967296
+const refsPerSegment = 2 ** 32
+/** The buffer is made larger than needed by this factor, so that a slightly larger load can reuse it. */
+const bufferGrowth = 1.125
 const rangesAtOnce = 32
 
 /**
@@ -39,7 +42,7 @@ export class FetchedChunks {
   readonly #block: HistoryBlock
   readonly #fetcher: Fetcher
   /** The byte ranges that `load` fetches. */
-  #wanted: RefRange[] = []
+  #rangesToFetch: RefRange[] = []
   /** The reference of each listed chunk. */
   #refs = new Float64Array(64)
   /** For each chunk, the position of its encoding byte in `#bytes`, and the end of its data. */
@@ -55,7 +58,7 @@ export class FetchedChunks {
   clear(): void {
     this.length = 0
     this.sizeBytes = 0
-    this.#wanted = []
+    this.#rangesToFetch = []
   }
 
   /** Appends the chunks of a series that overlap the range. */
@@ -67,7 +70,8 @@ export class FetchedChunks {
       // A chunk ends where the next one begins, unless that is unknown (0) or in another segment
       const distance = i + 1 < chunkCount ? chunkRefs[i + 1]! - ref : 0
       this.#refs[this.length++] = ref
-      this.#want(ref, distance > 0 && distance < refUnit / 2 ? distance : chunkBytesGuessed)
+      const isLengthKnown = distance > 0 && distance < refsPerSegment / 2
+      this.#addRange(ref, isLengthKnown ? distance : chunkBytesGuessed)
     }
   }
 
@@ -75,20 +79,27 @@ export class FetchedChunks {
   async load(signal: Cancellation): Promise<void> {
     if (this.#bounds.length < this.length * 2) this.#bounds = new Uint32Array(this.#refs.length * 2)
     // A second round fetches the rest of chunks that are longer than was guessed
-    for (let isComplete = this.length === 0; !isComplete;) {
-      const ranges = joinedSparingly(this.#wanted.sort((a, b) => a.offset - b.offset)).map((range) =>
-        this.#withinSegment(range),
-      )
+    let isComplete = this.length === 0
+    while (!isComplete) {
+      this.#rangesToFetch.sort((a, b) => a.offset - b.offset)
+      const ranges = joinSparingly(this.#rangesToFetch).map((range) => this.#withinSegment(range))
+
       // Where each range begins in `#bytes`; the last entry is their total length
       const starts = [0]
       for (const { length } of ranges) starts.push(starts.at(-1)! + length)
       // The XOR decoder may read `lookAheadBytes` beyond the end of a chunk
       this.#reserve(starts.at(-1)! + lookAheadBytes)
+
       await inParallel([...ranges.entries()], rangesAtOnce, ([i, { offset: ref, length }]) => {
         const file = this.#fetcher.files.file(this.#keyOf(ref), this.#segmentBytes(ref))
-        return this.#fetcher.copy(file, ref % refUnit, this.#bytes.subarray(starts[i], starts[i]! + length), signal)
+        return this.#fetcher.copy(
+          file,
+          ref % refsPerSegment,
+          this.#bytes.subarray(starts[i], starts[i]! + length),
+          signal,
+        )
       })
-      isComplete = this.#locate(ranges, starts)
+      isComplete = this.#locateChunks(ranges, starts)
     }
   }
 
@@ -117,58 +128,63 @@ export class FetchedChunks {
     }
   }
 
-  /** Adds bytes to `#wanted`. If they follow the last range closely, that range is extended. */
-  #want(ref: number, length: number): void {
-    const last = this.#wanted.at(-1)
+  /** Adds bytes to `#rangesToFetch`. If they follow the last range closely, that range is extended. */
+  #addRange(ref: number, length: number): void {
+    const last = this.#rangesToFetch.at(-1)
     if (last === undefined || ref < last.offset || ref > last.offset + last.length + gapBytesMin) {
-      this.#wanted.push({ offset: ref, length })
+      this.#rangesToFetch.push({ offset: ref, length })
       this.sizeBytes += length
       return
     }
-    const more = Math.max(0, ref + length - (last.offset + last.length))
-    last.length += more
-    this.sizeBytes += more
+    const addedBytes = Math.max(0, ref + length - (last.offset + last.length))
+    last.length += addedBytes
+    this.sizeBytes += addedBytes
   }
 
   #reserve(bytes: number): void {
     if (bytes <= this.#bytes.length) return
-    this.#bytes = new Uint8Array(Math.ceil(bytes * 1.125))
+    this.#bytes = new Uint8Array(Math.ceil(bytes * bufferGrowth))
     this.#view = new DataView(this.#bytes.buffer)
   }
 
   /**
-   * Finds each chunk in the buffer. If chunks extend beyond the fetched bytes, adds them to `#wanted` and returns
-   * false.
+   * Finds each chunk in the buffer. If chunks extend beyond the fetched bytes, adds them to `#rangesToFetch` and
+   * returns false.
    */
-  #locate(ranges: readonly RefRange[], starts: readonly number[]): boolean {
+  #locateChunks(ranges: readonly RefRange[], starts: readonly number[]): boolean {
     const bytes = this.#bytes
     let isComplete = true
     // The index of the range that has the current chunk. References need not ascend, so it moves both ways.
-    let range = 0
+    let rangeIndex = 0
     for (let i = 0; i < this.length; i++) {
       const ref = this.#refs[i]!
-      while (ref < ranges[range]!.offset) range--
-      while (range + 1 < ranges.length && ref >= ranges[range + 1]!.offset) range++
-      const first = starts[range]! + ref - ranges[range]!.offset
-      const limit = starts[range + 1]!
-      let at = first
+      while (ref < ranges[rangeIndex]!.offset) rangeIndex--
+      while (rangeIndex + 1 < ranges.length && ref >= ranges[rangeIndex + 1]!.offset) rangeIndex++
+      const chunkStart = starts[rangeIndex]! + ref - ranges[rangeIndex]!.offset
+      const rangeEnd = starts[rangeIndex + 1]!
+
+      // Read the length, a uvarint
+      let position = chunkStart
       let length = 0
       for (let scale = 1; ; scale *= 128) {
-        if (at >= limit || at === first + lengthBytesMax) throw this.#corrupt(ref, 'no chunk begins here')
-        const byte = bytes[at++]!
+        if (position >= rangeEnd || position === chunkStart + lengthBytesMax)
+          throw this.#corruptError(ref, 'no chunk begins here')
+        const byte = bytes[position++]!
         length += (byte & 0x7f) * scale
         if (byte < 0x80) break
       }
-      const end = at + 1 + length
-      if (end + checksumBytes > limit) {
-        const size = end + checksumBytes - first
-        if ((ref % refUnit) + size > this.#segmentBytes(ref))
-          throw this.#corrupt(ref, `a chunk of ${length} bytes goes beyond the end`)
-        this.#wanted.push({ offset: ref, length: size })
+
+      // The length does not count the byte of the encoding
+      const end = position + 1 + length
+      if (end + checksumBytes > rangeEnd) {
+        const size = end + checksumBytes - chunkStart
+        if ((ref % refsPerSegment) + size > this.#segmentBytes(ref))
+          throw this.#corruptError(ref, `a chunk of ${length} bytes goes beyond the end`)
+        this.#rangesToFetch.push({ offset: ref, length: size })
         isComplete = false
-      } else if (crc32c(bytes, at, end) !== this.#view.getUint32(end))
-        throw this.#corrupt(ref, 'checksum of the chunk does not match')
-      this.#bounds[i * 2] = at
+      } else if (crc32c(bytes, position, end) !== this.#view.getUint32(end))
+        throw this.#corruptError(ref, 'checksum of the chunk does not match')
+      this.#bounds[i * 2] = position
       this.#bounds[i * 2 + 1] = end
     }
     return isComplete
@@ -176,20 +192,20 @@ export class FetchedChunks {
 
   /** Shortens a range whose guessed length reaches beyond the end of its file. */
   #withinSegment({ offset: ref, length }: RefRange): RefRange {
-    const left = this.#segmentBytes(ref) - (ref % refUnit)
-    if (left <= 0) throw this.#corrupt(ref, 'the file is missing, or ends before this chunk')
-    return { offset: ref, length: Math.min(length, left) }
+    const remainingBytes = this.#segmentBytes(ref) - (ref % refsPerSegment)
+    if (remainingBytes <= 0) throw this.#corruptError(ref, 'the file is missing, or ends before this chunk')
+    return { offset: ref, length: Math.min(length, remainingBytes) }
   }
 
   #segmentBytes(ref: number): number {
-    return this.#block.segmentBytes[Math.floor(ref / refUnit)] ?? 0
+    return this.#block.segmentBytes[Math.floor(ref / refsPerSegment)] ?? 0
   }
 
   #keyOf(ref: number): string {
-    return `${this.#block.ulid}/chunks/${String(Math.floor(ref / refUnit) + 1).padStart(6, '0')}`
+    return `${this.#block.ulid}/chunks/${segmentName(Math.floor(ref / refsPerSegment))}`
   }
 
-  #corrupt(ref: number, why: string): Error {
-    return corrupt(this.#keyOf(ref), ref % refUnit, why)
+  #corruptError(ref: number, reason: string): Error {
+    return corrupt(this.#keyOf(ref), ref % refsPerSegment, reason)
   }
 }

@@ -47,10 +47,12 @@ export type HistoryBlock = Readonly<{
  */
 export type DamagedBlock = Readonly<{ block: HistoryBlock; why: string; isReadable?: boolean }>
 
+type FileSizes = Pick<HistoryBlock, 'indexBytes' | 'segmentBytes'>
+
 const ulid = textOf(isUlid, 'a ULID')
 const stringMap: Shape<Record<string, string>> = (value, path) => {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) fail(path, 'not an object')
-  for (const [name, one] of Object.entries(value)) text(one, `${path}.${name}`)
+  for (const [name, labelValue] of Object.entries(value)) text(labelValue, `${path}.${name}`)
   return value as Record<string, string>
 }
 const metaShape = object({
@@ -84,25 +86,22 @@ const metaShape = object({
 export function readDescription(
   bytes: Uint8Array,
   path: string,
-  files: Readonly<{ indexBytes: number; segmentBytes: readonly number[] }>,
+  files: FileSizes,
 ): Readonly<{ block: HistoryBlock; damage: string | null }> {
   try {
     const meta = metaShape(JSON.parse(utf8Text(bytes)), '')
     // without this section nobody knows which server the samples are from, and Thanos refuses such blocks too
     if (meta.thanos === null) fail('thanos', 'missing: no program has uploaded this block for Thanos')
+
     let damage: string | null = null
-    for (const { rel_path: name, size_bytes: bytes } of meta.thanos.files) {
-      const segment = /^chunks\/(\d+)$/.exec(name)?.[1]
-      // The file's size in the bucket. Files other than the index and the chunks are not compared.
-      const there =
-        name === 'index'
-          ? files.indexBytes
-          : segment === undefined
-            ? bytes
-            : (files.segmentBytes[Number(segment) - 1] ?? 0)
-      if (there !== bytes)
-        damage ??= `block ${meta.ulid} is damaged: ${name} has ${there} bytes in the bucket, and ${bytes} were uploaded`
+    for (const { rel_path: name, size_bytes: uploadedBytes } of meta.thanos.files) {
+      const listedBytes = listedSize(files, name)
+      if (listedBytes === null || listedBytes === uploadedBytes) continue
+      damage ??=
+        `block ${meta.ulid} is damaged: ` +
+        `${name} has ${listedBytes} bytes in the bucket, and ${uploadedBytes} were uploaded`
     }
+
     const { sources, hints } = meta.compaction
     const exemptions = parseExemptions(hints)
     const block = {
@@ -125,33 +124,45 @@ export function readDescription(
   }
 }
 
+/** A file's size in the bucket, 0 if it is missing. Null for files other than the index and the chunks. */
+function listedSize({ indexBytes, segmentBytes }: FileSizes, name: string): number | null {
+  if (name === 'index') return indexBytes
+  const [, segmentNumber] = /^chunks\/(\d+)$/.exec(name) ?? []
+  if (segmentNumber === undefined) return null
+  return segmentBytes[Number(segmentNumber) - 1] ?? 0
+}
+
 /** The labels with which the block was uploaded. */
 export function storedLabelsOf({ labels, storedLabels = labels }: HistoryBlock): Labels {
   return storedLabels
 }
 
-const known = new Map<string, Labels>()
+const labelsByKey = new Map<string, Labels>()
 
 /** The one object that all blocks with these labels share. */
 export function interned(labels: Labels): Labels {
   const key = JSON.stringify(labels)
-  const same = known.get(key)
-  if (same === undefined) known.set(key, labels)
-  return same ?? labels
+  const existing = labelsByKey.get(key)
+  if (existing === undefined) labelsByKey.set(key, labels)
+  return existing ?? labels
 }
 
 /** The digits of a ULID, 5 bits each. Its first 10 digits are the time, and the other 16 are random. */
-const letters = '0123456789ABCDEFGHJKMNPQRSTVWXYZ'
+const ulidDigits = '0123456789ABCDEFGHJKMNPQRSTVWXYZ'
 
 /**
  * Hashes a ULID to 51 bits, taken from its time and its random part. That is enough to distinguish the blocks of any
  * bucket, and takes a tenth of the string's memory.
  */
 export function sourceNumber(name: string): number {
+  // The low 26 bits of the digits [from, to)
   const bitsOf = (from: number, to: number): number => {
     let bits = 0
-    for (let i = from; i < to; i++) bits = (bits * 32 + letters.indexOf(name[i]!)) % 2 ** 26
+    for (let i = from; i < to; i++) bits = (bits * 32 + ulidDigits.indexOf(name[i]!)) % 2 ** 26
     return bits
   }
-  return (bitsOf(0, 10) ^ bitsOf(16, 21)) * 2 ** 25 + bitsOf(21, 26)
+  const time = bitsOf(0, 10)
+  const randomHigh = bitsOf(16, 21)
+  const randomLow = bitsOf(21, 26)
+  return (time ^ randomHigh) * 2 ** 25 + randomLow
 }

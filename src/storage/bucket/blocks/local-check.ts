@@ -22,7 +22,8 @@ export async function findLocalDamage(
   // `checkFiles` compares the CRCs of a block in a bucket, so the directory is read as one
   const files = new DirectoryBucket(disk, directory)
   const get = async (key: string, range?: ByteRange): Promise<Uint8Array> => {
-    if (range?.length === bytesPerStep) await clock.sleep(0) // lets queries run in between
+    // Pauses before each read of the full size, so that queries can run during the check of a large file
+    if (range?.length === bytesPerStep) await clock.sleep(0)
     return files.get(key, range)
   }
   const sizeOf = (name: string): number => disk.stat(`${path}/${name}`).sizeBytes

@@ -28,8 +28,8 @@ export async function markForDeletion(bucket: Bucket, ulid: string, details: str
 }
 
 /**
- * Neither this compactor nor that of Thanos merges the block with others. Thanos' own reasons do not apply, so the mark
- * has `manual`.
+ * Neither this compactor nor that of Thanos merges the block with others. The mark's `reason` is `manual`, because
+ * none of the other reasons that Thanos defines applies.
  */
 export async function markForNoCompaction(bucket: Bucket, ulid: string, details: string, nowMs: number): Promise<void> {
   await mark(bucket, ulid, marks.noCompaction, { details, no_compact_time: Math.floor(nowMs / 1000), reason: 'manual' })

@@ -13,9 +13,10 @@ const seamMsMax = 5 * 60_000
 
 /** Extends each exemption up to the next one, if only a short gap across the border of two windows separates them. */
 export function withoutSeams(exemptions: readonly TimeRange[]): TimeRange[] {
-  return union(exemptions).map(({ startMs, endMs }, i, all) => {
-    const nextMs = all[i + 1]?.startMs ?? Infinity
-    const isSeam = nextMs - endMs <= seamMsMax && Math.floor(nextMs / windowMs) > Math.floor(endMs / windowMs)
+  return union(exemptions).map(({ startMs, endMs }, i, merged) => {
+    const nextMs = merged[i + 1]?.startMs ?? Infinity
+    const crossesBorder = Math.floor(nextMs / windowMs) > Math.floor(endMs / windowMs)
+    const isSeam = crossesBorder && nextMs - endMs <= seamMsMax
     return { startMs, endMs: isSeam ? nextMs : endMs }
   })
 }

@@ -3,36 +3,41 @@
 // they are merged into the other block. Their names identify them, so all other code addresses them like any block.
 import type { Bucket } from '../clients/bucket.ts'
 
-const directory = 'promhive/patches/'
+const patchDirectory = 'promhive/patches/'
 /** Takes the place of the first random letters of a ULID. */
-const mark = 'PATCHED0'
+const patchMarker = 'PATCHED0'
+/** A ULID begins with this many letters for its time. The random letters follow. */
+const timeLetters = 10
 
-/** The first 10 letters of a ULID are its time. @param key a block's name, or the key of one of its files. */
+/** @param key a block's name, or the key of one of its files. */
 export function isPatch(key: string): boolean {
-  return key.startsWith(mark, 10)
+  return key.startsWith(patchMarker, timeLetters)
 }
 
 /** Turns a ULID into the name of a patch block. */
 export function patchUlid(ulid: string): string {
-  return ulid.slice(0, 10) + mark + ulid.slice(10 + mark.length)
+  return ulid.slice(0, timeLetters) + patchMarker + ulid.slice(timeLetters + patchMarker.length)
 }
 
-/** Wraps a bucket, so that the keys of patch blocks lack their directory. Lists have them after all other blocks. */
+/**
+ * Wraps a bucket so that callers use the keys of patch blocks without promhive/patches/. In a listing, patch blocks
+ * still come after all other blocks.
+ */
 export function withPatches(bucket: Bucket): Bucket {
-  const stored = (key: string): string => (isPatch(key) ? directory + key : key)
+  const storedKey = (key: string): string => (isPatch(key) ? patchDirectory + key : key)
   return {
     get name() {
       return bucket.name
     },
     async *list(prefix, signal) {
-      for await (const page of bucket.list(stored(prefix), signal))
-        yield page.map((one) =>
-          one.key.startsWith(directory) ? { ...one, key: one.key.slice(directory.length) } : one,
+      for await (const page of bucket.list(storedKey(prefix), signal))
+        yield page.map((object) =>
+          object.key.startsWith(patchDirectory) ? { ...object, key: object.key.slice(patchDirectory.length) } : object,
         )
     },
-    get: (key, range, signal) => bucket.get(stored(key), range, signal),
-    put: (key, source, signal) => bucket.put(stored(key), source, signal),
-    remove: (key) => bucket.remove(stored(key)),
+    get: (key, range, signal) => bucket.get(storedKey(key), range, signal),
+    put: (key, source, signal) => bucket.put(storedKey(key), source, signal),
+    remove: (key) => bucket.remove(storedKey(key)),
     close: () => bucket.close(),
   }
 }

@@ -13,7 +13,7 @@ import type { HistoryBlock } from './description.ts'
 import type { ByteRange } from '../clients/bucket.ts'
 import type { TimeRange } from '../block-choice.ts'
 import type { FetchedFile } from '../fetched-files.ts'
-import { type Fetcher, joined } from '../fetcher.ts'
+import { type Fetcher, joinRanges } from '../fetcher.ts'
 
 /** The first request fetches an index up to this size whole. */
 const wholeIndexBytes = 2 << 20
@@ -26,6 +26,7 @@ const indexEndBytes = 256 << 10
 const postingsAheadBytes = 64 << 10
 /** Bytes of chunks that `read` verifies in one step. */
 const stepBytes = 16 << 20
+const entrySpareBytes = 64
 
 export class RemoteBlock {
   readonly block: HistoryBlock
@@ -45,17 +46,15 @@ export class RemoteBlock {
   ): Promise<RemoteBlock> {
     const { ulid, indexBytes } = block
     const file = fetcher.files.file(`${ulid}/index`, indexBytes)
-    // Keeps the file in the disk cache until the `use` with −1
-    fetcher.files.use(file, 1)
+    fetcher.files.pin(file)
     try {
       const isWhole = indexBytes <= wholeIndexBytes
       const endBytes = isWhole ? indexBytes : indexEndBytes
       // The fetcher loads whole pages, so the one byte at offset 0 brings the header
-      await fetcher.load(
-        file,
-        [{ offset: indexBytes - endBytes, length: endBytes }, ...(isWhole ? [] : [{ offset: 0, length: 1 }])],
-        signal,
-      )
+      const header = { offset: 0, length: 1 }
+      const end = { offset: indexBytes - endBytes, length: endBytes }
+      await fetcher.load(file, isWhole ? [end] : [end, header], signal)
+
       const paged = new PagedFile(fetcher.files, cache, file.key)
       const index = new IndexReader(paged)
       const { toc } = index
@@ -66,7 +65,7 @@ export class RemoteBlock {
       await fetcher.load(file, tables, signal)
       return new RemoteBlock(block, fetcher, index, file, paged)
     } finally {
-      fetcher.files.use(file, -1)
+      fetcher.files.unpin(file)
     }
   }
 
@@ -94,28 +93,33 @@ export class RemoteBlock {
     signal: Cancellation,
     sink: (labels: Labels, ref: number) => void,
   ): Promise<void> {
-    // `reading` runs the function again each time that it has met bytes which had to be fetched first
-    const refs = await this.#fetcher.reading(() => selectPostings(this.#index, matchers), signal, postingsAheadBytes)
+    // `readWithRetries` runs the function again each time that it has met bytes which had to be fetched first
+    const refs = await this.#fetcher.readWithRetries(
+      () => selectPostings(this.#index, matchers),
+      signal,
+      postingsAheadBytes,
+    )
     await this.#fetchEntries(refs, signal)
-    let next = 0
+
+    let nextIndex = 0
     // After missing bytes were fetched, this continues with the series that needed them
     const listSeries = (): void => {
-      for (; next < refs.length; next++) {
-        const ref = refs[next]!
-        // `this.entry` fills the shared `entry` at the end of this file
-        if (hasChunkIn(this.entry(ref), range)) sink(this.#index.labels(entry), ref)
+      for (; nextIndex < refs.length; nextIndex++) {
+        const ref = refs[nextIndex]!
+        const entry = this.entry(ref)
+        if (hasChunkIn(entry, range)) sink(this.#index.labels(entry), ref)
       }
     }
-    await this.#fetcher.reading(listSeries, signal, postingsAheadBytes)
+    await this.#fetcher.readWithRetries(listSeries, signal, postingsAheadBytes)
   }
 
   /**
-   * The index entry of a series that `select` has found, valid until the next call. The block must have been marked
-   * with `use` since that `select`, so that the entry is still in the cache.
+   * The index entry of a series that `select` has found, valid until the next call. The block must have been pinned
+   * since that `select`, so that the entry is still in the cache.
    */
   entry(ref: number): SeriesEntry {
-    this.#index.series(ref, entry)
-    return entry
+    this.#index.series(ref, sharedEntry)
+    return sharedEntry
   }
 
   /** The labels of a series that `select` has found. */
@@ -142,11 +146,17 @@ export class RemoteBlock {
     sink: (labels: Labels) => void,
   ): Promise<void> {
     const refs: number[] = []
-    await this.select(matchers, range, signal, (labels, ref) => (sink(labels), refs.push(ref)))
+    await this.select(matchers, range, signal, (labels, ref) => {
+      sink(labels)
+      refs.push(ref)
+    })
+    if (!withChunks) return
+
     const chunks = this.chunks()
-    for (let next = 0; withChunks && next < refs.length;) {
+    let nextIndex = 0
+    while (nextIndex < refs.length) {
       chunks.clear()
-      while (next < refs.length && chunks.sizeBytes < stepBytes) chunks.add(this.entry(refs[next++]!), range)
+      while (nextIndex < refs.length && chunks.sizeBytes < stepBytes) chunks.add(this.entry(refs[nextIndex++]!), range)
       await chunks.load(signal)
     }
   }
@@ -155,15 +165,23 @@ export class RemoteBlock {
   async labelTexts(name: string | null, signal: Cancellation): Promise<string[]> {
     const list = (): string[] =>
       name === null ? this.#index.table.names() : Array.from(this.#index.table.values(name), ([value]) => value)
-    return this.#fetcher.reading(list, signal, postingsAheadBytes)
+    return this.#fetcher.readWithRetries(list, signal, postingsAheadBytes)
   }
 
-  /** Marks the index as in use (1) or no longer in use (−1) by a query, so that it stays in the cache meanwhile. */
-  use(by: 1 | -1): void {
-    // The file was removed from the cache. Pages that are still in memory would hide which bytes have to be fetched
-    // again.
+  /** Keeps the index in the disk cache until `unpin` has been called as often. */
+  pin(): void {
+    this.#dropStalePages()
+    this.#fetcher.files.pin(this.#indexFile)
+  }
+
+  unpin(): void {
+    this.#dropStalePages()
+    this.#fetcher.files.unpin(this.#indexFile)
+  }
+
+  /** If the index has left the disk cache, its pages in memory would hide which bytes have to be fetched again. */
+  #dropStalePages(): void {
     if (this.#indexFile.bytes === 0) this.#paged.close()
-    this.#fetcher.files.use(this.#indexFile, by)
   }
 
   /** Frees memory. A query that still reads the block can go on. */
@@ -176,13 +194,14 @@ export class RemoteBlock {
     const { toc, version } = this.#index
     const align = version === 1 ? 1 : seriesAlign
     // The length of an entry is unknown until it is read, so a little more than twice the average is fetched
-    const guessed = Math.ceil(((toc.postings - toc.series) / Math.max(1, this.block.series)) * 2) + 64
-    await this.#fetcher.load(this.#indexFile, joined(entryRanges(refs, align, guessed)), signal)
+    const averageBytes = (toc.postings - toc.series) / Math.max(1, this.block.series)
+    const entryBytesGuessed = Math.ceil(averageBytes * 2) + entrySpareBytes
+    await this.#fetcher.load(this.#indexFile, joinRanges(entryRanges(refs, align, entryBytesGuessed)), signal)
   }
 }
 
 /** All blocks share this entry, because it is filled and used within one call. */
-const entry = new SeriesEntry()
+const sharedEntry = new SeriesEntry()
 
 function hasChunkIn({ chunkCount, minTimes, maxTimes }: SeriesEntry, { startMs, endMs }: TimeRange): boolean {
   for (let i = 0; i < chunkCount; i++) if (maxTimes[i]! >= startMs && minTimes[i]! <= endMs) return true

@@ -15,7 +15,7 @@ import { markForDeletion, marks } from './marks.ts'
 export type BucketCopy = Readonly<{ ulid: string; checkedMs: number }>
 
 /**
- * Evidence for a deletion mark. Until the delete delay is over, an operator can take it back. `by` names the blocks
+ * Evidence for a deletion mark, which an operator can remove until the delete delay is over. `by` names the blocks
  * that take its place, and is null if a purge (a rewrite without deleted samples) left none.
  */
 type ForMark =
@@ -29,7 +29,8 @@ type ForMark =
  * Evidence for removing the objects. `partial`: a direct request has found no meta.json, and no upload will add one.
  */
 type ForObjects =
-  { reason: 'marked'; markedMs: number } | { reason: 'partial'; cause: 'half removed' | 'abandoned' | 'not needed' }
+  | { reason: 'marked'; markedMs: number }
+  | { reason: 'partial'; cause: 'half removed' | 'abandoned' | 'not needed' }
 /**
  * Evidence for the expiry of a local block. `limit` is the kind of retention. `copies` are the bucket's blocks with its
  * samples: null without a bucket, and empty if the bucket's blocks were removed on purpose.
@@ -68,14 +69,14 @@ export async function removeBlocks(
   from: FromBucket | FromDisk,
   blocks: readonly (BucketRemoval | LocalRemoval)[],
 ): Promise<void> {
-  const note = (block: BucketRemoval | LocalRemoval, message: string): void => {
+  const logAndCount = (block: BucketRemoval | LocalRemoval, message: string): void => {
     from.logger.info(block, message)
     if (from.removals !== undefined) from.removals[block.reason]++
   }
 
   if ('drop' in from) {
     if (blocks.length > 0) await from.drop(blocks as readonly LocalRemoval[])
-    for (const block of blocks) note(block, 'a local block has expired')
+    for (const block of blocks) logAndCount(block, 'a local block has expired')
     return
   }
 
@@ -83,11 +84,11 @@ export async function removeBlocks(
   for (const block of blocks as readonly BucketRemoval[])
     if (block.reason === 'marked' || block.reason === 'partial') {
       await removeObjects(from.bucket, block.ulid)
-      note(block, 'a block is removed from the bucket')
+      logAndCount(block, 'a block is removed from the bucket')
     } else {
       const details = block.reason === 'requested' ? block.details : markDetails[block.reason]
       await markForDeletion(from.bucket, block.ulid, details, from.clock.nowMs())
-      note(block, 'a block in the bucket is marked for deletion')
+      logAndCount(block, 'a block in the bucket is marked for deletion')
     }
 }
 
@@ -103,9 +104,10 @@ async function removeObjects(bucket: Bucket, ulid: string): Promise<void> {
       page.map(({ key }) => key),
     )
 
-  const first = `${ulid}/meta.json`
-  const last = `${ulid}/${marks.deletion}`
-  for (const key of [first, ...keys.filter((one) => one !== first && one !== last), last]) await bucket.remove(key)
+  const descriptionKey = `${ulid}/meta.json`
+  const markKey = `${ulid}/${marks.deletion}`
+  const otherKeys = keys.filter((key) => key !== descriptionKey && key !== markKey)
+  for (const key of [descriptionKey, ...otherKeys, markKey]) await bucket.remove(key)
 }
 
 /**

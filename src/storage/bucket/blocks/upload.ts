@@ -30,7 +30,7 @@ export async function uploadBlock(
   disk: Disk,
   directory: string,
   meta: BlockMeta,
-  as: UploadedAs,
+  uploadedAs: UploadedAs,
   signal?: Cancellation,
 ): Promise<void> {
   const segments = listNumbered(disk, `${directory}/chunks`).map((name) => `chunks/${name}`)
@@ -38,6 +38,7 @@ export async function uploadBlock(
     rel_path: path,
     size_bytes: disk.stat(`${directory}/${path}`).sizeBytes,
   }))
+
   for (const { rel_path: path, size_bytes: sizeBytes } of files) {
     const file = disk.open(`${directory}/${path}`, 'read')
     const source: UploadSource = {
@@ -53,30 +54,33 @@ export async function uploadBlock(
       await bucket.put(`${meta.ulid}/${path}`, source, signal)
     } catch (thrown) {
       // Some buckets refuse to overwrite objects. That is no failure if an interrupted upload has left the same bytes
-      if (!(await isStored(bucket, `${meta.ulid}/${path}`, source).catch(() => false))) throw thrown
+      const isAlreadyStored = await isStored(bucket, `${meta.ulid}/${path}`, source).catch(() => false)
+      if (!isAlreadyStored) throw thrown
     } finally {
       file.close()
     }
   }
-  await bucket.put(`${meta.ulid}/meta.json`, uploadOf(describedForThanos(meta, files, as)), signal)
+  await bucket.put(`${meta.ulid}/meta.json`, uploadOf(encodeThanosMeta(meta, files, uploadedAs)), signal)
 }
 
 /** Whether the bucket's object begins with the bytes of the source. */
 async function isStored(bucket: Pick<Bucket, 'get'>, key: string, { sizeBytes, read }: UploadSource): Promise<boolean> {
   for (let offset = 0; offset < sizeBytes; offset += comparedAtOnceBytes) {
     const length = Math.min(comparedAtOnceBytes, sizeBytes - offset)
-    if (Buffer.compare(await bucket.get(key, { offset, length }), read(offset, length)) !== 0) return false
+    const storedBytes = await bucket.get(key, { offset, length })
+    if (Buffer.compare(storedBytes, read(offset, length)) !== 0) return false
   }
+  // For an empty source no request was made, so the object may not exist
   return sizeBytes > 0
 }
 
-function describedForThanos(
+function encodeThanosMeta(
   meta: BlockMeta,
   files: readonly Readonly<{ rel_path: string; size_bytes: number }>[],
   { labels, source, resolutionMs, nowMs }: UploadedAs,
 ): Uint8Array {
-  // The uploaded meta.json names no shard, so Promhive's own key is left out
-  const plain = JSON.parse(utf8Text(encodeMeta({ ...meta, shard: null }))) as Record<string, unknown>
+  // `shard` is Promhive's own key for local blocks. With null, it is left out of the uploaded meta.json
+  const localMeta = JSON.parse(utf8Text(encodeMeta({ ...meta, shard: null }))) as Record<string, unknown>
   const thanos = {
     version: 1,
     labels: labelsToObject(labels),
@@ -86,5 +90,5 @@ function describedForThanos(
     index_stats: {},
     upload_time: new Date(nowMs).toISOString(),
   }
-  return utf8Bytes(JSON.stringify({ ...plain, thanos }, null, '\t') + '\n')
+  return utf8Bytes(JSON.stringify({ ...localMeta, thanos }, null, '\t') + '\n')
 }

@@ -16,12 +16,12 @@ export function azureSignature(
   key: string,
 ): string {
   const { pathname, searchParams } = new URL(url)
-  const ofService = Object.entries(headers)
+  const microsoftHeaders = Object.entries(headers)
     .filter(([name]) => name.startsWith('x-ms-'))
     .sort(([a], [b]) => (a < b ? -1 : 1))
   const query = Array.from(searchParams, ([name, value]) => `${name.toLowerCase()}:${value}`).sort()
   const header = (name: string): string => headers[name] ?? ''
-  const text = [
+  const stringToSign = [
     method,
     header('content-encoding'),
     header('content-language'),
@@ -34,9 +34,9 @@ export function azureSignature(
     header('if-none-match'),
     header('if-unmodified-since'),
     header('range'),
-    ...ofService.map(([name, value]) => `${name}:${value.trim()}`),
+    ...microsoftHeaders.map(([name, value]) => `${name}:${value.trim()}`),
     `/${account}${pathname}`,
     ...query,
   ].join('\n')
-  return `SharedKey ${account}:${Buffer.from(hmacSha256(Buffer.from(key, 'base64'), text)).toString('base64')}`
+  return `SharedKey ${account}:${Buffer.from(hmacSha256(Buffer.from(key, 'base64'), stringToSign)).toString('base64')}`
 }

@@ -9,23 +9,27 @@ import type { HttpResponse } from '../../../core/ports/http.ts'
 import { azureSignature } from './azure-signature.ts'
 import { BucketClient } from './client.ts'
 import {
-  aheadMsOf,
+  serviceClockAheadMs,
+  bucketItself,
+  displayPath,
+  encodeKey,
   loginApi,
+  nameWithPrefix,
   queryText,
   rangeHeader,
-  requestTo,
-  wholePart,
+  toHttpRequest,
+  requireFullRange,
   type BucketPorts,
   type ObjectRequest,
 } from './requests.ts'
 import type { Bucket, BucketObject, ByteRange, UploadSource } from './bucket.ts'
-import { below, pagesOf, sizeIn, type Page } from './listing.ts'
+import { withoutPrefix, listPages, parseSize, type Page } from './listing.ts'
 
 const serviceVersion = '2021-12-02'
 /** Larger objects are uploaded in parts of this size. Azure calls them blocks; they are not TSDB blocks. */
 const blockBytes = 4 << 20
 /** A larger difference to Azure's clock is corrected for. Azure refuses signatures whose time is 15 minutes off. */
-const skewMsMin = 5 * 60_000
+const toleratedSkewMs = 5 * 60_000
 
 export class AzureBucket implements Bucket {
   readonly name: string
@@ -34,12 +38,12 @@ export class AzureBucket implements Bucket {
   readonly #ports: BucketPorts
   readonly #client: BucketClient
   /** Returns the headers with an OAuth token, for requests without an account key or a shared access signature. */
-  readonly #token: () => Promise<Record<string, string>>
+  readonly #tokenHeaders: () => Promise<Record<string, string>>
   /** How far Azure's clock is ahead of this machine's. */
   #aheadMs = 0
 
   constructor(options: AzureOptions & Readonly<{ prefix: string }>, ports: BucketPorts) {
-    this.name = `azure://${options.account}/${options.container}${options.prefix === '' ? '' : `/${options.prefix.slice(0, -1)}`}`
+    this.name = nameWithPrefix(`azure://${options.account}/${options.container}`, options.prefix)
     this.#options = options
     this.#prefix = options.prefix
     this.#ports = ports
@@ -51,26 +55,25 @@ export class AzureBucket implements Bucket {
       ports,
     )
     const logins = loginApi(ports, options.http)
-    this.#token = () => authorize(logins)
+    this.#tokenHeaders = () => authorize(logins)
   }
 
   async *list(prefix: string, signal?: Cancellation): AsyncIterable<readonly BucketObject[]> {
     const query = { restype: 'container', comp: 'list', prefix: this.#prefix + prefix }
-    const pages = pagesOf({
+    const pages = listPages({
       name: this.name,
       prefix: query.prefix,
       request: (position) =>
-        this.#perform('list', { method: 'GET', key: '', query: { ...query, ...position }, signal }),
+        this.#perform('list', { method: 'GET', key: bucketItself, query: { ...query, ...position }, signal }),
       decode: ({ body }) => decodePage(body),
     })
-    // `below` removes the configured prefix from the keys
-    for await (const page of pages) yield below(this.#prefix, page)
+    for await (const page of pages) yield withoutPrefix(this.#prefix, page)
   }
 
   async get(key: string, range?: ByteRange, signal?: Cancellation): Promise<Uint8Array> {
     const headers = rangeHeader(range, 'x-ms-range')
     const { body } = await this.#perform('read', { method: 'GET', key, headers, bytesMax: range?.length ?? 0, signal })
-    return wholePart(body, range, `${this.name}/${key}`)
+    return requireFullRange(body, range, `${this.name}/${key}`)
   }
 
   async put(key: string, source: UploadSource, signal?: Cancellation): Promise<void> {
@@ -78,29 +81,31 @@ export class AzureBucket implements Bucket {
     const write = async (
       body: Uint8Array,
       query: Readonly<Record<string, string>>,
-      more: Readonly<Record<string, string>>,
+      extraHeaders: Readonly<Record<string, string>> = {},
     ) => {
       const headers = {
         'content-md5': Buffer.from(md5(body)).toString('base64'),
         'content-type': 'application/octet-stream',
-        ...more,
+        ...extraHeaders,
       }
       await this.#perform('write', { method: 'PUT', key, query, headers, body, signal, timeoutMs })
     }
+
     if (source.sizeBytes <= blockBytes)
       return write(source.read(0, source.sizeBytes), {}, { 'x-ms-blob-type': 'BlockBlob' })
-    // Azure removes blocks that were never committed after a week
-    const blocks: string[] = []
-    for (let at = 0; at < source.sizeBytes; at += blockBytes) {
-      const blockid = Buffer.from(String(blocks.length).padStart(6, '0')).toString('base64')
-      await write(source.read(at, Math.min(blockBytes, source.sizeBytes - at)), { comp: 'block', blockid }, {})
-      blocks.push(`<Latest>${blockid}</Latest>`)
+
+    // A failed upload needs no cleanup: after a week, Azure removes blocks that were never committed
+    const blockElements: string[] = []
+    for (let offset = 0; offset < source.sizeBytes; offset += blockBytes) {
+      // The IDs of an object's blocks must have the same length
+      const blockNumber = String(blockElements.length).padStart(6, '0')
+      const blockid = Buffer.from(blockNumber).toString('base64')
+      const body = source.read(offset, Math.min(blockBytes, source.sizeBytes - offset))
+      await write(body, { comp: 'block', blockid })
+      blockElements.push(`<Latest>${blockid}</Latest>`)
     }
-    await write(
-      utf8Bytes(`<?xml version="1.0" encoding="utf-8"?><BlockList>${blocks.join('')}</BlockList>`),
-      { comp: 'blocklist' },
-      {},
-    )
+    const blockList = `<?xml version="1.0" encoding="utf-8"?><BlockList>${blockElements.join('')}</BlockList>`
+    await write(utf8Bytes(blockList), { comp: 'blocklist' })
   }
 
   async remove(key: string): Promise<void> {
@@ -113,47 +118,54 @@ export class AzureBucket implements Bucket {
 
   /** @param verb for messages: `cannot ‹verb› azure://…`. */
   #perform(verb: string, request: ObjectRequest): Promise<HttpResponse> {
-    const what = `${this.name}${request.key === '' ? '' : `/${request.key}`}`
+    const what = displayPath(this.name, request.key)
     return this.#client.run({
       verb,
       what,
       request,
       send: () => this.#send(request),
-      mend: (code, response) => this.#mend(code, response),
+      recover: (code, response) => this.#recover(code, response),
     })
   }
 
   /** Creates a missing container, or corrects the time of signatures. Returns whether to send the request again. */
-  async #mend(code: string, response: HttpResponse): Promise<boolean> {
+  async #recover(code: string, response: HttpResponse): Promise<boolean> {
     if (code === 'ContainerNotFound' && this.#options.createsContainer) {
-      const { status } = await this.#send({ method: 'PUT', key: '', query: { restype: 'container' } })
+      const { status } = await this.#send({ method: 'PUT', key: bucketItself, query: { restype: 'container' } })
       // 409: the container exists by now
       return status === 201 || status === 409
     }
     if (response.status !== 403 || this.#options.accountKey.isEmpty) return false
-    const aheadMs = aheadMsOf(response, this.#ports.clock)
-    const isSkewed = Math.abs(aheadMs - this.#aheadMs) > skewMsMin
+    const aheadMs = serviceClockAheadMs(response, this.#ports.clock)
+    const isSkewed = Math.abs(aheadMs - this.#aheadMs) > toleratedSkewMs
     if (isSkewed) this.#aheadMs = aheadMs
     return isSkewed
   }
 
-  /** Signs the request, and makes one attempt. The key '' addresses the container itself. */
+  /** Signs the request, and makes one attempt. */
   async #send(request: ObjectRequest): Promise<HttpResponse> {
     const { method, key, headers, body } = request
     const { url: container, account, accountKey, signedQuery } = this.#options
     const { clock, userAgent } = this.#ports
-    const url = container + (key === '' ? '' : `/${(this.#prefix + key).split('/').map(encodeURIComponent).join('/')}`)
+    const url = key === bucketItself ? container : `${container}/${encodeKey(this.#prefix + key)}`
     const query = [queryText(request.query), signedQuery.reveal()].filter((part) => part !== '').join('&')
-    const all: Record<string, string> = {
+    const allHeaders: Record<string, string> = {
       ...headers,
       'user-agent': userAgent,
       'x-ms-date': new Date(clock.nowMs() + this.#aheadMs).toUTCString(),
       'x-ms-version': serviceVersion,
     }
-    const signed = { method, url: query === '' ? url : `${url}?${query}`, headers: all, bodyBytes: body?.length ?? 0 }
-    if (!accountKey.isEmpty) all['authorization'] = azureSignature(signed, account, accountKey.reveal())
-    else if (signedQuery.isEmpty) Object.assign(all, await this.#token())
-    return this.#client.request(requestTo(url, query, all, request))
+
+    // Authenticate with the account key, or by the shared access signature in `signedQuery`, or else with a token
+    const signed = {
+      method,
+      url: query === '' ? url : `${url}?${query}`,
+      headers: allHeaders,
+      bodyBytes: body?.length ?? 0,
+    }
+    if (!accountKey.isEmpty) allHeaders['authorization'] = azureSignature(signed, account, accountKey.reveal())
+    else if (signedQuery.isEmpty) Object.assign(allHeaders, await this.#tokenHeaders())
+    return this.#client.request(toHttpRequest(url, query, allHeaders, request))
   }
 }
 
@@ -168,7 +180,7 @@ function decodePage(body: Uint8Array): Page<BucketObject> {
     .filter((blob) => blob.get('Properties', 'ResourceType').text !== 'directory')
     .map((blob) => ({
       key: blob.get('Name').text,
-      sizeBytes: sizeIn(blob.get('Properties', 'Content-Length').text),
+      sizeBytes: parseSize(blob.get('Properties', 'Content-Length').text),
       modifiedMs: Date.parse(blob.get('Properties', 'Last-Modified').text),
     }))
   const marker = result.get('NextMarker').text

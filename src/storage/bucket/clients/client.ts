@@ -5,7 +5,7 @@ import { messageOf, PromhiveError, type ErrorCode } from '../../../core/base/err
 import { redactUrl } from '../../../core/model/net/url.ts'
 import type { BucketTransport } from '../../../config/objstore/http.ts'
 import type { HttpResponse, HttpClient, HttpRequest } from '../../../core/ports/http.ts'
-import { errorIn, readTimeoutMs, type BucketPorts, type ObjectRequest } from './requests.ts'
+import { parseErrorBody, readTimeoutMs, type BucketPorts, type ObjectRequest } from './requests.ts'
 import { doubledWaitMs } from '../../../core/base/back-off.ts'
 
 type Operation = Readonly<{
@@ -16,7 +16,7 @@ type Operation = Readonly<{
   /** Signs and sends the request. Called for each attempt. */
   send: () => Promise<HttpResponse>
   /** Tries to remove the cause of an error response. True: the request is sent again, once for each kind of error. */
-  mend: (code: string, response: HttpResponse) => boolean | Promise<boolean>
+  recover: (code: string, response: HttpResponse) => boolean | Promise<boolean>
 }>
 
 /** An upload gets time for its body at this rate, 256 kB/s, in addition to its timeout. */
@@ -32,7 +32,7 @@ export class BucketClient {
   readonly #transport: BucketTransport
   readonly #ports: BucketPorts
   readonly #client: HttpClient
-  #running = 0
+  #runningCount = 0
   /** Requests that wait for a free connection, oldest first. */
   readonly #waiting = new Set<() => void>()
   #isClosed = false
@@ -59,7 +59,7 @@ export class BucketClient {
       if (request.signal?.aborted === true) throw new PromhiveError('QUERY_CANCELED', 'context canceled')
       const response = await this.#client.request({
         ...request,
-        timeoutMs: retries.attemptTimeoutMs || timeoutOf(request),
+        timeoutMs: retries.attemptTimeoutMs || totalTimeoutMs(request),
       })
       log({ status: response.status, requestId: response.headers['x-amz-request-id'] ?? '' })
       return response
@@ -72,32 +72,43 @@ export class BucketClient {
   }
 
   /** Resolves to a successful response, or to the 404 for an object that was to be removed. Throws as a Bucket does. */
-  async run({ verb, what, request, send, mend }: Operation): Promise<HttpResponse> {
+  async run({ verb, what, request, send, recover }: Operation): Promise<HttpResponse> {
     const { clock } = this.#ports
     const { readAttempts, writeAttempts, delayMs, delayMsMax, attemptTimeoutMs } = this.#transport.retries
     const attempts = request.method === 'GET' ? readAttempts : writeAttempts
     // Without a timeout for each attempt (0), all attempts share the timeout of the request
-    const untilMs = attemptTimeoutMs > 0 ? Infinity : clock.monotonicMs() + timeoutOf(request)
-    const mended = new Set<string>()
-    for (let attempt = 1; ;) {
+    const deadlineMs = attemptTimeoutMs > 0 ? Infinity : clock.monotonicMs() + totalTimeoutMs(request)
+    const recoveredErrors = new Set<string>()
+
+    let attempt = 1
+    for (;;) {
       let failure: Failure
       try {
         const response = await send()
         const { status } = response
-        if ((status >= 200 && status <= 299) || (status === 404 && verb === 'remove')) return response
-        const { code } = errorIn(response)
-        if (!mended.has(`${status} ${code}`) && (await mend(code, response))) {
-          mended.add(`${status} ${code}`)
+        const isSuccess = status >= 200 && status <= 299
+        const isAlreadyRemoved = status === 404 && verb === 'remove'
+        if (isSuccess || isAlreadyRemoved) return response
+
+        // A request that is sent again after a recovery does not count as an attempt
+        const { code } = parseErrorBody(response)
+        const errorKind = `${status} ${code}`
+        const hasRecovered = !recoveredErrors.has(errorKind) && (await recover(code, response))
+        if (hasRecovered) {
+          recoveredErrors.add(errorKind)
           continue
         }
         failure = failureOfResponse(response, verb)
       } catch (thrown) {
         failure = failureOfTransport(thrown)
       }
+
       const waitMs = doubledWaitMs({ firstMs: delayMs, maxMs: delayMsMax }, attempt - 1)
-      if (!failure.isTransient || attempt++ >= attempts || this.#isClosed || clock.monotonicMs() + waitMs >= untilMs)
+      const mayRetry = failure.isTransient && attempt < attempts && !this.#isClosed
+      if (!mayRetry || clock.monotonicMs() + waitMs >= deadlineMs)
         throw new PromhiveError(failure.code, `cannot ${verb} ${what}: ${failure.why}`, failure.detail, failure.cause)
       await untilCancelled(clock.sleep(waitMs), request.signal)
+      attempt++
     }
   }
 
@@ -108,19 +119,19 @@ export class BucketClient {
 
   /** Waits until fewer requests than the limit are running, or until this one is cancelled. */
   async #acquire(signal: Cancellation | undefined): Promise<void> {
-    // 0 means no limit
     const { concurrencyMax } = this.#transport
-    while (concurrencyMax > 0 && this.#running >= concurrencyMax && signal?.aborted !== true) {
+    const hasLimit = concurrencyMax > 0
+    while (hasLimit && this.#runningCount >= concurrencyMax && signal?.aborted !== true) {
       const { promise, resolve } = Promise.withResolvers<void>()
       this.#waiting.add(resolve)
       await untilCancelled(promise, signal)
       this.#waiting.delete(resolve)
     }
-    this.#running++
+    this.#runningCount++
   }
 
   #release(): void {
-    this.#running--
+    this.#runningCount--
     const [next] = this.#waiting
     if (next === undefined) return
     this.#waiting.delete(next)
@@ -128,7 +139,7 @@ export class BucketClient {
   }
 }
 
-function timeoutOf({ timeoutMs = readTimeoutMs, body }: Pick<ObjectRequest, 'timeoutMs' | 'body'>): number {
+function totalTimeoutMs({ timeoutMs = readTimeoutMs, body }: Pick<ObjectRequest, 'timeoutMs' | 'body'>): number {
   return timeoutMs + Math.floor((body?.length ?? 0) / uploadBytesPerMs)
 }
 
@@ -151,13 +162,19 @@ type Failure = Readonly<{
 /** Classifies an error that came instead of a response. */
 function failureOfTransport(thrown: unknown): Failure {
   const { code = 'UNAVAILABLE', detail = {} } = thrown instanceof PromhiveError ? thrown : {}
-  // DISCOVERY: an error response of the service that issues tokens
-  const loginStatus = code === 'DISCOVERY' ? Number(detail['status']) : 0
-  const isInvalid = code === 'CONFIG_INVALID' || [400, 401, 403].includes(loginStatus)
+  // An error response of the service that issues tokens has the code DISCOVERY
+  const loginStatus = code === 'DISCOVERY' ? Number(detail['status']) : null
+  const isLoginRefused = loginStatus !== null && [400, 401, 403].includes(loginStatus)
+  const isLoginServiceDown = loginStatus !== null && loginStatus >= 500
+
+  let reportedCode: ErrorCode = 'UNAVAILABLE'
+  if (code === 'CONFIG_INVALID' || isLoginRefused) reportedCode = 'CONFIG_INVALID'
+  else if (code === 'QUERY_CANCELED') reportedCode = code
+
   return {
-    code: isInvalid ? 'CONFIG_INVALID' : code === 'QUERY_CANCELED' ? code : 'UNAVAILABLE',
+    code: reportedCode,
     why: messageOf(thrown),
-    isTransient: code === 'UNAVAILABLE' || code === 'QUERY_TIMEOUT' || loginStatus >= 500,
+    isTransient: code === 'UNAVAILABLE' || code === 'QUERY_TIMEOUT' || isLoginServiceDown,
     detail: {},
     cause: thrown,
   }
@@ -170,22 +187,26 @@ export function refusesCredentials(status: number, code: string): boolean {
 
 function failureOfResponse(response: HttpResponse, verb: string): Failure {
   const { status } = response
-  const { code, message } = errorIn(response)
-  const failure = (result: ErrorCode, why: string, isTransient = false): Failure => ({
-    code: result,
+  const { code, message } = parseErrorBody(response)
+  const failure = (errorCode: ErrorCode, why: string, { isTransient = false } = {}): Failure => ({
+    code: errorCode,
     why: message === '' ? why : `${why}: ${message}`,
     isTransient,
     detail: { status },
   })
-  const said = code || `status ${status}`
+  const codeOrStatus = code || `status ${status}`
+
   if (status === 507 || /StorageFull|QuotaExceeded|InsufficientCapacity/.test(code))
-    return failure('STORAGE_FULL', said)
+    return failure('STORAGE_FULL', codeOrStatus)
   if (archiveCodes.test(code))
-    return failure('STORAGE_CORRUPT', `it is in an archive storage class, and must be restored first (${said})`)
-  if (refusesCredentials(status, code)) return failure('CONFIG_INVALID', `the credentials are refused (${said})`)
+    return failure('STORAGE_CORRUPT', `it is in an archive storage class, and must be restored first (${codeOrStatus})`)
+  if (refusesCredentials(status, code))
+    return failure('CONFIG_INVALID', `the credentials are refused (${codeOrStatus})`)
   if (status === 404 && verb === 'list') return failure('CONFIG_INVALID', code || 'there is no such bucket')
-  if (configurationCodes.test(code)) return failure('CONFIG_INVALID', said)
-  if (status === 404) return failure('NOT_FOUND', said)
-  // 499 is nginx' status for a connection that has closed
-  return failure('UNAVAILABLE', said, [408, 429, 499].includes(status) || status >= 500 || code === 'RequestTimeout')
+  if (configurationCodes.test(code)) return failure('CONFIG_INVALID', codeOrStatus)
+  if (status === 404) return failure('NOT_FOUND', codeOrStatus)
+
+  // 408 is a timeout, 429 a rate limit, and 499 nginx' status for a connection that has closed
+  const isTransient = [408, 429, 499].includes(status) || status >= 500 || code === 'RequestTimeout'
+  return failure('UNAVAILABLE', codeOrStatus, { isTransient })
 }

@@ -6,10 +6,10 @@ import { objstoreConfigOf, openBucket } from './open.ts'
 import type { BucketPorts } from './requests.ts'
 
 export class ConfiguredBucket implements Bucket {
-  readonly #read: () => string
+  readonly #readConfig: () => string
   readonly #path: string
   readonly #ports: BucketPorts
-  #text: string
+  #configText: string
   #bucket: Bucket
 
   /**
@@ -18,11 +18,11 @@ export class ConfiguredBucket implements Bucket {
    * @param path for messages.
    */
   constructor(read: () => string, path: string, ports: BucketPorts) {
-    this.#read = read
+    this.#readConfig = read
     this.#path = path
     this.#ports = ports
-    this.#text = read()
-    this.#bucket = this.#open(this.#text)
+    this.#configText = read()
+    this.#bucket = this.#open(this.#configText)
   }
 
   get name(): string {
@@ -34,15 +34,16 @@ export class ConfiguredBucket implements Bucket {
   }
 
   async *list(...args: Parameters<Bucket['list']>): AsyncIterable<readonly BucketObject[]> {
-    const used = this.#bucket
+    const usedBucket = this.#bucket
     let lastKey = Buffer.alloc(0)
     try {
-      for await (const page of used.list(...args)) {
+      for await (const page of usedBucket.list(...args)) {
         if (page.length > 0) lastKey = Buffer.from(page.at(-1)!.key)
         yield page
       }
     } catch (thrown) {
-      if (!this.#isReplaced(used, thrown)) throw thrown
+      const hasNewBucket = this.#reloadAfterFailure(usedBucket, thrown)
+      if (!hasNewBucket) throw thrown
       // List again with the new credentials, and skip the keys that were already yielded
       for await (const page of this.#bucket.list(...args))
         yield page.filter(({ key }) => Buffer.compare(Buffer.from(key), lastKey) > 0)
@@ -64,11 +65,12 @@ export class ConfiguredBucket implements Bucket {
 
   /** Runs a request, and once more if the configuration has changed after its failure. */
   async #run<T>(operation: (bucket: Bucket) => Promise<T>): Promise<T> {
-    const used = this.#bucket
+    const usedBucket = this.#bucket
     try {
-      return await operation(used)
+      return await operation(usedBucket)
     } catch (thrown) {
-      if (!this.#isReplaced(used, thrown)) throw thrown
+      const hasNewBucket = this.#reloadAfterFailure(usedBucket, thrown)
+      if (!hasNewBucket) throw thrown
       return operation(this.#bucket)
     }
   }
@@ -77,15 +79,15 @@ export class ConfiguredBucket implements Bucket {
    * Reads the configuration again if the error calls for it. Returns whether there is a newer bucket than the one that
    * failed, possibly from a concurrent request.
    */
-  #isReplaced(used: Bucket, thrown: unknown): boolean {
-    if (used !== this.#bucket) return true
+  #reloadAfterFailure(usedBucket: Bucket, thrown: unknown): boolean {
+    if (usedBucket !== this.#bucket) return true
     if (!(thrown instanceof PromhiveError && thrown.code === 'CONFIG_INVALID')) return false
-    const text = this.#read()
-    if (text === this.#text) return false
+    const text = this.#readConfig()
+    if (text === this.#configText) return false
     this.#bucket = this.#open(text)
-    this.#text = text
-    // resolves when the requests in progress have ended, which this one need not wait for
-    void used.close()
+    this.#configText = text
+    // Not awaited, because `close` waits for the other requests that are in progress
+    void usedBucket.close()
     return true
   }
 

@@ -10,6 +10,7 @@ import type { Bucket, BucketObject, ByteRange, UploadSource } from './bucket.ts'
  * from complete ones.
  */
 const draftSuffix = '.promhive-draft'
+const rootDirectory = ''
 const pageObjects = 1_000
 const copiedAtOnceBytes = 4 << 20
 
@@ -30,7 +31,7 @@ export class DirectoryBucket implements Bucket {
   async *list(prefix: string): AsyncIterable<readonly BucketObject[]> {
     this.#checkMounted('list')
     let page: BucketObject[] = []
-    for (const object of this.#below('', prefix)) {
+    for (const object of this.#walk(rootDirectory, prefix)) {
       page.push(object)
       if (page.length < pageObjects) continue
       yield page
@@ -47,11 +48,15 @@ export class DirectoryBucket implements Bucket {
     const file = this.#disk.open(path, 'read')
     try {
       const bytes = new Uint8Array(range.length)
-      const got = file.read(bytes, range.offset)
-      if (got < range.length)
-        throw new PromhiveError('STORAGE_CORRUPT', `cannot read ${path}: it ends after ${range.offset + got} bytes`, {
-          path,
-        })
+      const bytesRead = file.read(bytes, range.offset)
+      if (bytesRead < range.length)
+        throw new PromhiveError(
+          'STORAGE_CORRUPT',
+          `cannot read ${path}: it ends after ${range.offset + bytesRead} bytes`,
+          {
+            path,
+          },
+        )
       return bytes
     } finally {
       file.close()
@@ -65,8 +70,8 @@ export class DirectoryBucket implements Bucket {
     const directory = path.slice(0, path.lastIndexOf('/'))
     makeDurableDirectory(this.#disk, directory)
     await replaceFileAsync(this.#disk, { path, draft }, (file) => {
-      for (let at = 0; at < source.sizeBytes; at += copiedAtOnceBytes)
-        file.write(source.read(at, Math.min(copiedAtOnceBytes, source.sizeBytes - at)), at)
+      for (let offset = 0; offset < source.sizeBytes; offset += copiedAtOnceBytes)
+        file.write(source.read(offset, Math.min(copiedAtOnceBytes, source.sizeBytes - offset)), offset)
     })
     this.#disk.syncDirectory(directory)
   }
@@ -75,9 +80,10 @@ export class DirectoryBucket implements Bucket {
     const path = this.#path(key)
     if (!this.#disk.exists(path)) return
     this.#disk.remove(path)
-    // object storage has no directories that could be left empty
-    for (let at = path.lastIndexOf('/'); at > this.name.length; at = path.lastIndexOf('/', at - 1)) {
-      const directory = path.slice(0, at)
+
+    // Object storage has no empty directories, so remove the parents that are now empty, innermost first
+    for (let slash = path.lastIndexOf('/'); slash > this.name.length; slash = path.lastIndexOf('/', slash - 1)) {
+      const directory = path.slice(0, slash)
       if (this.#disk.list(directory).length > 0) return this.#disk.syncDirectory(directory)
       this.#disk.remove(directory)
     }
@@ -86,20 +92,20 @@ export class DirectoryBucket implements Bucket {
 
   async close(): Promise<void> {}
 
-  /** Walks a directory, in the order of keys. @param directory '' or a path that ends with a slash. */
-  *#below(directory: string, prefix: string): Generator<BucketObject> {
+  /** Walks a directory, in the order of keys. @param directory `rootDirectory` or a path that ends with a slash. */
+  *#walk(directory: string, prefix: string): Generator<BucketObject> {
     const isWanted = (key: string): boolean => key.startsWith(prefix) || prefix.startsWith(key)
-    const found: (BucketObject & { isDirectory: boolean })[] = []
+    const entries: (BucketObject & { isDirectory: boolean })[] = []
     for (const name of this.#disk.list(`${this.name}/${directory}`)) {
       const path = directory + name
       if (name.endsWith(draftSuffix) || !isWanted(path)) continue
       const { isDirectory, sizeBytes, modifiedMs } = this.#disk.stat(`${this.name}/${path}`)
-      found.push({ key: isDirectory ? `${path}/` : path, sizeBytes, modifiedMs, isDirectory })
+      entries.push({ key: isDirectory ? `${path}/` : path, sizeBytes, modifiedMs, isDirectory })
     }
     // sorted by the whole key, because a slash sorts after some characters that names may have
-    found.sort((a, b) => compareText(a.key, b.key))
-    for (const { isDirectory, ...object } of found) {
-      if (isDirectory) yield* this.#below(object.key, prefix)
+    entries.sort((a, b) => compareText(a.key, b.key))
+    for (const { isDirectory, ...object } of entries) {
+      if (isDirectory) yield* this.#walk(object.key, prefix)
       else if (object.key.startsWith(prefix)) yield object
     }
   }

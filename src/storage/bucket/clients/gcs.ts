@@ -16,7 +16,6 @@ export function gcsBucket(options: GcsOptions & Readonly<{ prefix: string }>, po
   const login = googleLogin(ports, scope, { text: serviceAccount.reveal() })
   const logins = loginApi(ports, http)
   const client = new BucketClient({ ...options, http: { ...login.http, ...http } }, ports)
-  // `mend` never asks for a repeated request
   const dialect: S3Dialect = {
     name: `gs://${bucket}`,
     host,
@@ -32,7 +31,8 @@ export function gcsBucket(options: GcsOptions & Readonly<{ prefix: string }>, po
       const headers = { 'user-agent': ports.userAgent, ...request.headers, ...(await login.authorize(logins)) }
       return client.request({ ...request, headers })
     },
-    mend: () => false,
+    // No error response has a cause that this client could remove
+    recover: () => false,
   }
   return new S3Bucket(dialect, options.prefix)
 }

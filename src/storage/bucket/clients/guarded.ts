@@ -26,7 +26,7 @@ export class GuardedBucket implements Bucket {
     writtenBytes: 0,
   }
   /** The failure that further requests get at once, and its time on the monotonic clock. A success clears it. */
-  #trouble: Readonly<{ thrown: PromhiveError; atMs: number }> | null = null
+  #lastFailure: Readonly<{ thrown: PromhiveError; atMs: number }> | null = null
 
   constructor(bucket: Bucket, clock: Pick<Clock, 'monotonicMs'>) {
     this.#bucket = bucket
@@ -39,7 +39,7 @@ export class GuardedBucket implements Bucket {
 
   /** Why the bucket could not be used the last time; null where it could. */
   get trouble(): string | null {
-    return this.#trouble === null ? null : messageOf(this.#trouble.thrown)
+    return this.#lastFailure === null ? null : messageOf(this.#lastFailure.thrown)
   }
 
   /** Always sent, because listing is how the server finds out that a bucket is back. */
@@ -60,7 +60,8 @@ export class GuardedBucket implements Bucket {
 
   async put(...args: Parameters<Bucket['put']>): Promise<void> {
     await this.#request('put', () => this.#bucket.put(...args))
-    this.traffic.writtenBytes += args[1].sizeBytes
+    const [, source] = args
+    this.traffic.writtenBytes += source.sizeBytes
   }
 
   remove(key: string): Promise<void> {
@@ -72,20 +73,24 @@ export class GuardedBucket implements Bucket {
   }
 
   async #request<T>(operation: OperationName, send: () => Promise<T>, { isAlwaysSent = false } = {}): Promise<T> {
-    const trouble = this.#trouble
-    if (!isAlwaysSent && trouble !== null && this.#clock.monotonicMs() - trouble.atMs < failFastMs) throw trouble.thrown
+    const lastFailure = this.#lastFailure
+    if (!isAlwaysSent && lastFailure !== null) {
+      const failureAgeMs = this.#clock.monotonicMs() - lastFailure.atMs
+      if (failureAgeMs < failFastMs) throw lastFailure.thrown
+    }
+
     this.traffic.requests[operation]++
     try {
       const response = await send()
-      this.#trouble = null
+      this.#lastFailure = null
       return response
     } catch (thrown) {
       this.traffic.failures[operation]++
       // A bucket that is full or refuses writes can still be read, and one missing object says nothing about the others
-      // `isRefusal`: the credentials or the configuration are wrong
       const isRead = operation === 'list' || operation === 'get'
-      if (thrown instanceof PromhiveError && (thrown.code === 'UNAVAILABLE' || (isRead && isRefusal(thrown))))
-        this.#trouble = { thrown, atMs: this.#clock.monotonicMs() }
+      const isReadDenied = isRead && isRefusal(thrown)
+      if (thrown instanceof PromhiveError && (thrown.code === 'UNAVAILABLE' || isReadDenied))
+        this.#lastFailure = { thrown, atMs: this.#clock.monotonicMs() }
       throw thrown
     }
   }

@@ -18,15 +18,18 @@ export type Listing<T> = Readonly<{
   decode: (response: HttpResponse) => Page<T>
 }>
 
+const firstPage: PagePosition = {}
+
 /** Throws as `request` does, and UNAVAILABLE for a malformed page. */
-export async function* pagesOf<T extends BucketObject>({
+export async function* listPages<T extends BucketObject>({
   name,
   prefix,
   request,
   decode,
 }: Listing<T>): AsyncIterable<readonly T[]> {
   const requested = new Set<string>()
-  for (let position: PagePosition | null = {}; position !== null;) {
+  let position: PagePosition | null = firstPage
+  while (position !== null) {
     requested.add(JSON.stringify(position))
     const response = await request(position)
     let page: Page<T>
@@ -49,11 +52,11 @@ function checkObject({ key, sizeBytes }: BucketObject, prefix: string): void {
 }
 
 /** NaN for anything but digits. `Number` would take a missing size for 0. */
-export function sizeIn(text: string): number {
+export function parseSize(text: string): number {
   return /^\s*\d+\s*$/.test(text) ? Number(text) : NaN
 }
 
 /** Removes the configured prefix of a bucket from the keys. */
-export function below<T extends BucketObject>(prefix: string, objects: readonly T[]): T[] {
+export function withoutPrefix<T extends BucketObject>(prefix: string, objects: readonly T[]): T[] {
   return objects.map((object) => ({ ...object, key: object.key.slice(prefix.length) }))
 }

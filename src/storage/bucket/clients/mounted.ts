@@ -7,7 +7,7 @@ import type { Bucket } from './bucket.ts'
 /** @param hadBlocks whether the last list of this bucket had blocks that were not marked for deletion. */
 export function withMountCheck(bucket: Bucket, hadBlocks: () => boolean): Bucket {
   let isUnmounted = false
-  const check = (): void => {
+  const throwIfUnmounted = (): void => {
     if (!isUnmounted) return
     const advice = 'Mount its disk, or create any file in it if it was emptied on purpose'
     throw new PromhiveError(
@@ -26,13 +26,14 @@ export function withMountCheck(bucket: Bucket, hadBlocks: () => boolean): Bucket
         isEmpty &&= page.every(({ key }) => key.startsWith('promhive/'))
         yield page
       }
-      // Only a list of the whole bucket decides. A name with :// is that of a service, and not of a directory.
-      if (prefix === '') isUnmounted = isEmpty && !bucket.name.includes('://') && hadBlocks()
-      check()
+      const isWholeBucket = prefix === ''
+      const isDirectory = !bucket.name.includes('://')
+      if (isWholeBucket) isUnmounted = isEmpty && isDirectory && hadBlocks()
+      throwIfUnmounted()
     },
     get: (key, range, signal) => bucket.get(key, range, signal),
     async put(key, source, signal) {
-      check()
+      throwIfUnmounted()
       await bucket.put(key, source, signal)
     },
     remove: (key) => bucket.remove(key),

@@ -13,30 +13,39 @@ import type { Api } from '../../../core/cloud/api.ts'
 import type { HttpResponse } from '../../../core/ports/http.ts'
 import { BucketClient } from './client.ts'
 import {
-  aheadMsOf,
-  completed,
+  serviceClockAheadMs,
+  awaitCompletion,
+  bucketItself,
+  displayPath,
   loginApi,
+  nameWithPrefix,
   queryText,
   rangeHeader,
-  requestTo,
-  wholePart,
+  toHttpRequest,
+  requireFullRange,
   type BucketPorts,
   type ObjectRequest,
 } from './requests.ts'
 import type { Bucket, BucketObject, ByteRange, UploadSource } from './bucket.ts'
-import { below, pagesOf, type Page } from './listing.ts'
+import { withoutPrefix, listPages, type Page } from './listing.ts'
 
 /** A larger difference to Oracle's clock is corrected for. Oracle refuses signatures whose time is five minutes off. */
-const skewMsMin = 2 * 60_000
+const toleratedSkewMs = 2 * 60_000
 
-const textOrNone: Shape<string> = (value, path) => text(value ?? '', path)
+/** The segments of the API's paths under which objects and unfinished uploads lie. */
+const folders = { objects: 'o', uploads: 'u' } as const
+type Folder = keyof typeof folders
+
+const parseJsonBody = (body: Uint8Array): unknown => parseJsonText(new TextDecoder().decode(body))
+
+const textOrEmpty: Shape<string> = (value, path) => text(value ?? '', path)
 const pageShape = object({
-  objects: list(object({ name: text, size: count, timeModified: textOrNone })),
-  nextStartWith: textOrNone,
+  objects: list(object({ name: text, size: count, timeModified: textOrEmpty })),
+  nextStartWith: textOrEmpty,
 })
 
 function decodePage(body: Uint8Array): Page<BucketObject> {
-  const { objects, nextStartWith: start } = pageShape(parseJsonText(new TextDecoder().decode(body)), '')
+  const { objects, nextStartWith: start } = pageShape(parseJsonBody(body), '')
   return {
     objects: objects.map(({ name, size, timeModified }) => ({
       key: name,
@@ -63,28 +72,27 @@ export class OciBucket implements Bucket {
 
   /** Throws as reading the profile of Oracle's tools does. */
   constructor(options: OciOptions & Readonly<{ prefix: string }>, ports: BucketPorts) {
-    this.name = `oci://${options.bucket}${options.prefix === '' ? '' : `/${options.prefix.slice(0, -1)}`}`
+    this.name = nameWithPrefix(`oci://${options.bucket}`, options.prefix)
     this.#options = options
     this.#prefix = options.prefix
     this.#ports = ports
     this.#client = new BucketClient(options, ports)
     this.#logins = loginApi(ports, options.http)
-    const { identity, region } = identityOf(options, ports)
+    const { identity, region } = resolveIdentity(options, ports)
     this.#login = new OciLogin(identity, ports)
     this.#region = region
   }
 
   async *list(prefix: string, signal?: Cancellation): AsyncIterable<readonly BucketObject[]> {
     const query = { prefix: this.#prefix + prefix, fields: 'name,size,timeModified', limit: '1000' }
-    const pages = pagesOf({
+    const pages = listPages({
       name: this.name,
       prefix: query.prefix,
       request: (position) =>
-        this.#perform('list', { method: 'GET', key: '', query: { ...query, ...position }, signal }),
+        this.#perform('list', { method: 'GET', key: bucketItself, query: { ...query, ...position }, signal }),
       decode: ({ body }) => decodePage(body),
     })
-    // `below` removes the configured prefix from the keys
-    for await (const page of pages) yield below(this.#prefix, page)
+    for await (const page of pages) yield withoutPrefix(this.#prefix, page)
   }
 
   async get(key: string, range?: ByteRange, signal?: Cancellation): Promise<Uint8Array> {
@@ -95,44 +103,53 @@ export class OciBucket implements Bucket {
       bytesMax: range?.length ?? 0,
       signal,
     })
-    return wholePart(body, range, `${this.name}/${key}`)
+    return requireFullRange(body, range, `${this.name}/${key}`)
   }
 
   async put(key: string, source: UploadSource, signal?: Cancellation): Promise<void> {
-    // Objects larger than `partBytes` are uploaded in parts, under the API's path `u` (unfinished uploads)
     const { partBytes, timeoutMs } = this.#options
-    const write = (body: Uint8Array, query: Readonly<Record<string, string>>, folder?: 'u'): Promise<HttpResponse> => {
+    const write = (
+      body: Uint8Array,
+      query: Readonly<Record<string, string>>,
+      folder?: Folder,
+    ): Promise<HttpResponse> => {
       const headers = {
         'content-md5': Buffer.from(md5(body)).toString('base64'),
         'content-type': 'application/octet-stream',
       }
       return this.#perform('write', { method: 'PUT', key, query, headers, body, signal, timeoutMs }, folder)
     }
-    if (source.sizeBytes <= partBytes) return void (await write(source.read(0, source.sizeBytes), {}))
+
+    if (source.sizeBytes <= partBytes) {
+      await write(source.read(0, source.sizeBytes), {})
+      return
+    }
+
+    // A larger object is uploaded in parts, which are then committed
     const object = this.#prefix + key
     const { uploadId } = await this.#json<Readonly<{ uploadId: string }>>(
       'write',
-      { method: 'POST', key: '', body: utf8Bytes(JSON.stringify({ object })), signal },
-      'u',
+      { method: 'POST', key: bucketItself, body: utf8Bytes(JSON.stringify({ object })), signal },
+      'uploads',
     )
     try {
       const partsToCommit: Readonly<{ partNum: number; etag: string }>[] = []
-      for (let at = 0, partNum = 1; at < source.sizeBytes; at += partBytes, partNum++) {
-        const body = source.read(at, Math.min(partBytes, source.sizeBytes - at))
-        const { headers } = await write(body, { uploadId, uploadPartNum: String(partNum) }, 'u')
+      for (let offset = 0, partNum = 1; offset < source.sizeBytes; offset += partBytes, partNum++) {
+        const body = source.read(offset, Math.min(partBytes, source.sizeBytes - offset))
+        const { headers } = await write(body, { uploadId, uploadPartNum: String(partNum) }, 'uploads')
         partsToCommit.push({ partNum, etag: headers['etag'] ?? '' })
       }
       const body = utf8Bytes(JSON.stringify({ partsToCommit }))
       const committing = this.#perform(
         'write',
         { method: 'POST', key, query: { uploadId }, body, signal, timeoutMs },
-        'u',
+        'uploads',
       )
-      // If the response was lost, `completed` looks whether the object exists
-      await completed(committing, this, { key, sizeBytes: source.sizeBytes })
+      // If the response was lost, `awaitCompletion` looks whether the object exists
+      await awaitCompletion(committing, this, { key, sizeBytes: source.sizeBytes })
     } catch (thrown) {
       // parts of an unfinished upload cost money until the upload is aborted
-      await this.#perform('remove', { method: 'DELETE', key, query: { uploadId } }, 'u').catch(() => {})
+      await this.#perform('remove', { method: 'DELETE', key, query: { uploadId } }, 'uploads').catch(() => {})
       throw thrown
     }
   }
@@ -145,21 +162,22 @@ export class OciBucket implements Bucket {
     return this.#client.close()
   }
 
-  async #json<T>(verb: string, request: ObjectRequest, folder?: 'u'): Promise<T> {
-    return parseJsonText(new TextDecoder().decode((await this.#perform(verb, request, folder)).body)) as T
+  async #json<T>(verb: string, request: ObjectRequest, folder: Folder): Promise<T> {
+    const { body } = await this.#perform(verb, request, folder)
+    return parseJsonBody(body) as T
   }
 
-  /** @param verb for messages: `cannot ‹verb› oci://…`. @param folder `o` has objects, `u` unfinished uploads. */
-  async #perform(verb: string, request: ObjectRequest, folder: 'o' | 'u' = 'o'): Promise<HttpResponse> {
-    const object = request.key === '' ? '' : `/${encodeURIComponent(this.#prefix + request.key)}`
-    const url = `${await this.#bucketUrl()}/${folder}${object}`
-    const what = `${this.name}${request.key === '' ? '' : `/${request.key}`}`
+  /** @param verb for messages: `cannot ‹verb› oci://…`. */
+  async #perform(verb: string, request: ObjectRequest, folder: Folder = 'objects'): Promise<HttpResponse> {
+    const object = request.key === bucketItself ? '' : `/${encodeURIComponent(this.#prefix + request.key)}`
+    const url = `${await this.#bucketUrl()}/${folders[folder]}${object}`
+    const what = displayPath(this.name, request.key)
     return this.#client.run({
       verb,
       what,
       request,
       send: () => this.#send(url, request),
-      mend: (_, response) => this.#mend(response),
+      recover: (_, response) => this.#recover(response),
     })
   }
 
@@ -172,8 +190,8 @@ export class OciBucket implements Bucket {
       query === '' ? url : `${url}?${query}`,
       method === 'POST' ? body : undefined,
     )
-    const all = { 'user-agent': this.#ports.userAgent, accept: '*/*', ...headers, ...signed }
-    return this.#client.request(requestTo(url, query, all, request))
+    const allHeaders = { 'user-agent': this.#ports.userAgent, accept: '*/*', ...headers, ...signed }
+    return this.#client.request(toHttpRequest(url, query, allHeaders, request))
   }
 
   /** Buckets are in the namespace of their tenancy, which the service reports. */
@@ -181,41 +199,45 @@ export class OciBucket implements Bucket {
     if (this.#url === null) {
       const region = this.#region || (await this.#login.region(this.#logins))
       const service = `${ociUrl('objectstorage', region, this.#ports.environment)}/n`
-      const request = { method: 'GET', key: '' } as const
+      const request = { method: 'GET', key: bucketItself } as const
       const send = (): Promise<HttpResponse> => this.#send(`${service}/`, request)
       const { body } = await this.#client.run({
         verb: 'find',
         what: this.name,
         request,
         send,
-        mend: (_, response) => this.#mend(response),
+        recover: (_, response) => this.#recover(response),
       })
-      const namespace = parseJsonText(new TextDecoder().decode(body)) as string
+      const namespace = parseJsonBody(body) as string
       this.#url = `${service}/${encodeURIComponent(namespace)}/b/${encodeURIComponent(this.#options.bucket)}`
     }
     return this.#url
   }
 
   /** After a 401, forgets the login and corrects the time of signatures. Returns whether to send the request again. */
-  #mend(response: HttpResponse): boolean {
+  #recover(response: HttpResponse): boolean {
     if (response.status !== 401) return false
     this.#login.forget()
-    const aheadMs = aheadMsOf(response, this.#ports.clock)
-    if (Math.abs(aheadMs - this.#login.aheadMs) > skewMsMin) this.#login.aheadMs = aheadMs
+    const aheadMs = serviceClockAheadMs(response, this.#ports.clock)
+    if (Math.abs(aheadMs - this.#login.aheadMs) > toleratedSkewMs) this.#login.aheadMs = aheadMs
     return true
   }
 }
 
-function identityOf(options: OciOptions, ports: BucketPorts): Readonly<{ identity: OciIdentity; region: string }> {
+function resolveIdentity(options: OciOptions, ports: BucketPorts): Readonly<{ identity: OciIdentity; region: string }> {
   const { provider, tenancy, user, fingerprint, key, passphrase, region } = options
   const files = { keyFile: '', keyPassphraseFile: '' }
-  if (provider === 'default') return profileOf(ports, region)
+  if (provider === 'default') return readDefaultProfile(ports, region)
   const auth = provider === 'raw' ? 'api_key' : 'instance_principal'
   return { identity: { auth, tenancy, user, fingerprint, key, keyPassphrase: passphrase, ...files }, region }
 }
 
+/** The lines `[section]` and `name = value` of an INI file. */
+const sectionLine = /^\s*\[(.+)\]\s*$/
+const settingLine = /^\s*([a-z_]+)\s*=\s*(.*?)\s*$/
+
 /** The profile DEFAULT of ~/.oci/config, which Oracle's own tools use. */
-function profileOf(
+function readDefaultProfile(
   { disk, environment }: BucketPorts,
   region: string,
 ): Readonly<{ identity: OciIdentity; region: string }> {
@@ -224,10 +246,12 @@ function profileOf(
   const settings = new Map<string, string>()
   let section = 'DEFAULT'
   for (const line of decodeText(disk.read(path)).split(/\r?\n/)) {
-    section = /^\s*\[(.+)\]\s*$/.exec(line)?.[1] ?? section
-    const [, name, value] = /^\s*([a-z_]+)\s*=\s*(.*?)\s*$/.exec(line) ?? []
+    const [, newSection] = sectionLine.exec(line) ?? []
+    section = newSection ?? section
+    const [, name, value] = settingLine.exec(line) ?? []
     if (section === 'DEFAULT' && name !== undefined) settings.set(name, value!)
   }
+
   const setting = (name: string): string => settings.get(name) ?? ''
   for (const name of ['tenancy', 'user', 'fingerprint', 'key_file'])
     if (setting(name) === '')

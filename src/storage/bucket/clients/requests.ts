@@ -12,7 +12,7 @@ import type { Bucket, BucketObject, ByteRange } from './bucket.ts'
 /** A request to the service that has the bucket. */
 export type ObjectRequest = Readonly<{
   method: HttpRequest['method']
-  /** '' = the bucket itself. */
+  /** The key of an object, or `bucketItself`. */
   key: string
   query?: Readonly<Record<string, string>>
   headers?: Readonly<Record<string, string>>
@@ -30,9 +30,28 @@ export const readTimeoutMs = 15_000
 /** Largest response, except for objects whose size is known. */
 export const responseBytesMax = 16 << 20
 const loginTimeoutMs = 10_000
+const errorBodyBytesMax = 4096
+
+/** The key of a request that is about the bucket itself, and not about an object. */
+export const bucketItself = ''
+
+/** For messages: the bucket's name, followed by the key of the object if there is one. */
+export function displayPath(bucketName: string, key: string): string {
+  return key === bucketItself ? bucketName : `${bucketName}/${key}`
+}
+
+/** For messages: the bucket's name, followed by its configured prefix, which is '' or ends with a slash. */
+export function nameWithPrefix(bucketName: string, prefix: string): string {
+  return prefix === '' ? bucketName : `${bucketName}/${prefix.slice(0, -1)}`
+}
+
+/** Escapes a key for the path of a URL, and keeps its slashes. */
+export function encodeKey(key: string): string {
+  return key.split('/').map(encodeURIComponent).join('/')
+}
 
 /** The request as the HTTP port takes it. @param query after `?`; '' = none. */
-export function requestTo(
+export function toHttpRequest(
   url: string,
   query: string,
   headers: Readonly<Record<string, string>>,
@@ -57,8 +76,8 @@ export function queryText(query: Readonly<Record<string, string>> = {}): string 
   return new URLSearchParams(query).toString().replaceAll('+', '%20')
 }
 
-/** The part of an object that was asked for. Throws UNAVAILABLE if another length has come. */
-export function wholePart(body: Uint8Array, range: ByteRange | undefined, path: string): Uint8Array {
+/** Returns the body of a response. Throws UNAVAILABLE if its length is not that of the requested range. */
+export function requireFullRange(body: Uint8Array, range: ByteRange | undefined, path: string): Uint8Array {
   if (range === undefined || body.length === range.length) return body
   throw new PromhiveError(
     'UNAVAILABLE',
@@ -77,18 +96,21 @@ export function loginApi({ http, clock, userAgent }: BucketPorts, options: HttpC
 }
 
 /** How far the clock of a service is ahead of this machine's: services refuse signatures that are minutes off. */
-export function aheadMsOf({ headers }: HttpResponse, clock: Clock): number {
-  const theirs = Date.parse(headers['date'] ?? '')
-  return Number.isFinite(theirs) ? theirs - clock.nowMs() : 0
+export function serviceClockAheadMs({ headers }: HttpResponse, clock: Clock): number {
+  const serviceTimeMs = Date.parse(headers['date'] ?? '')
+  return Number.isFinite(serviceTimeMs) ? serviceTimeMs - clock.nowMs() : 0
 }
 
 /** The details of an error response; '' for those that it lacks. */
-export function errorIn({ body }: HttpResponse): { code: string; message: string; region: string } {
-  const text = new TextDecoder().decode(body.subarray(0, 4096))
+export function parseErrorBody({ body }: HttpResponse): { code: string; message: string; region: string } {
+  const text = new TextDecoder().decode(body.subarray(0, errorBodyBytesMax))
   // Oracle answers in JSON, the others in XML
-  const member = (name: string): string =>
-    (new RegExp(`<${name}>([^<]*)</${name}>`).exec(text) ??
-      new RegExp(`"${name.toLowerCase()}"\\s*:\\s*"([^"]*)"`).exec(text))?.[1] ?? ''
+  const member = (name: string): string => {
+    const xmlElement = new RegExp(`<${name}>([^<]*)</${name}>`)
+    const jsonMember = new RegExp(`"${name.toLowerCase()}"\\s*:\\s*"([^"]*)"`)
+    const [, value = ''] = xmlElement.exec(text) ?? jsonMember.exec(text) ?? []
+    return value
+  }
   // Azure adds lines with the id and time of the request
   return { code: member('Code'), message: member('Message').split('\n')[0]!, region: member('Region') }
 }
@@ -97,7 +119,7 @@ export function errorIn({ body }: HttpResponse): { code: string; message: string
  * Waits for the request that completes an upload in parts. If its response was lost, the retry finds no such upload any
  * more: then the object itself shows whether it succeeded.
  */
-export async function completed(
+export async function awaitCompletion(
   completing: Promise<unknown>,
   bucket: Bucket,
   { key, sizeBytes }: BucketObject,
@@ -107,7 +129,7 @@ export async function completed(
   } catch (thrown) {
     if (!(thrown instanceof PromhiveError && thrown.code === 'NOT_FOUND')) throw thrown
     for await (const page of bucket.list(key))
-      if (page.some((one) => one.key === key && one.sizeBytes === sizeBytes)) return
+      if (page.some((object) => object.key === key && object.sizeBytes === sizeBytes)) return
     throw thrown
   }
 }

@@ -5,13 +5,19 @@ import { awsDomain } from '../../../core/base/aws/domain.ts'
 import type { S3Options } from '../../../config/objstore/s3.ts'
 
 /**
- * The public endpoints of AWS, after the bucket's name if that is in the host. Private and FIPS endpoints are never
- * replaced.
+ * Matches a public endpoint of AWS in a URL, without a bucket's name before it: s3.amazonaws.com,
+ * s3.REGION.amazonaws.com, s3-REGION.amazonaws.com or s3.dualstack.REGION.amazonaws.com, each also with .cn. Private
+ * and FIPS endpoints do not match, and so are never replaced.
  */
-const awsEndpoint =
-  /(?<=^https?:\/\/(?:[^/]*\.)?)s3(?:[.-](?:dualstack\.)?(?!fips-)[a-z]{2,}-[a-z-]+-\d+)?\.amazonaws\.com(?:\.cn)?(?=\/)/
+const awsEndpoint = new RegExp(
+  [
+    /(?<=^https?:\/\/(?:[^/]*\.)?)s3/.source, // after the scheme and the bucket's name
+    /(?:[.-](?:dualstack\.)?(?!fips-)[a-z]{2,}-[a-z-]+-\d+)?/.source, // the region
+    /\.amazonaws\.com(?:\.cn)?(?=\/)/.source,
+  ].join(''),
+)
 
-/** A region becomes part of a host name and of a header. */
+/** Whether a text is safe to use as a region, which becomes part of a host name and of a header. */
 export const isRegionName = (text: string): boolean => /^[\w-]{1,64}$/.test(text)
 
 export class S3Endpoint {

@@ -8,7 +8,14 @@ import type { Api } from '../../../core/cloud/api.ts'
 import type { HttpRequest, HttpResponse } from '../../../core/ports/http.ts'
 import { isRedirect } from '../../../core/ports/http-request.ts'
 import { refusesCredentials, type BucketClient } from './client.ts'
-import { aheadMsOf, errorIn, loginApi, requestTo, type BucketPorts } from './requests.ts'
+import {
+  bucketItself,
+  serviceClockAheadMs,
+  parseErrorBody,
+  loginApi,
+  toHttpRequest,
+  type BucketPorts,
+} from './requests.ts'
 import { isRegionName, S3Endpoint } from './s3-endpoint.ts'
 
 const defaultRegion = 'us-east-1'
@@ -29,7 +36,7 @@ export class S3Signer {
   #aheadMs = 0
 
   constructor(options: S3Options, ports: BucketPorts, client: BucketClient) {
-    const { environment: given } = ports
+    const { environment: processEnvironment } = ports
     this.#options = options
     this.#ports = ports
     this.#client = client
@@ -38,15 +45,15 @@ export class S3Signer {
     this.#region =
       options.account.region ||
       options.likelyRegion ||
-      given['AWS_REGION'] ||
-      given['AWS_DEFAULT_REGION'] ||
+      processEnvironment['AWS_REGION'] ||
+      processEnvironment['AWS_DEFAULT_REGION'] ||
       defaultRegion
     this.endpoint = new S3Endpoint(options, this.#region)
     const environment = {
-      ...given,
+      ...processEnvironment,
       // Thanos also reads these older names
-      AWS_ACCESS_KEY_ID: given['AWS_ACCESS_KEY_ID'] || given['AWS_ACCESS_KEY'],
-      AWS_SECRET_ACCESS_KEY: given['AWS_SECRET_ACCESS_KEY'] || given['AWS_SECRET_KEY'],
+      AWS_ACCESS_KEY_ID: processEnvironment['AWS_ACCESS_KEY_ID'] || processEnvironment['AWS_ACCESS_KEY'],
+      AWS_SECRET_ACCESS_KEY: processEnvironment['AWS_SECRET_ACCESS_KEY'] || processEnvironment['AWS_SECRET_KEY'],
       ...(options.stsEndpoint !== '' && { AWS_ENDPOINT_URL_STS: options.stsEndpoint }),
     }
     this.#account = new AwsAccount({ ...options.account, region: this.#region }, { ...ports, environment })
@@ -56,13 +63,13 @@ export class S3Signer {
   async send(request: HttpRequest, region = this.#region): Promise<HttpResponse> {
     let response = await this.#sendToEndpoint({ ...request, headers: await this.#sign(request, region) })
 
-    for (let redirects = 0, from = request.url; redirects < redirectsMax; redirects++) {
-      const to = redirectOf(response, request.method, from)
-      if (to === null) break
-      const next = { ...request, url: to.href }
-      const isPresigned = to.searchParams.has('X-Amz-Signature') || to.searchParams.has('Signature')
+    for (let redirects = 0, currentUrl = request.url; redirects < redirectsMax; redirects++) {
+      const target = redirectTarget(response, request.method, currentUrl)
+      if (target === null) break
+      const next = { ...request, url: target.href }
+      const isPresigned = target.searchParams.has('X-Amz-Signature') || target.searchParams.has('Signature')
       response = await this.#client.request(isPresigned ? next : { ...next, headers: await this.#sign(next, region) })
-      from = to.href
+      currentUrl = target.href
     }
     return response
   }
@@ -94,25 +101,31 @@ export class S3Signer {
   }
 
   /** Learns from an error response with this code. Returns whether the request may succeed if it is signed again. */
-  async mend(code: string, response: HttpResponse): Promise<boolean> {
+  async recover(code: string, response: HttpResponse): Promise<boolean> {
     if (code === 'RequestTimeTooSkewed') {
-      this.#aheadMs = aheadMsOf(response, this.#ports.clock)
+      this.#aheadMs = serviceClockAheadMs(response, this.#ports.clock)
       return true
     }
-    const { region: configured, accessKey } = this.#options.account
-    const named = response.headers['x-amz-bucket-region'] || errorIn(response).region
+    const { region: configuredRegion, accessKey } = this.#options.account
+    const reportedRegion = response.headers['x-amz-bucket-region'] || parseErrorBody(response).region
     if (wrongRegionCodes.test(code)) {
-      this.#moveTo(configured || named || (await this.#locate()))
+      this.#moveTo(configuredRegion || reportedRegion || (await this.#fetchRegion()))
       return true
     }
     if (!refusesCredentials(response.status, code)) return false
+
     // Drops the cached credentials, so that the next signature gets new ones
     this.#account.forget()
-    // some services report a wrong region as wrong credentials
-    const region = configured === '' ? named || (code === 'SignatureDoesNotMatch' ? await this.#locate() : '') : ''
-    if (region !== '' && region !== this.#region) this.#moveTo(region)
-    // the request may have been signed before a concurrent one discovered the region
-    return accessKey === '' || region !== ''
+    const mayGetNewCredentials = accessKey === ''
+    if (configuredRegion !== '') return mayGetNewCredentials
+
+    // Some services report a wrong region as wrong credentials
+    let region = reportedRegion
+    if (region === '' && code === 'SignatureDoesNotMatch') region = await this.#fetchRegion()
+    if (region === '') return mayGetNewCredentials
+    if (region !== this.#region) this.#moveTo(region)
+    // Even if the region was already known, the request may have been signed before a concurrent one discovered it
+    return true
   }
 
   #moveTo(region: string): void {
@@ -124,29 +137,34 @@ export class S3Signer {
   /**
    * Requests the bucket's region, which services name in the response to a request that is signed for the default one.
    */
-  async #locate(): Promise<string> {
-    const request = requestTo(this.endpoint.url, 'location=', {}, { method: 'GET', key: '' })
+  async #fetchRegion(): Promise<string> {
+    const request = toHttpRequest(this.endpoint.url, 'location=', {}, { method: 'GET', key: bucketItself })
     const response = await this.send(request, defaultRegion)
-    const location =
-      /<LocationConstraint[^>]*>([^<]+)</.exec(new TextDecoder().decode(response.body))?.[1]?.trim() ?? ''
-    // `EU` is S3's old name of that region
-    return location === 'EU' ? 'eu-west-1' : location || errorIn(response).region || defaultRegion
+    const [, constraint = ''] = /<LocationConstraint[^>]*>([^<]+)</.exec(new TextDecoder().decode(response.body)) ?? []
+    const location = constraint.trim()
+    // `EU` is S3's old name of eu-west-1
+    if (location === 'EU') return 'eu-west-1'
+    return location || parseErrorBody(response).region || defaultRegion
   }
 }
 
 /** Where the request must be repeated; null if the response is no redirect that can be followed. */
-function redirectOf({ status, headers }: HttpResponse, method: HttpRequest['method'], from: string): URL | null {
+function redirectTarget(
+  { status, headers }: HttpResponse,
+  method: HttpRequest['method'],
+  currentUrl: string,
+): URL | null {
   const location = headers['location']
-  // The other statuses would turn an upload into a GET, whose success proves nothing
+  // Redirects other than 307 and 308 would turn an upload into a GET, whose success proves nothing
   const keepsMethod = status >= 307 || method === 'GET'
   if (location === undefined || !isRedirect(status) || !keepsMethod) return null
 
-  const to = URL.parse(location, from)
+  const target = URL.parse(location, currentUrl)
   // Samples and session tokens must not leave TLS
-  return to?.protocol === 'https:' || to?.protocol === new URL(from).protocol ? to : null
+  return target?.protocol === 'https:' || target?.protocol === new URL(currentUrl).protocol ? target : null
 }
 
-/** The parameters that version 2 signs, of those that a bucket uses, sorted. */
+/** The query parameters that this client sends and that version 2 signs, sorted. */
 const subresources = ['location', 'partNumber', 'uploadId', 'uploads']
 
 /**
@@ -169,14 +187,18 @@ function signVersion2(
   const query = subresources
     .filter((name) => searchParams.has(name))
     .map((name) => (searchParams.get(name) === '' ? name : `${name}=${searchParams.get(name)}`))
-  const text = [
+  const bucketPath = bucketInHost === '' ? '' : `/${bucketInHost}`
+  const querySuffix = query.length === 0 ? '' : `?${query.join('&')}`
+
+  const stringToSign = [
     request.method,
     ...['content-md5', 'content-type', 'date'].map((name) => headers[name] ?? ''),
     ...Object.keys(headers)
       .filter((name) => name.startsWith('x-amz-'))
       .sort()
       .map((name) => `${name}:${headers[name]!.trim()}`),
-    `${bucketInHost === '' ? '' : `/${bucketInHost}`}${pathname}${query.length === 0 ? '' : `?${query.join('&')}`}`,
+    `${bucketPath}${pathname}${querySuffix}`,
   ].join('\n')
-  return { ...headers, authorization: `AWS ${accessKey}:${Buffer.from(hmacSha1(secretKey, text)).toString('base64')}` }
+  const signature = Buffer.from(hmacSha1(secretKey, stringToSign)).toString('base64')
+  return { ...headers, authorization: `AWS ${accessKey}:${signature}` }
 }

@@ -8,17 +8,21 @@ import { readXml } from '../../../core/cloud/xml.ts'
 import type { HttpRequest, HttpResponse } from '../../../core/ports/http.ts'
 import { BucketClient } from './client.ts'
 import {
-  completed,
-  errorIn,
+  awaitCompletion,
+  parseErrorBody,
+  bucketItself,
+  displayPath,
+  encodeKey,
+  nameWithPrefix,
   queryText,
   rangeHeader,
-  requestTo,
-  wholePart,
+  toHttpRequest,
+  requireFullRange,
   type BucketPorts,
   type ObjectRequest,
 } from './requests.ts'
 import type { Bucket, BucketObject, ByteRange, UploadSource } from './bucket.ts'
-import { below, pagesOf, sizeIn, type Page } from './listing.ts'
+import { withoutPrefix, listPages, parseSize, type Page } from './listing.ts'
 import { S3Signer } from './s3-signer.ts'
 
 /** Differences between the services that speak S3's protocol. */
@@ -45,7 +49,7 @@ export type S3Dialect = Readonly<{
   /** Signs the request, and makes one attempt. */
   send: (request: HttpRequest) => Promise<HttpResponse>
   /** Tries to remove the cause of an error response. Returns whether to send the request again. */
-  mend: (code: string, response: HttpResponse) => boolean | Promise<boolean>
+  recover: (code: string, response: HttpResponse) => boolean | Promise<boolean>
 }>
 
 export class S3Bucket implements Bucket {
@@ -56,7 +60,7 @@ export class S3Bucket implements Bucket {
 
   /** @param prefix '' or a path that ends with a slash. */
   constructor(dialect: S3Dialect, prefix: string) {
-    this.name = `${dialect.name}${prefix === '' ? '' : `/${prefix.slice(0, -1)}`}`
+    this.name = nameWithPrefix(dialect.name, prefix)
     this.address = `${this.name} at ${dialect.host}`
     this.#dialect = dialect
     this.#prefix = prefix
@@ -65,21 +69,20 @@ export class S3Bucket implements Bucket {
   async *list(prefix: string, signal?: Cancellation): AsyncIterable<readonly BucketObject[]> {
     const { listsByMarker } = this.#dialect
     const query = { ...(!listsByMarker && { 'list-type': '2' }), prefix: this.#prefix + prefix }
-    const pages = pagesOf({
+    const pages = listPages({
       name: this.name,
       prefix: query.prefix,
       request: (position) =>
-        this.#perform('list', { method: 'GET', key: '', query: { ...query, ...position }, signal }),
+        this.#perform('list', { method: 'GET', key: bucketItself, query: { ...query, ...position }, signal }),
       decode: ({ body }) => decodePage(body, listsByMarker),
     })
-    // `below` removes the configured prefix from the keys
-    for await (const page of pages) yield below(this.#prefix, page)
+    for await (const page of pages) yield withoutPrefix(this.#prefix, page)
   }
 
   async get(key: string, range?: ByteRange, signal?: Cancellation): Promise<Uint8Array> {
     const headers = { ...this.#dialect.contentHeaders, ...rangeHeader(range) }
     const { body } = await this.#perform('read', { method: 'GET', key, headers, bytesMax: range?.length ?? 0, signal })
-    return wholePart(body, range, `${this.name}/${key}`)
+    return requireFullRange(body, range, `${this.name}/${key}`)
   }
 
   async put(key: string, source: UploadSource, signal?: Cancellation): Promise<void> {
@@ -111,9 +114,9 @@ export class S3Bucket implements Bucket {
     const uploadId = readXml(created.body, 'InitiateMultipartUploadResult').get('UploadId').text
     try {
       const parts: string[] = []
-      for (let at = 0, number = 1; at < source.sizeBytes; at += partBytes, number++) {
-        const body = source.read(at, Math.min(partBytes, source.sizeBytes - at))
-        const query = { partNumber: String(number), uploadId }
+      for (let offset = 0, partNumber = 1; offset < source.sizeBytes; offset += partBytes, partNumber++) {
+        const body = source.read(offset, Math.min(partBytes, source.sizeBytes - offset))
+        const query = { partNumber: String(partNumber), uploadId }
         const partHeaders = { ...contentHeaders, ...checksumHeaders(body) }
         const response = await this.#perform('write', {
           method: 'PUT',
@@ -125,7 +128,7 @@ export class S3Bucket implements Bucket {
           timeoutMs,
         })
         const tag = response.headers['etag'] ?? ''
-        parts.push(`<Part><PartNumber>${number}</PartNumber><ETag>${tag}</ETag></Part>`)
+        parts.push(`<Part><PartNumber>${partNumber}</PartNumber><ETag>${tag}</ETag></Part>`)
       }
       const body = utf8Bytes(`<CompleteMultipartUpload>${parts.join('')}</CompleteMultipartUpload>`)
       const completing = this.#perform('write', {
@@ -137,8 +140,8 @@ export class S3Bucket implements Bucket {
         signal,
         timeoutMs,
       })
-      // If the response was lost, `completed` looks whether the object exists
-      await completed(completing, this, { key, sizeBytes: source.sizeBytes })
+      // If the response was lost, `awaitCompletion` looks whether the object exists
+      await awaitCompletion(completing, this, { key, sizeBytes: source.sizeBytes })
     } catch (thrown) {
       // parts of an unfinished upload cost money until the upload is aborted
       await this.#perform('remove', { method: 'DELETE', key, query: { uploadId } }).catch(() => {})
@@ -148,35 +151,42 @@ export class S3Bucket implements Bucket {
 
   /** @param verb for messages: `cannot ‹verb› s3://…`. */
   #perform(verb: string, request: ObjectRequest): Promise<HttpResponse> {
-    const what = `${this.name}${request.key === '' ? '' : `/${request.key}`}`
-    const { client, mend } = this.#dialect
-    return client.run({ verb, what, request, send: () => this.#send(request), mend })
+    const what = displayPath(this.name, request.key)
+    const { client, recover } = this.#dialect
+    return client.run({ verb, what, request, send: () => this.#send(request), recover })
   }
 
   async #send(request: ObjectRequest): Promise<HttpResponse> {
     const { method, key, headers = {} } = request
-    const { url: bucket, send } = this.#dialect
-    const url = bucket() + (key === '' ? '' : (this.#prefix + key).split('/').map(encodeURIComponent).join('/'))
-    const response = await send(requestTo(url, queryText(request.query), headers, request))
-    // completing an upload takes long, so its status is sent first, and an error is only in the body
-    const hasFailed = method === 'POST' && response.status === 200 && errorIn(response).code !== ''
+    const { url: bucketUrl, send } = this.#dialect
+    const url = key === bucketItself ? bucketUrl() : bucketUrl() + encodeKey(this.#prefix + key)
+    const response = await send(toHttpRequest(url, queryText(request.query), headers, request))
+    // Completing an upload takes long, so S3 sends the status 200 at once, and reports a failure only in the body
+    const hasFailed = method === 'POST' && response.status === 200 && parseErrorBody(response).code !== ''
     return hasFailed ? { ...response, status: 500 } : response
   }
 }
 
 function decodePage(body: Uint8Array, listsByMarker: boolean): Page<BucketObject> {
   const result = readXml(body, 'ListBucketResult')
-  const objects = result.all('Contents').map((one) => ({
-    key: one.get('Key').text,
-    sizeBytes: sizeIn(one.get('Size').text),
-    modifiedMs: Date.parse(one.get('LastModified').text),
+  const objects = result.all('Contents').map((entry) => ({
+    key: entry.get('Key').text,
+    sizeBytes: parseSize(entry.get('Size').text),
+    modifiedMs: Date.parse(entry.get('LastModified').text),
   }))
+
+  // 'true' if more pages follow, and '' if the service does not say
   const truncated = result.get('IsTruncated').text.trim().toLowerCase()
   if (truncated === 'false') return { objects, next: null }
   if (truncated !== 'true' && truncated !== '') throw new Error('IsTruncated is neither true nor false')
+
   const lastKey = objects.at(-1)?.key ?? ''
-  const from = listsByMarker ? result.get('NextMarker').text || lastKey : result.get('NextContinuationToken').text
-  if (from !== '') return { objects, next: { [listsByMarker ? 'marker' : 'continuation-token']: from } }
+  const nextPosition = listsByMarker
+    ? result.get('NextMarker').text || lastKey
+    : result.get('NextContinuationToken').text
+  const positionParameter = listsByMarker ? 'marker' : 'continuation-token'
+  if (nextPosition !== '') return { objects, next: { [positionParameter]: nextPosition } }
+
   // If a service does not say whether more follows, only an empty page proves the end
   if (truncated === '') return { objects, next: lastKey === '' ? null : { 'start-after': lastKey } }
   if (listsByMarker) throw new Error('a truncated page has neither objects nor a NextMarker')
@@ -185,7 +195,7 @@ function decodePage(body: Uint8Array, listsByMarker: boolean): Page<BucketObject
   )
 }
 
-/** Throws CONFIG_INVALID if the key for SSE-C cannot be used. */
+/** Throws CONFIG_INVALID if the key for SSE-C (encryption with the customer's key) cannot be used. */
 export function s3Bucket(options: S3Options & Readonly<{ prefix: string }>, ports: BucketPorts): S3Bucket {
   const contentHeaders = options.customerKeyFile === '' ? {} : customerKeyHeaders(options.customerKeyFile, ports)
   const client = new BucketClient({ ...options, http: { ...options.http, followRedirects: false } }, ports)
@@ -198,17 +208,19 @@ export function s3Bucket(options: S3Options & Readonly<{ prefix: string }>, port
     contentHeaders,
     checksumHeaders: (body) => (options.checksum === 'md5' ? { 'content-md5': base64(md5(body)) } : {}),
     send: (request) => signer.send(request),
-    mend: (code, response) => signer.mend(code, response),
+    recover: (code, response) => signer.recover(code, response),
   }
   return new S3Bucket(dialect, options.prefix)
 }
 
 const base64 = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64')
 
+const aes256KeyBytes = 32
+
 function customerKeyHeaders(path: string, { disk }: BucketPorts): Record<string, string> {
   const key = disk.exists(path) ? disk.read(path) : null
-  if (key?.length !== 32) {
-    const why = key === null ? 'there is no such file' : `it has ${key.length} bytes, not 32`
+  if (key?.length !== aes256KeyBytes) {
+    const why = key === null ? 'there is no such file' : `it has ${key.length} bytes, not ${aes256KeyBytes}`
     throw new PromhiveError('CONFIG_INVALID', `cannot use ${path} as the key for SSE-C: ${why}`, { path })
   }
   const name = 'x-amz-server-side-encryption-customer'

@@ -14,16 +14,18 @@ export type SwiftLogin = (isRefused: boolean) => Promise<Access>
 export function swiftLogin(options: SwiftOptions, ports: BucketPorts): SwiftLogin {
   const logins = loginApi(ports, options.http)
   if (options.authVersion === 3) return keystoneLogin(options, ports, logins)
-  // these tokens are used until they are rejected
+
+  const logIn = options.authVersion === 1 ? loginVersion1 : loginVersion2
+  // Tokens of versions 1 and 2 are used until they are rejected
   let access: Access | null = null
   return async (isRefused) => {
-    if (access === null || isRefused) access = await (options.authVersion === 1 ? version1 : version2)(options, logins)
+    if (access === null || isRefused) access = await logIn(options, logins)
     return { ...access, url: access.url.replace(/\/+$/, '') }
   }
 }
 
 /** Ceph and small installations have this version. */
-async function version1({ authUrl, username, password }: SwiftOptions, logins: Api): Promise<Access> {
+async function loginVersion1({ authUrl, username, password }: SwiftOptions, logins: Api): Promise<Access> {
   const { headers } = await logins.request(authUrl, {
     headers: { 'x-auth-user': username, 'x-auth-key': password.reveal() },
   })
@@ -40,7 +42,7 @@ type Version2Response = Readonly<{
   }>
 }>
 
-async function version2(
+async function loginVersion2(
   { authUrl, username, password, projectId, projectName, region }: SwiftOptions,
   logins: Api,
 ): Promise<Access> {
@@ -55,7 +57,7 @@ async function version2(
     body: utf8Bytes(JSON.stringify({ auth })),
   })
   const endpoints = access?.serviceCatalog?.find(({ type }) => type === 'object-store')?.endpoints ?? []
-  const url = endpoints.find((one) => region === '' || one.region === region)?.publicURL
+  const url = endpoints.find((endpoint) => region === '' || endpoint.region === region)?.publicURL
   if (url === undefined)
     throw new PromhiveError('CONFIG_INVALID', `no public endpoint of service object-store in region ${region}`)
   return { url, token: access?.token?.id ?? '' }

@@ -11,10 +11,21 @@ import { parseJsonText } from '../../../core/base/text-file.ts'
 import type { SwiftOptions } from '../../../config/objstore/oci-swift.ts'
 import type { HttpResponse } from '../../../core/ports/http.ts'
 import { BucketClient } from './client.ts'
-import { queryText, rangeHeader, requestTo, wholePart, type BucketPorts, type ObjectRequest } from './requests.ts'
+import {
+  bucketItself,
+  displayPath,
+  encodeKey,
+  nameWithPrefix,
+  queryText,
+  rangeHeader,
+  toHttpRequest,
+  requireFullRange,
+  type BucketPorts,
+  type ObjectRequest,
+} from './requests.ts'
 import type { Bucket, BucketObject, ByteRange, UploadSource } from './bucket.ts'
 import { inParallel } from '../../../core/base/concurrency-limit.ts'
-import { below, pagesOf, type Page } from './listing.ts'
+import { withoutPrefix, listPages, type Page } from './listing.ts'
 import { swiftLogin, type SwiftLogin } from './swift-login.ts'
 
 const partsFolder = 'segments/'
@@ -24,9 +35,9 @@ const pageObjects = 1_000
 const manifestBytesMax = 2 << 20
 const sizeRequestsAtOnce = 8
 
-const textOrNone: Shape<string> = (value, path) => text(value ?? '', path)
+const textOrEmpty: Shape<string> = (value, path) => text(value ?? '', path)
 const pageShape = list(
-  object({ name: text, bytes: count, hash: textOrNone, last_modified: textOrNone, slo_etag: textOrNone }),
+  object({ name: text, bytes: count, hash: textOrEmpty, last_modified: textOrEmpty, slo_etag: textOrEmpty }),
 )
 
 /**
@@ -36,8 +47,8 @@ const pageShape = list(
 type Listed = BucketObject & Readonly<{ modifiedMs: number; version: string; isSizeExact: boolean }>
 
 function decodePage({ status, body }: HttpResponse): Page<Listed> {
-  const found = status === 204 ? [] : pageShape(parseJsonText(new TextDecoder().decode(body)), '')
-  const objects = found.map(({ name, bytes, hash, last_modified: time, slo_etag }) => ({
+  const entries = status === 204 ? [] : pageShape(parseJsonText(new TextDecoder().decode(body)), '')
+  const objects = entries.map(({ name, bytes, hash, last_modified: time, slo_etag }) => ({
     key: name,
     sizeBytes: bytes,
     // Swift lists times in UTC, without saying so
@@ -49,7 +60,11 @@ function decodePage({ status, body }: HttpResponse): Page<Listed> {
   return { objects, next: objects.length === 0 ? null : { marker: objects.at(-1)!.key } }
 }
 
-const encodePath = (path: string): string => path.split('/').map(encodeURIComponent).join('/')
+/** Content-Range ends with the size of the whole object. A server that ignores the range sends the whole body. */
+function wholeObjectSize({ headers, body }: HttpResponse): number {
+  const [, size] = /\/(\d+)$/.exec(headers['content-range'] ?? '') ?? []
+  return Number(size ?? body.length)
+}
 
 export class SwiftBucket implements Bucket {
   readonly name: string
@@ -58,47 +73,51 @@ export class SwiftBucket implements Bucket {
   readonly #prefix: string
   readonly #ports: BucketPorts
   readonly #client: BucketClient
-  readonly #access: SwiftLogin
+  readonly #login: SwiftLogin
   /** By key: the real sizes of objects that may be manifests. */
-  readonly #sizes = new Map<string, Readonly<{ version: string; sizeBytes: number }>>()
+  readonly #cachedSizes = new Map<string, Readonly<{ version: string; sizeBytes: number }>>()
   /** The last token was rejected, so the next request logs in again. */
-  #isRefused = false
+  #isTokenRejected = false
 
   constructor(options: SwiftOptions & Readonly<{ prefix: string }>, ports: BucketPorts) {
-    this.name = `swift://${options.container}${options.prefix === '' ? '' : `/${options.prefix.slice(0, -1)}`}`
+    this.name = nameWithPrefix(`swift://${options.container}`, options.prefix)
     this.address = `${this.name} at ${URL.parse(options.authUrl)?.host ?? ''}`
     this.#options = options
     this.#prefix = options.prefix
     this.#ports = ports
     this.#client = new BucketClient(options, ports)
-    this.#access = swiftLogin(options, ports)
+    this.#login = swiftLogin(options, ports)
   }
 
   async *list(prefix: string, signal?: Cancellation): AsyncIterable<readonly BucketObject[]> {
     // The cached sizes of objects that this list does not show are dropped at its end
-    const gone = new Set([...this.#sizes.keys()].filter((key) => key.startsWith(prefix)))
+    const staleKeys = new Set([...this.#cachedSizes.keys()].filter((key) => key.startsWith(prefix)))
     for await (const page of this.#pages(this.#options.container, this.#prefix + prefix, signal)) {
-      const listed = below(
-        this.#prefix,
-        page.filter(({ key }) => !key.startsWith(partsFolder)),
-      )
+      const wholeObjects = page.filter(({ key }) => !key.startsWith(partsFolder))
+      const listed = withoutPrefix(this.#prefix, wholeObjects)
       const sizes = new Map<string, number | null>()
-      await inParallel(listed, sizeRequestsAtOnce, async (one) => sizes.set(one.key, await this.#sizeOf(one, signal)))
-      for (const { key } of listed) gone.delete(key)
-      yield listed.flatMap(({ key, modifiedMs }) =>
-        sizes.get(key) === null ? [] : [{ key, sizeBytes: sizes.get(key)!, modifiedMs }],
+      await inParallel(listed, sizeRequestsAtOnce, async (object) =>
+        sizes.set(object.key, await this.#fetchSize(object, signal)),
       )
+      for (const { key } of listed) staleKeys.delete(key)
+
+      const existing = listed.filter(({ key }) => sizes.get(key) !== null)
+      yield existing.map(({ key, modifiedMs }) => ({ key, sizeBytes: sizes.get(key)!, modifiedMs }))
     }
-    for (const key of gone) this.#sizes.delete(key)
+    for (const key of staleKeys) this.#cachedSizes.delete(key)
   }
 
   #pages(container: string, prefix: string, signal?: Cancellation): AsyncIterable<readonly Listed[]> {
     const query = { format: 'json', limit: String(pageObjects), prefix }
-    return pagesOf({
+    return listPages({
       name: this.name,
       prefix,
       request: (position) =>
-        this.#perform('list', { method: 'GET', key: '', query: { ...query, ...position }, signal }, container),
+        this.#perform(
+          'list',
+          { method: 'GET', key: bucketItself, query: { ...query, ...position }, signal },
+          container,
+        ),
       decode: decodePage,
     })
   }
@@ -108,24 +127,22 @@ export class SwiftBucket implements Bucket {
    * So the size of an object that may be a manifest is requested, once for each version. Descriptions and marks of
    * blocks are never large. Null if the object is gone.
    */
-  async #sizeOf(
+  async #fetchSize(
     { key, sizeBytes: bytes, version, isSizeExact }: Listed,
     signal?: Cancellation,
   ): Promise<number | null> {
     if (bytes > manifestBytesMax || isSizeExact || key.endsWith('.json')) return bytes
-    const known = this.#sizes.get(key)
-    if (known?.version === version) return known.sizeBytes
-    const first = await this.#firstByte(key, signal)
-    if (first === 'missing') return null
-    // Content-Range ends with the size of the whole object. A server that ignores the range sends the whole body.
-    const sizeBytes =
-      first === 'empty' ? 0 : Number(/\/(\d+)$/.exec(first.headers['content-range'] ?? '')?.[1] ?? first.body.length)
-    this.#sizes.set(key, { version, sizeBytes })
+    const cached = this.#cachedSizes.get(key)
+    if (cached?.version === version) return cached.sizeBytes
+    const firstByte = await this.#requestFirstByte(key, signal)
+    if (firstByte === 'missing') return null
+    const sizeBytes = firstByte === 'empty' ? 0 : wholeObjectSize(firstByte)
+    this.#cachedSizes.set(key, { version, sizeBytes })
     return sizeBytes
   }
 
   /** Requests an object's first byte, to get its headers. An empty object has none, which gives status 416. */
-  async #firstByte(key: string, signal?: Cancellation): Promise<HttpResponse | 'missing' | 'empty'> {
+  async #requestFirstByte(key: string, signal?: Cancellation): Promise<HttpResponse | 'missing' | 'empty'> {
     try {
       return await this.#perform('read', { method: 'GET', key, headers: { range: 'bytes=0-0' }, signal })
     } catch (thrown) {
@@ -143,7 +160,7 @@ export class SwiftBucket implements Bucket {
       bytesMax: range?.length ?? 0,
       signal,
     })
-    return wholePart(body, range, `${this.name}/${key}`)
+    return requireFullRange(body, range, `${this.name}/${key}`)
   }
 
   async put(key: string, source: UploadSource, signal?: Cancellation): Promise<void> {
@@ -151,41 +168,56 @@ export class SwiftBucket implements Bucket {
     const write = async (path: string, body: Uint8Array, query = {}): Promise<string> => {
       const etag = hexOf(md5(body))
       // The server verifies the etag. A manifest is sent without one, because its etag is not the MD5 of its body
-      const headers = { 'content-type': 'application/octet-stream', ...(Object.keys(query).length === 0 && { etag }) }
+      const isManifest = 'multipart-manifest' in query
+      const headers = { 'content-type': 'application/octet-stream', ...(!isManifest && { etag }) }
       await this.#perform('write', { method: 'PUT', key, query, headers, body, signal, timeoutMs }, path)
       return etag
     }
+
     const path = `${this.#options.container}/${this.#prefix}${key}`
-    if (source.sizeBytes <= partBytes) return void (await write(path, source.read(0, source.sizeBytes)))
+    if (source.sizeBytes <= partBytes) {
+      await write(path, source.read(0, source.sizeBytes))
+      return
+    }
+
+    // A large object: first its parts
     const partsPrefix = `${partsFolder}${this.#prefix}${key}/`
     // parts of an earlier, longer upload would become the end of the object
     if (isDynamic) await this.#removeParts(key, container, partsPrefix)
     const parts: Readonly<{ path: string; etag: string; size_bytes: number }>[] = []
-    for (let at = 0; at < source.sizeBytes; at += partBytes) {
-      const body = source.read(at, Math.min(partBytes, source.sizeBytes - at))
+    for (let offset = 0; offset < source.sizeBytes; offset += partBytes) {
+      const body = source.read(offset, Math.min(partBytes, source.sizeBytes - offset))
       const part = `${container}/${partsPrefix}${String(parts.length).padStart(8, '0')}`
-      parts.push({ path: `/${part}`, etag: await write(part, body), size_bytes: body.length })
+      const etag = await write(part, body)
+      parts.push({ path: `/${part}`, etag, size_bytes: body.length })
     }
-    if (!isDynamic) return void (await write(path, utf8Bytes(JSON.stringify(parts)), { 'multipart-manifest': 'put' }))
-    const headers = { 'x-object-manifest': encodePath(`${container}/${partsPrefix}`) }
-    await this.#perform('write', { method: 'PUT', key, headers, body: new Uint8Array(0), signal, timeoutMs })
+
+    // Then its manifest
+    if (isDynamic) {
+      const headers = { 'x-object-manifest': encodeKey(`${container}/${partsPrefix}`) }
+      await this.#perform('write', { method: 'PUT', key, headers, body: new Uint8Array(0), signal, timeoutMs })
+    } else {
+      await write(path, utf8Bytes(JSON.stringify(parts)), { 'multipart-manifest': 'put' })
+    }
   }
 
   async remove(key: string): Promise<void> {
     // the headers tell whether the object has parts, which are removed with it
-    const first = await this.#firstByte(key)
-    const headers = typeof first === 'string' ? {} : first.headers
+    const firstByte = await this.#requestFirstByte(key)
+    const headers = firstByte === 'missing' || firstByte === 'empty' ? {} : firstByte.headers
     const isStatic = headers['x-static-large-object']?.toLowerCase() === 'true'
     await this.#perform('remove', {
       method: 'DELETE',
       key,
       ...(isStatic && { query: { 'multipart-manifest': 'delete' } }),
     })
+
     // The header of a dynamic large object names its parts as `container/prefix`
-    const [container, ...path] = decodeURIComponent(headers['x-object-manifest'] ?? '').split('/')
-    // only parts where this program and Thanos put them: another prefix may be that of other objects
-    if (path.join('/').startsWith(partsFolder) && path.length > 2)
-      await this.#removeParts(key, container!, `${path.join('/').replace(/\/$/, '')}/`)
+    const [container, ...prefixSteps] = decodeURIComponent(headers['x-object-manifest'] ?? '').split('/')
+    const partsPrefix = prefixSteps.join('/')
+    // Parts are removed only from where Promhive and Thanos put them. Another prefix may also match other objects
+    const isUsualPrefix = partsPrefix.startsWith(partsFolder) && prefixSteps.length > 2
+    if (isUsualPrefix) await this.#removeParts(key, container!, `${partsPrefix.replace(/\/$/, '')}/`)
   }
 
   async #removeParts(key: string, container: string, prefix: string): Promise<void> {
@@ -203,16 +235,22 @@ export class SwiftBucket implements Bucket {
    */
   #perform(verb: string, request: ObjectRequest, path?: string): Promise<HttpResponse> {
     const { key } = request
-    const what = `${this.name}${key === '' ? '' : `/${key}`}`
-    const place = path ?? `${this.#options.container}${key === '' ? '' : `/${this.#prefix}${key}`}`
+    const what = displayPath(this.name, key)
+    const { container } = this.#options
+    const objectPath = path ?? (key === bucketItself ? container : `${container}/${this.#prefix}${key}`)
     const send = async (): Promise<HttpResponse> => {
-      const { url, token } = await this.#access(this.#isRefused)
-      this.#isRefused = false
+      const { url, token } = await this.#login(this.#isTokenRejected)
+      this.#isTokenRejected = false
       const headers = { 'user-agent': this.#ports.userAgent, ...request.headers, 'x-auth-token': token }
-      return this.#client.request(requestTo(`${url}/${encodePath(place)}`, queryText(request.query), headers, request))
+      return this.#client.request(
+        toHttpRequest(`${url}/${encodeKey(objectPath)}`, queryText(request.query), headers, request),
+      )
     }
     // A token can be revoked before it expires, so a 401 is retried with a new one
-    const mend = (_: string, { status }: HttpResponse): boolean => (this.#isRefused = status === 401)
-    return this.#client.run({ verb, what, request, send, mend })
+    const recover = (_: string, { status }: HttpResponse): boolean => {
+      this.#isTokenRejected = status === 401
+      return this.#isTokenRejected
+    }
+    return this.#client.run({ verb, what, request, send, recover })
   }
 }

@@ -21,37 +21,43 @@ export type ChunkedSeries = Readonly<{ labels: Labels; chunks: readonly ChunkDat
 const seriesPerStep = 64
 
 /**
- * Writes a block of coarser points to the directory `parent`, one step per `next()`. It has the same sources as the
+ * Writes a block of coarser points into `parentDirectory`, one step per `next()`. It has the same sources as the
  * finer block. Null if no sample is a number.
- * `from` is the resolution of `block`: the distance of its points in ms, or 0 for raw samples.
+ * @param sourceResolutionMs the resolution of `block`: the distance of its points in ms, or 0 for raw samples.
  */
 export function downsampleBlock(
   disk: Disk,
-  parent: string,
+  parentDirectory: string,
   block: BlockReader,
-  from: number,
+  sourceResolutionMs: number,
   resolutionMs: number,
 ): Steps<BlockMeta | null> {
   const { ulid, minTime, maxTime, compaction } = block.meta
   const name = ulidFrom(maxTime, `downsampled ${resolutionMs} ${ulid}`)
-  return writeSeries(
-    disk,
-    parent,
-    name,
-    { minTime, maxTime, compaction, shard: null },
-    downsampledSeries(block, from === 0, resolutionMs),
-  )
+  const isRaw = sourceResolutionMs === 0
+  const series = downsampledSeries(block, isRaw, resolutionMs)
+  return writeSeries(disk, parentDirectory, name, { minTime, maxTime, compaction, shard: null }, series)
 }
 
 /** Joins several blocks of one resolution without changing their chunks. */
-export function joinCoarseBlocks(disk: Disk, parent: string, blocks: readonly BlockReader[]): Steps<BlockMeta | null> {
+export function joinCoarseBlocks(
+  disk: Disk,
+  parentDirectory: string,
+  blocks: readonly BlockReader[],
+): Steps<BlockMeta | null> {
   const metas = blocks.map(({ meta }) => meta)
   const description = mergedDescription(metas)
   const name = compactedUlid(
     description.maxTime,
     metas.map(({ ulid }) => ulid),
   )
-  return writeSeries(disk, parent, name, description, mergedSeries(blocks, description.minTime, description.maxTime))
+  return writeSeries(
+    disk,
+    parentDirectory,
+    name,
+    description,
+    mergedSeries(blocks, description.minTime, description.maxTime),
+  )
 }
 
 function* downsampledSeries(block: BlockReader, isRaw: boolean, resolutionMs: number): Generator<ChunkedSeries> {
@@ -80,27 +86,29 @@ function* downsampledSeries(block: BlockReader, isRaw: boolean, resolutionMs: nu
 /** Writes a block whose chunks may be downsampled. Null if there are none. */
 export function* writeSeries(
   disk: Disk,
-  parent: string,
+  parentDirectory: string,
   name: string,
   description: BlockDescriptionToWrite,
-  all: Iterable<ChunkedSeries>,
+  allSeries: Iterable<ChunkedSeries>,
 ): Steps<BlockMeta | null> {
-  const writer = new BlockWriter(disk, parent, name)
-  let finished = false
+  const writer = new BlockWriter(disk, parentDirectory, name)
+  let isFinished = false
   try {
-    let series = 0
+    let seriesCount = 0
     let points = 0
-    for (const { labels, chunks } of all) {
+    for (const { labels, chunks } of allSeries) {
       writer.add(labels, chunks)
       for (const { encoding, bytes } of chunks)
         points += encoding === downsampledEncoding ? pointsIn(bytes) : sampleCount(encoding, bytes)
-      if (++series % seriesPerStep === 0) yield
+      seriesCount++
+      if (seriesCount % seriesPerStep === 0) yield
     }
+
     const meta = yield* writer.finishing(() => description)
-    finished = true
+    isFinished = true
     // A downsampled block counts its points as its samples
     return meta && { ...meta, stats: { ...meta.stats, numSamples: points, numFloatSamples: 0, numHistogramSamples: 0 } }
   } finally {
-    if (!finished) writer.abort()
+    if (!isFinished) writer.abort()
   }
 }

@@ -1,21 +1,21 @@
-// Counters of downsampled blocks. Their points continue to grow over resets. After the last point of a chunk comes the
-// counter's true last value, meaning the one that was scraped, with the same timestamp.
+// Prepares the counters of downsampled blocks for `rate` and similar functions.
 //
-// A point stands for the samples in one window of time. The length of the windows is the resolution; raw samples have
-// 0.
+// A point stands for the samples in one window of time. The length of the windows is the resolution, which is 0 for raw
+// samples. The points of a counter continue to grow over resets. After the last point of a chunk comes the counter's
+// true last value, meaning the one that was scraped, with the same timestamp.
 import type { SampleColumns } from '../../../core/model/samples.ts'
 import { beforeWindow, type Points } from '../points.ts'
 
 /**
- * Appends one counter without resets. Source: thanos pkg/compact/downsample/downsample.go,
- * ApplyCounterResetsSeriesIterator.
- * @param points floats, in the order of time; where they overlap, the first one counts.
+ * Joins the points of consecutive chunks into one counter without resets, and appends it to `into`. The points are
+ * floats in the order of time; where chunks overlap, the first one counts.
+ * Source: thanos pkg/compact/downsample/downsample.go, ApplyCounterResetsSeriesIterator.
  * @returns the true last value; NaN where there is none.
  */
 export function joinCounters({ length, times, values }: SampleColumns, into: SampleColumns): number {
   into.reserve(length)
   const { times: joinedTimes, values: totals } = into
-  let joined = into.length
+  let joinedCount = into.length
   let lastMs = -Infinity
   let lastValue = NaN
   let total = 0
@@ -25,13 +25,20 @@ export function joinCounters({ length, times, values }: SampleColumns, into: Sam
     if (value !== value) continue
     const time = times[i]!
     if (time > lastMs) {
-      total = lastMs === -Infinity ? value : total + (value >= lastValue ? value - lastValue : value)
-      joinedTimes[joined] = lastMs = time
-      totals[joined++] = total
+      // After a reset, the counter has grown from zero
+      const growth = value >= lastValue ? value - lastValue : value
+      const isFirst = lastMs === -Infinity
+      total = isFirst ? value : total + growth
+      joinedTimes[joinedCount] = time
+      totals[joinedCount++] = total
+      lastMs = time
       lastValue = value
-    } else if (time === lastMs) lastValue = value
+    } else if (time === lastMs) {
+      // The true last value of a chunk
+      lastValue = value
+    }
   }
-  into.length = joined
+  into.length = joinedCount
   return lastValue
 }
 
@@ -54,33 +61,46 @@ export function alignToWindows({ columns, resolutions }: Points): void {
   // Null means that all samples are raw
   if (resolutions === null) return
   const { times, bits, weights, startTimes, histograms, length } = columns
-  let kept = 0
+  let keptCount = 0
   /**
    * The first point that has not yet been moved down over dropped ones. Points are moved in runs, because only about
    * one in a hundred is dropped.
    */
-  let from = 0
-  // Moves the points [from, to) down, so that they follow the `kept` ones. `bits` has two words for each value.
-  const keepUntil = (to: number): void => {
-    for (const column of [times, resolutions, weights, startTimes, histograms]) column?.copyWithin(kept, from, to)
-    bits.copyWithin(kept * 2, from * 2, to * 2)
-    kept += to - from
+  let runStart = 0
+  // Moves the points [runStart, runEnd) down, so that they follow the kept ones. `bits` has two words for each value.
+  const keepRun = (runEnd: number): void => {
+    for (const column of [times, resolutions, weights, startTimes, histograms])
+      column?.copyWithin(keptCount, runStart, runEnd)
+    bits.copyWithin(keptCount * 2, runStart * 2, runEnd * 2)
+    keptCount += runEnd - runStart
   }
+
   for (let i = 0; i + 1 < length; i++) {
     const resolutionMs = resolutions[i]!
-    if (times[i + 1]! - times[i]! === resolutionMs || resolutionMs === 0 || resolutions[i + 1] !== resolutionMs)
-      continue
-    const endMs = beforeWindow(times[i]!, resolutionMs) + resolutionMs
-    const previousMs = i > from ? times[i - 1]! : kept > 0 ? times[kept - 1]! : -Infinity
-    // Of two points in one window, the first is dropped, and its number of samples (its weight) goes to the second.
-    // Histograms stay, because they are not added up over resets. The last point of a window is moved to its end.
-    if (times[i + 1]! <= endMs && previousMs > endMs - resolutionMs * 2 && histograms === null) {
+    const nextMs = times[i + 1]!
+    const isAligned = nextMs - times[i]! === resolutionMs
+    if (isAligned || resolutionMs === 0 || resolutions[i + 1] !== resolutionMs) continue
+
+    const windowEndMs = beforeWindow(times[i]!, resolutionMs) + resolutionMs
+    let previousMs = -Infinity
+    if (i > runStart) previousMs = times[i - 1]!
+    else if (keptCount > 0) previousMs = times[keptCount - 1]!
+    const isNextInSameWindow = nextMs <= windowEndMs
+    const isNextInFollowingWindow = nextMs > windowEndMs && nextMs <= windowEndMs + resolutionMs
+    const followsGap = previousMs <= windowEndMs - resolutionMs * 2
+
+    if (isNextInSameWindow && !followsGap && histograms === null) {
+      // Of two points in one window, the first is dropped, and its number of samples (its weight) goes to the second.
+      // Histograms stay, because they are not added up over resets.
       if (weights !== null) weights[i + 1]! += weights[i]!
-      keepUntil(i)
-      from = i + 1
-    } else if (times[i + 1]! > endMs && times[i + 1]! <= endMs + resolutionMs) times[i] = endMs
+      keepRun(i)
+      runStart = i + 1
+    } else if (isNextInFollowingWindow) {
+      times[i] = windowEndMs
+    }
   }
-  keepUntil(length)
-  columns.length = kept
-  resolutions.fill(0, kept, length)
+
+  keepRun(length)
+  columns.length = keptCount
+  resolutions.fill(0, keptCount, length)
 }

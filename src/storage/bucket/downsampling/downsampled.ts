@@ -2,7 +2,9 @@
 // millisecond.
 // Source: thanos pkg/compact/downsample/aggr.go and downsample.go.
 //
-//   ┌ for count, sum, min, max, counter: length <uvarint> │ encoding <u8> │ data ┐      length 0: this part is missing, without encoding and data
+// A chunk has five parts: count, sum, min, max and counter. Each is an ordinary chunk, stored as
+//
+//   ┌ length <uvarint> │ encoding <u8> │ data ┐        a missing part has only the length 0
 //
 // The counter adds up growth over resets. It begins with the first true value (as it was scraped), and its last point
 // is followed by the last true value, with the same timestamp. This gives the growth up to the next chunk.
@@ -31,24 +33,28 @@ export function decodeDownsampled(
 ): void {
   if (aggregate !== 'average') {
     const part = partOf(chunk, parts[aggregate])
-    if (aggregate === 'counter' && part?.[0] === chunkEncoding.xor)
-      return decodeCounter(chunk, part, startMs, endMs, into)
-    // native histograms have neither minimum nor maximum
-    if (part !== null) return decodeChunk(part[0]!, part.subarray(1), startMs, endMs, into)
+    if (part !== null) {
+      const isFloatCounter = aggregate === 'counter' && encodingOf(part) === chunkEncoding.xor
+      if (isFloatCounter) return decodeCounter(chunk, part, startMs, endMs, into)
+      return decodePart(part, startMs, endMs, into)
+    }
+    // Native histograms have neither minimum nor maximum, so their average is read instead
   }
+
   const sum = partOf(chunk, parts.sum)
   const count = partOf(chunk, parts.count)
   if (sum === null || count === null)
     throw new PromhiveError('DECODE', 'cannot decode a downsampled chunk: it has no sums')
   sums.clear()
   counts.clear()
-  decodeChunk(sum[0]!, sum.subarray(1), startMs, endMs, sums)
-  decodeChunk(count[0]!, count.subarray(1), startMs, endMs, counts)
+  decodePart(sum, startMs, endMs, sums)
+  decodePart(count, startMs, endMs, counts)
   if (sums.length !== counts.length)
     throw new PromhiveError(
       'DECODE',
       `cannot decode a downsampled chunk: ${sums.length} sums of ${counts.length} windows`,
     )
+
   into.reserve(sums.length)
   for (let i = 0; i < sums.length; i++) {
     const weight = counts.values[i]!
@@ -60,7 +66,7 @@ export function decodeDownsampled(
   }
 }
 
-const counter = new SampleColumns()
+const counterPoints = new SampleColumns()
 const maxima = new SampleColumns()
 
 /**
@@ -68,22 +74,26 @@ const maxima = new SampleColumns()
  * the counter. Where the range cuts a chunk with resets, the maximum of the window there is used as the true value.
  */
 function decodeCounter(chunk: Uint8Array, part: Uint8Array, startMs: number, endMs: number, into: SampleColumns): void {
-  counter.clear()
-  decodeChunk(part[0]!, part.subarray(1), -Infinity, Infinity, counter)
-  const { times, values, length } = counter
+  counterPoints.clear()
+  decodePart(part, -Infinity, Infinity, counterPoints)
+  const { times, values, length } = counterPoints
+
+  // The points [from, to) lie in the range
   let from = 0
   let to = length
   while (from < to && times[from]! < startMs) from++
   while (from < to && times[to - 1]! > endMs) to--
   if (from === to) return
+
   // Without a reset, the accumulated counter ends with the last true value
   const hasResets = values[length - 1] !== values[length - 2]
   const pushMaximum = (timeMs: number): void => {
     const max = partOf(chunk, parts.max)
     maxima.clear()
-    if (max !== null) decodeChunk(max[0]!, max.subarray(1), timeMs, timeMs, maxima)
+    if (max !== null) decodePart(max, timeMs, timeMs, maxima)
     if (maxima.length > 0) into.push(timeMs, maxima.values[0]!)
   }
+
   if (hasResets && from > 0) pushMaximum(times[from]!)
   if (into.histograms === null) {
     into.reserve(to - from)
@@ -111,8 +121,9 @@ export function decodeParts(chunk: Uint8Array): DownsampledParts {
   for (const name of ['count', 'sum', 'min', 'max', 'counter'] as const) {
     const part = partOf(chunk, parts[name])
     columns[name].clear()
-    if (part !== null) decodeChunk(part[0]!, part.subarray(1), -Infinity, Infinity, columns[name])
+    if (part !== null) decodePart(part, -Infinity, Infinity, columns[name])
   }
+
   const { count, sum, min, max, counter } = columns
   // A float counter has two more entries: its first and last true value
   const isWhole =
@@ -127,24 +138,32 @@ export function decodeParts(chunk: Uint8Array): DownsampledParts {
 /** Number of windows in a chunk. */
 export function pointsIn(chunk: Uint8Array): number {
   const count = partOf(chunk, parts.count)
-  return count === null ? 0 : sampleCount(count[0]!, count.subarray(1))
+  return count === null ? 0 : sampleCount(encodingOf(count), dataOf(count))
 }
 
-/** A part of the chunk: byte 0 is its encoding, and the rest its data. Null if it is missing. */
-function partOf(chunk: Uint8Array, wanted: number): Uint8Array | null {
-  let at = 0
-  for (let part = 0; ; part++) {
+const encodingOf = (part: Uint8Array): number => part[0]!
+const dataOf = (part: Uint8Array): Uint8Array => part.subarray(1)
+
+function decodePart(part: Uint8Array, startMs: number, endMs: number, into: SampleColumns): void {
+  decodeChunk(encodingOf(part), dataOf(part), startMs, endMs, into)
+}
+
+/** The encoding and data of a part of the chunk. Null if the part is missing. */
+function partOf(chunk: Uint8Array, wantedIndex: number): Uint8Array | null {
+  let offset = 0
+  for (let index = 0; ; index++) {
+    // Read the length, a uvarint of at most five bytes
     let length = 0
     for (let scale = 1; ; scale *= 128) {
-      const byte = chunk[at++]
+      const byte = chunk[offset++]
       if (byte === undefined || scale > 2 ** 28)
         throw new PromhiveError('DECODE', 'cannot decode a downsampled chunk: it ends too early')
       length += (byte & 0x7f) * scale
       if (byte < 0x80) break
     }
-    const end = length === 0 ? at : at + 1 + length
+    const end = length === 0 ? offset : offset + 1 + length
     if (end > chunk.length) throw new PromhiveError('DECODE', 'cannot decode a downsampled chunk: it ends too early')
-    if (part === wanted) return length === 0 ? null : chunk.subarray(at, end)
-    at = end
+    if (index === wantedIndex) return length === 0 ? null : chunk.subarray(offset, end)
+    offset = end
   }
 }

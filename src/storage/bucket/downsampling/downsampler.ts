@@ -23,9 +23,13 @@ type FloatColumns = Readonly<
   Record<'times' | 'sums' | 'minima' | 'maxima' | 'counters', Float64Array> & { counts: Float64Array | null }
 >
 
+/** A chunk ends when it has this many closed windows. The open window then becomes its last point. */
+const closedWindowsMax = samplesPerChunk - 1
+
 export class Downsampler {
   readonly #resolutionMs: number
-  /** The five aggregates of the closed windows in the current chunk. */
+
+  // The five aggregates of the closed windows in the current chunk
   readonly #count = new SampleColumns()
   readonly #sum = new SampleColumns()
   readonly #min = new SampleColumns()
@@ -33,19 +37,24 @@ export class Downsampler {
   readonly #counter = new SampleColumns()
   /** The finished chunks of the series. */
   #chunks: ChunkData[] = []
-  /** The window that is being filled: its last millisecond, the time of its newest sample, and its aggregates. */
-  #endMs = -Infinity
-  #lastMs = -Infinity
-  #samples = 0
-  #total = 0
-  #lowest = Infinity
-  #highest = -Infinity
-  /** The first value of the chunk plus all growth since then, and the previous value. */
-  #grown = 0
-  #before = 0
-  /** The sum of the window's histograms, and the previous histogram. Both are null while the series has floats. */
-  #histograms: Histogram | null = null
-  #histogram: Histogram | null = null
+
+  // The window that is being filled: its last millisecond, the time of its newest sample, and its aggregates
+  #windowEndMs = -Infinity
+  #newestMs = -Infinity
+  #windowSamples = 0
+  #windowSum = 0
+  #windowMin = Infinity
+  #windowMax = -Infinity
+  /** `#counterTotal` at the newest sample of the window. */
+  #windowCounter = 0
+  /** Null while the series has floats. */
+  #windowHistogramSum: Histogram | null = null
+
+  /** The first value of the chunk plus all growth since then. */
+  #counterTotal = 0
+  #previousValue = 0
+  /** Null while the series has floats. */
+  #previousHistogram: Histogram | null = null
 
   constructor(resolutionMs: number) {
     this.#resolutionMs = resolutionMs
@@ -53,21 +62,28 @@ export class Downsampler {
 
   /** All samples of the series, as they were scraped. */
   addSamples({ times, values, histograms, length }: SampleColumns): void {
+    // A raw sample is treated as a point that stands for one sample, and whose aggregates all have its value
+    const weight = 1
     const floats = { times, counts: null, sums: values, minima: values, maxima: values, counters: values }
     for (let i = 0; i < length; i++) {
       const time = times[i]!
       const histogram = histograms?.[i] ?? null
       if (histogram !== null) {
-        if (!Number.isNaN(histogram.sum)) this.#addHistogram(time, 1, histogram, histogram)
+        if (!Number.isNaN(histogram.sum)) this.#addHistogram(time, weight, histogram, histogram)
         continue
       }
+
       const value = values[i]!
       if (Number.isNaN(value)) continue
-      if (this.#histogram !== null || (time > this.#endMs && this.#count.length >= samplesPerChunk - 1)) this.#cut()
-      this.#grow(time, value)
-      this.#addFloat(time, 1, value, value, value)
+      const isChunkFull = time > this.#windowEndMs && this.#count.length >= closedWindowsMax
+      if (this.#previousHistogram !== null || isChunkFull) this.#endChunk()
+      this.#advanceCounter(time, value)
+      this.#addFloat(time, weight, value, value, value)
       // The fast path takes the following samples, and the loop continues where it has stopped
-      if (histograms === null) i = this.#addRun(floats, i + 1, length, samplesPerChunk - 1) - 1
+      if (histograms === null) {
+        const stoppedAt = this.#addRun(floats, i + 1, length, closedWindowsMax)
+        i = stoppedAt - 1
+      }
     }
   }
 
@@ -84,8 +100,9 @@ export class Downsampler {
         )
       return
     }
-    if (this.#histogram !== null || this.#count.length >= samplesPerChunk - 1) this.#cut()
-    this.#grow(counter.times[0]!, counter.values[0]!)
+
+    if (this.#previousHistogram !== null || this.#count.length >= closedWindowsMax) this.#endChunk()
+    this.#advanceCounter(counter.times[0]!, counter.values[0]!)
     // The counter's entry 0 is the first true value, so that of window i is at i + 1
     const counters = counter.values.subarray(1)
     const floats = {
@@ -96,16 +113,19 @@ export class Downsampler {
       maxima: max.values,
       counters,
     }
-    for (let i = 0; i < count.length; i = this.#addRun(floats, i + 1, count.length, Infinity)) {
-      this.#grow(count.times[i]!, counter.values[i + 1]!)
+    const noWindowLimit = Infinity
+    let i = 0
+    while (i < count.length) {
+      this.#advanceCounter(count.times[i]!, counter.values[i + 1]!)
       this.#addFloat(count.times[i]!, count.values[i]!, sum.values[i]!, min.values[i]!, max.values[i]!)
+      i = this.#addRun(floats, i + 1, count.length, noWindowLimit)
     }
-    this.#before = counter.values[counter.length - 1]!
+    this.#previousValue = counter.values[counter.length - 1]!
   }
 
   /** The chunks of the series. The next series may follow. */
   finish(): ChunkData[] {
-    this.#cut()
+    this.#endChunk()
     const chunks = this.#chunks
     this.#chunks = []
     return chunks
@@ -125,168 +145,169 @@ export class Downsampler {
     for (const part of parts) part.reserve(Math.min(to - from, windowsMax))
     const [count, sum, min, max, counter] = parts
     const resolutionMs = this.#resolutionMs
-    let closed = count.length
-    let endMs = this.#endMs
-    let samples = this.#samples
-    let total = this.#total
-    let lowest = this.#lowest
-    let highest = this.#highest
-    let grown = this.#grown
-    let before = this.#before
+    let closedCount = count.length
+    let windowEndMs = this.#windowEndMs
+    let samples = this.#windowSamples
+    let windowSum = this.#windowSum
+    let windowMin = this.#windowMin
+    let windowMax = this.#windowMax
+    let counterTotal = this.#counterTotal
+    let previousValue = this.#previousValue
+
     let i = from
     for (; i < to && !Number.isNaN(sums[i]); i++) {
-      if (times[i]! > endMs) {
-        if (closed >= windowsMax) break
-        // the counter has the chunk's first value before its windows
-        count.times[closed] =
-          sum.times[closed] =
-          min.times[closed] =
-          max.times[closed] =
-          counter.times[closed + 1] =
-            endMs
-        count.values[closed] = samples
-        sum.values[closed] = total
-        min.values[closed] = lowest
-        max.values[closed] = highest
-        counter.values[++closed] = grown
-        endMs = (Math.floor(times[i]! / resolutionMs) + 1) * resolutionMs - 1
-        samples = total = 0
-        lowest = Infinity
-        highest = -Infinity
+      if (times[i]! > windowEndMs) {
+        if (closedCount >= windowsMax) break
+        // Close the window. The counter's entries are shifted by one, because it begins with the chunk's first value
+        count.times[closedCount] = windowEndMs
+        sum.times[closedCount] = windowEndMs
+        min.times[closedCount] = windowEndMs
+        max.times[closedCount] = windowEndMs
+        counter.times[closedCount + 1] = windowEndMs
+        count.values[closedCount] = samples
+        sum.values[closedCount] = windowSum
+        min.values[closedCount] = windowMin
+        max.values[closedCount] = windowMax
+        counter.values[closedCount + 1] = counterTotal
+        closedCount++
+
+        windowEndMs = (Math.floor(times[i]! / resolutionMs) + 1) * resolutionMs - 1
+        samples = windowSum = 0
+        windowMin = Infinity
+        windowMax = -Infinity
       }
       samples += counts === null ? 1 : counts[i]!
-      total += sums[i]!
-      lowest = Math.min(lowest, minima[i]!)
-      highest = Math.max(highest, maxima[i]!)
+      windowSum += sums[i]!
+      windowMin = Math.min(windowMin, minima[i]!)
+      windowMax = Math.max(windowMax, maxima[i]!)
       const value = counters[i]!
-      grown += value < before ? value : value - before
-      before = value
+      counterTotal += value < previousValue ? value : value - previousValue
+      previousValue = value
     }
-    count.length = sum.length = min.length = max.length = closed
-    counter.length = closed + 1
-    this.#endMs = endMs
-    this.#lastMs = times[i - 1]!
-    this.#samples = samples
-    this.#total = total
-    this.#lowest = lowest
-    this.#highest = highest
-    this.#grown = this.#closing = grown
-    this.#before = before
+
+    count.length = sum.length = min.length = max.length = closedCount
+    counter.length = closedCount + 1
+    this.#windowEndMs = windowEndMs
+    this.#newestMs = times[i - 1]!
+    this.#windowSamples = samples
+    this.#windowSum = windowSum
+    this.#windowMin = windowMin
+    this.#windowMax = windowMax
+    this.#counterTotal = this.#windowCounter = counterTotal
+    this.#previousValue = previousValue
     return i
   }
 
   /** Adds a value to the counter. After a reset, the whole value counts as growth. */
-  #grow(time: number, value: number): void {
+  #advanceCounter(time: number, value: number): void {
     if (this.#counter.length === 0) {
       this.#counter.push(time, value)
-      this.#grown = value
-    } else this.#grown += value < this.#before ? value : value - this.#before
-    this.#before = value
+      this.#counterTotal = value
+    } else this.#counterTotal += value < this.#previousValue ? value : value - this.#previousValue
+    this.#previousValue = value
   }
 
   #addFloat(time: number, samples: number, sum: number, min: number, max: number): void {
     // the growth up to this point belongs to the new window, so the previous window is closed without it
-    this.#open(time)
-    this.#samples += samples
-    this.#total += sum
-    this.#lowest = Math.min(this.#lowest, min)
-    this.#highest = Math.max(this.#highest, max)
-    this.#closing = this.#grown
+    this.#enterWindow(time)
+    this.#windowSamples += samples
+    this.#windowSum += sum
+    this.#windowMin = Math.min(this.#windowMin, min)
+    this.#windowMax = Math.max(this.#windowMax, max)
+    this.#windowCounter = this.#counterTotal
   }
-  /** Value of the counter at the last point of the window. */
-  #closing = 0
 
   #addHistogram(time: number, samples: number, sum: Histogram, counter: Histogram): void {
-    const follows = this.#histogram !== null && canFollow(counter, this.#histogram)
-    if (!follows || (time > this.#endMs && this.#count.length >= samplesPerChunk - 1)) this.#cut()
-    this.#open(time)
-    this.#samples += samples
-    this.#histograms = this.#histograms === null ? sum : add(this.#histograms, sum)!.result
-    this.#histogram = counter
+    const follows = this.#previousHistogram !== null && canFollow(counter, this.#previousHistogram)
+    const isChunkFull = time > this.#windowEndMs && this.#count.length >= closedWindowsMax
+    if (!follows || isChunkFull) this.#endChunk()
+    this.#enterWindow(time)
+    this.#windowSamples += samples
+    this.#windowHistogramSum = this.#windowHistogramSum === null ? sum : add(this.#windowHistogramSum, sum)!.result
+    this.#previousHistogram = counter
   }
 
   /** If the time is beyond the current window, closes that and begins the one with this time. */
-  #open(time: number): void {
-    if (time > this.#endMs) {
-      this.#close(this.#endMs)
-      this.#endMs = (Math.floor(time / this.#resolutionMs) + 1) * this.#resolutionMs - 1
+  #enterWindow(time: number): void {
+    if (time > this.#windowEndMs) {
+      this.#closeWindow(this.#windowEndMs)
+      this.#windowEndMs = (Math.floor(time / this.#resolutionMs) + 1) * this.#resolutionMs - 1
     }
-    this.#lastMs = time
+    this.#newestMs = time
   }
 
   /** Appends the current window as a point at this time, unless it is empty. */
-  #close(time: number): void {
-    if (this.#samples === 0) return
-    this.#count.push(time, this.#samples)
-    if (this.#histogram === null) {
-      this.#sum.push(time, this.#total)
-      this.#min.push(time, this.#lowest)
-      this.#max.push(time, this.#highest)
-      this.#counter.push(time, this.#closing)
+  #closeWindow(time: number): void {
+    if (this.#windowSamples === 0) return
+    this.#count.push(time, this.#windowSamples)
+    if (this.#previousHistogram === null) {
+      this.#sum.push(time, this.#windowSum)
+      this.#min.push(time, this.#windowMin)
+      this.#max.push(time, this.#windowMax)
+      this.#counter.push(time, this.#windowCounter)
     } else {
-      const isGauge = this.#histogram.counterReset === counterReset.gauge
+      const isGauge = this.#previousHistogram.counterReset === counterReset.gauge
       // Sums of windows rise and fall, so they are stored as gauges
-      this.#sum.push(time, 0, asFloat(this.#histograms!, true))
-      this.#counter.push(time, 0, asFloat(this.#histogram, isGauge))
+      this.#sum.push(time, 0, asFloat(this.#windowHistogramSum!, counterReset.gauge))
+      this.#counter.push(time, 0, asFloat(this.#previousHistogram, isGauge ? counterReset.gauge : counterReset.unknown))
     }
-    this.#samples = 0
-    this.#total = 0
-    this.#lowest = Infinity
-    this.#highest = -Infinity
-    this.#histograms = null
+    this.#windowSamples = 0
+    this.#windowSum = 0
+    this.#windowMin = Infinity
+    this.#windowMax = -Infinity
+    this.#windowHistogramSum = null
   }
 
   /**
    * Ends the chunk. Later samples may be in the same window, so the last point gets the time of its newest sample, not
    * the window's end.
    */
-  #cut(): void {
-    this.#close(Math.min(this.#endMs, this.#lastMs))
-    this.#endMs = -Infinity
+  #endChunk(): void {
+    this.#closeWindow(Math.min(this.#windowEndMs, this.#newestMs))
+    this.#windowEndMs = -Infinity
     const { length, times } = this.#count
     if (length > 0) {
       const maxTime = times[length - 1]!
-      if (this.#histogram === null) this.#counter.push(maxTime, this.#before)
+      if (this.#previousHistogram === null) this.#counter.push(maxTime, this.#previousValue)
       const parts =
-        this.#histogram === null
+        this.#previousHistogram === null
           ? [this.#count, this.#sum, this.#min, this.#max, this.#counter]
           : [this.#count, this.#sum, null, null, this.#counter]
       this.#chunks.push({ encoding: downsampledEncoding, minTime: times[0]!, maxTime, bytes: encodeParts(parts) })
     }
     for (const columns of [this.#count, this.#sum, this.#min, this.#max, this.#counter]) columns.clear()
-    this.#histogram = null
+    this.#previousHistogram = null
   }
 }
 
 /** Whether both histograms fit into one chunk, and the counter was not reset between them. */
-function canFollow(next: Histogram, before: Histogram): boolean {
+function canFollow(next: Histogram, previous: Histogram): boolean {
   if (
-    next.schema !== before.schema ||
-    next.zeroThreshold !== before.zeroThreshold ||
-    !boundsMatch(next.customBounds, before.customBounds)
+    next.schema !== previous.schema ||
+    next.zeroThreshold !== previous.zeroThreshold ||
+    !boundsMatch(next.customBounds, previous.customBounds)
   )
     return false
   const isGauge = next.counterReset === counterReset.gauge
-  if (isGauge !== (before.counterReset === counterReset.gauge)) return false
-  // a reset hint refers to the previous sample, which may not be the one that is compared here
-  return (
-    isGauge ||
-    (next.counterReset !== counterReset.reset && !detectReset(withCounterReset(next, counterReset.unknown), before))
-  )
+  if (isGauge !== (previous.counterReset === counterReset.gauge)) return false
+  if (isGauge) return true
+  if (next.counterReset === counterReset.reset) return false
+  // A hint that there was no reset is not trusted: it refers to the sample just before, which may not be `previous`
+  return !detectReset(withCounterReset(next, counterReset.unknown), previous)
 }
 
-function asFloat(histogram: Histogram, isGauge: boolean): Histogram {
-  return { ...histogram, isFloat: true, counterReset: isGauge ? counterReset.gauge : counterReset.unknown }
+function asFloat(histogram: Histogram, hint: Histogram['counterReset']): Histogram {
+  return { ...histogram, isFloat: true, counterReset: hint }
 }
 
-const out = new ByteWriter(4096)
+const chunkWriter = new ByteWriter(4096)
 
 /** Encodes a chunk from its count, sum, min, max and counter. Null stands for a missing part. */
 export function encodeParts(parts: readonly (SampleColumns | null)[]): Uint8Array {
-  out.length = 0
+  chunkWriter.length = 0
   for (const part of parts) {
     if (part === null) {
-      out.uvarint(0)
+      chunkWriter.uvarint(0)
       continue
     }
     let encoding: number = chunkEncoding.xor
@@ -295,11 +316,12 @@ export function encodeParts(parts: readonly (SampleColumns | null)[]): Uint8Arra
     else {
       const chunks = encodeChunks(part)
       assert(chunks.length === 1, 'consecutive histograms do not fit into a chunk')
-      ;({ encoding, bytes } = chunks[0]!)
+      encoding = chunks[0]!.encoding
+      bytes = chunks[0]!.bytes
     }
-    out.uvarint(bytes.length)
-    out.u8(encoding)
-    out.raw(bytes)
+    chunkWriter.uvarint(bytes.length)
+    chunkWriter.u8(encoding)
+    chunkWriter.raw(bytes)
   }
-  return out.written().slice()
+  return chunkWriter.written().slice()
 }

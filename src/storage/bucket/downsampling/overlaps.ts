@@ -18,7 +18,8 @@ import type { Piece } from '../piece.ts'
 /** The time that a point stands for. A window has two points if a chunk ends within it. */
 export function spanOf({ times }: SampleColumns, index: number, resolutionMs: number): TimeRange {
   const endMs = times[index]!
-  return { startMs: Math.max(beforeWindow(endMs, resolutionMs), index > 0 ? times[index - 1]! : -Infinity) + 1, endMs }
+  const previousMs = index > 0 ? times[index - 1]! : -Infinity
+  return { startMs: Math.max(beforeWindow(endMs, resolutionMs), previousMs) + 1, endMs }
 }
 
 /** The samples [from, to) that lie in a range. */
@@ -31,29 +32,38 @@ export function indexesIn({ times, length }: SampleColumns, { startMs, endMs }: 
  * @param pieces sorted by start.
  */
 export function hasCoarseOverlap(pieces: readonly Piece[], local: SampleColumns | null): boolean {
-  const last = pieces.findLastIndex(({ resolutionMs }) => resolutionMs > 0)
-  if (last < 0) return false
-  if (local !== null && local.length > 0 && local.times[0]! <= pieces[last]!.range.endMs) return true
-  return pieces.some(({ range }, i) => i > 0 && i <= last + 1 && range.startMs <= pieces[i - 1]!.range.endMs)
+  const lastCoarse = pieces.findLastIndex(({ resolutionMs }) => resolutionMs > 0)
+  if (lastCoarse < 0) return false
+
+  const coarseEndMs = pieces[lastCoarse]!.range.endMs
+  if (local !== null && local.length > 0 && local.times[0]! <= coarseEndMs) return true
+
+  for (let i = 0; i <= lastCoarse; i++) {
+    const next = pieces[i + 1]
+    if (next !== undefined && next.range.startMs <= pieces[i]!.range.endMs) return true
+  }
+  return false
 }
 
 /**
  * Returns pieces that do not overlap, by start. They include the local samples.
- * @param read the time of which raw samples were read.
+ * @param readRange the time of which raw samples were read.
  */
-export function disjointPieces(pieces: readonly Piece[], local: SampleColumns | null, read: TimeRange): Piece[] {
+export function disjointPieces(pieces: readonly Piece[], local: SampleColumns | null, readRange: TimeRange): Piece[] {
   const { raw = [], coarse = [] } = Object.groupBy(pieces, ({ resolutionMs }) =>
     resolutionMs === 0 ? 'raw' : 'coarse',
   )
   // Raw samples are decoded as they are, whatever the aggregate
-  const samples = decoded(raw, 'average')
+  const samples = decodeMerged(raw, 'average')
   if (local !== null) mergeInto(samples, local)
+
   // Begins with all raw samples. Each coarser piece then takes the windows in which it has more samples.
   let chosen = [rawPiece(samples, pieces[0]!.replica)]
   for (const piece of coarse.sort((a, b) => a.resolutionMs - b.resolutionMs)) {
-    const rivals = chosen.flatMap((one) => within(one, intersection([one.range], [piece.range])))
-    const won = intersection(wonSpans(piece, decoded(rivals, 'count'), read), [piece.range])
-    chosen = [...chosen.flatMap((one) => within(one, difference([one.range], won))), ...within(piece, won)]
+    const rivals = chosen.flatMap((other) => restrictTo(other, intersection([other.range], [piece.range])))
+    const won = intersection(wonSpans(piece, decodeMerged(rivals, 'count'), readRange), [piece.range])
+    const unaffected = chosen.flatMap((other) => restrictTo(other, difference([other.range], won)))
+    chosen = [...unaffected, ...restrictTo(piece, won)]
   }
   return chosen.sort((a, b) => a.range.startMs - b.range.startMs)
 }
@@ -62,10 +72,11 @@ export function disjointPieces(pieces: readonly Piece[], local: SampleColumns | 
  * The times for which a piece's points stand for more samples than the data chosen so far.
  * @param rivals the data chosen so far; each value is a number of samples.
  */
-function wonSpans(piece: Piece, rivals: SampleColumns, read: TimeRange): TimeRange[] {
+function wonSpans(piece: Piece, rivals: SampleColumns, readRange: TimeRange): TimeRange[] {
   if (rivals.length === 0) return [piece.range]
-  const counts = decoded([piece], 'count')
+  const counts = decodeMerged([piece], 'count')
   const won: { startMs: number; endMs: number }[] = []
+  // The index after the rivals of the last span that was won; −1 before the first
   let lastTo = -1
   for (let i = 0; i < counts.length; i++) {
     const span = spanOf(counts, i, piece.resolutionMs)
@@ -73,34 +84,37 @@ function wonSpans(piece: Piece, rivals: SampleColumns, read: TimeRange): TimeRan
     let rivalCount = 0
     for (let k = from; k < to; k++) rivalCount += rivals.values[k]!
     // At the edges of the range, the rivals have more samples than were read
-    const isCut = span.startMs < read.startMs || span.endMs > read.endMs
+    const isCut = span.startMs < readRange.startMs || span.endMs > readRange.endMs
     if (rivalCount >= counts.values[i]! || (isCut && rivalCount > 0)) continue
     // Spans with no rival between them are joined
     if (from === lastTo) won.at(-1)!.endMs = span.endMs
     else won.push({ ...span })
     lastTo = to
   }
-  // Points around the range serve only to continue those within it
+
+  // Keep only spans with a point that lies wholly in the range. Points around the range merely continue those within it
   return won.filter((span) => {
     const [from, to] = indexesIn(counts, span)
-    for (let i = from; i < to; i++)
-      if (spanOf(counts, i, piece.resolutionMs).startMs >= read.startMs && counts.times[i]! <= read.endMs) return true
+    for (let i = from; i < to; i++) {
+      const { startMs, endMs } = spanOf(counts, i, piece.resolutionMs)
+      if (startMs >= readRange.startMs && endMs <= readRange.endMs) return true
+    }
     return false
   })
 }
 
-function decoded(pieces: readonly Piece[], aggregate: 'average' | 'count'): SampleColumns {
-  const all = new SampleColumns()
-  const one = new SampleColumns()
+function decodeMerged(pieces: readonly Piece[], aggregate: 'average' | 'count'): SampleColumns {
+  const merged = new SampleColumns()
+  const pieceSamples = new SampleColumns()
   for (const { range, decode } of pieces) {
-    one.clear()
-    decode(range, aggregate, one)
-    mergeInto(all, one)
+    pieceSamples.clear()
+    decode(range, aggregate, pieceSamples)
+    mergeInto(merged, pieceSamples)
   }
-  return all
+  return merged
 }
 
-function within(piece: Piece, ranges: readonly TimeRange[]): Piece[] {
+function restrictTo(piece: Piece, ranges: readonly TimeRange[]): Piece[] {
   return ranges.map((range) => ({ ...piece, range }))
 }
 

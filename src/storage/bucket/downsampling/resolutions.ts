@@ -18,7 +18,8 @@ export const resolutionsMs = { raw: 0, fiveMinutes: 300_000, hour: hourMs } as c
 
 /** How long samples and points stay in the bucket, ms; 0: for ever. */
 export type HistoryRetention = Readonly<Record<keyof typeof resolutionsMs, number>>
-export const keepAll: HistoryRetention = { raw: 0, fiveMinutes: 0, hour: 0 }
+const forever = 0
+export const keepAll: HistoryRetention = { raw: forever, fiveMinutes: forever, hour: forever }
 
 /** By resolution: the range of time after which blocks are no longer merged, but downsampled. */
 const rangesMs: ReadonlyMap<number, number> = new Map([
@@ -52,17 +53,18 @@ export class Resolutions {
 
   /** The blocks to downsample, and to which resolution. Blocks should be merged first. */
   *due(): Generator<Readonly<{ entry: CatalogEntry; resolutionMs: number }>> {
-    for (const [from, rangeMs] of rangesMs) {
-      const all = this.#entries.filter(({ block }) => block.resolutionMs === from)
-      const newestMs = Math.max(this.endedMs, all.at(-1)?.block.minTime ?? -Infinity)
+    for (const [sourceResolutionMs, rangeMs] of rangesMs) {
+      const candidates = this.#entries.filter(({ block }) => block.resolutionMs === sourceResolutionMs)
+      const newestMs = Math.max(this.endedMs, candidates.at(-1)?.block.minTime ?? -Infinity)
       // Overlapping blocks are left for people to resolve, as in compaction.
       // Patch blocks, which add late samples to another block, overlap on purpose.
-      const overlapping = overlappingAmong(all.filter(({ block }) => !isPatch(block.ulid)))
-      for (const entry of all) {
+      const overlapping = overlappingAmong(candidates.filter(({ block }) => !isPatch(block.ulid)))
+      for (const entry of candidates) {
         const { minTime } = entry.block
-        const resolutionMs = this.#missing(entry)
-        const isOver = (Math.floor(minTime / rangeMs) + 1) * rangeMs <= newestMs
-        if (resolutionMs !== null && !overlapping.has(entry) && isOver) yield { entry, resolutionMs }
+        const resolutionMs = this.#missingResolution(entry)
+        const rangeEndMs = (Math.floor(minTime / rangeMs) + 1) * rangeMs
+        const isRangeComplete = rangeEndMs <= newestMs
+        if (resolutionMs !== null && !overlapping.has(entry) && isRangeComplete) yield { entry, resolutionMs }
       }
     }
   }
@@ -70,38 +72,46 @@ export class Resolutions {
   /** The blocks that are older than their retention, and need no further downsampling. */
   expired(): CatalogEntry[] {
     return this.#entries.filter(
-      (entry) => this.#isOld(entry.block, entry.block.resolutionMs) && this.#missing(entry) === null,
+      (entry) =>
+        this.#isPastRetention(entry.block, entry.block.resolutionMs) && this.#missingResolution(entry) === null,
     )
   }
 
   /** The next coarser resolution that does not exist yet for a block; null: none is missing. */
-  #missing({ block, marks: set }: CatalogEntry): number | null {
+  #missingResolution({ block, marks: markNames }: CatalogEntry): number | null {
     const { fiveMinutes, hour } = resolutionsMs
-    if (block.resolutionMs >= hour || set.has(marks.noDownsampling)) return null
+    if (block.resolutionMs >= hour || markNames.has(marks.noDownsampling)) return null
     const lacks = (resolutionMs: number): boolean =>
       !block.sources.every((source) => this.#sources.get(resolutionMs)!.has(source))
-    const lacksHours = lacks(hour) && !this.#isOld(block, hour)
+    const lacksHours = lacks(hour) && !this.#isPastRetention(block, hour)
     if (block.resolutionMs === fiveMinutes) return lacksHours ? hour : null
-    // points of an hour are made from points of five minutes, which retention may have removed
-    return lacks(fiveMinutes) && (lacksHours || !this.#isOld(block, fiveMinutes)) ? fiveMinutes : null
+
+    // Points of an hour are made from points of five minutes. So these may be needed even if they would expire at once
+    const needsFiveMinutes = lacksHours || !this.#isPastRetention(block, fiveMinutes)
+    return needsFiveMinutes && lacks(fiveMinutes) ? fiveMinutes : null
   }
 
-  #isOld({ maxTime }: HistoryBlock, resolutionMs: number): boolean {
-    const { raw, fiveMinutes, hour } = this.#retention
-    const keptMs =
-      resolutionMs === resolutionsMs.raw ? raw : resolutionMs === resolutionsMs.fiveMinutes ? fiveMinutes : hour
-    return keptMs > 0 && maxTime + keptMs < this.#nowMs
+  #isPastRetention({ maxTime }: HistoryBlock, resolutionMs: number): boolean {
+    const retentionMs = this.#retentionMs(resolutionMs)
+    return retentionMs > 0 && maxTime + retentionMs < this.#nowMs
+  }
+
+  #retentionMs(resolutionMs: number): number {
+    if (resolutionMs === resolutionsMs.raw) return this.#retention.raw
+    if (resolutionMs === resolutionsMs.fiveMinutes) return this.#retention.fiveMinutes
+    return this.#retention.hour
   }
 }
 
 /** Returns the blocks that overlap another one. @param entries by start. */
 function overlappingAmong(entries: readonly CatalogEntry[]): Set<CatalogEntry> {
-  const found = new Set<CatalogEntry>()
+  const overlapping = new Set<CatalogEntry>()
   let endMs = -Infinity
   for (const [i, entry] of entries.entries()) {
     const { minTime, maxTime } = entry.block
-    if (minTime < endMs || maxTime > (entries[i + 1]?.block.minTime ?? Infinity)) found.add(entry)
+    const nextStartMs = entries[i + 1]?.block.minTime ?? Infinity
+    if (minTime < endMs || maxTime > nextStartMs) overlapping.add(entry)
     endMs = Math.max(endMs, maxTime)
   }
-  return found
+  return overlapping
 }

@@ -8,24 +8,24 @@ import { indexesIn } from './overlaps.ts'
 
 /** Returns one chunk, or none if the range has no point. Throws PromhiveError DECODE. */
 export function pointsWithin(chunk: ChunkData, range: TimeRange): ChunkData[] {
-  const all = decodeParts(chunk.bytes)
-  const { count, sum, min, max, counter } = all
+  const parts = decodeParts(chunk.bytes)
+  const { count, sum, min, max, counter } = parts
   const [from, to] = indexesIn(count, range)
   if (from === to) return []
   const slice = (part: SampleColumns): SampleColumns => {
-    const kept = new SampleColumns()
-    for (let i = from; i < to; i++) copySample(part, i, kept)
-    return kept
+    const sliced = new SampleColumns()
+    for (let i = from; i < to; i++) copySample(part, i, sliced)
+    return sliced
   }
   // Native histograms have neither minimum nor maximum
-  const rest =
-    sum.histograms === null ? [slice(min), slice(max), counterSlice(all, from, to)] : [null, null, slice(counter)]
+  const otherParts =
+    sum.histograms === null ? [slice(min), slice(max), counterSlice(parts, from, to)] : [null, null, slice(counter)]
   return [
     {
       ...chunk,
       minTime: count.times[from]!,
       maxTime: count.times[to - 1]!,
-      bytes: encodeParts([slice(count), slice(sum), ...rest]),
+      bytes: encodeParts([slice(count), slice(sum), ...otherParts]),
     },
   ]
 }
@@ -36,11 +36,15 @@ export function pointsWithin(chunk: ChunkData, range: TimeRange): ChunkData[] {
  * Entry 0 of `counter` is the first scraped value, so the entry of point i is at i + 1.
  */
 function counterSlice({ count, max, counter }: DownsampledParts, from: number, to: number): SampleColumns {
-  const kept = new SampleColumns()
+  const sliced = new SampleColumns()
+  const isStartCut = from > 0
+  const isEndCut = to < count.length
   // Shifts the counter so that it continues from its new first value
-  const shift = from === 0 ? 0 : max.values[from]! - counter.values[from + 1]!
-  copySample(from === 0 ? counter : max, from, kept)
-  for (let i = from; i < to; i++) kept.push(count.times[i]!, counter.values[i + 1]! + shift)
-  kept.push(count.times[to - 1]!, to === count.length ? counter.values[to + 1]! : max.values[to - 1]!)
-  return kept
+  const shift = isStartCut ? max.values[from]! - counter.values[from + 1]! : 0
+  const lastValue = isEndCut ? max.values[to - 1]! : counter.values[to + 1]!
+
+  copySample(isStartCut ? max : counter, from, sliced)
+  for (let i = from; i < to; i++) sliced.push(count.times[i]!, counter.values[i + 1]! + shift)
+  sliced.push(count.times[to - 1]!, lastValue)
+  return sliced
 }

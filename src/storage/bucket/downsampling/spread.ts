@@ -28,12 +28,15 @@ export type LookedAt = Readonly<{
   isWeighted: boolean
 }>
 
+/** The share for `copyPoint` of a copy that stands for all samples of its point. */
+const wholeShare = 1
+
 /** Resamples the series of one selector. */
 export class Spreader {
   readonly #lookedAt: LookedAt
   readonly #isCounter: boolean
   /** The times of new samples, ascending. */
-  readonly #times: Float64Array
+  readonly #sampleTimes: Float64Array
 
   constructor(lookedAt: LookedAt, isCounter: boolean) {
     const { firstMs, stepMs, steps, windowMs, newestOnly } = lookedAt
@@ -41,70 +44,88 @@ export class Spreader {
     this.#isCounter = isCounter
     // A range is open at its start, so a counter also needs a sample right after it. Other functions get two samples in
     // each range.
-    const backMs = newestOnly ? [0] : [0, windowMs, isCounter ? windowMs - 1 : Math.floor(windowMs / 2)]
-    const times = new Float64Array((stepMs === 0 ? 1 : steps) * backMs.length)
-    for (let i = 0; i < times.length; i++)
-      times[i] = firstMs + Math.floor(i / backMs.length) * stepMs - backMs[i % backMs.length]!
-    this.#times = times.sort().filter((time, i) => i === 0 || time !== times[i - 1])
+    const innerOffsetMs = isCounter ? windowMs - 1 : Math.floor(windowMs / 2)
+    // How long before each step a sample is needed
+    const offsetsMs = newestOnly ? [0] : [0, windowMs, innerOffsetMs]
+    const distinctSteps = stepMs === 0 ? 1 : steps
+
+    const times = new Float64Array(distinctSteps * offsetsMs.length)
+    for (let i = 0; i < times.length; i++) {
+      const step = Math.floor(i / offsetsMs.length)
+      times[i] = firstMs + step * stepMs - offsetsMs[i % offsetsMs.length]!
+    }
+    // Sorted, and without duplicates
+    this.#sampleTimes = times.sort().filter((time, i) => i === 0 || time !== times[i - 1])
   }
 
   /** Appends the raw samples as they are, and the resampled points. */
   spread({ columns, resolutions }: Points, into: SampleColumns): void {
     const { times, length } = columns
     const { windowMs, newestOnly, isWeighted } = this.#lookedAt
-    const wanted = this.#times
+    const sampleTimes = this.#sampleTimes
     let to = 0
     for (let i = 0; i < length; i++) {
       const timeMs = times[i]!
       // The length of the window that the point stands for; 0 for a raw sample
       const resolutionMs = resolutions?.[i] ?? 0
       if (resolutionMs === 0) {
-        copyPoint(columns, i, timeMs, 1, into)
+        copyPoint(columns, i, timeMs, wholeShare, into)
         continue
       }
-      const nextMs = to < wanted.length ? wanted[to]! : Infinity
-      if (this.#isCounter && timeMs <= nextMs && columns.histograms === null && into.startTimes === null) {
-        i = copyFloats(columns, resolutions!, i, nextMs, into) - 1
+
+      // The fast path: the points of a float counter before the next sample time are copied unchanged
+      const nextMs = to < sampleTimes.length ? sampleTimes[to]! : Infinity
+      const hasPlainFloats = columns.histograms === null && into.startTimes === null
+      if (this.#isCounter && hasPlainFloats && timeMs <= nextMs) {
+        const stoppedAt = copyFloats(columns, resolutions!, i, nextMs, into)
+        i = stoppedAt - 1
         continue
       }
+
       // The last point of a chunk has the time of its last sample, so a window begins at the point before it if no
       // window is missing
       const windowAfterMs = beforeWindow(timeMs, resolutionMs)
-      const follows = i > 0 && times[i - 1]! > windowAfterMs - resolutionMs
-      const afterMs = follows ? times[i - 1]! : windowAfterMs
-      // [from, to) become the wanted times within this point's window. A call with an empty range adds no samples
-      // there.
-      while (to < wanted.length && wanted[to]! <= afterMs) to++
+      const followsPrevious = i > 0 && times[i - 1]! > windowAfterMs - resolutionMs
+      const afterMs = followsPrevious ? times[i - 1]! : windowAfterMs
+
+      // Find the sample times [from, to) within this point's window
+      while (to < sampleTimes.length && sampleTimes[to]! <= afterMs) to++
       const from = to
-      while (to < wanted.length && wanted[to]! < timeMs) to++
-      if (this.#isCounter) this.#interpolate(columns, i, follows ? from : to, to, into)
-      else if (newestOnly) this.#repeat(columns, i, from, to, into)
-      else
-        this.#divide(
-          columns,
-          i,
-          Math.max(afterMs, windowAfterMs),
-          from,
-          isWeighted || windowMs < resolutionMs * 2 ? to : from,
-          into,
-        )
+      while (to < sampleTimes.length && sampleTimes[to]! < timeMs) to++
+
+      // With an empty range of sample times, each of these methods appends only the point itself
+      if (this.#isCounter) {
+        // After a gap, there is no previous point to interpolate from
+        this.#interpolate(columns, i, followsPrevious ? from : to, to, into)
+      } else if (newestOnly) {
+        this.#repeat(columns, i, from, to, into)
+      } else {
+        // A range of two or more windows finds enough points as they are, unless their weights are added up
+        const needsCuts = isWeighted || windowMs < resolutionMs * 2
+        this.#divide(columns, i, Math.max(afterMs, windowAfterMs), from, needsCuts ? to : from, into)
+      }
     }
   }
 
-  /** Like `#divide` and `#interpolate`, appends samples at `#times` [from, to), and then the point `index` itself. */
+  /**
+   * Repeats the point `index` at those sample times [from, to) at which a step would find no earlier point, and then
+   * appends the point itself.
+   */
   #repeat(columns: SampleColumns, index: number, from: number, to: number, into: SampleColumns): void {
     const previousMs = index > 0 && !isStaleAt(columns.bits, index - 1) ? columns.times[index - 1]! : -Infinity
-    for (let k = from; k < to; k++)
-      if (this.#times[k]! - previousMs >= this.#lookedAt.windowMs) copyPoint(columns, index, this.#times[k]!, 1, into)
-    copyPoint(columns, index, columns.times[index]!, 1, into)
+    for (let k = from; k < to; k++) {
+      const timeMs = this.#sampleTimes[k]!
+      if (timeMs - previousMs >= this.#lookedAt.windowMs) copyPoint(columns, index, timeMs, wholeShare, into)
+    }
+    copyPoint(columns, index, columns.times[index]!, wholeShare, into)
   }
 
-  /** Cuts the window that begins after `afterMs` at the wanted times. Each piece gets its share of the weight. */
+  /** Cuts the window that begins after `afterMs` at the sample times. Each piece gets its share of the weight. */
   #divide(columns: SampleColumns, index: number, afterMs: number, from: number, to: number, into: SampleColumns): void {
     const endMs = columns.times[index]!
     let startMs = afterMs
     for (let k = from; k < to; k++) {
-      const cutMs = this.#times[k]!
+      const cutMs = this.#sampleTimes[k]!
       // Windows end a millisecond before round times. A range that ends at such a time is not meant to include the next
       // window.
       if (cutMs <= afterMs + 1) continue
@@ -119,16 +140,21 @@ export class Spreader {
     const { times, values, histograms } = columns
     const endMs = times[index]!
     const histogram = histograms?.[index] ?? null
-    if (from === to || (histogram === null) !== ((histograms?.[index - 1] ?? null) === null))
-      return into.push(endMs, values[index]!, histogram)
+    if (from === to) return into.push(endMs, values[index]!, histogram)
+
+    const previousHistogram = histograms?.[index - 1] ?? null
+    const hasTypeChanged = (histogram === null) !== (previousHistogram === null)
+    if (hasTypeChanged) return into.push(endMs, values[index]!, histogram)
+
     const startMs = times[index - 1]!
     if (histogram !== null)
-      return this.#interpolateHistograms(histograms![index - 1]!, histogram, startMs, endMs, from, to, into)
+      return this.#interpolateHistograms(previousHistogram!, histogram, startMs, endMs, from, to, into)
+
     const end = values[index]!
     const start = end < values[index - 1]! ? 0 : values[index - 1]!
     const slope = (end - start) / (endMs - startMs)
     for (let k = from; k < to; k++)
-      into.push(this.#times[k]!, Math.min(end, start + slope * (this.#times[k]! - startMs)))
+      into.push(this.#sampleTimes[k]!, Math.min(end, start + slope * (this.#sampleTimes[k]! - startMs)))
     into.push(endMs, end)
   }
 
@@ -144,10 +170,10 @@ export class Spreader {
     // Null after a reset, or if the two cannot be subtracted: the histogram then grows from zero
     const growth = detectReset(end, start) ? null : (subtract(end, start)?.result ?? null)
     for (let k = from; k <= to; k++) {
-      const timeMs = k < to ? this.#times[k]! : endMs
+      const timeMs = k < to ? this.#sampleTimes[k]! : endMs
       const share = (timeMs - startMs) / (endMs - startMs)
-      const value =
-        k === to ? end : growth === null ? multiply(end, share) : add(start, multiply(growth, share))!.result
+      let value = end
+      if (k < to) value = growth === null ? multiply(end, share) : add(start, multiply(growth, share))!.result
       // With these hints, rounding errors are not taken for resets
       const hint = growth === null && k === from ? counterReset.reset : counterReset.notReset
       into.push(timeMs, value.sum, end.counterReset === counterReset.gauge ? value : withCounterReset(value, hint))
@@ -170,18 +196,18 @@ function copyFloats(
   into.reserve(length - from)
   const { times: intoTimes, values: intoValues } = into
   let i = from
-  let at = into.length
-  for (; i < length && times[i]! <= untilMs && resolutions[i]! > 0; i++, at++) {
-    intoTimes[at] = times[i]!
-    intoValues[at] = values[i]!
+  let written = into.length
+  for (; i < length && times[i]! <= untilMs && resolutions[i]! > 0; i++, written++) {
+    intoTimes[written] = times[i]!
+    intoValues[written] = values[i]!
   }
-  into.length = at
+  into.length = written
   return i
 }
 
 /**
- * Appends a copy of a point with another time. Its weight is the number of samples that it stands for. @param share of
- * the point's samples that the copy stands for.
+ * Appends a copy of a point with another time. Its weight is the number of samples that it stands for.
+ * @param share the fraction of the point's samples that the copy stands for.
  */
 function copyPoint(from: SampleColumns, index: number, timeMs: number, share: number, into: SampleColumns): void {
   copySample(from, index, into)

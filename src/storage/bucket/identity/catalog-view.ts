@@ -8,10 +8,10 @@ import { labelsEqual } from '../../../core/model/labels.ts'
 import { ulidTimeMs } from '../../tsdb/block/ulid.ts'
 import type { DamagedBlock } from '../blocks/description.ts'
 import { type Catalog, type CatalogEntry, emptyCatalog } from '../catalog.ts'
-import { holdersOf } from './claims.ts'
+import { lastReuseMs } from './claims.ts'
 import type { HistoryIdentity } from '../sources.ts'
 import { deletionsBefore } from './own-deletions.ts'
-import { lineageOf, type Lineage, type SharedPast } from './lineage.ts'
+import { eventualLineage, lineageOf, type Lineage, type SharedPast } from './lineage.ts'
 import type { Standing } from './standing.ts'
 import { pastsOf, renamed, withSharedPast } from './renamed-catalog.ts'
 import type { BucketBlock } from '../lost-blocks.ts'
@@ -34,21 +34,20 @@ export type CatalogView = Readonly<{
 }>
 
 export function emptyView(): CatalogView {
-  const lineage = lineageOf(emptyCatalog, 0)
+  const lineage = eventualLineage(emptyCatalog)
   return { listed: emptyCatalog, confirmed: emptyCatalog, catalog: emptyCatalog, lineage, pasts: [] }
 }
 
 /** `renamed` gives blocks their present labels, and `withSharedPast` adds an original's blocks to those of its copy. */
 export function viewOf(listed: Catalog, identity: HistoryIdentity, nowMs: number): CatalogView {
-  const own = identity.externalLabels
-  // Reading can be undone, so it does not wait until a change of labels is final. With Infinity as the time, every
-  // waiting period is over.
-  const lineage = lineageOf(listed, Infinity, own)
+  const ownLabels = identity.externalLabels
+  // Reading can be undone, so it does not wait until a change of labels is final
+  const lineage = eventualLineage(listed, ownLabels)
   return {
     listed,
     lineage,
-    pasts: pastsOf(lineage.shared, identity).filter(({ to }) => labelsEqual(to, own)),
-    confirmed: renamed(listed, lineageOf(listed, nowMs, own)),
+    pasts: pastsOf(lineage.shared, identity).filter(({ to }) => labelsEqual(to, ownLabels)),
+    confirmed: renamed(listed, lineageOf(listed, nowMs, ownLabels)),
     catalog: withSharedPast(renamed(listed, lineage), lineage, identity),
   }
 }
@@ -72,7 +71,9 @@ function stateOf(entry: CatalogEntry | DamagedBlock): BucketBlock['state'] {
 /** Time up to which these blocks have samples. Ignores blocks that a wrong clock has dated in the future. */
 export function endOfBlocksMs(blocks: readonly BucketBlock[], nowMs: number): number {
   const latestMs = nowMs + futureMsMax
-  return blocks.reduce((end, { minTime, maxTime }) => (minTime > latestMs ? end : Math.max(end, maxTime)), -Infinity)
+  let endMs = -Infinity
+  for (const { minTime, maxTime } of blocks) if (minTime <= latestMs) endMs = Math.max(endMs, maxTime)
+  return endMs
 }
 
 /**
@@ -88,22 +89,22 @@ export function deletionsForStorage(
 ): Pick<HistoryStatus, 'deletions' | 'unprovenDeletions' | 'unrelatedDeletions'> {
   const { state, deletionsUntilMs } = standing
   const { deletions } = catalog
-  const own = deletions.filter(({ owner }) => labelsEqual(owner, identity.externalLabels))
-  // Related: the owner of the past had this storage's id. Open: only the operator knows whether this storage
-  // replaces that owner.
+  const ownDeletions = deletions.filter(({ owner }) => labelsEqual(owner, identity.externalLabels))
+  // The pasts whose owner had this storage's id
   const related = pasts.filter(({ isRelated }) => isRelated)
+  // The pasts for which only the operator knows whether this storage replaces their owner
   const undecided = pasts.filter(({ isRelated, kind }) => !isRelated && kind === 'open')
 
-  const proven = [...own, ...deletionsBefore(related, deletions)]
+  const proven = [...ownDeletions, ...deletionsBefore(related, deletions)]
   const unproven = deletionsBefore(undecided, deletions)
   // Deletions after `deletionsUntilMs` are not yet known to be this storage's
-  const { due = [], later = [] } = Object.groupBy(proven, ({ id }) =>
-    deletionsUntilMs === null || ulidTimeMs(id) <= deletionsUntilMs ? 'due' : 'later',
+  const { applicable = [], later = [] } = Object.groupBy(proven, ({ id }) =>
+    deletionsUntilMs === null || ulidTimeMs(id) <= deletionsUntilMs ? 'applicable' : 'later',
   )
-  if (state === 'refused') return { deletions: due, unprovenDeletions: [], unrelatedDeletions: own }
+  if (state === 'refused') return { deletions: applicable, unprovenDeletions: [], unrelatedDeletions: ownDeletions }
 
-  // When the labels last passed to an unrelated storage; 0 if they never did
-  const reusedMs = holdersOf(identity.externalLabels, listed.claims)[0]?.reusedMs ?? 0
-  const unrelatedDeletions = own.filter(({ id }) => ulidTimeMs(id) <= reusedMs)
-  return { deletions: due, unprovenDeletions: [...later, ...unproven], unrelatedDeletions }
+  // Deletions from before this storage took over the labels were made by an unrelated one
+  const reusedMs = lastReuseMs(identity.externalLabels, listed.claims)
+  const unrelatedDeletions = ownDeletions.filter(({ id }) => ulidTimeMs(id) <= reusedMs)
+  return { deletions: applicable, unprovenDeletions: [...later, ...unproven], unrelatedDeletions }
 }

@@ -42,7 +42,7 @@ import type { History } from '../history.ts'
 import { DirectoryIdentity } from './directory-identity.ts'
 import type { Origin } from './identity-file.ts'
 import { hasBlocks, newRename, renamesBetween } from './label-change.ts'
-import { lineageOf } from './lineage.ts'
+import { eventualLineage, lineageOf } from './lineage.ts'
 import { unwrittenRenames } from './older-labels.ts'
 import { putRename, type Rename } from './renames.ts'
 import { holding, refusal, waiting, type Standing } from './standing.ts'
@@ -64,7 +64,7 @@ export type ClaimantDependencies = Readonly<{
   clock: Clock
   logger: Logger
   directory: string
-  history: Pick<History, 'list' | 'listed' | 'note' | 'stand' | 'unappliedDeletions'>
+  history: Pick<History, 'list' | 'listed' | 'addRecords' | 'setStanding' | 'unappliedDeletions'>
 }>
 
 /**
@@ -78,6 +78,10 @@ type LabelChange = Readonly<{ from: Labels; old: Holders; isOwner: boolean }>
 type Occasion = 'timer' | 'write' | 'stop'
 
 const replacedTokensMax = 32
+/** As a standing's `deletionsUntilMs`: none of the bucket's deletions apply. */
+const noDeletions = -Infinity
+/** As a rename's `finalMs`. */
+const finalAtOnce = 0
 /**
  * A change of labels becomes final only after this time. The directory may be a copy of a stopped server, which keeps
  * its blocks if it returns meanwhile.
@@ -94,7 +98,7 @@ export class Claimant {
   /** When this process started. The stored identity's `startedMs` may be that of an earlier one. */
   readonly #startedMs: number
   /** The bucket that a release without claims has used last; '' if that is unknown. */
-  readonly #olderBucket: string
+  readonly #preClaimsBucket: string
   /** The stored identity. It `hasLabels` if this directory, or the one that it was restored from, has used a bucket. */
   readonly #identity: DirectoryIdentity
   #configuredLabels: Labels
@@ -120,11 +124,11 @@ export class Claimant {
     this.#deps = deps
     this.#configuredLabels = labels
     this.#startedMs = Math.ceil(clock.nowMs())
-    this.#olderBucket = readServers(disk, `${directory}/servers.json`)?.bucket ?? ''
+    this.#preClaimsBucket = readServers(disk, `${directory}/servers.json`)?.bucket ?? ''
     this.#identity = new DirectoryIdentity(options.origin, deps)
 
     const last = this.#identity.hasLabels ? this.#identity.stored.labels : labels
-    this.#standing = { ...holding(last), state: 'unchecked', deletionsUntilMs: -Infinity }
+    this.#standing = { ...holding(last), state: 'unchecked', deletionsUntilMs: noDeletions }
     this.#setStanding(this.#standing)
     this.#schedule()
   }
@@ -175,7 +179,10 @@ export class Claimant {
     this.#timer = this.#deps.clock.after(this.#options.renewEveryMs, () => {
       void this.#check()
         .catch(() => {})
-        .then(() => this.#timer !== null && this.#schedule())
+        .then(() => {
+          const isClosed = this.#timer === null
+          if (!isClosed) this.#schedule()
+        })
     })
   }
 
@@ -190,10 +197,10 @@ export class Claimant {
         await this.#putRename(rename)
 
       const previous = this.#previousLabels()
-      const taking = labelsEqual(previous, this.#configuredLabels)
-        ? this.#take(previous, occasion)
+      const acquisition = labelsEqual(previous, this.#configuredLabels)
+        ? this.#acquire(previous, occasion)
         : this.#changeLabels(previous, occasion)
-      this.#setStanding(await taking)
+      this.#setStanding(await acquisition)
     })
   }
 
@@ -204,7 +211,8 @@ export class Claimant {
   #previousLabels(): Labels {
     const { labels, id, renewedMs } = this.#identity.stored
     if (this.#identity.hasLabels) return labels
-    return (renewedMs === 0 ? undefined : lastLabelsOf(id, this.#deps.history.listed!.claims)) ?? this.#configuredLabels
+    if (renewedMs === 0) return this.#configuredLabels
+    return lastLabelsOf(id, this.#deps.history.listed!.claims) ?? this.#configuredLabels
   }
 
   #setStanding(standing: Standing): void {
@@ -215,7 +223,7 @@ export class Claimant {
         'this server does not hold the claim on its external labels in the bucket',
       )
     this.#standing = standing
-    history.stand(standing, this.#identity.stored.unnamedMs)
+    history.setStanding(standing, this.#identity.stored.unnamedMs)
   }
 
   /** Changes the labels. If the new ones are not free, the owner of the old ones continues with those. */
@@ -223,17 +231,18 @@ export class Claimant {
     const to = this.#configuredLabels
     const old = await this.#readHolders(from)
     const isOwner = old.all.length > 0 && old.rivals.length === 0
-    const standing = await this.#take(to, occasion, { from, old, isOwner })
+    const standing = await this.#acquire(to, occasion, { from, old, isOwner })
     if (standing.state === 'held' || standing.state === 'unclaimed' || !isOwner) return standing
 
     const problem = `${standing.problem ?? ''}. Meanwhile this server keeps the labels ${printLabels(from)}`
-    return { ...(await this.#take(from, occasion)), problem, isRefused: standing.isRefused }
+    return { ...(await this.#acquire(from, occasion)), problem, isRefused: standing.isRefused }
   }
 
-  /** Takes or renews the claim on some labels, if this server may. `move` is given if it had other labels before. */
-  async #take(labels: Labels, occasion: Occasion, move?: LabelChange): Promise<Standing> {
+  /** Takes or renews the claim on some labels, if this server may. `change` is given if it had other labels before. */
+  async #acquire(labels: Labels, occasion: Occasion, change?: LabelChange): Promise<Standing> {
     const holders = await this.#readHolders(labels)
-    const isRenewal = this.#heldLabels !== null && labelsEqual(this.#heldLabels, labels) && holders.rivals.length === 0
+    const isHeld = this.#heldLabels !== null && labelsEqual(this.#heldLabels, labels)
+    const isRenewal = isHeld && holders.rivals.length === 0
     if (isRenewal && occasion === 'timer' && !(await this.#isRenewalDue(holders))) {
       // Only the disk is updated, so that a copy of this directory knows about when it was made
       this.#identity.update({ renewedMs: Math.ceil(this.#deps.clock.nowMs()) })
@@ -242,16 +251,18 @@ export class Claimant {
 
     const successors = isRenewal ? [] : await this.#claimsAfterRename(labels, holders)
     const rivals = [...holders.rivals, ...successors]
-    const obstacle = isRenewal ? null : await this.#obstacle(labels, holders, rivals, move)
-    if (obstacle !== null) {
+    const blocked = isRenewal ? null : await this.#blockingStanding(labels, holders, rivals, change)
+    if (blocked !== null) {
       // An owner whose new labels are not free still holds its old ones
-      if (move?.isOwner !== true) this.#heldLabels = null
-      return obstacle
+      if (change?.isOwner !== true) this.#heldLabels = null
+      return blocked
     }
 
-    await this.#writeClaim({ labels, isStopped: occasion === 'stop' }, holders, rivals, move)
-    // Record that the labels of the replaced server change back to these, which is final at once
-    if (successors.length > 0) await this.#putRename({ ...this.#newRename(successors[0]!.labels, labels), finalMs: 0 })
+    await this.#writeClaim({ labels, isStopped: occasion === 'stop' }, holders, rivals, change)
+    // Record that the labels of the replaced server change back to these
+    const [successor] = successors
+    if (successor !== undefined)
+      await this.#putRename({ ...this.#newRename(successor.labels, labels), finalMs: finalAtOnce })
 
     const problem = `this server deletes nothing in the bucket until it can renew its claim: ${this.#failure}`
     if (this.#failure !== null)
@@ -267,21 +278,16 @@ export class Claimant {
    */
   async #isRenewalDue({ all }: Holders): Promise<boolean> {
     const { claims, renames } = this.#deps.history.listed!
-    const own = all.find((claim) => this.#identity.hasWritten(claim))
-    if (
-      own === undefined ||
-      own.isStopped ||
-      own.isReleased ||
-      this.#standing.state !== 'held' ||
-      this.#failure !== null
-    )
-      return true
+    const ownClaim = all.find((claim) => this.#identity.hasWritten(claim))
+    if (ownClaim === undefined || ownClaim.isStopped || ownClaim.isReleased) return true
+    if (this.#standing.state !== 'held' || this.#failure !== null) return true
 
     const ofOtherLabels = claims.filter(
-      ({ hive, labels }) => hive !== '' && hive === own.hive && !labelsEqual(labels, own.labels),
+      ({ hive, labels }) => hive !== '' && hive === ownClaim.hive && !labelsEqual(labels, ownClaim.labels),
     )
     const hasNewRecords = claims.length + renames.length !== this.#lastRenewal.records
-    return hasNewRecords || runningAmong(ofOtherLabels, own.renewedMs) !== undefined || isProbed(this.#deps.bucket, own)
+    const runsWithOtherLabels = runningAmong(ofOtherLabels, ownClaim.renewedMs) !== undefined
+    return hasNewRecords || runsWithOtherLabels || isProbed(this.#deps.bucket, ownClaim)
   }
 
   /**
@@ -292,22 +298,21 @@ export class Claimant {
     { labels, isStopped }: Pick<Claim, 'labels' | 'isStopped'>,
     holders: Holders,
     rivals: readonly Claim[],
-    move?: LabelChange,
+    change?: LabelChange,
   ): Promise<void> {
     const { seed, hive, node } = this.#options
     const { bucket, clock, history } = this.#deps
     const { id: storedId, renewedMs: storedRenewalMs } = this.#identity.stored
-    const isFork = move !== undefined && !move.isOwner
+    const isFork = change !== undefined && !change.isOwner
 
     const { id, term, replaced, renewedMs } = this.#continuedFields(holders, rivals, isFork)
 
-    const rename = move && this.#renameOf(move, labels, rivals)
-    if (!this.#identity.hasLabels)
-      this.#identity.update({
-        labels: move?.from ?? labels,
-        // Notes when a directory of unknown origin began a new history, for warnings about duplicate samples
-        unnamedMs: storedRenewalMs === 0 && !hasBlocks(labels, history.listed!) ? renewedMs : 0,
-      })
+    const rename = change && this.#renameOf(change, labels, rivals)
+    if (!this.#identity.hasLabels) {
+      // `unnamedMs` notes when a directory of unknown origin began a new history, for warnings about duplicate samples
+      const beginsNewHistory = storedRenewalMs === 0 && !hasBlocks(labels, history.listed!)
+      this.#identity.update({ labels: change?.from ?? labels, unnamedMs: beginsNewHistory ? renewedMs : 0 })
+    }
 
     const token = this.#identity.newToken(seed, history.listed!.claims)
     // The operator has released an unrelated storage's labels, whose earlier deletions are not meant for this one
@@ -320,8 +325,8 @@ export class Claimant {
       await this.#putClaim(claim).catch((thrown: unknown) => (this.#failure = messageOf(thrown)))
     if (rename) await this.#putRename(rename)
     // The claim on the old labels keeps its token, because the original of a copy must still recognize that claim
-    for (const old of move?.old.all ?? [])
-      if (this.#identity.hasWritten(old)) await putClaim(bucket, { ...old, isStopped: true }).catch(() => {})
+    for (const oldClaim of change?.old.all ?? [])
+      if (this.#identity.hasWritten(oldClaim)) await putClaim(bucket, { ...oldClaim, isStopped: true }).catch(() => {})
 
     this.#lastRenewal = {
       atMs: clock.monotonicMs(),
@@ -348,15 +353,19 @@ export class Claimant {
 
     // A claim continues the id of its predecessor. Without one, a new storage or a fork gets an id of its own.
     const needsNewId = isFork || storedId === ''
-    const id = (rivals[0] ?? holders.all[0])?.id || (needsNewId ? derivedId(storedId, hive || seed) : storedId)
+    const ownId = needsNewId ? derivedId(storedId, hive || seed) : storedId
+    const predecessor = rivals[0] ?? holders.all[0]
+    const id = predecessor?.id || ownId
 
     // A renewal, or a claim by another node of the hive, stays in the same term. A replacement begins the next.
-    const allies = holders.all.filter((claim) => claim.hive === hive && (hive !== '' || holders.rivals.length === 0))
-    const term = allies[0]?.term ?? (holders.all[0]?.term ?? 0) + 1
+    const replacesSingleServer = hive === '' && holders.rivals.length > 0
+    const sameStorageClaim = replacesSingleServer ? undefined : holders.all.find((claim) => claim.hive === hive)
+    const lastTerm = holders.all[0]?.term ?? 0
+    const term = sameStorageClaim?.term ?? lastTerm + 1
 
     // An earlier holder that returns finds its token in `replaced`
-    const earlier = [...holders.all, ...rivals].flatMap((claim) => claim.replaced)
-    const replaced = [...new Set([...earlier, ...rivals.map(({ token }) => token)])].slice(-replacedTokensMax)
+    const earlierTokens = [...holders.all, ...rivals].flatMap((claim) => claim.replaced)
+    const replaced = [...new Set([...earlierTokens, ...rivals.map(({ token }) => token)])].slice(-replacedTokensMax)
     const renewedMs = largest([Math.ceil(clock.nowMs()), ...holders.all.map((claim) => claim.renewedMs + 1)])
 
     return { id, term, replaced, renewedMs }
@@ -371,56 +380,63 @@ export class Claimant {
     // Until the change is final, a directory that had the labels before may take them back: the other one was then only
     // a copy
     const isOriginal = all.some((claim) => this.#identity.hasWritten(claim) || this.#identity.wasReplacedBy(claim))
-    // `presentOf` follows the changes of labels that are final at the given time; at Infinity, pending ones count too
-    const present = lineageOf(history.listed!, isOriginal ? clock.nowMs() : Infinity).presentOf(labels)
-    const successors = labelsEqual(present, labels) ? [] : (await this.#readHolders(present)).rivals
-    return all[0]?.isReleased && !successors.every(({ isReleased }) => isReleased) ? [] : successors
+    const lineage = isOriginal ? lineageOf(history.listed!, clock.nowMs()) : eventualLineage(history.listed!)
+    const presentLabels = lineage.presentOf(labels)
+    if (labelsEqual(presentLabels, labels)) return []
+
+    const { rivals: successors } = await this.#readHolders(presentLabels)
+    const areOnlyOldReleased = all[0]?.isReleased && !successors.every(({ isReleased }) => isReleased)
+    return areOnlyOldReleased ? [] : successors
   }
 
-  /** Why the labels cannot be taken now; null if they can. */
-  async #obstacle(
+  /** The standing that this server has because it cannot take the labels now; null if it can take them. */
+  async #blockingStanding(
     labels: Labels,
     { all }: Holders,
     rivals: readonly Claim[],
-    move: LabelChange | undefined,
+    change: LabelChange | undefined,
   ): Promise<Standing | null> {
     const listed = this.#deps.history.listed!
     const refused = (): Standing =>
       refusal(labels, this.#deps.history.unappliedDeletions([labels, ...rivals.map((rival) => rival.labels)]))
-    const renames = move === undefined ? [] : renamesBetween(move.from, labels, listed)
+    const renames = change === undefined ? [] : renamesBetween(change.from, labels, listed)
 
-    if (all.length + rivals.length === 0) {
+    if (all.length === 0 && rivals.length === 0) {
       // Nobody claims the labels. But some uploaders, such as Thanos' sidecar, make no claims. So a change to labels
       // that have blocks is refused, unless a rename already links the old and the new labels.
-      const isKnown = move === undefined || renames.length + renamesBetween(labels, move.from, listed).length > 0
-      return isKnown || !hasBlocks(labels, listed) ? null : refused()
+      if (change === undefined) return null
+      const isLinked = renames.length > 0 || renamesBetween(labels, change.from, listed).length > 0
+      return isLinked || !hasBlocks(labels, listed) ? null : refused()
     }
 
     if (rivals.length === 0) {
       // This directory has the token of a claim that was not stopped. Either the server has crashed, or this is a fresh
       // copy of a running server's directory. Only the claim's expiry rules out the copy.
-      const mayBeRunning =
-        this.#options.hive === '' && this.#heldLabels === null && move === undefined && !all[0]!.isStopped
-      return mayBeRunning && !(await this.#haveExpired(labels, all))
-        ? { ...holding(labels), state: 'recovering' }
-        : null
+      const isSingleServer = this.#options.hive === ''
+      const isResuming = this.#heldLabels === null && change === undefined
+      const mayBeRunning = isSingleServer && isResuming && !all[0]!.isStopped
+      if (!mayBeRunning) return null
+      const hasExpired = await this.#probeForExpiry(labels, all)
+      return hasExpired ? null : { ...holding(labels), state: 'recovering' }
     }
 
     // Rivals hold the labels: this server replaces them now, waits for them, or is refused
     if (rivals.every(({ isReleased }) => isReleased)) return null
-    const haveExpired = await this.#haveExpired(labels, rivals)
-    if (!this.#mayReplace(labels, rivals, renames, move)) return refused()
+    const haveExpired = await this.#probeForExpiry(labels, rivals)
+    if (!this.#mayReplace(labels, rivals, renames, change)) return refused()
 
     const { id, tokens, startedMs } = this.#identity.stored
     const haveStopped = rivals.every(({ isStopped }) => isStopped)
+    const isEmptyDisk = id === '' && !this.#identity.hasLabels
     // Stopped rivals are replaced at once, except by an empty disk. That may be a new server that has these labels by
     // mistake, and starts while their owner restarts.
-    if (haveExpired || (haveStopped && (id !== '' || this.#identity.hasLabels))) return null
+    if (haveExpired || (haveStopped && !isEmptyDisk)) return null
 
     // While waiting, a restored backup applies the deletions from before its start. Other directories apply none: one
     // with tokens may be the original, whose samples the deletions of its copy would destroy.
-    const isRestored = tokens.length === 0 && (id !== '' || this.#identity.hasLabels)
-    return waiting(labels, isRestored ? startedMs || this.#startedMs : -Infinity)
+    const isRestored = tokens.length === 0 && !isEmptyDisk
+    const firstStartMs = startedMs || this.#startedMs
+    return waiting(labels, isRestored ? firstStartMs : noDeletions)
   }
 
   /**
@@ -432,7 +448,7 @@ export class Claimant {
     labels: Labels,
     rivals: readonly Claim[],
     renames: readonly Rename[],
-    move: LabelChange | undefined,
+    change: LabelChange | undefined,
   ): boolean {
     const { history } = this.#deps
     const { id, rivalRenewals } = this.#identity.stored
@@ -441,33 +457,35 @@ export class Claimant {
     // A newer backup may replace an earlier copy of the same original
     const isSame = (rival: Claim): boolean =>
       rival.id === id || (renames.length > 0 && familyOf(rival.id) === familyOf(id))
-    const isSuccessor = id === '' ? move === undefined : rivals.every(isSame)
+    const isSuccessor = id === '' ? change === undefined : rivals.every(isSame)
     if (!isConfirmed && !isSuccessor) return false
 
-    const isEmpty = id === '' && !this.#identity.hasLabels
-    const hasRunBeside = rivalRenewals > (isEmpty ? overlappingRenewalsMax : 0)
+    const isEmptyDisk = id === '' && !this.#identity.hasLabels
+    const hasRunBeside = rivalRenewals > (isEmptyDisk ? overlappingRenewalsMax : 0)
     if (!rivals.some((rival) => this.#identity.wasReplacedBy(rival))) return !hasRunBeside
 
     // This server is the original, and a rival has replaced it. Running at the same time is forgiven if the rival has
     // since changed to other labels. But if the rival has deleted samples, the operator must decide.
-    const hasMoved = !labelsEqual(lineageOf(history.listed!, Infinity).presentOf(labels), labels)
+    const hasMoved = !labelsEqual(eventualLineage(history.listed!).presentOf(labels), labels)
     const haveLeft = hasMoved && rivals.every((rival) => labelsEqual(rival.labels, labels))
-    return (haveLeft || !hasRunBeside) && history.unappliedDeletions(rivals.map((rival) => rival.labels)).length === 0
+    if (hasRunBeside && !haveLeft) return false
+    return history.unappliedDeletions(rivals.map((rival) => rival.labels)).length === 0
   }
 
   /**
    * Probes the claims, and returns whether they have stayed unchanged for long enough. The time is measured on this
    * server's clock, because the clocks of two servers may differ.
    */
-  async #haveExpired(labels: Labels, claims: readonly Claim[]): Promise<boolean> {
+  async #probeForExpiry(labels: Labels, claims: readonly Claim[]): Promise<boolean> {
     const { clock, bucket } = this.#deps
     const versions = JSON.stringify(claims.map(({ token, renewedMs }) => [token, renewedMs]))
-    const before = this.#awaitedClaims.get(labelsKey(labels))
-    let watched = before?.versions === versions ? before : { versions, sinceMs: clock.monotonicMs() }
+    const previousWatch = this.#awaitedClaims.get(labelsKey(labels))
+    let watched = previousWatch?.versions === versions ? previousWatch : { versions, sinceMs: clock.monotonicMs() }
 
     const { rivalRenewals } = this.#identity.stored
-    // The claims have changed since the last check, so their holder is running
-    if (before && before !== watched && rivalRenewals <= overlappingRenewalsMax)
+    // If the claims have changed since the last check, their holder is running
+    const haveChanged = previousWatch !== undefined && previousWatch.versions !== versions
+    if (haveChanged && rivalRenewals <= overlappingRenewalsMax)
       this.#identity.update({ rivalRenewals: rivalRenewals + 1 })
 
     // The wait restarts once the probe is written. If that fails, the claims expire anyway. This is safe: a server that
@@ -488,8 +506,10 @@ export class Claimant {
 
     // In case this is a copy, record until when it shares the samples of its original, and since when it runs by
     // itself. A backup was made at `renewedMs`, and a data directory was copied at most one interval later.
-    // With 0, the time of the copy is unknown, so only the other bounds apply.
-    const copiedMs = renewedMs === 0 ? Infinity : renewedMs + (tokens.length === 0 ? 0 : this.#options.renewEveryMs)
+    // If `renewedMs` is 0, the time of the copy is unknown, so only the other bounds apply.
+    const isBackup = tokens.length === 0
+    const copyDelayMs = isBackup ? 0 : this.#options.renewEveryMs
+    const copiedMs = renewedMs === 0 ? Infinity : renewedMs + copyDelayMs
     const forkedMs = startedMs || rename.atMs
     const shared = {
       ...rename,
@@ -498,11 +518,15 @@ export class Claimant {
     }
 
     if (isOwner) return { ...shared, isRelated: true, finalMs: this.#startedMs + renameFinalAfterMs }
-    // A copy shares the past of the old labels only if its original holds them
-    if (id !== '') return old.all[0]?.id === id && rivals[0]?.id !== id ? { ...shared, isRelated: true } : null
+    if (id !== '') {
+      // A copy shares the past of the old labels only if its original holds them
+      const originalHoldsOld = old.all[0]?.id === id
+      const originalHoldsNew = rivals[0]?.id === id
+      return originalHoldsOld && !originalHoldsNew ? { ...shared, isRelated: true } : null
+    }
 
     // Without an id, as after a release without claims, blocks with the old labels are the only evidence
-    const mayBeSameBucket = this.#olderBucket === '' || this.#olderBucket === this.#deps.bucket.name
+    const mayBeSameBucket = this.#preClaimsBucket === '' || this.#preClaimsBucket === this.#deps.bucket.name
     return hasBlocks(from, this.#deps.history.listed!) && mayBeSameBucket ? shared : null
   }
 
@@ -524,8 +548,9 @@ export class Claimant {
     // because only a whole list detects a disk that is not mounted.
     const hasNewNode =
       this.#heldLabels !== null && holdersOf(labels, claims).length > listed.length && listed.length > 0
-    if (hasNewNode || (claims.length === 0 && listed.length > 0)) await history.list()
-    history.note({ claims })
+    const haveVanished = claims.length === 0 && listed.length > 0
+    if (hasNewNode || haveVanished) await history.list()
+    history.addRecords({ claims })
 
     const all = holdersOf(labels, claims)
     const isOfOtherNode = (claim: Claim): boolean => hive !== '' && claim.hive === hive && claim.node !== node
@@ -536,11 +561,11 @@ export class Claimant {
     await putClaim(this.#deps.bucket, claim)
     this.#heldLabels = claim.labels
     this.#awaitedClaims.delete(labelsKey(claim.labels))
-    this.#deps.history.note({ claims: [claim] })
+    this.#deps.history.addRecords({ claims: [claim] })
   }
 
   async #putRename(rename: Rename): Promise<void> {
     await putRename(this.#deps.bucket, rename)
-    this.#deps.history.note({ renames: [rename] })
+    this.#deps.history.addRecords({ renames: [rename] })
   }
 }

@@ -34,7 +34,7 @@ export type Claim = Readonly<{
   replaced: readonly string[]
   /**
    * When the labels last passed to an unrelated storage; 0 if they never did. Earlier deletions of series were not
-   * meant for that storage's samples. When it writes a claim, release 0.5 drops it.
+   * meant for that storage's samples. Release 0.5 drops this field when it writes a claim.
    */
   reusedMs?: number
 }>
@@ -65,20 +65,35 @@ export const decodeClaim = recordDecoder<Claim>(
 )
 
 /**
- * The id of a new storage (`original` is ''), or of a fork: a copy that runs with its own labels. A fork's id begins
+ * The id of a new storage (`originalId` is ''), or of a fork: a copy that runs with its own labels. A fork's id begins
  * with that of its first original, the family, so that related storages recognize each other in any bucket.
  */
-export function derivedId(original: string, random: string): string {
-  return original === '' ? random : `${familyOf(original)}/${random}`
+export function derivedId(originalId: string, random: string): string {
+  return originalId === '' ? random : `${familyOf(originalId)}/${random}`
 }
 
 export function familyOf(id: string): string {
   return id.split('/')[0]!
 }
 
+/** The family of the storage that holds these labels; '' if no claim names one. */
+export function familyOfHolder(labels: Labels, claims: readonly Claim[]): string {
+  const [holder] = holdersOf(labels, claims)
+  return familyOf(holder?.id ?? '')
+}
+
+/** When these labels last passed to an unrelated storage; 0 if they never did. */
+export function lastReuseMs(labels: Labels, claims: readonly Claim[]): number {
+  const [holder] = holdersOf(labels, claims)
+  return holder?.reusedMs ?? 0
+}
+
+/** The folder with the claims on these labels. */
 function prefixOf(labels: Labels): string {
-  // Without the ten characters of its time, the ULID is a hash of the text
-  return `${claimsPrefix}${ulidFrom(0, JSON.stringify(labels)).slice(10)}/`
+  // A ULID begins with a time, which does not matter here. The rest is a hash of the text
+  const timeLetters = 10
+  const hash = ulidFrom(0, JSON.stringify(labels)).slice(timeLetters)
+  return `${claimsPrefix}${hash}/`
 }
 
 export function putClaim(bucket: Bucket, claim: Claim): Promise<void> {
@@ -94,7 +109,8 @@ export async function probe(bucket: Bucket, claims: readonly Claim[]): Promise<t
 
 /** Whether someone has asked for a renewal of this very claim. A probe that cannot be read counts as none. */
 export async function isProbed(bucket: Bucket, { labels, node, token }: Claim): Promise<boolean> {
-  return token === (await bucket.get(`${prefixOf(labels)}${node}.probe`).then(utf8Text, () => null))
+  const probedToken = await bucket.get(`${prefixOf(labels)}${node}.probe`).then(utf8Text, () => null)
+  return probedToken === token
 }
 
 /**
@@ -104,7 +120,7 @@ export async function isProbed(bucket: Bucket, { labels, node, token }: Claim): 
 export async function readClaims(bucket: Bucket, labels: Labels): Promise<Claim[]> {
   const claims: Claim[] = []
   for await (const page of bucket.list(prefixOf(labels)))
-    for (const { key } of page.filter((one) => one.key.endsWith('.json')))
+    for (const { key } of page.filter((object) => object.key.endsWith('.json')))
       try {
         claims.push(decodeClaim(await bucket.get(key), key))
       } catch (thrown) {
@@ -115,7 +131,8 @@ export async function readClaims(bucket: Bucket, labels: Labels): Promise<Claim[
 
 /** The labels that a storage has claimed last; undefined if it has no claim. */
 export function lastLabelsOf(id: string, claims: readonly Claim[]): Labels | undefined {
-  return claims.filter((claim) => claim.id === id).sort((a, b) => b.renewedMs - a.renewedMs)[0]?.labels
+  const [newest] = claims.filter((claim) => claim.id === id).sort((a, b) => b.renewedMs - a.renewedMs)
+  return newest?.labels
 }
 
 /** One of these claims whose server was running a moment ago, by the clock of this machine. */
@@ -126,8 +143,8 @@ export function runningAmong(claims: readonly Claim[], nowMs: number): Claim | u
 
 /** The claims that count for these labels: that of a single server, or those of a hive's nodes. */
 export function holdersOf(labels: Labels, claims: readonly Claim[]): Claim[] {
-  const found = claims.filter((claim) => labelsEqual(claim.labels, labels))
+  const matching = claims.filter((claim) => labelsEqual(claim.labels, labels))
   // Two storages may have taken the same term at once. The hive's id then decides.
-  const [top] = found.toSorted((a, b) => b.term - a.term || (a.hive < b.hive ? -1 : 1))
-  return found.filter(({ term, hive }) => term === top!.term && hive === top!.hive)
+  const [top] = matching.toSorted((a, b) => b.term - a.term || (a.hive < b.hive ? -1 : 1))
+  return matching.filter(({ term, hive }) => term === top!.term && hive === top!.hive)
 }

@@ -29,10 +29,10 @@ export class DirectoryIdentity {
   constructor(origin: Origin | null, deps: DirectoryIdentityDependencies) {
     const { disk, directory, logger } = deps
     this.#deps = deps
-    const { value: found, problem } = readIdentityFile(disk, directory)
+    const { value: onDisk, problem } = readIdentityFile(disk, directory)
     if (problem !== null)
       logger.warn({ path: `${directory}/labels.json`, err: problem }, 'the file is damaged: it is made again')
-    this.#stored = found ?? identityOfOrigin(origin) ?? noIdentity
+    this.#stored = onDisk ?? identityOfOrigin(origin) ?? noIdentity
   }
 
   get stored(): StoredIdentity {
@@ -43,7 +43,7 @@ export class DirectoryIdentity {
    * Whether this directory, or the one from which it was restored, has ever uploaded samples under some labels.
    */
   get hasLabels(): boolean {
-    return this.#stored.labels.length + this.#stored.tokens.length > 0
+    return this.#stored.labels.length > 0 || this.#stored.tokens.length > 0
   }
 
   /** Whether the claim has one of this directory's tokens. */
@@ -58,20 +58,24 @@ export class DirectoryIdentity {
 
   /**
    * Stores a token before the bucket gets it, so that a crash in between leaves a known one in both places.
-   * @param inBucket the bucket's claims. Their tokens are kept, so that a change of labels can be taken back.
+   * @param bucketClaims the bucket's claims. Their tokens are kept, so that a change of labels can be taken back.
    */
-  newToken(seed: string, inBucket: readonly Claim[]): string {
+  newToken(seed: string, bucketClaims: readonly Claim[]): string {
     const { clock } = this.#deps
-    const before = this.#stored
+    const previous = this.#stored
     const renewedMs = Math.ceil(clock.nowMs())
     const token = `${seed}-${Math.floor(clock.monotonicMs())}-${renewedMs}`
-    const inUse = new Set(inBucket.map((claim) => claim.token))
-    const kept = before.tokens.filter((one, i) => inUse.has(one) || i > before.tokens.length - tokensMax)
-    if (this.update({ tokens: [...kept, token], renewedMs }) || kept.length === 0) return token
+
+    const inUse = new Set(bucketClaims.map((claim) => claim.token))
+    const isRecent = (index: number): boolean => index > previous.tokens.length - tokensMax
+    const keptTokens = previous.tokens.filter((oldToken, index) => inUse.has(oldToken) || isRecent(index))
+    const isStored = this.update({ tokens: [...keptTokens, token], renewedMs })
+    if (isStored || keptTokens.length === 0) return token
+
     // The token could not be stored, so reuse the last one. Uploads must continue on a full disk, because retention
     // waits for them
-    this.#stored = before
-    return kept.at(-1)!
+    this.#stored = previous
+    return keptTokens.at(-1)!
   }
 
   /** Returns whether the disk has the change. This process keeps it either way. */

@@ -71,8 +71,8 @@ const format: StateFormat<StoredIdentity> = {
 
 /** The value is null if the directory has never had a bucket. A damaged file gives a problem. */
 export function readIdentityFile(disk: Disk, directory: string): Result<StoredIdentity | null> {
-  const found = readState(disk, `${directory}/labels.json`, format)
-  if (found.value !== null || found.problem !== null) return found
+  const stored = readState(disk, `${directory}/labels.json`, format)
+  if (stored.value !== null || stored.problem !== null) return stored
   // Release 0.3 had no such file, but its other files may show the labels
   const labels = olderLabels(disk, directory)
   return success(labels === undefined ? null : { ...noIdentity, labels })
@@ -82,8 +82,9 @@ export function writeIdentityFile(disk: Disk, directory: string, identity: Store
   writeState(disk, `${directory}/labels.json`, format, identity)
 }
 
-/** The identity that a backup has brought; null if it has none, as before release 0.4. */
+/** The identity that is recorded in a backup; null if it has none, as before release 0.4. */
 export function identityOfOrigin(origin: Origin | null): StoredIdentity | null {
-  if (origin === null || (origin.labels.length === 0 && !origin.id)) return null
+  if (origin === null) return null
+  if (origin.labels.length === 0 && !origin.id) return null
   return { ...noIdentity, labels: origin.labels, id: origin.id ?? '', renewedMs: origin.takenMs ?? 0 }
 }

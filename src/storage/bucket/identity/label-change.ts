@@ -7,7 +7,7 @@ import { labelsEqual, type Labels } from '../../../core/model/labels.ts'
 import { ulidTimeMs } from '../../tsdb/block/ulid.ts'
 import type { Catalog } from '../catalog.ts'
 import { holdersOf } from './claims.ts'
-import { lineageOf } from './lineage.ts'
+import { eventualLineage } from './lineage.ts'
 import type { Rename } from './renames.ts'
 
 /** The rename is dated after all claims, deletions and renames of the old labels, even if the clocks disagree. */
@@ -16,24 +16,23 @@ export function newRename(
   listed: Catalog,
   nowMs: number,
 ): Rename {
-  const atMs = largest([
-    Math.ceil(nowMs),
-    ...holdersOf(from, listed.claims).map(({ renewedMs }) => renewedMs + 1),
-    ...listed.deletions.flatMap(({ owner, id }) => (labelsEqual(owner, from) ? [ulidTimeMs(id) + 1] : [])),
-    ...listed.renames.flatMap((rename) =>
-      labelsEqual(rename.from, from) || labelsEqual(rename.to, from) ? [rename.atMs + 1] : [],
-    ),
-  ])
+  const isOld = (labels: Labels): boolean => labelsEqual(labels, from)
+  const recordTimesMs = [
+    ...holdersOf(from, listed.claims).map(({ renewedMs }) => renewedMs),
+    ...listed.deletions.filter(({ owner }) => isOld(owner)).map(({ id }) => ulidTimeMs(id)),
+    ...listed.renames.filter((rename) => isOld(rename.from) || isOld(rename.to)).map((rename) => rename.atMs),
+  ]
+  const atMs = largest([Math.ceil(nowMs), ...recordTimesMs.map((timeMs) => timeMs + 1)])
+
   // `untilMs` is the time after which the server has uploaded no samples with the old labels
-  const ends = listed.entries.flatMap(({ block }) => (labelsEqual(block.labels, from) ? [block.maxTime] : []))
-  return { from, to, kind, atMs, untilMs: largest([atMs, ...ends]) }
+  const blockEndsMs = listed.entries.filter(({ block }) => isOld(block.labels)).map(({ block }) => block.maxTime)
+  return { from, to, kind, atMs, untilMs: largest([atMs, ...blockEndsMs]) }
 }
 
 /** Whether the bucket has blocks with these labels, or with earlier labels of the same storage. */
 export function hasBlocks(labels: Labels, listed: Catalog): boolean {
-  // `presentOf` maps former labels to present ones. With Infinity as the time, changes that are still pending count
-  // too.
-  const { presentOf } = lineageOf(listed, Infinity)
+  // `presentOf` maps former labels to present ones, here also for changes that are not final yet
+  const { presentOf } = eventualLineage(listed)
   return listed.entries.some(
     ({ block }) => labelsEqual(block.labels, labels) || labelsEqual(presentOf(block.labels), labels),
   )

@@ -8,7 +8,7 @@ import { largest } from '../../../core/base/extremes.ts'
 import { labelsEqual, withoutLabels, type Labels } from '../../../core/model/labels.ts'
 import { interned } from '../blocks/description.ts'
 import type { Catalog } from '../catalog.ts'
-import { familyOf, holdersOf, runningAmong } from './claims.ts'
+import { familyOf, familyOfHolder, holdersOf, runningAmong } from './claims.ts'
 import type { Rename } from './renames.ts'
 import { asReplica, type HistoryIdentity } from '../sources.ts'
 
@@ -40,7 +40,7 @@ type Link = Readonly<{
   /** The newest rename, except those of the kind `copy`. */
   last: Rename
   /** The newest rename that says until when a copy shares the samples of its original. */
-  shared: Rename | undefined
+  sharing: Rename | undefined
   /** The operator's newest decision: `same` or `copy`. */
   decision: Rename | undefined
   /** Whether the old labels are still in use, or in use again. */
@@ -49,55 +49,67 @@ type Link = Readonly<{
   isFinal: boolean
 }>
 
-/** With Infinity as `nowMs`, all waiting periods are over. @param own labels that are known to be in use. */
-export function lineageOf(catalog: Catalog, nowMs: number, own?: Labels): Lineage {
-  const renames = catalog.renames.filter(({ kind }) => kind !== 'occupied').sort((a, b) => a.atMs - b.atMs)
-  const links = [...Map.groupBy(renames, ({ from, to }) => JSON.stringify([from, to])).values()].flatMap(
-    (all): Link[] => {
-      const last = all.findLast(({ kind }) => kind !== 'copy')
-      if (last === undefined) return []
-      const decision = all.findLast(({ kind }) => kind !== 'unconfirmed')
-      // Whether a later rename leads to the old labels again
-      const isRetaken = renames.some(
-        ({ kind, to, atMs }) => kind !== 'copy' && atMs > last.atMs && labelsEqual(to, last.from),
-      )
-      const isUsed =
-        isRetaken || (own !== undefined && labelsEqual(last.from, own)) || isUsedSince(last.from, last, catalog)
-      const isFinal =
-        decision === undefined
-          ? all.some(({ finalMs }) => finalMs !== undefined && finalMs <= nowMs)
-          : decision.kind === 'same'
-      return [
-        { last, shared: all.findLast(({ sharedUntilMs }) => sharedUntilMs !== undefined), decision, isUsed, isFinal },
-      ]
-    },
-  )
-  // The operator's last decision counts, or else the first change
-  const moves = links
+/** The lineage as it will be when all waiting periods are over, so that pending changes of labels count as final. */
+export function eventualLineage(catalog: Catalog, labelsInUse?: Labels): Lineage {
+  return lineageOf(catalog, Infinity, labelsInUse)
+}
+
+/** The lineage at a given time. @param labelsInUse labels that are known to be in use, such as the caller's own. */
+export function lineageOf(catalog: Catalog, nowMs: number, labelsInUse?: Labels): Lineage {
+  const links = findLinks(catalog, nowMs, labelsInUse)
+
+  // If several changes start from the same labels, the operator's last decision counts, or else the first change
+  const finalChanges = links
     .filter(({ isUsed, isFinal }) => isFinal && !isUsed)
     .sort((a, b) => (b.decision?.atMs ?? 0) - (a.decision?.atMs ?? 0))
-  const present = new Map<Labels, Labels>()
+  const presentByLabels = new Map<Labels, Labels>()
   const presentOf = (given: Labels): Labels => {
     // Equal labels become one object, so they can be map keys and be compared with ===
     const labels = interned(given)
-    if (!present.has(labels)) {
+    if (!presentByLabels.has(labels)) {
       // Set first, so that a cycle of renames ends the recursion
-      present.set(labels, labels)
-      const move = moves.find(({ last }) => labelsEqual(last.from, labels))
-      if (move !== undefined) present.set(labels, presentOf(move.last.to))
+      presentByLabels.set(labels, labels)
+      const change = finalChanges.find(({ last }) => labelsEqual(last.from, labels))
+      if (change !== undefined) presentByLabels.set(labels, presentOf(change.last.to))
     }
-    return present.get(labels)!
+    return presentByLabels.get(labels)!
   }
-  const shared = links.flatMap(({ last, shared: first, decision, isUsed }): SharedPast[] => {
+
+  const shared = links.flatMap(({ last, sharing, decision, isUsed }): SharedPast[] => {
     const from = presentOf(last.from)
     const to = presentOf(last.to)
-    const about = { from, to, forkedMs: first?.forkedMs ?? last.atMs, isRelated: first?.isRelated === true }
     if (from === to) return []
-    if (isUsed || decision !== undefined || isUsedSince(from, last, catalog))
-      return first === undefined ? [] : [{ ...about, kind: 'fork', untilMs: first.sharedUntilMs! }]
-    return [{ ...about, kind: last.finalMs === undefined ? 'open' : 'pending', untilMs: Infinity }]
+
+    const past = { from, to, forkedMs: sharing?.forkedMs ?? last.atMs, isRelated: sharing?.isRelated === true }
+    const areTwoStorages = isUsed || decision !== undefined || isUsedSince(from, last, catalog)
+    if (areTwoStorages) return sharing === undefined ? [] : [{ ...past, kind: 'fork', untilMs: sharing.sharedUntilMs! }]
+    return [{ ...past, kind: last.finalMs === undefined ? 'open' : 'pending', untilMs: Infinity }]
   })
   return { presentOf, shared }
+}
+
+/** Sums up the renames for each pair of old and new labels, oldest pair first. */
+function findLinks(catalog: Catalog, nowMs: number, labelsInUse: Labels | undefined): Link[] {
+  const renames = catalog.renames.filter(({ kind }) => kind !== 'occupied').sort((a, b) => a.atMs - b.atMs)
+  const byPair = Map.groupBy(renames, ({ from, to }) => JSON.stringify([from, to]))
+
+  return [...byPair.values()].flatMap((pairRenames): Link[] => {
+    const last = pairRenames.findLast(({ kind }) => kind !== 'copy')
+    if (last === undefined) return []
+    const decision = pairRenames.findLast(({ kind }) => kind !== 'unconfirmed')
+    const sharing = pairRenames.findLast(({ sharedUntilMs }) => sharedUntilMs !== undefined)
+
+    // Whether a later rename leads to the old labels again
+    const isRetaken = renames.some(
+      ({ kind, to, atMs }) => kind !== 'copy' && atMs > last.atMs && labelsEqual(to, last.from),
+    )
+    const isKnownInUse = labelsInUse !== undefined && labelsEqual(last.from, labelsInUse)
+    const isUsed = isRetaken || isKnownInUse || isUsedSince(last.from, last, catalog)
+
+    const isWaitOver = pairRenames.some(({ finalMs }) => finalMs !== undefined && finalMs <= nowMs)
+    const isFinal = decision === undefined ? isWaitOver : decision.kind === 'same'
+    return [{ last, sharing, decision, isUsed, isFinal }]
+  })
 }
 
 /**
@@ -106,13 +118,13 @@ export function lineageOf(catalog: Catalog, nowMs: number, own?: Labels): Lineag
  */
 export function unlinkedRelatives(labels: Labels, { claims, renames }: Catalog): Labels[] {
   // A storage and all its forks have the same family; '' if no claim names one
-  const family = familyOf(holdersOf(labels, claims)[0]?.id ?? '')
+  const family = familyOfHolder(labels, claims)
   const relatives = claims
     .filter(({ id }) => family !== '' && familyOf(id) === family)
     .sort((a, b) => b.renewedMs - a.renewedMs)
   const pairs = renames.map(({ from, to }) => [interned(from), interned(to)])
   const linked = reachable(interned(labels), pairs)
-  return relatives.map((claim) => interned(claim.labels)).filter((one) => !linked.has(one))
+  return relatives.map((claim) => interned(claim.labels)).filter((relative) => !linked.has(relative))
 }
 
 /** The labels to which a chain of links leads, in either direction. All labels must be interned. */
@@ -128,15 +140,21 @@ function reachable(start: Labels, links: readonly (readonly Labels[])[]): Set<La
  * their blocks show that they run.
  */
 function isUsedSince(labels: Labels, { to, atMs, untilMs }: Rename, { claims, entries }: Catalog): boolean {
-  const users = holdersOf(labels, claims)
-  const moved = holdersOf(to, claims)
-  const renewing = users.filter(({ renewedMs }) => renewedMs > atMs)
-  // The nodes of a hive change their labels one by one, and some stop for good instead
-  if (users[0]?.hive && users[0].hive === moved[0]?.hive)
-    return runningAmong(renewing, largest(moved.map(({ renewedMs }) => renewedMs))) !== undefined
-  return (
-    renewing.length > 0 || entries.some(({ block }) => block.maxTime > untilMs && labelsEqual(block.labels, labels))
-  )
+  const oldHolders = holdersOf(labels, claims)
+  const newHolders = holdersOf(to, claims)
+  const renewing = oldHolders.filter(({ renewedMs }) => renewedMs > atMs)
+
+  const oldHive = oldHolders[0]?.hive ?? ''
+  const isOneHive = oldHive !== '' && oldHive === newHolders[0]?.hive
+  if (isOneHive) {
+    // The nodes of a hive change their labels one by one, and some stop for good instead. So only a node counts that
+    // was still running with the old labels when the new ones were last renewed
+    const lastRenewalMs = largest(newHolders.map(({ renewedMs }) => renewedMs))
+    return runningAmong(renewing, lastRenewalMs) !== undefined
+  }
+
+  if (renewing.length > 0) return true
+  return entries.some(({ block }) => block.maxTime > untilMs && labelsEqual(block.labels, labels))
 }
 
 /**
@@ -153,25 +171,28 @@ export function separatedByRename(
   const groupOf = (labels: Labels): Labels => interned(withoutLabels(labels, new Set(identity.replicaLabels)))
   const groupsOf = ({ from, to }: Pick<Rename, 'from' | 'to'>): Labels[] => [groupOf(from), groupOf(to)]
   const isOneHive = ({ from, to }: SharedPast): boolean => {
-    const a = holdersOf(from, claims)[0]?.hive
-    const b = holdersOf(to, claims)[0]?.hive
+    const fromHive = holdersOf(from, claims)[0]?.hive
+    const toHive = holdersOf(to, claims)[0]?.hive
     // Without a claim, nothing says whose the labels were, so a hive takes them for its own
-    return a === undefined ? isInHive : a !== '' && a === b
+    if (fromHive === undefined) return isInHive
+    return fromHive !== '' && fromHive === toHive
   }
+
   // The links between servers that are known to be different ones
-  const apart = [
+  const distinctPairs = [
     ...renames.filter(({ kind }) => kind === 'copy'),
-    ...shared.filter((one) => one.kind === 'fork' && !isOneHive(one)),
+    ...shared.filter((past) => past.kind === 'fork' && !isOneHive(past)),
   ]
-  const areApart = (groups: readonly Labels[]): boolean =>
-    apart.some((link) => groups.every((group) => groupsOf(link).includes(group)))
+  const areDistinct = (groups: readonly Labels[]): boolean =>
+    distinctPairs.some((link) => groups.every((group) => groupsOf(link).includes(group)))
   const links = renames.flatMap((rename) =>
-    rename.kind === 'occupied' || areApart(groupsOf(rename)) ? [] : [groupsOf(rename)],
+    rename.kind === 'occupied' || areDistinct(groupsOf(rename)) ? [] : [groupsOf(rename)],
   )
-  const own = groupOf(identity.externalLabels)
-  const linked = reachable(own, links)
+
+  const ownGroup = groupOf(identity.externalLabels)
+  const linked = reachable(ownGroup, links)
   // A single server has one set of labels at a time, so whoever uses the other set is its copy or its original
   const isCopy = (labels: Labels): boolean =>
     !isInHive && labelsEqual(asReplica(labels, identity), identity.externalLabels)
-  return (labels) => linked.has(groupOf(labels)) && !areApart([own, groupOf(labels)]) && !isCopy(labels)
+  return (labels) => linked.has(groupOf(labels)) && !areDistinct([ownGroup, groupOf(labels)]) && !isCopy(labels)
 }

@@ -21,7 +21,8 @@ export function olderLabels(disk: Disk, directory: string): Labels | undefined {
   const path = `${directory}/coverage.json`
   const coverage = disk.exists(path) ? utf8Text(disk.read(path)) : ''
   // `target` ends with a space and the printed labels. So look for that text, escaped, with its closing quote.
-  return servers.find(({ labels }) => coverage.includes(JSON.stringify(` ${printLabels(labels)}`).slice(1)))?.labels
+  const targetEnding = (labels: Labels): string => JSON.stringify(` ${printLabels(labels)}`).slice('"'.length)
+  return servers.find(({ labels }) => coverage.includes(targetEnding(labels)))?.labels
 }
 
 /** Release 0.4 kept its changes of labels on the disk. Returns those that it has not written to the bucket. */
@@ -34,27 +35,36 @@ export function unwrittenRenames(onDisk: readonly Rename[], listed: Catalog): Re
  * The servers whose blocks may repeat this one's samples, although no rename gives them to it:
  * - a stopped server with samples of the same time, because this one may be its backup;
  * - this server's old labels, if release 0.4 has changed them to labels that were in use.
- * @param unnamedMs when this data directory began a new history in the bucket without a known origin; 0 if it did not.
+ * @param unknownOriginMs when this data directory began a new history in the bucket without a known origin; 0 if it did
+ * not.
  */
 export function possibleOrigins(
   servers: readonly SourceExtent[],
   labels: Labels,
-  unnamedMs: number,
+  unknownOriginMs: number,
   listed: Catalog,
 ): SourceExtent[] {
-  const own = servers.filter((server) => labelsEqual(server.labels, labels))
+  const ownExtents = servers.filter((server) => labelsEqual(server.labels, labels))
+
+  const hasConflictingLabel = (server: SourceExtent): boolean =>
+    [...labelPairs(labels)].some(([name, ownValue]) => {
+      const value = labelValue(server.labels, name)
+      return value !== '' && value !== ownValue
+    })
   // A server with another value of one of our labels is usually an unrelated one. So it is not reported until it has
   // had time for its next upload
-  const isNeighbour = (server: SourceExtent): boolean =>
-    own.every(({ endMs }) => endMs < unnamedMs + uploadLagMs) &&
-    [...labelPairs(labels)].some(([name, value]) => !['', value].includes(labelValue(server.labels, name)))
-  // Neither its blocks nor its claims (which a running server renews) are newer than `unnamedMs`
+  const isWithinUploadLag = ownExtents.every(({ endMs }) => endMs < unknownOriginMs + uploadLagMs)
+  const isProbablyUnrelated = (server: SourceExtent): boolean => isWithinUploadLag && hasConflictingLabel(server)
+
+  // Neither its blocks nor its claims (which a running server renews) are newer than `unknownOriginMs`
   const hasStopped = (server: SourceExtent): boolean =>
-    server.endMs < unnamedMs && holdersOf(server.labels, listed.claims).every(({ renewedMs }) => renewedMs <= unnamedMs)
+    server.endMs < unknownOriginMs &&
+    holdersOf(server.labels, listed.claims).every(({ renewedMs }) => renewedMs <= unknownOriginMs)
+
   return servers.filter((server) => {
     // A rename is a recorded change of labels. The kind `occupied` says that the new labels were in use.
     const renames = renamesBetween(server.labels, labels, listed)
     if (renames.length > 0) return renames.every(({ kind, untilMs }) => kind === 'occupied' && server.endMs < untilMs)
-    return hasStopped(server) && touches(own, server) && !isNeighbour(server)
+    return hasStopped(server) && touches(ownExtents, server) && !isProbablyUnrelated(server)
   })
 }

@@ -33,27 +33,30 @@ export function possibleDuplicates(
   servers: readonly SourceExtent[],
   { listed, lineage, identity, unnamedMs, isInHive }: View & Readonly<{ unnamedMs: number; isInHive: boolean }>,
 ): Duplicate[] {
-  const own = identity.externalLabels
+  const ownLabels = identity.externalLabels
   // Servers of which this one may be a backup
-  const origins = possibleOrigins(servers, own, unnamedMs, listed)
+  const origins = possibleOrigins(servers, ownLabels, unnamedMs, listed)
   // Tests for a partner, or a node of this hive, that looks unrelated because only one of the two has changed its
   // labels
   const isSeparated = separatedByRename(listed, lineage, identity, isInHive)
   const renewedMs = (labels: Labels): number => holdersOf(labels, listed.claims)[0]?.renewedMs ?? 0
+
   /** The labels of the server whose samples `server` may repeat. */
   const counterpartOf = (server: SourceExtent): Labels | undefined => {
     const { labels } = server
     if (isSeparated(labels)) return asReplica(labels, identity)
-    if (origins.includes(server)) return own
-    // That leaves copies of one storage that no rename links. The one that ran last is the counterpart.
-    const isLater = (other: Labels): boolean => labelsEqual(other, own) || renewedMs(other) >= renewedMs(labels)
-    // Replicas are merged anyway
-    return unlinkedRelatives(labels, listed).find(
-      (other) => isLater(other) && kindOf(other, { ...identity, externalLabels: labels }) === 'other',
-    )
+    if (origins.includes(server)) return ownLabels
+
+    // The remaining case: copies of one storage that no rename links. The copy that ran last is the counterpart.
+    const isLater = (other: Labels): boolean => labelsEqual(other, ownLabels) || renewedMs(other) >= renewedMs(labels)
+    // HA replicas of `server` are left out, because queries merge replicas instead of counting their samples twice
+    const isReplica = (other: Labels): boolean => kindOf(other, { ...identity, externalLabels: labels }) !== 'other'
+    return unlinkedRelatives(labels, listed).find((other) => isLater(other) && !isReplica(other))
   }
+
   return servers.flatMap((server) => {
-    const to = kindOf(server.labels, identity) === 'other' ? counterpartOf(server) : undefined
-    return to === undefined ? [] : [{ ...server, problem: duplicateWarning(server.labels, to) }]
+    if (kindOf(server.labels, identity) !== 'other') return []
+    const counterpart = counterpartOf(server)
+    return counterpart === undefined ? [] : [{ ...server, problem: duplicateWarning(server.labels, counterpart) }]
   })
 }

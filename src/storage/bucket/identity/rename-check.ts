@@ -7,36 +7,38 @@
 import { labelPairs, labelsEqual, labelValue, printLabels, type Labels } from '../../../core/model/labels.ts'
 import { interned } from '../blocks/description.ts'
 import type { Catalog } from '../catalog.ts'
-import { familyOf, holdersOf } from './claims.ts'
-import { lineageOf, unlinkedRelatives } from './lineage.ts'
+import { familyOfHolder } from './claims.ts'
+import { eventualLineage, unlinkedRelatives } from './lineage.ts'
 import { renameCommand, type Rename } from './renames.ts'
 
 type Change = Pick<Rename, 'from' | 'to'>
 
 /** Whether anything in the bucket shows that a server has had these labels. */
 export function isKnown(labels: Labels, { entries, damaged, deletions, renames, claims }: Catalog): boolean {
-  const users = [...[...entries, ...damaged].map(({ block }) => block), ...claims].map((one) => one.labels)
-  return [...users, ...deletions.map(({ owner }) => owner), ...renames.map(({ to }) => to)].some((one) =>
-    labelsEqual(one, labels),
-  )
+  const usedLabels = [
+    ...[...entries, ...damaged].map(({ block }) => block.labels),
+    ...claims.map((claim) => claim.labels),
+    ...deletions.map(({ owner }) => owner),
+    ...renames.map(({ to }) => to),
+  ]
+  return usedLabels.some((used) => labelsEqual(used, labels))
 }
 
 /** Why a rename is probably a mistake, in a sentence; null if the bucket has nothing against it. */
 export function objectionTo({ from, to, kind }: Change & Pick<Rename, 'kind'>, catalog: Catalog): string | null {
   // No objection if the server or its HA partner has recorded this change
-  const changes = catalog.renames.filter((one) => one.kind !== 'copy')
-  if (leadsTo(from, to, changes) || changes.some((one) => isChangeOfPartner(one, { from, to }))) return null
+  const changes = catalog.renames.filter((rename) => rename.kind !== 'copy')
+  if (leadsTo(from, to, changes) || changes.some((change) => isChangeOfPartner(change, { from, to }))) return null
 
-  // Nor if `to` already reads the old blocks of `from` as its own, or if the two storages have a common origin. With
-  // Infinity as the time, changes that are still pending count as final.
-  const isShared = lineageOf(catalog, Infinity).shared.some(
+  // Nor if `to` already reads the old blocks of `from` as its own, or if the two storages have a common origin
+  const isShared = eventualLineage(catalog).shared.some(
     (past) => labelsEqual(past.from, from) && labelsEqual(past.to, to),
   )
   if (isShared || unlinkedRelatives(from, catalog).includes(interned(to))) return null
 
   // Nothing supports the rename. If either label set is in another recorded change, the user probably meant that one
-  const related = changes.findLast((one) =>
-    [one.from, one.to].some((labels) => labelsEqual(labels, from) || labelsEqual(labels, to)),
+  const related = changes.findLast((change) =>
+    [change.from, change.to].some((labels) => labelsEqual(labels, from) || labelsEqual(labels, to)),
   )
   const hint =
     related === undefined ? '' : `. The bucket knows of this change: ${renameCommand(related.from, related.to)}`
@@ -52,13 +54,10 @@ export function objectionTo({ from, to, kind }: Change & Pick<Rename, 'kind'>, c
 /** Whether the two are unrelated storages, of which one would apply the other's deletions to its own disk. */
 function mixesDeletions({ from, to }: Change, { claims, deletions }: Catalog): boolean {
   // A storage and its copies have the same family. It is '' if no claim in the bucket names the storage
-  const [fromFamily, toFamily] = [from, to].map((labels) => familyOf(holdersOf(labels, claims)[0]?.id ?? ''))
-  return (
-    fromFamily !== '' &&
-    toFamily !== '' &&
-    fromFamily !== toFamily &&
-    deletions.some(({ owner }) => labelsEqual(owner, from) || labelsEqual(owner, to))
-  )
+  const fromFamily = familyOfHolder(from, claims)
+  const toFamily = familyOfHolder(to, claims)
+  const areUnrelated = fromFamily !== '' && toFamily !== '' && fromFamily !== toFamily
+  return areUnrelated && deletions.some(({ owner }) => labelsEqual(owner, from) || labelsEqual(owner, to))
 }
 
 /** Whether a chain of changes leads from one label set to the other. */

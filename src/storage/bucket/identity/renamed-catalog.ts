@@ -1,8 +1,11 @@
 // Applies a bucket's lineage (lineage.ts) to its list, so that no other code has to know of changed labels and copies.
 //
 //                   ─────── shared past ───────┐ copied
-//   original        ███████████████████████████████████████      the fork reads the left part as its own, and uploads none of it again
-//   fork                                 ░░░░░░████████████      ░ it has uploaded these before the original did: others skip them
+//   original        ███████████████████████████████████████
+//   fork                                 ░░░░░░████████████
+//
+// The fork reads the shared past as its own, and uploads none of it again. ░ marks shared samples that the fork has
+// uploaded before the original did; other servers skip them.
 //
 // The lineage says which external labels are former labels of a server (`presentOf`), and which pasts are shared. In a
 // shared past, the server `to` reads the blocks of `from` up to `untilMs` as its own. Its kind is `fork` if `to` is a
@@ -35,17 +38,20 @@ export function withSharedPast(catalog: Catalog, { shared }: Lineage, identity: 
   const repeated = repeatedTimes(catalog, shared, identity)
   return withBlocks(catalog, (block) => {
     const range = [rangeOf(block)]
-    const past = pasts.find((one) => one.from === block.labels) ?? pastOfPartner(block.labels, pasts, identity)
+    const past =
+      pasts.find((candidate) => candidate.from === block.labels) ?? pastOfPartner(block.labels, pasts, identity)
     const skipped = repeated.get(block.labels) ?? []
     if (past === undefined) return skipped.length === 0 ? [block] : clipped(block, difference(range, skipped))
+
+    // The block is split: its shared time gets the labels of the copy, and the rest stays its owner's
     const inherited = {
       ...relabelled(block, past.to),
       sharedBy: [{ labels: block.labels, untilMs: past.forkedMs }, ...sharedBy],
     }
-    const times = before(past.untilMs + 1)
+    const sharedTimes = before(past.untilMs + 1)
     return [
-      ...clipped(inherited, intersection(range, times)),
-      ...clipped(block, difference(range, [...times, ...skipped])),
+      ...clipped(inherited, intersection(range, sharedTimes)),
+      ...clipped(block, difference(range, [...sharedTimes, ...skipped])),
     ]
   })
 }
@@ -60,33 +66,50 @@ function repeatedTimes(
   shared: readonly SharedPast[],
   identity: HistoryIdentity,
 ): Map<Labels, TimeRange[]> {
-  const own = interned(identity.externalLabels)
-  // A lower `rank` is preferred: this server, and then the others by the number of forks that they descend from
-  const relatives = Array.from(new Set(shared.flatMap(({ from, to }) => [from, to])), (labels) => {
+  const ownLabels = interned(identity.externalLabels)
+  const toRelative = (labels: Labels): Relative => {
     const pasts = pastsOf(shared, { externalLabels: labels, replicaLabels: [] })
-    return {
-      labels,
-      rank: labels === own ? -1 : pasts.filter(({ kind }) => kind === 'fork').length,
-      times:
-        labels === own
-          ? [allTime]
-          : union(blocks.flatMap((block) => (block.labels === labels ? [rangeOf(block)] : []))),
-      /** By original: the time up to which it has the samples of that one. */
-      untilMs: new Map([[labels, Infinity], ...pasts.map(({ from, untilMs }) => [from, untilMs] as const)]),
-    }
-  }).sort((a, b) => a.rank - b.rank)
-  const repeated = relatives.map(({ labels, untilMs }, i) => {
-    const times = relatives.slice(0, i).flatMap((preferred) => {
-      // Up to this time both have the samples of a common original; not finite if there is none, or no end is known
-      const commonMs = largest(
-        Array.from(untilMs, ([original, ms]) => Math.min(ms, preferred.untilMs.get(original) ?? -Infinity)),
-      )
-      // While the original has not been seen, its copy uploads only the samples that the original lacks
-      return Number.isFinite(commonMs) ? intersection(preferred.times, before(commonMs + 1)) : []
-    })
-    return [labels, times] as const
-  })
-  return new Map(repeated.filter(([labels]) => kindOf(labels, identity) === 'other'))
+    const sharedUntilMs = new Map([[labels, Infinity], ...pasts.map(({ from, untilMs }) => [from, untilMs] as const)])
+    if (labels === ownLabels) return { labels, rank: -1, times: [allTime], sharedUntilMs }
+
+    const forks = pasts.filter(({ kind }) => kind === 'fork')
+    const times = union(blocks.filter((block) => block.labels === labels).map(rangeOf))
+    return { labels, rank: forks.length, times, sharedUntilMs }
+  }
+  const involvedLabels = new Set(shared.flatMap(({ from, to }) => [from, to]))
+  const relatives = Array.from(involvedLabels, toRelative).sort((a, b) => a.rank - b.rank)
+
+  const repeated = new Map<Labels, TimeRange[]>()
+  for (const [i, relative] of relatives.entries()) {
+    if (kindOf(relative.labels, identity) !== 'other') continue
+    const times = relatives.slice(0, i).flatMap((preferred) => timesProvidedBy(preferred, relative))
+    repeated.set(relative.labels, times)
+  }
+  return repeated
+}
+
+/** A server that shares a past with another one. */
+type Relative = Readonly<{
+  labels: Labels
+  /** A lower rank is preferred. It is −1 for this server, and otherwise the number of forks that it descends from. */
+  rank: number
+  /** The times of which it has samples. */
+  times: readonly TimeRange[]
+  /** By the labels of each original, and of the server itself: up to which time it has that server's samples. */
+  sharedUntilMs: ReadonlyMap<Labels, number>
+}>
+
+/** The times at which `preferred` has the same samples as `other`, because both got them from a common original. */
+function timesProvidedBy(preferred: Relative, other: Relative): TimeRange[] {
+  const commonUntilMs = largest(
+    Array.from(other.sharedUntilMs, ([original, untilMs]) =>
+      Math.min(untilMs, preferred.sharedUntilMs.get(original) ?? -Infinity),
+    ),
+  )
+  // −Infinity: they have no common original. Infinity: the original has not been seen since it was copied. Its copy
+  // then uploads only the samples that the original lacks, so nothing is repeated
+  if (!Number.isFinite(commonUntilMs)) return []
+  return intersection(preferred.times, before(commonUntilMs + 1))
 }
 
 /**
@@ -94,15 +117,15 @@ function repeatedTimes(
  * these servers.
  */
 export function pastsOf(shared: readonly SharedPast[], identity: HistoryIdentity): SharedPast[] {
-  const own = interned(identity.externalLabels)
-  // Queries merge the blocks of replicas anyway
-  const usable = shared.filter(
-    ({ kind, from }) => from !== own && (kind !== 'fork' || kindOf(from, identity) === 'other'),
-  )
+  const ownLabels = interned(identity.externalLabels)
+  // A fork need not inherit the past of its own HA replica, because queries merge the blocks of replicas anyway
+  const isForkOfReplica = ({ kind, from }: SharedPast): boolean => kind === 'fork' && kindOf(from, identity) !== 'other'
+  const usable = shared.filter((past) => past.from !== ownLabels && !isForkOfReplica(past))
   const pasts = [
-    ...usable.filter(({ to }) => to === own),
+    ...usable.filter(({ to }) => to === ownLabels),
     ...usable.filter(({ to }) => kindOf(to, identity) === 'partner'),
   ]
+
   // Follows chains of copies: the loop also visits the pasts that it adds
   for (const later of pasts)
     for (const past of usable) {
@@ -148,8 +171,8 @@ function clipped(block: HistoryBlock, ranges: readonly TimeRange[]): HistoryBloc
 }
 
 /** Replaces each block, in all lists of the catalog, by its parts. */
-function withBlocks(catalog: Catalog, partsOf: (block: HistoryBlock) => HistoryBlock[]): Catalog {
-  const parts = new Map([...catalog.entries, ...catalog.damaged].map(({ block }) => [block, partsOf(block)]))
+function withBlocks(catalog: Catalog, split: (block: HistoryBlock) => HistoryBlock[]): Catalog {
+  const parts = new Map([...catalog.entries, ...catalog.damaged].map(({ block }) => [block, split(block)]))
   const divided = <T extends Readonly<{ block: HistoryBlock }>>(entries: readonly T[]): T[] =>
     entries.flatMap((entry) => parts.get(entry.block)!.map((block) => ({ ...entry, block })))
   return {
