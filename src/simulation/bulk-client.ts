@@ -14,7 +14,7 @@ import type { SampleBatch } from '../core/model/appender.ts'
 import { counterReset, type Histogram } from '../core/model/histogram.ts'
 import { labelValue, type Labels } from '../core/model/labels.ts'
 import type { HiveNode, HiveWorld } from './hive-world.ts'
-import type { Broken } from './workload.ts'
+import type { Violation } from './workload.ts'
 
 /** Numbers of float series and of histogram series, and the buckets of each histogram. */
 export type Sizes = Readonly<{ series: number; histograms: number; buckets: number }>
@@ -29,13 +29,16 @@ type Round = { readonly number: number; readonly timeMs: number; isAcked: boolea
 const roundEveryMs = 10_000
 const retryMs = 2_000
 const timeoutMs = 10_000
-const groups = 7
+const groupCount = 7
+/** Every tenth float series belongs to `churn`, and the others to `bulk`. */
+const churnEvery = 10
+const firstRoundMs = 8_000
 /** Time for a restarted node to rejoin the hive. */
 const rejoinMs = 15_000
 
 export class BulkClient {
   /** The violations that were found. */
-  readonly broken: Broken[] = []
+  readonly broken: Violation[] = []
   /** Number of complete query results that were compared with the written samples. */
   checked = 0
   readonly #world: HiveWorld
@@ -44,7 +47,7 @@ export class BulkClient {
   readonly #rounds: Round[] = []
   /** By node, then by labels: the appender's handles of the series in the last round that the node got. */
   readonly #handles = new WeakMap<HiveNode, Map<string, number>>()
-  #isOver = false
+  #isStopped = false
 
   constructor(world: HiveWorld, rng: Rng, sizes: Sizes) {
     this.#world = world
@@ -55,7 +58,7 @@ export class BulkClient {
   }
 
   stop(): void {
-    this.#isOver = true
+    this.#isStopped = true
   }
 
   /**
@@ -63,13 +66,13 @@ export class BulkClient {
    * written.
    */
   checkStored(series: readonly SeriesColumns[], endMs: number): void {
-    const stored = new Map(series.map((one) => [one.labels.join(), one]))
+    const stored = new Map(series.map((columns) => [columns.labels.join(), columns]))
     for (const round of this.#rounds.filter(({ timeMs }) => timeMs <= endMs)) {
       const wrong = this.#samplesOf(round).filter(({ labels, value }) => {
-        const found = stored.get(labels.join())
-        const at = found?.times.indexOf(round.timeMs) ?? -1
+        const storedValue = valueAt(stored.get(labels.join()), round.timeMs)
         // A missing sample is wrong only if it was acknowledged
-        return at < 0 ? round.isAcked : printValue(found!.histograms?.[at] ?? found!.values[at]!) !== printValue(value)
+        if (storedValue === null) return round.isAcked
+        return printValue(storedValue) !== printValue(value)
       })
       if (wrong.length > 0)
         this.#report(
@@ -88,46 +91,40 @@ export class BulkClient {
       await world.run(world.restartNode(name, () => {}))
       await world.clock.advance(rejoinMs)
     }
+
     const acked = this.#rounds.filter(({ isAcked }) => isAcked)
     if (acked.length === 0) return this.#report('no round of the bulk client was acknowledged')
     for (const name of world.names) {
       const node = world.node(name)
-      if (node === null) this.#report(`${name} does not serve after a restart`)
-      else
-        for (const round of [acked[this.#rng.below(acked.length)]!, acked.at(-1)!])
-          await world.run(this.#query(node, round, { isHealthy: true }))
+      if (node === null) {
+        this.#report(`${name} does not serve after a restart`)
+        continue
+      }
+
+      const randomRound = acked[this.#rng.below(acked.length)]!
+      for (const round of [randomRound, acked.at(-1)!]) await world.run(this.#query(node, round, { isHealthy: true }))
     }
   }
 
-  #report(promise: string): void {
-    this.broken.push({ promise, atMs: this.#world.clock.monotonicMs() })
+  #report(description: string): void {
+    this.broken.push({ promise: description, atMs: this.#world.clock.monotonicMs() })
   }
 
   #samplesOf({ number }: Round): Sample[] {
     const { series, histograms, buckets } = this.#sizes
-    const labelsOf = (name: string, id: number): Labels => [
-      '__name__',
-      name,
-      'all',
-      'yes',
-      'group',
-      `${id % groups}`,
-      'id',
-      `${id}`,
-    ]
-    const churnOf = (id: number): Labels => [
-      '__name__',
-      'churn',
-      'all',
-      'yes',
-      'generation',
-      `${number >> 1}`,
-      'id',
-      `${id}`,
-    ]
+    const generation = generationOf(number)
+    // In labels, names and values alternate
+    const labelsOf = (name: string, id: number): Labels => {
+      return ['__name__', name, 'all', 'yes', 'group', `${id % groupCount}`, 'id', `${id}`]
+    }
+    const churnLabels = (id: number): Labels => {
+      return ['__name__', 'churn', 'all', 'yes', 'generation', generation, 'id', `${id}`]
+    }
+
     return [
       ...Array.from({ length: series }, (_, id) => ({
-        labels: id % 10 === 0 ? churnOf(id) : labelsOf('bulk', id),
+        labels: id % churnEvery === 0 ? churnLabels(id) : labelsOf('bulk', id),
+        // A third of the series is constant, and the others grow by 1 or 2 in each round
         value: id + number * (id % 3),
       })),
       ...Array.from({ length: histograms }, (_, id) => ({
@@ -140,16 +137,17 @@ export class BulkClient {
   /** Like remote write, repeats a round until a node responds. */
   async #write(): Promise<void> {
     const { clock } = this.#world
-    await clock.sleep(8_000)
-    while (!this.#isOver) {
+    await clock.sleep(firstRoundMs)
+    while (!this.#isStopped) {
       const round: Round = { number: this.#rounds.length, timeMs: clock.nowMs(), isAcked: false, isReadable: false }
       this.#rounds.push(round)
-      for (let isAnswered = false; !isAnswered && !this.#isOver;) {
+
+      let isAnswered = false
+      while (!isAnswered && !this.#isStopped) {
         const { nodes } = this.#world
         const node = nodes[this.#rng.below(nodes.length)]
-        isAnswered =
-          node !== undefined &&
-          (await Promise.race([this.#send(node, round), clock.sleep(timeoutMs).then(() => false)]))
+        if (node !== undefined)
+          isAnswered = await Promise.race([this.#send(node, round), clock.sleep(timeoutMs).then(() => false)])
         await clock.sleep(isAnswered ? roundEveryMs : retryMs)
       }
     }
@@ -159,26 +157,32 @@ export class BulkClient {
   async #send(node: HiveNode, round: Round): Promise<boolean> {
     const { appender } = node.storage
     const samples = this.#samplesOf(round)
-    const before = this.#handles.get(node) ?? new Map<string, number>()
+
+    // Opens the new series, and releases those that this round no longer has
+    const previousHandles = this.#handles.get(node) ?? new Map<string, number>()
     const handles = new Map(
-      samples.map(({ labels }) => [labels.join(), before.get(labels.join()) ?? appender.open(labels)]),
+      samples.map(({ labels }) => [labels.join(), previousHandles.get(labels.join()) ?? appender.open(labels)]),
     )
     this.#handles.set(node, handles)
-    for (const [key, handle] of before) if (!handles.has(key)) appender.release(handle)
+    for (const [key, handle] of previousHandles) if (!handles.has(key)) appender.release(handle)
+
     const result = await appender.append(batchOf(samples, handles, round.timeMs)).catch(() => null)
     if (result === null) return false
     // Samples that have become too old during the retries are rejected, as on a single server
-    if (result.outOfBounds + result.outOfOrder + result.tooOld > 0) return true
+    const lateSamples = result.outOfBounds + result.outOfOrder + result.tooOld
+    if (lateSamples > 0) return true
+
     if (result.duplicate > 0)
       this.#report(`${node.name} rejects ${result.duplicate} samples of round ${round.number}: ${result.firstError}`)
     round.isAcked = true
-    round.isReadable ||= !result.pending
+    // `pending` means that no replica has applied the samples in time
+    if (!result.pending) round.isReadable = true
     return true
   }
 
   async #read(): Promise<void> {
     const { clock } = this.#world
-    while (!this.#isOver) {
+    while (!this.#isStopped) {
       await clock.sleep(roundEveryMs)
       const { nodes } = this.#world
       const node = nodes[this.#rng.below(nodes.length)]
@@ -194,17 +198,19 @@ export class BulkClient {
    */
   async #query(node: HiveNode, round: Round, { isHealthy }: Readonly<{ isHealthy: boolean }>): Promise<void> {
     const samples = this.#samplesOf(round)
-    const group = `${this.#rng.below(groups)}`
-    // Every tenth id is a `churn` series, so an id that ends in 1 is always one of `bulk`
-    const id = `${1 + 10 * this.#rng.below(this.#sizes.series / 10 - 1)}`
+    const group = `${this.#rng.below(groupCount)}`
+    // The id after that of a `churn` series always belongs to `bulk`
+    const churnId = churnEvery * this.#rng.below(this.#sizes.series / churnEvery - 1)
+    const id = `${churnId + 1}`
     const selectors: Readonly<Record<string, string>>[] = [
       { __name__: 'bulk', all: 'yes' },
       { __name__: 'bulk', group },
       { __name__: 'bulk', id },
-      { __name__: 'churn', generation: `${round.number >> 1}` },
+      { __name__: 'churn', generation: generationOf(round.number) },
       { __name__: 'latency' },
       { __name__: 'latency', all: 'yes', group },
     ]
+
     for (const selector of selectors) {
       const pairs = Object.entries(selector)
       const query = `sum({${pairs.map(([name, value]) => `${name}="${value}"`).join()}})`
@@ -216,17 +222,27 @@ export class BulkClient {
         if (isHealthy) this.#report(`${node.name} cannot evaluate ${query}: ${problem ?? 'samples are missing'}`)
         continue
       }
+
       this.checked++
-      const wanted = printSum(
-        samples
-          .filter(({ labels }) => pairs.every(([name, value]) => labelValue(labels, name) === value))
-          .map(({ value }) => value),
+      const selected = samples.filter(({ labels }) =>
+        pairs.every(([name, value]) => labelValue(labels, name) === value),
       )
-      const got = printSum(result.labels.map((_, i) => result.histograms?.[i] ?? result.values[i]!))
-      if (got !== wanted)
-        this.#report(`${node.name} returns ${got} for ${query} in round ${round.number}, instead of ${wanted}`)
+      const expected = printSum(selected.map(({ value }) => value))
+      const actual = printSum(result.labels.map((_, i) => result.histograms?.[i] ?? result.values[i]!))
+      if (actual !== expected)
+        this.#report(`${node.name} returns ${actual} for ${query} in round ${round.number}, instead of ${expected}`)
     }
   }
+}
+
+/** The value of the label `generation`, which changes every second round. */
+const generationOf = (round: number): string => `${Math.floor(round / 2)}`
+
+/** Null if the series or its sample is missing. */
+function valueAt(series: SeriesColumns | undefined, timeMs: number): number | Histogram | null {
+  if (series === undefined) return null
+  const index = series.times.indexOf(timeMs)
+  return index < 0 ? null : (series.histograms?.[index] ?? series.values[index]!)
 }
 
 function batchOf(samples: readonly Sample[], handles: ReadonlyMap<string, number>, timeMs: number): SampleBatch {
@@ -244,7 +260,10 @@ function batchOf(samples: readonly Sample[], handles: ReadonlyMap<string, number
   }
 }
 
-/** A counter that gets another bucket in every third round. Series begin at different buckets. */
+/**
+ * A counter that gets another bucket in every third round. The remainders of `id` only make the series differ: in their
+ * growth, their first bucket and their encoding.
+ */
 function histogramOf(id: number, round: number, buckets: number): Histogram {
   const positiveBuckets = Float64Array.from(
     { length: buckets + Math.floor(round / 3) },
@@ -281,12 +300,22 @@ function printSum(values: readonly (number | Histogram)[]): string {
     sum += typeof value === 'number' ? value : value.sum
     if (typeof value === 'number') continue
     count += value.count
+
+    // A span skips `offset` buckets, and then has the next `length` counts of `positiveBuckets`
     let index = 0
-    let at = 0
-    for (const { offset, length } of value.positiveSpans)
-      for (const end = (index += offset) + length; index < end; index++)
-        buckets[index] = (buckets[index] ?? 0) + value.positiveBuckets[at++]!
+    let position = 0
+    for (const { offset, length } of value.positiveSpans) {
+      index += offset
+      for (let i = 0; i < length; i++) {
+        buckets[index] = (buckets[index] ?? 0) + value.positiveBuckets[position]!
+        index++
+        position++
+      }
+    }
   }
-  if (count === 0) return values.length === 0 ? 'nothing' : String(sum)
-  return `{count:${count} sum:${sum} ${buckets.flatMap((n, index) => (n === 0 ? [] : [`${index}:${n}`])).join(' ')}}`
+
+  if (values.length === 0) return 'nothing'
+  if (count === 0) return String(sum)
+  const filledBuckets = buckets.flatMap((bucketCount, index) => (bucketCount === 0 ? [] : [`${index}:${bucketCount}`]))
+  return `{count:${count} sum:${sum} ${filledBuckets.join(' ')}}`
 }

@@ -14,51 +14,56 @@ import { processEnvironment } from '../config/node/environment.ts'
 export const intervalMs = 5_000
 /** The scrape timeout. A scrape may begin up to an interval after its scheduled time, and then take this long. */
 export const timeoutMs = 2_000
+/** The evaluation interval of rules. */
 export const evaluationMs = 10_000
 /** The scrape targets. Besides `up`, each has the metric `mark`, whose value is the time of the scrape. */
 export const hosts = ['h0', 'h1', 'h2', 'h3'] as const
 /** The host name of the HTTP service discovery, which lists the hosts in `registered`. */
 export const registry = 'registry'
 export const registered = hosts.slice(2)
+const staticHosts = hosts.slice(0, 2)
 export const alertmanagers = ['10.0.1.1', '10.0.1.2'] as const
+/** A recording rule writes the version of the configuration to this series. */
 export const versionSeries = 'configuration:version'
-export const ruleSeries = ['hosts:up:sum', 'hosts:marks:max'] as const
+const upSumSeries = 'hosts:up:sum'
+const markMaxSeries = 'hosts:marks:max'
+/** The results of the other recording rules. */
+export const ruleSeries = [upSumSeries, markMaxSeries] as const
+
+const targetList = (names: readonly string[], port: number): string => names.map((host) => `'${host}:${port}'`).join()
 
 /**
  * The files of one version of the configuration. Each version changes a recorded value, an annotation, and the timeout
  * of one job, which makes its targets be scraped at other times.
- * @param receivers the hosts of the Alertmanagers.
  */
-const filesOf = (version: number, receivers: readonly string[]): Record<string, string> => ({
+const filesOf = (version: number, alertmanagerHosts: readonly string[]): Record<string, string> => ({
   '/prometheus.yml': `
 global: {scrape_interval: 5s, scrape_timeout: ${timeoutMs / 1000}s, evaluation_interval: 10s}
 rule_files: [/rules.yml]
-alerting: {alertmanagers: [{timeout: 2s, static_configs: [{targets: [${receivers.map((host) => `'${host}:9093'`).join()}]}]}]}
+alerting: {alertmanagers: [{timeout: 2s, static_configs: [{targets: [${targetList(alertmanagerHosts, 9093)}]}]}]}
 scrape_configs:
 - job_name: hosts
   scrape_timeout: ${timeoutMs - version}ms
-  static_configs: [{targets: [${hosts
-    .slice(0, 2)
-    .map((host) => `'${host}:80'`)
-    .join()}]}]
+  static_configs: [{targets: [${targetList(staticHosts, 80)}]}]
 - job_name: found
   http_sd_configs: [{url: 'http://${registry}/', refresh_interval: 5s}]
 `,
   '/rules.yml': `
 groups:
 - name: sums
-  rules: [{record: '${ruleSeries[0]}', expr: sum(up)}]
+  rules: [{record: '${upSumSeries}', expr: sum(up)}]
 - name: marks
-  rules: [{record: '${ruleSeries[1]}', expr: max(mark) or vector(0)}]
+  rules: [{record: '${markMaxSeries}', expr: max(mark) or vector(0)}]
 - name: version
   rules: [{record: '${versionSeries}', expr: vector(${version})}]
 - name: alerts
   rules: [{alert: Down, expr: up == 0, for: 5s, annotations: {summary: '{{ $labels.instance }} is down (${version})'}}]
 `,
 })
-const sending = `
+const remoteWriteSection = `
 remote_write: [{url: 'http://receiver/', queue_config: {batch_send_deadline: 1s}}]
 `
+
 const memoryFiles = (files: Readonly<Record<string, string>>): ConfigSource => ({
   env: processEnvironment,
   readFile(path) {
@@ -77,7 +82,7 @@ export type Work = 'writes' | 'rules' | 'alerts'
 export type NodeConfiguration = Readonly<{ settings: Settings; loaded: Loaded }>
 
 /** Loaded configurations by the text of their main file. */
-const known = new Map<string, NodeConfiguration>()
+const configurationCache = new Map<string, NodeConfiguration>()
 /**
  * @param isSending whether nodes have `remote_write`.
  * @param isEmbedded whether each node has its own Alertmanager, so that none is configured.
@@ -89,9 +94,10 @@ export function nodeConfiguration(
   isEmbedded = false,
 ): NodeConfiguration {
   const files = filesOf(version, isEmbedded ? [] : alertmanagers)
-  const main = (work === 'writes' ? '' : files['/prometheus.yml']!) + (isSending ? sending : '')
-  const configuration = known.get(main) ?? configurationOf({ ...files, '/prometheus.yml': main })
-  known.set(main, configuration)
+  const scrapesAndRules = work === 'writes' ? '' : files['/prometheus.yml']!
+  const mainFile = isSending ? scrapesAndRules + remoteWriteSection : scrapesAndRules
+  const configuration = configurationCache.get(mainFile) ?? configurationOf({ ...files, '/prometheus.yml': mainFile })
+  configurationCache.set(mainFile, configuration)
   return configuration
 }
 
@@ -127,31 +133,34 @@ receivers: [{name: pager, webhook_configs: [{url: 'http://pager/', timeout: 2s}]
 `
 
 /**
- * With embedded Alertmanagers, each host is a tenant. The first one is paged only by the routes that its team has
- * saved.
+ * With embedded Alertmanagers, each host is a tenant, by the label `instance`. The main configuration sends the first
+ * host's alerts nowhere, so they reach the pager only by the routes that this tenant has saved: `teamConfiguration`.
  */
 export const team = { label: 'instance', name: `${hosts[0]}:80`, destination: 'http://pager' } as const
 
 export function teamConfiguration(): AlertmanagerConfig {
-  return checked(parseSavedConfig(`alertmanager_config: ${JSON.stringify(alertmanagerText())}`, 'fallback', null))
+  const document = `alertmanager_config: ${JSON.stringify(alertmanagerText())}`
+  const matcherMode = 'fallback'
+  const anyDestination = null
+  return validConfig(parseSavedConfig(document, matcherMode, anyDestination))
 }
 
 export type AlertmanagerConfiguration = Readonly<{ settings: AlertmanagerSettings; config: AlertmanagerConfig }>
 
 export function alertmanagerConfiguration(host: string, isEmbedded: boolean): AlertmanagerConfiguration {
-  return alertmanagerConfigurationOf(
-    alertmanagerText(isEmbedded ? `{match: {${team.label}: '${team.name}'}, receiver: nobody}` : ''),
-    [
-      `--web.external-url=http://${host}`,
-      `--cluster.listen-address=${isEmbedded ? '' : `${host}:9094`}`,
-      ...alertmanagers.map((peer) => `--cluster.peer=${peer}:9094`),
-      '--cluster.peer-timeout=5s',
-      '--cluster.probe-interval=5s',
-      '--cluster.pushpull-interval=20s',
-      '--cluster.settle-timeout=5s',
-      '--cluster.reconnect-interval=5s',
-    ],
-  )
+  const routes = isEmbedded ? `{match: {${team.label}: '${team.name}'}, receiver: nobody}` : ''
+  // An empty address turns gossip off
+  const gossipAddress = isEmbedded ? '' : `${host}:9094`
+  return alertmanagerConfigurationOf(alertmanagerText(routes), [
+    `--web.external-url=http://${host}`,
+    `--cluster.listen-address=${gossipAddress}`,
+    ...alertmanagers.map((peer) => `--cluster.peer=${peer}:9094`),
+    '--cluster.peer-timeout=5s',
+    '--cluster.probe-interval=5s',
+    '--cluster.pushpull-interval=20s',
+    '--cluster.settle-timeout=5s',
+    '--cluster.reconnect-interval=5s',
+  ])
 }
 
 export function alertmanagerConfigurationOf(text: string, flags: readonly string[]): AlertmanagerConfiguration {
@@ -162,11 +171,11 @@ export function alertmanagerConfigurationOf(text: string, flags: readonly string
   if (parsed.kind !== 'flags') throw new Error(`BUG: flags of the simulation: ${JSON.stringify(parsed)}`)
   return {
     settings: alertmanagerSettings(parsed.flags, parsed.features),
-    config: checked(parseAlertmanagerConfig(text, 'alertmanager.yml')),
+    config: validConfig(parseAlertmanagerConfig(text, 'alertmanager.yml')),
   }
 }
 
-function checked({
+function validConfig({
   config,
   problems,
 }: Readonly<{ config: AlertmanagerConfig | null; problems: readonly unknown[] }>): AlertmanagerConfig {

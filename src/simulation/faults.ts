@@ -23,9 +23,18 @@ export const nodeNames = ['a', 'b', 'c'] as const
 /** The node that may join during a run. */
 export const joiner = 'd'
 const electionMsMax = 15_000
+const ampleDiskBytes = 2 ** 40
+/** A clock is set by up to this much, forwards or backwards. */
+export const clockStepMsMax = 3_000
+/** Stands for the stream of the hive's table, in place of a shard's number. */
+const tableStream = null
+const splitAttemptsMax = 10
 
 /** Begins a fault, and returns a function that ends it. */
 type Begin = (world: HiveWorld, fault: Fault) => () => void
+
+/** The end of a fault that ends by itself, or that is never undone. */
+const nothingToEnd = (): void => {}
 
 const restart: Begin = (world, { who }) => {
   world.crash(who)
@@ -47,11 +56,30 @@ function setCutFromNodes(world: HiveWorld, who: string, isCut: boolean): void {
 async function moveNodes(world: HiveWorld, pauseMs: number): Promise<void> {
   const { nats, clock } = world
   for (;;) {
-    const name = world.names.find((one) => !nats.hasMoved(one))
+    const name = world.names.find((node) => !nats.hasMoved(node))
     if (name === undefined) return
+
     if (world.node(name) !== null) await world.restartNode(name, () => nats.move(name))
-    for (const endMs = clock.monotonicMs() + pauseMs; world.node(name) === null || clock.monotonicMs() < endMs;)
-      await clock.sleep(1_000)
+    const pauseEndMs = clock.monotonicMs() + pauseMs
+    while (world.node(name) === null || clock.monotonicMs() < pauseEndMs) await clock.sleep(1_000)
+  }
+}
+
+/** Orders a split of the shards. Like an operator, it repeats an order that cannot be carried out now. */
+async function orderSplit(world: HiveWorld, shards: number): Promise<void> {
+  const tryOrder = (): Promise<boolean> => {
+    const [node] = world.nodes
+    if (node === undefined) return Promise.resolve(false)
+    return node.membership.reshard(shards).then(
+      () => true,
+      () => false,
+    )
+  }
+
+  for (let attempt = 0; attempt < splitAttemptsMax; attempt++) {
+    const isAccepted = await Promise.race([tryOrder(), world.clock.sleep(2_000)])
+    if (isAccepted) return
+    await world.clock.sleep(1_000)
   }
 }
 
@@ -68,12 +96,15 @@ const slowDown =
   }
 
 /** Does nothing itself: machine-faults.ts adds the faults of the machine's programs to the plan. */
-const ofMachine: Begin = () => () => {}
+const machineFault: Begin = () => nothingToEnd
 
-/** How each kind of fault begins. `world.network` connects the nodes, and `world.wire` the Alertmanagers. */
+/**
+ * How each kind of fault begins. `world.network` connects the nodes, and `world.wire` the Alertmanagers. In their
+ * `faults`, single numbers are probabilities, and pairs are the shortest and longest delay.
+ */
 const kinds = {
-  'a machine dies': ofMachine,
-  'a machine is cut off': ofMachine,
+  'a machine dies': machineFault,
+  'a machine is cut off': machineFault,
   'node crashes': restart,
   'node stands still': (world, { who }) => {
     const machine = world.machine(who)
@@ -85,7 +116,7 @@ const kinds = {
       const machine = world.machine(who)
       if (machine !== null) machine.skewMs += byMs
     }
-    const byMs = Math.round((degree - 0.5) * 6_000)
+    const byMs = Math.round((degree - 0.5) * (2 * clockStepMsMax))
     apply(byMs)
     return () => apply(-byMs)
   },
@@ -112,8 +143,11 @@ const kinds = {
       // When the server returns, the streams elect their leaders again. One stream has its leader at once, and each
       // further one takes longer
       const { shards } = world
-      for (let n = 1; n < shards; n++)
-        world.nats.loseLeader((shard + 1 + n) % shards, (degree * electionMsMax * n) / (shards - 1))
+      for (let rank = 1; rank < shards; rank++) {
+        const electingShard = (shard + 1 + rank) % shards
+        const electionMs = (degree * electionMsMax * rank) / (shards - 1)
+        world.nats.loseLeader(electingShard, electionMs)
+      }
       world.nats.setServerCutOff(who, false)
       setCutFromNodes(world, who, false)
     }
@@ -129,20 +163,20 @@ const kinds = {
   },
   'nodes move to other NATS servers': (world, { forMs }) => {
     void moveNodes(world, forMs / world.names.length)
-    return () => {}
+    return nothingToEnd
   },
   'a stream has no leader': (world, { shard, forMs }) => {
     world.nats.loseLeader(shard, forMs)
-    return () => {}
+    return nothingToEnd
   },
   'the table has no leader': (world, { forMs }) => {
-    // Null stands for the stream of the table
-    world.nats.loseLeader(null, forMs)
-    return () => {}
+    world.nats.loseLeader(tableStream, forMs)
+    return nothingToEnd
   },
   'a stream is full': (world, { shard }) => {
-    world.nats.limit(shard, 0)
-    return () => world.nats.limit(shard, Infinity)
+    const limitBytes = (bytesMax: number): void => world.nats.limit(shard, bytesMax)
+    limitBytes(0)
+    return () => limitBytes(Infinity)
   },
   'NATS loses questions and answers': ({ nats }, { degree }) => {
     Object.assign(nats.faults, { lostReply: degree * 0.3, lostRequest: degree * 0.3, delayMs: [1, 10 + degree * 500] })
@@ -168,7 +202,7 @@ const kinds = {
   },
   'disk is full': (world, { who }) => {
     world.disk(who)?.setFree(0)
-    return () => world.disk(who)?.setFree(2 ** 40)
+    return () => world.disk(who)?.setFree(ampleDiskBytes)
   },
   'disk is slow': slowDown('syncMs', (degree) => 20 + degree * 1_000),
   'syncs of a node take seconds': slowDown('syncMs', (degree) => 3_000 + degree * 2_000),
@@ -176,18 +210,20 @@ const kinds = {
   'a NATS server is slow': ({ nats: { servers } }, { shard, degree }) => {
     const server = shard % servers.syncMs.length
     servers.syncMs[server] = 300 + degree * 4_000
-    return () => void (servers.syncMs[server] = 0)
+    return () => {
+      servers.syncMs[server] = 0
+    }
   },
   'service discovery does not answer a node': (world, { who }) => {
     world.unregistered.add(who)
     return () => void world.unregistered.delete(who)
   },
   'a node joins': (world) => {
-    // If the nodes are moving to other servers, a new node uses these, and an existing one moves too
-    if (world.machine(joiner) === null && world.nodes.some(({ name }) => world.nats.hasMoved(name)))
-      world.nats.move(joiner)
+    // If the nodes are moving to other NATS servers, a new machine starts with those. `moveNodes` moves an existing one
+    const isNewMachine = world.machine(joiner) === null
+    if (isNewMachine && world.nodes.some(({ name }) => world.nats.hasMoved(name))) world.nats.move(joiner)
     world.startNode(joiner)
-    return () => {}
+    return nothingToEnd
   },
   'a node is cloned': (world, { who }) => world.cloneNode(who),
   'a second hive is founded': (world) => {
@@ -199,29 +235,16 @@ const kinds = {
     return () => members.forEach((name) => world.nats.setCutOff(name, false))
   },
   'a node is drained': (world, { who }) => {
-    const order = (verb: 'drain' | 'restore'): void => {
-      const number = world.node(who)?.membership.number
-      const [asked] = world.nodes
-      // An order that cannot be carried out now is refused
-      if (number !== undefined) asked?.membership[verb](number).catch(() => {})
-    }
-    order('drain')
-    return () => {}
+    const drainedNumber = world.node(who)?.membership.number
+    const [orderingNode] = world.nodes
+    // An order that cannot be carried out now is refused
+    if (drainedNumber !== undefined) orderingNode?.membership.drain(drainedNumber).catch(() => {})
+    return nothingToEnd
   },
   'shards split': (world, { degree }) => {
-    const order = async (): Promise<void> => {
-      // An operator repeats an order that cannot be carried out now
-      const shards = world.shards * (degree < 0.8 ? 2 : 4)
-      const give = (): Promise<boolean> =>
-        world.nodes[0]?.membership.reshard(shards).then(
-          () => true,
-          () => false,
-        ) ?? Promise.resolve(false)
-      for (let tries = 0; tries < 10 && !(await Promise.race([give(), world.clock.sleep(2_000)])); tries++)
-        await world.clock.sleep(1_000)
-    }
-    void order()
-    return () => {}
+    const factor = degree < 0.8 ? 2 : 4
+    void orderSplit(world, world.shards * factor)
+    return nothingToEnd
   },
   'more nodes crash than there are copies': (world, { who, other }) => {
     const both = [who, other]
@@ -233,9 +256,9 @@ const kinds = {
     const setCut = (isCut: boolean): void => {
       for (const name of pair) {
         world.nats.setCutOff(name, isCut)
-        for (const far of world.names.filter((one) => !pair.includes(one))) {
-          world.network.setPartitioned(name, far, isCut)
-          world.network.setPartitioned(far, name, isCut)
+        for (const outsider of world.names.filter((node) => !pair.includes(node))) {
+          world.network.setPartitioned(name, outsider, isCut)
+          world.network.setPartitioned(outsider, name, isCut)
         }
       }
     }
@@ -253,8 +276,10 @@ const kinds = {
     return () => setCut(false)
   },
   'the pager fails': (world, { degree }) => {
-    world.pagerFails = 0.3 + degree * 0.7
-    return () => void (world.pagerFails = 0)
+    world.pagerFailureRate = 0.3 + degree * 0.7
+    return () => {
+      world.pagerFailureRate = 0
+    }
   },
   'a configuration is rolled out': rollOut,
   'nodes are replaced': replaceNodes,
@@ -274,8 +299,8 @@ export function calm(world: HiveWorld): void {
 }
 
 /**
- * Kinds that were added later. They are drawn separately, so that older seeds still plan the same faults as before,
- * and possibly one of these in addition.
+ * Kinds that were added to the simulator after the basic ones. They are drawn with other random numbers, so that older
+ * seeds still plan the same faults as before, and possibly one of these in addition.
  */
 export const laterKinds: readonly FaultKind[] = [
   'more nodes crash than there are copies',
@@ -310,18 +335,22 @@ export const slowKinds: readonly FaultKind[] = [
 ]
 /** Kinds that hit a node together with its NATS server and Alertmanager. They have seeds of their own. */
 export const machineKinds: readonly FaultKind[] = ['a machine dies', 'a machine is cut off']
+const separatelyDrawnKinds = [...laterKinds, ...fencingKinds, ...maintenanceKinds, ...slowKinds, ...machineKinds]
 /** The kinds that `drawFaults` chooses from by default. */
-const basicKinds = (Object.keys(kinds) as FaultKind[]).filter(
-  (kind) => ![...laterKinds, ...fencingKinds, ...maintenanceKinds, ...slowKinds, ...machineKinds].includes(kind),
-)
-export const aboutAlertmanagers: readonly FaultKind[] = [
+const basicKinds = (Object.keys(kinds) as FaultKind[]).filter((kind) => !separatelyDrawnKinds.includes(kind))
+export const alertmanagerKinds: readonly FaultKind[] = [
   'an Alertmanager crashes',
   'Alertmanagers do not hear each other',
 ]
 
+const faultMsMin = 500
+const shortFaultMsMax = 15_000
+/** Faults begin in this first part of their period, so that each has time to last. */
+const beginningFraction = 0.9
+
 /**
- * Draws random faults that begin and end between `fromMs` and `untilMs`. A fault lasts up to 15 s or, by chance, up to
- * `longMs`. That chance is higher if `among` is given.
+ * Draws random faults that begin and end between `fromMs` and `untilMs`. A fault is short or, by chance, lasts up to
+ * `longMs`.
  */
 export function drawFaults(
   rng: Rng,
@@ -329,22 +358,23 @@ export function drawFaults(
   fromMs: number,
   untilMs: number,
   shards: number,
-  among: readonly FaultKind[] = basicKinds,
+  candidateKinds: readonly FaultKind[] = basicKinds,
   longMs = 60_000,
 ): Fault[] {
+  const longChance = candidateKinds === basicKinds ? 0.2 : 0.7
   const faults = Array.from({ length: count }, (): Fault => {
-    const kind = among[rng.below(among.length)]!
-    const machines: readonly string[] = aboutAlertmanagers.includes(kind) ? alertmanagers : nodeNames
-    const at = rng.below(machines.length)
-    const atMs = Math.round(fromMs + rng.next() * (untilMs - fromMs) * 0.9)
-    const mostMs = Math.min(untilMs - atMs, rng.chance(among === basicKinds ? 0.2 : 0.7) ? longMs : 15_000)
+    const kind = candidateKinds[rng.below(candidateKinds.length)]!
+    const machines: readonly string[] = alertmanagerKinds.includes(kind) ? alertmanagers : nodeNames
+    const machineIndex = rng.below(machines.length)
+    const atMs = Math.round(fromMs + rng.next() * (untilMs - fromMs) * beginningFraction)
+    const forMsMax = Math.min(untilMs - atMs, rng.chance(longChance) ? longMs : shortFaultMsMax)
     return {
       kind,
       atMs,
-      forMs: Math.max(500, Math.round(rng.next() * mostMs)),
-      who: machines[at]!,
+      forMs: Math.max(faultMsMin, Math.round(rng.next() * forMsMax)),
+      who: machines[machineIndex]!,
       // Any machine other than `who`
-      other: machines[(at + 1 + rng.below(machines.length - 1)) % machines.length]!,
+      other: machines[(machineIndex + 1 + rng.below(machines.length - 1)) % machines.length]!,
       shard: rng.below(shards),
       degree: rng.next(),
     }
@@ -356,7 +386,7 @@ export function drawFaults(
  * Schedules faults. Two faults of the same kind at the same place are merged, because the first to end would end both.
  */
 export function scheduleFaults(world: HiveWorld, faults: readonly Fault[]): void {
-  const open = new Map<string, { count: number; end: () => void }>()
+  const activeByPlace = new Map<string, { count: number; end: () => void }>()
   for (const fault of faults) {
     const { kind, atMs, forMs, who } = fault
     const concernsOther = kind === 'more nodes crash than there are copies' || kind === 'node does not reach another'
@@ -364,13 +394,16 @@ export function scheduleFaults(world: HiveWorld, faults: readonly Fault[]): void
 
     world.clock.after(atMs, () => {
       world.addToLog(`---- ${printFault(fault)}`)
-      const known = open.get(place) ?? { count: 0, end: () => {} }
-      open.set(place, known)
-      if (known.count++ === 0) known.end = kinds[kind](world, fault)
+      const overlapping = activeByPlace.get(place) ?? { count: 0, end: nothingToEnd }
+      activeByPlace.set(place, overlapping)
+      overlapping.count++
+      if (overlapping.count === 1) overlapping.end = kinds[kind](world, fault)
+
       world.clock.after(forMs, () => {
-        if (--known.count > 0) return
+        overlapping.count--
+        if (overlapping.count > 0) return
         world.addToLog(`---- over: ${kind} ${who}`)
-        known.end()
+        overlapping.end()
       })
     })
   }

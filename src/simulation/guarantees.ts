@@ -12,16 +12,16 @@ import { labelValue } from '../core/model/labels.ts'
 import { isStale } from '../core/model/staleness.ts'
 import type { BulkClient } from './bulk-client.ts'
 import { evaluationMs, hosts, intervalMs, ruleSeries, timeoutMs, versionSeries } from './configuration.ts'
-import { laterKinds, maintenanceKinds, nodeNames, type FaultKind } from './faults.ts'
+import { clockStepMsMax, laterKinds, maintenanceKinds, nodeNames, type Fault, type FaultKind } from './faults.ts'
 import type { HiveNode, HiveWorld } from './hive-world.ts'
 import type { HivePlan } from './plan.ts'
 import type { Receiver } from './receiver.ts'
-import type { Broken, Outage, Workload } from './workload.ts'
+import { isAcked, type Violation, type Outage, type Workload } from './workload.ts'
 
 /** Samples younger than this are not checked, because they may not have reached all replicas yet. */
 const settledMs = 10_000
 /** Time until all targets have been scraped and all rules have results. */
-const startMs = 15_000
+const startupMs = 15_000
 /** Other nodes take over the work of an unresponsive node after five seconds, and then wait for the next slot. */
 const takeoverMs = 12_000
 
@@ -29,9 +29,9 @@ const takeoverMs = 12_000
  * Time until a notification: a scrape finds the failure, two evaluations see it, the group waits,
  * and the second Alertmanager waits for the first.
  */
-const notifiedMs = 45_000
+const notificationDelayMsMax = 45_000
 /** An Alertmanager keeps an alert this long if it is not sent again: four times the resend delay. */
-const validMs = 40_000
+const alertValidMs = 40_000
 
 /** Faults during which a node does no work. */
 const downKinds: readonly FaultKind[] = [
@@ -41,7 +41,7 @@ const downKinds: readonly FaultKind[] = [
   'a node is cloned',
 ]
 /** Faults during which a running node cannot reach another node or NATS. */
-const apartKinds: readonly FaultKind[] = [
+const unreachableKinds: readonly FaultKind[] = [
   'node does not reach another',
   'node is cut off from NATS',
   'node is cut off from everyone',
@@ -53,7 +53,7 @@ const apartKinds: readonly FaultKind[] = [
 /** Faults that take NATS away from all nodes. */
 const natsDownKinds: readonly FaultKind[] = ['NATS is away', 'NATS loses its storage', 'a second hive is founded']
 /** Faults that take NATS away from particular nodes. */
-const partitionKinds: readonly FaultKind[] = [
+const natsCutOffKinds: readonly FaultKind[] = [
   'node is cut off from NATS',
   'node is cut off from everyone',
   'two nodes are cut off from NATS and the others',
@@ -61,7 +61,7 @@ const partitionKinds: readonly FaultKind[] = [
   'node is cut off together with its NATS server',
 ]
 /** Faults that cut a node off from all other nodes. */
-const aloneKinds: readonly FaultKind[] = [
+const isolationKinds: readonly FaultKind[] = [
   'node is cut off from everyone',
   'node is cut off together with its NATS server',
 ]
@@ -76,7 +76,7 @@ const pairKinds: readonly FaultKind[] = [
  * How long a recording rule may wait for samples. If its node goes down meanwhile and no other node is running, the
  * slot is lost without a trace.
  */
-const waitingMs = 20_000
+const ruleWaitMsMax = 20_000
 
 /** Time until the result of a scrape is durable. */
 const scrapeDurableMs = 4_000
@@ -87,11 +87,11 @@ const pagingKinds: readonly FaultKind[] = [
   'the pager fails',
 ]
 
-const everything = { matchers: [{ name: '__name__', kind: '=~' as const, value: '.+' }], samplesMax: 1e9 }
-type Report = (promise: string, atMs?: number) => void
+const allSamples = { matchers: [{ name: '__name__', kind: '=~' as const, value: '.+' }], samplesMax: 1e9 }
+type Report = (description: string, atMs?: number) => void
 
 /**
- * Returns the violations, each described in `promise`.
+ * Returns the violations of guarantees.
  * @param receiver the receiver of remote write, if the run has one.
  * @param bulk the client that writes thousands of series, if the run has one.
  */
@@ -101,27 +101,31 @@ export async function judge(
   plan: HivePlan,
   receiver: Receiver | null = null,
   bulk: BulkClient | null = null,
-): Promise<Broken[]> {
-  const problems: Broken[] = []
-  const report: Report = (promise, atMs) => void problems.push({ promise, atMs: atMs ?? null })
+): Promise<Violation[]> {
+  const violations: Violation[] = []
+  const report: Report = (description, atMs) => void violations.push({ promise: description, atMs: atMs ?? null })
+
+  // Each line of the log begins with its time in seconds
   for (const line of world.log)
     if (/BUG|Actor failed/.test(line)) report(`a node reports a bug: ${line.trim()}`, Number.parseFloat(line) * 1000)
   for (const name of world.names)
     if (!world.nodes.some((node) => node.name === name)) report(`node ${name} does not serve`)
   const { nodes } = world
-  if (nodes.length === 0) return problems
+  if (nodes.length === 0) return violations
+
   judgeTable(nodes, report)
   for (const { name, member } of nodes)
     if (member.recordsSpooled > 0) report(`${member.recordsSpooled} records still wait on the disk of ${name}`)
+
+  // All nodes must return the same samples. The checks after this one look at those of the last node that responds
   const endMs = world.clock.nowMs() - settledMs
   const responses: string[] = []
   let series: readonly SeriesColumns[] = []
   for (const node of nodes) {
     try {
-      series = (
-        await world.run(node.storage.holders.requestAll(operations.samples, { ...everything, startMs: 0, endMs }))
-      ).flat()
-      responses.push(printed(series))
+      const request = node.storage.holders.requestAll(operations.samples, { ...allSamples, startMs: 0, endMs })
+      series = (await world.run(request)).flat()
+      responses.push(printSeries(series))
     } catch (thrown) {
       report(`${node.name} does not answer: ${messageOf(thrown)}`)
     }
@@ -130,6 +134,7 @@ export async function judge(
     if (response !== responses[0])
       report(`${nodes[i]!.name} answers otherwise than ${nodes[0]!.name}: ${firstDifference(responses[0]!, response)}`)
   })
+
   const wallMs = world.clock.nowMs() - world.clock.monotonicMs()
   judgeSeries(series, report)
   judgeClients(series, workload, endMs, report)
@@ -145,8 +150,8 @@ export async function judge(
   if (receiver !== null) judgeReceiver(series, receiver, { wallMs, fromMs: world.displacedMs }, report)
   await judgeReplicas(world, nodes, endMs, report)
   if (workload.reads === 0) report('nobody could read')
-  await judgeLateEnds(world, workload, plan, report)
-  return problems
+  await judgeResolutions(world, workload, plan, report)
+  return violations
 }
 
 /**
@@ -158,9 +163,12 @@ function judgeTable(nodes: readonly HiveNode[], report: Report): void {
   for (const [i, table] of tables.entries()) {
     if (table.revision !== tables[0]!.revision) report(`${nodes[i]!.name} has another table than ${nodes[0]!.name}`)
   }
-  const { rows, copies: replicas, nodes: known } = tables[0]!
-  if (rows.length < (tables[0]!.split?.to ?? 0)) report(`the hive has ${rows.length} of ${tables[0]!.split!.to} shards`)
-  const members = known.filter(({ state }) => state === 'member').length
+
+  const { rows, copies: replicas, nodes: listedNodes, split } = tables[0]!
+  const shardsAfterSplit = split?.to ?? 0
+  if (rows.length < shardsAfterSplit) report(`the hive has ${rows.length} of ${shardsAfterSplit} shards`)
+
+  const members = listedNodes.filter(({ state }) => state === 'member').length
   for (const [shard, { ready, learning }] of rows.entries()) {
     if (ready.length !== Math.min(replicas, members) || learning.length > 0)
       report(
@@ -169,31 +177,41 @@ function judgeTable(nodes: readonly HiveNode[], report: Report): void {
   }
 }
 
-const nameOf = ({ labels }: SeriesColumns): string => labelValue(labels, '__name__')
+/** Finds the first series of a metric that has these further labels. */
+function findSeries(
+  series: readonly SeriesColumns[],
+  metric: string,
+  further: Readonly<Record<string, string>> = {},
+): SeriesColumns | undefined {
+  const wanted = Object.entries({ __name__: metric, ...further })
+  return series.find(({ labels }) => wanted.every(([name, value]) => labelValue(labels, name) === value))
+}
 
+/** Checks that no series is returned twice, and that the times of each series increase. */
 function judgeSeries(series: readonly SeriesColumns[], report: Report): void {
   const seen = new Set<string>()
   for (const { labels, times } of series) {
     const key = labels.join()
     if (seen.has(key)) report(`${key} is there twice`)
     seen.add(key)
-    const back = times.findIndex((timeMs, i) => i > 0 && timeMs <= times[i - 1]!)
-    if (back > 0) report(`${key} has ${times[back]} behind ${times[back - 1]}`)
+    const misplaced = times.findIndex((timeMs, i) => i > 0 && timeMs <= times[i - 1]!)
+    if (misplaced > 0) report(`${key} has ${times[misplaced]} behind ${times[misplaced - 1]}`)
   }
 }
 
-/** Checks that each acknowledged sample (`ackedMs < Infinity`) is stored, and nothing that no client wrote. */
+/** Checks that each acknowledged sample is stored, and nothing that no client wrote. */
 function judgeClients(series: readonly SeriesColumns[], workload: Workload, endMs: number, report: Report): void {
   for (const [client, written] of workload.written) {
-    const found = series.find((one) => nameOf(one) === 'written' && labelValue(one.labels, 'client') === client)
+    const found = findSeries(series, 'written', { client })
     const stored = new Map(Array.from(found?.times ?? [], (timeMs, i) => [timeMs, found!.values[i]!]))
     const samples = written.filter(({ timeMs }) => timeMs <= endMs)
-    const lost = samples.filter(({ timeMs, ackedMs }) => ackedMs < Infinity && !stored.has(timeMs))
+    const lost = samples.filter((sample) => isAcked(sample) && !stored.has(sample.timeMs))
     if (lost.length > 0)
       report(
         `${lost.length} of ${samples.length} samples of client ${client} were acknowledged and are lost; the first is ${lost[0]!.value}, taken at ${(lost[0]!.ackedMs / 1000).toFixed(3)}`,
         lost[0]!.ackedMs,
       )
+
     for (const { timeMs, value } of samples) {
       if (stored.has(timeMs) && stored.get(timeMs) !== value)
         report(`sample ${value} of client ${client} reads as ${stored.get(timeMs)}`)
@@ -215,52 +233,62 @@ function judgeScrapes(
   { wallMs, endMs }: Span,
   report: Report,
 ): void {
-  const clockStepMs = plan.faults.some(({ kind }) => kind === 'clock of a node is set') ? 3_000 : 0
-  // A move to other NATS servers waits for nodes that are down, so it may end after the other faults
-  const movingMs = plan.faults.find(({ kind }) => kind === 'nodes move to other NATS servers')?.forMs ?? 0
+  const clockStepMs = plan.faults.some(({ kind }) => kind === 'clock of a node is set') ? clockStepMsMax : 0
   for (const host of hosts) {
-    const ofHost = (name: string): SeriesColumns | undefined =>
-      series.find((one) => nameOf(one) === name && labelValue(one.labels, 'instance') === `${host}:80`)
-    const up = ofHost('up')
+    const instance = `${host}:80`
+    const up = findSeries(series, 'up', { instance })
     if (up === undefined) {
       report(`${host} was never scraped`)
       continue
     }
-    const times = [wallMs + startMs, ...[...up.times].filter((timeMs) => timeMs > wallMs + startMs), endMs]
+
+    // No gap between two scrapes may be longer than the faults explain
+    const checkedFromMs = wallMs + startupMs
+    const scrapeTimes = [...up.times].filter((timeMs) => timeMs > checkedFromMs)
+    const times = [checkedFromMs, ...scrapeTimes, endMs]
     for (let i = 1; i < times.length; i++) {
       const fromMs = times[i - 1]! - wallMs
       const toMs = times[i]! - wallMs
-      if (toMs > scrapedUntilMs(plan, fromMs) + clockStepMs)
-        report(
-          `${host} was not scraped between ${(times[i - 1]! - wallMs) / 1000} and ${(times[i]! - wallMs) / 1000}`,
-          times[i - 1]! - wallMs,
-        )
+      if (toMs > scrapeDeadlineMs(plan, fromMs) + clockStepMs)
+        report(`${host} was not scraped between ${fromMs / 1000} and ${toMs / 1000}`, fromMs)
     }
+
     // The value of `mark` is the time at which the host served the scrape
-    const marks = ofHost('mark')
+    const marks = findSeries(series, 'mark', { instance })
     marks?.values.forEach((value, i) => {
-      const atMs = marks.times[i]!
-      const isDown =
-        workload.isDown(host, atMs - wallMs - intervalMs) || workload.isDown(host, atMs - wallMs + intervalMs)
+      const timeMs = marks.times[i]!
+      const atMs = timeMs - wallMs
+      const isNearOutage = workload.isDown(host, atMs - intervalMs) || workload.isDown(host, atMs + intervalMs)
       if (isStale(value)) {
-        if (!isDown && plan.faults.length === 0)
-          report(`${host} ends at ${(atMs - wallMs) / 1000}, and is there`, atMs - wallMs)
-      } else if (Math.abs(value - atMs) > intervalMs + timeoutMs + clockStepMs)
-        report(`${host} gave ${value}, and it was stored for ${atMs}`, atMs - wallMs)
+        if (!isNearOutage && plan.faults.length === 0) report(`${host} ends at ${atMs / 1000}, and is there`, atMs)
+      } else if (Math.abs(value - timeMs) > intervalMs + timeoutMs + clockStepMs)
+        report(`${host} gave ${value}, and it was stored for ${timeMs}`, atMs)
     })
-    // After recovery, exactly one node must scrape each host. One more handover is allowed, because a node that was
-    // full or could not reach its targets takes them back late. The old owner then continues for some seconds, and ends
-    // with one more scrape
-    const late = workload.scrapes.get(host)!.filter(({ atMs }) => atMs > plan.healedMs + movingMs + 2 * takeoverMs)
-    const twice = late.filter(
-      ({ atMs, by }, i) => i > 0 && by !== late[i - 1]!.by && atMs - late[i - 1]!.atMs < intervalMs / 2,
-    )
-    const isOneHandover = twice.every(({ atMs }) => atMs - twice[0]!.atMs < 1.5 * intervalMs)
-    if (late.length === 0 || !isOneHandover)
-      report(
-        `${host} is scraped by ${[...new Set(late.map(({ by }) => by))].join(' and ') || 'nobody'} after everything has healed`,
-      )
+
+    judgeSingleScraper(host, workload, plan, report)
   }
+}
+
+/**
+ * Checks that exactly one node scrapes a host after the recovery. One more handover is allowed, because a node that was
+ * full or could not reach its targets takes them back late. The old owner then continues for some seconds, and ends
+ * with one more scrape.
+ */
+function judgeSingleScraper(host: string, workload: Workload, { faults, healedMs }: HivePlan, report: Report): void {
+  // A move to other NATS servers waits for nodes that are down, so it may end after the other faults
+  const movingMs = faults.find(({ kind }) => kind === 'nodes move to other NATS servers')?.forMs ?? 0
+  const recoveredMs = healedMs + movingMs + 2 * takeoverMs
+  const scrapes = workload.scrapes.get(host)!.filter(({ atMs }) => atMs > recoveredMs)
+
+  const duplicates = scrapes.filter(({ atMs, by }, i) => {
+    const previous = scrapes[i - 1]
+    return previous !== undefined && by !== previous.by && atMs - previous.atMs < intervalMs / 2
+  })
+  const isOneHandover = duplicates.every(({ atMs }) => atMs - duplicates[0]!.atMs < 1.5 * intervalMs)
+  if (scrapes.length > 0 && isOneHandover) return
+
+  const scrapers = [...new Set(scrapes.map(({ by }) => by))]
+  report(`${host} is scraped by ${scrapers.join(' and ') || 'nobody'} after everything has healed`)
 }
 
 /**
@@ -268,49 +296,53 @@ function judgeScrapes(
  * Each fault in between may leave the target without a node until another node takes it over.
  * While nodes cannot reach each other, they cannot know which node is down; and while all are down, nobody scrapes.
  */
-function scrapedUntilMs(plan: HivePlan, fromMs: number): number {
+function scrapeDeadlineMs(plan: HivePlan, fromMs: number): number {
   const faults = plan.faults.filter(({ kind }) => !pagingKinds.includes(kind))
+  const undisturbedMs = fromMs + intervalMs + 1
+
+  // A later deadline may take in further faults, so it is extended until it no longer grows
   let untilMs = fromMs
-  for (let nextMs = fromMs + intervalMs + 1; nextMs > untilMs;) {
+  let nextMs = undisturbedMs
+  while (nextMs > untilMs) {
     untilMs = nextMs
-    nextMs = fromMs + intervalMs + 1 + takeoverMs * disturbances({ faults }, fromMs, untilMs + scrapeDurableMs)
+    nextMs = undisturbedMs + takeoverMs * countDisturbances({ faults }, fromMs, untilMs + scrapeDurableMs)
     for (const { kind, atMs, forMs } of faults) {
       // One node reloads halfway through a rollout. As in Prometheus, a changed target then starts again at another
       // offset
       const halfwayMs = atMs + forMs / 2
-      if (kind === 'a configuration is rolled out' && halfwayMs > fromMs && halfwayMs <= untilMs) nextMs += intervalMs
-      const isUnseen = apartKinds.includes(kind) || !isSomebodyThere(plan, Math.max(atMs, fromMs))
-      if (isUnseen && atMs < untilMs && atMs + forMs + takeoverMs > fromMs)
-        nextMs = Math.max(nextMs, atMs + forMs + takeoverMs)
+      const isHalfwayInGap = halfwayMs > fromMs && halfwayMs <= untilMs
+      if (kind === 'a configuration is rolled out' && isHalfwayInGap) nextMs += intervalMs
+
+      const preventsTakeover = unreachableKinds.includes(kind) || !hasWorkingNode(plan, Math.max(atMs, fromMs))
+      const recoveredMs = atMs + forMs + takeoverMs
+      const overlapsGap = atMs < untilMs && recoveredMs > fromMs
+      if (preventsTakeover && overlapsGap) nextMs = Math.max(nextMs, recoveredMs)
     }
   }
   return untilMs
 }
 
 /** Counts the beginnings and ends of faults that may cause a takeover between two times. */
-function disturbances({ faults }: Pick<HivePlan, 'faults'>, fromMs: number, toMs: number): number {
+function countDisturbances({ faults }: Pick<HivePlan, 'faults'>, fromMs: number, toMs: number): number {
   // The end of a fault counts too, because a node that restarts may drop its work once more
-  return faults.reduce(
-    (sum, { atMs, forMs }) =>
-      sum +
-      Number(atMs < toMs && atMs + takeoverMs > fromMs) +
-      Number(atMs + forMs < toMs && atMs + forMs + takeoverMs > fromMs),
-    0,
-  )
+  const changesMs = faults.flatMap(({ atMs, forMs }) => [atMs, atMs + forMs])
+  return changesMs.filter((changeMs) => changeMs < toMs && changeMs + takeoverMs > fromMs).length
+}
+
+function hitsNode({ kind, who, other }: Fault, name: string): boolean {
+  return who === name || (pairKinds.includes(kind) && other === name)
 }
 
 /** Whether another node could do the work of a node that is down. */
-function isSomebodyThere({ faults, nodes = nodeNames }: HivePlan, atMs: number): boolean {
-  return nodes.some(
-    (name) =>
-      !faults.some(
-        ({ kind, who, other, atMs: fromMs, forMs }) =>
-          (who === name || (pairKinds.includes(kind) && other === name)) &&
-          fromMs < atMs + takeoverMs &&
-          // A drained node has left for good
-          ((downKinds.includes(kind) && fromMs + forMs > atMs) || kind === 'a node is drained'),
-      ),
-  )
+function hasWorkingNode({ faults, nodes = nodeNames }: HivePlan, atMs: number): boolean {
+  const stopsWork = ({ kind, atMs: fromMs, forMs }: Fault): boolean => {
+    const beginsBeforeTakeover = fromMs < atMs + takeoverMs
+    const isStillDown = downKinds.includes(kind) && fromMs + forMs > atMs
+    // A drained node has left for good
+    return beginsBeforeTakeover && (isStillDown || kind === 'a node is drained')
+  }
+  const stoppingFaults = faults.filter(stopsWork)
+  return nodes.some((name) => !stoppingFaults.some((fault) => hitsNode(fault, name)))
 }
 
 /**
@@ -320,39 +352,45 @@ function isSomebodyThere({ faults, nodes = nodeNames }: HivePlan, atMs: number):
  */
 export function isExcused(
   { faults, nodes = nodeNames, isEmbedded = false }: HivePlan,
-  { isFalseEnd, atMs: endMs }: Broken,
+  { isFalseResolution, atMs: resolvedMs }: Violation,
 ): boolean {
+  if (isEmbedded || isFalseResolution !== true) return false
+
+  // Whether no node could send alerts at this time
   const isUnattended = (atMs: number): boolean => {
-    const now = faults.filter(
+    const activeFaults = faults.filter(
       ({ kind, atMs: fromMs, forMs }) => fromMs <= atMs && (fromMs + forMs > atMs || kind === 'a node is drained'),
     )
-    const has = (name: string, kinds: readonly FaultKind[]): boolean =>
-      now.some(
-        ({ kind, who, other }) =>
-          kinds.includes(kind) && (who === name || (pairKinds.includes(kind) && other === name)),
-      )
-    const running = nodes.filter((name) => !has(name, downKinds))
-    const working = running.filter((name) => !has(name, ['a node is drained']))
+    const hasFault = (name: string, kinds: readonly FaultKind[]): boolean =>
+      activeFaults.some((fault) => kinds.includes(fault.kind) && hitsNode(fault, name))
+
+    const running = nodes.filter((name) => !hasFault(name, downKinds))
+    const working = running.filter((name) => !hasFault(name, ['a node is drained']))
     const lacksNats = (name: string): boolean =>
-      now.some(({ kind }) => natsDownKinds.includes(kind)) || has(name, partitionKinds)
+      activeFaults.some(({ kind }) => natsDownKinds.includes(kind)) || hasFault(name, natsCutOffKinds)
     const isAlone = (name: string): boolean =>
-      has(name, aloneKinds) || running.every((one) => one === name || has(one, aloneKinds))
+      hasFault(name, isolationKinds) || running.every((node) => node === name || hasFault(node, isolationKinds))
     return running.length < nodes.length && working.every((name) => lacksNats(name) && isAlone(name))
   }
-  const seconds = Array.from({ length: (validMs + evaluationMs) / 1000 }, (_, i) => endMs! - i * 1000)
-  return !isEmbedded && isFalseEnd === true && seconds.filter(isUnattended).length * 1000 >= takeoverMs
+
+  // Looks at each second between the last time that the alert may have been sent and its resolution
+  const timesMs = Array.from({ length: (alertValidMs + evaluationMs) / 1000 }, (_, i) => resolvedMs! - i * 1000)
+  const unattendedMs = timesMs.filter(isUnattended).length * 1000
+  return unattendedMs >= takeoverMs
 }
 
 /**
  * Whether several faults that stop or partition nodes overlap, at least one of them a partition. A missing node may
  * then go unnoticed, or the node that takes over may lack a shard and evaluate too late.
  */
-function isTornApart({ faults }: HivePlan, atMs: number): boolean {
-  const now = faults.filter(({ atMs: fromMs, forMs }) => fromMs < atMs + takeoverMs && fromMs + forMs > atMs)
-  const apart = now.filter(({ kind }) => apartKinds.includes(kind)).length
+function hasCompoundPartition({ faults }: HivePlan, atMs: number): boolean {
+  const activeFaults = faults.filter(({ atMs: fromMs, forMs }) => fromMs < atMs + takeoverMs && fromMs + forMs > atMs)
+  const partitions = activeFaults.filter(({ kind }) => unreachableKinds.includes(kind)).length
   // Nodes that move to other NATS servers one by one cannot reach those that have not moved yet
-  const down = now.filter(({ kind }) => downKinds.includes(kind) || kind === 'nodes move to other NATS servers').length
-  return apart > 0 && apart + down > 1
+  const absences = activeFaults.filter(
+    ({ kind }) => downKinds.includes(kind) || kind === 'nodes move to other NATS servers',
+  ).length
+  return partitions > 0 && partitions + absences > 1
 }
 
 /**
@@ -371,27 +409,31 @@ function judgeRules(
     const [, rule, seconds] = /Evaluating rule failed \{"name":"(.*?)","time":([\d.]+)/.exec(line) ?? []
     return rule === undefined ? [] : [{ rule, timeMs: Number(seconds) * 1000 }]
   })
+
   for (const name of ruleSeries) {
-    const found = series.find((one) => nameOf(one) === name)
-    const times = [...(found?.times ?? [])].filter((timeMs) => timeMs > wallMs + startMs)
-    const last = times.at(-1) ?? 0
-    if (last < endMs - evaluationMs)
-      report(`rule ${name} was evaluated last at ${(last - wallMs) / 1000}`, last - wallMs)
+    const found = findSeries(series, name)
+    const times = [...(found?.times ?? [])].filter((timeMs) => timeMs > wallMs + startupMs)
+    const lastMs = times.at(-1) ?? 0
+    if (lastMs < endMs - evaluationMs)
+      report(`rule ${name} was evaluated last at ${(lastMs - wallMs) / 1000}`, lastMs - wallMs)
+
     const isFailedNear = (slotMs: number): boolean =>
-      failures.some(
-        ({ rule, timeMs }) => Math.abs(timeMs - wallMs - slotMs) < (rule === name ? waitingMs : 0) + evaluationMs / 2,
-      )
+      failures.some(({ rule, timeMs }) => {
+        const marginMs = rule === name ? ruleWaitMsMax : 0
+        return Math.abs(timeMs - wallMs - slotMs) < marginMs + evaluationMs / 2
+      })
+    const isRequired = (slotMs: number): boolean => {
+      const hasNode = hasWorkingNode(plan, slotMs) && hasWorkingNode(plan, slotMs + ruleWaitMsMax)
+      return hasNode && !hasCompoundPartition(plan, slotMs) && !isFailedNear(slotMs)
+    }
+
     const missing: number[] = []
-    for (let i = 1; i < times.length; i++)
-      for (let slotMs = times[i - 1]! + evaluationMs - wallMs; slotMs < times[i]! - wallMs; slotMs += evaluationMs) {
-        if (
-          isSomebodyThere(plan, slotMs) &&
-          isSomebodyThere(plan, slotMs + waitingMs) &&
-          !isTornApart(plan, slotMs) &&
-          !isFailedNear(slotMs)
-        )
-          missing.push(slotMs / 1000)
-      }
+    for (let i = 1; i < times.length; i++) {
+      const expectedMs = times[i - 1]! + evaluationMs - wallMs
+      const foundMs = times[i]! - wallMs
+      for (let slotMs = expectedMs; slotMs < foundMs; slotMs += evaluationMs)
+        if (isRequired(slotMs)) missing.push(slotMs / 1000)
+    }
     if (missing.length > 0) report(`rule ${name} lacks its slots at ${missing.join()}`, missing[0]! * 1000)
   }
 }
@@ -402,9 +444,13 @@ function judgeRules(
  */
 function judgeVersions(series: readonly SeriesColumns[], { faults }: HivePlan, wallMs: number, report: Report): void {
   if (faults.some(({ kind }) => kind !== 'a configuration is rolled out' && !pagingKinds.includes(kind))) return
-  const { times, values } = series.find((one) => nameOf(one) === versionSeries) ?? { times: [], values: [] }
-  const back = values.findIndex((version, i) => i > 0 && version < values[i - 1]!)
-  if (back > 0) report(`version ${values[back]} of a rule ran after version ${values[back - 1]}`, times[back]! - wallMs)
+
+  const { times, values } = findSeries(series, versionSeries) ?? { times: [], values: [] }
+  const reverted = values.findIndex((version, i) => i > 0 && version < values[i - 1]!)
+  if (reverted > 0)
+    report(`version ${values[reverted]} of a rule ran after version ${values[reverted - 1]}`, times[reverted]! - wallMs)
+
+  // A single rollout must end with version 1
   const rollouts = faults.filter(({ kind }) => !pagingKinds.includes(kind)).length
   if (rollouts === 1 && values.at(-1) !== 1) report(`version ${values.at(-1)} of a rule runs after the rollout`)
 }
@@ -413,24 +459,42 @@ function judgeVersions(series: readonly SeriesColumns[], { faults }: HivePlan, w
  * Checks that the pager is notified of each resolution, however delayed, at the latest when the Alertmanagers time the
  * alert out.
  */
-async function judgeLateEnds(
+async function judgeResolutions(
   world: HiveWorld,
   { calls }: Workload,
   { outages, endMs }: HivePlan,
   report: Report,
 ): Promise<void> {
-  // `isSure` leaves out the calls for which the Alertmanager got an error
-  const untold = (): Outage[] =>
-    outages.filter(
-      ({ host, toMs }) =>
-        toMs <= endMs && calls.findLast(({ instance, isSure }) => isSure && instance === host)?.status === 'firing',
-    )
-  if (untold().length === 0) return
-  await world.clock.advance(validMs + 2 * evaluationMs)
-  for (const { host, toMs } of untold())
+  const unresolvedOutages = (): Outage[] =>
+    outages.filter(({ host, toMs }) => toMs <= endMs && lastConfirmedStatus(calls, host) === 'firing')
+  if (unresolvedOutages().length === 0) return
+
+  await world.clock.advance(alertValidMs + 2 * evaluationMs)
+  for (const { host, toMs } of unresolvedOutages())
     report(
       `${host} is back since ${toMs / 1000}, and the pager was not notified of it until ${world.clock.monotonicMs() / 1000}`,
     )
+}
+
+/** The status in the last notification about a host for which the Alertmanager got no error. */
+function lastConfirmedStatus(calls: Workload['calls'], host: string): string {
+  return calls.findLast(({ instance, isConfirmed }) => isConfirmed && instance === host)?.status ?? 'nothing'
+}
+
+/** Whether faults may delay the resolution of an outage that has ended at `toMs` until after the end of the run. */
+function mayResolveAfterRun(plan: HivePlan, toMs: number): boolean {
+  const { faults, endMs } = plan
+  // If another node takes over the rule at that moment, Alertmanagers wait until the alert has expired
+  const isNearTakeover = countDisturbances(plan, toMs - takeoverMs, toMs + takeoverMs) > 0
+  if (isNearTakeover && toMs + alertValidMs + takeoverMs > endMs) return true
+
+  // While samples cannot be read, alerts keep their state
+  return faults.some(({ kind, atMs, forMs }) => {
+    const mayHideSamples =
+      laterKinds.includes(kind) || unreachableKinds.includes(kind) || kind === 'a stream has no leader'
+    const recoveredMs = atMs + forMs + takeoverMs
+    return mayHideSamples && recoveredMs > toMs && recoveredMs + 2 * evaluationMs + alertValidMs > endMs
+  })
 }
 
 /**
@@ -440,37 +504,31 @@ async function judgeLateEnds(
 function judgePages({ calls }: Workload, plan: HivePlan, report: Report): void {
   const { outages, faults, endMs } = plan
   for (const { host, fromMs, toMs } of outages) {
-    const own = calls.filter(({ instance }) => instance === host)
-    const last = own.filter(({ isSure }) => isSure).at(-1)?.status ?? 'nothing'
-    if (toMs > endMs && last !== 'firing')
-      report(`${host} is down since ${fromMs / 1000}, and the last notification was: ${last}`, fromMs)
-    // If another node takes over the rule at this moment, Alertmanagers wait until the last report has expired
-    const isLate =
-      (toMs + validMs + takeoverMs > endMs && disturbances(plan, toMs - takeoverMs, toMs + takeoverMs) > 0) ||
-      // While samples cannot be read, alerts keep their state
-      faults.some(
-        ({ kind, atMs, forMs }) =>
-          (laterKinds.includes(kind) || apartKinds.includes(kind) || kind === 'a stream has no leader') &&
-          atMs + forMs + takeoverMs > toMs &&
-          atMs + forMs + takeoverMs + 2 * evaluationMs + validMs > endMs,
-      )
+    const hostCalls = calls.filter(({ instance }) => instance === host)
+    const lastStatus = lastConfirmedStatus(calls, host)
+    const isStillDown = toMs > endMs
+    if (isStillDown && lastStatus !== 'firing')
+      report(`${host} is down since ${fromMs / 1000}, and the last notification was: ${lastStatus}`, fromMs)
     // The pager is notified of the end only if it has confirmed the beginning
-    if (toMs <= endMs && !isLate && last === 'firing')
-      report(`${host} is back since ${toMs / 1000}, and the last notification was: ${last}`)
+    if (!isStillDown && lastStatus === 'firing' && !mayResolveAfterRun(plan, toMs))
+      report(`${host} is back since ${toMs / 1000}, and the last notification was: ${lastStatus}`)
+
+    const deadlineMs = fromMs + notificationDelayMsMax
     // Alerts work while NATS is down, so that fault is no excuse for a late notification
-    const inTheWay = faults.filter(
-      ({ kind, atMs, forMs }) =>
-        kind !== 'NATS is away' && atMs < fromMs + notifiedMs && atMs + forMs + takeoverMs > fromMs,
+    const mayBeDelayed = faults.some(
+      ({ kind, atMs, forMs }) => kind !== 'NATS is away' && atMs < deadlineMs && atMs + forMs + takeoverMs > fromMs,
     )
-    const firstMs = own.find(({ status }) => status === 'firing')?.atMs ?? Infinity
-    if (inTheWay.length === 0 && toMs > fromMs + notifiedMs && firstMs > fromMs + notifiedMs)
-      report(
-        `${host} is down since ${fromMs / 1000}, and the pager was ${firstMs < Infinity ? `notified at ${firstMs / 1000}` : 'not notified'}`,
-        fromMs,
-      )
+    const firstPageMs = hostCalls.find(({ status }) => status === 'firing')?.atMs ?? Infinity
+    const hasMissedDeadline = toMs > deadlineMs && firstPageMs > deadlineMs
+    if (hasMissedDeadline && !mayBeDelayed) {
+      const outcome = firstPageMs < Infinity ? `notified at ${firstPageMs / 1000}` : 'not notified'
+      report(`${host} is down since ${fromMs / 1000}, and the pager was ${outcome}`, fromMs)
+    }
+
+    // If there is no fault other than maintenance, each notification comes exactly once
     if (!faults.every(({ kind }) => maintenanceKinds.includes(kind))) continue
-    const statuses = own.map(({ status }) => status).join()
-    const wanted = toMs > endMs ? 'firing' : 'firing,resolved'
+    const statuses = hostCalls.map(({ status }) => status).join()
+    const wanted = isStillDown ? 'firing' : 'firing,resolved'
     if (statuses !== wanted)
       report(`the pager was notified of ${host}: ${statuses || 'nothing'}; it should have been ${wanted}`)
   }
@@ -482,7 +540,7 @@ function judgePages({ calls }: Workload, plan: HivePlan, report: Report): void {
  */
 function judgeReceiver(
   series: readonly SeriesColumns[],
-  { times: taken, mixed }: Receiver,
+  { times: receivedTimes, mixed: refusedRequests }: Receiver,
   { wallMs, fromMs }: Readonly<{ wallMs: number; fromMs: number }>,
   report: Report,
 ): void {
@@ -490,8 +548,8 @@ function judgeReceiver(
   for (const { labels, times, histograms } of series) {
     // Native histograms are not sent by default
     if (histograms !== null) continue
-    const known = taken.get(labels.join())
-    const missing = [...times].filter((timeMs) => timeMs > fromMs && known?.has(timeMs) !== true)
+    const received = receivedTimes.get(labels.join())
+    const missing = [...times].filter((timeMs) => timeMs > fromMs && received?.has(timeMs) !== true)
     if (missing.length === 0) continue
     isLacking = true
     report(
@@ -499,8 +557,9 @@ function judgeReceiver(
       missing[0]! - wallMs,
     )
   }
-  // If a request was refused, its parts may have been sent later
-  if (isLacking) for (const request of mixed) report(`the receiver refused: ${request}`)
+
+  // A refused request is no violation by itself, because its samples may have been sent again later
+  if (isLacking) for (const request of refusedRequests) report(`the receiver refused: ${request}`)
 }
 
 /** Checks that all replicas of a shard are equal, including those that queries do not read. */
@@ -511,39 +570,48 @@ async function judgeReplicas(
   report: Report,
 ): Promise<void> {
   for (const [shard, { ready }] of nodes[0]!.membership.table.rows.entries()) {
-    const held: string[] = []
+    let firstReplica: string | null = null
     for (const { name, membership, storage } of nodes) {
       if (!ready.includes(membership.number)) continue
       const responses = await world.run(
-        storage.workers.requestAbout([shard], operations.samples, { ...everything, startMs: 0, endMs }),
+        storage.workers.requestAbout([shard], operations.samples, { ...allSamples, startMs: 0, endMs }),
       )
-      held.push(printed(responses.flat()))
-      if (held.at(-1) !== held[0])
-        report(`the copy of shard ${shard} on ${name} differs: ${firstDifference(held[0]!, held.at(-1)!)}`)
+      const replica = printSeries(responses.flat())
+      firstReplica ??= replica
+      if (replica !== firstReplica)
+        report(`the copy of shard ${shard} on ${name} differs: ${firstDifference(firstReplica, replica)}`)
     }
   }
 }
 
-function printed(series: readonly SeriesColumns[]): string {
-  return series
-    .map(
-      (one) =>
-        `${one.labels.join()} ${Array.from(one.times, (timeMs, i) => `${timeMs}=${printedValue(one, i)}`).join()}`,
-    )
-    .sort()
-    .join('\n')
+/** A line for each series, such as `__name__,up 1000=1,2000=0`. */
+function printSeries(series: readonly SeriesColumns[]): string {
+  const lines = series.map((columns) => {
+    const samples = Array.from(columns.times, (timeMs, i) => `${timeMs}=${printValue(columns, i)}`)
+    return `${columns.labels.join()} ${samples.join()}`
+  })
+  return lines.sort().join('\n')
 }
 
-function printedValue({ values, histograms }: SeriesColumns, i: number): string {
+function printValue({ values, histograms }: SeriesColumns, i: number): string {
+  if (isStale(values[i]!)) return 'stale'
   const histogram = histograms?.[i] ?? null
-  return isStale(values[i]!) ? 'stale' : histogram === null ? String(values[i]) : printHistogram(histogram)
+  return histogram === null ? String(values[i]) : printHistogram(histogram)
 }
 
-function firstDifference(one: string, other: string): string {
-  const lines = other.split('\n')
-  const at = one.split('\n').findIndex((line, i) => line !== lines[i])
-  const a = one.split('\n')[at] ?? ''
-  const b = lines[at] ?? ''
-  const from = Math.max(0, a.split('').findIndex((letter, i) => letter !== b[i]) - 20)
-  return `${a.split(' ')[0]}: …${a.slice(from, from + 80)} and …${b.slice(from, from + 80)}`
+/** Quotes two lists of printed series around the place where they first differ. */
+function firstDifference(textA: string, textB: string): string {
+  const linesA = textA.split('\n')
+  const linesB = textB.split('\n')
+  const lineIndex = linesA.findIndex((line, i) => line !== linesB[i])
+  const lineA = linesA[lineIndex] ?? ''
+  const lineB = linesB[lineIndex] ?? ''
+
+  const charactersBefore = 20
+  const excerptLength = 80
+  const column = lineA.split('').findIndex((letter, i) => letter !== lineB[i])
+  const start = Math.max(0, column - charactersBefore)
+  const excerpt = (line: string): string => line.slice(start, start + excerptLength)
+  const [labels] = lineA.split(' ')
+  return `${labels}: …${excerpt(lineA)} and …${excerpt(lineB)}`
 }

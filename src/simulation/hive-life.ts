@@ -20,39 +20,45 @@ import { Receiver } from './receiver.ts'
 import { watchReplicaRemovals } from './replica-removals.ts'
 import { watchSurvivors } from './survivors.ts'
 import { watchUnevenTargets } from './uneven-targets.ts'
-import { clients, moreClients, Workload, type Broken } from './workload.ts'
+import { clients, isAcked, moreClients, Workload, type Violation } from './workload.ts'
 
 export type HiveLife = Readonly<{
   /** The violations of guarantees. */
-  broken: readonly Broken[]
+  broken: readonly Violation[]
   /** Log of all events, one line each. */
   events: readonly string[]
   /** Number of samples that clients know to be acknowledged. */
   written: number
+  /** Number of queries that got a result. */
   reads: number
   /** Number of results checked by the bulk client, which writes many series; 0 if the plan has no such client. */
   bulkReads: number
 }>
 
 const convertEveryMs = 7_000
+/** Added to a plan's seed, so that the run's random numbers differ from those that drew the plan. */
+const runSeedOffset = 0x5eed
+const nodeStartGapMs = 1_500
+const alertmanagerStartGapMs = 100
 
 /** Minimizes a failing plan: removes each fault without which the run still has a violation. */
 export async function shrink(plan: HivePlan, mistake?: Mistake): Promise<HivePlan> {
-  let small = plan
-  for (let i = 0; i < small.faults.length;) {
-    const smaller = { ...small, faults: small.faults.toSpliced(i, 1) }
-    if ((await liveHive(smaller, mistake)).broken.length > 0) small = smaller
-    else i++
+  let shrunk = plan
+  let index = 0
+  while (index < shrunk.faults.length) {
+    const smaller = { ...shrunk, faults: shrunk.faults.toSpliced(index, 1) }
+    const { broken } = await liveHive(smaller, mistake)
+    if (broken.length > 0) shrunk = smaller
+    else index++
   }
-  return small
+  return shrunk
 }
 
 /** Runs a plan. The same plan gives the same run. Never rejects: a run that cannot continue counts as a violation. */
-export async function liveHive(given: HivePlan, mistake?: Mistake): Promise<HiveLife> {
+export async function liveHive(originalPlan: HivePlan, mistake?: Mistake): Promise<HiveLife> {
   // Expands each fault of a whole machine into those of its node, NATS server and Alertmanager
-  const plan = withFaultsOfPrograms(given)
-  // The offset keeps these random numbers apart from those that drew the plan
-  const rng = seededRng(plan.seed + 0x5eed)
+  const plan = withFaultsOfPrograms(originalPlan)
+  const rng = seededRng(plan.seed + runSeedOffset)
   const world = new HiveWorld(rng.fork(), { ...plan, ...(mistake !== undefined && { mistake }) })
   // Gives the networks their normal short delays
   calm(world)
@@ -61,15 +67,12 @@ export async function liveHive(given: HivePlan, mistake?: Mistake): Promise<Hive
 
   // `work` says whether the hive only takes writes, also scrapes and evaluates rules, or also sends alerts
   const { nodes = nodeNames, work = 'alerts', expectations } = plan
-  // In scripts and in runs with long absences of nodes, queries cover the whole run instead of its last seconds
-  const readsAll = plan.snapshotEveryMs !== undefined || expectations !== undefined
-  const workload = new Workload(
-    world,
-    rng.fork(),
-    plan.outages,
-    readsAll ? plan.endMs : undefined,
-    work === 'writes' ? moreClients : clients,
-  )
+  const isScript = expectations !== undefined
+  const hasLongAbsences = plan.snapshotEveryMs !== undefined
+  // In such runs, queries cover the whole run instead of the default of its last seconds
+  const readWindowMs = isScript || hasLongAbsences ? plan.endMs : undefined
+  const writers = work === 'writes' ? moreClients : clients
+  const workload = new Workload(world, rng.fork(), plan.outages, readWindowMs, writers)
   const bulk = plan.sizes === undefined ? null : new BulkClient(world, rng.fork(), plan.sizes)
   if (plan.sizes !== undefined) world.addToLog(`planned: sizes ${JSON.stringify(plan.sizes)}`)
 
@@ -80,25 +83,26 @@ export async function liveHive(given: HivePlan, mistake?: Mistake): Promise<Hive
       status: workload.isDown(hosts[0], world.clock.monotonicMs()) ? 503 : await receiver.take(body!, from),
     }))
 
-  const broken: Broken[] = []
+  const violations: Violation[] = []
   try {
-    nodes.forEach((name, i) => world.clock.after(i * 1_500, () => world.startNode(name)))
+    nodes.forEach((name, i) => world.clock.after(i * nodeStartGapMs, () => world.startNode(name)))
     if (work === 'alerts' && plan.isEmbedded !== true)
-      alertmanagers.forEach((host, i) => world.clock.after(i * 100, () => world.startAlertmanager(host)))
+      alertmanagers.forEach((host, i) =>
+        world.clock.after(i * alertmanagerStartGapMs, () => world.startAlertmanager(host)),
+      )
 
     scheduleFaults(world, plan.faults)
     if (plan.storage?.denseAfterMs !== undefined) scheduleConversions(world, plan.endMs)
-    // Queries the affected node more often when such a fault begins and ends
+    // A node that is cut off or, in a script, absent is queried more often when its fault begins and ends
     for (const { kind, who, atMs, forMs } of plan.faults)
-      if (kind.includes('cut off') || (expectations !== undefined && absenceKinds.includes(kind)))
-        workload.watch(who, atMs, atMs + forMs)
+      if (kind.includes('cut off') || (isScript && absenceKinds.includes(kind))) workload.watch(who, atMs, atMs + forMs)
 
     // These collect problems while the clock advances
-    const unmet = scheduleExpectations(world, workload, expectations ?? [])
-    const brokenByOwners = work === 'writes' ? [] : watchOwners(world, plan)
-    const brokenBySurvivors = watchSurvivors(world, workload, given)
-    const brokenByTargets = work === 'writes' ? [] : watchUnevenTargets(world, given)
-    const brokenByRemovals = watchReplicaRemovals(world)
+    const unmetExpectations = scheduleExpectations(world, workload, expectations ?? [])
+    const ownerViolations = work === 'writes' ? [] : watchOwners(world, plan)
+    const survivorViolations = watchSurvivors(world, workload, originalPlan)
+    const targetViolations = work === 'writes' ? [] : watchUnevenTargets(world, originalPlan)
+    const removalViolations = watchReplicaRemovals(world)
 
     await world.clock.advance(plan.healedMs)
     world.addToLog('---- everything has healed')
@@ -106,28 +110,27 @@ export async function liveHive(given: HivePlan, mistake?: Mistake): Promise<Hive
     workload.stop()
     bulk?.stop()
 
-    appendAll(broken, brokenByOwners)
-    appendAll(broken, brokenBySurvivors)
-    appendAll(broken, brokenByTargets)
-    appendAll(broken, brokenByRemovals)
-    for (const [{ statement, atMs }, problem] of unmet)
-      broken.push({ promise: `${statement}, at ${atMs / 1000}: ${problem}`, atMs })
-    appendAll(broken, [
-      ...workload.broken.filter((one) => !isExcused(plan, one)),
-      ...(await judge(world, workload, plan, receiver, bulk)),
-    ])
+    appendAll(violations, ownerViolations)
+    appendAll(violations, survivorViolations)
+    appendAll(violations, targetViolations)
+    appendAll(violations, removalViolations)
+    for (const [{ statement, atMs }, problem] of unmetExpectations)
+      violations.push({ promise: `${statement}, at ${atMs / 1000}: ${problem}`, atMs })
+    const seenByWorkload = workload.broken.filter((violation) => !isExcused(plan, violation))
+    const foundAtEnd = await judge(world, workload, plan, receiver, bulk)
+    appendAll(violations, [...seenByWorkload, ...foundAtEnd])
     await bulk?.checkAfterRestarts()
   } catch (thrown) {
-    broken.push({
+    violations.push({
       promise: `the simulation cannot go on: ${thrown instanceof Error ? thrown.stack : messageOf(thrown)}`,
       atMs: world.clock.monotonicMs(),
     })
   }
 
-  appendAll(broken, bulk?.broken ?? [])
+  appendAll(violations, bulk?.broken ?? [])
   world.end()
-  const written = [...workload.written.values()].flat().filter(({ ackedMs }) => ackedMs < Infinity).length
-  return { broken, events: world.log, written, reads: workload.reads, bulkReads: bulk?.checked ?? 0 }
+  const written = [...workload.written.values()].flat().filter(isAcked).length
+  return { broken: violations, events: world.log, written, reads: workload.reads, bulkReads: bulk?.checked ?? 0 }
 }
 
 /**

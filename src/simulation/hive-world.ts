@@ -77,10 +77,15 @@ type Place<T> = {
 
 type RemovalListener = (name: string, path: string, membership: NodeMembership) => void
 
-const startAgainMs = 2_000
+const restartDelayMs = 2_000
 /** A node that takes longer to shut down is killed. */
-const endMsMax = 10_000
+const shutdownMsMax = 10_000
 const maintainEveryMs = 60_000
+const startWallMs = 1_700_000_000_000
+const ampleDiskBytes = 2 ** 40
+const coresPerMachine = 1
+
+/** Stands in for the functions of ports that no simulated configuration uses. */
 const unused = (): never => {
   throw new Error('BUG: nothing is configured that needs this')
 }
@@ -96,7 +101,7 @@ function keepMaintained(storage: Storage, { clock, logger }: MachinePorts): void
 }
 
 export class HiveWorld {
-  readonly clock: SimulatedClock = simulatedClock(1_700_000_000_000, promisesOnly())
+  readonly clock: SimulatedClock = simulatedClock(startWallMs, promisesOnly())
   readonly nats: SimulatedNats
   readonly network: SimulatedNetwork
   /** The network between Alertmanagers. */
@@ -111,7 +116,7 @@ export class HiveWorld {
   /** By node: the retention rules that it reads at a start. */
   readonly retentionRules = new Map<string, StorageSettings['retentionRules']>()
   /** Share of calls that the pager refuses. */
-  pagerFails = 0
+  pagerFailureRate = 0
   /** Wall time at which a node of a second hive last exited, to join the first hive; −Infinity if none has. */
   displacedMs = -Infinity
   /** The last version of the configuration whose rollout has begun. */
@@ -124,7 +129,7 @@ export class HiveWorld {
   /** The number of shards with which the hive is founded. */
   readonly shards: number
   readonly #options: HiveWorldOptions
-  /** Samples that are older than others by more than this are refused. */
+  /** A sample is refused if it is more than this much older than the newest one of its shard. */
   readonly oldestMs: number
   /** Wraps ports to plant a bug. `honest` leaves them unchanged. */
   readonly #mistake: Mistake
@@ -134,7 +139,7 @@ export class HiveWorld {
    */
   readonly #cloned = new Set<string>()
   /** The identity of the hive that the first node has founded. */
-  #hive: string | undefined
+  #firstHiveId: string | undefined
   readonly #removalListeners: RemovalListener[] = []
 
   constructor(rng: Rng, options: HiveWorldOptions) {
@@ -160,7 +165,7 @@ export class HiveWorld {
 
   /** False for a node that has founded a second hive, and has not joined the first one yet. */
   isMember({ membership }: HiveNode): boolean {
-    return membership.table.hive === this.#hive
+    return membership.table.hive === this.#firstHiveId
   }
 
   /** Names of all machines for nodes, whether a node is running or not. */
@@ -207,15 +212,20 @@ export class HiveWorld {
       (value) => (outcome = { value }),
       (thrown: unknown) => (outcome = { thrown }),
     )
+    // A function, because TypeScript does not see that the callbacks assign `outcome`
     const settled = (): typeof outcome => outcome
-    for (const endMs = this.clock.monotonicMs() + limitMs; ;) {
+
+    const endMs = this.clock.monotonicMs() + limitMs
+    for (;;) {
       await this.clock.settle()
       const done = settled()
       if (done !== null) {
         if ('thrown' in done) throw done.thrown
         return done.value
       }
-      if (this.clock.monotonicMs() > endMs || !(await this.clock.step())) throw new Error('the simulation hangs')
+
+      const hasRunTimer = this.clock.monotonicMs() <= endMs && (await this.clock.step())
+      if (!hasRunTimer) throw new Error('the simulation hangs')
     }
   }
 
@@ -233,40 +243,40 @@ export class HiveWorld {
 
   /**
    * Shuts a node down gracefully, as a service manager does, and starts it again.
-   * @param ended called between the two, if the shutdown was clean.
+   * @param onCleanStop called between the two, if the shutdown was clean.
    * @param isWiped whether it starts with an empty disk.
    */
-  async restartNode(name: string, ended: () => void, { isWiped = false } = {}): Promise<void> {
-    if (!(await this.stopNode(name, ended))) return
+  async restartNode(name: string, onCleanStop: () => void, { isWiped = false } = {}): Promise<void> {
+    if (!(await this.stopNode(name, onCleanStop))) return
     if (isWiped) this.replaceDisk(name, simulatedDisk(this.#rng.fork()))
     this.startNode(name)
   }
 
   /** Shuts a node down gracefully. Returns false if it was not running, or has crashed meanwhile. */
-  async stopNode(name: string, ended: () => void = () => {}): Promise<boolean> {
+  async stopNode(name: string, onCleanStop: () => void = () => {}): Promise<boolean> {
     const place = this.#nodes.get(name)
-    const running = place?.running ?? null
-    if (running === null || this.#cloned.has(name)) return false
+    if (place === undefined || place.running === null || this.#cloned.has(name)) return false
 
-    const { machine } = place!
+    const { machine, running } = place
     const linesBefore = this.log.length
     // The node gets no more requests
-    place!.running = null
-    const ending = running.roles
+    place.running = null
+    const shutdown = running.roles
       .stop()
       .then(() => running.alertmanager?.close())
       .then(() => running.incidents.close())
       .then(() => running.storage.close())
     const hasStopped = await Promise.race([
-      ending.then(() => true).catch(() => false),
-      this.clock.sleep(endMsMax).then(() => false),
+      shutdown.then(() => true).catch(() => false),
+      this.clock.sleep(shutdownMsMax).then(() => false),
     ])
 
     // It may have crashed and restarted meanwhile
-    if (place!.machine !== machine || machine.isDead) return false
+    if (place.machine !== machine || machine.isDead) return false
     running.membership?.stop()
-    // A shutdown that could not write its files does not count as orderly
-    if (hasStopped && !this.log.slice(linesBefore).some((line) => line.includes(`${name} error cannot write`))) ended()
+    // A shutdown that could not write its files does not count as clean
+    const hasWriteError = this.log.slice(linesBefore).some((line) => line.includes(`${name} error cannot write`))
+    if (hasStopped && !hasWriteError) onCleanStop()
     this.crash(name)
     return true
   }
@@ -279,24 +289,24 @@ export class HiveWorld {
   /** Puts a version of the configuration on a machine, unless it has a newer one. A running node loads it. */
   reload(name: string, version: number): void {
     // A machine that has no version yet is skipped, because it gets the newest at its first start
-    if (version <= (this.#versions.get(name) ?? Infinity)) return
+    const currentVersion = this.#versions.get(name)
+    if (currentVersion === undefined || version <= currentVersion) return
+
     this.#versions.set(name, version)
     const node = this.server(name)
     if (node === null) return
     this.addToLog(`---- ${name} loads version ${version}`)
-    this.machine(name)!.pass(
-      () =>
-        void node.roles
-          .apply(this.#configuration(version).loaded)
-          .then(() => node.membership?.configure(`version ${version}`)),
-    )
+    // `pass` runs the task on the machine, as soon as that is not suspended
+    this.machine(name)!.pass(() => {
+      const { loaded } = this.#configuration(version)
+      void node.roles.apply(loaded).then(() => node.membership?.configure(`version ${version}`))
+    })
   }
 
   #configuration(version: number): NodeConfiguration {
     const { configuration, isSending = false, work, isEmbedded } = this.#options
-    return typeof configuration === 'function'
-      ? configuration(version)
-      : (configuration ?? nodeConfiguration(isSending, work, version, isEmbedded))
+    if (typeof configuration === 'function') return configuration(version)
+    return configuration ?? nodeConfiguration(isSending, work, version, isEmbedded)
   }
 
   /** Crashes a machine like a power cut: data that was not synced may be lost. */
@@ -330,10 +340,10 @@ export class HiveWorld {
     const end = async (): Promise<void> => {
       original.machine.resume()
       // A clone that has started supersedes the original, which then exits. Otherwise the clone is discarded
-      const isKept = this.node(clone) !== null
-      while (isKept && original.isWanted) await this.clock.sleep(100)
+      const keepsClone = this.node(clone) !== null
+      while (keepsClone && original.isWanted) await this.clock.sleep(100)
       this.crash(clone)
-      if (isKept) this.#copyDisk(this.#nodes.get(clone)!, name)
+      if (keepsClone) this.#copyDisk(this.#nodes.get(clone)!, name)
       this.#nodes.delete(clone)
       this.#cloned.delete(name)
       this.startNode(name)
@@ -343,7 +353,7 @@ export class HiveWorld {
 
   #copyDisk(from: Place<unknown>, name: string): void {
     const disk = from.disk.copy(this.#rng.fork())
-    disk.setFree(2 ** 40)
+    disk.setFree(ampleDiskBytes)
     this.#nodes.set(name, {
       name,
       disk,
@@ -369,45 +379,44 @@ export class HiveWorld {
   }
 
   #start<T>(places: Map<string, Place<T>>, name: string, open: (place: Place<T>) => Promise<T>): void {
-    let place = places.get(name)
-    if (place?.isWanted === true) return
+    const existing = places.get(name)
+    if (existing?.isWanted === true) return
 
-    const disk = place?.disk ?? simulatedDisk(this.#rng.fork())
+    const disk = existing?.disk ?? simulatedDisk(this.#rng.fork())
     // A wrong clock, a slow disk and a slow network outlast a restart
-    const { skewMs, syncMs, distanceMs } = place?.machine ?? { skewMs: 0, syncMs: 0, distanceMs: 0 }
+    const { skewMs, syncMs, distanceMs } = existing?.machine ?? { skewMs: 0, syncMs: 0, distanceMs: 0 }
     const machine = Object.assign(new Machine(this.clock, disk), { skewMs, syncMs, distanceMs })
-    if (place === undefined)
-      places.set(name, (place = { name, disk, machine, running: null, end: () => {}, isWanted: true }))
-    else Object.assign(place, { machine, isWanted: true })
+    const place = existing ?? { name, disk, machine, running: null, end: () => {}, isWanted: true }
+    Object.assign(place, { machine, isWanted: true })
+    places.set(name, place)
 
-    const begun = place
-    open(begun).then(
+    open(place).then(
       (running) => {
-        if (!machine.isDead) begun.running = running
+        if (!machine.isDead) place.running = running
       },
       (thrown: unknown) => {
         if (machine.isDead) return
-        this.addToLog(
-          `${name} cannot start: ${thrown instanceof Error && !/simulated|cannot/.test(thrown.message) ? thrown.stack : messageOf(thrown)}`,
-        )
-        begun.isWanted = false
-        this.#stop(begun)
+        const isUnexpected = thrown instanceof Error && !/simulated|cannot/.test(thrown.message)
+        this.addToLog(`${name} cannot start: ${isUnexpected ? thrown.stack : messageOf(thrown)}`)
+        place.isWanted = false
+        this.#stop(place)
         // Restarts it like a service manager
-        this.clock.after(startAgainMs, () => this.#start(places, name, open))
+        this.clock.after(restartDelayMs, () => this.#start(places, name, open))
       },
     )
   }
 
   #logger(name: string, machine: Machine): Logger {
-    const say =
+    const logAt =
       (level: string) =>
-      (fields: Readonly<Record<string, unknown>>, message: string): void =>
-        void (machine.isDead || this.addToLog(`${name} ${level} ${message} ${JSON.stringify(fields)}`))
+      (fields: Readonly<Record<string, unknown>>, message: string): void => {
+        if (!machine.isDead) this.addToLog(`${name} ${level} ${message} ${JSON.stringify(fields)}`)
+      }
     const logger: Logger = {
       debug: () => {},
-      info: say('info'),
-      warn: say('warn'),
-      error: say('error'),
+      info: logAt('info'),
+      warn: logAt('warn'),
+      error: logAt('error'),
       child: () => logger,
     }
     return logger
@@ -420,14 +429,14 @@ export class HiveWorld {
     const { openLinks } = this.#options
     const links = openLinks === undefined ? this.#externalLinks(name, ports) : await openLinks(name, machine, ports)
     const { connection } = links
-    let unserve = (): void => {}
+    let stopServing = (): void => {}
     place.end = () => {
-      unserve()
+      stopServing()
       connection.close()
     }
     // Passes the connection to NATS through the machine's faults and the planted bug, if any.
     // `streams` replaces parts of it
-    const wire = (streams: Partial<Connection>): Connection =>
+    const withFaults = (streams: Partial<Connection> = {}): Connection =>
       this.#mistake.connection(machine.connection({ ...connection, ...streams }), name)
 
     // If the node has left a second hive, keeps only the blocks that it has saved for the first one
@@ -447,17 +456,17 @@ export class HiveWorld {
         headBytes: this.#options.storage?.memory?.headBytes ?? Infinity,
         workSlots: 64,
       },
-      { ...wire({}), ...ports },
+      { ...withFaults(), ...ports },
     )
-    this.#hive ??= membership.table.hive
+    this.#firstHiveId ??= membership.table.hive
 
     // Each hive has its own streams, so the logs can be connected only now that the node knows its hive
-    const wired = { ...wire(connection.streamsOf(scopeOf(membership.table))), bus: membership.bus }
+    const hiveConnection = { ...withFaults(connection.streamsOf(scopeOf(membership.table))), bus: membership.bus }
     const remove = (path: string): void => {
       if (!machine.isDead) for (const listener of this.#removalListeners) listener(name, path, membership)
       ports.disk.remove(path)
     }
-    const deps = { ...wired, ...ports, disk: { ...ports.disk, remove } }
+    const deps = { ...hiveConnection, ...ports, disk: { ...ports.disk, remove } }
     const member = new MemberStorage({
       ...deps,
       ...oldOffsets(this.#options.countersNear),
@@ -469,9 +478,10 @@ export class HiveWorld {
       const closed = new Cancel()
       const respond = () =>
         member.respond(headers[peerSecretHeader] ?? '', body!, closed).finally(() => closed.cancel())
+      // The request waits while the machine is suspended, and both directions take the machine's delay
       return machine.exchange(() => new Promise((resolve) => machine.pass(() => resolve(respond()))))
     }
-    unserve = links.attach(servePeer, membership, member)
+    stopServing = links.attach(servePeer, membership, member)
 
     const incidents = new Incidents(this.#configuration(this.newestVersion).settings, {
       ...ports,
@@ -483,7 +493,7 @@ export class HiveWorld {
     })
     const storage = await this.#openStorage(name, deps, member)
     incidents.open()
-    const history = await openHistory?.({ machine, logger, storage, member, membership, bus: wired.bus })
+    const history = await openHistory?.({ machine, logger, storage, member, membership, bus: hiveConnection.bus })
 
     const version = this.#versions.get(name) ?? this.newestVersion
     this.#versions.set(name, version)
@@ -492,8 +502,13 @@ export class HiveWorld {
       ...deps,
       incidents,
       hostname: name,
-      hive: { membership, work: this.#mistake.work(membership.work), bus: wired.bus, gossip: member.ruleGossip },
-      ...this.#otherPorts(name, alertmanager),
+      hive: {
+        membership,
+        work: this.#mistake.work(membership.work),
+        bus: hiveConnection.bus,
+        gossip: member.ruleGossip,
+      },
+      ...this.#stubPorts(name, alertmanager),
       ...(history !== undefined && { history }),
     })
     await roles.apply(loaded)
@@ -540,7 +555,7 @@ export class HiveWorld {
     const { settings, loaded } = this.#configuration(version)
     const roles = new Roles(settings, storage, loaded, {
       ...ports,
-      ...this.#otherPorts(name, alertmanager),
+      ...this.#stubPorts(name, alertmanager),
       incidents,
       hostname: name,
       hive: null,
@@ -552,17 +567,22 @@ export class HiveWorld {
     return { name, membership: null, storage, roles, alertmanager, incidents }
   }
 
+  #newRandom(): MachinePorts['random'] {
+    const seed = this.#rng.below(1 << 30)
+    return simulatedRandom(seed)
+  }
+
   #machinePorts(name: string, machine: Machine): MachinePorts {
     return {
       disk: this.#mistake.disk(machine.disk),
       clock: machine.clock,
-      random: simulatedRandom(this.#rng.below(1 << 30)),
+      random: this.#newRandom(),
       logger: this.#logger(name, machine),
       http: this.#mistake.http(machine.http(this.network.http(name))),
     }
   }
 
-  #otherPorts(
+  #stubPorts(
     name: string,
     alertmanager: OpenAlertmanager | null,
   ): Omit<RolePorts, keyof MachinePorts | 'hive' | 'hostname'> {
@@ -603,7 +623,7 @@ export class HiveWorld {
         disk,
         clock,
         random,
-        compute: simulatedCompute(1, quickCopy),
+        compute: simulatedCompute(coresPerMachine, quickCopy),
         logger,
         ...(member !== null && { hive: member }),
         workerProgram: (port, setup) =>
@@ -630,23 +650,20 @@ export class HiveWorld {
     embedded?: AlertmanagerPorts['embedded'],
   ): Promise<OpenAlertmanager> {
     const { clock, disk } = machine
-    const { settings, config } = (this.#options.alertmanagerConfiguration ?? alertmanagerConfiguration)(
-      name,
-      embedded !== undefined,
-    )
+    const configure = this.#options.alertmanagerConfiguration ?? alertmanagerConfiguration
+    const isEmbedded = embedded !== undefined
+    const { settings, config } = configure(name, isEmbedded)
+    // In a hive with the default configuration, the team is a tenant with routes of its own
+    const hasTenants = Boolean(embedded?.hive) && this.#options.alertmanagerConfiguration === undefined
     return openAlertmanager(settings, config, {
       clock,
       disk,
-      random: simulatedRandom(this.#rng.below(1 << 30)),
+      random: this.#newRandom(),
       sockets: this.#mistake.sockets(this.wire.sockets(name)),
       logger: this.#logger(name, machine),
       metrics: new MetricsRegistry(),
       embedded,
-      // In a hive with the default configuration, the team is a tenant with routes of its own
-      ...(embedded?.hive &&
-        this.#options.alertmanagerConfiguration === undefined && {
-          tenancy: () => ({ label: team.label, separatesGroups: true }),
-        }),
+      ...(hasTenants && { tenancy: () => ({ label: team.label, separatesGroups: true }) }),
       receivers: {
         destinations: new Destinations([team.destination]),
         http: machine.http(this.network.http(name)),
@@ -667,9 +684,8 @@ export class HiveWorld {
     place.end = this.network.serve(`${name}:9093`, async ({ body }) => {
       // Waits while the machine is suspended
       await machine.arrive(Promise.resolve())
-      const problems = await opened.alertmanager.postInSlices(
-        await readAlerts(JSON.parse(utf8Text(body!)), machine.clock),
-      )
+      const alerts = await readAlerts(JSON.parse(utf8Text(body!)), machine.clock)
+      const problems = await opened.alertmanager.postInSlices(alerts)
       return { status: problems.length > 0 ? 400 : 200 }
     })
     this.addToLog(`${name} serves`)

@@ -1,8 +1,9 @@
-// Simulates edits of scrape jobs whose targets are on loopback. One job is added, changed, renamed and removed, on each
-// node at different times, and so in any order. A second job is never edited. Checks that only one node scrapes each of
-// them, and that no edit makes a target seem down.
-// A third job is edited like the first, and names a random node in the label `__promhive_node__`. Only that node may
-// scrape it.
+// Simulates edits of scrape jobs whose targets are on loopback. Checks that only one node scrapes each job, and that no
+// edit makes a target seem down. There are three jobs:
+//
+//   edited     is added, changed, renamed and removed, on each node at different times, and so in any order
+//   unedited   never changes
+//   labelled   is edited too, and names a random node in the label `__promhive_node__`. Only that node may scrape it
 import { nodeLabelName } from '../../cluster/placement/work-item.ts'
 import { nodeOf } from '../../protocols/bus/cluster-table.ts'
 import { Cancel } from '../core/base/cancel.ts'
@@ -12,25 +13,24 @@ import { nodeNames } from './faults.ts'
 import type { DiscoveredGroup, HiveWorld } from './hive-world.ts'
 import type { HivePlan } from './plan.ts'
 
-// The targets of the second, the first and the third job
-export const unedited = 'localhost:9100'
-export const edited = 'localhost:9187'
-export const labelled = 'localhost:9121'
-/** A blackbox exporter, through which one version of the first job probes its target. */
+export const uneditedTarget = 'localhost:9100'
+export const editedTarget = 'localhost:9187'
+export const labelledTarget = 'localhost:9121'
+/** A blackbox exporter, through which one version of the edited job probes its target. */
 const prober = 'localhost:9115'
 
-const original: DiscoveredGroup = { targets: [edited], labels: { job: 'db' } }
-/** The versions of the first job, as groups of HTTP service discovery. The empty one removes the job. */
+const original: DiscoveredGroup = { targets: [editedTarget], labels: { job: 'db' } }
+/** The versions of the edited job, as groups of HTTP service discovery. The empty one removes the job. */
 const versions: readonly (readonly DiscoveredGroup[])[] = [
   [],
   [original],
-  [{ targets: [edited], labels: { job: 'renamed' } }],
-  [{ targets: [edited], labels: { job: 'db', team: 'new' } }],
-  [{ targets: [edited], labels: { job: 'db', __metrics_path__: '/new' } }],
-  [{ targets: [prober], labels: { job: 'db', instance: edited, __param_target: `http://${edited}` } }],
+  [{ targets: [editedTarget], labels: { job: 'renamed' } }],
+  [{ targets: [editedTarget], labels: { job: 'db', team: 'new' } }],
+  [{ targets: [editedTarget], labels: { job: 'db', __metrics_path__: '/new' } }],
+  [{ targets: [prober], labels: { job: 'db', instance: editedTarget, __param_target: `http://${editedTarget}` } }],
 ]
 /**
- * The versions of the third job's other labels. Some have an `instance` that names a node, which `__promhive_node__`
+ * The versions of the labelled job's other labels. Some have an `instance` that names a node, which `__promhive_node__`
  * must override.
  */
 const labelledVersions: readonly Readonly<Record<string, string>>[] = [
@@ -43,26 +43,34 @@ const pauseMsMax = 90_000
 /** The time that all nodes get to discover and scrape the last version. */
 const settleMs = 30_000
 
-/** Schedules the edits and their checks. `report` gets the description of each violation. */
+/** Takes the description of a violation. */
+type Report = (description: string) => void
+
+/** Schedules the edits and their checks. */
 export function editLoopbackJobs(
   world: HiveWorld,
   rng: Rng,
   { faults, endMs }: Pick<HivePlan, 'faults' | 'endMs'>,
-  report: (promise: string) => void,
+  report: Report,
 ): void {
   const lastEditMs = endMs - settleMs
   const namedNode = nodeNames[rng.below(nodeNames.length)]!
   const labelledGroup = (version: number): DiscoveredGroup => ({
-    targets: [labelled],
+    targets: [labelledTarget],
     labels: { ...labelledVersions[version], [nodeLabelName]: namedNode },
   })
 
   for (const node of nodeNames) {
     const edit = (atMs: number, groups: readonly DiscoveredGroup[]): void =>
-      void world.clock.after(atMs, () => world.loopbackJobs.set(node, [{ targets: [unedited] }, ...groups]))
-    for (let atMs = 0; atMs < lastEditMs; atMs += rng.below(pauseMsMax))
-      edit(atMs, [...versions[rng.below(versions.length)]!, labelledGroup(rng.below(labelledVersions.length))])
-    edit(lastEditMs, [original, labelledGroup(0)])
+      void world.clock.after(atMs, () => world.loopbackJobs.set(node, [{ targets: [uneditedTarget] }, ...groups]))
+    for (let atMs = 0; atMs < lastEditMs; atMs += rng.below(pauseMsMax)) {
+      const editedGroups = versions[rng.below(versions.length)]!
+      const labelledVersion = rng.below(labelledVersions.length)
+      edit(atMs, [...editedGroups, labelledGroup(labelledVersion)])
+    }
+    // In the end, all nodes have the same versions
+    const firstVersion = 0
+    edit(lastEditMs, [original, labelledGroup(firstVersion)])
   }
 
   watchLabelled(world, namedNode, report)
@@ -82,13 +90,13 @@ function lossyTimes(world: HiveWorld, faults: HivePlan['faults']): readonly numb
   return times
 }
 
-function watchLabelled(world: HiveWorld, namedNode: string, report: (promise: string) => void): void {
-  world.network.serve(labelled, ({ from }) => {
+function watchLabelled(world: HiveWorld, namedNode: string, report: Report): void {
+  world.network.serve(labelledTarget, ({ from }) => {
     const membership = world.node(from)?.membership
     const name = membership && nodeOf(membership.table, membership.number)?.name
-    // A replacement may have its number appended to the name
-    const isNamed = name === undefined || name === namedNode || name.startsWith(`${namedNode}-`)
-    if (!isNamed) report(`${from} scrapes ${labelled}, whose label names ${namedNode}`)
+    // A node that replaces another may have its number appended to the name
+    const isAllowed = name === undefined || name === namedNode || name.startsWith(`${namedNode}-`)
+    if (!isAllowed) report(`${from} scrapes ${labelledTarget}, whose label names ${namedNode}`)
     return { status: 200 }
   })
 }
@@ -98,21 +106,24 @@ function watchLabelled(world: HiveWorld, namedNode: string, report: (promise: st
  * clone continues its node, and a second hive has its own first node.
  * @returns a growing list of the times at which a node scraped although another one had taken over its work.
  */
-function watchScrapers(world: HiveWorld, report: (promise: string) => void): readonly number[] {
+function watchScrapers(world: HiveWorld, report: Report): readonly number[] {
   const cutOffMs: number[] = []
   const firstScrapers = new Map<string, number>()
-  for (const address of [unedited, edited, prober])
+  for (const address of [uneditedTarget, editedTarget, prober])
     world.network.serve(address, ({ from }) => {
       const membership = world.node(from)?.membership
       if (membership === undefined) return { status: 200 }
 
-      const key = `${address === unedited ? unedited : edited} in hive ${membership.table.hive}`
-      const first = firstScrapers.get(key) ?? membership.number
-      firstScrapers.set(key, first)
-      if (first !== membership.number) report(`${from} scrapes ${key}, which node ${first} has scraped before`)
+      // The prober stands for the edited job
+      const target = address === prober ? editedTarget : address
+      const key = `${target} in hive ${membership.table.hive}`
+      const firstScraper = firstScrapers.get(key) ?? membership.number
+      firstScrapers.set(key, firstScraper)
+      if (firstScraper !== membership.number)
+        report(`${from} scrapes ${key}, which node ${firstScraper} has scraped before`)
 
       const isCutOff = world.nodes.some((node) => node.membership.isTakenOver(membership.number))
-      if (isCutOff && address === unedited) cutOffMs.push(world.clock.nowMs())
+      if (isCutOff && address === uneditedTarget) cutOffMs.push(world.clock.nowMs())
       return { status: 200 }
     })
   return cutOffMs
@@ -127,16 +138,19 @@ async function checkOutages(
   world: HiveWorld,
   runMs: number,
   excludedMs: readonly number[],
-  report: (promise: string) => void,
+  report: Report,
 ): Promise<void> {
   // `last_over_time` avoids the lookback, in which a series continues after its writer has crashed
-  const editedIsDown = `last_over_time(up{instance="${edited}"}[${intervalMs}ms]) == 0`
-  const machineIsDown = `min_over_time(up{instance="${unedited}"}[${5 * intervalMs}ms] offset -${2 * intervalMs}ms) == 0`
-  const isExcluded = excludedMs.map((atMs) => `abs(vector(time() * 1000) - ${atMs}) <= ${3 * intervalMs}`)
-  const onlyEditedIsDown = [editedIsDown, machineIsDown, ...isExcluded].join(' unless on () ')
+  const editedIsDown = `last_over_time(up{instance="${editedTarget}"}[${intervalMs}ms]) == 0`
+  // The window reaches three intervals back and two ahead
+  const window = `[${5 * intervalMs}ms] offset -${2 * intervalMs}ms`
+  const machineIsDown = `min_over_time(up{instance="${uneditedTarget}"}${window}) == 0`
+  const exclusions = excludedMs.map((atMs) => `abs(vector(time() * 1000) - ${atMs}) <= ${3 * intervalMs}`)
+  const onlyEditedIsDown = [editedIsDown, machineIsDown, ...exclusions].join(' unless on () ')
   const query = `count_over_time((${onlyEditedIsDown})[${runMs}ms:${intervalMs}ms])`
 
   const queries = world.nodes[0]?.roles.queries
   const result = await queries?.ruleQuery(query, world.clock.nowMs() - 2 * intervalMs, new Cancel()).catch(() => null)
-  if ((result?.labels.length ?? 0) > 0) report(`${edited} was down after an edit, although its machine worked`)
+  const matchingSeries = result?.labels ?? []
+  if (matchingSeries.length > 0) report(`${editedTarget} was down after an edit, although its machine worked`)
 }

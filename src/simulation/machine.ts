@@ -13,6 +13,8 @@ export type Connection = Pick<SimulatedConnection, 'bus' | 'log' | 'table' | 'se
 /** Ends the work of a crashed machine: code that awaits this promise never continues. */
 const never = new Promise<never>(() => {})
 
+const microsecondMs = 0.001
+
 /** A machine from a start to its next crash. */
 export class Machine {
   readonly clock: Clock
@@ -31,11 +33,16 @@ export class Machine {
   /** Events that wait, in order, while the machine stands still. */
   #waitingTasks: (() => void)[] = []
 
-  constructor(world: Clock, disk: SimulatedDisk) {
-    this.#worldClock = world
+  constructor(worldClock: Clock, disk: SimulatedDisk) {
+    this.#worldClock = worldClock
     const after: Clock['after'] = (delayMs, task) => {
       let isCancelled = false
-      const timer = world.after(delayMs, () => this.pass(() => isCancelled || task()))
+      // A timer that has fired may still be cancelled while its task waits for the machine
+      const timer = worldClock.after(delayMs, () =>
+        this.pass(() => {
+          if (!isCancelled) task()
+        }),
+      )
       return {
         cancel: () => {
           isCancelled = true
@@ -44,12 +51,12 @@ export class Machine {
       }
     }
     this.clock = {
-      nowMs: () => world.nowMs() + this.skewMs,
-      monotonicMs: () => world.monotonicMs(),
+      nowMs: () => worldClock.nowMs() + this.skewMs,
+      monotonicMs: () => worldClock.monotonicMs(),
       after,
       sleep: (ms) => new Promise((resolve) => void after(ms, resolve)),
     }
-    this.disk = this.#diskOver(disk)
+    this.disk = this.#wrapDisk(disk)
   }
 
   get isDead(): boolean {
@@ -82,7 +89,7 @@ export class Machine {
     const nowMs = this.#worldClock.monotonicMs()
     if (this.distanceMs === 0 && nowMs > this.#arrivalMs) return this.pass(task)
     // The extra microsecond puts this message strictly after the previous one
-    this.#arrivalMs = Math.max(this.#arrivalMs + 0.001, nowMs + this.distanceMs)
+    this.#arrivalMs = Math.max(this.#arrivalMs + microsecondMs, nowMs + this.distanceMs)
     this.clock.after(this.#arrivalMs - nowMs, task)
   }
 
@@ -91,6 +98,7 @@ export class Machine {
     if (this.distanceMs === 0) return this.arrive(request())
     const travel = (): Promise<void> => new Promise((resolve) => this.#travel(resolve))
     const response = travel().then(request)
+    // A rejection travels back too
     return response.then(travel, travel).then(() => response)
   }
 
@@ -101,12 +109,12 @@ export class Machine {
   /** Runs the waiting tasks, each in its own turn, as an event loop would. */
   resume(): void {
     this.#isPaused = false
-    const next = (): void => {
+    const runNextTask = (): void => {
       if (this.#isPaused || this.#isDead) return
       this.#waitingTasks.shift()?.()
-      if (this.#waitingTasks.length > 0) this.#worldClock.after(0, next)
+      if (this.#waitingTasks.length > 0) this.#worldClock.after(0, runNextTask)
     }
-    next()
+    runNextTask()
   }
 
   /** Crashes the machine. Its unfinished work has no effect any more. */
@@ -134,7 +142,7 @@ export class Machine {
         subscribe: (subject, handler, queue) =>
           bus.subscribe(
             subject,
-            (message, reply) => this.#travel(() => handler(message, this.#replyFromHere(reply))),
+            (message, reply) => this.#travel(() => handler(message, this.#delayedReply(reply))),
             queue,
           ),
         request: (subject, message, deadlineMs) => this.exchange(() => bus.request(subject, message, deadlineMs)),
@@ -146,16 +154,20 @@ export class Machine {
         read: (shard, from) => log.read(shard, from),
         follow: (shard, from, handler, failed, room) => {
           // Records that are still on their way must not be delivered after a cancellation
-          let isOver = false
+          let isCancelled = false
+          const deliver = (task: () => void): void =>
+            this.#travel(() => {
+              if (!isCancelled) task()
+            })
           const cancel = log.follow(
             shard,
             from,
-            (record) => this.#travel(() => isOver || handler(record)),
-            (why) => this.#travel(() => isOver || failed(why)),
+            (record) => deliver(() => handler(record)),
+            (why) => deliver(() => failed(why)),
             room,
           )
           return () => {
-            isOver = true
+            isCancelled = true
             cancel()
           }
         },
@@ -186,7 +198,7 @@ export class Machine {
   }
 
   /** Makes the replies of a handler on this machine travel its distance too. */
-  #replyFromHere(reply: BusReply): BusReply {
+  #delayedReply(reply: BusReply): BusReply {
     if (this.distanceMs === 0) return reply
     return {
       get wanted() {
@@ -199,44 +211,45 @@ export class Machine {
     }
   }
 
-  #diskOver(disk: SimulatedDisk): Disk {
-    /** A crashed machine must not change its disk. */
-    const alive = (): SimulatedDisk => {
+  #wrapDisk(disk: SimulatedDisk): Disk {
+    /** Returns the disk or file, or throws, because a crashed machine must not change them. */
+    const ifAlive = <T>(diskOrFile: T): T => {
       if (this.#isDead) throw new Error('simulated: the machine has stopped')
-      return disk
+      return diskOrFile
     }
-    const slowly = async (work: () => Promise<void>): Promise<void> => {
+    const withSyncDelay = async (work: () => Promise<void>): Promise<void> => {
       if (this.syncMs > 0) await this.clock.sleep(this.syncMs)
       if (this.#isDead) return never
       await work()
       if (this.#isDead) return never
     }
-    const fileOf = (file: DiskFile): DiskFile => ({
+
+    const wrapFile = (file: DiskFile): DiskFile => ({
       path: file.path,
       size: () => file.size(),
-      read: (into, position) => (alive(), file.read(into, position)),
-      write: (bytes, position) => (alive(), file.write(bytes, position)),
-      writeSynced: (parts, position) => slowly(() => file.writeSynced(parts, position)),
-      sync: () => slowly(() => file.sync()),
-      syncNow: () => (alive(), file.syncNow()),
-      truncate: (sizeBytes) => (alive(), file.truncate(sizeBytes)),
+      read: (into, position) => ifAlive(file).read(into, position),
+      write: (bytes, position) => ifAlive(file).write(bytes, position),
+      writeSynced: (parts, position) => withSyncDelay(() => file.writeSynced(parts, position)),
+      sync: () => withSyncDelay(() => file.sync()),
+      syncNow: () => ifAlive(file).syncNow(),
+      truncate: (sizeBytes) => ifAlive(file).truncate(sizeBytes),
       close: () => file.close(),
     })
     return {
-      open: (path, mode) => fileOf(alive().open(path, mode)),
-      read: (path) => alive().read(path),
-      write: (path, bytes) => alive().write(path, bytes),
-      exists: (path) => alive().exists(path),
-      stat: (path) => alive().stat(path),
-      list: (path) => alive().list(path),
-      makeDirectory: (path) => alive().makeDirectory(path),
-      rename: (from, to) => alive().rename(from, to),
-      link: (from, to) => alive().link(from, to),
-      remove: (path) => alive().remove(path),
-      syncDirectory: (path) => alive().syncDirectory(path),
-      syncNames: (path) => slowly(() => disk.syncNames(path)),
-      lock: (path) => alive().lock(path),
-      space: (path) => alive().space(path),
+      open: (path, mode) => wrapFile(ifAlive(disk).open(path, mode)),
+      read: (path) => ifAlive(disk).read(path),
+      write: (path, bytes) => ifAlive(disk).write(path, bytes),
+      exists: (path) => ifAlive(disk).exists(path),
+      stat: (path) => ifAlive(disk).stat(path),
+      list: (path) => ifAlive(disk).list(path),
+      makeDirectory: (path) => ifAlive(disk).makeDirectory(path),
+      rename: (from, to) => ifAlive(disk).rename(from, to),
+      link: (from, to) => ifAlive(disk).link(from, to),
+      remove: (path) => ifAlive(disk).remove(path),
+      syncDirectory: (path) => ifAlive(disk).syncDirectory(path),
+      syncNames: (path) => withSyncDelay(() => disk.syncNames(path)),
+      lock: (path) => ifAlive(disk).lock(path),
+      space: (path) => ifAlive(disk).space(path),
     }
   }
 }

@@ -2,8 +2,8 @@
 import type { HiveWorld } from './hive-world.ts'
 
 /**
- * Rolls out the next version of the configuration: `who` loads it now, and `other` after half of `forMs`. The returned
- * function makes the remaining nodes load it.
+ * Rolls out the next version of the configuration: the node `who` loads it now, and the node `other` after half of
+ * `forMs`. The returned function makes the remaining nodes load it.
  */
 export function rollOut(
   world: HiveWorld,
@@ -20,25 +20,30 @@ export function rollOut(
  * replacement.
  */
 export function replaceNodes(world: HiveWorld): () => void {
-  let isOver = false
+  let isStopped = false
   const replace = async (name: string): Promise<void> => {
     const node = world.node(name)
+    if (node === null) return
+
+    const { table, number: ownNumber } = node.membership
+    const hasOtherMember = table.nodes.some(({ number, state }) => state === 'member' && number !== ownNumber)
     // The last member cannot leave
-    if (
-      node === null ||
-      !node.membership.table.nodes.some(({ number, state }) => state === 'member' && number !== node.membership.number)
-    )
-      return
+    if (!hasOtherMember) return
+
     await node.membership.leave()
     await world.restartNode(name, () => {}, { isWiped: true })
   }
-  const run = async (): Promise<void> => {
-    for (let i = 0; !isOver; i++) {
+
+  const replaceInTurn = async (): Promise<void> => {
+    for (let i = 0; !isStopped; i++) {
       await replace(world.names[i % world.names.length]!)
+      // Waits until all nodes are running again
       do await world.clock.sleep(1_000)
-      while (!isOver && world.nodes.length < world.names.length)
+      while (!isStopped && world.nodes.length < world.names.length)
     }
   }
-  void run()
-  return () => void (isOver = true)
+  void replaceInTurn()
+  return () => {
+    isStopped = true
+  }
 }

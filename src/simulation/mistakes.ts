@@ -32,10 +32,12 @@ export const honest: Mistake = {
 }
 
 /** A mistake in the log affects one in this many records. */
-const oneOf = 60
+const recordsPerMistake = 60
+/** Nearly the evaluation interval of rules. */
+const lateEvaluationMs = 9_000
 
 /** A mistake that replaces some methods of each node's log. */
-function overLog(change: (log: Connection['log'], node: string) => Partial<Connection['log']>): Mistake {
+function logMistake(change: (log: Connection['log'], node: string) => Partial<Connection['log']>): Mistake {
   return {
     ...honest,
     connection: (connection, node) => ({ ...connection, log: { ...connection.log, ...change(connection.log, node) } }),
@@ -58,35 +60,41 @@ function unsynced(file: DiskFile): DiskFile {
 
 /** In these names, a copy is a replica of a shard, and a slot is the scheduled time of a rule's evaluation. */
 export const mistakes = {
-  'a record is acknowledged and not stored': overLog((log) => {
+  'a record is acknowledged and not stored': logMistake((log) => {
     let records = 0
     return {
-      append: async (shard, record, id) =>
-        ++records % oneOf === 0 ? { kind: 'ok', offset: log.end(shard) + 1 } : log.append(shard, record, id),
+      async append(shard, record, id) {
+        records++
+        if (records % recordsPerMistake === 0) return { kind: 'ok', offset: log.end(shard) + 1 }
+        return log.append(shard, record, id)
+      },
     }
   }),
-  'a copy leaves out a record': overLog((log, node) => {
+  'a copy leaves out a record': logMistake((log, node) => {
     let records = 0
     return {
       follow: (shard, from, handler, failed) =>
         log.follow(
           shard,
           from,
-          // A repeated sequence number makes the shard drop the record
-          (record) =>
-            handler(node === 'b' && ++records % oneOf === 0 ? { ...record, sequence: record.sequence - 1 } : record),
+          (record) => {
+            records++
+            const isLeftOut = node === 'b' && records % recordsPerMistake === 0
+            // A repeated sequence number makes the shard drop the record
+            return handler(isLeftOut ? { ...record, sequence: record.sequence - 1 } : record)
+          },
           failed,
         ),
     }
   }),
-  'a copy changes what it reads': overLog((log, node) => ({
+  'a copy changes what it reads': logMistake((log, node) => ({
     follow: (shard, from, handler, failed) =>
       log.follow(
         shard,
         from,
         (record) => {
-          // The last byte is part of a value
-          if (node === 'c' && record.offset % oneOf === 0) record.bytes[record.bytes.length - 1]! ^= 1
+          // Flips a bit in the last byte, which is part of a sample's value
+          if (node === 'c' && record.offset % recordsPerMistake === 0) record.bytes[record.bytes.length - 1]! ^= 1
           handler(record)
         },
         failed,
@@ -97,12 +105,12 @@ export const mistakes = {
     http: (http) => ({
       client: (options) => {
         const client = http.client(options)
-        const nothing = new Uint8Array(0)
+        const emptyBody = new Uint8Array(0)
         return {
           close: () => client.close(),
           request: (request) =>
             request.url.endsWith('/api/v2/alerts')
-              ? Promise.resolve({ status: 200, headers: {}, body: nothing, wireBytes: 0 })
+              ? Promise.resolve({ status: 200, headers: {}, body: emptyBody, wireBytes: 0 })
               : client.request(request),
         }
       },
@@ -119,19 +127,20 @@ export const mistakes = {
   },
   'a node that was heard of once is taken to live for ever': {
     ...honest,
-    connection: ({ bus, ...rest }) => ({
-      ...rest,
+    connection: ({ bus, ...otherParts }) => ({
+      ...otherParts,
       bus: {
         ...bus,
         subscribe(subject, handler, queue) {
-          const known = new Map<unknown, Parameters<typeof handler>>()
+          const lastHeartbeats = new Map<unknown, Parameters<typeof handler>>()
           return bus.subscribe(
             subject,
             (message, reply) => {
               if (!subject.endsWith(subjects.heartbeat)) return handler(message, reply)
               // With each heartbeat, repeats the last one of every node
-              known.set((message.body as { number: number }).number, [message, reply])
-              for (const heartbeat of known.values()) handler(...heartbeat)
+              const { number: sender } = message.body as { number: number }
+              lastHeartbeats.set(sender, [message, reply])
+              for (const heartbeat of lastHeartbeats.values()) handler(...heartbeat)
             },
             queue,
           )
@@ -148,7 +157,7 @@ export const mistakes = {
     storage: (storage, clock) => {
       const { appender } = storage
       const append = appender.append.bind(appender)
-      const nothing = {
+      const emptyResult = {
         appended: 0,
         outOfOrder: 0,
         duplicate: 0,
@@ -162,8 +171,10 @@ export const mistakes = {
         firstError: '',
       }
       // Drops the results of evaluations that are nearly an interval late, but reports them as appended
-      appender.append = (batch) =>
-        batch.timeMs < clock.nowMs() - 9_000 ? Promise.resolve({ ...nothing, appended: batch.length }) : append(batch)
+      appender.append = (batch) => {
+        const isLate = batch.timeMs < clock.nowMs() - lateEvaluationMs
+        return isLate ? Promise.resolve({ ...emptyResult, appended: batch.length }) : append(batch)
+      }
       return storage
     },
   },

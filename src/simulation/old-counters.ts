@@ -6,25 +6,38 @@ import { nextLog, offsetsPerLog } from '../../protocols/bus/cluster-table.ts'
 /** How far below the power of two a counter starts. */
 const recordsBefore = 10
 
-/** Seeds that end in 7, 8 or 9 have old counters. A hive doubles sequences for its log, so 2^30 is a boundary too. */
+/**
+ * The power of two by the last digit of the seed. Other seeds have new counters. 2^31 and 2^32 overflow 32-bit
+ * integers. A hive doubles sequences when it writes them to its log, so 2^30 is a boundary too.
+ */
+const boundaryByLastDigit: Readonly<Record<number, number>> = { 7: 2 ** 30, 8: 2 ** 31, 9: 2 ** 32 }
+/** The number of ranges of offsets from which a new log draws one. */
+const rangeChoices = 4096
+
 export function countersOf(seed: number): Readonly<{ countersNear?: number }> {
-  const bits = [30, 31, 32][(seed % 10) - 7]
-  return bits === undefined ? {} : { countersNear: 2 ** bits }
+  const countersNear = boundaryByLastDigit[seed % 10]
+  return countersNear === undefined ? {} : { countersNear }
 }
 
-/** The option that starts the appender's sequence numbers just below `near`. */
-export function oldSequences(near: number | undefined): Readonly<{ sequenceFrom?: number }> {
-  return near === undefined ? {} : { sequenceFrom: near - recordsBefore }
+/** The option that starts the appender's sequence numbers just below `powerOfTwo`. */
+export function oldSequences(powerOfTwo: number | undefined): Readonly<{ sequenceFrom?: number }> {
+  return powerOfTwo === undefined ? {} : { sequenceFrom: powerOfTwo - recordsBefore }
 }
 
 /**
  * The option that sets the first offset of a new log, which begins after a log was lost or a shard was split. Each log
- * begins in a range of `offsetsPerLog` offsets of its own, here just below `near` within that range. The range is still
- * random, so that two nodes begin different logs. `nextLog(offset, 0)` is the start of the first possible range.
+ * begins in a range of `offsetsPerLog` offsets of its own, here just below `powerOfTwo` within that range. The range is
+ * still random, so that two nodes begin different logs.
  */
-export function oldOffsets(near: number | undefined): Readonly<{ nextLog?: typeof nextLog }> {
-  if (near === undefined) return {}
+export function oldOffsets(powerOfTwo: number | undefined): Readonly<{ nextLog?: typeof nextLog }> {
+  if (powerOfTwo === undefined) return {}
   return {
-    nextLog: (offset, chance) => nextLog(offset, 0) + Math.floor(chance * 4096) * offsetsPerLog + near - recordsBefore,
+    // `offset` is in the previous log, and `chance` is a random number from 0 to 1
+    nextLog(offset, chance) {
+      const lowestChance = 0
+      const firstRangeStart = nextLog(offset, lowestChance)
+      const rangeStart = firstRangeStart + Math.floor(chance * rangeChoices) * offsetsPerLog
+      return rangeStart + powerOfTwo - recordsBefore
+    },
   }
 }

@@ -4,7 +4,7 @@ import { channels } from '../../protocols/bus/control.ts'
 import type { FaultKind } from './faults.ts'
 import type { HiveWorld } from './hive-world.ts'
 import { firstFaultMs, type HivePlan } from './plan.ts'
-import type { Broken } from './workload.ts'
+import type { Violation } from './workload.ts'
 
 /** Faults that do not keep a node from learning that its groups have moved. */
 const harmlessKinds: readonly FaultKind[] = [
@@ -24,9 +24,9 @@ const agreedMs = 15_000
 /** The time that a node gets after its partition to reconnect, and to finish its running evaluations. */
 const reconnectedMs = 3_000
 
-/** Returns the list of violations, which fills as the clock advances. In each entry, `promise` describes it. */
-export function watchOwners(world: HiveWorld, { faults, endMs }: HivePlan): readonly Broken[] {
-  const broken: Broken[] = []
+/** Returns the list of violations, which fills as the clock advances. */
+export function watchOwners(world: HiveWorld, { faults, endMs }: HivePlan): readonly Violation[] {
+  const violations: Violation[] = []
   /** By node: when it was last seen partitioned. */
   const partitionedMs = new Map<string, number>()
 
@@ -37,23 +37,32 @@ export function watchOwners(world: HiveWorld, { faults, endMs }: HivePlan): read
     // Partitioned nodes are left out, because each decides by itself which others are down, and takes their groups
     // (actors/membership/unreached-nodes.ts). A partition can outlast its fault, as when NATS has lost the hive's table
     // and the nodes wait for a dead one before they restore it.
-    const connected = world.nodes.filter(({ name }) => atMs - (partitionedMs.get(name) ?? -Infinity) > reconnectedMs)
-    const lists = connected.map(async ({ name, roles }) =>
-      (await roles.control.request(channels.ruleGroups, null)).map((group) => ({ group: group.name, node: name })),
-    )
-    for (const [group, owners] of Map.groupBy((await Promise.all(lists)).flat(), (one) => one.group))
-      if (owners.length > 1)
-        broken.push({ promise: `group ${group} runs on ${owners.map(({ node }) => node).join(' and ')}`, atMs })
+    const connected = world.nodes.filter(({ name }) => {
+      const lastPartitionedMs = partitionedMs.get(name)
+      return lastPartitionedMs === undefined || atMs - lastPartitionedMs > reconnectedMs
+    })
+    const requests = connected.map(async ({ name, roles }) => {
+      const groups = await roles.control.request(channels.ruleGroups, null)
+      return groups.map((group) => ({ group: group.name, node: name }))
+    })
+    const placements = (await Promise.all(requests)).flat()
+
+    for (const [group, owners] of Map.groupBy(placements, (placement) => placement.group)) {
+      if (owners.length === 1) continue
+      const description = `group ${group} runs on ${owners.map(({ node }) => node).join(' and ')}`
+      violations.push({ promise: description, atMs })
+    }
   }
-  // A move to other NATS servers lasts until the last node has restarted
+
   const isDisturbed = (atMs: number): boolean =>
-    faults.some(
-      ({ kind, atMs: fromMs, forMs }) =>
-        !harmlessKinds.includes(kind) &&
-        fromMs <= atMs &&
-        (kind === 'nodes move to other NATS servers' || atMs < fromMs + forMs + agreedMs),
-    )
+    faults.some(({ kind, atMs: fromMs, forMs }) => {
+      if (harmlessKinds.includes(kind) || atMs < fromMs) return false
+      // A move has no planned end: it lasts until the last node has restarted
+      if (kind === 'nodes move to other NATS servers') return true
+      return atMs < fromMs + forMs + agreedMs
+    })
+
   // Checks run on the half second, because heartbeats are sent on the full second
   for (let atMs = firstFaultMs + 500; atMs < endMs; atMs += 1_000) world.clock.after(atMs, () => void check(atMs))
-  return broken
+  return violations
 }

@@ -1,19 +1,20 @@
 // Plans a simulated run from a seed: the outages of scraped hosts, which should page, and the faults of the hive
 // itself. Times count from the start of the run. `planOfLength` draws the basic plan, and `planOf` adds variations.
-import { seededRng } from '../core/base/rng.ts'
+import { seededRng, type Rng } from '../core/base/rng.ts'
 import type { StorageOptions } from '../server/storage/storage-options.ts'
 import type { Sizes } from './bulk-client.ts'
 import { hosts, type Work } from './configuration.ts'
 import type { Expectation } from './expectations.ts'
 import {
-  aboutAlertmanagers,
   absenceKinds,
+  alertmanagerKinds,
   drawFaults,
   fencingKinds,
   laterKinds,
   nodeNames,
   slowKinds,
   type Fault,
+  type FaultKind,
 } from './faults.ts'
 import { countersOf } from './old-counters.ts'
 import type { Outage } from './workload.ts'
@@ -58,6 +59,13 @@ const faultsForMs = 50_000
 const quietMs = 40_000
 /** Replaces `quietMs` where the Alertmanagers may have to time out alerts whose resolution was not reported. */
 const longQuietMs = 100_000
+const usualChunkRangeMs = 240_000
+/** With this range, even a short run has blocks. */
+const shortChunkRangeMs = 40_000
+/** With snapshots this often, the logs are trimmed while a node is absent. */
+const frequentSnapshotsMs = 15_000
+/** The values of the fields that a fault of a whole machine does not use. */
+const unusedByMachineFaults = { other: '', shard: 0 }
 
 // Each variation of a plan adds its own `…Seed` to the run's seed, so that it does not change the random numbers of the
 // others. `…Share` is the share of seeds that get a variation, and `…Every` gives one to every n-th seed.
@@ -91,19 +99,30 @@ const unevenEvery = 11
 const denseSeed = 0xde45 * 2 ** 32
 const denseShare = 0.2
 
-/** @param hours virtual time with faults; default: about a minute, or three for some seeds. */
-export function planOf(seed: number, hours = 0): HivePlan {
-  const usual = hours > 0 ? planOfLength(seed, hours * 3_600_000) : shortPlan(seed)
-  const plan = seededRng(seed + denseSeed).chance(denseShare) ? withDenseBlocks(usual) : usual
-  return hours === 0 && seed % unevenEvery === 0 ? withUnevenTargets(plan) : plan
+const byStartTime = (a: Fault, b: Fault): number => a.atMs - b.atMs
+
+/** Draws one fault that begins and ends between `firstFaultMs` and `untilMs`. */
+function drawFault(rng: Rng, kinds: readonly FaultKind[], untilMs: number, shards: number): Fault {
+  const count = 1
+  return drawFaults(rng, count, firstFaultMs, untilMs, shards, kinds)[0]!
 }
 
-/**
- * Converts each block to the dense format, which is smaller, soon after it was written. Block windows are short, so
- * that even a short run has blocks.
- */
+/** Whether a seed is among the share of seeds that get a variation. */
+function hasVariation(seed: number, variationSeed: number, share: number): boolean {
+  return seededRng(seed + variationSeed).chance(share)
+}
+
+/** @param hours virtual time with faults; default: about a minute, or three for some seeds. */
+export function planOf(seed: number, hours = 0): HivePlan {
+  let plan = hours > 0 ? planOfLength(seed, hours * 3_600_000) : shortPlan(seed)
+  if (hasVariation(seed, denseSeed, denseShare)) plan = withDenseBlocks(plan)
+  if (hours === 0 && seed % unevenEvery === 0) plan = withUnevenTargets(plan)
+  return plan
+}
+
+/** Converts each block to the dense format, which is smaller, soon after it was written. */
 export function withDenseBlocks(plan: HivePlan): HivePlan {
-  return { ...plan, storage: { ...plan.storage, denseAfterMs: 1_000 }, chunkRangeMs: 40_000 }
+  return { ...plan, storage: { ...plan.storage, denseAfterMs: 1_000 }, chunkRangeMs: shortChunkRangeMs }
 }
 
 function withUnevenTargets(plan: HivePlan): HivePlan {
@@ -114,16 +133,15 @@ function shortPlan(seed: number): HivePlan {
   if (seed % rebootsEvery === 0) return rebootsPlan(seed)
   if (seed % machinesEvery === 0) return machinesPlan(seed)
 
-  const usual = seededRng(seed + absencesSeed).chance(absencesShare) ? absencesPlan(seed) : planOfLength(seed)
-  const base = seededRng(seed + slowSeed).chance(slowShare) ? withSlowPart(usual) : usual
+  let plan = hasVariation(seed, absencesSeed, absencesShare) ? absencesPlan(seed) : planOfLength(seed)
+  if (hasVariation(seed, slowSeed, slowShare)) plan = withSlowPart(plan)
+  if (hasVariation(seed, splitSeed, splitShare)) plan = withSplit(plan)
+
   const replicas = seed % threeReplicasEvery === 0 ? 3 : 2
-  const plan = {
-    replicas,
-    ...withMaintenance(seededRng(seed + splitSeed).chance(splitShare) ? withSplit(base) : base),
-    ...countersOf(seed),
-  }
-  const sized = seededRng(seed + sizesSeed).chance(sizesShare) ? { ...plan, sizes: sizesOf(seed) } : plan
-  return seed % embeddedEvery === 0 ? withEmbeddedAlertmanagers(sized) : sized
+  plan = { replicas, ...withMaintenance(plan), ...countersOf(seed) }
+  if (hasVariation(seed, sizesSeed, sizesShare)) plan = { ...plan, sizes: sizesOf(seed) }
+  if (seed % embeddedEvery === 0) plan = withEmbeddedAlertmanagers(plan)
+  return plan
 }
 
 /**
@@ -131,15 +149,18 @@ function shortPlan(seed: number): HivePlan {
  * has just started does not resolve alerts.
  */
 export function withEmbeddedAlertmanagers(plan: HivePlan): HivePlan {
-  const faults = plan.faults.filter(({ kind }) => !aboutAlertmanagers.includes(kind))
+  const faults = plan.faults.filter(({ kind }) => !alertmanagerKinds.includes(kind))
   return { ...plan, faults, isEmbedded: true, endMs: Math.max(plan.endMs, plan.healedMs + longQuietMs) }
 }
 
 /** Makes a disk, a node's network or a NATS server slow until all other faults have ended. */
 export function withSlowPart(plan: HivePlan): HivePlan {
   const { seed, shards, faults, healedMs } = plan
-  const drawn = drawFaults(seededRng(seed + slowSeed).fork(), 1, firstFaultMs, 2 * firstFaultMs, shards, slowKinds)[0]!
-  return { ...plan, faults: [...faults, { ...drawn, forMs: healedMs - drawn.atMs }].sort((a, b) => a.atMs - b.atMs) }
+  const rng = seededRng(seed + slowSeed).fork()
+  const latestBeginMs = 2 * firstFaultMs
+  const drawn = drawFault(rng, slowKinds, latestBeginMs, shards)
+  const slowPart = { ...drawn, forMs: healedMs - drawn.atMs }
+  return { ...plan, faults: [...faults, slowPart].sort(byStartTime) }
 }
 
 /**
@@ -149,12 +170,15 @@ export function withSlowPart(plan: HivePlan): HivePlan {
 export function withSplit(plan: HivePlan): HivePlan {
   const { seed, shards, faults, healedMs, endMs } = plan
   const rng = seededRng(seed + splitSeed).fork()
-  const drawn = drawFaults(rng, 1, firstFaultMs, healedMs, shards, ['shards split'])[0]!
-  const next = rng.chance(0.8) ? faults[rng.below(Math.max(1, faults.length))] : undefined
-  const atMs = next === undefined ? drawn.atMs : Math.max(firstFaultMs, next.atMs - rng.below(6_000))
+  const drawn = drawFault(rng, ['shards split'], healedMs, shards)
+
+  const overlapChance = 0.8
+  const leadMsMax = 6_000
+  const overlapped = rng.chance(overlapChance) ? faults[rng.below(Math.max(1, faults.length))] : undefined
+  const atMs = overlapped === undefined ? drawn.atMs : Math.max(firstFaultMs, overlapped.atMs - rng.below(leadMsMax))
   return {
     ...plan,
-    faults: [...faults, { ...drawn, atMs, forMs: 500 }].sort((a, b) => a.atMs - b.atMs),
+    faults: [...faults, { ...drawn, atMs, forMs: 500 }].sort(byStartTime),
     endMs: Math.max(endMs, healedMs + longQuietMs),
   }
 }
@@ -166,12 +190,14 @@ export function withSplit(plan: HivePlan): HivePlan {
 function withMaintenance(plan: HivePlan): HivePlan {
   const { seed, shards, healedMs, endMs } = plan
   const rng = seededRng(seed + maintenanceSeed)
-  const [rollout] = drawFaults(rng, 1, firstFaultMs, healedMs, shards, ['a configuration is rolled out'])
-  const faults = [...plan.faults, ...(rng.chance(rolloutShare) ? [rollout!] : [])].sort((a, b) => a.atMs - b.atMs)
+  const rollout = drawFault(rng, ['a configuration is rolled out'], healedMs, shards)
+  const faults = [...plan.faults]
+  if (rng.chance(rolloutShare)) faults.push(rollout)
+  faults.sort(byStartTime)
 
   if (!rng.chance(replacementsShare)) return { ...plan, faults }
   // The rollout only supplies the fields that this kind of fault does not use
-  faults.push({ ...rollout!, kind: 'nodes are replaced', atMs: endMs, forMs: replacementsForMs })
+  faults.push({ ...rollout, kind: 'nodes are replaced', atMs: endMs, forMs: replacementsForMs })
   return { ...plan, faults, healedMs: endMs + replacementsForMs, endMs: endMs + replacementsForMs + longQuietMs }
 }
 
@@ -188,9 +214,10 @@ export function absencesPlan(seed: number): HivePlan {
   const rng = seededRng(seed + absencesSeed).fork()
   const fromMs = 40_000
   const healedMs = fromMs + absencesForMs
-  const absences = drawFaults(rng, 2 + rng.below(3), fromMs, healedMs, plan.shards, absenceKinds, absencesForMs)
-  const faults = [...plan.faults, ...absences].sort((a, b) => a.atMs - b.atMs)
-  return { ...plan, faults, healedMs, endMs: healedMs + longQuietMs, snapshotEveryMs: 15_000 }
+  const count = 2 + rng.below(3)
+  const absences = drawFaults(rng, count, fromMs, healedMs, plan.shards, absenceKinds, absencesForMs)
+  const faults = [...plan.faults, ...absences].sort(byStartTime)
+  return { ...plan, faults, healedMs, endMs: healedMs + longQuietMs, snapshotEveryMs: frequentSnapshotsMs }
 }
 
 /** @param forMs virtual time with faults. */
@@ -199,33 +226,35 @@ export function planOfLength(seed: number, forMs = faultsForMs): HivePlan {
   const healedMs = firstFaultMs + forMs
   const shards = 4
   // One to six faults for each `faultsForMs`, and none in a few runs
-  const count = rng.chance(0.05) ? 0 : Math.round((1 + rng.below(6)) * (forMs / faultsForMs))
+  const periods = forMs / faultsForMs
+  const count = rng.chance(0.05) ? 0 : Math.round((1 + rng.below(6)) * periods)
   const between = (from: number, to: number): number => Math.round(from + rng.next() * (to - from))
-  const fromMs = between(15_000, 30_000)
-  const chunkRangeMs = rng.chance(0.3) ? 40_000 : 240_000
+  const firstOutageMs = between(15_000, 30_000)
+  const chunkRangeMs = rng.chance(0.3) ? shortChunkRangeMs : usualChunkRangeMs
 
   // Kinds of faults that were added to the simulator later have their own random numbers, so that old seeds keep their
   // other faults. So do those that fence a process (force it to exit): a clone of a node, or a second hive
-  const later = seededRng(seed + laterSeed)
-  const laterCount = later.chance(0.3) ? Math.max(1, Math.round(forMs / faultsForMs / 10)) : 0
+  const laterRng = seededRng(seed + laterSeed)
+  const laterCount = laterRng.chance(0.3) ? Math.max(1, Math.round(periods / 10)) : 0
   const faults = [
     ...drawFaults(rng, count, firstFaultMs, healedMs, shards),
-    ...drawFaults(later, laterCount, firstFaultMs, healedMs, shards, laterKinds),
+    ...drawFaults(laterRng, laterCount, firstFaultMs, healedMs, shards, laterKinds),
   ]
 
-  const fencing = seededRng(seed + fencingSeed)
+  const fencingRng = seededRng(seed + fencingSeed)
   // A clone or a second hive on other servers would never meet the original.
   const isFencing =
-    fencing.chance(fencingShare) && !faults.some(({ kind }) => kind === 'nodes move to other NATS servers')
-  if (isFencing) faults.push(drawFaults(fencing, 1, firstFaultMs, healedMs, shards, fencingKinds)[0]!)
+    fencingRng.chance(fencingShare) && !faults.some(({ kind }) => kind === 'nodes move to other NATS servers')
+  if (isFencing) faults.push(drawFault(fencingRng, fencingKinds, healedMs, shards))
 
   return {
     seed,
     shards,
     chunkRangeMs,
-    faults: faults.sort((a, b) => a.atMs - b.atMs),
+    faults: faults.sort(byStartTime),
+    // One outage ends, and one lasts
     outages: [
-      { host: hosts[0], fromMs, toMs: fromMs + between(25_000, 40_000) },
+      { host: hosts[0], fromMs: firstOutageMs, toMs: firstOutageMs + between(25_000, 40_000) },
       { host: hosts[1], fromMs: between(30_000, healedMs), toMs: Infinity },
     ],
     healedMs,
@@ -233,30 +262,31 @@ export function planOfLength(seed: number, forMs = faultsForMs): HivePlan {
   }
 }
 
+const twoOrThreeNodes = (rng: Rng): readonly string[] => nodeNames.slice(0, 2 + rng.below(2))
+
 /**
  * A plan in which whole machines fail in a hive of two or three. Meanwhile the outage of one scraped host ends, a
  * second begins and ends, and a third lasts.
  */
 export function machinesPlan(seed: number): HivePlan {
   const rng = seededRng(seed + machinesSeed)
-  const nodes = nodeNames.slice(0, 2 + rng.below(2))
+  const nodes = twoOrThreeNodes(rng)
   const replicas = rng.chance(0.7) ? nodes.length : 2
   const lostMs = 50_000 + rng.below(10_000)
   const healedMs = lostMs + machineLostMs
 
-  const lose = (machine: number, atMs: number): Fault => ({
+  const loseMachine = (machine: number, atMs: number): Fault => ({
     kind: rng.chance(0.6) ? 'a machine dies' : 'a machine is cut off',
     atMs,
     forMs: healedMs - atMs - rng.below(5_000),
     who: nodes[machine % nodes.length]!,
-    other: '',
-    shard: 0,
+    ...unusedByMachineFaults,
     degree: rng.next(),
   })
-  const first = rng.below(nodes.length)
-  const faults = [lose(first, lostMs)]
+  const firstMachine = rng.below(nodes.length)
+  const faults = [loseMachine(firstMachine, lostMs)]
   if (replicas === 3 && rng.chance(0.5))
-    faults.push({ ...lose(first + 1, lostMs + rng.below(15_000)), kind: 'a machine dies' })
+    faults.push({ ...loseMachine(firstMachine + 1, lostMs + rng.below(15_000)), kind: 'a machine dies' })
 
   const outageMs = lostMs + rng.below(15_000)
   return {
@@ -264,7 +294,7 @@ export function machinesPlan(seed: number): HivePlan {
     nodes,
     replicas,
     shards: rng.chance(0.5) ? 1 : 4,
-    chunkRangeMs: 240_000,
+    chunkRangeMs: usualChunkRangeMs,
     // Only two machines have a separate Alertmanager, so losing two could leave none
     isEmbedded: faults.length > 1 || rng.chance(0.5),
     faults,
@@ -286,13 +316,13 @@ export function machinesPlan(seed: number): HivePlan {
  */
 export function rebootsPlan(seed: number): HivePlan {
   const rng = seededRng(seed + machinesSeed)
-  const nodes = nodeNames.slice(0, 2 + rng.below(2))
-  const first = rng.below(nodes.length)
+  const nodes = twoOrThreeNodes(rng)
+  const firstMachine = rng.below(nodes.length)
 
   let atMs = 50_000 + rng.below(10_000)
   const faults = nodes.map((_, i): Fault => {
-    const who = nodes[(first + i) % nodes.length]!
-    const fault = { atMs, forMs: 75_000 + rng.below(30_000), who, other: '', shard: 0, degree: rng.next() }
+    const who = nodes[(firstMachine + i) % nodes.length]!
+    const fault = { atMs, forMs: 75_000 + rng.below(30_000), who, ...unusedByMachineFaults, degree: rng.next() }
     // The next reboot begins 0.2 to 5 seconds after this machine's return
     atMs += fault.forMs + Math.round(200 * 25 ** rng.next())
     return { kind: 'a machine dies', ...fault }
@@ -303,8 +333,8 @@ export function rebootsPlan(seed: number): HivePlan {
     nodes,
     replicas: rng.chance(0.7) ? 3 : 2,
     shards: rng.chance(0.5) ? 1 : 8,
-    chunkRangeMs: 240_000,
-    ...(rng.chance(0.5) && { snapshotEveryMs: 15_000 }),
+    chunkRangeMs: usualChunkRangeMs,
+    ...(rng.chance(0.5) && { snapshotEveryMs: frequentSnapshotsMs }),
     isEmbedded: true,
     faults,
     outages: faults.map((fault, i) => ({ host: hosts[i]!, fromMs: fault.atMs + rng.below(15_000), toMs: Infinity })),
@@ -315,7 +345,8 @@ export function rebootsPlan(seed: number): HivePlan {
 
 /** A plan in which all NATS servers are down for an hour, and two hosts fail meanwhile. */
 export function natsAwayPlan(seed: number): HivePlan {
-  const plan = planOf(seed, 1)
+  const hours = 1
+  const plan = planOf(seed, hours)
   const atMs = firstFaultMs
   const forMs = 3_600_000
   return {

@@ -6,19 +6,22 @@ import { silentLogger } from '../core/base/logger.ts'
 import { MetricsRegistry } from '../core/base/metrics.ts'
 import type { Appender } from '../core/model/appender.ts'
 import { decodeLabels } from '../core/model/label-bytes.ts'
+import type { Labels } from '../core/model/labels.ts'
 import { receiverBoundMs } from '../storage/shards/shared/decisions.ts'
+
+type Sample = Readonly<{ series: string; timeMs: number }>
 
 export class Receiver {
   /** By labels, the times of accepted samples. */
   readonly times = new Map<string, Set<number>>()
   /** By labels, the time of the newest accepted sample. */
-  readonly #newest = new Map<string, number>()
+  readonly #newestMsBySeries = new Map<string, number>()
   /**
-   * Refused requests that had known or late samples together with new ones. Without another attempt, the new samples
-   * are lost.
+   * Describes the refused requests that had duplicate or late samples together with new ones. Without another attempt,
+   * the new samples are lost.
    */
   readonly mixed: string[] = []
-  /** Number of requests that had only known samples. */
+  /** Number of requests that had only duplicate samples. */
   repeated = 0
   /** The time of the newest accepted sample. */
   newestMs = -Infinity
@@ -33,22 +36,10 @@ export class Receiver {
 
   /** Takes a request, and returns the status of the response. */
   async take(body: Uint8Array, from: string): Promise<number> {
-    // The real receiver decodes the request into this appender, which only collects the samples. A handle is an index
-    // into `names`
-    const names: string[] = []
-    const samples: [series: string, timeMs: number][] = []
-    const appender: Appender = {
-      open: (labels) => names.push(labels.join()) - 1,
-      openBytes: (bytes) => names.push(decodeLabels(bytes.slice()).join()) - 1,
-      isRefused: () => false,
-      release: () => {},
-      append({ length, handles, times, timeMs }) {
-        for (let i = 0; i < length; i++) samples.push([names[handles[i]!]!, times?.[i] ?? timeMs])
-        return Promise.resolve({ appended: length } as Awaited<ReturnType<Appender['append']>>)
-      },
-    }
+    // The server's own receiver decodes the request
+    const samples: Sample[] = []
     const receiver = new WriteReceiver({
-      appender,
+      appender: collectingAppender(samples),
       accepted: ['prometheus.WriteRequest'],
       metrics: new MetricsRegistry(),
       nowMs: this.#nowMs,
@@ -58,27 +49,57 @@ export class Receiver {
       startTimestampZeros: false,
     })
     await receiver.receive('prometheus.WriteRequest', body)
-    const behindMs = samples.reduce((most, [, timeMs]) => Math.max(most, this.newestMs - timeMs), 0)
+
+    const behindMs = samples.reduce((maxMs, { timeMs }) => Math.max(maxMs, this.newestMs - timeMs), 0)
     if (behindMs > receiverBoundMs) return 400
-    const old = samples.filter(([series, timeMs]) => timeMs <= (this.#newest.get(series) ?? 0))
-    if (old.length > 0 && old.length < samples.length) {
+
+    const duplicateOrLate = samples.filter(({ series, timeMs }) => timeMs <= (this.#newestMsBySeries.get(series) ?? 0))
+    if (duplicateOrLate.length > 0 && duplicateOrLate.length < samples.length) {
+      const { series, timeMs } = duplicateOrLate[0]!
       this.mixed.push(
-        `${from} sends ${samples.length} samples, ${old.length} of them late or again: ${old[0]!.join(' @')}`,
+        `${from} sends ${samples.length} samples, ` +
+          `${duplicateOrLate.length} of them late or again: ${series} @${timeMs}`,
       )
       return 400
     }
-    if (old.length > 0 && old.every(([series, timeMs]) => this.times.get(series)!.has(timeMs))) {
+    if (
+      duplicateOrLate.length > 0 &&
+      duplicateOrLate.every(({ series, timeMs }) => this.times.get(series)!.has(timeMs))
+    ) {
       this.repeated++
       return 400
     }
+
     this.behindMsMax = Math.max(this.behindMsMax, behindMs)
-    for (const [series, timeMs] of samples) {
+    for (const { series, timeMs } of samples) {
       this.newestMs = Math.max(this.newestMs, timeMs)
-      this.#newest.set(series, Math.max(timeMs, this.#newest.get(series) ?? 0))
-      const known = this.times.get(series)
-      if (known === undefined) this.times.set(series, new Set([timeMs]))
-      else known.add(timeMs)
+      this.#newestMsBySeries.set(series, Math.max(timeMs, this.#newestMsBySeries.get(series) ?? 0))
+      const seriesTimes = this.times.get(series)
+      if (seriesTimes === undefined) this.times.set(series, new Set([timeMs]))
+      else seriesTimes.add(timeMs)
     }
     return 204
+  }
+}
+
+/** An appender that only adds the float samples to a list. */
+function collectingAppender(samples: Sample[]): Appender {
+  // The handle of a series is its index here
+  const openedSeries: string[] = []
+  const open = (labels: Labels): number => {
+    openedSeries.push(labels.join())
+    return openedSeries.length - 1
+  }
+
+  return {
+    open,
+    openBytes: (bytes) => open(decodeLabels(bytes.slice())),
+    isRefused: () => false,
+    release: () => {},
+    append({ length, handles, times, timeMs }) {
+      for (let i = 0; i < length; i++)
+        samples.push({ series: openedSeries[handles[i]!]!, timeMs: times?.[i] ?? timeMs })
+      return Promise.resolve({ appended: length } as Awaited<ReturnType<Appender['append']>>)
+    },
   }
 }

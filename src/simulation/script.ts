@@ -9,7 +9,7 @@
 // Only `start` at the beginning and `advance` take time. A script becomes a plan (plan.ts), so its run is checked for
 // the same guarantees as a run that is drawn from a seed.
 import { parseDuration } from '../core/model/duration.ts'
-import { alertmanagers, hosts } from './configuration.ts'
+import { alertmanagers, hosts, type Work } from './configuration.ts'
 import { expectationOf, type Expectation } from './expectations.ts'
 import { joiner, nodeNames, type Fault, type FaultKind } from './faults.ts'
 import { firstFaultMs, type HivePlan } from './plan.ts'
@@ -62,8 +62,9 @@ const phrases: Readonly<Record<FaultKind, readonly [begin: string, end?: string]
 }
 const kinds = Object.keys(phrases) as FaultKind[]
 const machinePattern = `[a-z]|${alertmanagers.join('|')}`
-/** `degree` is a fault's severity, from 0 to 1. `who` and `other` are '' if it concerns no such machine. */
-const defaults = { who: '', other: '', shard: 0, degree: 0.5, forMs: 0 }
+const noMachine = ''
+/** The fields of a fault that its statement does not give. `degree` is the severity, from 0 to 1. */
+const defaults = { who: noMachine, other: noMachine, shard: 0, degree: 0.5, forMs: 0 }
 
 type Subject = Pick<Fault, 'who' | 'other' | 'shard'>
 type Options = ReadonlyMap<string, string>
@@ -72,17 +73,27 @@ function withSubject(phrase: string, { who, other, shard }: Subject): string {
   return phrase.replace('WHO', who).replace('OTHER', other).replace('SHARD', String(shard))
 }
 
-function match(phrase: string, words: string): Partial<Subject> | null {
-  const found = new RegExp(
-    `^${phrase.replace('WHO', `(?<who>${machinePattern})`).replace('OTHER', `(?<other>${machinePattern})`).replace('SHARD', '(?<shard>\\d+)')}$`,
-  ).exec(words)
+/** The statement that ends a fault, whose kind must have one. */
+function endStatement(fault: Fault): string {
+  const [, end] = phrases[fault.kind]
+  return withSubject(end!, fault)
+}
+
+/** Returns what `words` have in place of WHO, OTHER and SHARD; null if they do not fit the phrase. */
+function matchPhrase(phrase: string, words: string): Partial<Subject> | null {
+  const pattern = phrase
+    .replace('WHO', `(?<who>${machinePattern})`)
+    .replace('OTHER', `(?<other>${machinePattern})`)
+    .replace('SHARD', '(?<shard>\\d+)')
+  const found = new RegExp(`^${pattern}$`).exec(words)
   if (found === null) return null
+
   const { shard, ...machines } = found.groups ?? {}
   return { ...machines, ...(shard !== undefined && { shard: Number(shard) }) }
 }
 
 /** Splits a statement into its words and its options, such as `shard=2`. */
-function split(statement: string): Readonly<{ words: string; options: Options }> {
+function splitStatement(statement: string): Readonly<{ words: string; options: Options }> {
   const parts = statement.split(/\s+/)
   return {
     words: parts.filter((part) => !part.includes('=')).join(' '),
@@ -90,14 +101,14 @@ function split(statement: string): Readonly<{ words: string; options: Options }>
   }
 }
 
-function numberOf(text: string): number {
+function parseNumber(text: string): number {
   if (!/^\d+(\.\d+)?$/.test(text)) throw new Error(`"${text}" is not a number`)
   return Number(text)
 }
 
 /** Also reads fractions of seconds, such as `1.5s`. */
-function durationOf(text: string): number {
-  if (/^[\d.]+s$/.test(text)) return Math.round(numberOf(text.slice(0, -1)) * 1000)
+function parseDurationMs(text: string): number {
+  if (/^[\d.]+s$/.test(text)) return Math.round(parseNumber(text.slice(0, -1)) * 1000)
   const { ms, problem } = parseDuration(text)
   if (problem !== null) throw new Error(problem)
   return ms
@@ -113,28 +124,37 @@ function readOptions<T>(options: Options, readers: Readonly<Record<string, (text
   return values
 }
 
+/** @param parts what follows `with` in the first statement. */
+function workOf(parts: readonly string[]): Work {
+  if (parts.includes('alerts') || parts.includes('embedded alerts')) return 'alerts'
+  return parts.includes('rules') ? 'rules' : 'writes'
+}
+
+/** Such as `start a b c with rules and remote write`. It captures the names of the nodes, and what follows `with`. */
+const startPattern = /^start ([a-z](?: [a-z])*)(?: with (.+))?$/
+
 /** Builds a plan from statements, one at a time. The constructor takes the first one, `start …`. */
 class Script {
   readonly #start: Partial<HivePlan> & Pick<Required<HivePlan>, 'nodes' | 'shards' | 'chunkRangeMs'>
   readonly #faults: Fault[] = []
   /** Faults that have begun and not yet ended. */
-  readonly #open = new Set<Fault>()
+  readonly #openFaults = new Set<Fault>()
   readonly #outages: Outage[] = []
   readonly #expectations: Expectation[] = []
   /** The time of the next statement. It begins after the time that the hive gets for its start. */
   #nowMs = firstFaultMs
 
   constructor(first: string) {
-    const { words, options } = split(first)
-    const [, names, parts] = /^start ([a-z](?: [a-z])*)(?: with (.+))?$/.exec(words) ?? []
+    const { words, options } = splitStatement(first)
+    const [, names, parts] = startPattern.exec(words) ?? []
     if (names === undefined) throw new Error('a script begins like "start a b c"')
 
-    const wanted = parts?.split(' and ') ?? []
-    const unknown = wanted.find((part) => !['rules', 'alerts', 'embedded alerts', 'remote write'].includes(part))
+    const startParts = parts?.split(' and ') ?? []
+    const unknown = startParts.find((part) => !['rules', 'alerts', 'embedded alerts', 'remote write'].includes(part))
     if (unknown !== undefined)
       throw new Error(`a hive starts with rules, alerts, embedded alerts or remote write, not with "${unknown}"`)
 
-    const isEmbedded = wanted.includes('embedded alerts')
+    const isEmbedded = startParts.includes('embedded alerts')
     // `uneven` is a seed that gives the nodes different targets, and `blocks` is the time range of a new block. After
     // the time `dense`, blocks are converted to the smaller dense format
     this.#start = {
@@ -142,15 +162,15 @@ class Script {
       shards: 4,
       chunkRangeMs: 240_000,
       ...(isEmbedded && { isEmbedded }),
-      work: isEmbedded || wanted.includes('alerts') ? 'alerts' : wanted.includes('rules') ? 'rules' : 'writes',
-      isSending: wanted.includes('remote write'),
+      work: workOf(startParts),
+      isSending: startParts.includes('remote write'),
       ...readOptions<HivePlan>(options, {
-        shards: (text) => ({ shards: numberOf(text) }),
-        replicas: (text) => ({ replicas: numberOf(text) }),
-        uneven: (text) => ({ targetsSeed: numberOf(text) }),
-        blocks: (text) => ({ chunkRangeMs: durationOf(text) }),
-        dense: (text) => ({ storage: { denseAfterMs: durationOf(text) } }),
-        snapshots: (text) => ({ snapshotEveryMs: durationOf(text) }),
+        shards: (text) => ({ shards: parseNumber(text) }),
+        replicas: (text) => ({ replicas: parseNumber(text) }),
+        uneven: (text) => ({ targetsSeed: parseNumber(text) }),
+        blocks: (text) => ({ chunkRangeMs: parseDurationMs(text) }),
+        dense: (text) => ({ storage: { denseAfterMs: parseDurationMs(text) } }),
+        snapshots: (text) => ({ snapshotEveryMs: parseDurationMs(text) }),
       }),
     }
 
@@ -163,20 +183,27 @@ class Script {
 
   add(statement: string): void {
     const atMs = this.#nowMs
-    const [verb, object = ''] = statement.split(/ (.*)/)
+    const [verb, ...otherWords] = statement.split(' ')
+    const object = otherWords.join(' ')
     // Hosts are the scrape targets. An outage of one lasts until `toMs`, which is Infinity until it is repaired
     const isHost = (hosts as readonly string[]).includes(object)
     const expectation = expectationOf(statement, atMs)
+
     if (expectation !== null) this.#expectations.push(expectation)
-    else if (verb === 'advance') this.#nowMs += durationOf(object)
+    else if (verb === 'advance') this.#nowMs += parseDurationMs(object)
     else if (verb === 'fail' && isHost) this.#outages.push({ host: object, fromMs: atMs, toMs: Infinity })
     else if (verb === 'repair' && isHost) this.#repairHost(object)
-    else if (!this.#endFault(statement)) this.#beginFault(statement)
+    else {
+      const endedFault = [...this.#openFaults].find((fault) => endStatement(fault) === statement)
+      if (endedFault === undefined) this.#beginFault(statement)
+      else this.#endFault(endedFault)
+    }
   }
 
   plan(): HivePlan {
-    for (const fault of this.#open)
-      throw new Error(`the script lacks "${withSubject(phrases[fault.kind][1]!, fault)}": all faults must end`)
+    const [openFault] = this.#openFaults
+    if (openFault !== undefined) throw new Error(`the script lacks "${endStatement(openFault)}": all faults must end`)
+
     return {
       seed: 1,
       ...this.#start,
@@ -189,40 +216,39 @@ class Script {
   }
 
   #repairHost(host: string): void {
-    const at = this.#outages.findIndex((outage) => outage.host === host && outage.toMs === Infinity)
-    if (at < 0) throw new Error(`${host} has not failed`)
-    this.#outages[at] = { ...this.#outages[at]!, toMs: this.#nowMs }
+    const index = this.#outages.findIndex((outage) => outage.host === host && outage.toMs === Infinity)
+    if (index < 0) throw new Error(`${host} has not failed`)
+    this.#outages[index] = { ...this.#outages[index]!, toMs: this.#nowMs }
   }
 
-  /** Returns false if the statement ends no open fault. */
-  #endFault(statement: string): boolean {
-    const fault = [...this.#open].find((one) => withSubject(phrases[one.kind][1]!, one) === statement)
-    if (fault === undefined) return false
-    this.#open.delete(fault)
+  #endFault(fault: Fault): void {
+    this.#openFaults.delete(fault)
     this.#faults[this.#faults.indexOf(fault)] = { ...fault, forMs: this.#nowMs - fault.atMs }
-    return true
   }
 
   #beginFault(statement: string): void {
-    const { words, options } = split(statement)
-    const kind = kinds.find((one) => match(phrases[one][0], words) !== null)
+    const { words, options } = splitStatement(statement)
+    const kind = kinds.find((candidate) => {
+      const [begin] = phrases[candidate]
+      return matchPhrase(begin, words) !== null
+    })
     if (kind === undefined) throw new Error('it neither begins a fault nor ends one that has begun')
 
     const [begin, end] = phrases[kind]
-    const given = readOptions<Fault>(options, {
-      shard: (text) => ({ shard: numberOf(text) }),
-      severity: (text) => ({ degree: numberOf(text) }),
-      ...(end === undefined && { for: (text: string) => ({ forMs: durationOf(text) }) }),
+    const optionFields = readOptions<Fault>(options, {
+      shard: (text) => ({ shard: parseNumber(text) }),
+      severity: (text) => ({ degree: parseNumber(text) }),
+      ...(end === undefined && { for: (text: string) => ({ forMs: parseDurationMs(text) }) }),
     })
-    const fault: Fault = { kind, atMs: this.#nowMs, ...defaults, ...match(begin, words), ...given }
+    const fault: Fault = { kind, atMs: this.#nowMs, ...defaults, ...matchPhrase(begin, words), ...optionFields }
 
-    const machines = ['', ...this.#start.nodes, joiner, ...alertmanagers]
+    const machines = [...this.#start.nodes, joiner, ...alertmanagers]
     for (const name of [fault.who, fault.other])
-      if (!machines.includes(name)) throw new Error(`there is no node ${name}`)
+      if (name !== noMachine && !machines.includes(name)) throw new Error(`there is no node ${name}`)
     if (fault.shard >= this.#start.shards) throw new Error(`there is no shard ${fault.shard}`)
 
     this.#faults.push(fault)
-    if (end !== undefined) this.#open.add(fault)
+    if (end !== undefined) this.#openFaults.add(fault)
   }
 }
 
@@ -234,8 +260,10 @@ class Script {
 export function parseScript(text: string, firstLine = 1): HivePlan {
   let script: Script | null = null
   for (const [i, line] of text.split('\n').entries()) {
-    const statements = line.split('#')[0]!.split(';')
-    for (const statement of statements.map((one) => one.trim().replace(/\s+/g, ' ')).filter((one) => one !== '')) {
+    const [withoutComment] = line.split('#')
+    const statements = withoutComment!.split(';').map((statement) => statement.trim().replace(/\s+/g, ' '))
+    for (const statement of statements) {
+      if (statement === '') continue
       try {
         if (script === null) script = new Script(statement)
         else script.add(statement)
@@ -253,16 +281,21 @@ export function parseScript(text: string, firstLine = 1): HivePlan {
 /** Reads a file with one script, or with several that each follow a line `=== title`. Throws as `parseScript` does. */
 export function parseScripts(text: string): Readonly<{ title: string; plan: HivePlan }>[] {
   const lines = text.split('\n')
-  const titles = [...lines.keys()].filter((at) => lines[at]!.startsWith('==='))
-  if (titles.length === 0) return [{ title: 'script', plan: parseScript(text) }]
+  const titleMark = '==='
+  const titleIndexes = [...lines.keys()].filter((index) => lines[index]!.startsWith(titleMark))
+  if (titleIndexes.length === 0) return [{ title: 'script', plan: parseScript(text) }]
 
-  const untitled = lines.slice(0, titles[0]).findIndex((line) => !/^\s*(#|$)/.test(line))
-  if (untitled >= 0)
-    throw new Error(`line ${untitled + 1}: a script must follow a line "=== title" if the file has several`)
-  return titles.map((at, i) => ({
-    title: lines[at]!.slice(3).trim(),
-    plan: parseScript(lines.slice(at + 1, titles[i + 1]).join('\n'), at + 2),
-  }))
+  const blankOrComment = /^\s*(#|$)/
+  const untitledIndex = lines.slice(0, titleIndexes[0]).findIndex((line) => !blankOrComment.test(line))
+  if (untitledIndex >= 0)
+    throw new Error(`line ${untitledIndex + 1}: a script must follow a line "=== title" if the file has several`)
+
+  return titleIndexes.map((titleIndex, i) => {
+    const bodyIndex = titleIndex + 1
+    const body = lines.slice(bodyIndex, titleIndexes[i + 1]).join('\n')
+    const firstLineNumber = bodyIndex + 1
+    return { title: lines[titleIndex]!.slice(titleMark.length).trim(), plan: parseScript(body, firstLineNumber) }
+  })
 }
 
 /** Writes the faults and outages of a plan as a script, with a line for each. */
@@ -283,34 +316,33 @@ export function printScript(plan: HivePlan): string {
     if (end !== undefined) events.push({ atMs: atMs + forMs, text: withSubject(end, fault) })
   }
 
-  const {
-    nodes = nodeNames,
-    work = 'alerts',
-    isSending = false,
-    replicas = 2,
-    shards,
-    chunkRangeMs,
-    snapshotEveryMs,
-    endMs,
-  } = plan
-  const parts = [
-    ...(work === 'writes' ? [] : [plan.isEmbedded === true ? 'embedded alerts' : work]),
-    ...(isSending ? ['remote write'] : []),
-  ]
-  const snapshots = snapshotEveryMs === undefined ? '' : ` snapshots=${snapshotEveryMs / 1000}s`
-  let text = `start ${nodes.join(' ')}${parts.length > 0 ? ` with ${parts.join(' and ')}` : ''}`
-  text += ` shards=${shards} blocks=${chunkRangeMs / 1000}s${snapshots}`
+  const eventsInRun = events.filter(({ atMs }) => atMs <= plan.endMs).sort((a, b) => a.atMs - b.atMs)
+  // This event has no statement, and only makes the script advance to the end
+  const endOfRun = { atMs: plan.endMs, text: '' }
+
+  let text = printStart(plan)
+  let nowMs = firstFaultMs
+  for (const event of [...eventsInRun, endOfRun]) {
+    if (event.atMs > nowMs) text += `; advance ${(event.atMs - nowMs) / 1000}s`
+    text += `\n${event.text}`
+    nowMs = event.atMs
+  }
+  return text
+}
+
+/** Writes the first statement of a script. */
+function printStart(plan: HivePlan): string {
+  const { nodes = nodeNames, work = 'alerts', replicas = 2, shards, chunkRangeMs, snapshotEveryMs } = plan
+  const parts: string[] = []
+  if (work !== 'writes') parts.push(plan.isEmbedded === true ? 'embedded alerts' : work)
+  if (plan.isSending === true) parts.push('remote write')
+
+  let text = `start ${nodes.join(' ')}`
+  if (parts.length > 0) text += ` with ${parts.join(' and ')}`
+  text += ` shards=${shards} blocks=${chunkRangeMs / 1000}s`
+  if (snapshotEveryMs !== undefined) text += ` snapshots=${snapshotEveryMs / 1000}s`
   if (plan.targetsSeed !== undefined) text += ` uneven=${plan.targetsSeed}`
   if (plan.storage?.denseAfterMs !== undefined) text += ` dense=${plan.storage.denseAfterMs / 1000}s`
   if (replicas !== 2) text += ` replicas=${replicas}`
-
-  let nowMs = firstFaultMs
-  for (const event of [
-    ...events.filter(({ atMs }) => atMs <= endMs).sort((a, b) => a.atMs - b.atMs),
-    { atMs: endMs, text: '' },
-  ]) {
-    text += `${event.atMs > nowMs ? `; advance ${(event.atMs - nowMs) / 1000}s` : ''}\n${event.text}`
-    nowMs = event.atMs
-  }
   return text
 }

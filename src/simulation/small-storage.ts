@@ -3,12 +3,14 @@
 import type { BlockOptions } from '../storage/shards/shared/worker-protocol.ts'
 import type { Compute } from '../core/ports/compute.ts'
 
+/** The options of a simulated storage. Most are those of src/server/storage/storage-options.ts. */
 export type WorldOptions = Readonly<{
   shards: number
   workers: number
   /** Set if the number of workers follows the load. With `cycleMs`, it changes at that interval instead. */
   scaling?: Readonly<{ cycleMs?: number }>
   samplesPerChunk: number
+  /** The time range of a new block. */
   chunkRangeMs: number
   walSegmentBytes: number
   blockSegmentBytesMax: number
@@ -17,7 +19,7 @@ export type WorldOptions = Readonly<{
   outOfOrderTimeWindowMs: number
   /** The share of stale series in the heads at which they are written to separate blocks; 0 for never. */
   staleSeriesCompactionThreshold: number
-  /** How long a storage worker may work on blocks before it handles records and requests; 0 for one step. */
+  /** How long a storage worker may work on blocks before it handles records and requests. With 0, it does one step. */
   sliceMs: number
   /** A snapshot is written early if replaying a shard's log would take longer than this, in microseconds. */
   snapshotTailUs: number
@@ -29,7 +31,7 @@ export type WorldOptions = Readonly<{
   wholeBlocksDirectory?: string
   /** Whether samples are stored with their start times. */
   startTimes?: boolean
-  /** Runs the storage workers. Default: one that lives as long as the storage. */
+  /** Runs the storage workers. By default, each opened storage gets its own. */
   compute?: Compute
 }>
 

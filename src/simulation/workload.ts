@@ -9,13 +9,18 @@ import { labelValue } from '../core/model/labels.ts'
 import { evaluationMs, hosts, intervalMs, registered, registry } from './configuration.ts'
 import type { HiveNode, HiveWorld } from './hive-world.ts'
 
-/**
- * A violation of a guarantee. `promise` describes it. `atMs` is the time to which it refers; null for the end of the
- * simulation. `isFalseEnd` marks an alert that was resolved while its host was down.
- */
-export type Broken = Readonly<{ promise: string; atMs: number | null; isFalseEnd?: true }>
+/** A violation of a guarantee. */
+export type Violation = Readonly<{
+  /** Describes which promise to users was broken, and how. */
+  promise: string
+  /** The time to which it refers; null for the end of the simulation. */
+  atMs: number | null
+  /** Set for an alert that was resolved while its host was down. */
+  isFalseResolution?: true
+}>
 /** A period in which a scraped host is down. */
 export type Outage = Readonly<{ host: string; fromMs: number; toMs: number }>
+/** `by` is the node that has scraped. */
 export type Scrape = Readonly<{ atMs: number; by: string }>
 /** A notification about one alert that the pager has received. */
 export type Call = Readonly<{
@@ -24,7 +29,7 @@ export type Call = Readonly<{
   status: 'firing' | 'resolved'
   from: string
   /** False if the sender got an error, and so does not know that the call has arrived. */
-  isSure: boolean
+  isConfirmed: boolean
 }>
 /** A sample of a client. Its value is its number. */
 export type Written = {
@@ -40,11 +45,22 @@ export type Written = {
   isTooOld: boolean
 }
 
+export const isAcked = ({ ackedMs }: Written): boolean => ackedMs < Infinity
+
 export const clients = ['0', '1'] as const
 /** The series of these clients fall into four different shards, so that all logs have records even without scrapes. */
 export const moreClients = ['0', '1', '2', '8'] as const
 const writeEveryMs = 1_500
 const readEveryMs = 6_000
+const firstWriteMs = 8_000
+const firstReadMs = 15_000
+const readTimeoutMs = 10_000
+/** The probability that a call reaches the pager although its sender gets an error. */
+const arrivalDespiteErrorChance = 0.3
+/** The probability that a client writes to the next node instead of its usual one. */
+const nextNodeChance = 0.1
+/** Stands for a missing result. It is below the value of every sample. */
+const noValue = -1
 /** When `watch` queries a node, after the beginning and after the end of a fault. */
 const afterBeginMs = [500, 1_000, 1_500, 2_000, 2_500, 3_000, 3_500]
 const afterEndMs = [500, 1_500, 2_500, 4_000, 8_000, 11_500, 13_000]
@@ -64,7 +80,8 @@ export class Workload {
   readonly scrapes = new Map<string, Scrape[]>(hosts.map((host) => [host, []]))
   readonly calls: Call[] = []
   readonly written: ReadonlyMap<string, Written[]>
-  readonly broken: Broken[] = []
+  /** The violations that were found. */
+  readonly broken: Violation[] = []
   /** The number of successful queries. `partialReads` counts those with a warning about missing samples. */
   reads = 0
   partialReads = 0
@@ -76,7 +93,7 @@ export class Workload {
   readonly #readWindowMs: number
   /** By node, then by client: the appender's handle of the client's series. */
   readonly #handles = new WeakMap<HiveNode, Map<string, number>>()
-  #isOver = false
+  #isStopped = false
 
   /** @param readWindowMs the range in which readers count samples. */
   constructor(
@@ -109,7 +126,7 @@ export class Workload {
 
   /** Clients stop writing. Requests that are running continue. */
   stop(): void {
-    this.#isOver = true
+    this.#isStopped = true
   }
 
   /** Queries a node often at both ends of a fault: while it has not yet noticed the fault, and while it catches up. */
@@ -125,8 +142,8 @@ export class Workload {
     return this.#outages.some((outage) => outage.host === host && outage.fromMs <= atMs && atMs < outage.toMs)
   }
 
-  #report(promise: string): void {
-    this.broken.push({ promise, atMs: this.#world.clock.monotonicMs() })
+  #report(description: string): void {
+    this.broken.push({ promise: description, atMs: this.#world.clock.monotonicMs() })
   }
 
   #serveScrape(
@@ -151,42 +168,55 @@ export class Workload {
     const { alerts } = JSON.parse(body) as {
       alerts: { status: Call['status']; labels: Record<string, string>; endsAt: string }[]
     }
-    const isRefused = this.#rng.chance(this.#world.pagerFails)
-    // Sometimes a call arrives although the caller gets an error
-    const isHeard = !isRefused || this.#rng.chance(0.3)
-    const atMs = this.#world.clock.monotonicMs()
+    const isRefused = this.#rng.chance(this.#world.pagerFailureRate)
+    const response = { status: isRefused ? 500 : 200 }
+    const hasArrived = !isRefused || this.#rng.chance(arrivalDespiteErrorChance)
+    if (!hasArrived) return response
 
-    for (const { status, labels, endsAt } of isHeard ? alerts : []) {
+    const atMs = this.#world.clock.monotonicMs()
+    for (const { status, labels, endsAt } of alerts) {
       const instance = labels['instance']!.replace(/:80$/, '')
       // uneven-targets.ts checks the other targets
       if (!this.scrapes.has(instance)) continue
-      this.calls.push({ atMs, instance, status, from, isSure: !isRefused })
+      this.calls.push({ atMs, instance, status, from, isConfirmed: !isRefused })
 
-      // A resolution is wrong only if the host was already down in the oldest sample that the rule may have seen.
-      // Otherwise it may be the late end of an earlier outage. `endedMs` is the alert's end in simulation time
-      const endedMs = atMs - Math.min(notifiedLateMsMax, Math.max(0, this.#world.clock.nowMs() - Date.parse(endsAt)))
-      // If the alert last fired before this outage, it may expire before the rule fires again. So two more evaluations
-      // are allowed for
-      const firedMs = this.calls.findLast((one) => one.instance === instance && one.status === 'firing')?.atMs ?? atMs
-      const graceMs = sampleAgeMsMax + (this.isDown(instance, firedMs) ? 0 : 2 * evaluationMs)
-      if (status === 'resolved' && this.isDown(instance, atMs) && this.isDown(instance, endedMs - graceMs))
+      if (status === 'resolved' && this.#isFalseResolution(instance, endsAt, atMs))
         this.broken.push({
           promise: `${from} tells the pager that ${instance} is back, and it is down`,
           atMs,
-          isFalseEnd: true,
+          isFalseResolution: true,
         })
 
       this.#world.addToLog(`pager: ${instance} is ${status}, says ${from}${isRefused ? ', and hears no answer' : ''}`)
     }
-    return { status: isRefused ? 500 : 200 }
+    return response
+  }
+
+  /**
+   * A resolution is false only if the host was already down in the oldest sample that the rule may have seen. Otherwise
+   * it may be the late end of an earlier outage.
+   * @param endsAt the wall time of the alert's end, from its notification.
+   */
+  #isFalseResolution(host: string, endsAt: string, notifiedMs: number): boolean {
+    if (!this.isDown(host, notifiedMs)) return false
+
+    const sinceEndMs = Math.max(0, this.#world.clock.nowMs() - Date.parse(endsAt))
+    const endedMs = notifiedMs - Math.min(notifiedLateMsMax, sinceEndMs)
+
+    // If the alert last fired before this outage, it may expire before the rule fires again, which takes two
+    // evaluations
+    const lastFiring = this.calls.findLast(({ instance, status }) => instance === host && status === 'firing')
+    const hasFiredInOutage = this.isDown(host, lastFiring?.atMs ?? notifiedMs)
+    const graceMs = hasFiredInOutage ? sampleAgeMsMax : sampleAgeMsMax + 2 * evaluationMs
+    return this.isDown(host, endedMs - graceMs)
   }
 
   /** Writes like remote write: one sample after the other, each repeated until a node accepts it. */
   async #write(client: string): Promise<void> {
     const { clock } = this.#world
     const samples = this.written.get(client)!
-    await clock.sleep(8_000 + this.#rng.below(writeEveryMs))
-    while (!this.#isOver) {
+    await clock.sleep(firstWriteMs + this.#rng.below(writeEveryMs))
+    while (!this.#isStopped) {
       const sample: Written = {
         timeMs: clock.nowMs(),
         value: samples.length,
@@ -195,11 +225,12 @@ export class Workload {
         isTooOld: false,
       }
       samples.push(sample)
-      while (sample.ackedMs === Infinity && !sample.isTooOld) {
+      while (!isAcked(sample) && !sample.isTooOld) {
         const nodes = this.#world.servers
-        // Each client has its usual node, and sometimes uses the next one
-        const node = nodes[(Number(client) + (this.#rng.chance(0.1) ? 1 : 0)) % Math.max(1, nodes.length)]
-        if (node === undefined || !(await this.#send(node, client, sample))) await clock.sleep(retryMs)
+        const usualIndex = Number(client)
+        const index = this.#rng.chance(nextNodeChance) ? usualIndex + 1 : usualIndex
+        const isAnswered = nodes.length > 0 && (await this.#send(nodes[index % nodes.length]!, client, sample))
+        if (!isAnswered) await clock.sleep(retryMs)
       }
       await clock.sleep(writeEveryMs)
     }
@@ -221,12 +252,14 @@ export class Workload {
 
     const response = node.storage.appender.append(batch).then(
       ({ appended, outOfBounds, pending, firstError }) => {
-        // A sample that takes longer than the out-of-order window is refused, as on a single server
+        // A sample that has become too old during its retries is refused, as on a single server
         sample.isTooOld = outOfBounds === 1 && clock.nowMs() - sample.timeMs > this.#world.oldestMs
         if (sample.isTooOld) return true
+
         // Other rejections are wrong, unless this attempt was delayed and another node has accepted the retry
-        if (appended !== 1 && sample.ackedMs === Infinity)
+        if (appended !== 1 && !isAcked(sample))
           this.#report(`${node.name} refuses sample ${sample.value} of client ${client}: ${firstError}`)
+
         // After a rejection the sample may not be readable yet, because the node that accepted it may have it only on
         // its disk. The same holds after an ack from a second hive, whose samples appear only when it has joined the
         // first. `pending` means that the sample is durable, but that no replica has applied it in time.
@@ -244,11 +277,11 @@ export class Workload {
 
   async #read(): Promise<void> {
     const { clock } = this.#world
-    await clock.sleep(15_000)
-    while (!this.#isOver) {
+    await clock.sleep(firstReadMs)
+    while (!this.#isStopped) {
       const { nodes } = this.#world
       const node = nodes[this.#rng.below(nodes.length)]
-      if (node !== undefined) await Promise.race([this.request(node), clock.sleep(10_000)])
+      if (node !== undefined) await Promise.race([this.request(node), clock.sleep(readTimeoutMs)])
       await clock.sleep(readEveryMs)
     }
   }
@@ -264,26 +297,29 @@ export class Workload {
     const nowMs = clock.nowMs()
     const untilMs = nowMs - readDelayMs
     const readWindowMs = this.#readWindowMs
-    const query = `count_over_time(written[${readWindowMs}ms] offset ${readDelayMs / 1000}s) or last_over_time(written[5m])`
-    const [counts, lasts] = await Promise.all(
-      query.split(' or ').map((one) => node.roles.queries.ruleQuery(one, nowMs, new Cancel()).catch(() => null)),
-    )
-    if (counts === null || lasts === null || counts === undefined || lasts === undefined) return 'failed'
+    const evaluate = (query: string) => node.roles.queries.ruleQuery(query, nowMs, new Cancel()).catch(() => null)
+    const [counts, lastValues] = await Promise.all([
+      evaluate(`count_over_time(written[${readWindowMs}ms] offset ${readDelayMs / 1000}s)`),
+      evaluate('last_over_time(written[5m])'),
+    ])
+    if (counts === null || lastValues === null) return 'failed'
 
     this.reads++
-    const isPartial = counts.lacks !== undefined || lasts.lacks !== undefined
+    // `lacks` has the warnings about samples that could not be read
+    const isPartial = counts.lacks !== undefined || lastValues.lacks !== undefined
     if (isPartial) this.partialReads++
 
     for (const [client, samples] of this.written) {
-      // A response may miss readable samples only if it has a warning (`lacks`)
+      // A response may miss readable samples only if it has a warning
       const requiredIn = ({ lacks }: typeof counts): Written[] =>
         lacks === undefined && !this.isSplit ? samples.filter(({ readableMs }) => readableMs <= beganMs) : []
       const readable = requiredIn(counts)
-      const countInWindow = (some: readonly Written[]): number =>
-        some.filter(({ timeMs }) => untilMs - readWindowMs < timeMs && timeMs <= untilMs).length
-      // -1 if the result has no series of this client, which is also below the number of every sample
-      const valueIn = ({ labels, values }: typeof counts): number =>
-        values[labels.findIndex((one) => labelValue(one, 'client') === client)] ?? -1
+      const countInWindow = (candidates: readonly Written[]): number =>
+        candidates.filter(({ timeMs }) => untilMs - readWindowMs < timeMs && timeMs <= untilMs).length
+      const valueIn = ({ labels, values }: typeof counts): number => {
+        const index = labels.findIndex((seriesLabels) => labelValue(seriesLabels, 'client') === client)
+        return values[index] ?? noValue
+      }
 
       const count = Math.max(0, valueIn(counts))
       if (count < countInWindow(readable) || count > countInWindow(samples))
@@ -291,11 +327,12 @@ export class Workload {
           `${node.name} counts ${count} samples of client ${client} where ${countInWindow(readable)} can be read and ${countInWindow(samples)} were written`,
         )
 
-      const last = valueIn(lasts)
-      const least = requiredIn(lasts).at(-1)?.value ?? -1
-      if (last < least || last >= samples.length)
+      const last = valueIn(lastValues)
+      const lastReadable = requiredIn(lastValues).at(-1)?.value ?? noValue
+      if (last < lastReadable || last >= samples.length)
         this.#report(
-          `${node.name} says that sample ${last} of client ${client} is the last, and ${least} could be read before`,
+          `${node.name} says that sample ${last} of client ${client} is the last, ` +
+            `and ${lastReadable} could be read before`,
         )
     }
     return isPartial ? 'partial' : 'complete'

@@ -37,7 +37,7 @@ export type HiveWorldOptions = Readonly<{
   chunkRangeMs: number
   /** By the name of the node. Default: no zones. */
   zones?: Readonly<Record<string, string | null>>
-  /** Whether nodes have `remote_write` to a receiver. */
+  /** Whether the nodes send their samples to a receiver by remote write. */
   isSending?: boolean
   /** Whether the nodes only take writes, or also evaluate rules, or also send alerts. */
   work?: Work
@@ -45,7 +45,7 @@ export type HiveWorldOptions = Readonly<{
   isEmbedded?: boolean
   /** Whether `startNode` starts a server without a hive. */
   isLone?: boolean
-  /** Default: one with short timers, in which one tenant has saved routes of its own. */
+  /** Default: a configuration with short timers, in which one tenant has saved routes of its own. */
   alertmanagerConfiguration?: typeof alertmanagerConfiguration
   /** A bug that is planted on purpose, to show that the checks find it. */
   mistake?: Mistake
@@ -53,11 +53,11 @@ export type HiveWorldOptions = Readonly<{
   snapshotEveryMs?: number
   /** How long nodes keep samples. Default: for ever. */
   retentionMs?: number
-  /** Default: one that scrapes the simulated hosts, evaluates rules and sends alerts. */
+  /** The configuration of the nodes. The default scrapes the simulated hosts, evaluates rules and sends alerts. */
   configuration?: NodeConfiguration | ((version: number) => NodeConfiguration)
   /** The numbers of records start just below this power of two, as in an old hive. Default: as in a new hive. */
   countersNear?: number
-  /** Overrides the storage settings of `smallWorld`. */
+  /** Overrides the storage settings of small-storage.ts. */
   storage?: Partial<
     Pick<
       WorldOptions,
@@ -65,7 +65,7 @@ export type HiveWorldOptions = Readonly<{
     > &
       Pick<StorageOptions, 'memory' | 'headResidentBytes' | 'headSegmentBytes'>
   >
-  /** Default: the hive has external NATS servers. */
+  /** Connects a node to NATS and the other nodes. Default: the hive has external NATS servers. */
   openLinks?: (name: string, machine: Machine, ports: MachinePorts) => Promise<NodeLinks>
   /** Gives a node access to the samples in an object storage bucket, if the hive has one. */
   openHistory?: (

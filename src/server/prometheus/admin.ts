@@ -38,20 +38,24 @@ import { originOf, usedBuckets } from '../../storage/data-directory/origin.ts'
 import { writeOrigin } from '../../storage/shards/shared/origin-file.ts'
 
 /**
- * Sends an order to the other nodes of a hive, or `only` to the one with that name
- * (src/replication/peers/admin-orders.ts). Rejects if any node fails, including this one, whose execution of the order
- * is `own`. Three orders tolerate failures: `verify`, `cleanTombstones` if another node is unavailable, and
+ * Sends an order to the other nodes of a hive (src/replication/peers/admin-orders.ts). Rejects if any node fails,
+ * including this one. Three orders tolerate failures: `verify`, `cleanTombstones` if another node is unavailable, and
  * `startBackup` if the remaining nodes have all shards.
+ * @param onlyNode the name of the only recipient. Default: all other nodes.
+ * @param localWork this node's execution of the same order.
  */
 export type OrderOthers = <Order extends AdminOrder>(
   order: Order,
-  only?: string,
-  own?: Promise<unknown>,
+  onlyNode?: string,
+  localWork?: Promise<unknown>,
 ) => Promise<Outcomes<Order>>
 /** By node name. A node whose failure is tolerated has its error instead of a response. */
 type Outcomes<Order extends AdminOrder> = ReadonlyMap<string, PeerResponse<Order> | Error>
 
 type SnapshotOrder = Extract<AdminOrder, { kind: 'snapshot' | 'startBackup' }>
+
+/** The name of this node in outcomes and in the parts of a backup. */
+const thisNode = ''
 
 export type AdminDependencies = Readonly<{
   /** `workers` reach only this node's shards. `holders` reach one replica of every shard, on any node. */
@@ -70,11 +74,11 @@ export type AdminDependencies = Readonly<{
   pushedGroups?: (() => Promise<Uint8Array | undefined>) | undefined
   /** The table of the hive, from which a backup takes the machines of local targets. */
   hiveTable?: (() => ClusterTable) | undefined
-  /** Whether this node has left its hive. Its state may be outdated then, so a backup has only that of the members. */
+  /** Whether this node has left its hive. Its state may be outdated then, so a backup leaves the state out. */
   isDrained?: (() => boolean) | undefined
   /** In a hive: resolves when this node's replicas have applied all acknowledged records. */
   catchUp?: (() => Promise<void>) | undefined
-  /** Null without a bucket. */
+  /** The samples in an object storage bucket; null without a bucket. */
   history: Readonly<{ deleting: Deleting; repair: () => Promise<readonly string[]> }> | null
   /** Null on a node that is alone. */
   orderOthers: OrderOthers | null
@@ -88,12 +92,13 @@ export class Admin implements AdminBackend {
   readonly #backups: BackupFiles
   readonly #verification: StorageVerification
   /** Snapshots that are being written. They get their final names when they are complete. */
-  readonly #unfinished = new Set<string>()
+  readonly #unfinishedSnapshots = new Set<string>()
 
   constructor(deps: AdminDependencies) {
     this.#deps = deps
     // A single server has nobody to send to, but must still reject if its own execution fails
-    this.#orderOthers = deps.orderOthers ?? ((_order, _only, own) => Promise.resolve(own).then(() => new Map()))
+    this.#orderOthers =
+      deps.orderOthers ?? ((_order, _onlyNode, localWork) => Promise.resolve(localWork).then(() => new Map()))
     this.#backups = new BackupFiles(deps)
     this.#verification = new StorageVerification(deps.workers, deps.repair ?? null, deps.history?.repair)
   }
@@ -106,62 +111,64 @@ export class Admin implements AdminBackend {
     const foreignBlocks = await repair?.imports.presentBlocks()
 
     const nowMs = Math.ceil(clock.nowMs())
-    // The shards get the range as it was given. The bucket gets `request`, whose range ends now or with the newest
-    // uploaded sample, so that it hides no future samples. It applies to the blocks with this server's external labels
-    // (`owner`), or with --history.delete-other-servers to those of all servers
-    const scope = history?.deleting.scope()
-    const { newestMs = nowMs, ofAllServers = false, owner } = scope ?? {}
+    // In the bucket, a deletion applies to the blocks with this server's external labels (`owner`). With
+    // --history.delete-other-servers, it applies to the blocks of all servers
+    const bucketScope = history?.deleting.scope()
+    const { newestMs = nowMs, ofAllServers = false, owner } = bucketScope ?? {}
     // A server that runs without its bucket for a while still has its samples there
-    const bucket = scope?.bucket ?? usedBuckets(this.#deps).last
+    const bucket = bucketScope?.bucket ?? usedBuckets(this.#deps).last
+    // The shards get the range as it was given. The bucket's range ends now or with the newest uploaded sample, so that
+    // it hides no future samples
     const bucketRange = {
       startMs: Math.max(startMs, Number.MIN_SAFE_INTEGER),
       endMs: Math.min(endMs, Math.max(nowMs, newestMs)),
     }
     const deletions = selectors.map((matchers) => {
-      const request = {
+      const bucketRequest = {
         id: ulidFrom(nowMs, random.bytes(16).join()),
         ...bucketRange,
         ofAllServers,
         bucket,
         ...(owner && { owner }),
       }
-      return { matchers, startMs, endMs, ...foreignBlocks, request }
+      return { matchers, startMs, endMs, ...foreignBlocks, request: bucketRequest }
     })
 
     // A deletion is pending if some shard has not confirmed it yet
     let isPending = false
     for (const deletion of deletions) {
-      if ((await appender.appendDeletion(deletion)).pending) isPending = true
+      const { pending } = await appender.appendDeletion(deletion)
+      if (pending) isPending = true
       onDeleted()
     }
 
-    // A node may have foreign blocks but follow no log. So the deletions, which are durable by now, also go directly to
-    // all live nodes, whose backups then include them at once
+    // A node may have foreign blocks although it reads no shard's log. So the deletions, which are durable by now,
+    // also go directly to all live nodes, whose backups then include them at once
     if (foreignBlocks !== undefined && foreignBlocks.imports.length > 0) await repair!.imports.announce(deletions)
     await history?.deleting.publish(deletions)
     if (isPending) await awaitDeletions(appender, clock).then(onDeleted)
   }
 
+  /** Returns a warning for each node that was unavailable. */
   async cleanTombstones(): Promise<readonly string[]> {
-    const outcomes = await this.#everywhere({ kind: 'cleanTombstones' })
-    return [...outcomes].flatMap(([node, outcome]) =>
-      outcome instanceof Error
-        ? [
-            `deleted samples may still be on the disk of ${node}, so repeat the request when it is back: ${outcome.message}`,
-          ]
-        : [],
+    const outcomes = await this.#runOnAllNodes({ kind: 'cleanTombstones' })
+    return failedNodes(outcomes).map(
+      ({ node, why }) =>
+        `deleted samples may still be on the disk of ${node}, so repeat the request when it is back: ${why}`,
     )
   }
 
   async snapshot(skipHead: boolean): ReturnType<AdminBackend['snapshot']> {
     const name = this.#newName()
-    const found = await originOf(this.#deps, this.#deps.holders)
+    const storageOrigin = await originOf(this.#deps, this.#deps.holders)
     // Scripts expect only blocks in a snapshot, as with Prometheus, so an origin that has only an id is not written
-    const origin = found !== null && found.labels.length + found.deletions.length > 0 ? found : null
-    const responses = await this.#everywhere({ kind: 'snapshot', name, skipHead, origin })
-    const warnings = [...responses].flatMap(([node, texts]) => {
-      if (texts instanceof Error) throw texts
-      return texts.map((text) => (node && `${node}: `) + text)
+    const hasOnlyId = storageOrigin?.labels.length === 0 && storageOrigin.deletions.length === 0
+    const origin = hasOnlyId ? null : storageOrigin
+
+    const outcomes = await this.#runOnAllNodes({ kind: 'snapshot', name, skipHead, origin })
+    const warnings = [...outcomes].flatMap(([node, outcome]) => {
+      if (outcome instanceof Error) throw outcome
+      return outcome.map((warning) => (node === thisNode ? warning : `${node}: ${warning}`))
     })
     return { name, warnings }
   }
@@ -179,22 +186,21 @@ export class Admin implements AdminBackend {
       throw new PromhiveError('UNAVAILABLE', `cannot create a complete backup: ${gaps.warnings.join('; ')}`)
 
     try {
-      const responses = [
-        ...(await this.#everywhere({ kind: 'startBackup', name, isIncomplete, withState: true, stateFolders, origin })),
-      ]
-      const parts = responses.flatMap(([node, all]) => {
-        if (all instanceof Error) return []
-        if (!Array.isArray(all))
-          throw new PromhiveError('UNAVAILABLE', `cannot start a backup: ${node} runs a version before 0.2.0`)
-        const kindOf = ({ path }: BackupFile) => (stateFolders.includes(path.split('/')[0]!) ? 'state' : 'files')
-        return [{ node, files: [], ...Object.groupBy(all, kindOf) }]
-      })
-      return {
+      const outcomes = await this.#runOnAllNodes({
+        kind: 'startBackup',
         name,
-        parts,
-        gaps,
-        skipped: responses.flatMap(([node, error]) => (error instanceof Error ? [{ node, why: error.message }] : [])),
-      }
+        isIncomplete,
+        withState: true,
+        stateFolders,
+        origin,
+      })
+      const parts = [...outcomes].flatMap(([node, outcome]) => {
+        if (outcome instanceof Error) return []
+        if (!Array.isArray(outcome))
+          throw new PromhiveError('UNAVAILABLE', `cannot start a backup: ${node} runs a version before 0.2.0`)
+        return [{ node, files: [], ...Object.groupBy(outcome, backupListName) }]
+      })
+      return { name, parts, gaps, skipped: failedNodes(outcomes) }
     } catch (thrown) {
       await this.endBackup(name).catch(() => {})
       throw thrown
@@ -202,19 +208,20 @@ export class Admin implements AdminBackend {
   }
 
   async readBackup(name: string, node: string, path: string, position: number): Promise<Uint8Array> {
-    // The empty name stands for this node
-    if (node === '') return this.#backups.read(name, path, position)
-    const piece = (await this.#orderOthers({ kind: 'readBackup', name, path, position }, node)).get(node)
+    if (node === thisNode) return this.#backups.read(name, path, position)
+
+    const outcomes = await this.#orderOthers({ kind: 'readBackup', name, path, position }, node)
+    const piece = outcomes.get(node)
     if (!(piece instanceof Uint8Array)) throw new PromhiveError('NOT_FOUND', `there is no other node ${quote(node)}`)
     return piece
   }
 
   async endBackup(name: string): Promise<void> {
-    await this.#everywhere({ kind: 'endBackup', name })
+    await this.#runOnAllNodes({ kind: 'endBackup', name })
   }
 
   async verify(action: VerificationAction): Promise<Verification> {
-    return Array.from(await this.#everywhere({ kind: 'verify', action }), ([node, response]) => {
+    return Array.from(await this.#runOnAllNodes({ kind: 'verify', action }), ([node, response]) => {
       if (!(response instanceof Error)) return { node, ...response }
       return { node, isRunning: false, error: response.message, found: 0, accepted: [], losses: [] }
     })
@@ -246,17 +253,21 @@ export class Admin implements AdminBackend {
     }
   }
 
-  /** Runs an order on all nodes. This node has the name '' in the result. */
-  async #everywhere<Order extends AdminOrder>(order: Order): Promise<Outcomes<Order>> {
-    const own = this.obey(order)
-    const others = this.#orderOthers(order, undefined, own)
+  /** Runs an order on all nodes. */
+  async #runOnAllNodes<Order extends AdminOrder>(order: Order): Promise<Outcomes<Order>> {
+    const localWork = this.obey(order)
+    const allOtherNodes = undefined
+    const remoteWork = this.#orderOthers(order, allOtherNodes, localWork)
     // After a failure, the caller can clean up only when all work has ended
-    await Promise.allSettled([own, others])
-    // `others` rejects with any failure that is not tolerated, even that of `own`. So only tolerated errors are
-    // returned
-    return new Map([['', await own.catch((thrown: unknown) => thrown as Error)], ...(await others)])
+    await Promise.allSettled([localWork, remoteWork])
+
+    const localOutcome = await localWork.catch((thrown: unknown) => thrown as Error)
+    // This throws any failure that is not tolerated, even a local one
+    const remoteOutcomes = await remoteWork
+    return new Map([[thisNode, localOutcome], ...remoteOutcomes])
   }
 
+  /** A name such as `20240131T120000Z-0123456789abcdef`. */
   #newName(): string {
     const { clock, random } = this.#deps
     const time = new Date(clock.nowMs()).toISOString().replace(/[-:]|\.\d+/g, '')
@@ -277,23 +288,22 @@ export class Admin implements AdminBackend {
     makeDurableDirectory(disk, snapshots)
 
     // Removes unfinished snapshots of servers that were killed
-    for (const left of disk.list(snapshots))
-      if (left.endsWith('.tmp') && !this.#unfinished.has(left)) disk.remove(`${snapshots}/${left}`)
+    for (const entry of disk.list(snapshots))
+      if (entry.endsWith('.tmp') && !this.#unfinishedSnapshots.has(entry)) disk.remove(`${snapshots}/${entry}`)
 
-    const temporary = `${name}.tmp`
-    const temporaryPath = `${snapshots}/${temporary}`
-    this.#unfinished.add(temporary)
+    const temporaryName = `${name}.tmp`
+    const temporaryPath = `${snapshots}/${temporaryName}`
+    this.#unfinishedSnapshots.add(temporaryName)
     try {
       makeDurableDirectory(disk, temporaryPath)
       // Waits until the samples that this node has accepted are in the log
       await appender.drain()
+      const skipsHead = !isBackup && order.skipHead
       // Collects the losses that exist at any time while the blocks are written
-      const [, lossesSeen] = await workers.losses.during(() =>
-        workers.snapshotTo(temporaryPath, !isBackup && order.skipHead),
-      )
+      const [, lossesSeen] = await workers.losses.during(() => workers.snapshotTo(temporaryPath, skipsHead))
 
-      const lacking = lossesSeen.filter((loss) => {
-        // `backupGaps` reports a gap in a replica's records, unless another replica has them
+      const snapshotLosses = lossesSeen.filter((loss) => {
+        // Records that a replica has missed do not fail a backup. `startBackup` reports them if all replicas lack them
         if (isBackup && isGap(loss)) return false
 
         // A loss is covered if a foreign block on this node has its samples, which the snapshot then includes
@@ -303,9 +313,9 @@ export class Admin implements AdminBackend {
         // samples
         return !workers.losses.all.some(({ shard, id }) => shard === loss.shard && id === loss.id)
       })
-      const losses = [...new Set(lacking.map(printLoss))]
-      if (isBackup && losses.length > 0)
-        throw new PromhiveError('UNAVAILABLE', `${losses[0]}. Run promhive cluster verify, and try again`)
+      const lossMessages = [...new Set(snapshotLosses.map(printLoss))]
+      if (isBackup && lossMessages.length > 0)
+        throw new PromhiveError('UNAVAILABLE', `${lossMessages[0]}. Run promhive cluster verify, and try again`)
 
       // The blocks are made foreign, because the server or hive that reads them may have another number of shards
       if (isBackup || this.#deps.orderOthers !== null)
@@ -326,12 +336,23 @@ export class Admin implements AdminBackend {
       if (order.origin) writeOrigin(disk, temporaryPath, order.origin)
       disk.rename(temporaryPath, `${snapshots}/${name}`)
       disk.syncDirectory(snapshots)
-      return { directory: `${snapshots}/${name}`, warnings: needsMark ? [...losses, denseNotice('SNAPSHOT')] : losses }
+      const warnings = needsMark ? [...lossMessages, denseNotice('SNAPSHOT')] : lossMessages
+      return { directory: `${snapshots}/${name}`, warnings }
     } catch (thrown) {
       disk.remove(temporaryPath)
       throw thrown
     } finally {
-      this.#unfinished.delete(temporary)
+      this.#unfinishedSnapshots.delete(temporaryName)
     }
   }
+}
+
+function failedNodes(outcomes: ReadonlyMap<string, unknown>): { node: string; why: string }[] {
+  return [...outcomes].flatMap(([node, outcome]) => (outcome instanceof Error ? [{ node, why: outcome.message }] : []))
+}
+
+/** A node's part of a backup lists its files in two fields: `state`, and `files` for all others. */
+function backupListName({ path }: BackupFile): 'state' | 'files' {
+  const [topFolder] = path.split('/')
+  return stateFolders.includes(topFolder!) ? 'state' : 'files'
 }

@@ -5,23 +5,26 @@ import { webFiles } from '../../config/node/web-files.ts'
 import type { Settings } from './settings.ts'
 import { requestLimits } from '../request-limits.ts'
 
+/** The paths that need no login with --web.open-probes. */
+const probePaths = ['/-/healthy', '/-/ready', '/-/available']
+const gibibyte = 1 << 30
+const int32Max = 0x7fffffff
+
 export function apiOptions(
   { flags, features, externalUrl, routePrefix, memory }: Settings,
   random: Random,
 ): ApiOptions {
+  const withRoutePrefix = (path: string): string => (routePrefix === '/' ? path : routePrefix + path)
   return {
     listenAddresses: flags['web.listen-address'],
     webConfig: flags['web.config.file'] === '' ? null : { path: flags['web.config.file'], files: webFiles },
-    // The paths that need no login
-    openPaths: flags['web.open-probes']
-      ? ['/-/healthy', '/-/ready', '/-/available'].map((path) => (routePrefix === '/' ? path : routePrefix + path))
-      : [],
+    openPaths: flags['web.open-probes'] ? probePaths.map(withRoutePrefix) : [],
     externalUrl,
     routePrefix,
     readTimeoutMs: flags['web.read-timeout'],
     connectionsMax: flags['web.max-connections'],
     headBytes: memory.headBytes,
-    responseBytesMax: Math.min(1 << 30, memory.limitBytes / 4),
+    responseBytesMax: Math.min(gibibyte, memory.limitBytes / 4),
     ...requestLimits(memory.limitBytes),
     corsOrigin: flags['web.cors.origin'],
     enableLifecycle: flags['web.enable-lifecycle'],
@@ -51,6 +54,6 @@ export function apiOptions(
     pageTitle: flags['web.page-title'],
     appName: flags.agent ? 'Prometheus Agent' : 'Prometheus Server',
     // The random seed of hashes over incoming data
-    seed: random.below(0x7fffffff),
+    seed: random.below(int32Max),
   }
 }

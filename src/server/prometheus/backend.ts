@@ -20,10 +20,10 @@ import type { CardinalityBackend } from '../../web/api/prometheus/usage/cardinal
 import { seriesGrowth } from './cardinality-backend.ts'
 import type { MetricUseDependencies } from './metric-use-backend.ts'
 import type { BacktestDependencies } from './backtests.ts'
-import { rulesBackend, targetsBackend, type ControlDependencies } from './control-backend.ts'
+import { allMetrics, rulesBackend, targetsBackend, type ControlDependencies } from './control-backend.ts'
 import { diagnoseQuery } from './diagnosis-backend.ts'
 import { queryCostsBackend, type QueryCostsDependencies } from './query-costs-backend.ts'
-import { counting, readBackends, type ReadDependencies } from './read-backend.ts'
+import { readBackends, withCountMemory, type ReadDependencies } from './read-backend.ts'
 import { statusBackend, type StatusDependencies } from './status-backend.ts'
 import { incidentsBackend, type IncidentDependencies } from '../incidents/backend.ts'
 import { rulerBackend, type RulerDependencies } from '../saved-rules/ruler.ts'
@@ -42,10 +42,11 @@ export type BackendDependencies = ReadDependencies &
     disk: Disk
     random: Random
     logger: DashboardDependencies['logger']
-    /** Null without --kubernetes.dashboards. */
+    /** The dashboards in ConfigMaps; null without --kubernetes.dashboards. */
     dashboardMaps: () => DashboardFiles | null
     documents: DashboardDependencies['documents']
     admin: () => ApiBackend['admin']
+    /** The list of failures of the monitoring itself, such as a job without targets. */
     blindSpots: () => ApiBackend['blindSpots']
     /** The record of which metrics queries have used. */
     useRecorder: () => MetricUseDependencies['recorder']
@@ -63,12 +64,12 @@ export function apiBackend(deps: BackendDependencies): ApiBackend {
   const { settings } = deps
   const { queries, series } = readBackends(deps)
   const storage = storageBackend(deps, series)
-  const library = dashboards({
+  const dashboardsBackend = dashboards({
     directory: settings.flags['web.dashboards'],
     dataDirectory: settings.dataDirectory,
     allowsEditing: settings.flags['web.enable-dashboard-editing'],
     isReady: () => deps.state() === 'ready',
-    maps: deps.dashboardMaps,
+    configMaps: deps.dashboardMaps,
     documents: deps.documents,
     scopeLabel: deps.scopeLabel,
     disk: deps.disk,
@@ -77,8 +78,7 @@ export function apiBackend(deps: BackendDependencies): ApiBackend {
     scrapeIntervalMs: () => deps.loaded().config.global.scrapeIntervalMs,
     ruleGroups: () => deps.request(channels.ruleGroups, null),
     ...labelLookups(series),
-    // '' selects all metrics
-    metadata: () => targetsBackend(deps).jobMetadata(''),
+    metadata: () => targetsBackend(deps).jobMetadata(allMetrics),
   })
 
   return {
@@ -103,10 +103,10 @@ export function apiBackend(deps: BackendDependencies): ApiBackend {
       deleteSeries: (selectors, startMs, endMs) => {
         // With this flag, queries accept matchers for external labels, which stored series lack. A deletion must treat
         // them alike, so that a selector deletes the series that it shows
-        const stored = settings.flags['query.external-labels']
+        const storedSelectors = settings.flags['query.external-labels']
           ? selectors.map((matchers) => withoutExternalLabels(matchers, deps.loaded().config.global.externalLabels))
           : selectors
-        return deps.admin().deleteSeries(stored, startMs, endMs)
+        return deps.admin().deleteSeries(storedSelectors, startMs, endMs)
       },
       cleanTombstones: () => deps.admin().cleanTombstones(),
       snapshot: (skipHead) => deps.admin().snapshot(skipHead),
@@ -125,18 +125,21 @@ export function apiBackend(deps: BackendDependencies): ApiBackend {
       externalUrl: settings.externalUrl,
       externalLabels: () => deps.loaded().config.global.externalLabels,
       async query(expr, timeMs, signal, origin) {
-        const found = await deps.queries().ruleQuery(expr, timeMs, signal, origin)
-        // `lacks` has warnings of samples that could not be read. A console page cannot show these, so it fails
-        if (found.lacks !== undefined) throw new PromhiveError('UNAVAILABLE', found.lacks.join('; '))
-        return found
+        const result = await deps.queries().ruleQuery(expr, timeMs, signal, origin)
+        // `lacks` has warnings about samples that could not be read. A console page cannot show warnings, so it fails
+        if (result.lacks !== undefined) throw new PromhiveError('UNAVAILABLE', result.lacks.join('; '))
+        return result
       },
       nowMs: () => deps.clock.nowMs(),
       monotonicMs: () => deps.clock.monotonicMs(),
     }),
     ui: webApplication(),
     userAssets: userAssets(settings.flags['web.user-assets']),
-    dashboards: library,
-    cardinality: cardinalityBackend(deps, { dashboards: library.showing, sizes: (signal) => storage.metrics(signal) }),
+    dashboards: dashboardsBackend,
+    cardinality: cardinalityBackend(deps, {
+      dashboards: dashboardsBackend.showing,
+      sizes: (signal) => storage.metrics(signal),
+    }),
     storage,
     profiles: deps.profiles,
     cluster: deps.cluster,
@@ -144,7 +147,7 @@ export function apiBackend(deps: BackendDependencies): ApiBackend {
   }
 }
 
-/** Reports where the number of series grows, and where metrics are used. `counting` reserves the memory for a count. */
+/** Reports where the number of series grows, and where metrics are used. */
 function cardinalityBackend(
   deps: BackendDependencies,
   { dashboards, sizes }: Pick<MetricUseDependencies, 'dashboards' | 'sizes'>,
@@ -153,8 +156,8 @@ function cardinalityBackend(
     const { MetricUseReports } = await import('./metric-use-backend.ts')
     return new MetricUseReports({
       recorder: deps.useRecorder(),
-      // `Gaps` keeps a shard without a live replica from failing the report. The recorder already warns of the nodes
-      // that are down
+      // With `Gaps`, a shard without a live replica is noted there instead of failing the request. The notes are not
+      // needed, because the recorder already warns of the nodes that are down
       workerReads: (metrics, signal) =>
         deps.storage().holders.requestAll(operations.queriedMetrics, metrics, signal, new Gaps({ startMs: -Infinity })),
       queryable: deps.queries().queryable,
@@ -163,6 +166,7 @@ function cardinalityBackend(
       language: queryLanguage(deps.settings.promql),
       ruleGroups: () => deps.loaded().groups,
       endpoints: () => deps.loaded().config.remoteWrite,
+      // A server with a bucket cannot have retention rules
       retentionMs: () => (deps.settings.hasHistory ? null : deps.storage().settings.blocks.retentionMs),
       retentionRules: () => deps.loaded().retention?.rules ?? [],
       dashboards,
@@ -172,13 +176,15 @@ function cardinalityBackend(
   return {
     growth(query, windowMs, signal) {
       const { global, scrapeJobs } = deps.loaded().config
-      const intervalMs =
-        scrapeJobs.length === 0 ? global.scrapeIntervalMs : largest(scrapeJobs.map(({ options }) => options.intervalMs))
+      const jobIntervalsMs = scrapeJobs.map(({ options }) => options.intervalMs)
+      const longestIntervalMs = scrapeJobs.length === 0 ? global.scrapeIntervalMs : largest(jobIntervalsMs)
       const times = {
         fromMs: deps.clock.nowMs() - windowMs,
-        settlingMs: Math.min(intervalMs, settlingMsMax) + discoveryMs,
+        settlingMs: Math.min(longestIntervalMs, settlingMsMax) + discoveryMs,
       }
-      return counting(deps, signal, (reservation) => seriesGrowth(deps.queries().queryable, query, times, reservation))
+      return withCountMemory(deps, signal, (reservation) =>
+        seriesGrowth(deps.queries().queryable, query, times, reservation),
+      )
     },
     use: async (metrics, signal) => (await reports()).use(metrics, signal),
     unused: async (signal) => (await reports()).unused(signal),
@@ -187,20 +193,23 @@ function cardinalityBackend(
 
 /** Imports the code that measures the disk when it is first needed. */
 function storageBackend(deps: BackendDependencies, series: ApiBackend['series']): ApiBackend['storage'] {
-  const open = onFirstUse(async () => (await import('./storage-backend.ts')).usageReports(deps, series))
+  const load = onFirstUse(async () => (await import('./storage-backend.ts')).usageReports(deps, series))
   return {
-    usage: async (signal) => (await open()).usage(signal),
-    preview: async (file, signal) => (await open()).preview(file, signal),
-    metrics: async (signal) => (await open()).metrics(signal),
-    contents: async ({ scope = [] }, signal) => (await open()).contents(scope, signal),
+    usage: async (signal) => (await load()).usage(signal),
+    preview: async (file, signal) => (await load()).preview(file, signal),
+    metrics: async (signal) => (await load()).metrics(signal),
+    contents: async ({ scope = [] }, signal) => (await load()).contents(scope, signal),
   }
 }
 
 /** Imports the code of backtests when the first one is requested. */
 function backtestBackend(deps: BackendDependencies): ApiBackend['backtests'] {
-  const open = onFirstUse(async () => new (await import('./backtests.ts')).ServerBacktests(deps))
+  const load = onFirstUse(async () => {
+    const { ServerBacktests } = await import('./backtests.ts')
+    return new ServerBacktests(deps)
+  })
   return {
-    run: async (request, range, signal) => (await open()).run(request, range, signal),
-    unitTest: async (request, firing, signal) => (await open()).unitTest(request, firing, signal),
+    run: async (request, range, signal) => (await load()).run(request, range, signal),
+    unitTest: async (request, firing, signal) => (await load()).unitTest(request, firing, signal),
   }
 }

@@ -32,16 +32,18 @@ export type BacktestDependencies = ReadDependencies &
     scopeLabel: () => string
     /** Null unless the users of this server may read its embedded Alertmanager. */
     alertmanager: object | null
+    /** Null without an embedded Alertmanager. */
     ownAlertmanagerConfig: () => Required<Pick<Routing, 'config' | 'saved' | 'tenancy'>> | null
     alertmanagerConnections: () => readonly AlertmanagerConnection[]
   }>
 
 /** Alertmanagers of one cluster have the same routes, so only a few are tried. */
 const alertmanagersTried = 3
+const shownProblemsMax = 10
 
 export class ServerBacktests implements BacktestBackend {
   readonly #deps: BacktestDependencies
-  #running = 0
+  #runningCount = 0
 
   constructor(deps: BacktestDependencies) {
     this.#deps = deps
@@ -53,10 +55,10 @@ export class ServerBacktests implements BacktestBackend {
     signal: Cancellation,
   ): Promise<Backtest> {
     return this.#admit(request, signal, async (groups, server, allowance) => {
-      const routing = await this.#routing(signal)
+      const routing = await this.#fetchRouting(signal)
       return backtest(
         {
-          groups: this.#asSaved(groups, request),
+          groups: this.#withTenantLabel(groups, request),
           ...range,
           routing,
           scope: request.scope,
@@ -84,26 +86,25 @@ export class ServerBacktests implements BacktestBackend {
         throw new PromhiveError('BAD_REQUEST', 'cannot write a unit test: there is no alerting rule')
 
       const matchers = alert === '' ? [] : parseMetricSelector(alert).matchers
-      if (matchers?.every(({ kind }) => kind === '=') !== true)
+      if (matchers === null || matchers.some(({ kind }) => kind !== '='))
         throw new PromhiveError('BAD_REQUEST', 'invalid parameter "alert": expected labels such as {instance="a"}')
-      return unitTest(
-        rule,
-        { atMs, labels: labelsFrom(matchers.map(({ name, value }) => [name, value])) },
-        server,
-        allowance,
-      )
+
+      const labels = labelsFrom(matchers.map(({ name, value }) => [name, value]))
+      return unitTest(rule, { atMs, labels }, server, allowance)
     })
   }
 
   /**
-   * Adds the tenant's label to the groups, as saving them would. Alerts then have it even if their expressions drop it,
-   * and it decides where they are routed.
+   * Adds the tenant's label to the groups, as saving them would. Alerts then have the label even if their expressions
+   * drop it, and are routed by it.
    */
-  #asSaved(groups: readonly RuleGroup[], { scope }: BacktestRequest): readonly RuleGroup[] {
+  #withTenantLabel(groups: readonly RuleGroup[], { scope }: BacktestRequest): readonly RuleGroup[] {
     const label = this.#deps.scopeLabel()
-    const [tenant, ...others] = tenantsOf(scope?.matchers ?? [], label)
-    // Applies only to a user with exactly one tenant, on a server where groups can be saved
-    if (tenant === undefined || others.length > 0 || !this.#deps.settings.flags['web.enable-config-api']) return groups
+    const tenants = tenantsOf(scope?.matchers ?? [], label)
+    const canSaveGroups = this.#deps.settings.flags['web.enable-config-api']
+    if (tenants.length !== 1 || !canSaveGroups) return groups
+
+    const tenant = tenants[0]!
     return groups.map((group) => ({ ...group, labels: mergePairs([label, tenant], group.labels) }))
   }
 
@@ -118,35 +119,37 @@ export class ServerBacktests implements BacktestBackend {
   ): Promise<T> {
     const { settings, clock, loaded } = this.#deps
     const { flags, promql: features, externalUrl } = settings
-    const { config, groups: running } = loaded()
-    if (this.#running >= backtestLimits.concurrencyMax)
+    const { config, groups: configuredGroups } = loaded()
+    if (this.#runningCount >= backtestLimits.concurrencyMax)
       throw new PromhiveError(
         'UNAVAILABLE',
-        `cannot backtest while ${this.#running} other backtests are running: try again in a moment`,
+        `cannot backtest while ${this.#runningCount} other backtests are running: try again in a moment`,
       )
 
     const checks = { ...ruleChecks(features), nameValidation: config.global.metricNameValidationScheme }
     const { groups, problems } = parseRuleFile(request.rules, 'rules', checks)
-    if (problems.length > 0) throw new PromhiveError('BAD_REQUEST', problems.slice(0, 10).map(printProblem).join('\n'))
+    if (problems.length > 0)
+      throw new PromhiveError('BAD_REQUEST', problems.slice(0, shownProblemsMax).map(printProblem).join('\n'))
 
+    // A tenant does not see the groups of other tenants
+    const isVisible = ({ owner }: RuleGroup): boolean => owner === undefined || (request.scope?.includes(owner) ?? true)
     const server: BacktestedServer = {
       config,
       features,
       externalUrl,
       resendDelayMs: flags['rules.alert.resend-delay'],
-      // Hides the groups of other tenants
-      groups: running.filter(({ owner }) => owner === undefined || (request.scope?.includes(owner) ?? true)),
+      groups: configuredGroups.filter(isVisible),
       isHive: isInHive(flags),
-      source: this.#source(request, signal),
+      source: this.#sampleSource(request, signal),
       diagnose: (query, timeMs) =>
         diagnoseQuery(this.#deps, { query, timeMs, scope: request.scope ?? null, origin: request.origin }, signal),
     }
 
-    this.#running++
+    this.#runningCount++
     try {
       return await work(groups, server, new Allowance(flags['query.timeout'], () => clock.monotonicMs(), signal))
     } finally {
-      this.#running--
+      this.#runningCount--
     }
   }
 
@@ -154,22 +157,24 @@ export class ServerBacktests implements BacktestBackend {
    * Reads what is stored, as rules do. If samples are unavailable, a query fails, because their absence would look like
    * a quiet time.
    */
-  #source({ scope, origin }: BacktestRequest, signal: Cancellation): Source {
+  #sampleSource({ scope, origin }: BacktestRequest, signal: Cancellation): Source {
     // Each null selects the server's default
-    const shared = {
+    const commonOptions = {
       timeoutMs: null,
       lookbackMs: null,
       stats: 'none',
       useStartTimestamps: null,
       cost: null,
       partialResponse: false,
+      // Reads the samples in an object storage bucket as a rule would
       bucket: { isRule: true },
       origin,
     } as const
     return async (query, grid, limit) => {
       const queries = this.#deps.queries()
-      const input = { ...shared, query, limit, ...(scope !== undefined && { scope: scope.matchers }) }
-      const { data } = await (grid.stepMs === 0
+      const input = { ...commonOptions, query, limit, ...(scope !== undefined && { scope: scope.matchers }) }
+      const isInstant = grid.stepMs === 0
+      const { data } = await (isInstant
         ? queries.instant({ ...input, timeMs: grid.startMs }, signal)
         : queries.range({ ...input, ...grid, asColumns: false }, signal))
       const text = Buffer.concat(data).toString()
@@ -180,28 +185,27 @@ export class ServerBacktests implements BacktestBackend {
   }
 
   /** The routes of the embedded or of an external Alertmanager, or why none are available. */
-  async #routing(signal: Cancellation): Promise<BacktestOptions['routing']> {
+  async #fetchRouting(signal: Cancellation): Promise<BacktestOptions['routing']> {
     const { settings, alertmanager, ownAlertmanagerConfig, alertmanagerConnections } = this.#deps
-    const own = ownAlertmanagerConfig()
-    if (own !== null && alertmanager === null) return failure('the embedded Alertmanager has its own users')
-    if (own !== null)
+    const embedded = ownAlertmanagerConfig()
+    if (embedded !== null) {
+      if (alertmanager === null) return failure('the embedded Alertmanager has its own users')
       return success({
-        config: own.config,
-        saved: own.saved,
-        tenancy: own.tenancy,
+        config: embedded.config,
+        saved: embedded.saved,
+        tenancy: embedded.tenancy,
         origin: 'the embedded Alertmanager',
         retentionMs: settings.flags['alertmanager.data.retention'],
       })
+    }
 
     let problem = 'this server sends alerts to no Alertmanager'
     for (const { url, client, timeoutMs, relabel } of alertmanagerConnections().slice(0, alertmanagersTried)) {
       const origin = `the Alertmanager at ${new URL(url).host}`
       try {
-        return success({
-          ...(await runningRoutes(url.replace(/alerts$/, 'status'), client, { timeoutMs, signal })),
-          origin,
-          relabel,
-        })
+        const statusUrl = url.replace(/alerts$/, 'status')
+        const routes = await runningRoutes(statusUrl, client, { timeoutMs, signal })
+        return success({ ...routes, origin, relabel })
       } catch (thrown) {
         problem = `cannot read the routes of ${origin}: ${messageOf(thrown)}`
       }

@@ -18,29 +18,32 @@ import { reservationOf } from '../../core/base/query-memory/reservation.ts'
 import { Read, type Queryable } from '../../storage/query/queryable.ts'
 import { withScope } from '../../storage/query/scoped-queryable.ts'
 
-/**
- * `scope` restricts the counts to a tenant's series. `selection` has the request's selectors, and `focusLabel`, the
- * label whose values are counted separately ('' for none).
- */
+/** The focus label is the one whose values are counted separately. '' means none. */
+const allSeries: CardinalityScope = { matchers: [], focusLabel: '' }
+/** The length of the lists in a count of which only the totals are needed. */
+const shortestListLimit = 1
+
+/** `scope` restricts the counts to a tenant's series. `selection` has the request's selectors and focus label. */
 export async function tsdbStatus(
-  all: Queryable,
+  queryable: Queryable,
   { limit, scope, ...selection }: CardinalityQuery,
   signal: Cancellation,
 ): Promise<TsdbStatus> {
-  const source = withScope(all, scope)
+  const source = withScope(queryable, scope)
   const [{ totals }, selected] = await Promise.all([
     source.statistics(),
-    cardinalityOfAll(counter(source, selection, signal), limit),
+    cardinalityOfAll(headCounter(source, selection, signal), limit),
   ])
   const { labelPairs, series, ...lists } = selected
-  const isWhole = selection.matchers.length === 0
+  const selectsAll = selection.matchers.length === 0
   // The response's totals cover all series, even if the request has selectors
-  const whole = async () =>
-    isWhole ? selected : cardinalityOfAll(counter(source, { matchers: [], focusLabel: '' }, signal), 1)
+  const countAll = async () =>
+    selectsAll ? selected : cardinalityOfAll(headCounter(source, allSeries, signal), shortestListLimit)
+
   // A tenant gets no totals of the heads, because they include the series of others
   if (totals === null)
     return {
-      numSeries: (await whole()).series,
+      numSeries: (await countAll()).series,
       numLabelPairs: 0,
       chunkCount: 0,
       minTimeMs: 0,
@@ -48,14 +51,17 @@ export async function tsdbStatus(
       totalSeries: series,
       ...lists,
     }
+
+  // A label pair that occurs in several heads must count once. `labelPairs` is null if there is only one head
+  const distinctLabelPairs = labelPairs === null ? null : (await countAll()).labelPairs
   return {
     numSeries: totals.series,
-    // The same label pair can occur in several heads and must count once, so the merged count is preferred
-    numLabelPairs: (labelPairs === null ? null : (await whole()).labelPairs) ?? totals.labelPairs,
+    numLabelPairs: distinctLabelPairs ?? totals.labelPairs,
     chunkCount: totals.chunks,
+    // Empty heads have no finite times, and report an inverted range
     minTimeMs: Number.isFinite(totals.minTimeMs) ? totals.minTimeMs : maxTimeMs,
     maxTimeMs: Number.isFinite(totals.maxTimeMs) ? totals.maxTimeMs : minTimeMs,
-    totalSeries: isWhole ? totals.series : series,
+    totalSeries: selectsAll ? totals.series : series,
     ...lists,
   }
 }
@@ -67,36 +73,38 @@ export async function tsdbStatus(
  * before, and do not count as new.
  */
 export async function seriesGrowth(
-  all: Queryable,
+  queryable: Queryable,
   { limit, scope, ...selection }: CardinalityQuery,
   { fromMs, settlingMs }: Readonly<{ fromMs: number; settlingMs: number }>,
   signal: Cancellation,
 ): Promise<GrowthData> {
-  const source = withScope(all, scope)
+  const source = withScope(queryable, scope)
   const { oldestMs } = await source.statistics()
   const sinceMs = Number.isFinite(oldestMs) ? Math.max(fromMs, oldestMs + settlingMs) : fromMs
-  const addedIn = (within: CardinalityScope, most: number): ReturnType<typeof cardinalityOfAll> =>
-    cardinalityOfAll(counter(source, { ...within, createdFromMs: sinceMs }, signal), most)
-  const added = await addedIn(selection, limit)
+  const countAdded = (selected: CardinalityScope, listLimit: number): ReturnType<typeof cardinalityOfAll> =>
+    cardinalityOfAll(headCounter(source, { ...selected, createdFromMs: sinceMs }, signal), listLimit)
+  const added = await countAdded(selection, limit)
+
   const names = (list: keyof Cardinality): string[] => added[list].map(({ name }) => name)
   // Asks for the total number of series of exactly those metrics and values that have grown
-  const of = {
+  const grownNames = {
     seriesCountByMetricName: names('seriesCountByMetricName'),
     seriesCountByFocusLabelValue: names('seriesCountByFocusLabelValue'),
     labelValueCountByLabelName: [],
     memoryInBytesByLabelName: [],
     seriesCountByLabelValuePair: [],
   }
-  const totals = await counter(source, selection, signal)({ limit, of })
+  const requestHeads = headCounter(source, selection, signal)
+  const headTotals = await requestHeads({ limit, of: grownNames })
   const grown = (list: keyof Cardinality): Grown[] => {
-    const present = new Map<string, number>()
-    for (const { name, value } of totals.flatMap((one) => one[list]))
-      present.set(name, (present.get(name) ?? 0) + value)
+    const currentCounts = new Map<string, number>()
+    for (const { name, value } of headTotals.flatMap((head) => head[list]))
+      currentCounts.set(name, (currentCounts.get(name) ?? 0) + value)
     // Series may have been removed between the two requests
     return added[list].map(({ name, value }) => ({
       name,
       added: value,
-      value: Math.max(value, present.get(name) ?? 0),
+      value: Math.max(value, currentCounts.get(name) ?? 0),
     }))
   }
 
@@ -104,18 +112,20 @@ export async function seriesGrowth(
   const metric = added.seriesCountByMetricName[0]?.name
   let cause: GrowthData['cause'] = null
   if (metric !== undefined) {
-    const named: Matcher = { name: metricNameLabel, kind: '=', value: metric }
-    const matchers = selectorsOrAll(selection.matchers).map((selector) => [...selector, named])
+    const nameMatcher: Matcher = { name: metricNameLabel, kind: '=', value: metric }
+    const matchers = selectorsOrAll(selection.matchers).map((selector) => [...selector, nameMatcher])
     // Two entries are requested, because one of the labels may be `__name__`, which is skipped
-    const ofMetric = await addedIn({ matchers, focusLabel: 'job' }, 2)
-    const label = ofMetric.labelValueCountByLabelName.find(({ name }) => name !== metricNameLabel)
+    const listLimit = 2
+    const addedToMetric = await countAdded({ matchers, focusLabel: 'job' }, listLimit)
+    const label = addedToMetric.labelValueCountByLabelName.find(({ name }) => name !== metricNameLabel)
     cause = {
       metric,
-      job: ofMetric.seriesCountByFocusLabelValue[0]?.name ?? '',
+      job: addedToMetric.seriesCountByFocusLabelValue[0]?.name ?? '',
       label: label?.name ?? '',
       labelValues: label?.value ?? 0,
     }
   }
+
   return {
     // A tenant gets `fromMs`, because `sinceMs` derives from the oldest sample, which may be another tenant's
     sinceMs: scope === undefined ? sinceMs : fromMs,
@@ -128,13 +138,14 @@ export async function seriesGrowth(
 }
 
 /** Returns the function that sends a request to all heads. */
-function counter(
+function headCounter(
   source: Queryable,
   scope: CardinalityScope,
   signal: Cancellation,
 ): Parameters<typeof cardinalityOfAll>[0] {
   const count = (request: CardinalityRequest): Promise<HeadCardinality[]> =>
     source.cardinality({ ...request, scope }, new Read(signal))
-  // A count takes several rounds of requests. Each round needs its reserved memory only until the next one begins
+  // The signal may carry a reservation of memory. A count takes several rounds of requests, and `handOver` releases
+  // what each round has reserved
   return (request) => reservationOf(signal)?.handOver(() => count(request)) ?? count(request)
 }

@@ -15,8 +15,8 @@ import { nodeDisk } from '../../core/ports/node/disk.ts'
 type OnError = (path: string, thrown: unknown) => void
 
 const specialCharacter = /[*?[\\{(]/
-/** `**`, `[!a]`, `[[:alpha:]]`, braces or parentheses, or no wildcard at all. */
-const shellSyntaxOrPlainName = /\*\*|\[!|\[\[:|[{(]|^[^*?[\\]*$/
+/** `**`, `[!a]`, `[[:alpha:]]`, braces or parentheses. */
+const shellSyntax = /\*\*|\[!|\[\[:|[{(]/
 /** Braces without nested alternatives. They may contain a range, such as `{1..3}`. */
 const innerBraces = /\{(?:[^{}]|\{[^{},]*\})*\}/g
 
@@ -30,31 +30,36 @@ export const nodeConfigFiles: ConfigSource = {
   glob(pattern, warn) {
     const warnings = new Map<string, string>()
     const onError: OnError = (path, thrown) => {
-      // A denied access or a loop of links is permanent, so the directory is skipped. Other errors may pass, and must
-      // not make the directory look empty
+      // A denied access or a loop of links is permanent, so the directory is skipped. Other errors may be
+      // temporary, and must not make the directory look empty
       if (!isDenied(thrown) && errnoOf(thrown) !== 'ELOOP') throw thrown
       warnings.set(resolve(path), `files that match ${pattern} may be missing: ${messageOf(thrown)}`)
     }
 
-    // Shell syntax stays supported for existing servers. That dialect also returns a plain name that is a broken link,
-    // so that reading it reports the problem
-    const prefersShell = sep !== '/' || shellSyntaxOrPlainName.test(pattern)
-    const [first, second] = prefersShell ? [asInShells, asInGo] : [asInGo, asInShells]
-    let found = first(pattern, onError)
-    if (found.length === 0) found = second(pattern, onError)
+    const [preferredGlob, fallbackGlob] = prefersShellDialect(pattern) ? [shellGlob, goGlob] : [goGlob, shellGlob]
+    let found = preferredGlob(pattern, onError)
+    if (found.length === 0) found = fallbackGlob(pattern, onError)
     for (const [path, warning] of warnings) warn?.(warning, path)
 
-    // Files that other programs leave in directories match only if the pattern names them
+    // Foreign files are those that other programs leave in directories. They match only if the pattern names them
     const patternParts = pattern.split('/')
     const isWanted = (name: string): boolean => !isForeignFile(name) || patternParts.includes(name)
     return found.filter((path) => path.split('/').every(isWanted))
   },
 }
 
+function prefersShellDialect(pattern: string): boolean {
+  const isWindows = sep !== '/'
+  // The shell dialect also returns a plain name that is a broken link, so that reading it reports the problem
+  const isPlainName = !specialCharacter.test(pattern)
+  // Shell syntax stays supported for existing servers
+  return isWindows || isPlainName || shellSyntax.test(pattern)
+}
+
 /** `globSync` treats every error as an absent file. So each directory on the way is read first, to report errors. */
-function asInShells(pattern: string, onError: OnError): string[] {
+function shellGlob(pattern: string, onError: OnError): string[] {
   // Whether `read` succeeds. Any failure other than a missing file is reported
-  const examine = (path: string, read: () => unknown): boolean => {
+  const tryReading = (path: string, read: () => unknown): boolean => {
     try {
       read()
       return true
@@ -64,18 +69,18 @@ function asInShells(pattern: string, onError: OnError): string[] {
     }
   }
 
-  if (!specialCharacter.test(pattern)) return examine(pattern, () => lstatSync(pattern)) ? [normalize(pattern)] : []
+  if (!specialCharacter.test(pattern)) return tryReading(pattern, () => lstatSync(pattern)) ? [normalize(pattern)] : []
 
   for (const alternative of expandBraces(pattern)) {
     const name = basename(alternative)
-    for (const directory of asInShells(dirname(alternative), onError)) {
+    for (const directory of shellGlob(dirname(alternative), onError)) {
       if (specialCharacter.test(name)) {
         // After `chmod -R 644`, a directory can be listed, but not entered
-        const isListed = examine(directory, () => nodeDisk().list(directory))
-        if (isListed) examine(directory, () => lstatSync(`${directory}/.`))
+        const isListed = tryReading(directory, () => nodeDisk().list(directory))
+        if (isListed) tryReading(directory, () => lstatSync(`${directory}/.`))
       } else {
         // A plain name can be found without the permission to list its directory
-        examine(directory, () => lstatSync(`${directory}/${name}`))
+        tryReading(directory, () => lstatSync(`${directory}/${name}`))
       }
     }
   }
@@ -90,9 +95,10 @@ function expandBraces(pattern: string): string[] {
   const braces = pattern.matchAll(innerBraces).find(([text]) => text.includes(','))
   if (braces === undefined) return [pattern]
 
+  const [bracesText] = braces
   const before = pattern.slice(0, braces.index)
-  const after = pattern.slice(braces.index + braces[0].length)
-  const alternatives = braces[0].slice(1, -1).split(',')
+  const after = pattern.slice(braces.index + bracesText.length)
+  const alternatives = bracesText.slice(1, -1).split(',')
   return alternatives.flatMap((alternative) => expandBraces(before + alternative + after))
 }
 
@@ -100,12 +106,14 @@ function expandBraces(pattern: string): string[] {
  * Unlike in Go, wildcards skip hidden files, and an invalid pattern matches nothing:
  * existing servers rely on both, for example with retired rules in `.old.yml`.
  */
-function asInGo(pattern: string, onError: OnError): string[] {
+function goGlob(pattern: string, onError: OnError): string[] {
   const patternParts = normalize(pattern).split('/')
+  // A hidden name matches only if the same part of the pattern begins with a dot too
+  const isAllowed = (name: string, depth: number) => !name.startsWith('.') || patternParts[depth]?.startsWith('.')
   try {
     return glob(nodeDisk(), pattern, onError)
       .map(normalize)
-      .filter((path) => path.split('/').every((name, i) => !name.startsWith('.') || patternParts[i]?.startsWith('.')))
+      .filter((path) => path.split('/').every(isAllowed))
   } catch (thrown) {
     if (thrown instanceof SyntaxError) return []
     throw thrown

@@ -30,13 +30,14 @@ export type ConfigurationDependencies = Readonly<{
   read: (before: Loaded) => Steps<Loaded>
   /**
    * Gives a configuration to every part of the server.
-   * @param before the files that were in use until now. At the start, this is the same object as `now.files`.
+   * @param before the files that were in use until now. At the start, this is the same object as `next.files`.
    */
-  apply: (now: Configuration, before: Loaded) => Promise<void>
+  apply: (next: Configuration, before: Loaded) => Promise<void>
   /** Applies only jobs and rule groups, after Kubernetes resources or saved groups have changed. */
-  follow: (effective: Loaded) => Promise<void>
-  /** Makes the last additions, after those of Kubernetes. Default: none. */
+  applyJobsAndRules: (effective: Loaded) => Promise<void>
+  /** Makes the changes that follow the addition of Kubernetes resources, such as adding saved groups. Default: none. */
   complete?: (loaded: Loaded) => Promise<Loaded>
+  /** The path of the main configuration file, for the log. */
   file: string
   clock: Clock
   metrics: MetricsRegistry
@@ -49,10 +50,10 @@ export class ConfigurationInUse {
   #state: 'waiting' | 'inUse' | 'ended' = 'waiting'
   readonly #begun = Promise.withResolvers<void>()
   /** The tail of the queue: resolves when all changes that were queued so far have finished. */
-  #changes: Promise<void> = this.#begun.promise
+  #queueTail: Promise<void> = this.#begun.promise
   /** Runs the reading of files in time slices. */
-  readonly #reading: SliceQueue
-  #now: Configuration
+  readonly #fileReader: SliceQueue
+  #current: Configuration
   /** A queued refresh that has not begun yet. Further calls of `refresh` share it, since it will see their changes. */
   #nextRefresh: Promise<void> | null = null
   #monitors: FollowedMonitors | null = null
@@ -64,8 +65,8 @@ export class ConfigurationInUse {
   constructor(deps: ConfigurationDependencies) {
     const { metrics, loaded } = deps
     this.#deps = deps
-    this.#reading = new SliceQueue(deps.clock)
-    this.#now = { files: loaded, effective: loaded }
+    this.#fileReader = new SliceQueue(deps.clock)
+    this.#current = { files: loaded, effective: loaded }
     this.#reloadSuccessful = metrics.gauge(
       'prometheus_config_last_reload_successful',
       'Whether the last configuration reload attempt was successful.',
@@ -77,11 +78,11 @@ export class ConfigurationInUse {
   }
 
   get effective(): Loaded {
-    return this.#now.effective
+    return this.#current.effective
   }
 
-  /** Adds the Kubernetes resources and the last additions to the files. Throws if the server has begun to stop. */
-  async #completed(files: Loaded): Promise<Configuration> {
+  /** Adds the Kubernetes resources and the saved groups to the files. Throws if the server has begun to stop. */
+  async #withAdditions(files: Loaded): Promise<Configuration> {
     const withMonitors = this.#monitors?.addTo(files) ?? files
     const effective = (await this.#deps.complete?.(withMonitors)) ?? withMonitors
     if (this.#hasEnded) throw new PromhiveError('UNAVAILABLE', 'the server is stopping')
@@ -104,7 +105,7 @@ export class ConfigurationInUse {
 
   /** Applies the configuration for the first time. */
   apply(): Promise<void> {
-    return this.#apply(this.#now.files)
+    return this.#apply(this.#current.files)
   }
 
   /** Starts to process queued reloads and changes of resources. */
@@ -116,28 +117,29 @@ export class ConfigurationInUse {
   end(): void {
     this.#state = 'ended'
     this.#begun.resolve()
-    this.#reading.stop()
+    this.#fileReader.stop()
     this.#monitors?.stop()
   }
 
   /** @param open starts to watch the Kubernetes resources. It must call `onChange` when they have changed. */
   followMonitors(open: (loaded: Loaded, onChange: () => Promise<void>) => FollowedMonitors): void {
-    this.#monitors = open(this.#now.files, () => this.refresh())
+    this.#monitors = open(this.#current.files, () => this.refresh())
   }
 
-  /** Applies the current additions to the unchanged files. */
+  /** Applies the current Kubernetes resources and saved groups, without reading the files again. */
   refresh(): Promise<void> {
-    return (this.#nextRefresh ??= this.#enqueue(async () => {
+    this.#nextRefresh ??= this.#enqueue(async () => {
       this.#nextRefresh = null
       if (this.#hasEnded) return
       try {
-        this.#now = await this.#completed(this.#now.files)
-        await this.#deps.follow(this.effective)
+        this.#current = await this.#withAdditions(this.#current.files)
+        await this.#deps.applyJobsAndRules(this.effective)
       } catch (thrown) {
         // A failure during the shutdown is ignored: the saved change takes effect at the next start
         if (!this.#hasEnded) throw thrown
       }
-    }))
+    })
+    return this.#nextRefresh
   }
 
   /**
@@ -155,24 +157,27 @@ export class ConfigurationInUse {
   reloaderOfChanges(): () => Promise<void> {
     return async () => {
       // Wait for a running reload, so that the files which it is about to apply do not count as changed
-      await this.#changes
-      if (this.isReloaded && !(await this.#reading.run(haveFilesChanged(this.#now.files)).catch(() => false))) return
+      await this.#queueTail
+      if (this.isReloaded) {
+        const hasChanged = await this.#fileReader.run(haveFilesChanged(this.#current.files)).catch(() => false)
+        if (!hasChanged) return
+      }
       this.#deps.logger.info({}, 'Configuration file change detected, reloading the configuration.')
       await this.reload().catch(() => {})
     }
   }
 
   #enqueue(change: () => Promise<void>): Promise<void> {
-    const done = this.#changes.then(change)
-    this.#changes = done.catch(() => {})
+    const done = this.#queueTail.then(change)
+    this.#queueTail = done.catch(() => {})
     return done
   }
 
   async #apply(loaded: Loaded): Promise<void> {
     const { apply, clock, logger } = this.#deps
-    const next = await this.#completed(loaded)
-    await apply(next, this.#now.files)
-    this.#now = next
+    const next = await this.#withAdditions(loaded)
+    await apply(next, this.#current.files)
+    this.#current = next
     // The jobs of Kubernetes resources inherit from the `global` section, which may have changed
     this.#monitors?.inherit(loaded)
     this.appliedMs = clock.nowMs()
@@ -184,16 +189,17 @@ export class ConfigurationInUse {
   async #reload(): Promise<void> {
     const { read, file, clock, notifications, logger } = this.#deps
     if (this.#state !== 'inUse') throw new PromhiveError('UNAVAILABLE', 'cannot reload: the server is not ready')
+
+    const startedMs = clock.monotonicMs()
     // `noteWork` names the work for the report of a blocked event loop. It is repeated below, because other work runs
     // between the slices
-    const started = clock.monotonicMs()
     noteWork('reload')
     try {
-      const loaded = await this.#reading.run(read(this.#now.files))
+      const loaded = await this.#fileReader.run(read(this.#current.files))
       noteWork('reload')
       await this.#apply(loaded)
       notifications.remove(notices.reloadFailed)
-      const totalDuration = `${Math.round(clock.monotonicMs() - started)}ms`
+      const totalDuration = `${Math.round(clock.monotonicMs() - startedMs)}ms`
       logger.info({ filename: file, totalDuration }, 'Completed loading of configuration file')
     } catch (thrown) {
       if (this.#hasEnded) throw thrown

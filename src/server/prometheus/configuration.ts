@@ -43,7 +43,7 @@ export type LoadSettings = Readonly<{
   example?: Readonly<{ address: string; metricsPath: string }> | undefined
   /** Whether sections that agents do not use are refused. */
   isAgent?: boolean
-  /** Whether the server has a bucket. */
+  /** Whether the server has an object storage bucket. */
   hasHistory?: boolean
   features: ReadonlySet<FeatureName>
   promql: PromqlFeatures
@@ -53,7 +53,8 @@ export type LoadSettings = Readonly<{
 
 /** @throws PromhiveError CONFIG_INVALID with each problem on its own line. */
 export function loadConfiguration(settings: LoadSettings, source: ConfigSource = nodeConfigFiles): Loaded {
-  return finishSteps(loadConfigurationSteps(settings, null, source))
+  const noEarlierConfiguration = null
+  return finishSteps(loadConfigurationSteps(settings, noEarlierConfiguration, source))
 }
 
 /**
@@ -63,14 +64,16 @@ export function loadConfiguration(settings: LoadSettings, source: ConfigSource =
 export function loadUsable(settings: LoadSettings & Readonly<{ dataDirectory: string }>, source: ConfigSource): Loaded {
   const loaded = loadConfiguration(settings, source)
   const { global, scrapeJobs } = loaded.config
-  for (const path of new Set([global.queryLogFile, ...scrapeJobs.map(({ options }) => options.scrapeFailureLogFile)])) {
+  const failureLogs = scrapeJobs.map(({ options }) => options.scrapeFailureLogFile)
+  for (const path of new Set([global.queryLogFile, ...failureLogs])) {
     try {
       // A log that does not exist yet needs a writable directory. A path of '' means that there is no such log
-      const written = pathExists(path) ? path : dirname(path)
+      const pathToWrite = pathExists(path) ? path : dirname(path)
       // A first start has yet to create the data directory
-      if (path !== '' && resolve(written) !== resolve(settings.dataDirectory)) accessSync(written, constants.W_OK)
+      if (path !== '' && resolve(pathToWrite) !== resolve(settings.dataDirectory))
+        accessSync(pathToWrite, constants.W_OK)
     } catch (thrown) {
-      throw invalid(settings.configFile, [`cannot write the log file ${path}: ${messageOf(thrown)}`])
+      throw invalidConfig(settings.configFile, [`cannot write the log file ${path}: ${messageOf(thrown)}`])
     }
   }
   return loaded
@@ -104,14 +107,14 @@ function readingOnce(source: ConfigFiles): ConfigFiles {
   }
 }
 
-function* readConfig(settings: LoadSettings, given: ConfigSource, before?: PrometheusConfig): Steps<PrometheusConfig> {
+function* readConfig(settings: LoadSettings, source: ConfigSource, before?: PrometheusConfig): Steps<PrometheusConfig> {
   const files: ConfigFiles = {
-    ...given,
-    readFile: (path) => (path === settings.configFile ? readMainFile(settings, given) : given.readFile(path)),
+    ...source,
+    readFile: (path) => (path === settings.configFile ? readMainFile(settings, source) : source.readFile(path)),
   }
   const options = {
     ...files,
-    env: given.env,
+    env: source.env,
     expandsEnv: settings.expandsEnv,
     features: configFeatures(settings.features),
     retention: settings.retentionDefault,
@@ -119,14 +122,14 @@ function* readConfig(settings: LoadSettings, given: ConfigSource, before?: Prome
     agent: settings.isAgent ?? false,
   }
   const { config, problems } = yield* loadConfigSteps(settings.configFile, options, before?.knownJobs)
-  if (config === null) throw invalid(settings.configFile, problems.map(explainProblem))
+  if (config === null) throw invalidConfig(settings.configFile, problems.map(explainProblem))
 
   if (settings.features.has('st-storage') && config.storage.floatChunkEncoding === 'xor')
-    throw invalid(settings.configFile, [
+    throw invalidConfig(settings.configFile, [
       'storage.tsdb.chunk_encoding.floats: float chunk encoding "xor" is incompatible with start-timestamp storage; XOR chunks do not store start timestamps, use "xor2"',
     ])
   if (settings.hasHistory === true && config.global.externalLabels.length === 0)
-    throw invalid(settings.configFile, [
+    throw invalidConfig(settings.configFile, [
       'cannot use a bucket without external labels: they identify the blocks of this server. Set global.external_labels in the configuration, such as cluster: one',
     ])
   return config
@@ -141,26 +144,29 @@ function* withRules(
 ): Steps<Loaded> {
   const checks = { ...files, ...ruleChecks(settings.promql), nameValidation: config.global.metricNameValidationScheme }
   const rules = yield* loadRuleFilesSteps(config.ruleFiles, checks, before)
-  if (rules.problems.length > 0) throw invalid(settings.configFile, rules.problems.map(explainProblem))
+  if (rules.problems.length > 0) throw invalidConfig(settings.configFile, rules.problems.map(explainProblem))
 
+  // The path '' means that there is no such file
   const { limitsFile = '', retentionFile = '' } = settings
   const problems: ConfigProblem[] = []
   const warnings = [...config.warnings, ...rules.warnings, ...missedRuleFiles(config, rules.files, files)]
   const limits: ReturnType<typeof loadSeriesLimits> =
     limitsFile === '' ? noSeriesLimits : loadSeriesLimits(limitsFile, files, problems, warnings)
-  if (limits === null) throw invalid(limitsFile, problems.map(explainProblem))
+  if (limits === null) throw invalidConfig(limitsFile, problems.map(explainProblem))
   const { tenants: tenantLimits, ...seriesLimits } = limits
+
   const retention = retentionFile === '' ? undefined : loadRetention(retentionFile, config, files)
   for (const warning of retention?.warnings ?? []) warnings.push(warning)
 
+  const sharedPaths = [...config.files, ...rules.files]
   // The shared checksum omits these two files, because nodes that differ in them can still share their work
-  const shared = [...config.files, ...rules.files]
-  const all = [...shared, ...[limitsFile, retentionFile].filter((path) => path !== '')]
+  const localPaths = [limitsFile, retentionFile].filter((path) => path !== '')
   const checksums = new Map<string, number>()
-  for (const path of all) {
+  for (const path of [...sharedPaths, ...localPaths]) {
     checksums.set(path, crc32c(files.readFile(path)))
     yield
   }
+  const filesChecksum = yield* combinedChecksum(sharedPaths, settings.configFile, files)
 
   return {
     config,
@@ -171,33 +177,31 @@ function* withRules(
     ruleFiles: rules.known,
     warnings,
     checksums,
-    sharedChecksum: withVariables(yield* combinedChecksum(shared, settings.configFile, files), settings, files),
+    sharedChecksum: withVariables(filesChecksum, settings, files),
   }
 }
 
 function loadRetention(path: string, config: PrometheusConfig, files: ConfigFiles): LoadedRetention {
   const unreadable: ConfigProblem[] = []
   const source = readText(path, files, unreadable)
-  if (source === null) throw invalid(path, unreadable.map(explainProblem))
+  if (source === null) throw invalidConfig(path, unreadable.map(explainProblem))
 
   const { rules, problems, warnings } = parseRetentionRules(source, { path, generalMs: config.storage.retentionTimeMs })
-  if (rules === null) throw invalid(path, problems.map(explainProblem))
+  if (rules === null) throw invalidConfig(path, problems.map(explainProblem))
   return { ...rules, file: path, warnings }
 }
 
 /** Warns of files that a pattern in `rule_files` misses only because of `.yaml` instead of `.yml`, or vice versa. */
-function missedRuleFiles(config: PrometheusConfig, read: readonly string[], { glob }: ConfigFiles): string[] {
-  const known = new Set([...config.files, ...read])
-  return config.ruleFiles
-    .filter((pattern) => /\*.*\.ya?ml$/.test(pattern))
-    .flatMap((pattern) =>
-      glob(
-        pattern.replace(/ya?ml$/, (extension) => (extension === 'yml' ? 'yaml' : 'yml')),
-        () => {},
-      )
-        .filter((path) => !known.has(path))
-        .map((path) => `${path} is ignored, because rule_files has only ${pattern}. If it has rules, rename it`),
-    )
+function missedRuleFiles(config: PrometheusConfig, rulePaths: readonly string[], { glob }: ConfigFiles): string[] {
+  const loadedPaths = new Set([...config.files, ...rulePaths])
+  const ignoreWarnings = (): void => {}
+  const yamlGlobs = config.ruleFiles.filter((pattern) => /\*.*\.ya?ml$/.test(pattern))
+  return yamlGlobs.flatMap((pattern) => {
+    const withOtherExtension = pattern.replace(/ya?ml$/, (extension) => (extension === 'yml' ? 'yaml' : 'yml'))
+    return glob(withOtherExtension, ignoreWarnings)
+      .filter((path) => !loadedPaths.has(path))
+      .map((path) => `${path} is ignored, because rule_files has only ${pattern}. If it has rules, rename it`)
+  })
 }
 
 /** The text of the configuration. The example gets the address of this server, so that it scrapes itself. */
@@ -214,7 +218,7 @@ function readMainFile({ configFile, example }: LoadSettings, files: ConfigFiles)
   )
 }
 
-function invalid(path: string, lines: readonly string[]): PromhiveError {
+function invalidConfig(path: string, lines: readonly string[]): PromhiveError {
   return new PromhiveError(
     'CONFIG_INVALID',
     `cannot load ${path}: ${lines.length} problem${lines.length === 1 ? '' : 's'}\n${lines.join('\n')}`,
@@ -248,11 +252,14 @@ function* combinedChecksum(paths: readonly string[], configFile: string, files: 
   let crc = 0
   for (const path of new Set(paths)) {
     const name = path === configFile ? '' : relative(folder, resolve(path))
-    for (const part of [utf8Bytes(`${name}\0`), files.readFile(path), utf8Bytes('\0')])
-      crc = crc32c(part, 0, part.length, crc)
+    for (const part of [utf8Bytes(`${name}\0`), files.readFile(path), utf8Bytes('\0')]) crc = extendChecksum(crc, part)
     yield
   }
   return crc
+}
+
+function extendChecksum(checksum: number, bytes: Uint8Array): number {
+  return crc32c(bytes, 0, bytes.length, checksum)
 }
 
 /**
@@ -266,8 +273,9 @@ function withVariables(
 ): number {
   if (!expandsEnv) return checksum
 
-  const values = utf8Bytes(variableValuesIn(decodeText(files.readFile(configFile)), files.env).reveal())
-  return crc32c(values, 0, values.length, checksum)
+  const text = decodeText(files.readFile(configFile))
+  const secretValues = variableValuesIn(text, files.env)
+  return extendChecksum(checksum, utf8Bytes(secretValues.reveal()))
 }
 
 /** A checksum that is the same on all nodes of a hive with this configuration, whatever directory it is in. */
@@ -277,9 +285,8 @@ export function sharedChecksumOf(
 ): string {
   // The names of groups saved through the API count too. Otherwise such a group could be assigned to a node that lacks
   // it
-  const saved = utf8Bytes(
-    groups.map((group) => (group.saved === undefined ? '' : `${group.file};${group.name}\0`)).join(''),
-  )
+  const savedNames = groups.filter(({ saved }) => saved !== undefined).map(({ file, name }) => `${file};${name}\0`)
+  const checksum = extendChecksum(sharedChecksum, utf8Bytes(savedNames.join('')))
   // With the example, each node must scrape itself, so its address makes the checksum differ from those of the others
-  return `${crc32c(saved, 0, saved.length, sharedChecksum).toString(16)}${example?.address ?? ''}`
+  return `${checksum.toString(16)}${example?.address ?? ''}`
 }

@@ -17,18 +17,28 @@ export type ControlDependencies = Readonly<{
   metadata: WrittenMetadata
   /** Whether other nodes can be asked for the metadata that they have received by remote write and OTLP. */
   isMetadataShared: () => boolean
-  /** Whether all nodes can send counts of their targets, and metadata by job. */
-  allCountTargets: () => boolean
+  /** Whether the releases of all nodes can send counts of their targets, and metadata by job. */
+  supportsTargetCounts: () => boolean
   /** Sends a request to this node's actors, or in a hive to all nodes. Adds to `warnings` if some do not respond. */
   request: <Q, A>(channel: Channel<Q, A>, request: Q, warnings?: Set<string>) => Promise<A>
 }>
 
+/** In a request for metadata, this stands in place of a metric's name. */
+export const allMetrics = ''
+const allPools = ''
+
+/**
+ * The `file` of a group in responses. For a group that was saved by API, Grafana expects its namespace there. This
+ * handles the groups without a tenant, and scoped-backend.ts does the same for the groups of a tenant.
+ */
+function shownFile({ saved, file }: Pick<RuleGroup, 'saved' | 'file'>): string {
+  const isSavedWithoutTenant = saved?.tenant === ''
+  return isSavedWithoutTenant ? saved.namespace : file
+}
+
 export function rulesBackend(deps: ControlDependencies): ApiBackend['rules'] {
-  // For a group that was saved by API, Grafana expects the namespace in the field `file`. This handles the groups
-  // without a tenant, and scoped-backend.ts does the same for a tenant's own. `fileOf` is the reverse mapping
-  const shownFile = ({ saved, file }: Pick<RuleGroup, 'saved' | 'file'>): string =>
-    saved?.tenant === '' ? saved.namespace : file
-  const fileOf = ({ name, file }: RuleGroupAddress): string =>
+  // The reverse of `shownFile`, for the address that a client sends
+  const actualFile = ({ name, file }: RuleGroupAddress): string =>
     deps.loaded().groups.find((group) => group.name === name && shownFile(group) === file)?.file ?? file
   return {
     groups: async (warnings) => {
@@ -40,34 +50,35 @@ export function rulesBackend(deps: ControlDependencies): ApiBackend['rules'] {
         )
       return running.map((group) => ({ ...group, file: shownFile(group) }))
     },
-    evaluateNow: (address) => deps.request(channels.evaluateNow, { ...address, file: fileOf(address) }),
-    pause: (address, forMs) =>
-      deps.request(
-        channels.pauseGroup,
-        orderAt(deps.clock, { kind: 'group', of: address.name, one: fileOf(address) }, forMs),
-      ),
+    evaluateNow: (address) => deps.request(channels.evaluateNow, { ...address, file: actualFile(address) }),
+    pause: (address, forMs) => {
+      const group = { kind: 'group', of: address.name, one: actualFile(address) } as const
+      return deps.request(channels.pauseGroup, pauseOrder(deps.clock, group, forMs))
+    },
   }
 }
 
 /** Whether a configured group is not running. Compares counts by name, because file paths may differ between nodes. */
 function lacksGroups(running: readonly Pick<RuleGroup, 'name'>[], configured: readonly RuleGroup[]): boolean {
-  const found = Map.groupBy(running, ({ name }) => name)
-  return Map.groupBy(configured, ({ name }) => name)
-    .entries()
-    .some(([name, { length }]) => (found.get(name)?.length ?? 0) < length)
+  const runningByName = Map.groupBy(running, ({ name }) => name)
+  for (const [name, configuredGroups] of Map.groupBy(configured, ({ name }) => name)) {
+    const runningCount = runningByName.get(name)?.length ?? 0
+    if (runningCount < configuredGroups.length) return true
+  }
+  return false
 }
 
 /** An order to pause. `of` names a scrape pool or rule group, and `one` is a target's URL or the group's file. */
-function orderAt(clock: Clock, what: Pick<Pause, 'kind' | 'of' | 'one'>, forMs: number): Pause {
+function pauseOrder(clock: Clock, subject: Pick<Pause, 'kind' | 'of' | 'one'>, forMs: number): Pause {
   const orderedMs = Math.round(clock.nowMs())
-  return { ...what, untilMs: orderedMs + forMs, orderedMs }
+  return { ...subject, untilMs: orderedMs + forMs, orderedMs }
 }
 
 export function targetsBackend({
   request,
   loaded,
   clock,
-  allCountTargets,
+  supportsTargetCounts,
   metadata,
   isMetadataShared,
 }: ControlDependencies): TargetsBackend {
@@ -77,10 +88,10 @@ export function targetsBackend({
     active: async (selection = {}, warnings) =>
       selectTargets(await request(channels.activeTargets, selection, warnings), selection),
     counts: async (filter, warnings) =>
-      allCountTargets()
+      supportsTargetCounts()
         ? countTargetsOnce((counting) => request(channels.targetCounts, counting, warnings), filter)
         : countTargets(await request(channels.activeTargets, null, warnings), filter),
-    dropped: (pool = '') => request(channels.droppedTargets, pool),
+    dropped: (pool = allPools) => request(channels.droppedTargets, pool),
     droppedCounts: () => request(channels.droppedCounts, null),
     scrapePools: () => request(channels.scrapePools, null),
     discoveryTroubles: () => request(channels.discoveryTroubles, null),
@@ -97,22 +108,28 @@ export function targetsBackend({
     metadata: (metric) => request(channels.metadata, metric),
     writtenMetadata: async (metric) =>
       isMetadataShared() ? request(channels.writtenMetadata, metric) : metadata.list(metric),
-    jobMetadata: (metric) => request(allCountTargets() ? channels.jobMetadata : channels.metadata, metric),
+    jobMetadata: (metric) => request(supportsTargetCounts() ? channels.jobMetadata : channels.metadata, metric),
     alertmanagers: () => request(channels.alertmanagers, null),
     scrapeNow: (address) => request(channels.scrapeNow, address),
-    pause: (address, forMs) =>
-      request(
-        channels.pauseTargets,
-        orderAt(clock, { kind: 'target', of: address.scrapePool, one: address.scrapeUrl }, forMs),
-      ),
+    pause: (address, forMs) => {
+      const target = { kind: 'target', of: address.scrapePool, one: address.scrapeUrl } as const
+      return request(channels.pauseTargets, pauseOrder(clock, target, forMs))
+    },
   }
 }
 
 /** Parses only one job of a printed configuration, which may have thousands. */
 function printedJob(yaml: string, name: string): unknown {
-  const head = printYaml([new DumpMap([['job_name', name]])])
-  // A long name is wrapped onto lines with more indentation. The second test rules out a job whose name only begins
-  // like this one
-  const item = yaml.split(/\n(?=\S)/).find((lines) => lines.startsWith(head) && lines[head.length + 2] !== ' ')
-  return item === undefined ? undefined : (parse(`${item}\n`) as unknown[])[0]
+  // The text `- job_name: NAME`, with its line break
+  const nameLines = printYaml([new DumpMap([['job_name', name]])])
+  // A long name is wrapped onto lines that have more indentation than the job's fields
+  const fieldIndent = 2
+  const hasLongerName = (item: string): boolean => item[nameLines.length + fieldIndent] === ' '
+
+  const unindentedItems = yaml.split(/\n(?=\S)/)
+  const jobText = unindentedItems.find((item) => item.startsWith(nameLines) && !hasLongerName(item))
+  if (jobText === undefined) return undefined
+
+  const [job] = parse(`${jobText}\n`) as unknown[]
+  return job
 }

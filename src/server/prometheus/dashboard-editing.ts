@@ -1,7 +1,7 @@
 // Connects the editing of dashboards to this node's directories. Loaded with the first request that needs it.
 //
-// Shared dashboards, whose tenant is '', are files in the data directory or in --web.dashboards. The dashboards of
-// tenants are in a document store.
+// Shared dashboards, which belong to no tenant, are files in the data directory or in --web.dashboards. The dashboards
+// of tenants are in a document store.
 import type { DashboardEditing } from '../../web/api/prometheus/dashboards/edit-routes.ts'
 import { dashboardOf } from '../../web/dashboards/dashboard.ts'
 import { dashboardIn, edited } from '../../web/dashboards/editing/edits.ts'
@@ -15,41 +15,47 @@ import { documentKeyOf } from '../../web/dashboards/tenant-files.ts'
 import { tenantUid } from '../../../protocols/http/dashboards/dashboards.ts'
 import type { DashboardChange } from '../../../protocols/http/dashboards/edits.ts'
 
+const noTenant = ''
+
 type Directory = Readonly<{ directory: string; files: DashboardFiles }>
 
 export type EditingDependencies = FolderDependencies &
   Readonly<{
     library: DashboardLibrary
-    /** In the data directory. */
+    /** The shared dashboards in the data directory. */
     saved: Directory
-    /** --web.dashboards. */
-    given: Directory | null
+    /** The shared dashboards in the directory of --web.dashboards. */
+    provisioned: Directory | null
     documents: SavedDocuments
     scrapeInterval: () => string
   }>
 
 export function dashboardEditing(deps: EditingDependencies): DashboardEditing {
-  const { library, saved, given, documents, logger } = deps
+  const { library, saved, provisioned, documents, logger } = deps
   const folder = documents.folder('sharedDashboards')
-  // Null outside a hive
+  // Serializes changes across the nodes of a hive
   const sharing = documents.sharing('sharedDashboards')
+  const isInHive = sharing !== null
+
+  // The files of --web.dashboards are editable only outside a hive. Their earlier versions are kept in the data
+  // directory, so that they stay out of the user's repository
+  const versionsDirectory = `${saved.directory}/.file-versions`
+  const editableProvisioned =
+    provisioned === null || isInHive
+      ? null
+      : {
+          files: provisioned.files,
+          folder: new DocumentFolder(folder.kind, provisioned.directory, deps, versionsDirectory),
+        }
   const sharedStore = new DashboardStore({
     library,
     sharing,
     saved: { files: saved.files, folder },
-    // The files of --web.dashboards are editable only outside a hive. Their earlier versions are kept in the data
-    // directory, so that they stay out of the user's repository
-    given:
-      given === null || sharing !== null
-        ? null
-        : {
-            files: given.files,
-            folder: new DocumentFolder(folder.kind, given.directory, deps, `${saved.directory}/.file-versions`),
-          },
+    given: editableProvisioned,
   })
 
   const tenantStore = documents.store('dashboards')
-  const changeOfTenant = (change: DashboardChange, tenant: string): Promise<string> => {
+  const changeTenantDashboard = (change: DashboardChange, tenant: string): Promise<string> => {
     const key = documentKeyOf({ ...change, tenant })
     checkUid(change)
     // The store calls this when it makes the change. The result is the new text, or null to delete the dashboard
@@ -73,6 +79,7 @@ export function dashboardEditing(deps: EditingDependencies): DashboardEditing {
       const dashboard = dashboardOf(json, {
         uid: textOf(json['uid']),
         folder: textOf(json['folderTitle']),
+        // `isOwn` means built in, and `readOnly` is the reason why a dashboard cannot be saved
         isOwn: false,
         readOnly: '',
       })
@@ -84,7 +91,7 @@ export function dashboardEditing(deps: EditingDependencies): DashboardEditing {
       }
     },
     async change(change, tenant) {
-      const version = await (tenant === '' ? sharedStore.change(change) : changeOfTenant(change, tenant))
+      const version = await (tenant === noTenant ? sharedStore.change(change) : changeTenantDashboard(change, tenant))
       logger.info(
         { uid: tenantUid(change.uid, tenant), version },
         change.text === null ? 'Dashboard deleted' : 'Dashboard saved',
@@ -92,9 +99,9 @@ export function dashboardEditing(deps: EditingDependencies): DashboardEditing {
       return version
     },
     versions: (address) =>
-      address.tenant === '' ? sharedStore.versions(address.uid) : tenantStore.versions(documentKeyOf(address)),
+      address.tenant === noTenant ? sharedStore.versions(address.uid) : tenantStore.versions(documentKeyOf(address)),
     text: (address, version) =>
-      address.tenant === ''
+      address.tenant === noTenant
         ? sharedStore.text(address.uid, version)
         : tenantStore.text(documentKeyOf(address), version),
   }

@@ -10,7 +10,7 @@ import type { Clock } from '../../core/ports/clock.ts'
 import type { Disk } from '../../core/ports/disk.ts'
 import type { DashboardFiles, DashboardLibrary } from '../../web/dashboards/library.ts'
 import { dashboardFiles, savedDirectory, savedFiles } from '../dashboard-files.ts'
-import { jobSources } from './job-sources.ts'
+import { cachedJobLookups } from './job-sources.ts'
 import { versionOf } from '../../config/saved/history.ts'
 import type { SavedDocuments } from './saved-documents.ts'
 import { documentKeyOf, tenantFiles } from '../../web/dashboards/tenant-files.ts'
@@ -23,10 +23,10 @@ export type DashboardDependencies = DashboardSource &
     directory: string
     dataDirectory: string
     allowsEditing: boolean
-    /** `maps` is known only once the server is ready. */
+    /** Whether the server has started. Only then is `configMaps` known. */
     isReady: () => boolean
     /** Dashboards in ConfigMaps; null without --kubernetes.dashboards. */
-    maps: () => DashboardFiles | null
+    configMaps: () => DashboardFiles | null
     documents: SavedDocuments
     /** The label whose values are the tenants; '' if there are none. */
     scopeLabel: () => string
@@ -40,70 +40,76 @@ export type DashboardDependencies = DashboardSource &
 const readAfterMs = 10_000
 
 export function dashboards(deps: DashboardDependencies): DashboardsBackend & Pick<DashboardLibrary, 'showing'> {
-  const { maps, documents, clock } = deps
-  const saved = { directory: savedDirectory(deps.dataDirectory), files: savedFiles(savedDirectory(deps.dataDirectory)) }
+  const { configMaps, documents, clock } = deps
+  const savedPath = savedDirectory(deps.dataDirectory)
+  const saved = { directory: savedPath, files: savedFiles(savedPath) }
   // The files of --web.dashboards. Null without the flag, or if it names the directory of the saved dashboards
-  const files = resolve(deps.directory) === resolve(saved.directory) ? null : dashboardFiles(deps.directory)
+  const provisionedFiles = resolve(deps.directory) === resolve(saved.directory) ? null : dashboardFiles(deps.directory)
   const scrapeInterval = (): string => printDuration(deps.scrapeIntervalMs())
   // Looks up jobs and their metrics, for the dashboard that is generated for each job
-  const jobsOf = jobSources(clock)
-  const library = onFirstUse(async () => {
+  const jobLookups = cachedJobLookups(clock)
+
+  const loadLibrary = onFirstUse(async () => {
     const [{ DashboardLibrary: Library }, { ownDashboards }] = await Promise.all([
       import('../../web/dashboards/library.ts'),
       import('../../web/dashboards/own/all.ts'),
     ])
-    const made = new Library(
-      [tenantFiles(documents.store('dashboards')), saved.files, files, maps()].filter((one) => one !== null),
+    const sources = [tenantFiles(documents.store('dashboards')), saved.files, provisionedFiles, configMaps()]
+    const library = new Library(
+      sources.filter((source) => source !== null),
       ownDashboards,
-      jobsOf(deps),
+      jobLookups(deps),
       clock,
     )
-    documents.folder('sharedDashboards').onChange = () => made.invalidate()
-    documents.store('dashboards').onChange(() => made.invalidate())
-    return made
+    documents.folder('sharedDashboards').onChange = () => library.invalidate()
+    documents.store('dashboards').onChange(() => library.invalidate())
+    return library
   })
-  const editing = onFirstUse(async (): Promise<DashboardEditing> => {
+  const loadEditing = onFirstUse(async (): Promise<DashboardEditing> => {
     const { dashboardEditing } = await import('./dashboard-editing.ts')
-    const given = files === null ? null : { directory: deps.directory, files }
-    return dashboardEditing({ ...deps, library: await library(), saved, given, scrapeInterval })
+    const provisioned = provisionedFiles === null ? null : { directory: deps.directory, files: provisionedFiles }
+    return dashboardEditing({ ...deps, library: await loadLibrary(), saved, provisioned, scrapeInterval })
   })
+
   // Reading hundreds of files takes seconds, so it begins before the first request
   const readAhead = (): void => {
     if (deps.isReady())
-      library()
-        .then((known) => known.refresh())
+      loadLibrary()
+        .then((library) => library.refresh())
         .catch(() => {})
     else clock.after(readAfterMs, readAhead)
   }
-  if (files !== null) clock.after(readAfterMs, readAhead)
+  if (provisionedFiles !== null) clock.after(readAfterMs, readAhead)
 
   // Returns a backend that reads series from `source`. With a scope, it shows only what that tenant may see
-  const over = (source: DashboardSource, scope?: Scope): DashboardsBackend => {
+  const backendFor = (source: DashboardSource, scope?: Scope): DashboardsBackend => {
+    // The jobs and tenants whose dashboards the client sees
     const viewer = {
-      ...jobsOf(source, scope),
+      ...jobLookups(source, scope),
       hasTenant: scope && ((tenant: string) => scope.includes([deps.scopeLabel(), tenant])),
     }
-    // Which of these metrics have series
-    const exists = async (names: readonly string[]): Promise<ReadonlySet<string>> =>
-      new Set(
-        names.length === 0
-          ? []
-          : await source.labelValues('__name__', [{ name: '__name__', kind: '=~', value: names.join('|') }]),
-      )
+    const existingMetrics = async (names: readonly string[]): Promise<ReadonlySet<string>> => {
+      if (names.length === 0) return new Set()
+      return new Set(await source.labelValues('__name__', [{ name: '__name__', kind: '=~', value: names.join('|') }]))
+    }
+
     return {
       async list(metrics) {
-        const known = await library()
-        if (metrics.length === 0) return known.list(new Set(), exists, viewer)
+        const library = await loadLibrary()
+        const noMetricFilter = new Set<string>()
+        if (metrics.length === 0) return library.list(noMetricFilter, existingMetrics, viewer)
+
         // Lists only the dashboards about these metrics, or about those that recording rules relate to them
         const { relatedMetrics } = await import('../../web/dashboards/expression-metrics.ts')
-        const rules = (await source.ruleGroups()).flatMap((group) =>
-          group.rules.filter(({ kind }) => kind === 'recording'),
-        )
-        return known.list(relatedMetrics(metrics, rules), exists, viewer)
+        const groups = await source.ruleGroups()
+        const recordingRules = groups.flatMap(({ rules }) => rules.filter(({ kind }) => kind === 'recording'))
+        return library.list(relatedMetrics(metrics, recordingRules), existingMetrics, viewer)
       },
       async open(uid) {
-        const dashboard = await (await library()).open(uid, viewer)
+        const library = await loadLibrary()
+        const dashboard = await library.open(uid, viewer)
         const { tenant } = dashboard
+        // A conflict comes from concurrent saves on nodes that could not reach each other
         const conflict =
           tenant === undefined
             ? documents.folder('sharedDashboards').conflictOf(uid)
@@ -115,13 +121,16 @@ export function dashboards(deps: DashboardDependencies): DashboardsBackend & Pic
         }
       },
       async source(uid) {
-        const { text } = await (await library()).origin(uid, viewer)
+        const library = await loadLibrary()
+        const { text } = await library.origin(uid, viewer)
         return { text, version: versionOf(text) }
       },
-      editing: deps.allowsEditing ? editing : null,
-      file: async (uid) => (await library()).file(uid, viewer),
-      over,
+      editing: deps.allowsEditing ? loadEditing : null,
+      file: async (uid) => (await loadLibrary()).file(uid, viewer),
+      over: backendFor,
     }
   }
-  return { ...over(deps), showing: async (metrics) => (await library()).showing(metrics) }
+
+  // `showing` lists the titles of the dashboards that show each metric
+  return { ...backendFor(deps), showing: async (metrics) => (await loadLibrary()).showing(metrics) }
 }

@@ -8,6 +8,8 @@ import type { Clock, Timer } from '../../core/ports/clock.ts'
 
 /** Most live series get a sample within this time. Releasing the others is harmless: they are simply opened again. */
 const waitMs = 20_000
+/** The caches store times in whole seconds, so the timer waits one more. */
+const roundingMs = 1000
 
 export class DeletedSeries {
   readonly #clock: Clock
@@ -16,7 +18,7 @@ export class DeletedSeries {
   readonly #unsubscribe: (() => void) | undefined
   #timer: Timer | null = null
   /** Whether another deletion has happened while the timer was running, so that a further release must follow. */
-  #hasNext = false
+  #needsAnotherRelease = false
 
   /** @param bus null on a node that is alone. */
   constructor(clock: Clock, bus: Bus | null, releaseIdle: (idleMs: number) => void) {
@@ -38,12 +40,11 @@ export class DeletedSeries {
   }
 
   #releaseLater(): void {
-    this.#hasNext = this.#timer !== null
-    // One more second, because the caches store times in whole seconds
-    this.#timer ??= this.#clock.after(waitMs + 1000, () => {
+    this.#needsAnotherRelease = this.#timer !== null
+    this.#timer ??= this.#clock.after(waitMs + roundingMs, () => {
       this.#timer = null
       this.#releaseIdle(waitMs)
-      if (this.#hasNext) this.#releaseLater()
+      if (this.#needsAnotherRelease) this.#releaseLater()
     })
   }
 }

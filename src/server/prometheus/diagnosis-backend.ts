@@ -27,7 +27,8 @@ export function diagnoseQuery(
   const scope = request.scope?.matchers
   const { queries } = readBackends(deps)
 
-  const reads = selectorReads(withScope(deps.diagnosed?.() ?? shardsQueryable(deps.storage()), scope), signal)
+  const source = deps.diagnosed?.() ?? shardsQueryable(deps.storage())
+  const reads = selectorReads(withScope(source, scope), signal)
   // The empty `owner` adds no tenant's labels, because `reads` is already restricted to the scope
   const options = {
     nowMs: deps.clock.nowMs(),
@@ -37,19 +38,22 @@ export function diagnoseQuery(
   }
 
   const { externalLabels } = deps.loaded().config.global
-  return new EmptyResult({
+  const analysis = new EmptyResult({
     timeMs,
     stored: new StoredSeries(reads, options),
     // With this flag, a selector may match on external labels, which stored series lack
     asStored: (selector) =>
       flags['query.external-labels'] ? withoutExternalLabels(selector, externalLabels) : selector,
+    // The value of the first series in the result of an instant query
     async valueOf(query) {
       const input = { ...defaults, query, timeMs, origin, limit: 1, partialResponse: false, ...(scope && { scope }) }
       const { data } = await queries.query(input, signal)
       const text = Buffer.concat(data).toString()
       // The result's bytes are in memory that is shared with the workers, and must be given back
       releasePages(data)
-      return decodeSeries(JSON.parse(text))[0]?.values[0]
+      const [firstSeries] = decodeSeries(JSON.parse(text))
+      return firstSeries?.values[0]
     },
-  }).explain(readExpression(request.query, promql).expr)
+  })
+  return analysis.explain(readExpression(request.query, promql).expr)
 }

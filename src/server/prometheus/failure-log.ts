@@ -9,17 +9,17 @@ export function failureLogs(open: OpenLineFile, logger: Logger): (path: string) 
   return (path) => {
     const file = open(path, (lines, why) => logger.warn({ lines, err: why }, 'lines of a scrape failure log are lost'))
     return {
-      // The time is in RFC 3339, without trailing zeros in the fraction, as Go writes it
-      write: ({ timeMs, level, ...rest }) =>
-        file.write(
-          JSON.stringify({
-            time: alertTimeText(Number(timeMs)).replace(/\.?0+Z$/, 'Z'),
-            level,
-            source: 'target-scrape.ts',
-            ...rest,
-          }),
-        ),
+      write: ({ timeMs, level, ...fields }) => {
+        // Prometheus' format has `source`, the file of code that has logged the line
+        const entry = { time: printTime(Number(timeMs)), level, source: 'target-scrape.ts', ...fields }
+        return file.write(JSON.stringify(entry))
+      },
       close: () => void file.close(),
     }
   }
+}
+
+/** RFC 3339 without trailing zeros in the fraction, as Go writes it. */
+function printTime(timeMs: number): string {
+  return alertTimeText(timeMs).replace(/\.?0+Z$/, 'Z')
 }

@@ -9,69 +9,84 @@ import { withDefaults, withoutExternalLabels } from '../../promql/external-label
 import type { QueryInput } from '../../storage/query/query-service.ts'
 import type { ListSelection, Queryable } from '../../storage/query/queryable.ts'
 
-/** `labels` returns the current external labels, which a reload may change. */
-export type ExternalLabels = Readonly<{ labels: () => Labels; replicaLabels: readonly string[] }>
-/** A request may replace the server's replica labels by its own. These labels tell redundant servers apart. */
+export type ExternalLabels = Readonly<{
+  /** Returns the current external labels, which a reload may change. */
+  labels: () => Labels
+  /** The names of the labels that tell redundant servers apart. */
+  replicaLabels: readonly string[]
+}>
+/** A request may replace the server's replica labels. They are among its parameters for an object storage bucket. */
 type Request = Readonly<{ bucket?: BucketParameters }>
 
 /** Replica labels select series, but responses do not show them, because the series of all replicas are merged. */
-function hiddenFrom({ bucket }: Request, { replicaLabels }: ExternalLabels): readonly string[] {
+function hiddenLabelNames({ bucket }: Request, { replicaLabels }: ExternalLabels): readonly string[] {
   return bucket?.replicaLabels ?? replicaLabels
 }
 
-function shownTo(request: Request, external: ExternalLabels): Labels {
-  return withoutLabels(external.labels(), new Set(hiddenFrom(request, external)))
+function shownLabels(request: Request, external: ExternalLabels): Labels {
+  return withoutLabels(external.labels(), new Set(hiddenLabelNames(request, external)))
 }
 
 export function labelledQueries(backend: QueryBackend, external: ExternalLabels): QueryBackend {
-  const stored = (matchers: readonly Matcher[]): Matcher[] => withoutExternalLabels(matchers, external.labels())
-  const labelled = <Q extends QueryOptions>(query: Q): Q & Pick<QueryInput, 'external'> => ({
+  const toStored = (matchers: readonly Matcher[]): Matcher[] => withoutExternalLabels(matchers, external.labels())
+  const withExternalLabels = <Q extends QueryOptions>(query: Q): Q & Pick<QueryInput, 'external'> => ({
     ...query,
-    ...(query.scope !== undefined && { scope: stored(query.scope) }),
-    external: { labels: external.labels(), hidden: hiddenFrom(query, external) },
+    ...(query.scope !== undefined && { scope: toStored(query.scope) }),
+    external: { labels: external.labels(), hidden: hiddenLabelNames(query, external) },
   })
   return {
     ...backend,
-    query: (query, signal) => backend.query(labelled(query), signal),
-    queryRange: (query, signal) => backend.queryRange(labelled(query), signal),
-    cost: (query, range, signal) => backend.cost(labelled(query), range, signal),
-    explain: (query, range, signal) => backend.explain(labelled(query), range, signal),
-    changes: (query, signal) => backend.changes(labelled(query), signal),
+    query: (query, signal) => backend.query(withExternalLabels(query), signal),
+    queryRange: (query, signal) => backend.queryRange(withExternalLabels(query), signal),
+    cost: (query, range, signal) => backend.cost(withExternalLabels(query), range, signal),
+    explain: (query, range, signal) => backend.explain(withExternalLabels(query), range, signal),
+    changes: (query, signal) => backend.changes(withExternalLabels(query), signal),
   }
 }
 
 /** Adds the external labels to lists of series, labels and exemplars. */
 export function labelledLists(inner: Queryable, external: ExternalLabels): Queryable {
-  const stored = (selection: ListSelection): ListSelection => ({
+  const toStored = (selection: ListSelection): ListSelection => ({
     ...selection,
     matchers: selection.matchers.map((matchers) => withoutExternalLabels(matchers, external.labels())),
   })
   return {
     ...inner,
-    // Turns off the fast path in which the storage makes a whole response, because that would lack the labels
+    // Turns off the fast path in which the storage makes the whole response, which would lack the external labels
     direct: () => null,
     async series(selection, read) {
-      const shown = shownTo(selection, external)
-      return (await inner.series(stored(selection), read)).map((labels) => withDefaults(labels, shown))
+      const shown = shownLabels(selection, external)
+      return (await inner.series(toStored(selection), read)).map((labels) => withDefaults(labels, shown))
     },
     async exemplars(request, read) {
-      const shown = shownTo({}, external)
-      const found = (await inner.exemplars(stored(request), read)).flat()
-      return [found.map((one) => ({ ...one, seriesLabels: withDefaults(one.seriesLabels, shown) }))]
+      // A request for exemplars cannot replace the replica labels
+      const shown = shownLabels({}, external)
+      const responses = await inner.exemplars(toStored(request), read)
+      const mergedResponse = responses
+        .flat()
+        .map((series) => ({ ...series, seriesLabels: withDefaults(series.seriesLabels, shown) }))
+      return [mergedResponse]
     },
+    // Lists the values of the label `name` or, for null, the names of labels
     async labelTexts(name, selection, read) {
-      const shown = shownTo(selection, external)
-      const texts = await inner.labelTexts(name, stored(selection), read)
-      // Null asks for the names of labels, and otherwise these are the values of the label `name`
-      if (name === null)
-        return texts.length === 0 ? [] : [...texts, ...Array.from(labelPairs(shown), ([added]) => added)]
-      const own = labelValue(shown, name)
-      if (own === '') return texts
-      if (selection.matchers.length === 0) return [...texts, own]
+      const shown = shownLabels(selection, external)
+      const texts = await inner.labelTexts(name, toStored(selection), read)
+      if (name === null) {
+        if (texts.length === 0) return []
+        const externalNames = Array.from(labelPairs(shown), ([externalName]) => externalName)
+        return [...texts, ...externalNames]
+      }
+
+      const externalValue = labelValue(shown, name)
+      if (externalValue === '') return texts
+      if (selection.matchers.length === 0) return [...texts, externalValue]
+
       // The external value is shown only on series that lack the label, so list it only if such a series is selected
-      const matchers = stored(selection).matchers.map((one): Matcher[] => [...one, { name, kind: '=', value: '' }])
-      const lacking = await inner.labelTexts(null, { ...selection, matchers, limit: 1 }, read)
-      return lacking.length === 0 ? texts : [...texts, own]
+      const lacksLabel: Matcher = { name, kind: '=', value: '' }
+      const matchers = toStored(selection).matchers.map((selector) => [...selector, lacksLabel])
+      const labelNames = await inner.labelTexts(null, { ...selection, matchers, limit: 1 }, read)
+      const hasSeriesWithoutLabel = labelNames.length > 0
+      return hasSeriesWithoutLabel ? [...texts, externalValue] : texts
     },
   }
 }

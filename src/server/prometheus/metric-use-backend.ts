@@ -1,5 +1,8 @@
 // Reports which queries, rules and dashboards use a metric, and which metrics are unused. Users delete data on this
-// advice, so in doubt a metric counts as used. The "record" is the table in which `recorder` notes reads of metrics.
+// advice, so in doubt a metric counts as used.
+//
+// The "use table" has a row for each metric, in which `recorder` notes its reads. `knownMs(row)` is the time for which
+// all reads of the metric are known. A `Read` collects warnings about samples that are unavailable, in `lacks`.
 import type { MetricUseRow } from '../../../protocols/bus/metric-use.ts'
 import type { MetricUseData, UnusedMetric, UnusedMetricsData } from '../../../protocols/http/cardinality-responses.ts'
 import type { RuleGroup, RuleOptions } from '../../alerting/rules/options.ts'
@@ -32,6 +35,7 @@ export type MetricUseDependencies = Readonly<{
   language: QueryLanguage
   /** All configured rule groups, including those that are paused or run on another node. */
   ruleGroups: () => readonly Pick<RuleGroup, 'rules'>[]
+  /** The endpoints of remote write. */
   endpoints: () => readonly RemoteWriteOptions[]
   /** For each metric, the titles of the dashboards that show it. */
   dashboards: (metrics: readonly string[]) => Promise<readonly (readonly string[])[]>
@@ -48,7 +52,12 @@ type Family = Readonly<{ name: string; rows: readonly MetricUseRow[] }>
 /** Lists the names of the recording and alerting rules that read a metric. */
 type RuleReaders = (metric: string) => string[]
 
+type MetricTest = (metric: string) => boolean
+
 const dayMs = 86_400_000
+const noLimit = 0
+/** In order of preference. With three days, a user can look on Monday at what happened on Friday. */
+const shortRetentionChoicesDays = [3, 1]
 
 export class MetricUseReports {
   readonly #deps: MetricUseDependencies
@@ -62,12 +71,12 @@ export class MetricUseReports {
     const { table, warnings } = await recorder.current()
     const read = new Read(signal)
     const rulesReading = await this.#ruleReaders(read)
-    const unused = new Set((await this.#unusedOf(table.rows(), rulesReading, read)).flatMap(namesOf))
+    const unusedFamilies = await this.#findUnused(table.rows(), rulesReading, read)
+    const unused = new Set(unusedFamilies.flatMap(memberNames))
     const titles = await dashboards(metrics)
     const arriving = await Promise.all(metrics.map((name) => this.#isArriving(name, signal)))
-    // These metrics have no row in the record. `knownMs` below is the time for which all reads of a metric are known
-    const unobserved = metrics.filter((name) => table.get(name) === undefined)
-    const unrecordedReads = await this.#unrecordedReads(unobserved, signal)
+    const metricsWithoutRow = metrics.filter((name) => table.get(name) === undefined)
+    const workerReadsMs = await this.#lastWorkerReadsMs(metricsWithoutRow, signal)
     const recorded = this.#recordedNames()
     const sentTo = forwarding(endpoints())
 
@@ -77,7 +86,7 @@ export class MetricUseReports {
         name,
         rules: rulesReading(name),
         dashboards: titles[i]!,
-        queriedMs: row?.lastUse?.atMs ?? unrecordedReads.get(name) ?? null,
+        queriedMs: row?.lastUse?.atMs ?? workerReadsMs.get(name) ?? null,
         isGenerated: isGenerated(name) || recorded.has(name),
         isUnused: unused.has(name),
         observedMs: row === undefined ? 0 : knownMs(row),
@@ -96,60 +105,67 @@ export class MetricUseReports {
     const { table, warnings } = await this.#deps.recorder.current()
     const rows = table.rows()
     const read = new Read(signal)
-    const families = await this.#unusedOf(rows, await this.#ruleReaders(read), read)
+    const families = await this.#findUnused(rows, await this.#ruleReaders(read), read)
     const sizes = families.length === 0 ? null : await this.#deps.sizes(signal)
     const recorded = this.#recordedNames()
     const sentTo = forwarding(this.#deps.endpoints())
 
     const metrics: UnusedMetric[] = []
     for (const family of families) {
-      const names = namesOf(family).sort(compareText)
+      const names = memberNames(family).sort(compareText)
       const total = (field: 'series' | 'bytes'): number =>
         names.reduce((sum, name) => sum + (sizes?.get(name)?.[field] ?? 0), 0)
       // Skip a metric that takes no space here and has not arrived for a day. One that still arrives is listed even
       // without bytes, because other nodes may store it
-      if (total('bytes') === 0 && family.rows.every(({ absentMs }) => absentMs > dayMs)) continue
+      const hasStoppedArriving = family.rows.every(({ absentMs }) => absentMs > dayMs)
+      if (total('bytes') === 0 && hasStoppedArriving) continue
+
       metrics.push({
         name: family.name,
         names,
         series: total('series'),
         bytes: total('bytes'),
-        unusedMs: smallest(family.rows.map((row) => Math.min(knownMs(row), row.lastUse?.idleMs ?? Infinity))),
+        unusedMs: smallest(family.rows.map(unreadForMs)),
         isRecorded: names.some((name) => recorded.has(name)),
         sentTo: [...new Set(names.flatMap(sentTo))],
       })
     }
     metrics.sort((a, b) => b.bytes - a.bytes || compareText(a.name, b.name))
+
     const observedMs = Math.max(0, largest(rows.map(knownMs)))
     const shortRetentionDays = shortDaysWithin(this.#deps.retentionMs())
     return { data: { observedMs, observedMsMin, shortRetentionDays, metrics }, warnings: [...warnings, ...read.lacks] }
   }
 
   /**
-   * Asks the storage workers when each metric was last read. This is for metrics that the record lacks because they are
-   * only in blocks, such as backfilled ones.
+   * Asks the storage workers when each metric was last read. This is for metrics that the use table lacks because they
+   * are only in blocks, such as backfilled ones.
    */
-  async #unrecordedReads(metrics: readonly string[], signal: Cancellation): Promise<Map<string, number>> {
+  async #lastWorkerReadsMs(metrics: readonly string[], signal: Cancellation): Promise<Map<string, number>> {
     const reports = metrics.length === 0 ? [] : await this.#deps.workerReads(metrics, signal)
-    const reads = metrics.map((name, i) => [name, largest(reports.map(({ lastMs }) => lastMs[i]!))] as const)
-    // A metric that no worker has read has no positive time, and is left out
-    return new Map(reads.filter(([, atMs]) => atMs > 0))
+    const lastReadsMs = new Map<string, number>()
+    for (const [i, name] of metrics.entries()) {
+      const lastReadMs = largest(reports.map(({ lastMs }) => lastMs[i]!))
+      // A metric that no worker has read has no positive time, and is left out
+      if (lastReadMs > 0) lastReadsMs.set(name, lastReadMs)
+    }
+    return lastReadsMs
   }
 
   /** The families of which no query, rule or dashboard reads any part. */
-  async #unusedOf(rows: readonly MetricUseRow[], rulesReading: RuleReaders, read: Read): Promise<Family[]> {
+  async #findUnused(rows: readonly MetricUseRow[], rulesReading: RuleReaders, read: Read): Promise<Family[]> {
     // Metrics with a long retention rule never count as unused. They may be read only once a year, and the short rule
     // that is suggested for unused metrics would override the long one
-    const kept = longRules(this.#deps.retentionRules()).map(({ matchers }) => matchers)
-    const tests = await this.#nameTests(kept, read)
+    const longRetentionSelectors = longRules(this.#deps.retentionRules()).map(({ matchers }) => matchers)
+    const tests = await this.#nameTests(longRetentionSelectors, read)
     const isKeptLonger = (metric: string): boolean => tests.some((selects) => selects(metric))
-    const isCandidate = (row: MetricUseRow): boolean =>
-      isUnread(row) && !isAboutHealth(row.name) && !isKeptLonger(row.name) && rulesReading(row.name).length === 0
-    const candidates = Array.from(familiesOf(rows), ([name, members]) => ({ name, rows: members })).filter((family) =>
-      family.rows.every(isCandidate),
-    )
+    const isNeeded = (metric: string): boolean =>
+      isAboutHealth(metric) || isKeptLonger(metric) || rulesReading(metric).length > 0
 
-    const names = candidates.flatMap(namesOf)
+    const families = Array.from(familiesOf(rows), ([name, members]) => ({ name, rows: members }))
+    const candidates = families.filter((family) => family.rows.every((row) => isUnread(row) && !isNeeded(row.name)))
+
+    const names = candidates.flatMap(memberNames)
     const titles = await this.#deps.dashboards(names)
     const shown = new Set(names.filter((_, i) => titles[i]!.length > 0))
     return candidates.filter((family) => !family.rows.some(({ name }) => shown.has(name)))
@@ -159,32 +175,29 @@ export class MetricUseReports {
     return this.#deps.ruleGroups().flatMap(({ rules }) => rules)
   }
 
-  /** The metrics that recording rules write. This has nothing to do with the record of reads. */
+  /** The metrics that recording rules write. */
   #recordedNames(): Set<string> {
     return new Set(this.#rules().flatMap(({ kind, name }) => (kind === 'record' ? [name] : [])))
   }
 
   async #ruleReaders(read: Read): Promise<RuleReaders> {
-    const selectors = this.#rules().flatMap((rule) =>
-      [...this.#deps.language.selectorsOf(rule.expr), ...templateSelectors(rule)]
-        .filter(isSelective)
-        .map((matchers) => {
-          const metric = matchers.find(({ name, kind }) => name === metricNameLabel && kind === '=')?.value
-          return { rule: rule.name, metric, matchers }
-        }),
-    )
+    const selectors = this.#rules().flatMap((rule) => {
+      const ruleSelectors = [...this.#deps.language.selectorsOf(rule.expr), ...templateSelectors(rule)]
+      return ruleSelectors.filter(isSelective).map((matchers) => ({ rule: rule.name, matchers }))
+    })
     const tests = await this.#nameTests(
       selectors.map(({ matchers }) => matchers),
       read,
     )
+    const testedSelectors = selectors.map((selector, i) => ({ ...selector, selects: tests[i]! }))
+
     // There can be thousands of both rules and metrics, but few selectors without a fixed name
-    const byMetric = Map.groupBy(
-      selectors.map((selector, i) => ({ ...selector, selects: tests[i]! })),
-      ({ metric }) => metric,
-    )
+    const byFixedName = Map.groupBy(testedSelectors, ({ matchers }) => fixedMetricName(matchers))
+    const withoutFixedName = byFixedName.get(undefined) ?? []
     return (metric) => {
-      const candidates = [...(byMetric.get(metric) ?? []), ...(byMetric.get(undefined) ?? [])]
-      return [...new Set(candidates.filter(({ selects }) => selects(metric)).map(({ rule }) => rule))]
+      const candidates = [...(byFixedName.get(metric) ?? []), ...withoutFixedName]
+      const ruleNames = candidates.filter(({ selects }) => selects(metric)).map(({ rule }) => rule)
+      return [...new Set(ruleNames)]
     }
   }
 
@@ -192,11 +205,11 @@ export class MetricUseReports {
    * Returns a function for each selector that tells whether it selects a metric. If the selector names metrics, only
    * the name is tested. Otherwise the metric must have a stored series that matches.
    */
-  async #nameTests(selectors: readonly (readonly Matcher[])[], read: Read): Promise<((metric: string) => boolean)[]> {
+  async #nameTests(selectors: readonly (readonly Matcher[])[], read: Read): Promise<MetricTest[]> {
     const storedNames = new Map<string, ReadonlySet<string>>()
-    for (const matchers of selectors.filter((one) => !namesMetrics(one))) {
+    for (const matchers of selectors.filter((selector) => !namesMetrics(selector))) {
       if (storedNames.has(matchersKey(matchers))) continue
-      const selection = { matchers: [matchers], startMs: minTimeMs, endMs: maxTimeMs, limit: 0 }
+      const selection = { matchers: [matchers], startMs: minTimeMs, endMs: maxTimeMs, limit: noLimit }
       // `isCheck` keeps this read from counting as a use of the metrics
       const options = { skipsBucket: true, isCheck: true }
       const names = await this.#deps.queryable.labelTexts(metricNameLabel, { ...selection, ...options }, read)
@@ -205,8 +218,8 @@ export class MetricUseReports {
 
     return selectors.map((matchers) => {
       if (namesMetrics(matchers)) {
-        const ofName = compileMatchers(matchers.filter(({ name }) => name === metricNameLabel))
-        return (metric) => ofName.every((matcher) => matcher.matches(metric))
+        const nameMatchers = compileMatchers(matchers.filter(({ name }) => name === metricNameLabel))
+        return (metric) => nameMatchers.every((matcher) => matcher.matches(metric))
       }
       const names = storedNames.get(matchersKey(matchers))!
       return (metric) => names.has(metric)
@@ -231,7 +244,13 @@ export class MetricUseReports {
 const isSelective = (matchers: readonly Matcher[]): boolean =>
   namesMetrics(matchers) || matchers.some(({ name }) => name !== metricNameLabel)
 
-const namesOf = ({ rows }: Family): string[] => rows.map(({ name }) => name)
+const fixedMetricName = (matchers: readonly Matcher[]): string | undefined =>
+  matchers.find(({ name, kind }) => name === metricNameLabel && kind === '=')?.value
+
+/** The time for which the metric is known not to have been read. */
+const unreadForMs = (row: MetricUseRow): number => Math.min(knownMs(row), row.lastUse?.idleMs ?? Infinity)
+
+const memberNames = ({ rows }: Family): string[] => rows.map(({ name }) => name)
 
 /**
  * The templates of an alert run their queries only while it is active, which may not happen for years. They often
@@ -245,11 +264,8 @@ function templateSelectors(rule: RuleOptions): Matcher[][] {
   return Array.from(new Set(words), (word) => [equals(metricNameLabel, word)])
 }
 
-/**
- * The retention to suggest for unused metrics, in days; null if none is shorter than the general retention. Three days
- * are preferred, so that a user can look on Monday at what happened on Friday.
- */
+/** The retention to suggest for unused metrics, in days; null if none is shorter than the general retention. */
 function shortDaysWithin(retentionMs: number | null): number | null {
   if (retentionMs === null) return null
-  return [3, 1].find((days) => retentionMs === 0 || days * dayMs < retentionMs) ?? null
+  return shortRetentionChoicesDays.find((days) => retentionMs === noLimit || days * dayMs < retentionMs) ?? null
 }

@@ -15,12 +15,15 @@ type Dependencies = Readonly<{ disk: Disk; notices: Pick<Notifications, 'add' | 
 export function migrationReminder(dataDirectory: string, { disk, notices, logger }: Dependencies): () => void {
   let isShown = false
   return () => {
-    // It is due while Prometheus' old data remains and the disk is filling up. Only a change needs action
-    if (isFinishDue(disk, dataDirectory) === isShown) return
-    isShown = !isShown
-    if (!isShown) return notices.remove(reminder)
+    // True while Prometheus' old data remains and the disk is filling up
+    const shouldShow = isFinishDue(disk, dataDirectory)
+    if (shouldShow === isShown) return
 
-    notices.add(reminder, [], manualTopics.finishMigration)
+    isShown = shouldShow
+    if (!shouldShow) return notices.remove(reminder)
+
+    const details: string[] = []
+    notices.add(reminder, details, manualTopics.finishMigration)
     logger.warn({ file: migrationSourceFile(dataDirectory) }, reminder)
   }
 }

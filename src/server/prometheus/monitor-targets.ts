@@ -13,7 +13,7 @@ type Source = Pick<TargetsBackend, 'counts' | 'dropped' | 'droppedCounts' | 'dis
  * How many dropped targets have their relabelling analysed: for one scrape pool, and in total. The work must be small,
  * because the page repeats its request every few seconds.
  */
-const analysedMax = { pool: 50, all: 2_000 }
+const analysedMax = { perPool: 50, total: 2_000 }
 
 export async function withTargets(
   status: MonitorsStatus,
@@ -23,32 +23,41 @@ export async function withTargets(
   const counts = new Map<string, number>()
   for (const { scrapePool, count } of await source.counts({}))
     counts.set(scrapePool, (counts.get(scrapePool) ?? 0) + count)
-  const targetsOf = ({ scrapePools }: MonitorStatus): number =>
+  const targetCount = ({ scrapePools }: MonitorStatus): number =>
     scrapePools.reduce((sum, pool) => sum + (counts.get(pool) ?? 0), 0)
   const isEmpty = (resource: MonitorStatus): boolean =>
-    resource.state === 'used' && resource.scrapePools.length > 0 && targetsOf(resource) === 0
-  const empty = status.resources.filter(isEmpty).length
-  if (empty === 0)
-    return { ...status, resources: status.resources.map((resource) => ({ ...resource, targets: targetsOf(resource) })) }
+    resource.state === 'used' && resource.scrapePools.length > 0 && targetCount(resource) === 0
+
+  const emptyCount = status.resources.filter(isEmpty).length
+  if (emptyCount === 0)
+    return {
+      ...status,
+      resources: status.resources.map((resource) => ({ ...resource, targets: targetCount(resource) })),
+    }
 
   const [dropped, droppedCounts, troubles] = await Promise.all([
     source.dropped(),
     source.droppedCounts(),
     source.discoveryTroubles(),
   ])
-  const analysed = Math.min(analysedMax.pool, Math.ceil(analysedMax.all / empty))
-  const byPool = Map.groupBy(dropped, ({ scrapePool }) => scrapePool)
-  const known = new Map(jobs.map((job) => [job.options.jobName, job]))
-  const why = async (pool: string): Promise<string> => {
-    const found = droppedCounts[pool] ?? 0
-    if (found > 0) return whyDropped(found, (byPool.get(pool) ?? []).slice(0, analysed), source)
+  const analysedPerPool = Math.min(analysedMax.perPool, Math.ceil(analysedMax.total / emptyCount))
+  const droppedByPool = Map.groupBy(dropped, ({ scrapePool }) => scrapePool)
+  const jobsByName = new Map(jobs.map((job) => [job.options.jobName, job]))
+
+  const explainEmptyPool = async (pool: string): Promise<string> => {
+    const droppedCount = droppedCounts[pool] ?? 0
+    if (droppedCount > 0) {
+      const examples = (droppedByPool.get(pool) ?? []).slice(0, analysedPerPool)
+      return explainDropped(droppedCount, examples, source)
+    }
     // `of` tells the discovery of targets from that of Alertmanagers, and `set` names the job
     const trouble = troubles.find(({ of, set }) => of === 'scrape' && set === pool)
-    return trouble === undefined ? whyNothing(known.get(pool)) : `discovery fails: ${trouble.reason}`
+    return trouble === undefined ? explainEmptyDiscovery(jobsByName.get(pool)) : `discovery fails: ${trouble.reason}`
   }
+
   const resources = status.resources.map(async (resource): Promise<MonitorStatus> => {
-    if (!isEmpty(resource)) return { ...resource, targets: targetsOf(resource) }
-    const reasons = await Promise.all(resource.scrapePools.map(why))
+    if (!isEmpty(resource)) return { ...resource, targets: targetCount(resource) }
+    const reasons = await Promise.all(resource.scrapePools.map(explainEmptyPool))
     return { ...resource, targets: 0, reason: [...new Set(reasons)].join('; ') }
   })
   return { ...status, resources: await Promise.all(resources) }
@@ -63,33 +72,44 @@ const plurals: Readonly<Record<KubernetesRole, string>> = {
   ingress: 'ingresses',
 }
 
-function whyNothing(job: ScrapeJob | undefined): string {
+function explainEmptyDiscovery(job: ScrapeJob | undefined): string {
   const [section] = job?.discovery ?? []
   if (section?.kind !== 'kubernetes') return 'discovery finds nothing'
   const { names } = section.namespaces
-  return `there are no ${plurals[section.role]} in ${names.length === 0 ? 'any namespace' : `the namespace ${names.join(', ')}`}`
+  const place = names.length === 0 ? 'any namespace' : `the namespace ${names.join(', ')}`
+  return `there are no ${plurals[section.role]} in ${place}`
 }
 
 /** Explains why targets are dropped, by the one that passed the most relabelling rules. */
-async function whyDropped(found: number, some: readonly DroppedTarget[], source: Source): Promise<string> {
-  const start = `${found} discovered, none kept`
-  let best: Readonly<{ at: number; step: RelabelStep; labels: Labels }> | null = null
-  for (const { scrapePool, discoveredLabels } of some) {
+async function explainDropped(
+  droppedCount: number,
+  examples: readonly DroppedTarget[],
+  source: Source,
+): Promise<string> {
+  let furthest: Readonly<{ index: number; rule: RelabelStep['rule']; inputLabels: Labels }> | null = null
+  for (const { scrapePool, discoveredLabels } of examples) {
     const steps = await source.relabelSteps(scrapePool, discoveredLabels).catch(() => [])
-    const at = steps.findIndex(({ keep }) => !keep)
-    if (at > (best?.at ?? -1)) best = { at, step: steps[at]!, labels: steps[at - 1]?.output ?? discoveredLabels }
+    const index = steps.findIndex(({ keep }) => !keep)
+    if (index === -1) continue
+    if (furthest !== null && index <= furthest.index) continue
+
+    const inputLabels = steps[index - 1]?.output ?? discoveredLabels
+    furthest = { index, rule: steps[index]!.rule, inputLabels }
   }
-  return best === null ? start : `${start}: ${inWords(best.step.rule, best.labels)}`
+
+  const summary = `${droppedCount} discovered, none kept`
+  return furthest === null ? summary : `${summary}: ${describeDrop(furthest.rule, furthest.inputLabels)}`
 }
 
 /** Describes why a rule drops labels: `service_label_app is "db", not "web"`. */
-function inWords(rule: RelabelStep['rule'], labels: Labels): string {
+function describeDrop(rule: RelabelStep['rule'], labels: Labels): string {
   const sources = (rule['source_labels'] ?? []) as readonly string[]
-  // The generated rules also test whether the label exists (`_labelpresent_`). The message leaves that test out
-  const named = sources.length > 1 ? sources.filter((name) => !name.includes('_labelpresent_')) : sources
+  // The rules that are generated from a resource also test whether the label exists (`_labelpresent_`). The message
+  // leaves that test out
+  const shownSources = sources.length > 1 ? sources.filter((name) => !name.includes('_labelpresent_')) : sources
   const values = new Map(labelPairs(labels))
-  const value = named.map((name) => values.get(name) ?? '').join(String(rule['separator'] ?? ';'))
-  const name = named.map((one) => one.replace(/^__meta_kubernetes_/, '')).join(' and ')
+  const value = shownSources.map((name) => values.get(name) ?? '').join(String(rule['separator'] ?? ';'))
+  const name = shownSources.map((label) => label.replace(/^__meta_kubernetes_/, '')).join(' and ')
   // A generated regex such as `(web);true` includes that test, so only the value is kept
   const wanted = String(rule['regex'] ?? '').replace(/^\((.*)\);true$/, '$1')
   return rule['action'] === 'drop' ? `${name} is "${value}"` : `${name} is "${value}", not "${wanted}"`

@@ -36,7 +36,7 @@ export function followMonitors(
   const options = { checks, features: configFeatures(features), promql, tlsProblem }
   // The latest jobs and rule groups of the resources, and the YAML of these jobs
   let work: MonitorWork = { jobs: [], groups: [], yaml: '' }
-  const changed = (newest: MonitorWork): Promise<void> => {
+  const onWorkChanged = (newest: MonitorWork): Promise<void> => {
     work = newest
     return onChange()
   }
@@ -46,7 +46,7 @@ export function followMonitors(
     globalSectionOf(loaded),
     options,
     { ...ports, workload },
-    changed,
+    onWorkChanged,
   )
   monitors.start()
   return {
@@ -70,12 +70,14 @@ function ownWorkload({ disk, hostname }: Pick<MonitorPorts, 'disk' | 'hostname'>
  * may appear later.
  */
 export function tlsProblem({ ca, cert, key }: TlsOptions): string | null {
-  if (ca !== '' && !certificates(ca).some(isCertificate)) return 'ca has no certificate that can be read'
+  // The text of each field is PEM, or '' if no Secret gives it
+  if (ca !== '' && !pemCertificates(ca).some(isCertificate)) return 'ca has no certificate that can be read'
   return cert === '' || key === '' ? null : checkKeyPair(cert, key)
 }
 
-const certificates = (pem: string): readonly string[] =>
+const pemCertificates = (pem: string): readonly string[] =>
   pem.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? []
+
 function isCertificate(pem: string): boolean {
   try {
     void new X509Certificate(pem)
@@ -86,8 +88,9 @@ function isCertificate(pem: string): boolean {
 }
 
 function monitorOptions({ flags }: Settings): MonitorOptions {
+  // The namespace and name of a Prometheus resource, whose selectors then apply; '' if the flag is not given
   const prometheus = flags['kubernetes.monitors.prometheus']
-  const selector = (name: 'kubernetes.monitors.selector' | 'kubernetes.monitors.namespace-selector') => {
+  const parseSelectorFlag = (name: 'kubernetes.monitors.selector' | 'kubernetes.monitors.namespace-selector') => {
     if (prometheus !== '' && flags[name] !== '') {
       throw new PromhiveError(
         'CONFIG_INVALID',
@@ -101,7 +104,9 @@ function monitorOptions({ flags }: Settings): MonitorOptions {
       throw thrown
     }
   }
-  if (prometheus !== '' && !/^[^/]+\/[^/]+$/.test(prometheus)) {
+
+  const namespaceAndName = /^[^/]+\/[^/]+$/
+  if (prometheus !== '' && !namespaceAndName.test(prometheus)) {
     throw new PromhiveError(
       'CONFIG_INVALID',
       `cannot use --kubernetes.monitors.prometheus=${prometheus}: write namespace/name`,
@@ -110,8 +115,8 @@ function monitorOptions({ flags }: Settings): MonitorOptions {
   return {
     kubeconfigFile: flags['kubernetes.monitors.kubeconfig-file'],
     namespaces: flags['kubernetes.monitors.namespaces'].filter((name) => name !== ''),
-    namespaceSelector: selector('kubernetes.monitors.namespace-selector'),
-    selector: selector('kubernetes.monitors.selector'),
+    namespaceSelector: parseSelectorFlag('kubernetes.monitors.namespace-selector'),
+    selector: parseSelectorFlag('kubernetes.monitors.selector'),
     prometheus,
     fileAccess: {
       namespaces: flags['kubernetes.monitors.file-namespaces'].filter((name) => name !== ''),
@@ -122,9 +127,9 @@ function monitorOptions({ flags }: Settings): MonitorOptions {
 
 /** The global settings that jobs inherit. External labels are not among them. */
 function globalSectionOf({ config }: Loaded): Section {
-  const { external_labels: _, ...global } =
-    (parse(sectionOf(config.yaml, 'global')) as { global?: Record<string, unknown> } | null)?.global ?? {}
-  return global
+  const parsed = parse(sectionText(config.yaml, 'global') ?? '') as { global?: Record<string, unknown> } | null
+  const { external_labels: _, ...inherited } = parsed?.global ?? {}
+  return inherited
 }
 
 /**
@@ -132,24 +137,31 @@ function globalSectionOf({ config }: Loaded): Section {
  * wins.
  */
 function withMonitors(loaded: Loaded, work: MonitorWork): Loaded {
-  if (work.jobs.length + work.groups.length === 0) return loaded
+  if (work.jobs.length === 0 && work.groups.length === 0) return loaded
+
   const { config, groups } = loaded
-  const taken = new Set(config.scrapeJobs.map(({ options }) => options.jobName))
-  // The printed configuration, which the API shows, gets the resources' jobs after those of the file
-  const own = sectionOf(config.yaml, 'scrape_configs')
-  const section = `${own === '' ? 'scrape_configs:\n' : own}${work.yaml}`
+  const fileJobNames = new Set(config.scrapeJobs.map(({ options }) => options.jobName))
+  const addedJobs = work.jobs.filter(({ options }) => !fileJobNames.has(options.jobName))
   return {
     ...loaded,
     config: {
       ...config,
-      scrapeJobs: [...config.scrapeJobs, ...work.jobs.filter(({ options }) => !taken.has(options.jobName))],
-      yaml: own === '' ? `${config.yaml}${section}` : config.yaml.replace(own, () => section),
+      scrapeJobs: [...config.scrapeJobs, ...addedJobs],
+      yaml: appendJobs(config.yaml, work.yaml),
     },
     groups: [...groups, ...work.groups],
   }
 }
 
-/** The section with this name in a text of YAML, with all its lines. */
-function sectionOf(yaml: string, name: string): string {
-  return new RegExp(String.raw`^${name}:\n(?:[- ].*\n)*`, 'm').exec(yaml)?.[0] ?? ''
+/** Adds jobs to the printed configuration, which the API shows, after the jobs of the file. */
+function appendJobs(configYaml: string, jobsYaml: string): string {
+  const fileJobs = sectionText(configYaml, 'scrape_configs')
+  if (fileJobs === null) return `${configYaml}scrape_configs:\n${jobsYaml}`
+  // The replacement is a function, so that `$` in it has no special meaning
+  return configYaml.replace(fileJobs, () => `${fileJobs}${jobsYaml}`)
+}
+
+/** The text of a top-level section: the line with its name, and the following lines that begin with a dash or space. */
+function sectionText(yaml: string, name: string): string | null {
+  return new RegExp(String.raw`^${name}:\n(?:[- ].*\n)*`, 'm').exec(yaml)?.[0] ?? null
 }

@@ -24,7 +24,7 @@ export type ServerTrial = Readonly<{
   /** Removes the jobs that the trial skips. It also covers those of Kubernetes resources, which `read` does not see. */
   withoutSkippedJobs: (loaded: Loaded) => Loaded
   /** Adds the past samples of the Prometheus that the trial compares with. */
-  withPast: (own: Queryable) => Queryable
+  withPast: (local: Queryable) => Queryable
   /** Creates the backend of the HTTP API, in place of the usual one. */
   backend: (deps: BackendDependencies) => ApiBackend
 }>

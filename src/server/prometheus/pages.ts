@@ -26,19 +26,22 @@ export type ConsoleDependencies = Readonly<{
 
 export function consoles(deps: ConsoleDependencies): ConsolesBackend {
   return {
-    // A getter, because index.html may be added or removed while the server runs. '' means that there is none
+    // A getter, because index.html may be added or removed while the server runs. '' means that there is no index
     get indexPath() {
-      return ifUsable(() => pathExists(`${deps.templates}/index.html`)) === true ? '/consoles/index.html' : ''
+      const hasIndex = ifUsable(() => pathExists(`${deps.templates}/index.html`)) === true
+      return hasIndex ? '/consoles/index.html' : ''
     },
     async expand(path, parameters, { clientIp: clientIP, method, path: requestPath, requester }, signal) {
       const bytes = readBelow(deps.templates, path)
       if (bytes === null) return null
+
       const text = new TextDecoder().decode(bytes)
       const libraries = nodeConfigFiles
         .glob(`${deps.libraries}/*.lib`)
         .map((file) => ({ name: file, text: readFileSync(file, 'utf8') }))
       const parsed = parseConsole(`__console_${path}`, text, libraries)
       if (parsed.kind === 'failed') throw new PromhiveError('INTERNAL', parsed.message)
+
       const nowMs = deps.nowMs()
       const url = parseHttpUrl(deps.externalUrl)!
       const expansion = await expand(parsed.template, {

@@ -19,8 +19,8 @@ export type ProfileDependencies = Readonly<{
   commandLine: readonly string[]
 }>
 
-const count = (type: string): ValueType => ({ type, unit: 'count' })
-const space = (type: string): ValueType => ({ type, unit: 'bytes' })
+const countType = (type: string): ValueType => ({ type, unit: 'count' })
+const bytesType = (type: string): ValueType => ({ type, unit: 'bytes' })
 /** V8's name for the time in which a thread does nothing. */
 const idle = '(idle)'
 
@@ -32,61 +32,71 @@ export function profilesBackend({
   resources,
   commandLine,
 }: ProfileDependencies): ProfilesBackend {
-  const profile = (given: Pick<PprofProfile, 'sampleTypes' | 'samples'> & Partial<PprofProfile>): PprofProfile => ({
-    defaultType: given.sampleTypes.at(-1)!.type,
-    periodType: given.sampleTypes.at(-1)!,
+  // Completes a profile with defaults. As in pprof, the last type of samples is the default one
+  const profile = (fields: Pick<PprofProfile, 'sampleTypes' | 'samples'> & Partial<PprofProfile>): PprofProfile => ({
+    defaultType: fields.sampleTypes.at(-1)!.type,
+    periodType: fields.sampleTypes.at(-1)!,
     period: 1,
     timeMs: clock.nowMs(),
     durationMs: 0,
     comments: [`promhive ${version}`],
-    ...given,
+    ...fields,
   })
   // V8 gives one count of objects and one `amount` of bytes, so they fill both the allocated and the in-use columns
-  const heap = (threads: readonly ThreadProfile[], defaultType: string): PprofProfile =>
+  const heapProfile = (threads: readonly ThreadProfile[], defaultType: string): PprofProfile =>
     profile({
-      sampleTypes: [count('alloc_objects'), space('alloc_space'), count('inuse_objects'), space('inuse_space')],
+      sampleTypes: [
+        countType('alloc_objects'),
+        bytesType('alloc_space'),
+        countType('inuse_objects'),
+        bytesType('inuse_space'),
+      ],
       samples: samplesOf(threads, ({ count: objects, amount }) =>
         amount > 0 ? [objects, amount, objects, amount] : null,
       ),
       defaultType,
-      periodType: space('space'),
+      periodType: bytesType('space'),
       period: heapSampleBytes,
     })
   return {
+    // Each sample has the number of times that V8 found the function running, and its nanoseconds (`amount`)
     async cpu(seconds, withIdle, signal) {
       const timeMs = clock.nowMs()
-      const started = clock.monotonicMs()
+      const startedMs = clock.monotonicMs()
       const threads = await profiler.cpu(seconds * 1000, signal)
       return profile({
-        sampleTypes: [count('samples'), { type: 'cpu', unit: 'nanoseconds' }],
-        samples: samplesOf(threads, ({ name, count: samples, amount }) =>
-          samples > 0 && (withIdle || name !== idle) ? [samples, amount] : null,
-        ),
+        sampleTypes: [countType('samples'), { type: 'cpu', unit: 'nanoseconds' }],
+        samples: samplesOf(threads, ({ name, count: samples, amount }) => {
+          const isShown = withIdle || name !== idle
+          return isShown && samples > 0 ? [samples, amount] : null
+        }),
         period: cpuSampleUs * 1000,
         timeMs,
-        durationMs: clock.monotonicMs() - started,
+        durationMs: clock.monotonicMs() - startedMs,
       })
     },
-    heap: async (collect) => heap(await profiler.heap(collect), 'inuse_space'),
-    allocations: async (seconds, signal) => heap(await profiler.allocations(seconds * 1000, signal), 'alloc_space'),
+    heap: async (collectsGarbage) => heapProfile(await profiler.heap(collectsGarbage), 'inuse_space'),
+    allocations: async (seconds, signal) =>
+      heapProfile(await profiler.allocations(seconds * 1000, signal), 'alloc_space'),
     goroutines() {
       const samples: ProfileSample[] = actors().map(({ id, kind, status, state, restarts, waitingMessages }) => ({
         values: [1],
+        // An actor whose state machine has no state at present is listed by its status
         stack: [frame(state === '' ? status : state), frame(`actor ${kind}`)],
         labels: { id, status, restarts: String(restarts), waiting_messages: String(waitingMessages) },
       }))
       for (const name of resources())
         samples.push({ values: [1], stack: [frame(name), frame('event loop')], labels: {} })
-      return profile({ sampleTypes: [count('goroutine')], samples })
+      return profile({ sampleTypes: [countType('goroutine')], samples })
     },
     threads: () =>
       profile({
-        sampleTypes: [count('threadcreate')],
+        sampleTypes: [countType('threadcreate')],
         samples: profiler.threads().map((thread) => ({ values: [1], stack: [frame(thread)], labels: { thread } })),
       }),
     commandLine: () => commandLine,
     contentions: () =>
-      profile({ sampleTypes: [count('contentions'), { type: 'delay', unit: 'nanoseconds' }], samples: [] }),
+      profile({ sampleTypes: [countType('contentions'), { type: 'delay', unit: 'nanoseconds' }], samples: [] }),
   }
 }
 
@@ -99,7 +109,7 @@ function samplesOf(
   threads: readonly ThreadProfile[],
   values: (node: ThreadProfile['nodes'][number]) => readonly number[] | null,
 ): ProfileSample[] {
-  const out: ProfileSample[] = []
+  const samples: ProfileSample[] = []
   for (const { thread, nodes } of threads) {
     const frames = nodes.map(({ name, url, line }): Frame => {
       const file = url.replace(/^file:\/\//, '')
@@ -108,13 +118,14 @@ function samplesOf(
       return { name: `${name === '' ? '(anonymous)' : name}${place}`, file, line }
     })
     nodes.forEach((node, index) => {
-      const own = values(node)
-      if (own === null) return
+      const nodeValues = values(node)
+      if (nodeValues === null) return
+
       const stack: Frame[] = []
       // Walks from the node up to the root, which has the index 0 and is left out
-      for (let at = index; at > 0; at = nodes[at]!.parent) stack.push(frames[at]!)
-      if (stack.length > 0) out.push({ values: own, stack, labels: { thread } })
+      for (let i = index; i > 0; i = nodes[i]!.parent) stack.push(frames[i]!)
+      if (stack.length > 0) samples.push({ values: nodeValues, stack, labels: { thread } })
     })
   }
-  return out
+  return samples
 }

@@ -17,21 +17,25 @@ export type QueryCostsDependencies = Readonly<{
 
 export function queryCostsBackend({ queries, scopeLabel, requestAll }: QueryCostsDependencies): QueryCostsBackend {
   return async ({ by, range, limit, scope }) => {
-    // Tests whether this client may see a tenant's costs. It is null if the scope has other conditions besides tenants
+    // Tests whether this client may see a tenant's costs. The test is null if the scope has further conditions
     const isVisible = scope === undefined ? () => true : tenantsWithin(scope.matchers, scopeLabel())
     if (isVisible === null)
       throw new PromhiveError('FORBIDDEN', 'the costs of a tenant cannot be narrowed by extra_label or extra_filters[]')
 
     const { costs } = queries()
     const warnings = new Set<string>()
-    // In a hive, this asks all nodes, and the callback is called for each node that gives no response
-    const read = async (table: CostTableName): Promise<readonly CostEntry[]> =>
-      requestAll()?.(channels.queryCosts, { table, range }, (node, absence) => {
+    const read = async (table: CostTableName): Promise<readonly CostEntry[]> => {
+      const requestAllNodes = requestAll()
+      if (requestAllNodes === null) return costs.list({ table, range })
+
+      // The callback is called for each node that gives no response
+      return requestAllNodes(channels.queryCosts, { table, range }, (node, absence) => {
         // Tenants may not see the status of the hive, which includes the names of nodes
         const who = scope === undefined ? `node ${node}` : 'a node'
         const why = absence === 'older' ? 'runs a release before 0.10.0' : 'does not respond'
         warnings.add(`partial response: ${who} ${why}, so the queries that it has received are missing`)
-      }) ?? costs.list({ table, range })
+      })
+    }
 
     const report = await costReport({ by, limit, isVisible }, read)
     return { report, sinceMs: costs.sinceMs(range), warnings: [...warnings] }

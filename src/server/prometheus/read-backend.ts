@@ -23,25 +23,28 @@ export type ReadDependencies = Readonly<{
   loaded: () => Loaded
   storage: () => Storage
   queries: () => QueryService
-  /** The source in which the diagnosis of an empty result looks for series. Default: the shards. */
+  /** The source in which diagnosis-backend.ts looks for series, to explain an empty result. Default: the shards. */
   diagnosed?: () => Queryable
 }>
 
 export function readBackends(deps: ReadDependencies): Pick<ApiBackend, 'queries' | 'series'> {
   const { settings } = deps
-  const external = {
+  const externalLabels = {
     labels: (): Labels => deps.loaded().config.global.externalLabels,
     replicaLabels: settings.flags['query.replica-label'],
   }
   const showsExternalLabels = settings.flags['query.external-labels']
-  const queryable = (): Queryable =>
-    showsExternalLabels ? labelledLists(deps.queries().queryable, external) : deps.queries().queryable
-  const series = (): ReturnType<typeof seriesBackend> => seriesBackend(queryable(), deps.clock)
+
+  // These two are functions, because the query service exists only once the storage is open
+  const currentQueryable = (): Queryable =>
+    showsExternalLabels ? labelledLists(deps.queries().queryable, externalLabels) : deps.queries().queryable
+  const currentSeriesBackend = (): ReturnType<typeof seriesBackend> => seriesBackend(currentQueryable(), deps.clock)
+
   // A tenant's scope may match on an external label, which is not stored. Resolve such matchers for remote read too,
   // so that the tenant gets the same series as by queries
   const withStoredScope = <Query extends Scoped>(query: Query): Query =>
     showsExternalLabels && query.scope !== undefined
-      ? { ...query, scope: withoutExternalLabels(query.scope, external.labels()) }
+      ? { ...query, scope: withoutExternalLabels(query.scope, externalLabels.labels()) }
       : query
 
   const queries: QueryBackend = {
@@ -49,8 +52,9 @@ export function readBackends(deps: ReadDependencies): Pick<ApiBackend, 'queries'
     queryRange: (query, signal) => deps.queries().range(query, signal),
     cost: (query, range, signal) => deps.queries().cost(query, range, signal),
     explain: (query, range, signal) => deps.queries().explain(query, range, signal),
+    // Ranks the series that have changed most
     changes: (query, signal) => deps.queries().instant({ ...query, ...changesQuery(query) }, signal),
-    exemplars: (query, signal) => selectExemplars(queryable(), query, signal),
+    exemplars: (query, signal) => selectExemplars(currentQueryable(), query, signal),
     // The running queries of clients, and the slowest ones of the last hour
     known: () => deps.queries().running.list(deps.clock.nowMs()),
     stop: (id) => deps.queries().running.stop(id),
@@ -59,29 +63,26 @@ export function readBackends(deps: ReadDependencies): Pick<ApiBackend, 'queries'
 
   const lists: SeriesBackend = {
     // Runs `work` with a reservation from the memory for queries. `advice` goes into the error if that is too little
-    reserving: (signal, advice, work) =>
-      deps
-        .storage()
-        .workers.queryMemory.run(
-          { priority: priorities.client, signal, advice, timeoutMs: settings.flags['query.timeout'] },
-          work,
-        ),
-    labelNames: (query, signal) => series().labelNames(query, signal),
-    labelValues: (name, query, signal) => series().labelValues(name, query, signal),
-    listed: (query, signal) => series().listed(query, signal),
-    latest: (query, signal) => series().latest(query, signal),
-    federate: (query, signal) => series().federate(query, signal),
-    samples: (query, signal) => series().samples(withStoredScope(query), signal),
-    chunks: (query, signal) => series().chunks(withStoredScope(query), signal),
+    reserving: (signal, advice, work) => {
+      const demand = { priority: priorities.client, signal, advice, timeoutMs: settings.flags['query.timeout'] }
+      return deps.storage().workers.queryMemory.run(demand, work)
+    },
+    labelNames: (query, signal) => currentSeriesBackend().labelNames(query, signal),
+    labelValues: (name, query, signal) => currentSeriesBackend().labelValues(name, query, signal),
+    listed: (query, signal) => currentSeriesBackend().listed(query, signal),
+    latest: (query, signal) => currentSeriesBackend().latest(query, signal),
+    federate: (query, signal) => currentSeriesBackend().federate(query, signal),
+    samples: (query, signal) => currentSeriesBackend().samples(withStoredScope(query), signal),
+    chunks: (query, signal) => currentSeriesBackend().chunks(withStoredScope(query), signal),
   }
-  return { queries: showsExternalLabels ? labelledQueries(queries, external) : queries, series: lists }
+  return { queries: showsExternalLabels ? labelledQueries(queries, externalLabels) : queries, series: lists }
 }
 
 /**
  * Runs a count of series with a reservation from the memory for queries. It has the priority of rules, above that of
  * clients, because operators need the counts most while the server is overloaded.
  */
-export function counting<T>(
+export function withCountMemory<T>(
   deps: Pick<ReadDependencies, 'settings' | 'storage'>,
   signal: Cancellation,
   count: (reservation: Reservation) => Promise<T>,

@@ -48,8 +48,9 @@ import type { OwnAlertmanager } from '../../../actors/alertmanager/own-alertmana
 import type { Incidents } from '../incidents/incidents.ts'
 import { buildInfo } from './build-info.ts'
 import type { Loaded } from './configuration.ts'
+import { allMetrics } from './control-backend.ts'
 import { failureLogs } from './failure-log.ts'
-import type { Settings } from './settings.ts'
+import { listenPort, type Settings } from './settings.ts'
 import { wholeFromMs } from '../../storage/query/remote-read/local-start.ts'
 import type { RequestOwn } from '../../replication/peers/request-everyone.ts'
 import type { Storage } from '../storage/storage.ts'
@@ -79,7 +80,7 @@ export type RolePorts = Readonly<{
   /** Default: targets are found and scraped through the general ports. */
   targets?: TargetPorts
   /** For `promhive try`: adds the samples of the existing Prometheus, in place of `remote_read`. */
-  withPast?: ((own: Queryable) => Queryable) | undefined
+  withPast?: ((local: Queryable) => Queryable) | undefined
   /** The label whose values are the tenants; default: there are none. */
   scopeLabel?: () => string
   resolver: Resolver
@@ -94,7 +95,7 @@ export type RolePorts = Readonly<{
   logger: Logger
   /**
    * The hive with which this node shares targets and rule groups; null if it is alone.
-   * `work` replaces that of the membership, for the simulator.
+   * The simulator sets `work`, which replaces `membership.work`: this node's share of the targets and rule groups.
    */
   hive: Readonly<{ membership: Membership; work?: WorkShare; bus: Bus; gossip: GossipHive }> | null
   /** Queries samples in a bucket; default: there is no bucket. */
@@ -116,6 +117,7 @@ export type RoleContext = Readonly<{
 }>
 
 const userAgent = `Prometheus/${buildInfo.version}`
+const int32Max = 0x7fffffff
 
 export function createRemoteRead({ storage, ports }: RoleContext): RemoteRead {
   const { clock, metrics, logger } = ports
@@ -128,10 +130,11 @@ export function createRemoteRead({ storage, ports }: RoleContext): RemoteRead {
     // From this time on, the local storage is complete, so endpoints without `read_recent` are not queried
     localStartMs: async () => {
       const blocks = (await storage.holders.requestAll(operations.blocks, null)).flat()
-      // The first block may begin before its samples do, so two block ranges are added. Without blocks, nothing is
-      // known to be complete
       const nowMs = clock.nowMs()
-      return Math.min(nowMs, wholeFromMs(blocks, nowMs)) + storage.chunkRangeMs * 2
+      // Without blocks, this is the present time, because nothing is known to be complete
+      const blocksStartMs = Math.min(nowMs, wholeFromMs(blocks, nowMs))
+      // The first block may begin before its samples do, so two block ranges are added
+      return blocksStartMs + storage.chunkRangeMs * 2
     },
   })
 }
@@ -142,7 +145,7 @@ export function createQueries(
 ): QueryService {
   const { clock, metrics, logger } = ports
   const shards = shardsQueryable(storage)
-  const own = ports.history === undefined ? shards : withBucket(shards, ports.history, storage.holders)
+  const shardsAndBucket = ports.history === undefined ? shards : withBucket(shards, ports.history, storage.holders)
   // Isolation hides an append from queries until all shards have applied their parts of it
   const isolation = isolationSource(
     storage.appender.hidden,
@@ -154,7 +157,7 @@ export function createQueries(
   return new QueryService({
     clock,
     metrics,
-    queryable: ports.withPast?.(own) ?? withRemoteRead(own, remote),
+    queryable: ports.withPast?.(shardsAndBucket) ?? withRemoteRead(shardsAndBucket, remote),
     isolation,
     log,
     active,
@@ -203,26 +206,24 @@ export function createNotifier({ settings: { flags }, ports, runtime }: RoleCont
 }
 
 /** Which targets and rule groups this node works on: those that are not paused, and in a hive only its share. */
-function workOf({ hive }: RolePorts, pauses: Pauses): Readonly<{ pauses: Pauses; share?: WorkShare }> {
+function workFilters({ hive }: RolePorts, pauses: Pauses): Readonly<{ pauses: Pauses; share?: WorkShare }> {
   return { pauses, ...(hive !== null && { share: hive.work ?? hive.membership.work }) }
 }
 
+type RuleParts = Readonly<{
+  queries: QueryService
+  notifier: Notifier<RelabelRule>
+  pauses: Pauses
+  store: RuleStore
+  /** Blind spots are failures of the monitoring itself, such as a rule that can never fire. */
+  blindSpots: BlindSpotRecords
+}>
+
 export function createRules(
-  { settings: { flags, given, features, promql, externalUrl, memory }, storage, ports, runtime, loaded }: RoleContext,
-  {
-    queries,
-    notifier,
-    pauses,
-    store,
-    blindSpots,
-  }: Readonly<{
-    queries: QueryService
-    notifier: Notifier<RelabelRule>
-    pauses: Pauses
-    store: RuleStore
-    blindSpots: BlindSpotRecords
-  }>,
+  { settings, storage, ports, runtime, loaded }: RoleContext,
+  { queries, notifier, pauses, store, blindSpots }: RuleParts,
 ): RuleManager {
+  const { flags, given: givenFlags, features, promql, externalUrl, memory } = settings
   const { clock, metrics, logger } = ports
   const query: QueryFunction = (...request) => queries.ruleQuery(...request)
   const shards = shardsQueryable(storage)
@@ -230,7 +231,7 @@ export function createRules(
     clock,
     metrics,
     runtime,
-    ...workOf(ports, pauses),
+    ...workFilters(ports, pauses),
     store,
     // A warm-up is the period after a downtime in which queries still lack recent samples
     warmUpAt: (timeMs) => warmUpAt(timeMs, store.uptime, () => scrapeIntervalsOf(loaded())),
@@ -260,9 +261,9 @@ export function createRules(
       externalUrl,
       resendDelayMs: flags['rules.alert.resend-delay'],
       outageToleranceMs: flags['rules.alert.for-outage-tolerance'],
-      // Prometheus' default would delay a page by up to ten minutes after each restart, and lose it if the outage ends
-      // meanwhile
-      forGracePeriodMs: given.has('rules.alert.for-grace-period') ? flags['rules.alert.for-grace-period'] : 0,
+      // Without the flag, there is no grace period. Prometheus' default would delay an alert by up to ten minutes after
+      // each restart, and the alert would never fire if its cause ended meanwhile
+      forGracePeriodMs: givenFlags.has('rules.alert.for-grace-period') ? flags['rules.alert.for-grace-period'] : 0,
       maxConcurrentEvals: flags['rules.max-concurrent-evals'],
       concurrentEvals: features.has('concurrent-rule-eval'),
       // Resources of prometheus-operator arrive after the start, and their alerts must continue then
@@ -289,25 +290,25 @@ export function createScrapes(
 ): ScrapeManager {
   // Scrapes wait briefly for each other, to share one sync of the log
   const appender = storage.appender.lingering()
-  const stored = () => onAppended(true)
-  const failed = () => onAppended(false)
+  const noteStored = () => onAppended(true)
+  const noteFailed = () => onAppended(false)
   const { flags, features } = settings
   const { clock, random, hive, metrics, logger } = ports
   const scrapeLogger = logger.child({ component: 'scrape manager' })
   const { scrapeHttp } = targetPorts(ports)
-  const gatewayPorts = flags['pushgateway.web.listen-address'].map((address) => /:(\d+)$/.exec(address)?.[1])
+  const gatewayPorts = flags['pushgateway.web.listen-address'].map(listenPort)
 
   return new ScrapeManager({
     clock,
     metrics,
     runtime,
-    ...workOf(ports, pauses),
+    ...workFilters(ports, pauses),
     isOwnPushgateway: (url) => gatewayPorts.some((port) => url.includes(`:${port}/`)),
     appender: {
       ...appender,
       append(batch) {
         const result = appender.append(batch)
-        result.then(stored, failed)
+        result.then(noteStored, noteFailed)
         return result
       },
     },
@@ -335,7 +336,7 @@ export function createScrapes(
       hive?.membership.table.hive ?? ports.hostname,
       printLabels(loaded().config.global.externalLabels),
     ),
-    hashSeed: random.below(0x7fffffff),
+    hashSeed: random.below(int32Max),
     userAgent,
     openFailureLog: failureLogs(ports.openLineFile, scrapeLogger),
     discoveryReloadIntervalMs: flags['scrape.discovery-reload-interval'],
@@ -360,8 +361,8 @@ export function createRemoteWrite(
   const { settings, storage, ports } = context
   const { flags, features } = settings
   const { clock, disk, metrics, logger } = ports
-  const remoteWrite = {
-    metadata: () => metadataOf(context, requestOwn),
+  const options = {
+    metadata: () => collectMetadata(context, requestOwn),
     dataDirectory: settings.dataDirectory,
     disk,
     clock,
@@ -377,36 +378,42 @@ export function createRemoteWrite(
   }
 
   // A node of a hive has no log of its own, and shares the sending with the other nodes
-  return storage.log === null
-    ? storage.hive!.remoteWrite(storage.workers, {
-        remoteWrite,
-        allMetadata: () => metadataOf(context, requestAll),
-      })
-    : new RemoteWrite({
-        ...remoteWrite,
-        log: storage.log,
-        announced: (shard) => storage.workers.requestOwner(shard, operations.announced, { shard }),
-        decisions: storage.workers.decisions,
-      })
+  if (storage.log === null)
+    return storage.hive!.remoteWrite(storage.workers, {
+      remoteWrite: options,
+      allMetadata: () => collectMetadata(context, requestAll),
+    })
+
+  return new RemoteWrite({
+    ...options,
+    log: storage.log,
+    // The labels of the series to which the records of the log refer by numbers
+    announced: (shard) => storage.workers.requestOwner(shard, operations.announced, { shard }),
+    // Which samples of the records the shards have accepted
+    decisions: storage.workers.decisions,
+  })
 }
 
 /** The metadata that remote write sends: that of targets and of recording rules. */
-async function metadataOf(
+async function collectMetadata(
   { settings: { features }, loaded }: RoleContext,
   request: RequestOwn,
 ): Promise<readonly SentMetadata[]> {
-  // '' selects all metrics
-  const targets = await request(channels.metadata, '')
+  const targets = await request(channels.metadata, allMetrics)
   const byMetric = new Map<string, SentMetadata>()
   for (const { entries } of targets)
     for (const { metric, type, help, unit } of entries) byMetric.set(metric, { family: metric, type, help, unit })
+
+  // The metadata that rule files declare
   for (const { rules } of loaded().groups)
     for (const rule of rules)
       if (rule.kind === 'record' && rule.metadata !== undefined)
         byMetric.set(rule.name, { family: rule.name, ...rule.metadata })
 
   if (!features.has('auto-recording-metadata')) return [...byMetric.values()]
-  // The node that evaluates a recording rule knows the metadata of its series
+
+  // With this feature, the node that evaluates a recording rule finds the metadata of its series. In the status of a
+  // running rule, the kind is 'recording' instead of 'record'
   for (const { rules } of await request(channels.ruleGroups, null))
     for (const rule of rules)
       if (rule.kind === 'recording' && rule.metadata !== undefined)
@@ -422,11 +429,11 @@ export function createDiscoveryPorts(ports: RolePorts): Omit<DiscoveryPorts, 'tr
   const { discoveryHttp: http, kubernetesHttp, sockets, programs } = targetPorts(ports)
   const { clock, disk, resolver, keys, watcher, environment, hostname, metrics, logger } = ports
   const log = logger.child({ component: 'discovery manager' })
-  const machine = { clock, disk, http, resolver, sockets, keys, watcher, hostname, environment }
-  const ofDiscovery = discoveryMetrics(metrics)
+  const machinePorts = { clock, disk, http, resolver, sockets, keys, watcher, hostname, environment }
+  const mechanismMetrics = discoveryMetrics(metrics)
   const kubernetes = new SharedWatches(
     { http: namedHttp(kubernetesHttp, 'kubernetes_sd'), clock, programs },
-    ofDiscovery.kubernetes,
+    mechanismMetrics.kubernetes,
   )
-  return { ...machine, kubernetes, log, metrics: ofDiscovery, userAgent }
+  return { ...machinePorts, kubernetes, log, metrics: mechanismMetrics, userAgent }
 }

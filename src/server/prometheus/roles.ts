@@ -56,6 +56,8 @@ const ownNode = 'local'
 const stopDeadlineMs = 10_000
 /** The interval at which discovery passes on changes. */
 const discoveryUpdateMs = 5_000
+/** The response to an order that has no result. */
+const noResult = null
 
 export class Roles {
   readonly runtime: ActorRuntime
@@ -75,7 +77,7 @@ export class Roles {
   readonly blindSpotChecks: BlindSpotChecks | null
   readonly #scrapes: ScrapeManager
   /** Finds jobs whose targets other nodes reach and this one does not; null outside a hive. */
-  readonly #reach: ReachCheck | null
+  readonly #reachCheck: ReachCheck | null
   readonly #scrapeDiscovery: DiscoveryManager
   readonly #notifyDiscovery: DiscoveryManager
   readonly #remoteWrite: Pick<RemoteWrite, 'apply' | 'stop'>
@@ -125,7 +127,7 @@ export class Roles {
     this.blindSpots = new BlindSpots(context)
     const { records } = this.blindSpots.store
     // The `companions` are other states that are replicated in the same messages as those of the rules
-    const store = (this.ruleStore = new DurableRuleStore({
+    const store = new DurableRuleStore({
       ...ports,
       logger: logger.child({ component: 'rule manager' }),
       dataDirectory: settings.dataDirectory,
@@ -134,10 +136,11 @@ export class Roles {
       hasReceivers: settings.flags['web.enable-remote-write-receiver'] || settings.flags['web.enable-otlp-receiver'],
       // `unseen` lists the jobs whose discovery has not reported yet, or keeps failing
       hasTargets: () => this.#scrapeDiscovery.unseen().length === 0,
-    }))
+    })
+    this.ruleStore = store
 
-    // The record of incidents needs each rule's last evaluation, to find incidents whose rule no longer runs. It gets
-    // null unless all nodes share that state
+    // `slots` gives the time of each rule's last recorded evaluation, by which the record of incidents finds rules
+    // that no longer run. These times are complete only if the releases of all nodes share them (`ruleRecords`)
     const slots = ruleSlots(store, clock)
     if (ports.incidents !== undefined)
       ports.incidents.ruleSlots = () => (hiveSupports(hive, 'ruleRecords') ? slots : null)
@@ -150,12 +153,18 @@ export class Roles {
       blindSpots: records,
     })
     this.#scrapes = createScrapes(context, this.#pauses, (isStored) => store.noteScrape(isStored))
-    const checked = { records, queries: this.queries, rules: this.#rules, scrapes: this.#scrapes, ruleStore: store }
-    this.blindSpotChecks = settings.isAgent ? null : new BlindSpotChecks(context, checked)
+    const checkedParts = {
+      records,
+      queries: this.queries,
+      rules: this.#rules,
+      scrapes: this.#scrapes,
+      ruleStore: store,
+    }
+    this.blindSpotChecks = settings.isAgent ? null : new BlindSpotChecks(context, checkedParts)
+
     const requestOwn: RequestOwn = (channel, request) => this.control.request(channel, request)
-    this.#remoteWrite = createRemoteWrite(context, requestOwn, (channel, request) =>
-      (this.requestEveryone ?? requestOwn)(channel, request),
-    )
+    const requestAll: RequestOwn = (channel, request) => (this.requestEveryone ?? requestOwn)(channel, request)
+    this.#remoteWrite = createRemoteWrite(context, requestOwn, requestAll)
 
     const discovery = createDiscoveryPorts(ports)
     this.discoveryPorts = discovery
@@ -163,15 +172,15 @@ export class Roles {
       control.notify(discoveredTargets, { job, groups }),
     )
 
-    this.#reach =
+    this.#reachCheck =
       hive && new ReachCheck({ scrapes: this.#scrapes, membership: hive.membership, bus: hive.bus, clock, logger })
     // Tells the hive which work this node knows and can do, so that the work can be divided among the nodes
     hive?.membership.offerWork?.({
       targets: () => this.#scrapes.workItems(),
       groups: () => this.#rules.workItems(),
       costs: () => ({ groups: this.#rules.costs(), targets: this.#scrapes.costs() }),
-      failingJobs: () => [...this.#scrapeDiscovery.unseen(), ...(this.#reach?.jobs ?? [])],
-      scrapeTrouble: () => this.#reach?.trouble,
+      failingJobs: () => [...this.#scrapeDiscovery.unseen(), ...(this.#reachCheck?.jobs ?? [])],
+      scrapeTrouble: () => this.#reachCheck?.trouble,
     })
 
     this.#notifyDiscovery = new DiscoveryManager('notify', discovery, discoveryUpdateMs, (entry, groups) =>
@@ -186,13 +195,33 @@ export class Roles {
     const scrapes = this.#scrapes
     const rules = this.#rules
     const notifier = this.#notifier
-    control.handle(assignAlerting, (alerting) => (notifier.apply(alerting), null))
-    control.handle(assignGroups, async (groups) => (await rules.apply(groups), null))
-    control.handle(assignJobs, async (jobs) => (await scrapes.applyConfig(jobs), null))
-    control.handle(discoveredTargets, ({ job, groups }) => (scrapes.updateTargets(job, groups), null))
-    control.handle(discoveredAlertmanagers, ({ entry, groups }) => (notifier.setTargets(entry, groups), null))
 
-    control.handle(channels.activeTargets, (wanted) => selectTargets(scrapes.activeTargets(wanted?.pool), wanted ?? {}))
+    // The configuration, and the results of discovery
+    control.handle(assignAlerting, (alerting) => {
+      notifier.apply(alerting)
+      return noResult
+    })
+    control.handle(assignGroups, async (groups) => {
+      await rules.apply(groups)
+      return noResult
+    })
+    control.handle(assignJobs, async (jobs) => {
+      await scrapes.applyConfig(jobs)
+      return noResult
+    })
+    control.handle(discoveredTargets, ({ job, groups }) => {
+      scrapes.updateTargets(job, groups)
+      return noResult
+    })
+    control.handle(discoveredAlertmanagers, ({ entry, groups }) => {
+      notifier.setTargets(entry, groups)
+      return noResult
+    })
+
+    // Requests for status
+    control.handle(channels.activeTargets, (selection) =>
+      selectTargets(scrapes.activeTargets(selection?.pool), selection ?? {}),
+    )
     control.handle(channels.targetCounts, (filter) => countTargets(scrapes.activeTargets(filter.pool), filter))
     control.handle(channels.droppedTargets, (pool) => scrapes.droppedTargets(pool))
     control.handle(channels.droppedCounts, () => scrapes.droppedCounts())
@@ -207,6 +236,7 @@ export class Roles {
     control.handle(channels.ruleGroups, () => rules.groups())
     control.handle(channels.alertmanagers, () => notifier.alertmanagers())
 
+    // Orders from users
     control.handle(channels.scrapeNow, (address) => scrapes.scrapeNow(address))
     control.handle(channels.evaluateNow, (address) => rules.evaluateNow(address))
     control.handle(channels.pauseTargets, (order) => scrapes.pause(order))
@@ -232,14 +262,14 @@ export class Roles {
     await this.#remoteRead.apply(config.remoteRead, config.global.externalLabels)
     await this.#assign(assignAlerting, config.alerting)
     this.#notifyDiscovery.apply(new Map(config.alertmanagers.map(({ key, discovery }) => [key, discovery])))
-    await this.follow(loaded, { all: true })
+    await this.applyJobsAndRules(loaded, { resendsAllTargets: true })
   }
 
   /**
    * Applies only rule groups and jobs, without interrupting unchanged ones.
-   * @param all makes discovery report the targets of unchanged jobs again too.
+   * @param resendsAllTargets makes discovery report the targets of unchanged jobs again too.
    */
-  async follow(loaded: Loaded, { all = false } = {}): Promise<void> {
+  async applyJobsAndRules(loaded: Loaded, { resendsAllTargets = false } = {}): Promise<void> {
     const { config, groups } = loaded
     const { evaluationIntervalMs: intervalMs, ruleQueryOffsetMs: queryOffsetMs, externalLabels } = config.global
     await this.#assign(assignGroups, { groups, intervalMs, queryOffsetMs, externalLabels })
@@ -249,7 +279,7 @@ export class Roles {
     )
     this.#scrapeDiscovery.apply(
       new Map(config.scrapeJobs.map(({ options, discovery }) => [options.jobName, discovery])),
-      { all },
+      { all: resendsAllTargets },
     )
     this.#loaded = loaded
   }
@@ -287,7 +317,7 @@ export class Roles {
   async stop(): Promise<void> {
     this.#isStopped = true
     this.#membership?.endWork?.()
-    this.#reach?.stop()
+    this.#reachCheck?.stop()
     this.blindSpotChecks?.stop()
     this.#scrapeDiscovery.stop()
     this.#notifyDiscovery.stop()
@@ -297,8 +327,8 @@ export class Roles {
     await this.ruleStore.close()
     await this.blindSpots.store.close()
     await Promise.all([this.#notifier.stop(), this.#remoteWrite.stop()])
-    const late = await this.runtime.stop(stopDeadlineMs)
-    if (late.length > 0) this.#logger.warn({ actors: late }, 'Actors had to be cut short')
+    const lateActors = await this.runtime.stop(stopDeadlineMs)
+    if (lateActors.length > 0) this.#logger.warn({ actors: lateActors }, 'Actors had to be cut short')
   }
 
   /** To be called after `stop`, when no query is running. */

@@ -6,7 +6,7 @@ import { functionSignatures } from '../../promql/functions/signatures.ts'
 import { parseExpr, printProblem } from '../../promql/parse/parse.ts'
 import { isPlain, parseAlertTemplate } from '../../alerting/template/alert-template.ts'
 
-/** Candidates for spelling hints. Without `by`, a misspelt aggregation is reported as an unknown function. */
+/** Further candidates for spelling hints: the parser takes a misspelt `summ(x)` for a call of an unknown function. */
 const aggregations = ['sum', 'avg', 'min', 'max', 'count', 'topk', 'bottomk', 'quantile']
 
 /** The checks that loadRuleFiles needs. */
@@ -19,10 +19,9 @@ export function ruleChecks(features: PromqlFeatures): Pick<RuleChecks, 'checkExp
     hintForExpr(expr) {
       const [problem] = parseExpr(expr, features).problems
       if (problem?.message.startsWith('unknown function') !== true) return undefined
-      return spellingHint(expr.slice(problem.span.from, problem.span.to), [
-        ...functionSignatures.keys(),
-        ...aggregations,
-      ])
+
+      const unknownName = expr.slice(problem.span.from, problem.span.to)
+      return spellingHint(unknownName, [...functionSignatures.keys(), ...aggregations])
     },
     checkTemplate(template, alert) {
       if (isPlain(template)) return null

@@ -5,7 +5,7 @@ import type { DocumentReplication, ReplicationDependencies } from '../../replica
 import type { Notifications } from '../../web/api/prometheus/notifications.ts'
 import type { DocumentData, DocumentsBackend } from '../../web/api/prometheus/rules/saved-document-routes.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
-import type { MetricFamily } from '../../core/base/metrics.ts'
+import { singleMetric, type MetricFamily } from '../../core/base/metrics.ts'
 import { clientBytes } from '../../core/base/memory/client-memory.ts'
 import { keepingCosts } from '../../core/base/memory/text-cost.ts'
 import type { Sharing } from '../../config/saved/changes.ts'
@@ -26,16 +26,16 @@ export type DocumentDependencies = FolderDependencies &
   }>
 
 /** The kinds whose documents belong to a tenant, their owner. */
-const ownedKinds = kindNames.filter((kind) => kind !== 'sharedDashboards')
+const tenantKinds = kindNames.filter((kind) => kind !== 'sharedDashboards')
 const unreadableNotice = 'Some saved rules, routes or dashboards cannot be read, and have no effect. Save them again.'
 
 /** The memory of a parsed YAML document, plus that of the regular expressions in it. */
-const yamlInUse = (text: string): number => keepingCosts.yaml(Buffer.from(text)) + expansionBytes(text)
+const yamlBytes = (text: string): number => keepingCosts.yaml(Buffer.from(text)) + expansionBytes(text)
 /** Estimates the memory that a document takes. A dashboard counts as text, because it is parsed only when opened. */
-const memoryInUse = {
+const memoryEstimators = {
   dashboards: (text: string) => keepingCosts.text(Buffer.from(text)),
-  rules: yamlInUse,
-  alertmanager: yamlInUse,
+  rules: yamlBytes,
+  alertmanager: yamlBytes,
 }
 
 export class SavedDocuments implements DocumentsBackend {
@@ -45,7 +45,7 @@ export class SavedDocuments implements DocumentsBackend {
   readonly #stores: Partial<Record<KindName, DocumentStore>> = {}
   readonly #replications = new Map<KindName, DocumentReplication>()
   /** The files that the last check could not read; null before the first check. */
-  #unreadable: readonly string[] | null = null
+  #unreadableFiles: readonly string[] | null = null
 
   constructor(dataDirectory: string, deps: DocumentDependencies) {
     this.#dataDirectory = dataDirectory
@@ -53,23 +53,23 @@ export class SavedDocuments implements DocumentsBackend {
   }
 
   /**
-   * Can be read before `start`. Shared dashboards have a store of their own, because their files are the source of
-   * truth.
+   * Opens the store of a kind on first use. It can be read before `start`. Shared dashboards have another type of store
+   * (dashboard-editing.ts), because their files are the source of truth.
    */
   store(kind: Exclude<KindName, 'sharedDashboards'>): DocumentStore {
     const bytesMax = clientBytes(this.#deps.limitBytes ?? Infinity, 'documents')
-    return (this.#stores[kind] ??= new DocumentStore(this.folder(kind), this.sharing(kind), {
-      bytesMax,
-      bytesOf: memoryInUse[kind],
-    }))
+    const memoryLimit = { bytesMax, bytesOf: memoryEstimators[kind] }
+    this.#stores[kind] ??= new DocumentStore(this.folder(kind), this.sharing(kind), memoryLimit)
+    return this.#stores[kind]
   }
 
   folder(kind: KindName): DocumentFolder {
-    return (this.#folders[kind] ??= openFolder(kind, this.#dataDirectory, this.#deps))
+    this.#folders[kind] ??= openFolder(kind, this.#dataDirectory, this.#deps)
+    return this.#folders[kind]
   }
 
   list(tenant?: string): DocumentData[] {
-    return ownedKinds.flatMap((kind) =>
+    return tenantKinds.flatMap((kind) =>
       this.store(kind)
         .list(tenant)
         .map(({ owner, name, author, timeMs }) => ({ tenant: owner, kind, name, author, timeMs })),
@@ -77,7 +77,7 @@ export class SavedDocuments implements DocumentsBackend {
   }
 
   async removeAll(owner: string, author: string): Promise<void> {
-    for (const store of ownedKinds.map((kind) => this.store(kind)))
+    for (const store of tenantKinds.map((kind) => this.store(kind)))
       for (const { name } of store.list(owner))
         // An edit to null deletes the document, whichever version it has
         await store.change({ owner, name, author, expected: undefined, edit: () => null })
@@ -104,7 +104,7 @@ export class SavedDocuments implements DocumentsBackend {
 
     if (hive === null) {
       // Reconciles the files with their history, from which they may differ after a crash or a full disk
-      for (const kind of ownedKinds) this.folder(kind).repair()
+      for (const kind of tenantKinds) this.folder(kind).repair()
       return
     }
 
@@ -119,14 +119,17 @@ export class SavedDocuments implements DocumentsBackend {
     const { clock, logger } = this.#deps
     try {
       // Documents stay in memory, so once all are readable, no further check is needed
-      const files = this.#unreadable?.length === 0 ? [] : ownedKinds.flatMap((kind) => this.store(kind).unreadable())
+      const wereAllReadable = this.#unreadableFiles?.length === 0
+      const files = wereAllReadable ? [] : tenantKinds.flatMap((kind) => this.store(kind).unreadable())
+      const hasListChanged = files.join() !== this.#unreadableFiles?.join()
       if (files.length === 0) notices.remove(unreadableNotice)
-      else if (files.join() !== this.#unreadable?.join()) {
+      else if (hasListChanged) {
         logger.error({ files: files.join(', ') }, unreadableNotice)
         notices.add(unreadableNotice, files, manualTopics.savedDocuments)
       }
-      this.#unreadable = files
-      for (const kind of ownedKinds) this.store(kind).prune(clock.nowMs())
+      this.#unreadableFiles = files
+
+      for (const kind of tenantKinds) this.store(kind).prune(clock.nowMs())
     } catch (thrown) {
       logger.error({ err: messageOf(thrown) }, 'Cannot check the files of saved documents')
     }
@@ -134,8 +137,7 @@ export class SavedDocuments implements DocumentsBackend {
 
   metrics(): MetricFamily[] {
     const help = 'Saved rule groups, routes and dashboards that have no effect, because their text or history is lost.'
-    const samples = [{ suffix: '', labels: [], value: this.#unreadable?.length ?? 0 }]
-    return [{ name: 'promhive_saved_documents_unreadable', help, kind: 'gauge', samples }]
+    return [singleMetric('gauge', 'promhive_saved_documents_unreadable', help, this.#unreadableFiles?.length ?? 0)]
   }
 
   stop(): void {

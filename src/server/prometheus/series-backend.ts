@@ -1,4 +1,7 @@
 // Answers requests for series, labels and exemplars: sorts and limits what the sources return.
+//
+// A `Read` accompanies each request to a source, and collects warnings about data that is unavailable. A request's
+// signal may carry its reservation from the memory for queries.
 import { federationPartSteps } from '../../../protocols/exposition/federation.ts'
 import type { Cancellation } from '../../core/base/cancel.ts'
 import { takeSlices, type SliceClock } from '../../core/base/slices.ts'
@@ -19,54 +22,66 @@ import { reservationOf } from '../../core/base/query-memory/reservation.ts'
 import { Read, type Queryable } from '../../storage/query/queryable.ts'
 import { withScope } from '../../storage/query/scoped-queryable.ts'
 
+const pageBytes = 16 << 10
+const noLimit = 0
+const itemsPerStep = 1_024
+
 export function seriesBackend(queryable: Queryable, clock: SliceClock): Omit<SeriesBackend, 'reserving'> {
   const inSlices = async <T>(steps: Steps<T>): Promise<T> => (await takeSlices(steps, clock))!.value
-  const sourceOf = ({ scope }: Scoped): Queryable => withScope(queryable, scope)
+  const scopedSource = ({ scope }: Scoped): Queryable => withScope(queryable, scope)
   // The values of the label `name` or, for null, the names of all labels
-  const texts = (name: string | null, query: SeriesQuery, signal: Cancellation): Promise<Found<string>> =>
-    found(query, signal, async (read) =>
-      inSlices(distinct(await sourceOf(query).labelTexts(name, query, read), compareText)),
-    )
+  const labelTexts = (name: string | null, query: SeriesQuery, signal: Cancellation): Promise<Found<string>> =>
+    readWithWarnings(query, signal, async (read) => {
+      const unsorted = await scopedSource(query).labelTexts(name, query, read)
+      return inSlices(sortedUnique(unsorted, compareText))
+    })
   /** For responses that cannot carry warnings: throws if data is missing. */
-  const whole = async <T>(signal: Cancellation, work: (read: Read) => Promise<T[]>): Promise<readonly T[]> =>
-    (await found({ partialResponse: false }, signal, work)).values
+  const readCompletely = async <T>(signal: Cancellation, work: (read: Read) => Promise<T[]>): Promise<readonly T[]> =>
+    (await readWithWarnings({ partialResponse: false }, signal, work)).values
+
   return {
-    labelNames: (query, signal) => texts(null, query, signal),
-    labelValues: (name, query, signal) => texts(name, query, signal),
+    labelNames: (query, signal) => labelTexts(null, query, signal),
+    labelValues: (name, query, signal) => labelTexts(name, query, signal),
+    // Lists series, label names or label values, already encoded as JSON
     async listed(query, signal) {
       const { kind, limit } = query
       // Fast path: the source may be able to make the whole response itself
-      const direct = await sourceOf(query).direct()?.list(query, new Read(signal))
+      const direct = await scopedSource(query).direct()?.list(query, new Read(signal))
       if (direct) return direct
+
       const reservation = reservationOf(signal)
       // The response's JSON grows page by page, and each page is reserved from the memory for queries
-      const out = new JsonBytes(() => {
+      const json = new JsonBytes(() => {
         reservation?.reserve(pageBytes)
         return new Uint8Array(pageBytes)
       })
-      const response = ({ values, warnings, infos = [] }: Found<unknown>) => ({
-        data: out.parts(),
-        truncated: limit > 0 && values.length > limit,
+      const toResponse = ({ values, warnings, infos = [] }: Found<unknown>) => ({
+        data: json.parts(),
+        truncated: limit > noLimit && values.length > limit,
         warnings,
         infos,
       })
+
       if (kind === 'series') {
-        const sets = await found(query, signal, async (read) =>
-          inSlices(distinct(await sourceOf(query).series(query, read), compareLabels)),
-        )
-        await inSlices(writeLabelSets(sets.values, limit, out))
-        return response(sets)
+        const labelSets = await readWithWarnings(query, signal, async (read) => {
+          const unsorted = await scopedSource(query).series(query, read)
+          return inSlices(sortedUnique(unsorted, compareLabels))
+        })
+        await inSlices(writeLabelSets(labelSets.values, limit, json))
+        return toResponse(labelSets)
       }
-      const list = await texts(kind === 'labelNames' ? null : query.name, query, signal)
-      out.strings(limit > 0 ? list.values.slice(0, limit) : list.values)
-      return response(list)
+
+      const list = await labelTexts(kind === 'labelNames' ? null : query.name, query, signal)
+      json.strings(limit > noLimit ? list.values.slice(0, limit) : list.values)
+      return toResponse(list)
     },
     async latest(query, signal) {
-      return { ...mergeLatest(await whole(signal, (read) => sourceOf(query).latest(query, read))), warnings: [] }
+      const responses = await readCompletely(signal, (read) => scopedSource(query).latest(query, read))
+      return { ...mergeLatest(responses), warnings: [] }
     },
     federate: (query, signal) =>
-      found({ partialResponse: false }, signal, async (read) => {
-        const source = sourceOf(query)
+      readWithWarnings({ partialResponse: false }, signal, async (read) => {
+        const source = scopedSource(query)
         // Null if the source cannot write the response itself. It is then built here from the latest samples
         const parts = await source.federate(query, read)
         if (parts !== null) return parts
@@ -76,22 +91,20 @@ export function seriesBackend(queryable: Queryable, clock: SliceClock): Omit<Ser
         return [await inSlices(federationPartSteps(samples, query.format, reserve))]
       }),
     async samples(query, signal) {
-      const responses = await whole(signal, (read) => sourceOf(query).samples(query, read))
+      const responses = await readCompletely(signal, (read) => scopedSource(query).samples(query, read))
       return responses.flat().sort((a, b) => compareLabels(a.labels, b.labels))
     },
     async chunks(query, signal) {
-      return (await whole(signal, (read) => sourceOf(query).chunks(query, read))).flat()
+      return (await readCompletely(signal, (read) => scopedSource(query).chunks(query, read))).flat()
     },
   }
 }
-
-const pageBytes = 16 << 10
 
 /**
  * Returns the available data with warnings about missing data, or throws if the caller does not accept a partial
  * response.
  */
-async function found<T>(
+async function readWithWarnings<T>(
   query: Pick<SeriesQuery, 'partialResponse'>,
   signal: Cancellation,
   work: (read: Read) => Promise<readonly T[]>,
@@ -108,23 +121,26 @@ export async function selectExemplars(
   signal: AbortSignal,
 ): Promise<Found<SeriesExemplars>> {
   const { selectors: matchers, startMs, endMs } = query
-  return found(query, signal, async (read) => {
-    const responses = await withScope(queryable, query.scope).exemplars({ matchers, startMs, endMs, limit: 0 }, read)
+  return readWithWarnings(query, signal, async (read) => {
+    const responses = await withScope(queryable, query.scope).exemplars(
+      { matchers, startMs, endMs, limit: noLimit },
+      read,
+    )
     return responses.flat().sort((a, b) => compareLabels(a.seriesLabels, b.seriesLabels))
   })
 }
 
 /** Sorts, and removes duplicates. */
-function* distinct<T>(list: readonly T[], compare: (a: T, b: T) => number): Steps<T[]> {
+function* sortedUnique<T>(list: readonly T[], compare: (a: T, b: T) => number): Steps<T[]> {
   const sorted = [...list]
   yield* sortSteps(sorted, compare)
-  const kept: T[] = []
+  const unique: T[] = []
   for (let i = 0; i < sorted.length; i++) {
-    if (i === 0 || compare(sorted[i - 1]!, sorted[i]!) !== 0) kept.push(sorted[i]!)
+    if (i === 0 || compare(sorted[i - 1]!, sorted[i]!) !== 0) unique.push(sorted[i]!)
     // Lets other work run now and then
-    if (i % 1_024 === 1_023) yield
+    if ((i + 1) % itemsPerStep === 0) yield
   }
-  return kept
+  return unique
 }
 
 /** Concatenates the responses. `histograms` is null if there are none, and otherwise has null for each float. */

@@ -10,6 +10,8 @@
 //   effective   the configuration of the files, plus Kubernetes resources and saved rule groups
 //   documents   the dashboards, rule groups and routes that users save through the API
 //   history     the samples in an object storage bucket
+//   outside     the ports to disk and network
+//   managed     a hive that runs its own NATS servers, instead of using external ones
 import { hostname } from 'node:os'
 import { expireTargetOwners } from '../../../actors/membership/target-owners.ts'
 import { commandLineForApi } from '../../config/serve-flags.ts'
@@ -84,8 +86,9 @@ type Opened = Readonly<{
   roles: Roles
   history: ServerHistory | null
   admin: Admin
+  /** Records which metrics are read. */
   useRecorder: UseRecorder
-  /** Asks all nodes of a hive; null outside a hive. */
+  /** Sends requests to all nodes of a hive; null outside a hive. */
   everyone: ReturnType<typeof requestEveryone> | null
 }>
 
@@ -96,7 +99,7 @@ export class Server {
   /** The parts that need no storage. Their `notifications` are notices in the web application, not those of alerts. */
   readonly #shared: SharedParts
   /** Reports work that blocks the event loop. */
-  readonly #watch: LoopWatch
+  readonly #loopWatch: LoopWatch
   readonly #tasks: PeriodicTasks
   readonly #configuration: ConfigurationInUse
   #state: 'starting' | 'ready' | 'stopping' = 'starting'
@@ -106,14 +109,15 @@ export class Server {
   /** Dashboards from Kubernetes ConfigMaps; null without --kubernetes.dashboards. */
   #dashboardMaps: DashboardMaps | null = null
   /** Stops what `#serveSubjects` has started. */
-  #endSubjects: (() => void) | null = null
+  #stopServingSubjects: (() => void) | null = null
   /** The API of incidents, for the port of the embedded Alertmanager. */
   #incidentRoutes: readonly Route[] = []
   #api: PrometheusApi | null = null
   /** Null without --storage.retention.file. */
   #retentionNotices: RetentionNotices | null = null
-  #deleted: DeletedSeries | null = null
+  #deletedSeries: DeletedSeries | null = null
   #otlp: OtlpReceiver | null = null
+  /** Warnings about mistakes in the setup of a hive; null outside a hive. */
   #setupWarnings: SetupWarnings | null = null
 
   constructor(settings: Settings, logger: Logger, deps: ServerDependencies) {
@@ -123,23 +127,22 @@ export class Server {
     this.#shared = createSharedParts(settings, logger, deps)
 
     const { clock, metrics } = this.#shared
-    this.#watch = new LoopWatch(logger)
+    this.#loopWatch = new LoopWatch(logger)
     this.#tasks = new PeriodicTasks(clock, logger)
     this.#configuration = new ConfigurationInUse({
       loaded: deps.loaded,
       read: (before) => deps.trial?.read(before) ?? loadConfigurationSteps(settings, before, deps.configFiles),
-      apply: (now, before) => this.#apply(now, before).then(() => deps.configFiles.applied()),
-      // Applies only jobs and rule groups, after Kubernetes resources or saved groups have changed
-      // `configure` tells the hive the checksum by which nodes compare their configurations
-      follow: async (effective) => {
-        await opened(this.#opened).roles.follow(effective)
+      apply: (next, before) => this.#apply(next, before).then(() => deps.configFiles.applied()),
+      applyJobsAndRules: async (effective) => {
+        await requireOpened(this.#opened).roles.applyJobsAndRules(effective)
+        // Tells the hive the checksum by which nodes compare their configurations
         deps.member?.hive.membership.configure(sharedChecksumOf(effective, settings))
       },
       // The last step to the effective configuration: adapts the jobs to a trial or this machine, and adds saved groups
-      complete: (loaded) =>
-        this.#shared.teamRules.addTo(
-          deps.trial?.withoutSkippedJobs(loaded) ?? deps.member?.managed?.adapt(loaded) ?? loaded,
-        ),
+      complete: (loaded) => {
+        const adapted = deps.trial?.withoutSkippedJobs(loaded) ?? deps.member?.managed?.adapt(loaded) ?? loaded
+        return this.#shared.teamRules.addTo(adapted)
+      },
       file: settings.configFile,
       clock,
       metrics,
@@ -157,8 +160,8 @@ export class Server {
     const logger = this.#logger
     this.#shared.metrics.collect(processMetrics(this.#shared.startTimeMs, buildInfo))
     this.#shared.metrics.collect(() => budgetMetrics(this.#settings.memory))
-    this.#watch.start()
-    this.#shared.metrics.collect(() => this.#watch.metrics())
+    this.#loopWatch.start()
+    this.#shared.metrics.collect(() => this.#loopWatch.metrics())
     this.#shared.metrics.collect(() => this.#deps.access?.metrics() ?? [])
     this.#shared.notifications.add(notices.starting)
 
@@ -167,16 +170,18 @@ export class Server {
       this.#otlp = otlpReceiver({ ...this.#backendDependencies(), logger: logger.child({ component: 'web' }) })
     }
 
-    const backend = (this.#deps.trial?.backend ?? apiBackend)(this.#backendDependencies())
+    const createBackend = this.#deps.trial?.backend ?? apiBackend
+    const backend = createBackend(this.#backendDependencies())
     this.#incidentRoutes = incidentRoutes(backend, 'alertmanager')
     if (this.#settings.retentionFile !== '')
       this.#retentionNotices = new RetentionNotices({
         clock: this.#shared.clock,
         logger,
         notifications: this.#shared.notifications,
-        status: () => opened(this.#opened).storage.retentionRules.status(),
+        status: () => requireOpened(this.#opened).storage.retentionRules.status(),
         usage: (signal) => backend.storage.usage(signal),
       })
+
     this.#api = await startApi(apiOptions(this.#settings, this.#shared.random), backend, {
       clock: this.#shared.clock,
       logger: logger.child({ component: 'web' }),
@@ -197,15 +202,16 @@ export class Server {
     const { flags, dataDirectory } = this.#settings
     const { alertmanager, opening } = this.#deps
 
-    const hive = this.#deps.member?.storage.gossip ?? null
+    // The Alertmanagers of a hive exchange their state through `gossip`
+    const gossip = this.#deps.member?.storage.gossip ?? null
     // An empty name tells the other nodes that this one runs no Alertmanager
-    if (alertmanager === null) hive?.serve(() => ({ name: '', parts: [] }))
+    if (alertmanager === null) gossip?.serve(() => ({ name: '', parts: [] }))
     await alertmanager?.start({
       incidents: this.#shared.incidents.recorder,
       incidentRoutes: this.#incidentRoutes,
       notices: this.#shared.notifications,
       store: this.#shared.documents.store('alertmanager'),
-      hive,
+      hive: gossip,
     })
 
     const storage = await opening.storage
@@ -218,14 +224,10 @@ export class Server {
     this.#followSavedGroups()
     await this.#configuration.apply()
     // Restores which sender of each HA pair the remote-write receiver had elected
-    if (flags['web.remote-write-receiver.replica-label'].length > 0)
-      await this.#api!.resumePairs(
-        await openPairLog(dataDirectory, {
-          disk: this.#shared.outside.disk,
-          clock: this.#shared.clock,
-          logger: this.#logger,
-        }),
-      )
+    if (flags['web.remote-write-receiver.replica-label'].length > 0) {
+      const ports = { disk: this.#shared.outside.disk, clock: this.#shared.clock, logger: this.#logger }
+      await this.#api!.resumePairs(await openPairLog(dataDirectory, ports))
+    }
 
     roles.start()
     if (flags['kubernetes.dashboards'] !== '') await this.#followDashboards(roles.discoveryPorts)
@@ -260,10 +262,9 @@ export class Server {
 
     // The rules of tenants depend on the scope label, which can change with the access file
     if (this.#deps.access !== null)
-      this.#tasks.every(
-        checkScopeLabelEveryMs,
-        async () => this.#shared.teamRules.isOutdated && this.#configuration.refresh(),
-      )
+      this.#tasks.every(checkScopeLabelEveryMs, async () => {
+        if (this.#shared.teamRules.isOutdated) await this.#configuration.refresh()
+      })
 
     const checkProtection = unprotectedPartsCheck(flags, this.#shared.notifications, this.#logger)
     if (checkProtection !== null) {
@@ -300,14 +301,16 @@ export class Server {
     }
     if (this.#deps.member === null) this.#tasks.every(checkTargetOwnersEveryMs, async () => this.#expireTargetOwners())
     if (!this.#settings.isAgent) this.#tasks.every(collectUseEveryMs, () => useRecorder.maintain())
+    // Releases the ended, idle and refused series of the OTLP receiver
     if (this.#otlp !== null) this.#tasks.every(refusedRetryMs, async () => this.#otlp?.sweep())
-    this.#tasks.every(flags['storage.tsdb.block-reload-interval'], () => this.#maintain(storage))
+    this.#tasks.every(flags['storage.tsdb.block-reload-interval'], () => this.#maintainStorage(storage))
     if (flags['config.auto-reload'] || features.has('auto-reload-config'))
       this.#tasks.every(flags['config.auto-reload-interval'], this.#configuration.reloaderOfChanges())
   }
 
   /**
-   * A hive's backup records which node each target on loopback belongs to. A single server drops that after a while.
+   * A hive's backup has a file that says to which node each target on loopback belongs. A single server that was
+   * restored from such a backup removes the file after a while.
    */
   #expireTargetOwners(): void {
     const { outside, clock } = this.#shared
@@ -315,7 +318,7 @@ export class Server {
       this.#logger.info({}, 'If this restored server founds a hive, targets on loopback will stay on its machine')
   }
 
-  async #maintain(storage: Storage): Promise<void> {
+  async #maintainStorage(storage: Storage): Promise<void> {
     const { notifications } = this.#shared
     await storage.maintain().finally(() => showStorageProblems(storage.problems(), notifications))
     this.#retentionNotices?.update()
@@ -343,11 +346,11 @@ export class Server {
     limitThreadCaches(settings.memory, storage.workers.count)
 
     // After a deletion, the receivers release idle series, so that deleted ones stop counting against the limits
-    this.#deleted = new DeletedSeries(clock, member?.hive.bus ?? null, (idleMs) => {
+    this.#deletedSeries = new DeletedSeries(clock, member?.hive.bus ?? null, (idleMs) => {
       this.#api?.releaseIdle(idleMs)
       void this.#otlp?.sweep(idleMs)
     })
-    const admin = createAdmin(context, history, this.#deleted)
+    const admin = createAdmin(context, history, this.#deletedSeries)
 
     const everyone = connectToHive(context, { roles, admin, history })
     const useRecorder = createUseRecorder(context, roles, everyone)
@@ -372,9 +375,9 @@ export class Server {
     this.#shared.notifications.add(notices.stopping)
     this.#tasks.stop()
     this.#opened?.everyone?.close()
-    this.#endSubjects?.()
+    this.#stopServingSubjects?.()
     this.#setupWarnings?.stop()
-    this.#deleted?.stop()
+    this.#deletedSeries?.stop()
     this.#configuration.end()
     this.#shared.teamRules.saved.stop()
     this.#dashboardMaps?.stop()
@@ -388,8 +391,9 @@ export class Server {
     if (!this.#settings.isAgent) await this.#opened?.useRecorder.close()
 
     try {
-      // if the start has failed, the storage may still be opening
-      await (await opening.storage.catch(() => null))?.close()
+      // If the start has failed, the storage may still be opening
+      const storage = await opening.storage.catch(() => null)
+      await storage?.close()
       await this.#opened?.roles.close()
     } finally {
       // Releases the claim in the bucket. Otherwise the next start would wait for minutes, to rule out that this server
@@ -399,12 +403,12 @@ export class Server {
 
     await member?.hive.close()
     await this.#shared.tracing.close()
-    this.#watch.stop()
+    this.#loopWatch.stop()
   }
 
   /** Applies a configuration to all parts. Unsupported sections were rejected before. */
   async #apply({ files, effective }: Configuration, before: Loaded): Promise<void> {
-    const { storage, roles, history } = opened(this.#opened)
+    const { storage, roles, history } = requireOpened(this.#opened)
     const { member, setLogLevel } = this.#deps
 
     await roles.apply(effective)
@@ -413,10 +417,11 @@ export class Server {
     member?.hive.membership.configure(sharedChecksumOf(effective, this.#settings))
     setLogLevel(files.config.logLevel || this.#settings.logLevel)
 
-    if (!this.#settings.flags.agent) this.#stateRetention(files)
+    if (!this.#settings.flags.agent) this.#recordRetention(files)
 
     // True at the start, when the storage has just been opened with these settings
     if (files === before) return
+
     const { exemplarsMax } = files.config.storage
     if (before.config.storage.exemplarsMax !== exemplarsMax && this.#settings.features.has('exemplar-storage')) {
       await storage.workers.resizeExemplars(Math.max(0, exemplarsMax))
@@ -426,11 +431,11 @@ export class Server {
   }
 
   /** Records the retention in the data directory, for tools that work on it. */
-  #stateRetention({ config, retention }: Loaded): void {
+  #recordRetention({ config, retention }: Loaded): void {
     const { dataDirectory, hasHistory } = this.#settings
     // With a bucket, the retention removes only local blocks that have been uploaded
-    const stated = hasHistory ? unlimitedRetention : retentionOf(config.storage, retention)
-    stateRetention(this.#shared.outside.disk, dataDirectory, stated, this.#logger)
+    const recordedRetention = hasHistory ? unlimitedRetention : retentionOf(config.storage, retention)
+    stateRetention(this.#shared.outside.disk, dataDirectory, recordedRetention, this.#logger)
   }
 
   async #followMonitors(discovery: Omit<DiscoveryPorts, 'trouble'>): Promise<void> {
@@ -463,7 +468,8 @@ export class Server {
     this.#setupWarnings = warnings
     this.#shared.metrics.collect(() => warnings.metrics())
 
-    const { everyone } = opened(this.#opened)
+    const { everyone } = requireOpened(this.#opened)
+    // From now on, a machine that joins can learn which targets and receivers it must be able to reach
     managed?.ready({
       targets: () => everyone!.request(channels.activeTargets, { health: ['up'] }),
       jobs: () => this.#configuration.effective.config.scrapeJobs.map(({ options }) => options),
@@ -475,20 +481,20 @@ export class Server {
   /** In a hive, serves the status of actors, and orders to them, to other programs on NATS. */
   #serveSubjects(): void {
     const { member } = this.#deps
-    const { everyone } = opened(this.#opened)
+    const { everyone } = requireOpened(this.#opened)
     if (member === null || everyone === null) return
     const deps = {
       ...this.#backendDependencies(),
       request: everyone.request,
       options: apiOptions(this.#settings, this.#shared.random),
     }
-    this.#endSubjects = member.hive.serve(actorSubjects(deps))
+    this.#stopServingSubjects = member.hive.serve(actorSubjects(deps))
   }
 
   #followSavedGroups(): void {
-    const failed = (thrown: unknown): void =>
+    const logFailure = (thrown: unknown): void =>
       this.#logger.error({ err: messageOf(thrown) }, 'Cannot apply the saved rule groups')
-    this.#shared.documents.store('rules').onChange(() => void this.#configuration.refresh().catch(failed))
+    this.#shared.documents.store('rules').onChange(() => void this.#configuration.refresh().catch(logFailure))
     if (!this.#settings.isAgent)
       this.#shared.metrics.collect(() => [...this.#shared.teamRules.metrics(), ...this.#shared.documents.metrics()])
   }
@@ -507,24 +513,30 @@ export class Server {
 
   /** The embedded Alertmanager for users of this server. Null if the Alertmanager has users of its own. */
   #shownAlertmanager(): BackendDependencies['alertmanager'] {
-    const own = this.#deps.alertmanager
-    return own === null || hasSeparateAlertmanagerUsers(this.#settings.flags) ? null : own.handler
+    const { alertmanager } = this.#deps
+    if (alertmanager === null || hasSeparateAlertmanagerUsers(this.#settings.flags)) return null
+    return alertmanager.handler
   }
 
   async #historyOverview(): Promise<HistoryOverview | null> {
     const { history = null, everyone = null } = this.#opened ?? {}
-    return history?.overview((await everyone?.request(channels.historyWork, null)) ?? []) ?? null
+    if (history === null) return null
+
+    const workOfNodes = await everyone?.request(channels.historyWork, null)
+    return history.overview(workOfNodes ?? [])
   }
 
   #backendDependencies(): BackendDependencies {
     const { member, profiler, opening, onQuit } = this.#deps
     const configuration = this.#configuration
     const request: BackendDependencies['request'] = async (channel, request, warnings) => {
-      const { everyone, roles } = opened(this.#opened)
+      const { everyone, roles } = requireOpened(this.#opened)
       if (everyone === null) return roles.control.request(channel, request)
       // Warns only of nodes that count as alive. The work of a dead node has moved to the others, so nothing is missing
       const warning = 'partial response: a node of the hive has not responded, so its targets and alerts are missing'
-      return everyone.request(channel, request, (_, absence) => absence !== 'down' && warnings?.add(warning))
+      return everyone.request(channel, request, (_node, absence) => {
+        if (absence !== 'down') warnings?.add(warning)
+      })
     }
 
     return {
@@ -537,11 +549,12 @@ export class Server {
       pairs: this.#shared.pairs,
       metadata: this.#shared.writtenMetadata,
       isMetadataShared: () => member !== null && hiveSupports(member.hive, 'writtenMetadata'),
-      allCountTargets: () => hiveSupports(member?.hive ?? null, 'targetCounts'),
+      supportsTargetCounts: () => hiveSupports(member?.hive ?? null, 'targetCounts'),
       startTimeMs: this.#shared.startTimeMs,
       state: () => this.#state,
       reload: async () => {
-        // Time zones belong to the whole process, whereas the Alertmanager's configuration belongs to its own port
+        // This also reloads the time zones, which the whole process shares. The Alertmanager's configuration is not
+        // reloaded, because it has a reload route on its own port
         await this.#deps.alertmanager?.reloadZones()
         await this.reload()
       },
@@ -558,16 +571,16 @@ export class Server {
       logger: this.#logger,
       lastConfigMs: () => configuration.appliedMs,
       reloadSucceeded: () => configuration.isReloaded,
-      storage: () => opened(this.#opened).storage,
+      storage: () => requireOpened(this.#opened).storage,
       replay: () => opening.replay,
-      queries: () => opened(this.#opened).roles.queries,
-      blindSpots: () => opened(this.#opened).roles.blindSpots,
-      admin: () => opened(this.#opened).admin,
-      useRecorder: () => opened(this.#opened).useRecorder,
+      queries: () => requireOpened(this.#opened).roles.queries,
+      blindSpots: () => requireOpened(this.#opened).roles.blindSpots,
+      admin: () => requireOpened(this.#opened).admin,
+      useRecorder: () => requireOpened(this.#opened).useRecorder,
       cluster: member?.backend(request, () => this.#setupWarnings) ?? null,
       alertmanager: this.#shownAlertmanager(),
       ownAlertmanagerConfig: () => this.#deps.alertmanager?.running() ?? null,
-      alertmanagerConnections: () => opened(this.#opened).roles.alertmanagerConnections(),
+      alertmanagerConnections: () => requireOpened(this.#opened).roles.alertmanagerConnections(),
       otlp: this.#otlp,
       profiles: profilesBackend({
         profiler,
@@ -578,12 +591,12 @@ export class Server {
         commandLine: commandLineForApi(process.argv),
       }),
       request,
-      requestAll: () => opened(this.#opened).everyone?.request ?? null,
+      requestAll: () => requireOpened(this.#opened).everyone?.request ?? null,
     }
   }
 }
 
-function opened(deps: Opened | null): Opened {
-  if (deps === null) throw new PromhiveError('UNAVAILABLE', 'the server is starting')
-  return deps
+function requireOpened(parts: Opened | null): Opened {
+  if (parts === null) throw new PromhiveError('UNAVAILABLE', 'the server is starting')
+  return parts
 }

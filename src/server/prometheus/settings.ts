@@ -19,7 +19,7 @@ import { absoluteExternalUrl } from '../external-url.ts'
 import type { LogLevel } from '../../core/ports/node/logger.ts'
 import { memoryLimit } from '../../core/ports/node/memory-limit.ts'
 
-type Given = Extract<ParsedServeFlags, { kind: 'flags' }>
+type CommandLine = Extract<ParsedServeFlags, { kind: 'flags' }>
 
 export type Settings = Readonly<{
   flags: ServeFlags
@@ -88,13 +88,20 @@ export const actedOnFlags: ReadonlySet<ServeFlagName> = new Set<ServeFlagName>([
   ...kubernetesFlagTable.map(({ name }) => name),
 ]) // prettier-ignore
 
+const outerSlashes = /^\/+|\/+$/g
+/** Does not match the root directory itself. */
+const trailingSlashes = /(?<=.)\/+$/
+const defaultPort = '9090'
+
 /** @throws PromhiveError CONFIG_INVALID if the external URL is invalid. */
-export function settingsOf({ flags, given, features }: Given): Settings {
+export function settingsOf({ flags, given, features }: CommandLine): Settings {
   const externalUrl = externalUrlOf(flags)
   const prefix = given.has('web.route-prefix') ? flags['web.route-prefix'] : parseHttpUrl(externalUrl)!.pathname
-  const routePrefix = `/${prefix.replace(/^\/+|\/+$/g, '')}`
+  const routePrefix = `/${prefix.replace(outerSlashes, '')}`
   const isConfigured = given.has('config.file') || ifUsable(() => pathExists(flags['config.file'])) === true
-  const dataDirectory = flags[flags.agent ? 'storage.agent.path' : 'storage.tsdb.path'].replace(/(?<=.)\/+$/, '')
+  const dataPath = flags.agent ? flags['storage.agent.path'] : flags['storage.tsdb.path']
+  const dataDirectory = dataPath.replace(trailingSlashes, '')
+  const metricsPath = routePrefix === '/' ? '/metrics' : `${routePrefix}/metrics`
 
   return {
     flags,
@@ -105,9 +112,7 @@ export function settingsOf({ flags, given, features }: Given): Settings {
     expandsEnv: flags['config.expand-env'],
     limitsFile: flags['storage.limits.file'],
     retentionFile: flags['storage.retention.file'],
-    example: isConfigured
-      ? undefined
-      : { address: ownAddress(flags), metricsPath: `${routePrefix === '/' ? '' : routePrefix}/metrics` },
+    example: isConfigured ? undefined : { address: ownAddress(flags), metricsPath },
     hasHistory: flags['objstore.config-file'] !== '' || flags['objstore.config'] !== '',
     isAgent: flags.agent,
     dataDirectory,
@@ -119,39 +124,37 @@ export function settingsOf({ flags, given, features }: Given): Settings {
   }
 }
 
-/**
- * The memory limit in bytes: GOMEMLIMIT, or else a share of the machine's memory. With null, only the former counts.
- */
-const limitOf = (flags: ServeFlags): number =>
-  memoryLimit(flags['auto-gomemlimit'] ? flags['auto-gomemlimit.ratio'] : null)
+/** GOMEMLIMIT if it is set. Otherwise, with --auto-gomemlimit, a share of the machine's memory. */
+function memoryLimitBytes(flags: ServeFlags): number {
+  const shareOfMachine = flags['auto-gomemlimit'] ? flags['auto-gomemlimit.ratio'] : null
+  return memoryLimit(shareOfMachine)
+}
 
 /** Divides the memory limit. If the hive runs NATS itself, the share of the NATS server is taken off first. */
 export function budgetOf(flags: ServeFlags): MemoryBudget {
   const managesNats = flags['cluster.secret-file'] !== ''
-  return memoryBudget(managesNats ? divideWithNats(limitOf(flags)).nodeBytes : limitOf(flags))
+  return memoryBudget(managesNats ? divideWithNats(memoryLimitBytes(flags)).nodeBytes : memoryLimitBytes(flags))
 }
 
-export const natsMemoryBytes = (flags: ServeFlags): number => divideWithNats(limitOf(flags)).natsBytes
+export const natsMemoryBytes = (flags: ServeFlags): number => divideWithNats(memoryLimitBytes(flags)).natsBytes
 
-/** Optional parts of the server. `flag` enables a part, and `start` is the prefix of the flags that configure it. */
-const optionalParts: readonly Readonly<{ start: string; flag: keyof ServeFlags }>[] = [
-  { start: 'kubernetes.monitors.', flag: 'kubernetes.monitors' },
-  { start: 'web.remote-write-receiver.replica-label', flag: 'web.enable-remote-write-receiver' },
-  { start: 'pushgateway.', flag: 'pushgateway.web.listen-address' },
-  ...embeddedAlertmanagerFlagNames.map((start) => ({ start, flag: 'alertmanager.config.file' as const })),
+/** Optional parts of the server. `flag` enables a part, and the flags that configure it begin with `prefix`. */
+const optionalParts: readonly Readonly<{ prefix: string; flag: keyof ServeFlags }>[] = [
+  { prefix: 'kubernetes.monitors.', flag: 'kubernetes.monitors' },
+  { prefix: 'web.remote-write-receiver.replica-label', flag: 'web.enable-remote-write-receiver' },
+  { prefix: 'pushgateway.', flag: 'pushgateway.web.listen-address' },
+  ...embeddedAlertmanagerFlagNames.map((prefix) => ({ prefix, flag: 'alertmanager.config.file' as const })),
 ]
 
 /** @throws PromhiveError CONFIG_INVALID for flags of a part that does not run, because they would have no effect. */
 export function checkPartsRun({ given }: Settings): void {
+  // Two other features use the same API server: detecting that a pod was scaled away, and dashboards
+  const usesApiServer = given.has('cluster.stateful-set') || given.has('kubernetes.dashboards')
   for (const name of given) {
-    // Two other features use the same API server: detecting that a pod was scaled away, and dashboards
-    if (
-      name === 'kubernetes.monitors.kubeconfig-file' &&
-      (given.has('cluster.stateful-set') || given.has('kubernetes.dashboards'))
-    )
-      continue
+    if (name === 'kubernetes.monitors.kubeconfig-file' && usesApiServer) continue
     if (name === 'kubernetes.monitors.namespaces' && given.has('kubernetes.dashboards')) continue
-    const part = optionalParts.find(({ start, flag }) => name.startsWith(start) && !given.has(flag))
+
+    const part = optionalParts.find(({ prefix, flag }) => name.startsWith(prefix) && !given.has(flag))
     if (part !== undefined) throw new PromhiveError('CONFIG_INVALID', `cannot use --${name} without --${part.flag}`)
   }
 }
@@ -160,8 +163,10 @@ export const isInHive = (flags: ServeFlags): boolean =>
   flags['cluster.nats'] !== '' || flags['cluster.secret-file'] !== ''
 
 /** Whether the embedded Alertmanager has a web configuration of its own, and so may refuse the server's users. */
-export const hasSeparateAlertmanagerUsers = (flags: ServeFlags): boolean =>
-  !['', flags['web.config.file']].includes(flags['alertmanager.web.config.file'])
+export function hasSeparateAlertmanagerUsers(flags: ServeFlags): boolean {
+  const alertmanagerFile = flags['alertmanager.web.config.file']
+  return alertmanagerFile !== '' && alertmanagerFile !== flags['web.config.file']
+}
 
 const managedNatsFlags = [
   'cluster.init',
@@ -204,16 +209,19 @@ export function checkHiveMode({ flags, given, dataDirectory }: Settings): void {
     throw refusal(
       `cannot use --${managedFlag} without --cluster.secret-file, which names the file with the secret of the hive`,
     )
+
   // From here on, a hive is one that manages NATS. It refuses the flags for external servers, and a single server
   // refuses all flags of hives
   const refusedFlags = isInHive(flags)
     ? externalNatsFlags
     : [...given].filter((name) => name.startsWith('cluster.') && name !== 'cluster.nats')
-  const needless = refusedFlags.find((name) => given.has(name))
-  if (needless !== undefined)
-    throw refusal(`cannot use --${needless} without --cluster.nats, which names the NATS servers of the hive`)
+  const refusedFlag = refusedFlags.find((name) => given.has(name))
+  if (refusedFlag !== undefined)
+    throw refusal(`cannot use --${refusedFlag} without --cluster.nats, which names the NATS servers of the hive`)
 
-  if (isInHive(flags) && !isMember && !flags['cluster.init'] && /^,*$/.test(flags['cluster.join']))
+  const hasJoinAddress = flags['cluster.join'].split(',').some((address) => address !== '')
+  const canFindHive = isMember || flags['cluster.init'] || hasJoinAddress
+  if (isInHive(flags) && !canFindHive)
     throw refusal(
       `cannot start on ${dataDirectory}: it belongs to no hive yet. Give --cluster.join=HOST, or --cluster.init for a new hive`,
     )
@@ -229,7 +237,14 @@ const exampleConfig = fileURLToPath(new URL('../../../examples/prometheus.yml', 
 /** The address at which programs on this machine reach the server. */
 function ownAddress(flags: ServeFlags): string {
   const [, host, port] = /^(.*?):(\d+)$/.exec(flags['web.listen-address'][0] ?? '') ?? []
-  return `${host === undefined || ['', '0.0.0.0', '[::]'].includes(host) ? 'localhost' : host}:${port ?? '9090'}`
+  const isAnyAddress = host === undefined || ['', '0.0.0.0', '[::]'].includes(host)
+  return `${isAnyAddress ? 'localhost' : host}:${port ?? defaultPort}`
+}
+
+/** The port in an address such as `:9090`; undefined if it has none. */
+export function listenPort(address: string): string | undefined {
+  const [, port] = /:(\d+)$/.exec(address) ?? []
+  return port
 }
 
 /**
@@ -238,11 +253,13 @@ function ownAddress(flags: ServeFlags): string {
  */
 function servesTls(path: string): boolean {
   if (path === '' || !pathExists(path)) return false
-  return (parseWebConfig(decodeText(readFileSync(path)), path).config?.tls ?? null) !== null
+  const { config } = parseWebConfig(decodeText(readFileSync(path)), path)
+  return config !== null && config.tls !== null
 }
 
 function externalUrlOf(flags: ServeFlags): string {
-  const port = /:(\d+)$/.exec(flags['web.listen-address'][0] ?? '')?.[1] ?? '9090'
+  const [firstAddress = ''] = flags['web.listen-address']
+  const port = listenPort(firstAddress) ?? defaultPort
   return absoluteExternalUrl(flags['web.external-url'], {
     scheme: servesTls(flags['web.config.file']) ? 'https' : 'http',
     port,

@@ -19,7 +19,7 @@ import { limitStatus, limitStatusOf } from '../storage/limit-status.ts'
 import type { Storage } from '../storage/storage.ts'
 import { tsdbStatus } from './cardinality-backend.ts'
 import { targetsBackend, type ControlDependencies } from './control-backend.ts'
-import { counting, type ReadDependencies } from './read-backend.ts'
+import { withCountMemory, type ReadDependencies } from './read-backend.ts'
 import { countRules } from '../saved-rules/rule-limits.ts'
 import { groupsOf, type RulerDependencies } from '../saved-rules/ruler.ts'
 import { limitOfTenant } from '../../config/tenant-limits.ts'
@@ -31,9 +31,9 @@ export type StatusDependencies = ControlDependencies &
     settings: Settings
     metrics: MetricsRegistry
     startTimeMs: number
-    /** Null without a bucket. */
+    /** The state of the object storage bucket; null without one. */
     history: () => Promise<HistoryOverview | null>
-    /** Null without --kubernetes.monitors. */
+    /** The state of the resources of prometheus-operator; null without --kubernetes.monitors. */
     monitors: () => MonitorsStatus | null
     /** When a configuration was last applied; 0 if never. */
     lastConfigMs: () => number
@@ -61,17 +61,17 @@ export function statusBackend(deps: StatusDependencies): StatusBackend {
     configYaml: () => deps.loaded().config.yaml,
     history: () => deps.history(),
     async monitors() {
-      const found = deps.monitors()
-      return found === null ? null : withTargets(found, deps.loaded().config.scrapeJobs, targetsBackend(deps))
+      const status = deps.monitors()
+      return status === null ? null : withTargets(status, deps.loaded().config.scrapeJobs, targetsBackend(deps))
     },
     flags: () => flagsForApi(settings.flags, derivedFlags()),
     flagDefaults: () => {
       const defaults = serveFlagDefaults()
       // A derived value counts as the default only if the flag was not given
-      const unset = Object.entries(derivedFlags()).filter(
+      const derivedDefaults = Object.entries(derivedFlags()).filter(
         ([name]) => !settings.given.has(name as keyof typeof defaults),
       )
-      return flagsForApi(defaults, Object.fromEntries(unset))
+      return flagsForApi(defaults, Object.fromEntries(derivedDefaults))
     },
     limits: () => limitStatus(deps.storage(), settings.memory),
     tenantLimits: async (tenants) => ({
@@ -93,8 +93,9 @@ export function statusBackend(deps: StatusDependencies): StatusBackend {
       reloadConfigSuccess: deps.reloadSucceeded(),
       lastConfigTimeMs: deps.lastConfigMs(),
       corruptionCount: deps.storage().logFiles.damage.length,
-      // Node has no goroutines, so this counts what the event loop waits for. `maxProcs` counts the threads
+      // Node has no goroutines, so this counts what the event loop waits for
       goroutineCount: process.getActiveResourcesInfo().length,
+      // The storage workers and the main thread
       maxProcs: deps.storage().workers.count + 1,
       memoryLimitBytes: Math.min(settings.memory.limitBytes, Number.MAX_SAFE_INTEGER),
       gogc: String(deps.loaded().config.gogc),
@@ -102,11 +103,11 @@ export function statusBackend(deps: StatusDependencies): StatusBackend {
       storageRetention: retentionText(deps.loaded().config.storage),
     }),
     tsdb: (query, signal) =>
-      counting(deps, signal, (reservation) => tsdbStatus(deps.queries().queryable, query, reservation)),
+      withCountMemory(deps, signal, (reservation) => tsdbStatus(deps.queries().queryable, query, reservation)),
     async blocks() {
-      return (await deps.storage().holders.requestAll(operations.blocks, null))
-        .flat()
-        .sort((a, b) => Number(a['minTime']) - Number(b['minTime']))
+      // `holders` reach one replica of every shard
+      const blockLists = await deps.storage().holders.requestAll(operations.blocks, null)
+      return blockLists.flat().sort((a, b) => Number(a['minTime']) - Number(b['minTime']))
     },
     walReplay() {
       const { total, done } = deps.replay()
@@ -123,9 +124,9 @@ function retentionText({
   retentionSizeBytes,
   retentionPercentage,
 }: Loaded['config']['storage']): string {
-  const words: string[] = []
-  if (retentionTimeMs > 0) words.push(printDuration(retentionTimeMs))
-  if (retentionSizeBytes > 0) words.push(printSize(retentionSizeBytes))
-  if (retentionPercentage > 0) words.push(`${retentionPercentage}%`)
-  return words.join(' or ')
+  const parts: string[] = []
+  if (retentionTimeMs > 0) parts.push(printDuration(retentionTimeMs))
+  if (retentionSizeBytes > 0) parts.push(printSize(retentionSizeBytes))
+  if (retentionPercentage > 0) parts.push(`${retentionPercentage}%`)
+  return parts.join(' or ')
 }

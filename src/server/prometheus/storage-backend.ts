@@ -22,18 +22,22 @@ export type StorageBackendDependencies = Readonly<{
 
 export function usageReports(deps: StorageBackendDependencies, series: SeriesBackend): UsageReports {
   const { settings, disk, clock, loaded } = deps
-  // Runs a read within the memory for queries. The text is the advice in the error if that is too little
-  const reserving: UsageDependencies['reserving'] = (signal, work) => series.reserving(signal, 'try again later', work)
+  // Runs a read with a reservation from the memory for queries
+  const adviceIfOutOfMemory = 'try again later'
+  const reserving: UsageDependencies['reserving'] = (signal, work) =>
+    series.reserving(signal, adviceIfOutOfMemory, work)
 
-  // Warns of rules that read further back than a retention rule keeps samples. That takes parsing all expressions, and
-  // the page polls, so the result for the server's own retention rules is cached for each configuration
-  const ofOwnRules = new WeakMap<Loaded, readonly string[]>()
+  // Warns of alerting and recording rules that read further back than the given retention rules keep samples. This
+  // parses all expressions, and the page polls. So the result for the configured retention rules is cached
+  const cachedWarnings = new WeakMap<Loaded, readonly string[]>()
   function windowWarnings(rules: readonly RetentionRule[]): readonly string[] {
-    const current = loaded()
-    const find = (): readonly string[] => shortWindowWarnings(rules, current.groups, settings.promql)
-    if (rules !== current.retention?.rules) return find()
-    if (!ofOwnRules.has(current)) ofOwnRules.set(current, find())
-    return ofOwnRules.get(current)!
+    const configuration = loaded()
+    const computeWarnings = (): readonly string[] => shortWindowWarnings(rules, configuration.groups, settings.promql)
+    const areConfiguredRules = rules === configuration.retention?.rules
+    if (!areConfiguredRules) return computeWarnings()
+
+    if (!cachedWarnings.has(configuration)) cachedWarnings.set(configuration, computeWarnings())
+    return cachedWarnings.get(configuration)!
   }
 
   // Whether a selector matches any local series. In doubt it returns true

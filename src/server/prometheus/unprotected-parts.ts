@@ -25,6 +25,7 @@ const parts = [
     runs: (flags: ServeFlags) => flags['pushgateway.web.listen-address'].some((address) => address !== ''),
   },
 ] as const
+const noDetails: readonly string[] = []
 
 /**
  * Returns a function that updates the warnings, because the files may change while the server runs. Null if there can
@@ -35,6 +36,7 @@ export function unprotectedPartsCheck(
   notifications: Notifications,
   logger: Logger,
 ): (() => void) | null {
+  // In all of these flags, '' means that there is no file
   const path = flags['web.config.file']
   const candidates = parts.filter(({ runs, flag }) => runs(flags) && flags[flag] !== path)
   // An access file applies to the embedded parts too.
@@ -50,11 +52,16 @@ export function unprotectedPartsCheck(
 
   return () => {
     for (const { file, warning } of checks) {
-      if (!restrictsAccess(serverFile) || (file !== null && restrictsAccess(file))) notifications.remove(warning)
-      else if (!notifications.list().some(({ text }) => text === warning)) {
-        logger.warn({}, warning)
-        notifications.add(warning, [], manualTopics.users)
+      const isOnlyServerProtected = restrictsAccess(serverFile) && (file === null || !restrictsAccess(file))
+      if (!isOnlyServerProtected) {
+        notifications.remove(warning)
+        continue
       }
+
+      const isShown = notifications.list().some(({ text }) => text === warning)
+      if (isShown) continue
+      logger.warn({}, warning)
+      notifications.add(warning, noDetails, manualTopics.users)
     }
   }
 }
@@ -71,29 +78,40 @@ export function exclusionCheck(
 ): (authorization: string) => Promise<boolean> {
   if (path === '' || path === otherPath) return async () => false
   const file = new WebConfigFile(path, webFiles)
-  // An open port must not become a place to try passwords without the rate limit of the protected one
+  // If the other port is open, the client's password is not tested. Otherwise clients could try passwords there,
+  // without the rate limit of the protected port
   if (otherPath === '') return async () => restrictsAccess(file)
 
   const otherFile = new WebConfigFile(otherPath, webFiles)
-  const guard = new WebGuard(file, clock, logger, new Set())
+  const noOpenPaths = new Set<string>()
+  const guard = new WebGuard(file, clock, logger, noOpenPaths)
   const admits = async (authorization: string): Promise<boolean> => {
-    const own = file.current()
-    const other = otherFile.current()
-    const demands = certificateDemands(own)
-    if (demands !== null && !isDeepStrictEqual(demands, certificateDemands(other))) return false
-    if (!hasUsers(own) || isDeepStrictEqual(own.users, other.users)) return true
+    const options = file.current()
+    const otherOptions = otherFile.current()
+    const certificateSettings = clientCertificateSettings(options)
+    if (
+      certificateSettings !== null &&
+      !isDeepStrictEqual(certificateSettings, clientCertificateSettings(otherOptions))
+    )
+      return false
+    if (!hasUsers(options) || isDeepStrictEqual(options.users, otherOptions.users)) return true
 
     // Password hashes are salted, so the same login can look different in two files. Test the client's password
-    return hasUsers(other) && guard.acceptsLogin(authorization)
+    return hasUsers(otherOptions) && guard.acceptsLogin(authorization)
   }
-  // An invalid file admits nobody
-  return async (authorization) => restrictsAccess(file) && !(await admits(authorization).catch(() => false))
+
+  return async (authorization) => {
+    if (!restrictsAccess(file)) return false
+    // An invalid file admits nobody
+    const isAdmitted = await admits(authorization).catch(() => false)
+    return !isAdmitted
+  }
 }
 
 const hasUsers = ({ users }: WebOptions): boolean => Object.keys(users).length > 0
 
 /** The settings for client certificates, in a form that can be compared; null if none are requested. */
-function certificateDemands({ tls }: WebOptions): unknown[] | null {
+function clientCertificateSettings({ tls }: WebOptions): unknown[] | null {
   return tls === null || tls.clientAuth === 'NoClientCert'
     ? null
     : [tls.clientAuth, tls.clientCa, tls.clientCaFile, tls.clientAllowedSans]

@@ -1,6 +1,7 @@
 // The Pushgateway: connects the store of pushed metrics, its persistence file, and the HTTP server. It runs standalone
 // as `promhive pushgateway`, or inside `promhive serve` (embedded.ts), where a hive also replicates its groups.
 // A group is the metrics that were pushed under one set of labels. A client with a `scope` is restricted to a tenant.
+// The "edge" is the HTTP server, and a "surface" is the set of routes that it serves.
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import { MetricsRegistry, singleMetric, type MetricKind } from '../../core/base/metrics.ts'
@@ -34,6 +35,10 @@ import { requestLimits } from '../request-limits.ts'
 export type PushgatewayMemory = Readonly<{ limitBytes: number; pushesBytes: number }>
 
 const unlimited: PushgatewayMemory = { limitBytes: Infinity, pushesBytes: Infinity }
+/** In the options of the HTTP server. */
+const noLimit = 0
+const defaultPort = '9091'
+const outerSlashes = /^\/+|\/+$/g
 
 type PushgatewayOptions = Readonly<{
   /** The access file of the server that contains this Pushgateway. */
@@ -55,13 +60,13 @@ export class PushgatewayServer {
   readonly #startMs = this.#clock.nowMs()
   readonly #metrics = new MetricsRegistry()
   /** The types of the Pushgateway's own metrics by name, with which pushed metrics must be consistent. */
-  readonly #ownTypes = new Map<string, FamilyType>()
+  readonly #ownMetricTypes = new Map<string, FamilyType>()
   readonly #store: PushStore
   readonly #persistence: Persistence | null
   /** Resolves when the store has the groups of the persistence file. */
   readonly #loaded = Promise.withResolvers<void>()
   #api: Api | null = null
-  #timer: Timer | null = null
+  #saveTimer: Timer | null = null
 
   constructor(
     flags: PushgatewayFlags,
@@ -74,20 +79,21 @@ export class PushgatewayServer {
     this.#flags = flags
     this.#logger = logger
     this.#onQuit = onQuit
-    this.#store = new PushStore(
-      (name) => this.#ownTypes.get(name) ?? null,
-      !flags['push.disable-consistency-check'],
-      () => this.#access?.current().scopeLabel ?? '',
-      memory.pushesBytes,
-    )
+
+    const typeOfOwnMetric = (name: string) => this.#ownMetricTypes.get(name) ?? null
+    const checksConsistency = !flags['push.disable-consistency-check']
+    const scopeLabel = () => this.#access?.current().scopeLabel ?? ''
+    this.#store = new PushStore(typeOfOwnMetric, checksConsistency, scopeLabel, memory.pushesBytes)
+
     const path = flags['persistence.file']
     const persistence =
       path === '' ? null : new Persistence(this.#store, { disk: nodeDisk(), path, logger, isReplicated: hive !== null })
     this.#persistence = persistence
     this.replication =
-      hive &&
-      persistence &&
-      new PushReplication({ ...hive, store: this.#store, persistence, clock: this.#clock, logger })
+      hive === null || persistence === null
+        ? null
+        : new PushReplication({ ...hive, store: this.#store, persistence, clock: this.#clock, logger })
+
     this.#metrics.collect(processMetrics(this.#startMs, buildInfo, 'pushgateway'))
     if (memory.pushesBytes < Infinity)
       this.#metrics.collect(() => [
@@ -118,57 +124,57 @@ export class PushgatewayServer {
     const flags = this.#flags
     const externalUrl = externalUrlOf(flags)
     const prefix = flags['web.route-prefix'] === '' ? parseHttpUrl(externalUrl)!.pathname : flags['web.route-prefix']
-    const access = (this.#access ??= await openAccess(flags['web.access.file'], {
+
+    this.#access ??= await openAccess(flags['web.access.file'], {
       clock: this.#clock,
       logger: this.#logger,
       // The secret for login cookies is not stored, so sessions end with the process unless the file names a secret
       ownSecret: {},
-    }))
+    })
+    const access = this.#access
     this.#metrics.collect(() => access?.metrics() ?? [])
+
     await this.#persistence?.open()
     for (const err of this.#store.problems)
       this.#logger.warn({ err }, 'A stored metric is malformed and is not exposed')
     // In a hive, this resolves when this node has the groups of all nodes that respond
     const caughtUp = this.replication?.start()
     this.#loaded.resolve()
+
+    const createSurface = (): Surface => {
+      const options = {
+        externalUrl,
+        routePrefix: `/${prefix.replace(outerSlashes, '')}`,
+        telemetryPath: flags['web.telemetry-path'],
+        corsOrigin: flags['web.cors.origin'],
+        enableAdminApi: flags['web.enable-admin-api'],
+        enableLifecycle: flags['web.enable-lifecycle'],
+        utf8Names: flags['push.enable-utf8-names'],
+      }
+      const surface = pushgatewaySurface(options, this.#backend(), {
+        logger: this.#logger,
+        metrics: this.#metrics,
+        monotonicMs: () => this.#clock.monotonicMs(),
+        gather: () => this.#metrics.gather(),
+      })
+      return withHiveGuard(this.replication, caughtUp, surface)
+    }
     const edgeTools = { clock: this.#clock, logger: this.#logger.child({ component: 'web' }) }
     this.#api = await startEdge(
       {
         listenAddresses: listenAddresses(flags),
         webConfig: flags['web.config.file'] === '' ? null : { path: flags['web.config.file'], files: webFiles },
         readTimeoutMs: 5 * 60_000,
-        // 0 means no limit, for both options
-        connectionsMax: 0,
-        responseBytesMax: 0,
+        connectionsMax: noLimit,
+        responseBytesMax: noLimit,
         ...requestLimits(this.#memory.limitBytes),
       },
-      () =>
-        whileCurrent(
-          this.replication,
-          caughtUp,
-          pushgatewaySurface(
-            {
-              externalUrl,
-              routePrefix: `/${prefix.replace(/^\/+|\/+$/g, '')}`,
-              telemetryPath: flags['web.telemetry-path'],
-              corsOrigin: flags['web.cors.origin'],
-              enableAdminApi: flags['web.enable-admin-api'],
-              enableLifecycle: flags['web.enable-lifecycle'],
-              utf8Names: flags['push.enable-utf8-names'],
-            },
-            this.#backend(),
-            {
-              logger: this.#logger,
-              metrics: this.#metrics,
-              monotonicMs: () => this.#clock.monotonicMs(),
-              gather: () => this.#metrics.gather(),
-            },
-          ),
-        ),
+      createSurface,
       { ...edgeTools, access },
     )
+
     for (const { name, kind } of await this.#metrics.gather())
-      this.#ownTypes.set(name, kind.toUpperCase() as Uppercase<MetricKind>)
+      this.#ownMetricTypes.set(name, kind.toUpperCase() as Uppercase<MetricKind>)
     this.#saveLater()
   }
 
@@ -185,7 +191,7 @@ export class PushgatewayServer {
 
   #saveLater(): void {
     if (this.#persistence === null) return
-    this.#timer = this.#clock.after(this.#flags['persistence.interval'], () => {
+    this.#saveTimer = this.#clock.after(this.#flags['persistence.interval'], () => {
       void this.#persistence!.save().catch((thrown: unknown) => {
         this.#logger.error(
           { err: messageOf(thrown) },
@@ -210,16 +216,17 @@ export class PushgatewayServer {
     const flags = this.#flags
     // The labels of the group that a URL's path names, plus those of the scope. Null if it names no group, and `push`
     // and `delete` then return null too
-    const labelsOf = (path: readonly string[], scope: Scope | null): GroupLabels | null => {
-      const found = readGroupPath(path, flags['push.enable-utf8-names'])
-      if (found !== null && 'problem' in found) throw new PromhiveError('BAD_REQUEST', found.problem)
-      if (found === null) return null
-      return scope === null ? found.labels : groupInScope(found.labels, scope, flags['push.enable-utf8-names'])
+    const groupLabelsOf = (path: readonly string[], scope: Scope | null): GroupLabels | null => {
+      const parsed = readGroupPath(path, flags['push.enable-utf8-names'])
+      if (parsed === null) return null
+      if ('problem' in parsed) throw new PromhiveError('BAD_REQUEST', parsed.problem)
+      return scope === null ? parsed.labels : groupInScope(parsed.labels, scope, flags['push.enable-utf8-names'])
     }
+
     return {
       isUnchecked: flags['push.disable-consistency-check'],
       push: async (path, families, isReplacing, scope) => {
-        const labels = labelsOf(path, scope)
+        const labels = groupLabelsOf(path, scope)
         if (labels === null) return null
         try {
           store.push(labels, families, isReplacing, this.#clock.nowMs())
@@ -234,31 +241,27 @@ export class PushgatewayServer {
         return 'pushed'
       },
       delete: async (path, scope) => {
-        const labels = labelsOf(path, scope)
+        const labels = groupLabelsOf(path, scope)
         if (labels === null) return null
         store.delete(labels)
         await this.#commit([labels], { kind: 'deleted' })
         return 'deleted'
       },
       wipe: async () => {
-        const gone = store.groups.map(({ labels }) => labels)
+        const wipedGroups = store.groups.map(({ labels }) => labels)
         store.wipe()
-        await this.#commit(gone, { kind: 'deleted' })
+        await this.#commit(wipedGroups, { kind: 'deleted' })
       },
-      gather: (scope) =>
-        store.gather(store.groups.filter(({ labels }) => scope?.includes(labelsFrom([...labels])) ?? true)),
+      gather: (scope) => {
+        const visibleGroups = store.groups.filter(({ labels }) => scope?.includes(labelsFrom([...labels])) ?? true)
+        return store.gather(visibleGroups)
+      },
       groups: () =>
         store.groups.map((group) => ({
           labels: Object.fromEntries(group.labels),
           // These are the times of the last successful and the last failed push, where 0 means never
           isLastPushGood: group.pushedMs >= group.failedMs,
-          families: [
-            ...timesOf(group).map((family) => ({
-              family,
-              timeMs: family.name === 'push_time_seconds' ? group.pushedMs : group.failedMs || group.pushedMs,
-            })),
-            ...group.families.values(),
-          ],
+          families: [...pushTimeFamilies(group), ...group.families.values()],
         })),
       status: () => ({
         build_information: {
@@ -277,18 +280,27 @@ export class PushgatewayServer {
   }
 
   async stop(): Promise<void> {
-    this.#timer?.cancel()
+    this.#saveTimer?.cancel()
     await this.#api?.close()
     this.replication?.stop()
     await this.#persistence?.close()
   }
 }
 
+/** A group's `push_time_seconds` and `push_failure_time_seconds`, each with the time at which it was last set. */
+function pushTimeFamilies(group: PushStore['groups'][number]) {
+  const failureSetMs = group.failedMs || group.pushedMs
+  return timesOf(group).map((family) => ({
+    family,
+    timeMs: family.name === 'push_time_seconds' ? group.pushedMs : failureSetMs,
+  }))
+}
+
 /**
  * Keeps a node of a hive from serving outdated or deleted groups: holds requests back until it has caught up after its
  * start, and refuses them while it is drained. Then it is not ready either, so load balancers avoid it.
  */
-function whileCurrent(
+function withHiveGuard(
   replication: PushReplication | null,
   caughtUp: Promise<void> | undefined,
   surface: Surface,
@@ -307,6 +319,7 @@ function whileCurrent(
 }
 
 function externalUrlOf(flags: PushgatewayFlags): string {
-  const port = /:(\d+)$/.exec(flags['web.listen-address'][0] ?? '')?.[1] ?? '9091'
+  const [firstAddress = ''] = flags['web.listen-address']
+  const [, port = defaultPort] = /:(\d+)$/.exec(firstAddress) ?? []
   return absoluteExternalUrl(flags['web.external-url'], { scheme: 'http', port })
 }

@@ -8,7 +8,10 @@ import { readExpression } from '../../alerting/rules/expression.ts'
 import type { RuleOptions, RulePairs } from '../../alerting/rules/options.ts'
 import type { KeyPath } from '../../core/yaml/list-edit.ts'
 
-/** The paths of the YAML keys that have changed; null if the rule is replaced as a whole. */
+/**
+ * The paths of the YAML keys that have changed, such as `['labels', 'team']`. Null unless both versions are alerting
+ * rules: the rule is then replaced as a whole.
+ */
 export function changedFields(
   before: RuleOptions | undefined,
   after: RuleOptions,
@@ -16,23 +19,26 @@ export function changedFields(
   features: PromqlFeatures,
 ): KeyPath[] | null {
   if (before?.kind !== 'alert' || after.kind !== 'alert') return null
-  const isSame = {
+
+  const isSameByKey = {
     alert: after.name === before.name,
+    // The form may return the expression unchanged, but reformatted
     expr: after.expr === before.expr || after.expr === readExpression(before.expr, features).text,
     for: after.forMs === before.forMs,
     keep_firing_for: after.keepFiringForMs === before.keepFiringForMs,
   }
+  const changedKeys = Object.entries(isSameByKey).filter(([, isSame]) => !isSame)
   return [
-    ...Object.entries(isSame).flatMap(([key, same]) => (same ? [] : [[key]])),
+    ...changedKeys.map(([key]): KeyPath => [key]),
     ...changedPairs('labels', mergePairs(groupLabels, before.labels), mergePairs(groupLabels, after.labels)),
     ...changedPairs('annotations', before.annotations, after.annotations),
   ]
 }
 
 function changedPairs(key: string, before: RulePairs, after: RulePairs): KeyPath[] {
-  const old = new Map(labelPairs(before))
-  const now = new Map(labelPairs(after))
-  return [...new Set([...old.keys(), ...now.keys()])]
-    .filter((name) => old.get(name) !== now.get(name))
+  const oldValues = new Map(labelPairs(before))
+  const newValues = new Map(labelPairs(after))
+  return [...new Set([...oldValues.keys(), ...newValues.keys()])]
+    .filter((name) => oldValues.get(name) !== newValues.get(name))
     .map((name) => [key, name])
 }

@@ -8,6 +8,9 @@ import { printDuration } from '../../core/model/duration.ts'
 import { compareText, labelValue, quote } from '../../core/model/labels.ts'
 import type { RuleGroup } from '../../alerting/rules/options.ts'
 
+/** The value of `rulesMax` that sets no limit. */
+export const noRuleLimit = 0
+
 export const countRules = (groups: readonly RuleGroup[]): number =>
   groups.reduce((sum, { rules }) => sum + rules.length, 0)
 
@@ -16,7 +19,7 @@ export const tenantOf = ({ owner = [] }: RuleGroup, scopeLabel: string): string 
 
 /**
  * Why a tenant cannot have these groups; null if it can.
- * @param count the number of all its rules, with those of these groups.
+ * @param count the number of rules that the tenant would have in all, including the rules of `groups`.
  */
 export function limitProblem(
   tenant: string,
@@ -25,12 +28,12 @@ export function limitProblem(
   count: number,
 ): string | null {
   const { rulesMax, ruleIntervalMsMin } = limit
-  // An interval of null is the global evaluation interval, which is always allowed. A `rulesMax` of 0 means no limit
+  // An interval of null is the global evaluation interval, which is always allowed
   if (groups.some(({ intervalMs }) => intervalMs !== null && intervalMs < ruleIntervalMsMin))
     return `the interval of the tenant ${quote(tenant)} must be at least ${printDuration(ruleIntervalMsMin)}`
-  return rulesMax > 0 && count > rulesMax
-    ? `the tenant ${quote(tenant)} would have ${count} rules, and its limit is ${rulesMax}`
-    : null
+  if (rulesMax > noRuleLimit && count > rulesMax)
+    return `the tenant ${quote(tenant)} would have ${count} rules, and its limit is ${rulesMax}`
+  return null
 }
 
 /**
@@ -44,17 +47,23 @@ export function resourcesOverLimits(
 ): Map<string, string> {
   const problems = new Map<string, string>()
   if (limits === undefined) return problems
-  for (const [tenant, own] of Map.groupBy(groups, (group) => tenantOf(group, scopeLabel))) {
+
+  for (const [tenant, tenantGroups] of Map.groupBy(groups, (group) => tenantOf(group, scopeLabel))) {
     if (tenant === '') continue
-    let count = countRules(own.filter(({ saved }) => saved !== undefined))
-    const ofResources = own
-      .filter(({ saved }) => saved === undefined)
-      .sort((a, b) => compareText(a.createdAt ?? '', b.createdAt ?? '') || compareText(a.file, b.file))
-    for (const [file, added] of Map.groupBy(ofResources, (group) => group.file)) {
-      const problem = limitProblem(tenant, limitOfTenant(limits, tenant), added, count + countRules(added))
-      if (problem === null) count += countRules(added)
+
+    const savedGroups = tenantGroups.filter(({ saved }) => saved !== undefined)
+    const resourceGroups = tenantGroups.filter(({ saved }) => saved === undefined).sort(oldestFirst)
+    let acceptedRules = countRules(savedGroups)
+    for (const [file, fileGroups] of Map.groupBy(resourceGroups, (group) => group.file)) {
+      const rulesIfAccepted = acceptedRules + countRules(fileGroups)
+      const problem = limitProblem(tenant, limitOfTenant(limits, tenant), fileGroups, rulesIfAccepted)
+      if (problem === null) acceptedRules = rulesIfAccepted
       else problems.set(file, problem)
     }
   }
   return problems
+}
+
+function oldestFirst(a: RuleGroup, b: RuleGroup): number {
+  return compareText(a.createdAt ?? '', b.createdAt ?? '') || compareText(a.file, b.file)
 }

@@ -15,7 +15,7 @@ import { printProblem } from '../../core/schema/problem.ts'
 import { withListItem } from '../../core/yaml/list-edit.ts'
 import type { Loaded } from '../../config/loaded.ts'
 import { changedFields } from './rule-changes.ts'
-import { countRules, limitProblem, tenantOf } from './rule-limits.ts'
+import { countRules, limitProblem, noRuleLimit, tenantOf } from './rule-limits.ts'
 import type { CheckedGroup, SavedGroup, SavedGroups } from './saved-groups.ts'
 
 export type RulerDependencies = Readonly<{
@@ -31,6 +31,8 @@ export type RulerDependencies = Readonly<{
 
 const nameCharsMax = 255
 const problemsShown = 10
+/** These names cannot be segments of a URL's path. */
+const reservedNames = ['', '.', '..']
 
 const keyOf = ({ tenant, namespace, name }: GroupAddress): DocumentKey => ({
   owner: tenant,
@@ -43,12 +45,13 @@ export async function groupsOf(
   deps: Pick<RulerDependencies, 'savedGroups' | 'loaded' | 'scopeLabel'>,
   tenant: string,
 ): Promise<RuleGroup[]> {
-  const all = await deps.savedGroups.list(tenant)
+  const savedGroups = await deps.savedGroups.list(tenant)
+  const validSavedGroups = savedGroups.flatMap(({ group }) => group ?? [])
   const label = deps.scopeLabel()
-  const ofResources = deps
+  const resourceGroups = deps
     .loaded()
     .groups.filter((group) => group.saved === undefined && tenantOf(group, label) === tenant)
-  return [...all.flatMap(({ group }) => group ?? []), ...ofResources]
+  return [...validSavedGroups, ...resourceGroups]
 }
 
 export function rulerBackend(deps: RulerDependencies): RulerBackend {
@@ -57,7 +60,7 @@ export function rulerBackend(deps: RulerDependencies): RulerBackend {
 
   // Saves what `edit` makes of the group's current text, where null removes the group. Returns the new version once
   // this node has applied it
-  const apply = async (
+  const saveAndApply = async (
     change: GroupChange,
     name: string,
     edit: Parameters<SavedGroups['change']>[1],
@@ -73,14 +76,16 @@ export function rulerBackend(deps: RulerDependencies): RulerBackend {
 
   return {
     list: async (tenant) => (await groups.list(tenant)).map(({ data }) => data),
+    // Prints the groups as YAML: a map from each namespace to its groups
     async printed(tenant, namespace) {
       const chosen = (await groups.list(tenant)).filter(
         ({ data }) => namespace === undefined || data.namespace === namespace,
       )
       const byNamespace = Map.groupBy(chosen, ({ data }) => data.namespace)
-      return groups.inSlices(
-        printYamlSteps(new DumpMap(Array.from(byNamespace, ([name, its]) => [name, its.map(dumpOf)]))),
+      const document = new DumpMap(
+        Array.from(byNamespace, ([name, namespaceGroups]) => [name, namespaceGroups.map(dumpOf)]),
       )
+      return groups.inSlices(printYamlSteps(document))
     },
     source: (address) => store.get(keyOf(address)),
     versions: (address) => store.versions(keyOf(address)),
@@ -88,35 +93,37 @@ export function rulerBackend(deps: RulerDependencies): RulerBackend {
     async save(change, text) {
       const checked = await parse(deps, change, text)
       const { name } = checked.group
-      return { name, version: await apply(change, name, () => withinLimits(deps, change, checked)) }
+      return { name, version: await saveAndApply(change, name, () => withinLimits(deps, change, checked)) }
     },
-    // Adds or replaces one rule. `text` is a group with only that rule
-    async saveRule(change, text, replaced) {
+    // Adds or replaces one rule. `text` is a group with only that rule. A `replacedIndex` of null appends the rule
+    async saveRule(change, text, replacedIndex) {
       const { name, rules } = (await parse(deps, change, text)).group
       if (rules.length > 1) throw refusal('expected a single rule')
 
-      // `replaced` is the index of the rule to replace; null appends the rule. `current` is null for a new group
+      const newRule = rules[0]!
+      // The rule's position in the saved group, which `edit` sets
       let index = 0
-      const edit = async (current: string | null): Promise<CheckedGroup> => {
-        const { rules: present, labels } =
-          current === null ? { rules: [], labels: [] } : (await parse(deps, change, current)).group
-        if (replaced === null && present.some((rule) => rule.name === rules[0]!.name))
-          throw refusal(`it already has a rule ${quote(rules[0]!.name)}. Choose another name, or edit that rule`)
+      // `currentText` is null for a new group
+      const edit = async (currentText: string | null): Promise<CheckedGroup> => {
+        const { rules: currentRules, labels } =
+          currentText === null ? { rules: [], labels: [] } : (await parse(deps, change, currentText)).group
+        if (replacedIndex === null && currentRules.some((rule) => rule.name === newRule.name))
+          throw refusal(`it already has a rule ${quote(newRule.name)}. Choose another name, or edit that rule`)
 
-        index = Math.min(replaced ?? Infinity, present.length)
+        index = Math.min(replacedIndex ?? Infinity, currentRules.length)
         // Only the changed fields are rewritten, so that the rest keeps its spelling and comments
-        const changed = changedFields(present[index], rules[0]!, labels, deps.settings.promql)
-        const next =
-          current === null ? text : await groups.inSlices(withListItem(current, 'rules', index, text, changed))
-        if (next === null)
+        const changed = changedFields(currentRules[index], newRule, labels, deps.settings.promql)
+        const newText =
+          currentText === null ? text : await groups.inSlices(withListItem(currentText, 'rules', index, text, changed))
+        if (newText === null)
           throw refusal('this rule cannot be changed alone, because of YAML anchors. Edit the whole group')
-        return withinLimits(deps, change, await parse(deps, change, next))
+        return withinLimits(deps, change, await parse(deps, change, newText))
       }
 
-      const version = await apply(change, name, edit)
+      const version = await saveAndApply(change, name, edit)
       return { name, version, index }
     },
-    remove: async (change, name) => void (await apply(change, name, async () => null)),
+    remove: async (change, name) => void (await saveAndApply(change, name, async () => null)),
   }
 }
 
@@ -131,15 +138,15 @@ async function parse(
   { tenant, namespace }: GroupChange,
   text: string,
 ): Promise<ValidGroup> {
-  // The second argument is the label that names the tenant, as name and value
-  const checked = await savedGroups.check(text, tenant === '' ? [] : [scopeLabel(), tenant])
+  const tenantLabels = tenant === '' ? [] : [scopeLabel(), tenant]
+  const checked = await savedGroups.check(text, tenantLabels)
   const { group, problems } = checked
   if (group === null || problems.length > 0)
     throw refusal(problems.slice(0, problemsShown).map(printProblem).join('\n'))
 
   // Both become segments of a URL
   for (const name of [namespace, group.name])
-    if (/^\.{0,2}$/.test(name) || !name.isWellFormed() || name.length > nameCharsMax)
+    if (reservedNames.includes(name) || !name.isWellFormed() || name.length > nameCharsMax)
       throw refusal(`its name and namespace must have 1 to ${nameCharsMax} characters, and must not be "." or ".."`)
   return { ...checked, group }
 }
@@ -153,14 +160,15 @@ async function withinLimits(
   if (tenant === '') return checked
   const { group } = checked
   const limit = limitOfTenant(deps.loaded().tenantLimits, tenant)
-  const present = await groupsOf(deps, tenant)
-  const count = countRules([
-    group,
-    ...present.filter(({ saved, name }) => saved?.namespace !== namespace || name !== group.name),
-  ])
-  // A change that adds no rules is exempt from `rulesMax` (0 turns it off). So after that limit was lowered, the tenant
-  // can still correct and remove rules
-  const problem = limitProblem(tenant, count > countRules(present) ? limit : { ...limit, rulesMax: 0 }, [group], count)
+  const currentGroups = await groupsOf(deps, tenant)
+  const otherGroups = currentGroups.filter(({ saved, name }) => saved?.namespace !== namespace || name !== group.name)
+  const newRuleCount = countRules([group, ...otherGroups])
+
+  // A change that adds no rules is exempt from `rulesMax`. So after that limit was lowered, the tenant can still
+  // correct and remove rules
+  const addsRules = newRuleCount > countRules(currentGroups)
+  const appliedLimit = addsRules ? limit : { ...limit, rulesMax: noRuleLimit }
+  const problem = limitProblem(tenant, appliedLimit, [group], newRuleCount)
   if (problem !== null) throw refusal(problem)
   return checked
 }

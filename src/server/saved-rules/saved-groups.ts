@@ -12,11 +12,14 @@ import type { RuleGroup } from '../../alerting/rules/options.ts'
 import type { Dump } from '../../core/schema/dump.ts'
 import { printProblem } from '../../core/schema/problem.ts'
 
-/**
- * `data` is what the API lists about a group, and `group` is what is evaluated: null if there is a problem. `printed`
- * is the form for printing it as YAML: null if the text cannot be read at all.
- */
-export type SavedGroup = Readonly<{ data: SavedGroupData; group: RuleGroup | null; printed: Dump }>
+export type SavedGroup = Readonly<{
+  /** What the API lists about the group. */
+  data: SavedGroupData
+  /** What is evaluated; null if there is a problem. */
+  group: RuleGroup | null
+  /** The form for printing the group as YAML; null if its text cannot be read at all. */
+  printed: Dump
+}>
 
 /** A text, and the result of parsing it under these checks. */
 export type CheckedGroup = ParsedGroup & Readonly<{ text: string; checks: RuleChecks }>
@@ -59,7 +62,9 @@ export class SavedGroups {
   /** Parses a text that is to be saved. @param owner the label set that names the tenant; empty for none. */
   async check(text: string, owner: Labels): Promise<CheckedGroup> {
     const checks = this.#checks
-    return { ...(await this.inSlices(parseRuleGroup(text, 'group', { ...checks, owner }))), text, checks }
+    const fileNameInProblems = 'group'
+    const parsed = await this.inSlices(parseRuleGroup(text, fileNameInProblems, { ...checks, owner }))
+    return { ...parsed, text, checks }
   }
 
   /** Like `store.change`. @param edit returns a group without problems, or null to delete it. */
@@ -67,29 +72,33 @@ export class SavedGroups {
     change: Omit<DocumentChange, 'edit'>,
     edit: (current: string | null) => Promise<CheckedGroup | null>,
   ): Promise<string> {
-    let text: string | null = null
-    const remembering = async (current: string | null): Promise<string | null> => {
+    let newText: string | null = null
+    const editAndRemember = async (current: string | null): Promise<string | null> => {
       const checked = await edit(current)
-      if (checked !== null) this.#saving.set((text = checked.text), checked)
-      return text
+      if (checked !== null) {
+        newText = checked.text
+        this.#saving.set(newText, checked)
+      }
+      return newText
     }
+
     try {
-      const version = await this.store.change({ ...change, edit: remembering })
+      const version = await this.store.change({ ...change, edit: editAndRemember })
       // Cache the document's group while `#saving` still has the parsed text
       const document = this.store.get(change)
-      if (document !== null) await this.#groupOf(document)
+      if (document !== null) await this.#cachedGroup(document)
       return version
     } finally {
-      if (text !== null) this.#saving.delete(text)
+      if (newText !== null) this.#saving.delete(newText)
     }
   }
 
   /** An unchanged group stays the same object. @param tenant '' for the groups of no tenant; default: all groups. */
   list(tenant?: string): Promise<readonly SavedGroup[]> {
-    return Promise.all(this.store.list(tenant).map((document) => this.#groupOf(document)))
+    return Promise.all(this.store.list(tenant).map((document) => this.#cachedGroup(document)))
   }
 
-  #groupOf(document: SavedDocument): Promise<SavedGroup> {
+  #cachedGroup(document: SavedDocument): Promise<SavedGroup> {
     if (!this.#parsed.has(document)) this.#parsed.set(document, this.#parse(document))
     return this.#parsed.get(document)!
   }
@@ -102,13 +111,15 @@ export class SavedGroups {
     const checks = this.#checks
     const scopeLabel = this.#scopeLabel
     const checked = this.#saving.get(text)
-    const { group, printed, problems } =
-      checked?.checks === checks ? checked : await this.inSlices(parseRuleGroup(text, name, checks))
+    const isAlreadyParsed = checked?.checks === checks
+    const { group, printed, problems } = isAlreadyParsed
+      ? checked
+      : await this.inSlices(parseRuleGroup(text, name, checks))
 
-    const lacksLabel = tenant !== '' && scopeLabel === ''
-    const problem = lacksLabel
-      ? 'it belongs to a tenant, but --web.access.file has no scope_label'
-      : problems.slice(0, 1).map(printProblem).join()
+    // In the API, '' means that a group has no problem
+    let problem = ''
+    if (tenant !== '' && scopeLabel === '') problem = 'it belongs to a tenant, but --web.access.file has no scope_label'
+    else if (problems.length > 0) problem = printProblem(problems[0]!)
     const data = { ...saved, name, problem, conflict }
     if (group === null || problem !== '') {
       this.#logger.error({ tenant, namespace, group: name, err: problem }, 'A saved rule group is not evaluated')
@@ -117,11 +128,8 @@ export class SavedGroups {
 
     // The group gets a virtual file name. It must have no slash, because nodes identify a file by its base name
     const file = ['saved', tenant, namespace].map((part) => part.replace(/[%/:;]/g, encodeURIComponent)).join(':')
-    return {
-      data,
-      printed,
-      // `isLimited` makes series limits apply to the results of a tenant's rules
-      group: { ...group, name, file, saved, ...(tenant !== '' && { owner: [scopeLabel, tenant], isLimited: true }) },
-    }
+    // `isLimited` makes series limits apply to the results of a tenant's rules
+    const tenantFields = tenant === '' ? {} : { owner: [scopeLabel, tenant], isLimited: true }
+    return { data, printed, group: { ...group, name, file, saved, ...tenantFields } }
   }
 }

@@ -41,7 +41,7 @@ export class TeamRules {
   /** Caches the results of `#restrict`, so that an unchanged group stays the same object. */
   #restricted = new WeakMap<RuleGroup, RuleGroup>()
   /** The number of saved groups that are left out because they are invalid. */
-  #invalid = 0
+  #invalidGroupCount = 0
   /** Why PrometheusRules are left out, by their file. */
   #overLimits: ReadonlyMap<string, string> = new Map()
 
@@ -65,11 +65,11 @@ export class TeamRules {
     this.#scopeLabel = label
 
     this.saved.configure(loaded.config.global.metricNameValidationScheme, label)
-    const all = await this.saved.list()
-    const valid = all.flatMap(({ group }) => group ?? [])
-    this.#invalid = all.length - valid.length
+    const savedGroups = await this.saved.list()
+    const validGroups = savedGroups.flatMap(({ group }) => group ?? [])
+    this.#invalidGroupCount = savedGroups.length - validGroups.length
 
-    const groups = [...loaded.groups.map((group) => this.#restrict(group)), ...valid]
+    const groups = [...loaded.groups.map((group) => this.#restrict(group)), ...validGroups]
     const overLimits = resourcesOverLimits(groups, label, loaded.tenantLimits)
     for (const [file, err] of overLimits)
       if (!this.#overLimits.has(file)) this.#deps.logger.error({ file, err }, 'A PrometheusRule is not evaluated')
@@ -80,16 +80,15 @@ export class TeamRules {
   /** Marks the PrometheusRules that exceed a limit of their tenant. */
   withRejections(status: MonitorsStatus | null): MonitorsStatus | null {
     if (status === null || this.#overLimits.size === 0) return status
-    const resources = status.resources.map((one): MonitorStatus => {
-      const reason = this.#overLimits.get(`${resourceFilePrefix}${one.namespace}/${one.name}`)
-      return one.kind === 'PrometheusRule' && reason !== undefined
-        ? { ...one, state: 'rejected', reason, ruleGroups: 0 }
-        : one
+
+    const resources = status.resources.map((resource): MonitorStatus => {
+      const reason = this.#overLimits.get(`${resourceFilePrefix}${resource.namespace}/${resource.name}`)
+      if (resource.kind !== 'PrometheusRule' || reason === undefined) return resource
+      return { ...resource, state: 'rejected', reason, ruleGroups: 0 }
     })
-    return {
-      ...status,
-      resources: resources.sort((a, b) => Number(b.state === 'rejected') - Number(a.state === 'rejected')),
-    }
+    const rejected = resources.filter(({ state }) => state === 'rejected')
+    const others = resources.filter(({ state }) => state !== 'rejected')
+    return { ...status, resources: [...rejected, ...others] }
   }
 
   metrics(): MetricFamily[] {
@@ -98,7 +97,7 @@ export class TeamRules {
         'gauge',
         'promhive_saved_rule_groups_invalid',
         'Saved rule groups that are not evaluated, because they have become invalid.',
-        this.#invalid,
+        this.#invalidGroupCount,
       ),
       singleMetric(
         'gauge',
@@ -114,8 +113,14 @@ export class TeamRules {
     const { unrestricted } = this.#deps
     const { namespace, owner = [] } = group
     if (namespace === undefined || this.#scopeLabel === '') return group
-    if (unrestricted.length === 0 && labelValue(owner, this.#scopeLabel) === '') this.#warn(namespace)
-    if (unrestricted.length === 0 || unrestricted.includes('*') || unrestricted.includes(namespace)) return group
+
+    const isFlagMissing = unrestricted.length === 0
+    if (isFlagMissing) {
+      const hasTenant = labelValue(owner, this.#scopeLabel) !== ''
+      if (!hasTenant) this.#warnOnce(namespace)
+      return group
+    }
+    if (unrestricted.includes('*') || unrestricted.includes(namespace)) return group
 
     if (!this.#restricted.has(group))
       this.#restricted.set(group, {
@@ -127,7 +132,7 @@ export class TeamRules {
     return this.#restricted.get(group)!
   }
 
-  #warn(namespace: string): void {
+  #warnOnce(namespace: string): void {
     if (this.#warnedNamespaces.has(namespace)) return
     this.#warnedNamespaces.add(namespace)
     this.#deps.logger.warn({ namespace }, unrestrictedWarning)

@@ -4,7 +4,7 @@
 import { singleMetric, type MetricFamily } from '../../core/base/metrics.ts'
 
 /** Pairs of metrics with the same value, without their prefixes `prometheus_agent_` and `prometheus_tsdb_`. */
-const sameNumbers: readonly (readonly [agent: string, storage: string])[] = [
+const equivalentMetrics: readonly (readonly [agent: string, storage: string])[] = [
   ['active_series', 'head_series'],
   ['samples_appended_total', 'head_samples_appended_total'],
   ['out_of_order_samples_total', 'out_of_order_samples_total'],
@@ -14,7 +14,7 @@ const sameNumbers: readonly (readonly [agent: string, storage: string])[] = [
   ['data_replay_duration_seconds', 'data_replay_duration_seconds'],
 ]
 /** These are always 0, because the log has no checkpoints, and series are removed as soon as they have ended. */
-const zeros: readonly (readonly [kind: 'gauge' | 'counter', name: string, help: string])[] = [
+const alwaysZero: readonly (readonly [kind: 'gauge' | 'counter', name: string, help: string])[] = [
   ['gauge', 'deleted_series', 'Number of series pending deletion from the WAL'],
   ['counter', 'checkpoint_deletions_failed_total', 'Total number of checkpoint deletions that failed.'],
   ['counter', 'checkpoint_deletions_total', 'Total number of checkpoint deletions attempted.'],
@@ -28,20 +28,20 @@ const zeros: readonly (readonly [kind: 'gauge' | 'counter', name: string, help: 
  */
 export function agentMetrics(storage: readonly MetricFamily[], exemplarsAppended: number): MetricFamily[] {
   const byName = new Map(storage.map((family) => [family.name, family]))
-  const renamed = sameNumbers.flatMap(([agent, own]) => {
-    const family = byName.get(`prometheus_tsdb_${own}`)
-    return family === undefined ? [] : [{ ...family, name: `prometheus_agent_${agent}` }]
+  const renamed = equivalentMetrics.flatMap(([agentName, tsdbName]) => {
+    const family = byName.get(`prometheus_tsdb_${tsdbName}`)
+    return family === undefined ? [] : [{ ...family, name: `prometheus_agent_${agentName}` }]
   })
-  const plain = (kind: 'gauge' | 'counter', name: string, help: string, value: number): MetricFamily =>
+  const agentMetric = (kind: 'gauge' | 'counter', name: string, help: string, value: number): MetricFamily =>
     singleMetric(kind, `prometheus_agent_${name}`, help, value)
   return [
     ...renamed,
-    plain(
+    agentMetric(
       'counter',
       'exemplars_appended_total',
       'Total number of exemplars appended to the storage',
       exemplarsAppended,
     ),
-    ...zeros.map(([kind, name, help]) => plain(kind, name, help, 0)),
+    ...alwaysZero.map(([kind, name, help]) => agentMetric(kind, name, help, 0)),
   ]
 }

@@ -29,8 +29,11 @@ export type StateSources = Readonly<{
   hiveTable?: (() => ClusterTable) | undefined
 }>
 
+const copyStepBytes = 1 << 20
+
 /**
- * Synchronous, so that no document is saved meanwhile. The files are copied, because their owners append to them.
+ * Synchronous, so that no document is saved meanwhile. The files are copied instead of linked, because the server
+ * appends to them.
  * @param to the directory of the backup.
  * @param folders the top-level folders to include. Files in other folders are left out.
  */
@@ -39,11 +42,14 @@ export function copyState(sources: StateSources, to: string, folders = stateFold
   // Saved Alertmanager configurations have secrets. The folder can be private, since only this process reads it
   disk.makeDirectory(`${to}/saved`)
   disk.makePrivate?.(`${to}/saved`)
-  const write = (path: string, bytes: Uint8Array): void => {
-    if (!folders.includes(path.split('/')[0]!)) return
+
+  const writeIfIncluded = (path: string, bytes: Uint8Array): void => {
+    const [topFolder] = path.split('/')
+    if (!folders.includes(topFolder!)) return
     disk.makeDirectory(`${to}/${path.slice(0, path.lastIndexOf('/'))}`)
     disk.write(`${to}/${path}`, bytes)
   }
+
   // These are the state files of Alertmanager and rules. Each is a sequence of messages with length prefixes
   for (const file of entryFiles) {
     const [folder, name] = file.split('/')
@@ -52,18 +58,24 @@ export function copyState(sources: StateSources, to: string, folders = stateFold
         ? `${alertmanagerDirectory}/${name}`
         : `${dataDirectory}/${file}`
     if (!disk.exists(path)) continue
+
     const bytes = disk.read(path)
     // Finds the end of the last complete message. The one after it may be incomplete, because it is being written
     const end = splitDelimited(bytes, () => {})
-    write(file, bytes.subarray(0, end))
+    writeIfIncluded(file, bytes.subarray(0, end))
   }
-  if (pushedGroups !== undefined) write(pushedGroupsFile, pushedGroups)
+
+  if (pushedGroups !== undefined) writeIfIncluded(pushedGroupsFile, pushedGroups)
   if (hiveTable !== undefined && folders.includes(directoryOf(targetOwnersFile)))
     writeTargetOwners(disk, `${to}/${targetOwnersFile}`, hiveTable())
-  for (const path of Object.values(documentKinds).flatMap(({ directory }) =>
+
+  const documentPaths = Object.values(documentKinds).flatMap(({ directory }) =>
     filesBelow(disk, `${dataDirectory}/${directory}`),
-  ))
-    if (!path.endsWith('.tmp')) write(path.slice(dataDirectory.length + 1), disk.read(path))
+  )
+  for (const path of documentPaths) {
+    const relativePath = path.slice(`${dataDirectory}/`.length)
+    if (!path.endsWith('.tmp')) writeIfIncluded(relativePath, disk.read(path))
+  }
 }
 
 /**
@@ -78,17 +90,23 @@ export function* copyIncidents(
   const from = `${dataDirectory}/${incidentsFile}`
   const to = `${backup}/${incidentsFile}`
   if (!folders.includes(directoryOf(incidentsFile)) || !disk.exists(from)) return
+
   // Throws STORAGE_FULL if the copy does not fit. An 'order' is work that an operator waits for
   checkRoom(disk, backup, { kind: 'order', bytes: disk.stat(from).sizeBytes })
   disk.makeDirectory(directoryOf(to))
-  const piece = new Uint8Array(1 << 20)
+
+  const buffer = new Uint8Array(copyStepBytes)
   const source = disk.open(from, 'read')
   try {
     const copy = disk.open(to, 'create')
     try {
-      for (let at = 0, bytes; (bytes = source.read(piece, at)) > 0; at += bytes) {
-        copy.write(piece.subarray(0, bytes), at)
+      let position = 0
+      let bytesRead = source.read(buffer, position)
+      while (bytesRead > 0) {
+        copy.write(buffer.subarray(0, bytesRead), position)
         yield
+        position += bytesRead
+        bytesRead = source.read(buffer, position)
       }
     } finally {
       copy.close()

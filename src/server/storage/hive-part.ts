@@ -1,8 +1,11 @@
 // The interface through which a node's storage uses its hive. ../hive/member-storage.ts implements it.
 //
-// A publisher is one run of a node's appender: its id combines the node's number and an epoch that grows with each
-// start. It numbers its records by a sequence, announces the labels of a series once, and then uses a number, the ref.
-// A replica's ack tells the publisher that its record was applied. Dense blocks have Promhive's own, smaller format.
+// Terms:
+//   publisher    one run of a node's appender. Its id has the node's number, and an epoch that grows at each start
+//   sequence     the number that a publisher gives to each of its records
+//   ref          a number that stands for a series in records, after the publisher has announced the labels once
+//   ack          a replica's message that it has applied a publisher's record
+//   dense block  a block in Promhive's own, smaller format
 import type { Accounting } from '../../core/model/series-limits.ts'
 import type { HiveRemoteWriteDependencies } from '../../replication/sending/remote-write.ts'
 import type { RetentionInHive } from '../../storage/retention/maintenance.ts'
@@ -20,7 +23,7 @@ import type { Layout } from '../../storage/data-directory/layout.ts'
  * and other nodes answer for the others.
  */
 export interface HivePart extends RetentionInHive {
-  /** Decides how a replica continues whose log was trimmed, lost or replaced. */
+  /** Decides how a replica continues after its log was trimmed, lost or replaced. */
   readonly recovery: OtherReplicas
   /** Lets the nodes agree on their retention rules. */
   readonly retentionRules: RuleAgreement
@@ -35,8 +38,8 @@ export interface HivePart extends RetentionInHive {
   /** Resolves once a split of shards is requested. Older releases cannot read the data directory from then on. */
   readonly whenSplit: Promise<void>
   /**
-   * Closes the hive to releases that cannot read dense blocks. Resolves with null, or with what the operator must do
-   * first. Throws UNAVAILABLE.
+   * Keeps releases that cannot read dense blocks from joining the hive. Resolves with null on success, and otherwise
+   * with a message on what the operator must do first. Throws UNAVAILABLE.
    */
   allowDenseBlocks(): Promise<string | null>
   /** The shards of which this node has replicas. */
@@ -45,10 +48,9 @@ export interface HivePart extends RetentionInHive {
   openLog(): Promise<ReadableLog & RecordLog>
   /**
    * Returns this run's publisher id, which is higher than all earlier ones of this node.
-   * @param newest the highest epoch in its shards.
-   * @param hasEnded whether the last run ended cleanly.
+   * @param newestEpoch the highest epoch that is found in this node's shards.
    */
-  publisher(newest: number, hasEnded: boolean): number
+  publisher(newestEpoch: number, wasCleanShutdown: boolean): number
   /** The sequence of the oldest record that this node may have to send to a shard again. */
   resendsFrom(shard: ShardId): number
   /**
@@ -63,7 +65,7 @@ export interface HivePart extends RetentionInHive {
   beforeUnacked(shard: ShardId): Promise<void>
   /** Called for each append of remote write or OTLP. */
   noteReceivedWrite(): void
-  /** Why scrapes, or other writes, are refused at present; null if they are taken. */
+  /** Why scrapes, or other writes, are refused at present; null if they are accepted. */
   refusal(isScrape: boolean): string | null
   /** The memory for the series of one shard; null while a member runs a release without series limits. */
   shardHeadBytes(shard: ShardId): number | null
@@ -80,11 +82,15 @@ export interface HivePart extends RetentionInHive {
   /**
    * Called when all existing data is open: from then on, this node takes part in the hive. Returns access to all
    * series.
-   * @param hasEnded whether the last run ended cleanly.
-   * @param limitBytes the size above which retention deletes history; 0 if there is none.
+   * @param limitBytes the size above which retention deletes old samples; 0 if there is no limit.
    */
-  opened(workers: StorageWorkers, appender: LogAppender, hasEnded: boolean, limitBytes: () => number): SeriesHolders
-  /** Starts remote write of the hive's samples, which the nodes share. */
+  opened(
+    workers: StorageWorkers,
+    appender: LogAppender,
+    wasCleanShutdown: boolean,
+    limitBytes: () => number,
+  ): SeriesHolders
+  /** Starts outgoing remote write. The nodes of the hive divide the sending among them. */
   remoteWrite(workers: StorageWorkers, deps: RemoteWriteOfHive): Pick<RemoteWrite, 'apply' | 'stop'>
   stop(): void
 }

@@ -11,10 +11,11 @@ import type { LimitRefusal, LimitsResponse, LimitUse } from '../../../protocols/
 import type { Storage } from './storage.ts'
 
 const limitsShownMax = 100
+const noLimit = 0
 
 /**
  * The limits for only these values of a label, such as some tenants. `limitStatus` returns only the fullest limits,
- * which might omit them. So this queries with limits in which all other values have none (`seriesMax: 0`).
+ * and might omit these values. So it is called with a copy of the limits in which all other values are unlimited.
  */
 export async function limitStatusOf(
   label: string,
@@ -22,19 +23,21 @@ export async function limitStatusOf(
   storage: Storage,
   budget: MemoryBudget,
 ): Promise<Pick<LimitsResponse, 'limits' | 'refusals'>> {
-  const labels = (storage.settings.seriesLimits?.labels ?? [])
+  const configuredLimits = storage.settings.seriesLimits?.labels ?? []
+  const labels = configuredLimits
     .filter(({ by }) => by === label)
     .map((limit) => {
       const exceptions = new Map(limit.except)
       return {
         ...limit,
-        seriesMax: 0,
+        seriesMax: noLimit,
         except: values.map((value) => [value, exceptions.get(value) ?? limit.seriesMax] as const),
       }
     })
-  const { limits, refusals } = await limitStatus(storage, budget, { seriesMax: 0, labels })
-  const isOwn = ({ by, value }: LimitUse | LimitRefusal): boolean => by === label && values.includes(value)
-  return { limits: limits.filter(isOwn), refusals: refusals.filter(isOwn) }
+
+  const { limits, refusals } = await limitStatus(storage, budget, { seriesMax: noLimit, labels })
+  const isRequested = ({ by, value }: LimitUse | LimitRefusal): boolean => by === label && values.includes(value)
+  return { limits: limits.filter(isRequested), refusals: refusals.filter(isRequested) }
 }
 
 export async function limitStatus(
@@ -43,32 +46,46 @@ export async function limitStatus(
   seriesLimits = settings.seriesLimits ?? noSeriesLimits,
 ): Promise<LimitsResponse> {
   const usages = await workers.requestAll(operations.limitUsage, seriesLimits)
-  // Sums over the workers. `series` counts all series in the heads, `ended` those that could be removed to make room,
-  // and `active` those that count for the total limit. `bytes` is the memory of the heads
   const total = (field: 'shards' | 'series' | 'ended' | 'bytes' | 'active'): number =>
     usages.reduce((sum, usage) => sum + usage[field], 0)
+  const localShards = total('shards')
+  const headSeries = total('series')
+  const headBytes = total('bytes')
   // A node of a hive may have only some of the shards, so its counts are extrapolated to all shards
-  const whole = (own: number): number => Math.round((own * shards) / Math.max(1, total('shards')))
+  const extrapolate = (localCount: number): number => Math.round((localCount * shards) / Math.max(1, localShards))
+
+  // The limits by label. Each worker reports its part of their use
   const groups = Map.groupBy(
     usages.flatMap((usage) => usage.groups),
     ({ by, value }) => `${by}\0${value}`,
   )
   const limits = Array.from(groups.values(), (parts): LimitUse => {
     const { by, value, limit } = parts[0]!
-    const enforced = seriesLimits.labels.some((one) => one.by === by && one.isEnforced)
-    return { by, value, limit, used: whole(parts.reduce((sum, { used }) => sum + used, 0)), enforced }
+    const enforced = seriesLimits.labels.some((labelLimit) => labelLimit.by === by && labelLimit.isEnforced)
+    const locallyUsed = parts.reduce((sum, { used }) => sum + used, 0)
+    return { by, value, limit, used: extrapolate(locallyUsed), enforced }
   })
-  if (seriesLimits.seriesMax > 0)
-    limits.push({ by: byTotal, value: '', limit: seriesLimits.seriesMax, used: whole(total('active')), enforced: true })
-  // The memory for the series of one shard. Shard 0 stands for all
-  const headBytesMax = appender.limits.current(0)?.headBytesMax ?? Infinity
-  if (headBytesMax < Infinity) {
+
+  // The limit on the number of all series, for which only the active ones count
+  if (seriesLimits.seriesMax > noLimit) {
+    const used = extrapolate(total('active'))
+    limits.push({ by: byTotal, value: '', limit: seriesLimits.seriesMax, used, enforced: true })
+  }
+
+  // The limit by memory. The first shard stands for all
+  const firstShard = 0
+  const shardBytesMax = appender.limits.current(firstShard)?.headBytesMax ?? Infinity
+  if (shardBytesMax < Infinity) {
     // The number of series that would fit if all were like the present ones, or of the default size if there are none.
     // Refusals may begin at the fraction `reserveFrom` of the memory
-    const seriesBytes = total('series') === 0 ? seriesCost.series : total('bytes') / total('series')
-    const limit = Math.round((headBytesMax * reserveFrom * shards) / seriesBytes)
-    limits.push({ by: byMemory, value: '', limit, used: whole(total('series') - total('ended')), enforced: true })
+    const bytesPerSeries = headSeries === 0 ? seriesCost.series : headBytes / headSeries
+    const limit = Math.round((shardBytesMax * reserveFrom * shards) / bytesPerSeries)
+    // Series that have ended do not count, because they can be removed to make room
+    const used = extrapolate(headSeries - total('ended'))
+    limits.push({ by: byMemory, value: '', limit, used, enforced: true })
   }
+
+  // The fullest limits come first
   limits.sort((a, b) => b.used / b.limit - a.used / a.limit)
   const refusals = appender.limits.refusals().map(({ cause, samples, lastMs }): LimitRefusal => {
     const { by, value, source } = cause
@@ -82,11 +99,12 @@ export async function limitStatus(
       label: source?.label ?? '',
     }
   })
+
   return {
-    memory: budget.limitBytes === Infinity ? null : { ...budget, headUsedBytes: total('bytes') },
+    memory: budget.limitBytes === Infinity ? null : { ...budget, headUsedBytes: headBytes },
     queries: workers.queryMemory.status(),
-    series: whole(total('series')),
-    isEstimate: total('shards') < shards,
+    series: extrapolate(headSeries),
+    isEstimate: localShards < shards,
     limits: limits.filter(({ by }, i) => i < limitsShownMax || by === byTotal || by === byMemory),
     refusals: refusals.sort((a, b) => b.lastMs - a.lastMs),
   }
@@ -95,9 +113,9 @@ export async function limitStatus(
 export function limitMetrics({ limits, refusals }: LimitsResponse): MetricFamily[] {
   const samples = <T extends LimitUse | LimitRefusal>(
     groups: readonly T[],
-    number: (group: T) => number,
+    valueOf: (group: T) => number,
   ): MetricFamily['samples'] =>
-    groups.map((group) => ({ suffix: '', labels: ['by', group.by, 'value', group.value], value: number(group) }))
+    groups.map((group) => ({ suffix: '', labels: ['by', group.by, 'value', group.value], value: valueOf(group) }))
   return [
     {
       name: 'promhive_series_limit',

@@ -10,6 +10,7 @@ import type { RetentionRules } from '../../core/model/retention-rules.ts'
 import { nodeClock } from '../../core/ports/node/clock.ts'
 import { nodeDisk } from '../../core/ports/node/disk.ts'
 import { nodeRandom } from '../../core/ports/node/random.ts'
+import type { ConfigProblem } from '../../core/schema/problem.ts'
 import { nodeConfigFiles } from '../prometheus/config-files.ts'
 import type { Loaded } from '../prometheus/configuration.ts'
 import type { Settings } from '../prometheus/settings.ts'
@@ -22,8 +23,13 @@ import { collectGarbage } from '../../core/ports/node/garbage/collect-garbage.ts
 import { residentBytes } from '../../core/ports/node/resident-memory.ts'
 import type { ReplayProgress } from '../../storage/shards/main/workers-options.ts'
 
+const dayMs = 86_400_000
 /** The block duration of agents, which never write blocks. */
-const agentRangeMs = 365 * 86_400_000
+const agentRangeMs = 365 * dayMs
+const defaultBlockSegmentBytes = 512 << 20
+const defaultWalSegmentBytes = 128 << 20
+/** The name of a block is a ULID, which has 26 characters. */
+const blockNameGlob = '[0-9A-Z]'.repeat(26)
 
 export type Workers = Readonly<{ compute: Compute } & Pick<StorageOptions, 'workers' | 'scaling'>>
 
@@ -56,32 +62,37 @@ export function openNodeStorage(
     )
   if (!isAgent) warnOfDataBelow(dataDirectory, logger)
 
-  // A Thanos sidecar cannot use the overlapping blocks of several shards. `sidecarSign` names the evidence that a
-  // sidecar uploads from this directory, and is undefined if there is none
+  // Names the evidence that a Thanos sidecar uploads from this directory; undefined if there is none
   const sidecarSign = signOfSidecar(settings, nodeDisk())
   // Dense blocks have Promhive's own format, which Thanos cannot read
   if (sidecarSign !== undefined) warnOfDenseBlocks(sidecarSign, nodeDisk(), dataDirectory, logger)
-  const hasOneShard = isAgent || (sidecarSign !== undefined && !settings.given.has('storage.shards'))
+
+  // A sidecar cannot use the overlapping blocks of several shards, so it changes their default number
+  const prefersOneShard = sidecarSign !== undefined && !settings.given.has('storage.shards')
+  const shardsIfAlone = isAgent || prefersOneShard ? 1 : flags['storage.shards']
+  // An agent keeps exemplars only to recognize repeated ones, which it must not send again
+  const keepsExemplars = isAgent || features.has('exemplar-storage')
+
   const storage = openStorage(
     {
       dataDirectory,
-      shards: hive?.shards ?? (hasOneShard ? 1 : flags['storage.shards']),
+      shards: hive?.shards ?? shardsIfAlone,
       sidecarSign,
       workers: isAgent ? 1 : workers,
       scaling,
       samplesPerChunk: flags['storage.tsdb.samples-per-chunk'],
       chunkRangeMs: isAgent ? agentRangeMs : flags['storage.tsdb.min-block-duration'],
       forgetsChunks: isAgent,
-      // An agent keeps exemplars only to recognize repeated ones, which it must not send again
-      exemplarsMax: isAgent || features.has('exemplar-storage') ? Math.max(0, loaded.config.storage.exemplarsMax) : 0,
+      exemplarsMax: keepsExemplars ? Math.max(0, loaded.config.storage.exemplarsMax) : 0,
       wholeBlocksDirectory: flags['storage.whole-blocks.path'],
       denseAfterMs: flags['storage.dense-after'],
       // Remote write reads the log, so records must stay until they are sent
       holdLog: loaded.config.remoteWrite.length > 0,
       lockFile: !flags[isAgent ? 'storage.agent.no-lockfile' : 'storage.tsdb.no-lockfile'],
       // For both sizes, a flag of 0 selects the default
-      blockSegmentBytesMax: flags['storage.tsdb.max-block-chunk-segment-size'] || 512 << 20,
-      walSegmentBytes: flags[isAgent ? 'storage.agent.wal-segment-size' : 'storage.tsdb.wal-segment-size'] || 128 << 20,
+      blockSegmentBytesMax: flags['storage.tsdb.max-block-chunk-segment-size'] || defaultBlockSegmentBytes,
+      walSegmentBytes:
+        flags[isAgent ? 'storage.agent.wal-segment-size' : 'storage.tsdb.wal-segment-size'] || defaultWalSegmentBytes,
       walCompression: logCompression(settings),
       memory: settings.memory,
       startTimes: features.has('st-storage'),
@@ -108,9 +119,10 @@ export function openNodeStorage(
   return { storage, recovering: recovering.promise, replay }
 }
 
-/** Reads a file of retention rules. Null if it is missing or invalid; the list of problems is discarded. */
+/** Reads a file of retention rules. Null if it is missing or invalid. */
 function readRules(path: string): RetentionRules | null {
-  const source = readText(path, nodeConfigFiles, [])
+  const ignoredProblems: ConfigProblem[] = []
+  const source = readText(path, nodeConfigFiles, ignoredProblems)
   return source === null ? null : parseRetentionRules(source, { path }).rules
 }
 
@@ -127,6 +139,7 @@ export function storageSettings(
     staleSeriesCompactionThreshold,
     floatChunkEncoding,
   } = config.storage
+  const defaultFloatEncoding = features.has('xor2-encoding') || features.has('st-storage') ? 'xor2' : 'xor'
   return {
     blocks: {
       retentionMs: retentionTimeMs,
@@ -134,22 +147,25 @@ export function storageSettings(
       retentionPercentage,
       maxBlockMs: maxBlockMs(flags, retentionTimeMs),
       mergeOverlapping: flags['storage.tsdb.allow-overlapping-compaction'],
-      // With --storage.whole-blocks.path, the sidecar uploads the copies there, so compaction need not wait for it
+      // The file in which a sidecar lists its uploads, for which compaction waits; '' for none. With
+      // --storage.whole-blocks.path, the sidecar uploads copies of the blocks, so compaction need not wait
       uploadsFile: flags['storage.whole-blocks.path'] === '' ? flags['storage.tsdb.delay-compact-file.path'] : '',
-      floatEncoding:
-        floatChunkEncoding || (features.has('xor2-encoding') || features.has('st-storage') ? 'xor2' : 'xor'),
+      floatEncoding: floatChunkEncoding || defaultFloatEncoding,
       histogramStarts: features.has('histograms-st-encoding') || features.has('st-storage'),
     },
     outOfOrderTimeWindowMs,
     staleSeriesCompactionThreshold,
     seriesLimits,
     retentionRules: retention,
-    // Gives uploaded blocks other names than those of other servers in the bucket
+    // Makes the names of uploaded blocks differ from those of other servers' blocks in the bucket
     owner: config.global.externalLabels.length === 0 ? '' : printLabels(config.global.externalLabels),
   }
 }
 
-/** Compression is switched on by either flag. In Prometheus it is on by default, so there the type alone is enough. */
+/**
+ * Compression is off by default. The flag `wal-compression` switches it on, and so does `wal-compression-type` alone:
+ * in Prometheus it is on by default, so existing command lines may give only the type.
+ */
 export function logCompression({ flags, given }: Pick<Settings, 'flags' | 'given'>): LogCompression {
   const name = flags.agent ? 'storage.agent.wal-compression' : 'storage.tsdb.wal-compression'
   const isOn = given.has(name) ? flags[name] : given.has(`${name}-type`)
@@ -158,9 +174,9 @@ export function logCompression({ flags, given }: Pick<Settings, 'flags' | 'given
 
 /** The length of the largest block: by default a tenth of the retention, at most 31 days. */
 export function maxBlockMs(flags: Settings['flags'], retentionTimeMs: number): number {
-  const month = 31 * 86_400_000
-  const longest = retentionTimeMs > 0 ? Math.min(month, Math.floor(retentionTimeMs / 10)) : month
-  return Math.max(flags['storage.tsdb.min-block-duration'], flags['storage.tsdb.max-block-duration'] || longest)
+  const monthMs = 31 * dayMs
+  const defaultMs = retentionTimeMs > 0 ? Math.min(monthMs, Math.floor(retentionTimeMs / 10)) : monthMs
+  return Math.max(flags['storage.tsdb.min-block-duration'], flags['storage.tsdb.max-block-duration'] || defaultMs)
 }
 
 /**
@@ -168,12 +184,14 @@ export function maxBlockMs(flags: Settings['flags'], retentionTimeMs: number): n
  * /var/lib/prometheus/metrics2, where most others have it in /var/lib/prometheus.
  */
 function warnOfDataBelow(directory: string, logger: Logger): void {
-  // Finds a write-ahead log, and blocks, whose names are ULIDs of 26 characters
-  const dataIn = (pattern: string): string[] =>
-    globSync([`${pattern}wal`, `${pattern}${'[0-9A-Z]'.repeat(26)}`], { cwd: directory })
-  if (dataIn('').length > 0) return
-  // The glob matches every subdirectory except promhive/
-  for (const below of new Set(dataIn('!(promhive)/').map((path) => join(directory, dirname(path)))))
+  // Finds write-ahead logs and blocks
+  const findData = (globPrefix = ''): string[] =>
+    globSync([`${globPrefix}wal`, `${globPrefix}${blockNameGlob}`], { cwd: directory })
+  if (findData().length > 0) return
+
+  const anySubdirectoryButOurs = '!(promhive)/'
+  const subdirectories = findData(anySubdirectoryButOurs).map((path) => join(directory, dirname(path)))
+  for (const below of new Set(subdirectories))
     logger.warn(
       {},
       `${directory} has no blocks, but ${below} has the data of a Prometheus. To use it, set --storage.tsdb.path=${below}`,

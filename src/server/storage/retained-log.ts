@@ -8,12 +8,15 @@ import type { ReadableLog } from '../../storage/shards/main/workers.ts'
 export class RetainedLog implements ReadableLog, OwnLog {
   readonly #log: EmbeddedLog
   readonly #shards: number
-  /** The end of each shard's log at the start. Later records do not depend on series labels from before it. */
+  /**
+   * The last offset of each shard when the server started. Later records can be read without the earlier ones, because
+   * a new run writes the labels of each series again.
+   */
   readonly endsAtOpen: readonly number[]
   /** By shard: the first offset that its snapshots need, as given to `trim`. */
-  readonly #wanted: number[]
+  readonly #snapshotsNeedFrom: number[]
   /** By shard: the first offset that remote write needs, as given to `keepFrom`. */
-  readonly #retained: number[]
+  readonly #remoteWriteNeedsFrom: number[]
   #backlog: Backlog | null = null
 
   /**
@@ -24,8 +27,8 @@ export class RetainedLog implements ReadableLog, OwnLog {
     this.#log = log
     this.#shards = shards
     this.endsAtOpen = Array.from({ length: shards }, (_, shard) => log.end(shard))
-    this.#wanted = this.endsAtOpen.map(() => 0)
-    this.#retained = this.endsAtOpen.map(() => (isHeld ? 0 : Infinity))
+    this.#snapshotsNeedFrom = this.endsAtOpen.map(() => 0)
+    this.#remoteWriteNeedsFrom = this.endsAtOpen.map(() => (isHeld ? 0 : Infinity))
   }
 
   /** Size on the disk. */
@@ -55,30 +58,34 @@ export class RetainedLog implements ReadableLog, OwnLog {
     return this.#log.beginSegment()
   }
 
-  /** The shards whose snapshots need older records than remote write does. */
+  /** The shards whose snapshots need older records than remote write does. A new snapshot would release these. */
   heldBySnapshots(): number[] {
-    const neededFrom = (shard: number): number => Math.max(this.#wanted[shard]!, this.first(shard))
-    return [...this.#retained.keys()].filter((shard) => neededFrom(shard) < this.#retained[shard]!)
+    const neededFrom = (shard: number): number => Math.max(this.#snapshotsNeedFrom[shard]!, this.first(shard))
+    return [...this.#remoteWriteNeedsFrom.keys()].filter(
+      (shard) => neededFrom(shard) < this.#remoteWriteNeedsFrom[shard]!,
+    )
   }
 
-  /** Resolves when the files that nobody needs are removed. Trimming to the first record releases nothing new. */
+  /** Resolves when the files that nobody needs are removed. */
   async whenTrimmed(): Promise<void> {
+    // A trim to the first record releases no further records, so it only completes the earlier trims
     for (let shard = 0; shard < this.#shards; shard++) await this.#log.trim(shard, this.first(shard))
   }
 
   /** Keeps the records of a shard from `offset` on; Infinity: none have to be kept. */
   async keepFrom(shard: number, offset: number): Promise<void> {
-    this.#retained[shard] = offset
-    await this.#trim(shard)
+    this.#remoteWriteNeedsFrom[shard] = offset
+    await this.#trimUnneeded(shard)
   }
 
+  /** Notes that the snapshots of a shard no longer need the records before an offset. */
   async trim(shard: number, before: number): Promise<void> {
-    this.#wanted[shard] = Math.max(this.#wanted[shard] ?? 0, before)
-    await this.#trim(shard)
+    this.#snapshotsNeedFrom[shard] = Math.max(this.#snapshotsNeedFrom[shard] ?? 0, before)
+    await this.#trimUnneeded(shard)
   }
 
-  async #trim(shard: number): Promise<void> {
-    const before = Math.min(this.#wanted[shard]!, this.#retained[shard]!)
+  async #trimUnneeded(shard: number): Promise<void> {
+    const before = Math.min(this.#snapshotsNeedFrom[shard]!, this.#remoteWriteNeedsFrom[shard]!)
     if (shard < this.#shards && before > this.#log.first(shard)) await this.#log.trim(shard, before)
   }
 

@@ -30,18 +30,18 @@ const minuteMs = 60_000
 const measureEveryMs = { withNotice: minuteMs, otherwise: 60 * minuteMs } as const
 
 const heldText = 'Retention rules cannot remove some samples now, so these still take space.'
-const doubtText = 'Some retention rules may not do what was intended.'
+const suspectRulesText = 'Some retention rules may not do what was intended.'
 
 export class RetentionNotices {
   readonly #deps: RetentionNoticesDependencies
   #findings: Findings = { removals: [], warnings: [] }
   #shown: readonly Notice[] = []
   /** When the figures are next measured, on the monotonic clock; -Infinity for the next `update`. */
-  #dueMs = -Infinity
+  #nextMeasurementMs = -Infinity
   /** Counts reloads, so that a measurement is repeated if the configuration has changed during it. */
-  #reloads = 0
+  #reloadCount = 0
   /** The time ranges of the arrivals that have been logged. */
-  #arrivals: readonly string[] = []
+  #loggedArrivals: readonly string[] = []
   #isMeasuring = false
 
   constructor(deps: RetentionNoticesDependencies) {
@@ -50,75 +50,78 @@ export class RetentionNotices {
 
   /** To be called when a configuration has been applied. */
   reloaded(): void {
-    this.#reloads++
-    this.#dueMs = -Infinity
+    this.#reloadCount++
+    this.#nextMeasurementMs = -Infinity
     this.#findings = { ...this.#findings, removals: [] }
     this.update()
   }
 
   /** To be called after each maintenance of the storage. */
   update(): void {
-    this.#noteArrivals()
+    this.#logNewArrivals()
     this.#show()
-    if (!this.#isMeasuring && this.#deps.clock.monotonicMs() >= this.#dueMs) void this.#measure()
+    if (!this.#isMeasuring && this.#deps.clock.monotonicMs() >= this.#nextMeasurementMs) void this.#measure()
   }
 
-  #noteArrivals(): void {
+  #logNewArrivals(): void {
     const { arrivals = [] } = this.#deps.status() ?? {}
-    for (const arrival of arrivals.filter((one) => !this.#arrivals.includes(printRange(one)))) {
+    const newArrivals = arrivals.filter((arrival) => !this.#loggedArrivals.includes(printRange(arrival)))
+    for (const arrival of newArrivals) {
       this.#deps.logger.warn(
         { samples: printRange(arrival), until: printTime(arrival.untilMs) },
         'Samples have been added that may be too old for the retention rules: they stay only for the delay',
       )
-      this.#dueMs = -Infinity
+      this.#nextMeasurementMs = -Infinity
     }
-    this.#arrivals = arrivals.map(printRange)
+    this.#loggedArrivals = arrivals.map(printRange)
   }
 
   async #measure(): Promise<void> {
     const { usage, clock, logger } = this.#deps
-    const reloads = this.#reloads
+    const reloadsBefore = this.#reloadCount
     this.#isMeasuring = true
     const data = await usage(new Cancel()).catch((thrown: unknown) => {
       logger.debug({ err: messageOf(thrown) }, 'Cannot measure what retention rules remove now')
       return null
     })
     this.#isMeasuring = false
-    if (reloads !== this.#reloads) return this.update()
+    if (reloadsBefore !== this.#reloadCount) return this.update()
     if (data === null) return
 
     const { waiting = null, arrivals = [], warnings = [] } = data.rulesStatus ?? {}
     // `waiting` describes the delay of new rules, and is null if none wait
     const isDelayed = waiting !== null || arrivals.length > 0
-    const removals = isDelayed ? removalsOf(data.rules) : []
-    for (const warning of warnings.filter((one) => !this.#findings.warnings.includes(one)))
-      logger.warn({ warning }, 'A retention rule may not do what was intended')
+    const removals = isDelayed ? describeRemovals(data.rules) : []
+    const newWarnings = warnings.filter((warning) => !this.#findings.warnings.includes(warning))
+    for (const warning of newWarnings) logger.warn({ warning }, 'A retention rule may not do what was intended')
     if (removals.length > 0 && this.#findings.removals.length === 0)
       logger.warn({ removals }, `${waiting === null ? 'Retention' : 'New retention'} rules will remove samples`)
 
     this.#findings = { removals, warnings }
     const hasNotice = isDelayed || warnings.length > 0
-    this.#dueMs = clock.monotonicMs() + (hasNotice ? measureEveryMs.withNotice : measureEveryMs.otherwise)
+    this.#nextMeasurementMs = clock.monotonicMs() + (hasNotice ? measureEveryMs.withNotice : measureEveryMs.otherwise)
     this.#show()
   }
 
   #show(): void {
     const { notifications } = this.#deps
-    const wanted = this.#wanted()
-    for (const { text } of this.#shown) if (!wanted.some((one) => one.text === text)) notifications.remove(text)
-    for (const notice of wanted) {
-      const isShown = this.#shown.some((one) => JSON.stringify(one) === JSON.stringify(notice))
+    const current = this.#currentNotices()
+    const currentTexts = current.map(({ text }) => text)
+    for (const { text } of this.#shown) if (!currentTexts.includes(text)) notifications.remove(text)
+
+    for (const notice of current) {
+      const isShown = this.#shown.some((shown) => JSON.stringify(shown) === JSON.stringify(notice))
       if (!isShown) notifications.add(notice.text, notice.details, notice.manual)
     }
-    this.#shown = wanted
+    this.#shown = current
   }
 
-  /** Tenants see the texts too, so selectors and sizes are only in the details. */
-  #wanted(): Notice[] {
+  /** Tenants see the `text` of a notice too, so selectors and sizes are only in its `details`. */
+  #currentNotices(): Notice[] {
     const { waiting = null, arrivals = [], isDelayPaused = false, holds = [] } = this.#deps.status() ?? {}
     const { removals, warnings } = this.#findings
     // A hold for the reason 'busy' passes by itself
-    const lasting = holds.filter(({ reason }) => reason !== 'busy')
+    const lastingHolds = holds.filter(({ reason }) => reason !== 'busy')
     const notices: Notice[] = []
 
     // While the delay pauses, its end is unknown, and a hold says why
@@ -130,32 +133,44 @@ export class RetentionNotices {
       const text =
         `Retention rules apply to newly added samples from ${printTime(arrivals[0]!.untilMs)} on, ` +
         'and then remove those that are too old for good.'
-      const ranges = arrivals.map((one) => `the samples from ${printRange(one)} stay until ${printTime(one.untilMs)}`)
+      const ranges = arrivals.map(
+        (arrival) => `the samples from ${printRange(arrival)} stay until ${printTime(arrival.untilMs)}`,
+      )
       notices.push({ text, details: [...ranges, ...removals], manual: manualTopics.retentionArrivals })
     }
-    if (lasting.length > 0)
-      notices.push({ text: heldText, details: lasting.map(({ why }) => why), manual: manualTopics.retentionHeld })
-    if (warnings.length > 0) notices.push({ text: doubtText, details: warnings, manual: manualTopics.retentionRules })
+    if (lastingHolds.length > 0)
+      notices.push({ text: heldText, details: lastingHolds.map(({ why }) => why), manual: manualTopics.retentionHeld })
+    if (warnings.length > 0)
+      notices.push({ text: suspectRulesText, details: warnings, manual: manualTopics.retentionRules })
     return notices
   }
 }
 
-function removalsOf(rules: StorageData['rules']): string[] {
-  return rules.flatMap(({ match, timeMs, next }) => {
-    // Skips the row for series without a rule (`match`), rules without a time limit, and those with no removal ahead
-    if (match === null || timeMs === null || next === null) return []
-    const size = next.bytes < 1e6 ? `${Math.ceil(next.bytes / 1e3)} kB` : `${Math.round(next.bytes / 1e6)} MB`
+function describeRemovals(rules: StorageData['rules']): string[] {
+  return rules.flatMap(({ match: selector, timeMs, next: nextRemoval }) => {
+    // The list also has a row for the series that no rule matches
+    if (selector === null) return []
+    // The rule keeps its samples for ever, or has none to remove
+    if (timeMs === null || nextRemoval === null) return []
+
+    const subject = selector === '' ? 'all other series' : selector
+    const { bytes, series, untilMs, atMs } = nextRemoval
     return (
-      `${match === '' ? 'all other series' : match}, kept for ${printDuration(timeMs)}: about ${size} of ` +
-      `${next.series} series from before ${printTime(next.untilMs)} go on ${printTime(next.atMs)}`
+      `${subject}, kept for ${printDuration(timeMs)}: about ${printSize(bytes)} of ` +
+      `${series} series from before ${printTime(untilMs)} go on ${printTime(atMs)}`
     )
   })
+}
+
+function printSize(bytes: number): string {
+  return bytes < 1e6 ? `${Math.ceil(bytes / 1e3)} kB` : `${Math.round(bytes / 1e6)} MB`
 }
 
 function printRange({ startMs, endMs }: RetentionArrival): string {
   return `${printTime(startMs)} to ${printTime(endMs)}`
 }
 
+/** Such as `2024-01-31 12:00 UTC`. */
 function printTime(ms: number): string {
   return `${new Date(ms).toISOString().slice(0, 16).replace('T', ' ')} UTC`
 }

@@ -14,21 +14,22 @@ import { readWorkerCount, writeWorkerCount } from '../../storage/data-directory/
 type Ports = Readonly<{ disk: Disk; clock: Clock; compute: Compute; logger: Logger }>
 
 /**
- * With scaling, starts with as many workers as the last run had, or as the stored series need.
- * @param held the shards that this node has.
+ * With scaling, a storage starts with as many workers as the last run had, or with more if the stored series need them.
+ * @param shards the number of all shards. In a hive, this node may have only some of them: `localShards`.
  */
-export function firstWorkers(
+export function initialWorkerCount(
   { workers: workersMax, scaling, dataDirectory }: StorageOptions,
   { disk, compute }: Ports,
   shards: number,
-  held: readonly number[],
+  localShards: readonly number[],
 ): number {
   if (scaling === undefined || workersMax === 1) return Math.min(workersMax, shards)
 
   const limits = { workersMax, shards, cores: compute.cores }
   // The number of series is considered too, because no worker count is stored after a run without scaling
-  const { series } = snapshotSizes(disk, dataDirectory, held)
-  return Math.max(usefulWorkers(readWorkerCount(disk, dataDirectory), limits), workersForSeries(series, limits))
+  const { series } = snapshotSizes(disk, dataDirectory, localShards)
+  const lastRunCount = readWorkerCount(disk, dataDirectory)
+  return Math.max(usefulWorkers(lastRunCount, limits), workersForSeries(series, limits))
 }
 
 /** Returns a function that stops the scaling. */

@@ -42,49 +42,62 @@ export type ShippedStorageDependencies = Readonly<{
  * How long an idle head must be unchanged before its upload, as a fraction of a window's length. A backlog of samples
  * that arrives piece by piece then makes one block, and not many.
  */
-const settlingPart = 1 / 12
+const settlingFraction = 1 / 12
 
 export function connectStorage(deps: ShippedStorageDependencies): ShippedStorage {
   const { storage, hive, disk, clock, state, checks, status, list, listEveryMs, freeBytes } = deps
   const { workers, holders, chunkRangeMs } = storage
-  // How long before its removal a local block is announced. In a hive, all nodes must have listed the bucket by then
+
+  // Retention announces the removal of a local block this long in advance. In a hive, all nodes must have listed the
+  // bucket by then
   const noticeMs = hive === null ? noticeMsMin : noticeMsMin + listEveryMs + outdatedMs
   // The time up to which all shards have cut their windows. Only a single server knows it
   let cutUntilMs = -Infinity
   /** By block ULID: the time from which the other replicas of its shard are sure to have the block's samples too. */
-  let replicatedMs = new Map<string, number>()
+  let replicatedSinceMs = new Map<string, number>()
+  const noteCut = (untilMs: number): void => {
+    cutUntilMs = untilMs
+  }
+
   storage.shipping = {
     noticeMs,
     freeBytes,
     isDown: () => status().trouble !== null,
     list,
-    onCut: hive === null ? (untilMs) => (cutUntilMs = untilMs) : null,
+    onCut: hive === null ? noteCut : null,
     // Infinity means unknown: this node's list of the bucket is too old to show what other nodes have uploaded
     inBucketUntilMs: () => (hive !== null && status().isOutdated ? Infinity : status().uploadedUntilMs),
     copiesOf: (block) => checks.copiesOf(rangeOf(block)),
+    // Returns those of the local blocks whose samples are in the bucket
     uploaded(blocks) {
-      // A block without a shard was written by another program, or imported
-      const replicated = hive === null ? [] : blocks.filter(({ shard }) => shard !== null)
-      replicatedMs = new Map(replicated.map(({ ulid }) => [ulid, replicatedMs.get(ulid) ?? clock.nowMs() + noticeMs]))
+      // A block without a shard was written by another program, or imported, so other replicas need not have it
+      const replicatedBlocks = hive === null ? [] : blocks.filter(({ shard }) => shard !== null)
+      replicatedSinceMs = new Map(
+        replicatedBlocks.map(({ ulid }) => [ulid, replicatedSinceMs.get(ulid) ?? clock.nowMs() + noticeMs]),
+      )
+
       const isUploaded = uploadTest(state.coverage)
       // The time ranges in which the bucket may have lost a block
-      const lost = lostBy(state.coverage, status().ownBlocks)
-      return blocks.filter(
-        (block) =>
-          block.maxTime <= status().uploadedUntilMs &&
-          !touches(lost, rangeOf(block)) &&
-          isUploaded(block, replicatedMs.get(block.ulid) ?? Infinity),
-      )
+      const lostRanges = lostBy(state.coverage, status().ownBlocks)
+      return blocks.filter((block) => {
+        const isInUploadedRange = block.maxTime <= status().uploadedUntilMs && !touches(lostRanges, rangeOf(block))
+        return isInUploadedRange && isUploaded(block, replicatedSinceMs.get(block.ulid) ?? Infinity)
+      })
     },
   }
+
   // Windows that end by this time are complete, and due for upload; -Infinity if that is unknown
-  const dueUntilMs = (): number =>
-    hive === null ? cutUntilMs : hive.isClockDoubted ? -Infinity : clock.nowMs() - chunkRangeMs * uploadDelayFraction
+  const dueUntilMs = (): number => {
+    if (hive === null) return cutUntilMs
+    if (hive.isClockDoubted) return -Infinity
+    return clock.nowMs() - chunkRangeMs * uploadDelayFraction
+  }
   /**
-   * When each `uncut` range was first seen, by its key, which changes when samples are added. Such a range has the
-   * samples that are in no block yet, in a head that gets no current samples ("idle").
+   * An idle head is one that gets no current samples. Its samples that are in no block yet form an "uncut" range, whose
+   * key changes when samples are added. This has the time at which each key was first seen.
    */
   let uncutSinceMs = new Map<string, number>()
+
   return {
     dueUntilMs,
     async survey() {
@@ -102,27 +115,29 @@ export function connectStorage(deps: ShippedStorageDependencies): ShippedStorage
           startMs: smallest(heads.map(({ minTime }) => minTime)),
           endMs: largest(heads.map(({ maxTime }) => maxTime)),
         },
-        uncut: uncut.map((one) => ({
-          ...one,
-          isSettled: nowMs - uncutSinceMs.get(one.key)! >= chunkRangeMs * settlingPart,
+        uncut: uncut.map((range) => ({
+          ...range,
+          isSettled: nowMs - uncutSinceMs.get(range.key)! >= chunkRangeMs * settlingFraction,
         })),
         // A loss is a time range in which a shard may lack samples; one without `block` is in the head. A hive reports
         // none, because it repairs them
         headLosses: hive === null ? workers.losses.uncovered.filter(({ block }) => block === undefined) : [],
+        // Retention may soon remove the local samples before this time
         leavingUntilMs: storage.leavingUntilMs(),
       }
     },
     async collect(window, directory) {
       if (hive !== null) return hive.collectWindow(window, directory)
+
       // Refuse the window if it overlaps a lost block, which an operator may still restore. Samples that the head has
       // lost will not come back, so they do not delay the upload
-      const ofBlocks = workers.losses.all.filter(({ block }) => block !== undefined)
-      refuseLosses(affecting(ofBlocks, [{ startMs: window.startMs, endMs: window.endMs - 1 }]))
+      const blockLosses = workers.losses.all.filter(({ block }) => block !== undefined)
+      refuseLosses(affecting(blockLosses, [{ startMs: window.startMs, endMs: window.endMs - 1 }]))
+
       disk.remove(directory)
       makeDurableDirectory(disk, directory)
-      return (await workers.requestAll(operations.writeWindow, { ...window, directory })).filter(
-        (name) => name !== null,
-      )
+      const blockNames = await workers.requestAll(operations.writeWindow, { ...window, directory })
+      return blockNames.filter((name) => name !== null)
     },
   }
 }

@@ -12,9 +12,10 @@ import type { Settings } from '../prometheus/settings.ts'
 
 /** What suggests that a sidecar uploads from the data directory; undefined if nothing does. */
 export function signOfSidecar({ flags, dataDirectory }: Settings, disk: Pick<Disk, 'exists'>): string | undefined {
-  const uploadsOtherwise =
-    flags['storage.whole-blocks.path'] + flags['objstore.config-file'] + flags['objstore.config'] !== ''
-  if (flags.agent || uploadsOtherwise) return undefined
+  const hasOwnBucket = flags['objstore.config-file'] !== '' || flags['objstore.config'] !== ''
+  // A sidecar then uploads from that directory instead
+  const hasWholeBlocksDirectory = flags['storage.whole-blocks.path'] !== ''
+  if (flags.agent || hasOwnBucket || hasWholeBlocksDirectory) return undefined
 
   if (flags['storage.tsdb.delay-compact-file.path'] !== '') return '--storage.tsdb.delay-compact-file.path'
   if (flags['storage.tsdb.min-block-duration'] === flags['storage.tsdb.max-block-duration'])
@@ -35,7 +36,7 @@ export function warnOfDenseBlocks(sign: string, disk: Disk, dataDirectory: strin
   )
 }
 
-/** Logs whether a sidecar can upload from this directory. Only one that was created beside a sidecar has a salt. */
+/** Logs whether a sidecar can upload from this directory. It can if the layout has a salt. */
 export function reportSidecar(sign: string, { shards, salt, hive }: Layout, logger: Logger): void {
   if (salt !== undefined)
     return logger.info({ sign }, 'For a Thanos sidecar, the data directory has one shard, and so one storage worker')
@@ -44,10 +45,11 @@ export function reportSidecar(sign: string, { shards, salt, hive }: Layout, logg
     shards > 1
       ? "the blocks of its shards overlap, which halts Thanos' compactor"
       : 'other servers may give their blocks the same names'
-  const otherwise =
+  const alternative =
     hive === undefined ? ', or set --storage.whole-blocks.path and give that directory to the sidecar' : ''
   logger.warn(
     { sign },
-    `A Thanos sidecar must not upload from this data directory: ${why}. Replace it by --objstore.config-file${otherwise}`,
+    `A Thanos sidecar must not upload from this data directory: ${why}. ` +
+      `Replace it by --objstore.config-file${alternative}`,
   )
 }

@@ -10,7 +10,8 @@ import type { ConversionStatus } from '../../storage/retention/dense-conversion.
 import type { Storage } from './storage.ts'
 import { queryMemoryMetrics } from '../../storage/shards/main/memory-queue.ts'
 
-const family =
+/** `gauge` and `counter` take either the value of a metric without labels, or a list of samples. */
+const familyMaker =
   (kind: MetricKind) =>
   (name: string, help: string, value: number | readonly MetricSample[]): MetricFamily => ({
     name,
@@ -18,21 +19,25 @@ const family =
     kind,
     samples: typeof value === 'number' ? [{ suffix: '', labels: [], value }] : value,
   })
-const gauge = family('gauge')
-const counter = family('counter')
+const gauge = familyMaker('gauge')
+const counter = familyMaker('counter')
+
+/** @param labels names and values, alternating. */
+const labelledSample = (labels: readonly string[], value: number): MetricSample => ({ suffix: '', labels, value })
 
 const headParts = ['full_chunks', 'labels', 'open_chunks', 'postings', 'series'] as const
 
 export async function storageMetrics(storage: Storage): Promise<MetricFamily[]> {
   const workers = await storage.workers.requestAll(operations.status, null)
-  // If workers have been replaced, continue their counters, so that the replacement does not show in rates. Each entry
-  // has the workers' status before and after a replacement, and is removed here, so that it counts once
-  for (const { before, after } of storage.workers.replacements.splice(0))
-    storage.carriedCounters.note(familiesOf(storage, before), familiesOf(storage, after))
-  return storage.carriedCounters.continued(familiesOf(storage, workers))
+  // If workers have been replaced, their counters are continued, so that the replacement does not show in rates. The
+  // list of replacements is emptied here, so that each counts once
+  const replacements = storage.workers.replacements.splice(0)
+  for (const { before, after } of replacements)
+    storage.carriedCounters.note(collectFamilies(storage, before), collectFamilies(storage, after))
+  return storage.carriedCounters.continued(collectFamilies(storage, workers))
 }
 
-function familiesOf(storage: Storage, workers: readonly WorkerStatus[]): MetricFamily[] {
+function collectFamilies(storage: Storage, workers: readonly WorkerStatus[]): MetricFamily[] {
   return [
     ...headMetrics(workers),
     ...timeRangeMetrics(workers),
@@ -44,30 +49,29 @@ function familiesOf(storage: Storage, workers: readonly WorkerStatus[]): MetricF
     ...conversionMetrics(storage.conversion),
     ...retentionRuleMetrics(storage.retentionRules.status()),
     ...storage.logMetrics.families(storage.appender, storage.logFiles),
-    ...added(workers.map((worker) => worker.families)),
+    ...sumFamilies(workers.map((worker) => worker.families)),
   ]
 }
 
 /** The conversion of blocks to Promhive's own, smaller ("dense") format. An `afterMs` of 0 means that it is off. */
 function conversionMetrics(status: ConversionStatus): MetricFamily[] {
   const { afterMs, knowsBlocks, dense, pending, holds, converted, failures } = status
+  // Until the blocks are known, their number gets no sample, because a 0 would say that the conversion is complete
+  const isPendingKnown = knowsBlocks || afterMs === 0
   return [
     gauge('promhive_dense_blocks', 'Number of dense blocks.', dense.blocks),
     gauge('promhive_dense_blocks_bytes', 'Size of the dense blocks.', dense.bytes),
     gauge(
       'promhive_dense_pending_blocks',
       'Number of blocks that are older than --storage.dense-after and not dense yet.',
-      // No sample until the blocks are known, because a 0 would say that the conversion is complete
-      knowsBlocks || afterMs === 0 ? pending.blocks : [],
+      isPendingKnown ? pending.blocks : [],
     ),
     gauge(
       'promhive_dense_held_blocks',
       'Number of pending blocks that cannot be converted now, by reason.',
-      holdReasons.map((reason) => ({
-        suffix: '',
-        labels: ['reason', reason],
-        value: holds.find((hold) => hold.reason === reason)?.blocks ?? 0,
-      })),
+      holdReasons.map((reason) =>
+        labelledSample(['reason', reason], holds.find((hold) => hold.reason === reason)?.blocks ?? 0),
+      ),
     ),
     counter('promhive_dense_conversions_total', 'Total number of blocks that were converted to dense ones.', converted),
     counter(
@@ -95,11 +99,10 @@ function retentionRuleMetrics(status: ReturnType<Storage['retentionRules']['stat
     gauge(
       'promhive_retention_rules_held',
       '1 while retention rules cannot remove some samples, by reason.',
-      retentionHoldReasons.map((reason) => ({
-        suffix: '',
-        labels: ['reason', reason],
-        value: Number(holds.some((hold) => hold.reason === reason)),
-      })),
+      retentionHoldReasons.map((reason) => {
+        const isHeld = holds.some((hold) => hold.reason === reason)
+        return labelledSample(['reason', reason], isHeld ? 1 : 0)
+      }),
     ),
     counter(
       'promhive_retention_rules_removed_series_total',
@@ -180,11 +183,10 @@ function headMetrics(workers: readonly WorkerStatus[]): MetricFamily[] {
     gauge(
       'promhive_head_memory_bytes',
       'Bytes that the heads use outside the JavaScript heap, by purpose.',
-      headParts.map((part) => ({
-        suffix: '',
-        labels: ['part', part],
-        value: sum(workers, (worker) => worker.headMemory[part]),
-      })),
+      headParts.map((part) => {
+        const bytes = sum(workers, (worker) => worker.headMemory[part])
+        return labelledSample(['part', part], bytes)
+      }),
     ),
   ]
 }
@@ -197,24 +199,32 @@ function timeRangeMetrics(workers: readonly WorkerStatus[]): MetricFamily[] {
     gauge(
       'prometheus_tsdb_head_min_time',
       'Minimum time bound of the head block. The unit is decided by the library consumer.',
-      finite(minTime),
+      finiteOrZero(minTime),
     ),
     gauge(
       'prometheus_tsdb_head_max_time',
       'Maximum timestamp of the head block. The unit is decided by the library consumer.',
-      finite(maxTime),
+      finiteOrZero(maxTime),
     ),
-    gauge('prometheus_tsdb_head_min_time_seconds', 'Minimum time bound of the head block.', finite(minTime) / 1000),
-    gauge('prometheus_tsdb_head_max_time_seconds', 'Maximum timestamp of the head block.', finite(maxTime) / 1000),
+    gauge(
+      'prometheus_tsdb_head_min_time_seconds',
+      'Minimum time bound of the head block.',
+      finiteOrZero(minTime) / 1000,
+    ),
+    gauge(
+      'prometheus_tsdb_head_max_time_seconds',
+      'Maximum timestamp of the head block.',
+      finiteOrZero(maxTime) / 1000,
+    ),
     gauge(
       'prometheus_tsdb_lowest_timestamp_seconds',
       'Lowest timestamp value stored in the database.',
-      finite(lowestTime) / 1000,
+      finiteOrZero(lowestTime) / 1000,
     ),
     gauge(
       'prometheus_tsdb_lowest_timestamp',
       'Lowest timestamp value stored in the database. The unit is decided by the library consumer.',
-      finite(lowestTime),
+      finiteOrZero(lowestTime),
     ),
   ]
 }
@@ -222,12 +232,15 @@ function timeRangeMetrics(workers: readonly WorkerStatus[]): MetricFamily[] {
 /** Appended and rejected samples. */
 function sampleMetrics(workers: readonly WorkerStatus[]): MetricFamily[] {
   // `totals` counts samples by their outcome, and `counted` names its indexes
-  const total = (field: number): number => sum(workers, (worker) => worker.totals[field] ?? 0)
+  const total = (outcome: number): number => sum(workers, (worker) => worker.totals[outcome] ?? 0)
   const histograms = sum(workers, (worker) => worker.histogramsAppended)
-  const byType = (floats: number, native: number): MetricSample[] => [
-    { suffix: '', labels: ['type', 'float'], value: floats },
-    { suffix: '', labels: ['type', 'histogram'], value: native },
+  const byType = (floatCount: number, histogramCount: number): MetricSample[] => [
+    labelledSample(['type', 'float'], floatCount),
+    labelledSample(['type', 'histogram'], histogramCount),
   ]
+  // The other outcomes are not counted by type, so all their samples are reported as floats
+  const allAsFloats = (outcome: number): MetricSample[] => byType(total(outcome), 0)
+
   return [
     counter(
       'prometheus_tsdb_head_samples_appended_total',
@@ -237,27 +250,27 @@ function sampleMetrics(workers: readonly WorkerStatus[]): MetricFamily[] {
     counter(
       'prometheus_tsdb_head_out_of_order_samples_appended_total',
       'Total number of appended out of order samples.',
-      byType(total(counted.appendedOutOfOrder), 0),
+      allAsFloats(counted.appendedOutOfOrder),
     ),
     counter(
       'prometheus_tsdb_out_of_order_samples_total',
       'Total number of out of order samples ingestion failed attempts due to out of order being disabled.',
-      byType(total(counted.outOfOrder), 0),
+      allAsFloats(counted.outOfOrder),
     ),
     counter(
       'prometheus_tsdb_duplicate_samples_total',
       'Total number of samples rejected at Append or dropped at Commit because the series already had a sample at the same timestamp.',
-      byType(total(counted.duplicate), 0),
+      allAsFloats(counted.duplicate),
     ),
     counter(
       'prometheus_tsdb_out_of_bound_samples_total',
       'Total number of out of bound samples ingestion failed attempts with out of order support disabled.',
-      byType(total(counted.outOfBounds), 0),
+      allAsFloats(counted.outOfBounds),
     ),
     counter(
       'prometheus_tsdb_too_old_samples_total',
       'Total number of out of order samples ingestion failed attempts with out of support enabled, but sample outside of time window.',
-      byType(total(counted.tooOld), 0),
+      allAsFloats(counted.tooOld),
     ),
     counter(
       'promhive_remote_write_duplicate_samples_total',
@@ -307,7 +320,7 @@ function exemplarMetrics(workers: readonly WorkerStatus[]): MetricFamily[] {
     gauge(
       'prometheus_tsdb_exemplar_last_exemplars_timestamp_seconds',
       'The timestamp of the oldest exemplar stored in circular storage. Useful to check for what timerange the current exemplar buffer limit allows. This usually means the last timestampfor all exemplars for a typical setup. This is not true though if one of the series timestamp is in future compared to rest series.',
-      finite(smallest(workers.map((worker) => worker.exemplarsFromMs))) / 1000,
+      finiteOrZero(smallest(workers.map((worker) => worker.exemplarsFromMs))) / 1000,
     ),
   ]
 }
@@ -412,23 +425,23 @@ function maintenanceMetrics(storage: Storage, workers: readonly WorkerStatus[]):
   ]
 }
 
-function sum(workers: readonly WorkerStatus[], of: (worker: WorkerStatus) => number): number {
-  return workers.reduce((total, worker) => total + of(worker), 0)
+function sum(workers: readonly WorkerStatus[], valueOf: (worker: WorkerStatus) => number): number {
+  return workers.reduce((total, worker) => total + valueOf(worker), 0)
 }
 
 /** The time bounds of an empty storage are infinite, and are reported as 0. */
-function finite(ms: number): number {
+function finiteOrZero(ms: number): number {
   return Number.isFinite(ms) ? ms : 0
 }
 
-/** Adds up the metric families of all workers. */
-function added(all: readonly (readonly MetricFamily[])[]): MetricFamily[] {
+/** Adds up the metric families of all workers. Samples of the same family are paired by their positions. */
+function sumFamilies(familiesByWorker: readonly (readonly MetricFamily[])[]): MetricFamily[] {
   const byName = new Map<string, MetricFamily>()
-  for (const family of all.flat()) {
-    const known = byName.get(family.name)
+  for (const family of familiesByWorker.flat()) {
+    const sumSoFar = byName.get(family.name)
     const samples = family.samples.map((sample, i) => ({
       ...sample,
-      value: sample.value + (known?.samples[i]?.value ?? 0),
+      value: sample.value + (sumSoFar?.samples[i]?.value ?? 0),
     }))
     byName.set(family.name, { ...family, samples })
   }

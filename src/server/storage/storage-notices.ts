@@ -14,12 +14,19 @@ const texts = {
     'Check the endpoint.',
 } as const
 
+const noDetails: readonly string[] = []
+
 export type StorageProblems = Readonly<Record<keyof typeof texts, boolean>>
 
 export function showStorageProblems(problems: StorageProblems, notices: Notifications): void {
   for (const problem of Object.keys(texts) as (keyof typeof texts)[]) {
     const text = texts[problem]
-    if (!problems[problem]) notices.remove(text)
-    else if (!notices.list().some((notice) => notice.text === text)) notices.add(text, [], manualTopics[problem])
+    if (!problems[problem]) {
+      notices.remove(text)
+      continue
+    }
+
+    const isShown = notices.list().some((notice) => notice.text === text)
+    if (!isShown) notices.add(text, noDetails, manualTopics[problem])
   }
 }

@@ -25,8 +25,9 @@ export type StorageOptions = Readonly<{
   exemplarsMax: number
   /** The maximum size of a chunk file in a block. */
   blockSegmentBytesMax: number
+  /** Whether the data directory is locked against other processes. */
   lockFile: boolean
-  /** Whether the log has other readers than the shards: then it is kept until they release it. */
+  /** Whether remote write reads the log besides the shards. Records are then kept until it has released them too. */
   holdLog?: boolean
   walSegmentBytes: number
   /** The compression of new records in this node's own log. Default: none. */
@@ -63,14 +64,14 @@ export type StorageOptions = Readonly<{
    * for programs that treat several blocks for the same time as damage; '' for none.
    */
   wholeBlocksDirectory?: string
-  /** How long a storage worker may work on blocks before it handles records and requests; 0 for one step. */
+  /** How long a storage worker may work on blocks before it handles records and requests. With 0, it does one step. */
   sliceMs?: number
   /** If replaying a shard's log would take longer than this, in µs, a snapshot is written before its scheduled time. */
   snapshotTailUs?: number
   /** The longest time between two snapshots of a shard. */
   snapshotEveryMs?: number
   /**
-   * The appender numbers its records from here on. Simulations use it to stand for a process that is months old.
+   * Where the appender begins to number its records. Simulations raise it, to imitate a process that is months old.
    * Default: 0.
    */
   sequenceFrom?: number

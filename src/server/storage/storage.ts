@@ -9,11 +9,12 @@
 //
 // A start loads each shard's snapshot, and replays the log after it. A single server has its own (embedded) log. In a
 // hive, the log is on NATS, and `hive` supplies all that differs. The option `forgetsChunks` means agent mode.
+// An ack is a shard's confirmation that it has applied a record of the log.
 import type { CollectGarbage } from '../../core/base/query-memory/account.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import { cacheBytes, memoryBudget } from '../../core/base/memory/memory-budget.ts'
-import { causeText, noSeriesLimits, type ShardLimits } from '../../core/model/series-limits.ts'
+import { causeText, noSeriesLimits, type Accounting, type ShardLimits } from '../../core/model/series-limits.ts'
 import { modulusOf } from '../../../protocols/bus/shard-numbers.ts'
 import type { Clock } from '../../core/ports/clock.ts'
 import type { Compute, WorkerPort } from '../../core/ports/compute.ts'
@@ -65,7 +66,7 @@ import { takeOrigin } from '../../storage/shards/shared/origin-file.ts'
 import type { RemovalCounts } from '../../storage/bucket/blocks/remove.ts'
 import type { Visibility } from '../../storage/shards/shared/isolation.ts'
 import { CarriedCounters } from '../../storage/shards/main/carried-counters.ts'
-import { firstWorkers, startScaling } from './scaling.ts'
+import { initialWorkerCount, startScaling } from './scaling.ts'
 import { inheritDeletions, noteStart } from '../../storage/data-directory/origin.ts'
 
 export type StorageDependencies = Readonly<{
@@ -181,6 +182,10 @@ const outstandingBytesMax = 256 << 20
 const sliceMs = 8
 /** Full chunks of the head that stay in memory. Reading the others from files costs little more. */
 const residentBytesMax = 24 << 20
+/** The newest version of the method for counting the memory of series. */
+const newestAccounting: Accounting = 2
+
+const allShardIds = (shards: number): number[] => Array.from({ length: shards }, (_, shard) => shard)
 
 export async function openStorage(options: StorageOptions, deps: StorageDependencies): Promise<Storage> {
   const { disk, clock, hive } = deps
@@ -188,9 +193,10 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
   const startedMs = clock.monotonicMs()
   const lock = lockDirectory(options, deps)
 
+  // The workers that must be ended if the opening fails
   let startedWorkers = null as StorageWorkers | null
   try {
-    const { layout, damaged, running } = beginLayout(options, deps)
+    const { layout, damaged, running: runningLayout } = beginLayout(options, deps)
     const cleanStart = layout.clean
     const logMetrics = new LogMetrics(options.walCompression ?? 'none')
     const ownLog = hive === undefined ? openOwnLog(options, deps, logMetrics) : null
@@ -207,92 +213,98 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
 
     // Heads that exceed the memory limit are shrunk by writing series to blocks: at once if their snapshots show it, or
     // else when the replay finds them too large, after which the workers start again
-    let appender: LogAppender | null = null
     const oversized = oversizedHeads(options, deps, layout)
     const hasShrunk = oversized.areInSnapshots()
     if (hasShrunk) await oversized.shrink(await ownLog)
 
+    // The appender is created after the replay, which applies records that need no ack
+    let appenderForAcks: LogAppender | null = null
     const openingLog = Promise.withResolvers<ReadableLog>()
     const tooLarge = Promise.withResolvers<'too large'>()
-    const startWorkers = (): [StorageWorkers, Promise<void>] => {
+    const startWorkers = (): Readonly<{ workers: StorageWorkers; recovered: Promise<void> }> => {
       startedWorkers = newWorkers(options, deps, layout, {
         onTrimmed: (durationMs, failed) => logMetrics.truncated(durationMs, failed),
         onApplied: (shard, offset, refusals, publisher, modulus) =>
           hive === undefined
-            ? appender?.applied(shard, offset, refusals)
+            ? appenderForAcks?.applied(shard, offset, refusals)
             : hive.applied(shard, offset, refusals, publisher, modulus),
-        onHeadBytes: (bytes) =>
-          bytes > oversized.bytesMax && hive === undefined && !hasShrunk && tooLarge.resolve('too large'),
+        onHeadBytes: (bytes) => {
+          const canShrink = hive === undefined && !hasShrunk
+          if (bytes > oversized.bytesMax && canShrink) tooLarge.resolve('too large')
+        },
       })
-      // the workers load their snapshots while the log is being opened
+      // The workers load their snapshots while the log is being opened
       const recovered = startedWorkers.start(openingLog.promise)
       recovered.catch(() => {}) // prevents an unhandled rejection if opening the log fails; otherwise awaited below
-      return [startedWorkers, recovered]
+      return { workers: startedWorkers, recovered }
     }
-    let [workers, recovered] = startWorkers()
+    let attempt = startWorkers()
 
-    const embedded = await ownLog
-    const log = embedded ?? (await hive!.openLog())
+    const embeddedLog = await ownLog
+    const log = embeddedLog ?? (await hive!.openLog())
     // The wrapper keeps records until remote write has read them too
-    const retained = embedded === null ? null : new RetainedLog(embedded, layout.shards, options.holdLog ?? false)
-    openingLog.resolve(retained ?? log)
+    const retainedLog = embeddedLog && new RetainedLog(embeddedLog, layout.shards, options.holdLog ?? false)
+    openingLog.resolve(retainedLog ?? log)
     deps.onRecovering?.()
 
-    if ((await Promise.race([tooLarge.promise, recovered])) === 'too large') {
-      await workers.giveUp()
+    const replayOutcome = await Promise.race([tooLarge.promise, attempt.recovered])
+    if (replayOutcome === 'too large') {
+      await attempt.workers.giveUp()
       sweepUnfinished(disk, dataDirectory)
       await oversized.shrink(log)
-      Object.assign(workers.replay, { total: 0, done: 0 })
-      ;[workers, recovered] = startWorkers()
+      Object.assign(attempt.workers.replay, { total: 0, done: 0 })
+      attempt = startWorkers()
     }
-    await recovered
+    await attempt.recovered
+    const { workers } = attempt
 
     // The publisher id marks this run's records, and consists of the node's number (0 outside a hive) and an epoch.
     // Every start takes a higher epoch, so that shards forget the series numbers (refs) of earlier runs
     const publisher = hive?.publisher(workers.publisher, cleanStart) ?? (workers.publisher + 1) % publisherEpochs
-    const directory = new DirectoryWatch(dataDirectory, deps)
-    const openAppender: LogAppender = (appender = newAppender(options, deps, log, publisher, layout.shards, {
+    const directoryWatch = new DirectoryWatch(dataDirectory, deps)
+    const appender: LogAppender = newAppender(options, deps, log, publisher, layout.shards, {
       refusal: () => maintenance.refusal(),
       // The log of a hive is on NATS
-      whyNotDurable: () => (hive === undefined && directory.isGone() ? 'the data directory is gone' : null),
-    }))
-    const logFiles: LogFiles = embedded ?? noFiles
+      whyNotDurable: () => (hive === undefined && directoryWatch.isGone() ? 'the data directory is gone' : null),
+    })
+    appenderForAcks = appender
+
+    const logFiles: LogFiles = embeddedLog ?? noFiles
     let settings: StorageSettings = options
-    openAppender.limits.current = (shard) => shardLimits(options, settings, shard, openAppender.shards, hive)
+    appender.limits.current = (shard) => shardLimits(options, settings, shard, appender.shards, hive)
     // Shrinking has removed stale series from this node's heads, so the other replicas must remove them too
-    if (hasShrunk && hive !== undefined) openAppender.cutStaleSeries().catch(() => {})
+    if (hasShrunk && hive !== undefined) appender.cutStaleSeries().catch(() => {})
     const openedMs = clock.monotonicMs() - startedMs
 
     const storedSeries = new StoredSeries({ workers, clock, hive })
     // The driver runs the rewrites of blocks, both for the conversion to dense blocks and for retention rules
     const driver = new RewriteDriver({ clock, logger: deps.logger, workers })
-    const common = { options, disk, clock, logger: deps.logger, workers, hive, driver }
-    const conversion = new DenseConversion({ ...common, layout: running })
+    const maintenanceDeps = { options, disk, clock, logger: deps.logger, workers, hive, driver }
+    const conversion = new DenseConversion({ ...maintenanceDeps, layout: runningLayout })
     // An older release must not join a hive that was founded on dense blocks
-    if (running.isDense) void conversion.lockOutOlderReleases()
-    const rules = new RuleRetention({ ...common, readRules: deps.readRules }, options)
-    const parts = { appender: openAppender, logFiles, log: retained ?? undefined, conversion, rules }
-    const maintenance = new Maintenance({ ...common, ...parts })
-    const holders =
-      hive?.opened(workers, openAppender, cleanStart, () => maintenance.historyBytesMax(settings)) ?? workers
+    if (runningLayout.isDense) void conversion.lockOutOlderReleases()
+    const rules = new RuleRetention({ ...maintenanceDeps, readRules: deps.readRules }, options)
+    const parts = { appender, logFiles, log: retainedLog ?? undefined, conversion, rules }
+    const maintenance = new Maintenance({ ...maintenanceDeps, ...parts })
+    const holders = hive?.opened(workers, appender, cleanStart, () => maintenance.historyBytesMax(settings)) ?? workers
 
     // A restored storage adopts the deletions of its backup, because a bucket may still have the deleted samples
-    const inherited = inheritDeletions({ disk, dataDirectory }, openAppender, deps.logger)
+    const deletionsInherited = inheritDeletions({ disk, dataDirectory }, appender, deps.logger)
     // A node of a hive does not wait for this, because its shards may be unavailable
-    if (hive === undefined) await inherited
+    if (hive === undefined) await deletionsInherited
 
     let stopScaling = (): void => {}
     return {
       logFiles,
       logMetrics,
-      log: retained,
+      log: retainedLog,
       hive: hive ?? null,
       workers,
       carriedCounters: new CarriedCounters(),
       holders,
-      appender: openAppender,
+      appender,
       get shards() {
-        return openAppender.shards
+        return appender.shards
       },
       chunkRangeMs: options.chunkRangeMs,
       openedMs,
@@ -321,31 +333,33 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
       },
       async configure(next) {
         settings = next
-        openAppender.outOfOrderWindowMs = next.outOfOrderTimeWindowMs
+        appender.outOfOrderWindowMs = next.outOfOrderTimeWindowMs
         await rules.configure(next)
       },
-      startScaling: (isolation) =>
-        void (stopScaling = startScaling(options, deps, { workers, isolation, appender: openAppender })),
+      startScaling(isolation) {
+        stopScaling = startScaling(options, deps, { workers, isolation, appender })
+      },
       leavingUntilMs: () => maintenance.leavingUntilMs(settings),
       maintain() {
         // Returns the memory of finished queries in the main thread
         workers.queryMemory.trim()
-        // A new file of the log would land below the mount point, and be hidden when the volume returns
-        return hive === undefined && directory.isGone() ? Promise.resolve() : maintenance.run(settings)
+        // Nothing is maintained while the directory is gone. A new file of the log would land below the mount point,
+        // and be hidden when the volume returns
+        return hive === undefined && directoryWatch.isGone() ? Promise.resolve() : maintenance.run(settings)
       },
       problems: () => ({
-        directoryGone: directory.isGone(),
+        directoryGone: directoryWatch.isGone(),
         retentionShortened: maintenance.isShortened,
-        backlogDropped: retained?.backlog?.hasDroppedRecently ?? false,
+        backlogDropped: retainedLog?.backlog?.hasDroppedRecently ?? false,
       }),
       async close() {
         stopScaling()
         driver.stop()
-        await openAppender.drain()
+        await appender.drain()
         hive?.stop()
         await workers.stop()
         await log.close()
-        running.close()
+        runningLayout.close()
         lock?.release()
       },
     }
@@ -376,8 +390,8 @@ function beginLayout(
   { dataDirectory, shards, replicaTags, sidecarSign }: StorageOptions,
   { disk, clock, random, logger, hive }: StorageDependencies,
 ): ReturnType<typeof openLayout> & Readonly<{ running: RunningLayout }> {
-  const ownDirectory = `${dataDirectory}/promhive`
-  refuseNewerFormats(disk, ownDirectory)
+  const promhiveDirectory = `${dataDirectory}/promhive`
+  refuseNewerFormats(disk, promhiveDirectory)
   const isNew = !hasLayout(disk, dataDirectory)
   // A restored backup has a folder origin/ that describes its storage. This moves it into promhive/
   if (isNew) takeOrigin(disk, dataDirectory, dataDirectory)
@@ -386,18 +400,20 @@ function beginLayout(
 
   // A snapshot or restored directory with dense blocks has only a stub of a layout, until it is opened
   const hasSnapshotBlocks = hasLayoutStub(disk, dataDirectory)
-  const found = openLayout(disk, ownDirectory, shards, logger, hive !== undefined)
+  const stored = openLayout(disk, promhiveDirectory, shards, logger, hive !== undefined)
   // The salt makes block names unique for a Thanos sidecar. A replay finds its blocks by their names, so only a new
   // directory can get one
-  const needsSalt = sidecarSign !== undefined && isNew && !found.damaged && shards === 1
-  const known = {
-    ...found.layout,
-    hive: hive?.id,
-    salt: hive !== undefined ? undefined : needsSalt ? randomId(random) : found.layout.salt,
+  const needsSalt = sidecarSign !== undefined && isNew && !stored.damaged && shards === 1
+  const chooseSalt = (): Layout['salt'] => {
+    if (hive !== undefined) return undefined
+    return needsSalt ? randomId(random) : stored.layout.salt
   }
-  if (sidecarSign !== undefined) reportSidecar(sidecarSign, known, logger)
+  const baseLayout = { ...stored.layout, hive: hive?.id, salt: chooseSalt() }
+  if (sidecarSign !== undefined) reportSidecar(sidecarSign, baseLayout, logger)
+
   // This version locks out older releases, which cannot read the replica tags of HA pairs
-  const layout = replicaTags === true ? { ...known, version: Math.max(known.version, layoutVersion) } : known
+  const layout =
+    replicaTags === true ? { ...baseLayout, version: Math.max(baseLayout.version, layoutVersion) } : baseLayout
   if (hive !== undefined && layout.shards !== shards)
     throw new PromhiveError(
       'CONFIG_INVALID',
@@ -405,10 +421,11 @@ function beginLayout(
     )
 
   warnOfEarlierDeletions(disk, dataDirectory, layout, logger)
-  // A snapshot that was copied into the directory has erased the hive's id from the layout, so pass `known`, which has
-  // it. Otherwise the node would take the snapshot's blocks for those of its own shards, and not import them
-  hive?.prepareBlocks(hasSnapshotBlocks ? known : found.layout)
-  disk.remove(`${ownDirectory}/layout.json.tmp`)
+  // A snapshot that was copied into the directory has erased the hive's id from the stored layout, so the layout
+  // with that id is passed. Otherwise the node would take the snapshot's blocks for those of its own shards, and not
+  // import them
+  hive?.prepareBlocks(hasSnapshotBlocks ? baseLayout : stored.layout)
+  disk.remove(`${promhiveDirectory}/layout.json.tmp`)
   // Left by a failed attempt to found a hive. Its hard links would keep blocks beyond their retention
   disk.remove(reshardingDirectory(dataDirectory))
 
@@ -416,15 +433,16 @@ function beginLayout(
   // release that can read the directory
   const isCurrent =
     layout.needs === neededFor(layout) &&
-    layout.version === found.layout.version &&
-    disk.exists(`${ownDirectory}/layout.json`)
+    layout.version === stored.layout.version &&
+    disk.exists(`${promhiveDirectory}/layout.json`)
+  const hasChanged = layout.clean || !isCurrent || layout.hive !== stored.layout.hive
   try {
-    if (layout.clean || !isCurrent || layout.hive !== found.layout.hive)
-      writeLayout(disk, ownDirectory, { ...layout, clean: false })
+    if (hasChanged) writeLayout(disk, promhiveDirectory, { ...layout, clean: false })
   } catch (thrown) {
     // Outside a hive, only a metric depends on `clean`, which is no reason to stop alerting on a full disk
-    if (!isCurrent || hive !== undefined || !(thrown instanceof PromhiveError && thrown.code === 'STORAGE_FULL'))
-      throw thrown
+    const isWriteOptional = isCurrent && hive === undefined
+    const isDiskFull = thrown instanceof PromhiveError && thrown.code === 'STORAGE_FULL'
+    if (!isWriteOptional || !isDiskFull) throw thrown
     logger.error({ err: thrown.message }, 'The disk is full: starting, but samples may not be stored')
   }
 
@@ -432,7 +450,7 @@ function beginLayout(
   // Raises or lowers the layout's version, depending on whether the directory has dense blocks
   running.matchBlocks()
   void hive?.whenSplit.then(() => running.markSplit())
-  return { ...found, layout, running }
+  return { ...stored, layout, running }
 }
 
 /** Tries to recover the head snapshots that an earlier start could not read, and has renamed ("set aside"). */
@@ -442,24 +460,23 @@ async function recoverSetAside(
   layout: Layout,
   ownLog: Promise<EmbeddedLog> | null,
 ): Promise<void> {
-  const shards = Array.from({ length: layout.shards }, (_, id) => id).filter(
-    (id) => setAsideNames(disk, options.dataDirectory, id).length > 0,
-  )
+  const shards = allShardIds(layout.shards).filter((id) => setAsideNames(disk, options.dataDirectory, id).length > 0)
   if (shards.length > 0)
     await recoverSnapshots(options, shards, { disk, clock, logger, log: await ownLog, hive: hive?.id })
 }
 
 /** Creates the part that shrinks heads. It opens each shard in a temporary worker, without contact with the hive. */
 function oversizedHeads(options: StorageOptions, deps: StorageDependencies, layout: Layout): OversizedHeads {
-  const { hive, replay: _, ...alone } = deps
+  const { hive, replay: _, ...depsWithoutHive } = deps
+  // An agent has no blocks to which it could write series, so its heads never count as oversized
+  const memory = options.forgetsChunks === true ? undefined : options.memory
   return new OversizedHeads({
-    ...alone,
+    ...depsWithoutHive,
     dataDirectory: options.dataDirectory,
-    // An agent has no blocks
-    memory: (options.forgetsChunks === true ? undefined : options.memory) ?? memoryBudget(Infinity),
-    shards: hive?.held ?? Array.from({ length: layout.shards }, (_, shard) => shard),
+    memory: memory ?? memoryBudget(Infinity),
+    shards: hive?.held ?? allShardIds(layout.shards),
     workerOf: (shard) =>
-      newWorkers({ ...options, workers: 1, scaling: undefined }, alone, layout, {
+      newWorkers({ ...options, workers: 1, scaling: undefined }, depsWithoutHive, layout, {
         onTrimmed() {},
         onApplied() {},
         held: [shard],
@@ -476,7 +493,7 @@ function newWorkers(
   const { compute, clock, random, logger, hive } = deps
   const { memory = memoryBudget(Infinity) } = options
   const shards = hive?.shards ?? layout.shards
-  const workers = firstWorkers(options, deps, shards, hive?.held ?? Array.from({ length: shards }, (_, shard) => shard))
+  const workers = initialWorkerCount(options, deps, shards, hive?.held ?? allShardIds(shards))
   return new StorageWorkers({
     compute,
     entry: deps.workerProgram === undefined ? storageWorker : { ...storageWorker, inline: deps.workerProgram },
@@ -520,6 +537,7 @@ function ruleDelayAtStart({ retentionRules, dataDirectory }: StorageOptions, dis
   return disk.exists(delayRecordPath(dataDirectory)) ? 'continues' : 'begins'
 }
 
+/** `refusal` tells why appends are refused at present, and `whyNotDurable` why they would not survive a restart. */
 function newAppender(
   options: StorageOptions,
   { clock, logger, hive }: StorageDependencies,
@@ -568,20 +586,22 @@ function shardLimits(
   options: StorageOptions,
   settings: StorageSettings,
   shard: number,
-  total: number,
+  shardCount: number,
   hive: HivePart | undefined,
 ): ShardLimits | null {
   // The shard has one in this many series, and gets that share of each limit
-  const shards = modulusOf(shard, total)
+  const shards = modulusOf(shard, shardCount)
   // An agent forwards the log, whatever its head refuses
   if (options.forgetsChunks === true) return null
   const headBytesMax =
     hive === undefined ? (options.memory?.headBytes ?? Infinity) / shards : hive.shardHeadBytes(shard)
   const { seriesMax, labels } = settings.seriesLimits ?? noSeriesLimits
   const enforced = labels.filter(({ isEnforced }) => isEnforced)
-  if (headBytesMax === null || (headBytesMax === Infinity && seriesMax === 0 && enforced.length === 0)) return null
-  // `accounting` is the version of the method for counting memory; 2 is the newest
-  return { seriesMax, labels: enforced, shards, headBytesMax, accounting: hive?.accounting() ?? 2 }
+  if (headBytesMax === null) return null
+
+  const hasNoLimit = headBytesMax === Infinity && seriesMax === 0 && enforced.length === 0
+  if (hasNoLimit) return null
+  return { seriesMax, labels: enforced, shards, headBytesMax, accounting: hive?.accounting() ?? newestAccounting }
 }
 
 /** Stands in for the log's files on a node of a hive, whose log is on NATS. */

@@ -63,6 +63,7 @@ export type UsageDependencies = Readonly<{
   hasSeries: (matchers: readonly Matcher[], signal: Cancellation, sinceMs?: number) => Promise<boolean>
 }>
 
+/** `facts` are the inputs of the forecast: the stored series, the retention policy, and the space on the disk. */
 type Measurement = Pick<WorkerUsage, 'blocks' | 'headFromMs'> &
   Readonly<{ facts: ForecastFacts; directory: DirectoryUsage; space: DiskSpace | null }>
 
@@ -71,13 +72,17 @@ const periodsMax = 200
 /** The length of the lists of the largest metrics and jobs. */
 const namesMax = 10
 const cachedScopesMax = 100
+const unlimitedRetentionMs = 0
+/** The ends of delays whose time is unknown, or that do not exist. */
+const unknownEndMs = Infinity
+const noDelayEndMs = -Infinity
 
 export class UsageReports {
   readonly #deps: UsageDependencies
-  readonly #sampling = new Serial()
+  readonly #samplingQueue = new Serial()
   #measuring: Promise<Measurement> | null = null
-  /** The results of `contents` by scope. They are valid while the ULIDs of the blocks equal those in `blocks`. */
-  #cache = { blocks: '', byScope: new Map<string, StorageContentsData>() }
+  /** The results of `contents` by scope. They are valid as long as the blocks are those with these ULIDs. */
+  #cache = { blockUlids: '', byScope: new Map<string, StorageContentsData>() }
 
   constructor(deps: UsageDependencies) {
     this.#deps = deps
@@ -85,7 +90,7 @@ export class UsageReports {
 
   async usage(signal: Cancellation): Promise<StorageData> {
     const { storage, fileWarnings } = this.#deps
-    const { facts, directory, space, blocks, headFromMs } = await this.#measured()
+    const { facts, directory, space, blocks, headFromMs } = await this.#sharedMeasurement()
     const periods = periodsOf(blocks)
     const oldestMs = Math.min(headFromMs, periods[0]?.startMs ?? Infinity)
     const { retentionRules } = storage.settings
@@ -94,7 +99,7 @@ export class UsageReports {
       nowMs: facts.nowMs,
       isInHive: storage.hive !== null,
       hasBucket: storage.shipping !== null,
-      disk: space && fullnessOf(space),
+      disk: space && diskFullness(space),
       directory,
       oldestMs: oldestMs === Infinity ? null : oldestMs,
       retention: { timeMs: facts.policy.generalMs, sizeBytes: facts.sizeBytes },
@@ -103,7 +108,7 @@ export class UsageReports {
       rulesStatus: status && { ...status, warnings: [...fileWarnings(), ...(await this.#warnings(facts, signal))] },
       rulesText: retentionRules === undefined ? null : printRetentionRules(retentionRules),
       periods: coarsened(periods, periodsMax),
-      conversion: progressOf(storage.conversion),
+      conversion: conversionProgress(storage.conversion),
     }
   }
 
@@ -113,11 +118,11 @@ export class UsageReports {
    */
   contents(scope: readonly Matcher[], signal: Cancellation): Promise<StorageContentsData> {
     const { storage, reserving } = this.#deps
-    return this.#sampling.run(async () => {
-      const { blocks } = await this.#ofWorkers(signal)
-      const names = blocks.map(({ ulid }) => ulid).join()
-      if (names !== this.#cache.blocks || this.#cache.byScope.size > cachedScopesMax)
-        this.#cache = { blocks: names, byScope: new Map() }
+    return this.#samplingQueue.run(async () => {
+      const { blocks } = await this.#workerUsage(signal)
+      const blockUlids = blocks.map(({ ulid }) => ulid).join()
+      if (blockUlids !== this.#cache.blockUlids || this.#cache.byScope.size > cachedScopesMax)
+        this.#cache = { blockUlids, byScope: new Map() }
       const cached = this.#cache.byScope.get(matchersKey(scope))
       if (cached !== undefined) return cached
 
@@ -127,6 +132,7 @@ export class UsageReports {
         const samples = await reserving(signal, (reservation) =>
           storage.workers.requestAll(usageOperations.sampleBlock, { ...options, ulid }, reservation),
         )
+        // Only the worker that has the block returns a sample
         return samples.find((sample) => sample !== null) ?? null
       })
       if (contents.skippedBlocks === 0) this.#cache.byScope.set(matchersKey(scope), contents)
@@ -143,12 +149,12 @@ export class UsageReports {
     return new Map(totals.entries().map(([name, total]) => [String(name), total]))
   }
 
-  async #ofWorkers(signal?: Cancellation): Promise<WorkerUsage> {
-    const all = await this.#deps.storage.workers.requestAll(usageOperations.usage, null, signal)
+  async #workerUsage(signal?: Cancellation): Promise<WorkerUsage> {
+    const usages = await this.#deps.storage.workers.requestAll(usageOperations.usage, null, signal)
     return {
-      blocks: all.flatMap(({ blocks }) => blocks),
-      headBytes: all.reduce((sum, { headBytes }) => sum + headBytes, 0),
-      headFromMs: smallest(all.map(({ headFromMs }) => headFromMs)),
+      blocks: usages.flatMap(({ blocks }) => blocks),
+      headBytes: usages.reduce((sum, { headBytes }) => sum + headBytes, 0),
+      headFromMs: smallest(usages.map(({ headFromMs }) => headFromMs)),
     }
   }
 
@@ -157,19 +163,20 @@ export class UsageReports {
     const { storage, clock, reserving } = this.#deps
     const { retentionMs } = storage.settings.blocks
     // A rule may exceed the general retention here: the preview shows what raising that retention would cost
-    const { rules: tried, problems, warnings } = parseRetentionRules(text, { path: name })
+    const { rules: uploaded, problems, warnings } = parseRetentionRules(text, { path: name })
     const nowMs = clock.nowMs()
-    if (tried === null) {
-      const nothing = { warnings: [], rules: [], forecast: null, presentForecast: null }
-      return { ...nothing, nowMs, problems: problems.map(printProblem), generalMs: retentionMs }
+    if (uploaded === null) {
+      const emptyPreview = { warnings: [], rules: [], forecast: null, presentForecast: null }
+      return { ...emptyPreview, nowMs, problems: problems.map(printProblem), generalMs: retentionMs }
     }
-    checkPatterns(tried.rules.flatMap(({ matchers }) => matchers))
+    checkPatterns(uploaded.rules.flatMap(({ matchers }) => matchers))
 
-    const generalMs = retentionMs === 0 ? 0 : largest([retentionMs, ...tried.rules.map(({ timeMs }) => timeMs)])
-    const policy = { ...this.#policyOf(tried), generalMs }
-    const { facts: present } = await this.#measured()
-    const stored = await reserving(signal, (reservation) => this.#storedBy(tried.rules, reservation))
-    const facts = { ...present, policy, stored }
+    const longestMs = largest([retentionMs, ...uploaded.rules.map(({ timeMs }) => timeMs)])
+    const generalMs = retentionMs === unlimitedRetentionMs ? unlimitedRetentionMs : longestMs
+    const policy = { ...this.#policyWith(uploaded), generalMs }
+    const { facts: presentFacts } = await this.#sharedMeasurement()
+    const stored = await reserving(signal, (reservation) => this.#measureByRule(uploaded.rules, reservation))
+    const facts = { ...presentFacts, policy, stored }
     return {
       nowMs,
       problems: [],
@@ -182,33 +189,36 @@ export class UsageReports {
       generalMs,
       rules: previewRules(facts),
       forecast: forecast(facts),
-      presentForecast: forecast(present),
+      presentForecast: forecast(presentFacts),
     }
   }
 
   /** The policy that would apply if the server's file had these rules from now on. */
-  #policyOf({ rules, delayMs }: RetentionRules): RetentionPolicy {
+  #policyWith({ rules, delayMs }: RetentionRules): RetentionPolicy {
     const { storage, clock, maxBlockMs } = this.#deps
-    const { sets } = storage.retentionRules
+    // A sample is removed only if each of these sets of rules removes it. The last set is that of the server's file,
+    // and the others are the rules that it replaces
+    const { sets: ruleSets } = storage.retentionRules
     const status = storage.retentionRules.status()
-    // The last of `sets` has the rules that are now in the server's file
-    const isNew = rulesKey(rules) !== rulesKey(sets.at(-1)!)
+    const isNew = rulesKey(rules) !== rulesKey(ruleSets.at(-1)!)
     // Nobody knows when a hold on all blocks ends, so the forecast must not count on the rules
     const isHeld = !isNew && status?.holds.some(holdsAllBlocks) === true
-    // When a delay ends: Infinity if that is unknown, and -Infinity if there is no delay. New rules restart all delays
-    const endOf = (untilMs: number | undefined): number => {
+
+    const delayEndMsFor = (untilMs: number | undefined): number => {
+      // New rules restart all delays
       if (isNew) return clock.nowMs() + delayMs
-      if (isHeld) return Infinity
-      if (untilMs === undefined) return -Infinity
-      return status?.isDelayPaused === true ? Infinity : untilMs
+      if (isHeld) return unknownEndMs
+      if (untilMs === undefined) return noDelayEndMs
+      return status?.isDelayPaused === true ? unknownEndMs : untilMs
     }
+
     return {
       generalMs: storage.settings.blocks.retentionMs,
       rules,
-      // Until the delay ends, a sample is removed only if each of these sets of rules removes it too
-      earlier: isHeld ? keepEverything : sets,
-      delayEndMs: endOf(status?.waiting?.untilMs),
-      arrivals: (status?.arrivals ?? []).map((arrival) => ({ ...arrival, untilMs: endOf(arrival.untilMs) })),
+      // These rules apply too, until the delay ends
+      earlier: isHeld ? keepEverything : ruleSets,
+      delayEndMs: delayEndMsFor(status?.waiting?.untilMs),
+      arrivals: (status?.arrivals ?? []).map((arrival) => ({ ...arrival, untilMs: delayEndMsFor(arrival.untilMs) })),
       blockLengthsFor: (generalMs) => blockRanges(storage.chunkRangeMs, maxBlockMs(generalMs)),
     }
   }
@@ -221,30 +231,34 @@ export class UsageReports {
     const { windowWarnings, hasSeries } = this.#deps
     const { rules } = facts.policy
     const sources: IdleRuleSources = {
-      measure: (others) => this.#storedBy(others),
+      measure: (otherRules) => this.#measureByRule(otherRules),
       hasSeries: (matchers, sinceMs) => hasSeries(matchers, signal, sinceMs),
     }
     const idle = await idleRuleWarnings(rules, facts.stored, sources)
-    return [...idle, ...(await silentRuleWarnings(rules, facts, sources)), ...windowWarnings(rules)]
+    const silent = await silentRuleWarnings(rules, facts, sources)
+    return [...idle, ...silent, ...windowWarnings(rules)]
   }
 
   /** Measures the stored series, grouped by the first of these rules that matches them. */
-  #storedBy(rules: readonly RetentionRule[], signal?: Cancellation): Promise<StoredGroups> {
+  #measureByRule(rules: readonly RetentionRule[], signal?: Cancellation): Promise<StoredGroups> {
     const { storedSeries, conversion } = this.#deps.storage
     const grouping = { kind: 'firstMatch', selectors: rules.map(({ matchers }) => matchers) } as const
     return storedSeries.measure({ grouping, estimatesDense: conversion.afterMs > 0 }, signal)
   }
 
   /** Starts a measurement, or joins the one that is running. */
-  #measured(): Promise<Measurement> {
-    return (this.#measuring ??= this.#measure().finally(() => (this.#measuring = null)))
+  #sharedMeasurement(): Promise<Measurement> {
+    this.#measuring ??= this.#measure().finally(() => {
+      this.#measuring = null
+    })
+    return this.#measuring
   }
 
   async #measure(): Promise<Measurement> {
     const { storage, disk, clock, dataDirectory } = this.#deps
-    const policy = this.#policyOf(storage.settings.retentionRules ?? noRetentionRules)
-    const stored = await this.#storedBy(policy.rules)
-    const { blocks, headBytes, headFromMs } = await this.#ofWorkers()
+    const policy = this.#policyWith(storage.settings.retentionRules ?? noRetentionRules)
+    const stored = await this.#measureByRule(policy.rules)
+    const { blocks, headBytes, headFromMs } = await this.#workerUsage()
     const denseBlocks = new Set(blocks.filter(({ isDense }) => isDense).map(({ ulid }) => ulid))
     const directory = (await takeSlices(measureDirectory(disk, dataDirectory, denseBlocks), clock))!.value
     const space = disk.space(dataDirectory)
@@ -272,11 +286,17 @@ function raiseAdvice(presentMs: number, neededMs: number): string {
   )
 }
 
-function fullnessOf({ freeBytes, totalBytes, rootBytes = 0 }: DiskSpace): StorageData['disk'] {
+function diskFullness({ freeBytes, totalBytes, rootBytes = 0 }: DiskSpace): StorageData['disk'] {
   return { usedBytes: totalBytes - rootBytes - freeBytes, freeBytes, reserveBytes: reserveBytes(totalBytes) }
 }
 
-function progressOf({ afterMs, dense, pending, savedBytes, holds }: ConversionStatus): ConversionProgress | null {
+function conversionProgress({
+  afterMs,
+  dense,
+  pending,
+  savedBytes,
+  holds,
+}: ConversionStatus): ConversionProgress | null {
   if (afterMs === 0) return null
   return {
     afterMs,
@@ -288,7 +308,7 @@ function progressOf({ afterMs, dense, pending, savedBytes, holds }: ConversionSt
   }
 }
 
-/** A hold for the reason `file` has no number of blocks either, but only pauses the delay. */
+/** `blocks` is null for a hold on all blocks. It is also null for the reason `file`, which only pauses the delay. */
 function holdsAllBlocks({ reason, blocks }: RetentionHold): boolean {
   return blocks === null && reason !== 'file'
 }

@@ -35,18 +35,19 @@ const batchEveryMs = 5_000
 const timeoutMsDefault = 10_000
 const firstWaitMs = 5_000
 const waitMsMax = 30_000
-const triedForMsMax = 60_000
+const retryDurationMsMax = 60_000
 const responseBytesMax = 1 << 20
 /** The instrumentation scope: OpenTelemetry's name for the library that has made the spans. */
 const scope = 'promhive'
 
 /** HTTP statuses after which a request is repeated. */
-const busyStatuses: ReadonlySet<number> = new Set([429, 502, 503, 504])
+const retryableStatuses: ReadonlySet<number> = new Set([429, 502, 503, 504])
+const grpcOk = '0'
 /**
  * gRPC codes after which a request is repeated: cancelled, deadline exceeded, aborted, out of range, unavailable, data
  * loss.
  */
-const busyCodes: ReadonlySet<string> = new Set(['1', '4', '10', '11', '14', '15'])
+const retryableGrpcCodes: ReadonlySet<string> = new Set(['1', '4', '10', '11', '14', '15'])
 
 type Failure = Readonly<{ why: string; mayRetry: boolean }>
 
@@ -55,7 +56,7 @@ export class SpanExporter {
   readonly #deps: ExporterDependencies
   readonly #client: HttpClient
   /** Aborts requests once the deadline of `close` has passed. */
-  readonly #over = new Cancel()
+  readonly #abort = new Cancel()
   #queue: EndedSpan[] = []
   #timer: Timer | null = null
   #sending: Promise<void> | null = null
@@ -63,16 +64,17 @@ export class SpanExporter {
   #isFailing = false
   #isClosing = false
   /** Ends the pause before the next attempt. */
-  #wake = (): void => {}
+  #endRetryWait = (): void => {}
 
   constructor(options: TracingOptions, deps: ExporterDependencies) {
     this.#options = options
     this.#deps = deps
+    const isGrpcWithoutTls = options.insecure && options.clientType === 'grpc'
     this.#client = deps.http.client({
       ...defaultHttpClientOptions,
-      ...(options.insecure ? { http2Clear: options.clientType === 'grpc' } : { tls: options.tls ?? defaultTlsOptions }),
-      // As in OpenTelemetry's own exporters. HTTP/2 without TLS cannot use a proxy
-      proxyFromEnvironment: !(options.insecure && options.clientType === 'grpc'),
+      ...(options.insecure ? { http2Clear: isGrpcWithoutTls } : { tls: options.tls ?? defaultTlsOptions }),
+      // OpenTelemetry's own exporters use the environment's proxy too. HTTP/2 without TLS cannot use a proxy
+      proxyFromEnvironment: !isGrpcWithoutTls,
     })
   }
 
@@ -86,8 +88,8 @@ export class SpanExporter {
   async close(deadlineMs: number): Promise<void> {
     this.#isClosing = true
     this.#timer?.cancel()
-    this.#wake()
-    const deadline = this.#deps.clock.after(deadlineMs, () => this.#over.cancel())
+    this.#endRetryWait()
+    const deadline = this.#deps.clock.after(deadlineMs, () => this.#abort.cancel())
     while (this.#sending !== null || this.#queue.length > 0) {
       this.#send()
       await this.#sending
@@ -129,15 +131,17 @@ export class SpanExporter {
         this.#isFailing = false
         return counts.sent(batch.length)
       }
+
       if (!this.#isFailing) {
         this.#isFailing = true
         logger.warn({ endpoint: redactUrl(this.#options.endpoint), err: failure.why }, 'traces cannot be sent')
       }
-      const isLate = clock.monotonicMs() - startedMs + waitMs > triedForMsMax
+      const isLate = clock.monotonicMs() - startedMs + waitMs > retryDurationMsMax
       if (!failure.mayRetry || isLate || this.#isClosing) return counts.lost(batch.length)
+
       await new Promise<void>((resolve) => {
         const timer = clock.after(waitMs, resolve)
-        this.#wake = () => {
+        this.#endRetryWait = () => {
           timer.cancel()
           resolve()
         }
@@ -147,45 +151,47 @@ export class SpanExporter {
 
   async #post(message: Uint8Array): Promise<Failure | null> {
     const { clientType, endpoint, insecure, headers, compression, timeoutMs } = this.#options
-    const isPacked = compression === 'gzip'
-    const packed = isPacked ? await this.#deps.gzip(message) : message
+    const isCompressed = compression === 'gzip'
+    const payload = isCompressed ? await this.#deps.gzip(message) : message
     const isGrpc = clientType === 'grpc'
     const path = isGrpc ? '/opentelemetry.proto.collector.trace.v1.TraceService/Export' : '/v1/traces'
-    const own = isGrpc
-      ? { 'content-type': 'application/grpc', te: 'trailers', ...(isPacked && { 'grpc-encoding': 'gzip' }) }
-      : { 'content-type': 'application/x-protobuf', ...(isPacked && { 'content-encoding': 'gzip' }) }
+    const protocolHeaders = isGrpc
+      ? { 'content-type': 'application/grpc', te: 'trailers', ...(isCompressed && { 'grpc-encoding': 'gzip' }) }
+      : { 'content-type': 'application/x-protobuf', ...(isCompressed && { 'content-encoding': 'gzip' }) }
+
     const response = await this.#client.request({
       method: 'POST',
       url: `${insecure ? 'http' : 'https'}://${endpoint}${path}`,
-      headers: { ...headers, ...own },
-      body: isGrpc ? framed(packed, isPacked) : packed,
+      headers: { ...headers, ...protocolHeaders },
+      body: isGrpc ? grpcFrame(payload, isCompressed) : payload,
       timeoutMs: timeoutMs === 0 ? timeoutMsDefault : timeoutMs,
       bodyBytesMax: responseBytesMax,
       compression: false,
-      signal: this.#over,
+      signal: this.#abort,
     })
+
     const { status } = response
     if (status < 200 || status > 299)
-      return { why: `the collector answers with status ${status}`, mayRetry: busyStatuses.has(status) }
-    // The gRPC code '0' means success. Over plain HTTP, the status has already shown that
-    const code = isGrpc ? response.headers['grpc-status'] : '0'
-    if (code === '0') return null
-    const said = response.headers['grpc-message'] ?? ''
+      return { why: `the collector answers with status ${status}`, mayRetry: retryableStatuses.has(status) }
+    if (!isGrpc) return null
+
+    const code = response.headers['grpc-status']
+    if (code === grpcOk) return null
+    if (code === undefined) return { why: 'the collector does not speak gRPC', mayRetry: false }
+    const grpcMessage = response.headers['grpc-message'] ?? ''
     return {
-      why:
-        code === undefined
-          ? 'the collector does not speak gRPC'
-          : `the collector answers with gRPC code ${code}: ${said}`,
-      mayRetry: busyCodes.has(code ?? ''),
+      why: `the collector answers with gRPC code ${code}: ${grpcMessage}`,
+      mayRetry: retryableGrpcCodes.has(code),
     }
   }
 }
 
-/** Frames a message for gRPC: whether it is compressed, its length, and the message. */
-function framed(message: Uint8Array, isPacked: boolean): Uint8Array {
-  const out = new Uint8Array(5 + message.length)
-  out[0] = isPacked ? 1 : 0
-  new DataView(out.buffer).setUint32(1, message.length)
-  out.set(message, 5)
-  return out
+/** Frames a message for gRPC: one byte for whether it is compressed, four for its length, and then the message. */
+function grpcFrame(message: Uint8Array, isCompressed: boolean): Uint8Array {
+  const headerBytes = 5
+  const frame = new Uint8Array(headerBytes + message.length)
+  frame[0] = isCompressed ? 1 : 0
+  new DataView(frame.buffer).setUint32(1, message.length)
+  frame.set(message, headerBytes)
+  return frame
 }

@@ -9,7 +9,7 @@ export function tracedHttp(http: Http, tracer: Tracer): Http {
       const client = http.client(options, name)
       const traced: HttpClient = {
         request(request) {
-          const span = spanOf(request, tracer)
+          const span = beginSpan(request, tracer)
           return span === null ? client.request(request) : tracedRequest(client, request, span)
         },
         close: () => client.close(),
@@ -19,7 +19,7 @@ export function tracedHttp(http: Http, tracer: Tracer): Http {
   }
 }
 
-function spanOf({ method, url, within }: HttpRequest, tracer: Tracer): Span | null {
+function beginSpan({ method, url, within }: HttpRequest, tracer: Tracer): Span | null {
   // `within` is the parent span. Null means that the request is not traced, and undefined that it may begin a trace
   if (within === null) return null
   const name = `HTTP ${method}`
@@ -41,15 +41,14 @@ async function tracedRequest(client: HttpClient, request: HttpRequest, span: Spa
       headers: { ...request.headers, traceparent: span.traceparent },
     })
     span.set({ 'http.response.status_code': response.status })
-    span.end(response.status >= 400 ? `status ${response.status}` : null)
+    const error = response.status >= 400 ? `status ${response.status}` : null
+    span.end(error)
     return response
   } catch (thrown) {
     // URLs are removed from the error message, because they may contain secrets
-    span.end(
-      messageOf(thrown)
-        .replaceAll(request.url, '<redacted>')
-        .replace(/"[a-z]+:\/\/[^"]*"/gi, '"<redacted>"'),
-    )
+    const quotedUrls = /"[a-z]+:\/\/[^"]*"/gi
+    const error = messageOf(thrown).replaceAll(request.url, '<redacted>').replace(quotedUrls, '"<redacted>"')
+    span.end(error)
     throw thrown
   }
 }

@@ -16,6 +16,15 @@ export type TracerDependencies = Readonly<{
 
 /** Longer values are cut, because a query may have a megabyte. */
 const valueCharactersMax = 8_192
+const traceIdBytes = 16
+const spanIdBytes = 8
+/** The parent id of the first span of a trace. */
+const noParentId = ''
+/** The bit in the flags of `traceparent` that says that the caller records the trace. */
+const sampledFlag = 1
+
+/** An id of only zeros is invalid. */
+const isValidId = (id: string): boolean => /[^0]/.test(id)
 
 export class RecordingTracer implements Tracer {
   readonly isOn = true
@@ -27,13 +36,14 @@ export class RecordingTracer implements Tracer {
   begin(name: string, kind: SpanKind, attributes: SpanAttributes = {}, traceparent = ''): Span | null {
     const { random, fraction } = this.#deps
     const [, traceId = '', parentId = '', flags = ''] = traceparentPattern.exec(traceparent) ?? []
-    // Ids of only zeros are invalid, and count as no header. The lowest bit of the flags is "sampled"
-    if (/[^0]/.test(traceId) && /[^0]/.test(parentId)) {
-      return (Number.parseInt(flags, 16) & 1) === 0
-        ? null
-        : new Recorded(this.#trace(traceId), parentId, name, kind, attributes)
+    const continuesTrace = isValidId(traceId) && isValidId(parentId)
+    if (continuesTrace) {
+      const isSampled = (Number.parseInt(flags, 16) & sampledFlag) !== 0
+      return isSampled ? new RecordedSpan(this.#trace(traceId), parentId, name, kind, attributes) : null
     }
-    return random.chance(fraction) ? new Recorded(this.#trace(hexId(random, 16)), '', name, kind, attributes) : null
+
+    if (!random.chance(fraction)) return null
+    return new RecordedSpan(this.#trace(hexId(random, traceIdBytes)), noParentId, name, kind, attributes)
   }
 
   #trace(id: string): Trace {
@@ -60,10 +70,9 @@ type Trace = Readonly<{
   epochMs: number
 }>
 
-class Recorded implements Span {
+class RecordedSpan implements Span {
   readonly id: string
   readonly #trace: Trace
-  /** '' for the first span of a trace. */
   readonly #parentId: string
   readonly #name: string
   readonly #kind: SpanKind
@@ -80,7 +89,7 @@ class Recorded implements Span {
     startMs?: number,
   ) {
     this.#trace = trace
-    this.id = hexId(trace.deps.random, 8)
+    this.id = hexId(trace.deps.random, spanIdBytes)
     this.#parentId = parentId
     this.#name = name
     this.#kind = kind
@@ -101,12 +110,12 @@ class Recorded implements Span {
   }
 
   child(name: string, kind: SpanKind = 'internal', attributes: SpanAttributes = {}): Span {
-    return new Recorded(this.#trace, this.id, name, kind, attributes)
+    return new RecordedSpan(this.#trace, this.id, name, kind, attributes)
   }
 
   /** Adds a child span that has already ended. The times are those of the monotonic clock. */
   past(name: string, startMs: number, endMs: number, attributes: SpanAttributes = {}): Span {
-    const span = new Recorded(this.#trace, this.id, name, 'internal', attributes, startMs)
+    const span = new RecordedSpan(this.#trace, this.id, name, 'internal', attributes, startMs)
     span.#finish(endMs, null)
     return span
   }
@@ -143,6 +152,6 @@ function shortened(text: string): string {
 }
 
 function nanoseconds(ms: number): bigint {
-  const whole = Math.floor(ms)
-  return BigInt(whole) * 1_000_000n + BigInt(Math.round((ms - whole) * 1e6))
+  const wholeMs = Math.floor(ms)
+  return BigInt(wholeMs) * 1_000_000n + BigInt(Math.round((ms - wholeMs) * 1e6))
 }

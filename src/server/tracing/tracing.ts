@@ -8,12 +8,13 @@ import type { ExporterDependencies, SpanExporter } from './exporter.ts'
 export type TracingDependencies = ExporterDependencies & Readonly<{ random: Random }>
 
 /** How long the remaining spans are sent at the end, as in Prometheus. */
-const closeMs = 5_000
+const closeDeadlineMs = 5_000
+const tracingOffJson = JSON.stringify(null)
 
 export class Tracing implements Tracer {
   readonly #deps: TracingDependencies
-  /** The applied options as JSON: 'null' while tracing is off, and '' while `apply` is loading its modules. */
-  #applied = 'null'
+  /** The applied options as JSON; undefined while `apply` is loading its modules, or after that has failed. */
+  #appliedJson: string | undefined = tracingOffJson
   /** Counts calls of `close`, which cancel an `apply` that is still loading its modules. */
   #generation = 0
   #exporter: SpanExporter | null = null
@@ -33,16 +34,19 @@ export class Tracing implements Tracer {
 
   /** Null switches tracing off. Spans of requests that are already running are then dropped. */
   async apply(options: TracingOptions | null): Promise<void> {
-    const text = JSON.stringify(options)
-    if (text === this.#applied) return
+    const optionsJson = JSON.stringify(options)
+    if (optionsJson === this.#appliedJson) return
+
     // Until the code is loaded, nothing counts as applied, so that the next reload repeats a failed attempt
-    this.#applied = options === null ? text : ''
+    this.#appliedJson = options === null ? tracingOffJson : undefined
     void this.close() // a reload must not wait for an unreachable collector
     if (options === null) return
+
     const generation = this.#generation
     const [{ SpanExporter }, { RecordingTracer }] = await Promise.all([import('./exporter.ts'), import('./tracer.ts')])
     if (generation !== this.#generation) return
-    this.#applied = text
+
+    this.#appliedJson = optionsJson
     const { clock, random, logger } = this.#deps
     const exporter = new SpanExporter(options, this.#deps)
     this.#exporter = exporter
@@ -61,6 +65,6 @@ export class Tracing implements Tracer {
     const exporter = this.#exporter
     this.#exporter = null
     this.#tracer = null
-    await exporter?.close(closeMs)
+    await exporter?.close(closeDeadlineMs)
   }
 }

@@ -39,7 +39,7 @@ async function start(duringStart = (_write) => {}) {
       duringApply.shift()?.(write)
       applied.push(files.groups.map(({ name }) => name).join())
     },
-    follow: async ({ groups }) => void applied.push(`follow ${groups.map(({ name }) => name).join()}`),
+    applyJobsAndRules: async ({ groups }) => void applied.push(`follow ${groups.map(({ name }) => name).join()}`),
     clock,
     metrics: new MetricsRegistry(),
     notifications: { add() {}, remove() {} },

@@ -23,7 +23,7 @@ function configuration() {
       await clock.sleep(10)
       done.push(`${before.name} becomes ${effective.name}`)
     },
-    follow: async ({ name }) => void done.push(`follow ${name}`),
+    applyJobsAndRules: async ({ name }) => void done.push(`follow ${name}`),
     file: 'prometheus.yml',
     clock,
     metrics: new MetricsRegistry(),

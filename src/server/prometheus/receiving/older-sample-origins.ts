@@ -9,8 +9,9 @@ import { origin } from '../../../core/model/senders/sample-origin.ts'
 /** Wraps an appender, so that it writes only origins that all members of the hive understand. */
 export function withSupportedOrigins(storage: Appender, hive: OptionalHive): Appender {
   const forAllMembers = (batch: SampleBatch): SampleBatch => {
-    // All members support `pairLookups` from release 0.9, and `origins` from 0.3
+    // A hive has the capability `pairLookups` if all members run release 0.9 or later, and `origins` from 0.3 on
     if (hiveSupports(hive, 'pairLookups')) return batch
+
     const hasOrigin = batch.origin !== undefined && hiveSupports(hive, 'origins')
     return { ...batch, origin: hasOrigin ? olderOrigin(batch.origin) : origin.plain }
   }

@@ -21,26 +21,32 @@ export type OtlpDependencies = Readonly<{
   logger: Logger
 }>
 
+const int32Max = 0x7fffffff
+
+/** What to do with metrics of delta temporality. */
+function deltaHandling(features: Settings['features']): OtlpOptions['deltas'] {
+  if (features.has('otlp-deltatocumulative')) return 'add up'
+  if (features.has('otlp-native-delta-ingestion')) return 'keep'
+  return 'refuse'
+}
+
 export function otlpReceiver({ settings, loaded, random, ...deps }: OtlpDependencies): OtlpReceiver {
   const { features, flags } = settings
-  // What to do with metrics of delta temporality
-  const deltas = features.has('otlp-deltatocumulative')
-    ? 'add up'
-    : features.has('otlp-native-delta-ingestion')
-      ? 'keep'
-      : 'refuse'
-  // `options` are rebuilt only when a reload has replaced the configuration's `otlp` section
-  let section: Loaded['config']['otlp'] | null = null
-  let options: OtlpOptions | null = null
+  const deltas = deltaHandling(features)
+
+  // The options are rebuilt only when a reload has replaced the configuration's `otlp` section
+  let cachedSection: Loaded['config']['otlp'] | null = null
+  let cachedOptions: OtlpOptions | null = null
   return new OtlpReceiver({
     ...deps,
     headBytes: settings.memory.headBytes,
-    seed: random.below(0x7fffffff),
+    // The random seed of hashes over incoming data
+    seed: random.below(int32Max),
     options() {
       const { otlp } = loaded().config
-      if (options === null || section !== otlp) {
-        section = otlp
-        options = {
+      if (cachedOptions === null || cachedSection !== otlp) {
+        cachedSection = otlp
+        cachedOptions = {
           ...otlp,
           deltas,
           lookbackMs: flags['query.lookback-delta'],
@@ -49,7 +55,7 @@ export function otlpReceiver({ settings, loaded, random, ...deps }: OtlpDependen
           startTimes: features.has('st-storage'),
         }
       }
-      return options
+      return cachedOptions
     },
   })
 }

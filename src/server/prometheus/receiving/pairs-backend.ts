@@ -6,7 +6,8 @@ import type { ApiBackend } from '../../../web/api/prometheus/backend.ts'
 import type { Hive } from '../../hive/join.ts'
 
 /**
- * In a hive, this call also starts to respond to other nodes' requests for elections.
+ * An election decides which server of a pair has its samples stored. In a hive, this call also starts to respond to
+ * other nodes' requests for elections.
  * @param hive null for a lone node.
  * @param headBytes the memory for series.
  */
@@ -16,8 +17,9 @@ export function pairsBackend(
   headBytes = Infinity,
 ): ApiBackend['pairs'] {
   return {
-    // In a hive, each of these two depends on a feature that the releases of all members must have
+    // Pairs need samples that are tagged with their sender, which all members of a hive must understand
     isSupported: () => hiveSupports(hive, 'replicaTags'),
+    // Elections came with a later release, together with the capability `origins`
     isElecting: () => hiveSupports(hive, 'origins'),
     elect: pairElections(clock, hive, headBytes),
   }

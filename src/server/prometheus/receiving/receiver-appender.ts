@@ -7,8 +7,8 @@ export class ReceiverAppender implements Appender {
   /** Called for each batch of received samples. */
   onSamples: () => void = () => {}
   /**
-   * Called with the label bytes of each series that is opened. That excludes sporadic series, which have no samples
-   * while their sender is idle, so that a pause does not mean that they have ended.
+   * Called with the encoded labels of each series that `openBytes` opens. `openSporadic` does not call it: a sporadic
+   * series has no samples while its sender is idle, so a pause does not mean that the series has ended.
    */
   onSeries: (labels: Uint8Array) => void = () => {}
   #storage: Appender | null = null

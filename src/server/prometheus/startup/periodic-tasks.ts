@@ -17,17 +17,17 @@ export class PeriodicTasks {
 
   /** Repeats a task at this interval, also after a failure, which is logged. */
   every(intervalMs: number, task: () => Promise<unknown>): void {
-    const slot = this.#timers.length
-    const next = (): void => {
-      this.#timers[slot] = this.#clock.after(intervalMs, () => {
+    const taskIndex = this.#timers.length
+    const scheduleNextRun = (): void => {
+      this.#timers[taskIndex] = this.#clock.after(intervalMs, () => {
         task()
           .catch((thrown: unknown) => this.#logger.error({ err: messageOf(thrown) }, 'a periodic task failed'))
           .finally(() => {
-            if (!this.#isStopped) next()
+            if (!this.#isStopped) scheduleNextRun()
           })
       })
     }
-    next()
+    scheduleNextRun()
   }
 
   /** Starts no further run. A task that is running completes. */

@@ -32,6 +32,7 @@ import type { ServerOutside } from '../../../core/ports/outside.ts'
 import { serverOutside, type ServerTrial } from '../outside.ts'
 
 export type ServerDependencies = Readonly<{
+  /** The configuration at the start. */
   loaded: Loaded
   /** The files from which `loaded` was read. */
   configFiles: FallbackFiles
@@ -45,6 +46,7 @@ export type ServerDependencies = Readonly<{
   pushedGroups: AdminDependencies['pushedGroups']
   /** Null without --web.access.file. */
   access: AccessFile | null
+  /** The port to worker threads. */
   compute: Compute
   profiler: Profiler
   onQuit: () => void
@@ -73,6 +75,7 @@ export type SharedParts = Readonly<{
   pairs: ApiBackend['pairs']
   /** The dashboards, rule groups and routes that users save through the API. */
   documents: SavedDocuments
+  /** The history of alerts. */
   incidents: Incidents
   tracing: Tracing
   /** The notices in the web application, not the notifications of alerts. */
@@ -98,8 +101,8 @@ export function createSharedParts(settings: Settings, logger: Logger, deps: Serv
     limitBytes: settings.memory.limitBytes,
   })
 
-  const hive = deps.member?.storage.incidentGossip ?? null
-  const incidents = new Incidents(settings, { ...ports, logger, hive, scopeLabel })
+  const incidentGossip = deps.member?.storage.incidentGossip ?? null
+  const incidents = new Incidents(settings, { ...ports, logger, hive: incidentGossip, scopeLabel })
   if (!settings.isAgent) metrics.collect(() => incidents.metrics())
 
   const tracing = openTracing('prometheus', buildInfo.version, { clock, random, http, metrics, logger })

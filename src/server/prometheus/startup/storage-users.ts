@@ -31,14 +31,14 @@ export type StorageContext = SharedParts & ServerDependencies & Readonly<{ stora
 
 /** Imports the data that a Prometheus has left in the directory. Must end before newer samples are appended. */
 export async function importPrometheusData({ settings, storage, outside, logger }: StorageContext): Promise<void> {
-  const taken = await takeOver(settings.dataDirectory, {
+  const imported = await takeOver(settings.dataDirectory, {
     appender: storage.appender,
     disk: outside.disk,
     decompress: decompressors,
     logger: logger.child({ component: 'tsdb' }),
     chunkRangeMs: storage.chunkRangeMs,
   })
-  storage.filesDamaged += taken?.damages ?? 0
+  storage.filesDamaged += imported?.damages ?? 0
 }
 
 export function collectStorageMetrics({ settings, storage, metrics, member }: StorageContext): void {
@@ -71,7 +71,7 @@ export async function openHistoryIfConfigured(context: StorageContext): Promise<
   }
 
   if (!settings.isAgent) {
-    // The id for a storage that has none yet. All nodes of a hive use that of the hive
+    // The id for a storage that has none yet. All nodes of a hive use the hive's id
     const id = member?.hive.membership.table.hive ?? randomId(random)
     noteRunWithoutBucket({ disk, dataDirectory: settings.dataDirectory }, id, logger)
   }
@@ -164,6 +164,7 @@ export function createUseRecorder(
     dataDirectory: settings.dataDirectory,
     recentUse: (fromMs) => storage.workers.requestAll(usageOperations.recentUse, { fromMs }),
     hive: everyone && {
+      // Whether the releases of all members record the use of metrics
       allRecord: () => hiveSupports(member?.hive ?? null, 'metricUse'),
       rows: (onMissing) => everyone.request(channels.metricUse, null, onMissing),
     },
