@@ -84,7 +84,8 @@ it.each(['prometheus.WriteRequest', 'io.prometheus.write.v2.Request'])(
       onSend: () => {},
     })
     const samples = seriesCount * rounds
-    while (metrics.of(metrics.all.total.samples).value < samples) await new Promise((resolve) => setTimeout(resolve, 2))
+    while (metrics.series(metrics.families.total.samples).value < samples)
+      await new Promise((resolve) => setTimeout(resolve, 2))
     const { user, system } = process.cpuUsage(before)
     await endpoint.stop(1000)
     const micros = (user + system) / samples

@@ -14,33 +14,39 @@ export type SendFloat = (labels: Labels, value: number) => void
 const floatValue = new Float64Array(1)
 const floatBits = new Uint32Array(floatValue.buffer)
 
+/** The start time of a sample that has none. */
+export const noStartTime = 0
+
 /**
- * Returns a function that adds floats to `request`. The second builder, `former`, is used only to encode their labels,
- * which are not cached. A `startTimeMs` of 0 means that there is none.
+ * Returns a function that adds floats to `request`.
+ * @param labelEncoder a second builder, which only encodes the labels of these floats. They are not cached.
  */
 export function floatSender(
-  former: WriteRequestBuilder,
+  labelEncoder: WriteRequestBuilder,
   request: WriteRequestBuilder,
   timeMs: number,
-  startTimeMs = 0,
+  startTimeMs = noStartTime,
 ): SendFloat {
   return (labels, value) => {
-    const bytes = former.form(labels)
+    const bytes = labelEncoder.form(labels)
     // The request takes the value as two 32-bit halves, which `floatBits` reads from the same memory
     floatValue[0] = value
     request.startTimeMs = startTimeMs
-    const form = {
+    const encodedLabels = {
       bytes,
       view: new DataView(bytes.buffer, bytes.byteOffset, bytes.length),
       start: 0,
       end: bytes.length,
     }
-    request.sample(form, timeMs, floatBits[0]!, floatBits[1]!)
+    const lowBits = floatBits[0]!
+    const highBits = floatBits[1]!
+    request.sample(encodedLabels, timeMs, lowBits, highBits)
   }
 }
 
+/** Remembers which classic series were sent for each histogram, to mark them as stale when they end. */
 export class ClassicSeries {
-  /** The upper bounds in the last sent histogram of each series. */
+  /** By the number of a histogram's series: the upper bounds of the buckets that were sent last. */
   readonly #bounds = new Map<number, readonly string[]>()
 
   has(series: number): boolean {
@@ -54,10 +60,10 @@ export class ClassicSeries {
   /** Sends a histogram as classic series. Series of buckets that it no longer has become stale. */
   send(series: number, labels: Labels, histogram: Histogram, send: SendFloat): void {
     const name = labelValue(labels, '__name__')
-    const bounds = boundsOf(histogram)
-    const before = this.#bounds.get(series) ?? []
-    if (before.some((bound, i) => bound !== bounds[i])) {
-      for (const bound of before) if (!bounds.includes(bound)) send(bucketLabels(labels, name, bound), staleNaN)
+    const bounds = upperBounds(histogram)
+    const previousBounds = this.#bounds.get(series) ?? []
+    if (previousBounds.some((bound, i) => bound !== bounds[i])) {
+      for (const bound of previousBounds) if (!bounds.includes(bound)) send(bucketLabels(labels, name, bound), staleNaN)
     }
     this.#bounds.set(series, bounds)
     sendAsClassic(labels, histogram, send, bounds)
@@ -65,11 +71,12 @@ export class ClassicSeries {
 
   /**
    * Marks all classic series of a histogram as stale, because the histogram is stale or was replaced by a float.
-   * @param isLate newer histograms were sent already, so the series continues.
+   * @param isLate the end is older than histograms that were sent already. The series continues, and keeps its bounds.
    */
   end(series: number, labels: Labels, send: SendFloat, isLate = false): void {
     const name = labelValue(labels, '__name__')
-    for (const bound of [...(this.#bounds.get(series) ?? []), '+Inf']) send(bucketLabels(labels, name, bound), staleNaN)
+    const bounds = [...(this.#bounds.get(series) ?? []), '+Inf']
+    for (const bound of bounds) send(bucketLabels(labels, name, bound), staleNaN)
     for (const suffix of ['_count', '_sum']) send(withLabel(labels, '__name__', name + suffix), staleNaN)
     if (!isLate) this.#bounds.delete(series)
   }
@@ -80,7 +87,7 @@ export function sendAsClassic(
   labels: Labels,
   histogram: Histogram,
   send: SendFloat,
-  bounds = boundsOf(histogram),
+  bounds = upperBounds(histogram),
 ): void {
   const name = labelValue(labels, '__name__')
   const counts = cumulativeCounts(histogram, bounds.length + 1)
@@ -90,7 +97,7 @@ export function sendAsClassic(
   send(withLabel(labels, '__name__', `${name}_sum`), histogram.sum)
 }
 
-function boundsOf({ customBounds }: Histogram): string[] {
+function upperBounds({ customBounds }: Histogram): string[] {
   return Array.from(customBounds ?? [], openMetricsFloat)
 }
 

@@ -17,19 +17,23 @@ export class DecisionReader {
   readonly #shard: number
   /**
    * The last response, for the records up to the offset `until`. `records` has a pair of offset and encoded decisions
-   * for each record that was not stored wholly in order, and is null if the decisions are unknown.
+   * for each record that was not stored wholly in order, and is null if the decisions are unknown. Offsets begin at 1,
+   * so the initial range covers no record.
    */
   #range: DecisionRange = { until: 0, records: null }
-  /** The index of the first pair that has not been passed. */
-  #next = 0
+  /** The index in `#range.records` at which the next search begins. */
+  #nextIndex = 0
 
   constructor(read: ReadDecisions, shard: number) {
     this.#read = read
     this.#shard = shard
   }
 
-  /** Offsets must not decrease. `pending`: the storage has yet to decide, or its worker is restarting. */
-  async of(offset: number): Promise<Decisions | 'pending'> {
+  /**
+   * Returns the decisions on the record at an offset. Offsets must not decrease from call to call. `pending`: the
+   * storage has yet to decide, or its worker is restarting.
+   */
+  async read(offset: number): Promise<Decisions | 'pending'> {
     if (offset > this.#range.until) {
       const range = await this.#read(this.#shard, offset).catch((thrown: unknown) => {
         if (thrown instanceof PromhiveError && thrown.code === 'UNAVAILABLE') return null
@@ -37,12 +41,17 @@ export class DecisionReader {
       })
       if (range === null) return 'pending'
       this.#range = range
-      this.#next = 0
+      this.#nextIndex = 0
     }
+
     const { records } = this.#range
     if (records === null) return 'unknown'
-    while ((records[this.#next]?.[0] ?? Infinity) < offset) this.#next++
-    const found = records[this.#next]
-    return found?.[0] === offset ? decodeDecisions(found[1]) : null
+
+    for (; this.#nextIndex < records.length; this.#nextIndex++) {
+      const [recordOffset, encoded] = records[this.#nextIndex]!
+      if (recordOffset === offset) return decodeDecisions(encoded)
+      if (recordOffset > offset) break
+    }
+    return null
   }
 }

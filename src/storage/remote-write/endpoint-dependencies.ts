@@ -22,8 +22,8 @@ export type EndpointDependencies = Readonly<{
   /** The number of shards of the log. */
   shards: number
   /**
-   * For each log shard, a checkpoint that precedes all of `positions`. It has the labels behind the numbers by which
-   * later records name their series (announced.ts).
+   * For each log shard, the checkpoint at which reading starts. It precedes all of `positions`. Records name series
+   * only by numbers, and the checkpoint has the labels that belong to these numbers (announced.ts).
    */
   bases: readonly Base[]
   /** How far the log has been sent. The endpoint continues from there. */
@@ -33,15 +33,15 @@ export type EndpointDependencies = Readonly<{
   logger: Logger
   metrics: EndpointMetrics
   userAgent: string
-  /** The metadata that version 2 sends with a series, by metric name; undefined for none. */
-  metadata?: Pick<SeriesMetadata, 'of' | 'since' | 'mayLack'> | undefined
+  /** The source of the metadata that remote write 2.0 sends with each series; undefined if none is sent. */
+  metadata?: Pick<SeriesMetadata, 'get' | 'refreshIfOlderThan' | 'mayStillArrive'> | undefined
   /** Whether labels contain the type and unit of series. */
   typeAndUnitLabels?: boolean
   /** In a hive, each shard has its own endpoint. This gives the progress of the others, so that none gets far ahead. */
   otherShards?: OtherShards | undefined
   /**
-   * Stores the progress before each request. May return a promise: true allows the request, false asks for another
-   * call.
+   * Stores the progress before each request. The request may be sent if this returns nothing, or resolves with true.
+   * If it resolves with false, the progress is not stored yet, and it must be called again.
    */
   onSend: () => void | Promise<boolean>
 }>

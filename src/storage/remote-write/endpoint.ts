@@ -5,12 +5,12 @@
 //
 //   log shards ─▶ oldest record ─▶ series by ref ─▶ write shard by hash of the labels (sample-router.ts) ─▶ requests (write-shard.ts)
 //
-// A write shard is what Prometheus calls a shard; a log shard is one of the storage. A row of positions has two numbers
-// for each log shard: the offset at `shard * 2`, and the entry after it. Each write shard has a row `done`, up to which
-// it has sent, and a row `sending`, at which its request in flight ends.
+// A write shard is what Prometheus calls a shard; a log shard is one of the storage. Each write shard has the positions
+// `done`, up to which it has sent, and `sending`, at which its request in flight ends (positions.ts).
 //
-// Records name series by numbers (refs), whose labels an earlier record has announced. A record's decisions say which
-// of its samples the storage has accepted. Only these are sent.
+// Records name series by numbers (refs), whose labels an earlier record has announced. Reading therefore starts at a
+// base, which is a checkpoint of these labels. A record's decisions say which of its samples the storage has accepted.
+// Only these samples are sent.
 import { messageOf } from '../../core/base/errors.ts'
 import { largest, smallest } from '../../core/base/extremes.ts'
 import type { Numbers } from '../../core/base/metrics.ts'
@@ -20,13 +20,24 @@ import type { WriteBatch } from '../../../protocols/bus/batch-parts.ts'
 import { BatchColumns, decodeWriteBatch, wasSpooled } from '../../../protocols/bus/write-batch.ts'
 import { WriteRequestV1, WriteRequestV2, type WriteRequestBuilder } from '../../../protocols/remote/write-request.ts'
 import { AnnouncedSeries } from '../shards/shared/announced.ts'
+import { allStored } from '../shards/shared/decisions.ts'
 import type { EndpointDependencies } from './endpoint-dependencies.ts'
 import { WriteShard } from './write-shard.ts'
-import { later, type EndpointPositions, type Mark, type Positions } from './positions.ts'
+import {
+  entryIn,
+  later,
+  lowestOffset,
+  moveToRecord,
+  newPositions,
+  offsetIn,
+  type EndpointPositions,
+  type Mark,
+  type Positions,
+} from './positions.ts'
 import { desiredWriteShards, WriteShardRates, ratesEveryMs } from './write-shard-count.ts'
 import { LogMerge, type DecidedRecord } from './log-merge.ts'
 import { Pace } from './pace.ts'
-import { begun, readTo, repeated, type Reading } from './reading.ts'
+import { afterReadingTo, afterRepeating, initialReading, type Reading } from './reading.ts'
 import { SampleRouter, type RoutedRecord } from './sample-router.ts'
 import { SentSeries } from './sent-series.ts'
 import { StatelessSeries } from './stateless.ts'
@@ -38,6 +49,8 @@ const pollMs = 200
 const logRetryMs = 5_000
 /** The endpoint yields to the event loop after this many samples. */
 const samplesPerSlice = 4_000
+/** The fixed cost of handling a record, counted in samples. */
+const recordCostInSamples = 50
 
 /** All readers of a thread share these columns, because each handles a record synchronously. */
 const columns = new BatchColumns()
@@ -45,10 +58,10 @@ const columns = new BatchColumns()
 export class Endpoint {
   readonly #deps: EndpointDependencies
   #series = new SentSeries()
-  #announced: readonly AnnouncedSeries[] = []
+  #announcedByShard: readonly AnnouncedSeries[] = []
   #merge: LogMerge
-  /** The reader's position. */
-  readonly #at: Positions
+  /** How far the log has been read. */
+  readonly #readPositions: Positions
   #writeShards: WriteShard[] = []
   /**
    * After a start, the endpoint is first `repeating` the requests that were in flight, then `skipping` what the
@@ -57,14 +70,15 @@ export class Endpoint {
   #reading: Reading
   readonly #wake: Wake
   /** Only encodes labels, and builds no requests. */
-  readonly #former: WriteRequestBuilder
+  readonly #labelEncoder: WriteRequestBuilder
   readonly #rates = new WriteShardRates()
   readonly #router: SampleRouter
   readonly #pace: Pace
   /** With `mode: stateless`, drops the samples whose metadata is incomplete. Otherwise null. */
   readonly #stateless: StatelessSeries | null
+  /** The number of write shards changes to this as soon as none of them has pending samples. */
   #wantedWriteShards: number
-  #stopping = false
+  #isStopping = false
   #samplesInSlice = 0
   /** The time at which the record that was read last had been written to the log. */
   #appendedMs = 0
@@ -75,29 +89,36 @@ export class Endpoint {
     const { positions, shards, options, clock, logger, metrics, otherShards, onSend } = deps
     const { minShards, maxShards, capacity, maxSamplesPerSend, batchSendDeadlineMs } = options.queue
     this.#wake = new Wake(clock)
-    this.#stateless =
-      options.mode === 'none' ? null : new StatelessSeries(options.mode === 'stateless-st', deps.metadata?.of)
-    this.#former = this.#builder()
-    this.#at = new Float64Array(shards * 2)
+    const needsStartTimes = options.mode === 'stateless-st'
+    this.#stateless = options.mode === 'none' ? null : new StatelessSeries(needsStartTimes, deps.metadata?.get)
+    this.#labelEncoder = this.#newBuilder()
+    this.#readPositions = newPositions(shards)
     this.#router = new SampleRouter({
       ...deps,
-      at: this.#at,
-      former: this.#former,
+      readPositions: this.#readPositions,
+      labelEncoder: this.#labelEncoder,
       rates: this.#rates,
       stateless: this.#stateless,
     })
-    const pending = (): (Mark | undefined)[] => this.#writeShards.map((writeShard) => writeShard.oldest)
-    this.#pace = new Pace({ clock, logger, batchSendDeadlineMs, pending, otherShards, publish: onSend }, positions)
-    this.#reading = begun(positions)
-    this.#merge = this.#open(positions.done)
-    this.#wantedWriteShards =
-      positions.done.length > 1 || this.#reading.state === 'repeating' ? positions.done.length : Math.max(1, minShards)
-    this.#share(metrics.all.shardsMin, minShards)
-    this.#share(metrics.all.shardsMax, maxShards)
-    metrics.of(metrics.all.capacity).set(capacity)
-    metrics.of(metrics.all.samplesPerSend).set(maxSamplesPerSend)
-    this.#share(metrics.all.shardsDesired, this.#wantedWriteShards)
-    this.#setWriteShards(positions.done)
+
+    const pendingMarks = (): (Mark | undefined)[] => this.#writeShards.map((writeShard) => writeShard.oldestMark)
+    this.#pace = new Pace({ clock, logger, batchSendDeadlineMs, pendingMarks, otherShards, publish: onSend }, positions)
+    this.#reading = initialReading(positions)
+    this.#merge = this.#openLog(positions.done)
+
+    // Stored positions fit only the number of write shards that made them, because that number assigns the series
+    const storedWriteShards = positions.done.length
+    const keepsStoredNumber = storedWriteShards > 1 || this.#reading.state === 'repeating'
+    this.#wantedWriteShards = keepsStoredNumber ? storedWriteShards : Math.max(1, minShards)
+
+    const { families } = metrics
+    this.#setShardGauge(families.shardsMin, minShards)
+    this.#setShardGauge(families.shardsMax, maxShards)
+    metrics.series(families.capacity).set(capacity)
+    metrics.series(families.samplesPerSend).set(maxSamplesPerSend)
+    this.#setShardGauge(families.shardsDesired, this.#wantedWriteShards)
+
+    this.#startWriteShards(positions.done)
     this.ended = this.#run()
   }
 
@@ -105,39 +126,41 @@ export class Endpoint {
    * Sets this endpoint's part of a gauge of write shards. An endpoint without log shards sends no samples and is not
    * counted.
    */
-  #share(metric: Numbers, value: number): void {
-    if (this.#deps.shards > 0) this.#deps.metrics.share(metric, value)
+  #setShardGauge(metric: Numbers, value: number): void {
+    if (this.#deps.shards > 0) this.#deps.metrics.setShare(metric, value)
   }
 
   /**
    * Starts reading after the bases, which are checkpoints of the series refs. Records before the position of the
    * slowest write shard only update the series, and are not sent.
    */
-  #open(done: readonly Positions[]): LogMerge {
+  #openLog(done: readonly Positions[]): LogMerge {
     const { shards, bases, log } = this.#deps
-    const at = this.#at
-    for (let shard = 0; shard < shards; shard++) {
-      at[shard * 2] = smallest(done.map((row) => row[shard * 2]!))
-      at[shard * 2 + 1] = 0
-    }
-    this.#reading = readTo(this.#reading, at)
-    const series = new SentSeries(log.isShared)
-    this.#series = series
-    const keeper = {
-      add: this.#add,
-      remove: (one: number) => {
-        this.#router.forget(one)
-        series.remove(one, this.#appendedMs)
+    for (let shard = 0; shard < shards; shard++) moveToRecord(this.#readPositions, shard, lowestOffset(done, shard))
+    this.#reading = afterReadingTo(this.#reading, this.#readPositions)
+
+    const sentSeries = new SentSeries(log.isShared)
+    this.#series = sentSeries
+    const seriesTable = {
+      add: this.#addSeries,
+      remove: (series: number) => {
+        this.#router.forget(series)
+        sentSeries.remove(series, this.#appendedMs)
       },
     }
-    const own = { shard: log.shardShown ?? 0, modulus: log.modulus ?? 1 }
-    this.#announced = Array.from({ length: shards }, () => new AnnouncedSeries(keeper, log.isShared, own))
-    const from = bases.map(({ offset }) => offset + 1)
-    // As in the storage, refs survive the loss of one record. After a longer gap, a ref may have been reused for
-    // another series.
-    return new LogMerge(this.#deps, from, (shard, records) => {
-      this.#deps.metrics.all.droppedBacklog('lost')
-      if (records > 1) this.#announced[shard]!.clear()
+    // Which hashes of series belong to a hive's shard. The defaults include all hashes
+    const placement = { shard: log.shardShown ?? 0, modulus: log.modulus ?? 1 }
+    this.#announcedByShard = Array.from(
+      { length: shards },
+      () => new AnnouncedSeries(seriesTable, log.isShared, placement),
+    )
+
+    const firstOffsets = bases.map(({ offset }) => offset + 1)
+    return new LogMerge(this.#deps, firstOffsets, (shard, lostRecords) => {
+      this.#deps.metrics.families.countDroppedBacklog('lost')
+      // As in the storage, refs survive the loss of one record. After a longer gap, a ref may have been reused for
+      // another series.
+      if (lostRecords > 1) this.#announcedByShard[shard]!.clear()
     })
   }
 
@@ -146,27 +169,35 @@ export class Endpoint {
     const reading = this.#reading
     const pace = { unsent: this.#pace.unsent, sentMs: this.#pace.sentMs }
     if (reading.state === 'repeating') return { ...reading.positions, ...pace }
-    const at = this.#at.slice()
-    if (reading.state === 'following' && this.#writeShards.every((writeShard) => writeShard.pending === 0))
-      return { done: [at], sending: [at], ...pace }
+
+    const readPositions = this.#readPositions.slice()
+    if (reading.state === 'following' && !this.#hasPending())
+      return { done: [readPositions], sending: [readPositions], ...pace }
+
     const done = this.#writeShards.map((writeShard, i) => {
-      const row = writeShard.pending === 0 ? at : writeShard.positions
-      // Samples that were acknowledged before the restart are not sent again.
-      return reading.state === 'following' ? row : later(row, reading.done[i] ?? reading.done[0]!)
+      const positions = writeShard.pendingCount === 0 ? readPositions : writeShard.positions
+      if (reading.state === 'following') return positions
+      // Samples that were acknowledged before the restart are not sent again. A single row applies to all write shards
+      const doneBeforeRestart = reading.done[i] ?? reading.done[0]!
+      return later(positions, doneBeforeRestart)
     })
-    return { done, sending: this.#writeShards.map((writeShard, i) => writeShard.sendingTo ?? done[i]!), ...pace }
+    const sending = this.#writeShards.map((writeShard, i) => writeShard.sendingTo ?? done[i]!)
+    return { done, sending, ...pace }
   }
 
   /** The first record of a log shard that is still needed. */
   neededFrom(shard: number): number {
     const reading = this.#reading
-    if (reading.state === 'repeating') return smallest(reading.positions.done.map((row) => row[shard * 2]!))
-    return Math.min(
-      this.#at[shard * 2]!,
-      smallest(
-        this.#writeShards.map((writeShard) => (writeShard.pending === 0 ? Infinity : writeShard.positions[shard * 2]!)),
-      ),
-    )
+    if (reading.state === 'repeating') return lowestOffset(reading.positions.done, shard)
+
+    const busyWriteShards = this.#writeShards.filter((writeShard) => writeShard.pendingCount > 0)
+    const oldestPending = smallest(busyWriteShards.map(({ positions }) => offsetIn(positions, shard)))
+    return Math.min(offsetIn(this.#readPositions, shard), oldestPending)
+  }
+
+  /** Whether a write shard has samples that it has yet to send. */
+  #hasPending(): boolean {
+    return this.#writeShards.some((writeShard) => writeShard.pendingCount > 0)
   }
 
   /**
@@ -174,7 +205,7 @@ export class Endpoint {
    * log.
    */
   async stop(deadlineMs: number): Promise<void> {
-    this.#stopping = true
+    this.#isStopping = true
     this.#wake.now()
     const timer = this.#deps.clock.after(deadlineMs, () => {
       for (const writeShard of this.#writeShards) writeShard.abort()
@@ -182,57 +213,57 @@ export class Endpoint {
     await this.ended
     await this.#endWriteShards()
     timer.cancel()
-    for (const writeShard of this.#writeShards) writeShard.forget()
+    for (const writeShard of this.#writeShards) writeShard.clearPendingGauges()
   }
 
-  #builder(): WriteRequestBuilder {
+  #newBuilder(): WriteRequestBuilder {
     return this.#deps.options.protobufMessage === 'io.prometheus.write.v2.Request'
-      ? new WriteRequestV2(this.#deps.metadata?.of, this.#deps.typeAndUnitLabels)
+      ? new WriteRequestV2(this.#deps.metadata?.get, this.#deps.typeAndUnitLabels)
       : new WriteRequestV1()
   }
 
   /** Registers a series that the log announces with the labels in `bytes[from, to)`. Returns its number. */
-  readonly #add = (bytes: Uint8Array, from: number, to: number): number => {
-    // The labels of a series from an HA pair follow a tag that names its server. `start > from` means that there is one
-    const start = untagged(bytes, from, to)
-    const labels = this.#deps.relabel(decodeLabels(bytes.subarray(start, to)))
-    const form = labels === null || labels.length === 0 ? null : this.#former.form(labels)
-    const series = this.#series.add(form, hashBytes(bytes, start, to), start > from)
-    if (start > from) this.#series.replicas.adopt(series, taggedState(bytes, from))
+  readonly #addSeries = (bytes: Uint8Array, from: number, to: number): number => {
+    // The labels of a series from an HA pair follow a tag that names its server
+    const labelsStart = untagged(bytes, from, to)
+    const isFromPair = labelsStart > from
+
+    const labels = this.#deps.relabel(decodeLabels(bytes.subarray(labelsStart, to)))
+    const encodedLabels = labels === null || labels.length === 0 ? null : this.#labelEncoder.form(labels)
+    const series = this.#series.add(encodedLabels, hashBytes(bytes, labelsStart, to), isFromPair)
+    if (isFromPair) this.#series.pairRows.adopt(series, taggedState(bytes, from))
     if (labels !== null) this.#stateless?.add(series, labels)
     return series
   }
 
-  #setWriteShards(positions: readonly Positions[]): void {
+  /** @param rows the positions of each write shard, or a single row for all. */
+  #startWriteShards(rows: readonly Positions[]): void {
     const { options, client, clock, logger, metrics, userAgent, onSend, log } = this.#deps
-    const pace = this.#pace
     const onRoom = (): void => {
       this.#wake.now()
       for (const writeShard of this.#writeShards) writeShard.checkPace()
     }
-    this.#writeShards = Array.from(
-      { length: this.#wantedWriteShards },
-      (_, writeShard) =>
-        new WriteShard(
-          {
-            options,
-            newBuilder: () => this.#builder(),
-            client,
-            clock,
-            logger,
-            metrics,
-            userAgent,
-            at: this.#at,
-            pace,
-            onRoom,
-            onSend,
-            log,
-          },
-          (positions[writeShard] ?? positions[0]!).slice(),
-          this.#reading.state === 'repeating',
-        ),
-    )
-    this.#share(metrics.all.shards, this.#writeShards.length)
+    const deps = {
+      options,
+      newBuilder: () => this.#newBuilder(),
+      client,
+      clock,
+      logger,
+      metrics,
+      userAgent,
+      readPositions: this.#readPositions,
+      pace: this.#pace,
+      onRoom,
+      onSend,
+      log,
+    }
+
+    const isRepeating = this.#reading.state === 'repeating'
+    this.#writeShards = Array.from({ length: this.#wantedWriteShards }, (_, i) => {
+      const positions = rows[i] ?? rows[0]!
+      return new WriteShard(deps, positions.slice(), isRepeating)
+    })
+    this.#setShardGauge(metrics.families.shards, this.#writeShards.length)
   }
 
   async #endWriteShards(): Promise<void> {
@@ -241,48 +272,48 @@ export class Endpoint {
   }
 
   async #run(): Promise<void> {
-    if (this.#reading.state === 'repeating') await this.#sendAgain(this.#reading.positions)
-    if (!this.#stopping) await this.#readOn()
+    if (this.#reading.state === 'repeating') await this.#repeatRequests(this.#reading.positions)
+    if (!this.#isStopping) await this.#followLog()
   }
 
   /** Rebuilds and resends the requests that were in flight when the program stopped (see reading.ts). */
-  async #sendAgain({ sending }: EndpointPositions): Promise<void> {
-    // Reads each shard up to the last record that a request has samples of. A request that ends at entry 0 has none of
-    // that record
-    this.#merge.until = this.#deps.bases.map((_, shard) =>
-      largest(sending.map((row) => row[shard * 2]! - (row[shard * 2 + 1] === 0 ? 1 : 0))),
+  async #repeatRequests({ sending }: EndpointPositions): Promise<void> {
+    this.#merge.lastWantedOffsets = this.#deps.bases.map((_, shard) =>
+      largest(sending.map((requestEnd) => lastRecordBefore(requestEnd, shard))),
     )
     await this.#readBases()
+
     const { log, clock } = this.#deps
-    while (!this.#stopping) {
-      const next = await this.#next()
-      if (next === null) {
+    while (!this.#isStopping) {
+      const record = await this.#nextRecord()
+      if (record === null) {
         // In a hive, the remaining records may arrive once NATS is available again.
-        if (log.isShared === true ? this.#merge.hasAll : !this.#merge.isWaiting) break
+        const isComplete = log.isShared === true ? this.#merge.hasReadAllWanted : !this.#merge.isWaiting
+        if (isComplete) break
         await this.#wake.wait(log.pollMs ?? pollMs)
         continue
       }
-      await this.#take(next)
+      await this.#handleRecord(record)
       if (this.#samplesInSlice < samplesPerSlice) continue
       this.#samplesInSlice = 0
       await clock.sleep(0)
     }
     // A partly rebuilt request would differ from the original, so it is not sent.
-    if (this.#stopping) return
-    // `release` finishes the request that a write shard has collected, and lets it be sent
-    for (const writeShard of this.#writeShards) writeShard.release()
-    while (!this.#stopping && this.#writeShards.some((writeShard) => writeShard.pending > 0))
-      await this.#wake.wait(Infinity)
-    if (this.#writeShards.some((writeShard) => writeShard.pending > 0)) return
+    if (this.#isStopping) return
+
+    for (const writeShard of this.#writeShards) writeShard.flush()
+    while (!this.#isStopping && this.#hasPending()) await this.#wake.wait(Infinity)
+    if (this.#hasPending()) return
+
     await this.#endWriteShards()
-    this.#reading = repeated(this.#reading)
-    this.#merge = this.#open(sending)
-    this.#setWriteShards(sending)
+    this.#reading = afterRepeating(this.#reading)
+    this.#merge = this.#openLog(sending)
+    this.#startWriteShards(sending)
   }
 
   /** Returns null at the end of the log, or when the endpoint ends. */
-  async #next(): ReturnType<LogMerge['next']> {
-    while (!this.#stopping) {
+  async #nextRecord(): ReturnType<LogMerge['next']> {
+    while (!this.#isStopping) {
       try {
         return await this.#merge.next()
       } catch (thrown) {
@@ -293,55 +324,53 @@ export class Endpoint {
     return null
   }
 
+  /** Loads the series of the bases. A base has, for each writer of the log, records that announce its series. */
   async #readBases(): Promise<void> {
     const { clock } = this.#deps
     for (const [shard, { publishers }] of this.#deps.bases.entries()) {
+      const announced = this.#announcedByShard[shard]!
       for (const { publisher, sequence, records } of publishers) {
-        if (!this.#announced[shard]!.accepts(publisher, sequence)) continue
+        if (!announced.acceptRecord(publisher, sequence)) continue
         for (const record of records) {
-          if (this.#stopping) return
-          this.#announced[shard]!.followSplit(record)
+          if (this.#isStopping) return
+          announced.followSplit(record)
           const batch = decodeWriteBatch(record, columns)
-          this.#announced[shard]!.announce(batch)
-          this.#announced[shard]!.noteTimes(batch, null, this.#series.newest)
+          announced.announce(batch)
+          announced.updateNewestTimes(batch, allStored, this.#series.newestMs)
           await clock.sleep(0)
         }
       }
     }
   }
 
-  async #readOn(): Promise<void> {
+  async #followLog(): Promise<void> {
     const { clock, logger, metrics } = this.#deps
     await this.#readBases()
-    let ratesAtMs = clock.monotonicMs()
-    while (!this.#stopping) {
+    let ratesUpdatedMs = clock.monotonicMs()
+    while (!this.#isStopping) {
       try {
-        if (clock.monotonicMs() - ratesAtMs >= ratesEveryMs) {
-          this.#countWriteShards(clock.monotonicMs() - ratesAtMs)
-          ratesAtMs = clock.monotonicMs()
+        if (clock.monotonicMs() - ratesUpdatedMs >= ratesEveryMs) {
+          this.#updateWantedWriteShards(clock.monotonicMs() - ratesUpdatedMs)
+          ratesUpdatedMs = clock.monotonicMs()
         }
-        if (
-          this.#writeShards.length !== this.#wantedWriteShards &&
-          this.#writeShards.every((writeShard) => writeShard.pending === 0)
-        ) {
+
+        if (this.#isResizeWanted() && !this.#hasPending()) {
           await this.#endWriteShards()
-          this.#setWriteShards([this.#at])
+          this.#startWriteShards([this.#readPositions])
         }
-        if (
-          this.#writeShards.some((writeShard) => writeShard.isFull) ||
-          this.#writeShards.length !== this.#wantedWriteShards
-        ) {
-          metrics.of(metrics.all.enqueueRetries).inc()
+        if (this.#writeShards.some((writeShard) => writeShard.isFull) || this.#isResizeWanted()) {
+          metrics.series(metrics.families.enqueueRetries).inc()
           await this.#wake.wait(pollMs)
           continue
         }
-        const next = await this.#next()
-        if (next === null) {
+
+        const record = await this.#nextRecord()
+        if (record === null) {
           if (this.#merge.isAtEnd) this.#pace.reachedEnd()
           await this.#wake.wait(this.#deps.log.pollMs ?? pollMs)
           continue
         }
-        await this.#take(next)
+        await this.#handleRecord(record)
         if (this.#samplesInSlice < samplesPerSlice) continue
         this.#samplesInSlice = 0
         await clock.sleep(0)
@@ -352,47 +381,61 @@ export class Endpoint {
     }
   }
 
-  async #take({ shard, record, decisions: known }: DecidedRecord): Promise<void> {
-    const { offset, publisher, sequence, bytes, isRebuilt } = record
-    const announced = this.#announced[shard]!
-    // The fixed cost of a record, counted in samples
-    this.#samplesInSlice += 50
+  #isResizeWanted(): boolean {
+    return this.#writeShards.length !== this.#wantedWriteShards
+  }
+
+  async #handleRecord({ shard, record, decisions: reportedDecisions }: DecidedRecord): Promise<void> {
+    const { offset, publisher, sequence, bytes, isRebuilt = false } = record
+    const announced = this.#announcedByShard[shard]!
+    this.#samplesInSlice += recordCostInSamples
     // Earlier records were sent before, and are read only for their series
-    const isNew = offset >= this.#at[shard * 2]!
+    const isNew = offset >= offsetIn(this.#readPositions, shard)
+
     announced.followSplit(bytes)
-    // False for a duplicate record. Otherwise this also selects the refs of the record's writer
-    if (announced.accepts(publisher, sequence)) {
-      let batch: WriteBatch
-      try {
-        batch = decodeWriteBatch(bytes, columns)
-        this.#appendedMs = batch.appendedMs
-        announced.announce(batch)
-        this.#deps.metrics.readRecord(batch)
-      } catch (thrown) {
-        this.#deps.metrics.failedToRead()
-        this.#deps.logger.error(
-          { shard: this.#displayedShard(shard), offset, err: messageOf(thrown) },
-          'a record of the log cannot be read and is not sent',
-        )
-        if (isNew) this.#passed(shard, offset)
-        return
-      }
-      if (isNew && this.#stateless !== null) {
-        await this.#awaitMetadata(this.#stateless, announced, bytes)
-        if (this.#stopping) return
-        // Other readers may have used the columns meanwhile.
-        batch = decodeWriteBatch(bytes, columns)
-      }
-      const decisions =
-        known === 'unknown' ? assumedDecisions(batch, wasSpooled(bytes), announced, this.#series.replicas) : known
-      if (isNew)
-        this.#route({ shard, offset, batch, decisions, isUnchecked: known === 'unknown' || isRebuilt === true })
-      // A record rebuilt from the storage may hold unsent samples. Noting their times would make them late when the log
-      // has them.
-      else if (isRebuilt !== true) announced.noteTimes(batch, decisions, this.#series.newest)
-      announced.release(batch)
+    const isDuplicate = !announced.acceptRecord(publisher, sequence)
+    if (isDuplicate) {
+      if (isNew) this.#advancePast(shard, offset)
+      return
     }
-    if (isNew) this.#passed(shard, offset)
+
+    let batch: WriteBatch
+    try {
+      batch = decodeWriteBatch(bytes, columns)
+      this.#appendedMs = batch.appendedMs
+      announced.announce(batch)
+      this.#deps.metrics.countRecord(batch)
+    } catch (thrown) {
+      this.#deps.metrics.countUnreadableRecord()
+      this.#deps.logger.error(
+        { shard: this.#displayedShard(shard), offset, err: messageOf(thrown) },
+        'a record of the log cannot be read and is not sent',
+      )
+      if (isNew) this.#advancePast(shard, offset)
+      return
+    }
+
+    if (isNew && this.#stateless !== null) {
+      await this.#awaitMetadata(this.#stateless, announced, bytes)
+      if (this.#isStopping) return
+      // Other readers may have used the columns meanwhile.
+      batch = decodeWriteBatch(bytes, columns)
+    }
+
+    const areDecisionsUnknown = reportedDecisions === 'unknown'
+    const decisions = areDecisionsUnknown
+      ? assumedDecisions(batch, wasSpooled(bytes), announced, this.#series.pairRows)
+      : reportedDecisions
+    if (isNew) {
+      this.#route({ shard, offset, batch, decisions, isUnchecked: areDecisionsUnknown || isRebuilt })
+    } else if (!isRebuilt) {
+      // A record that was rebuilt from the storage is left out, because it may hold unsent samples. These would count
+      // as late when they are read from the log.
+      announced.updateNewestTimes(batch, decisions, this.#series.newestMs)
+    }
+
+    announced.release(batch)
+    if (isNew) this.#advancePast(shard, offset)
   }
 
   /**
@@ -401,10 +444,13 @@ export class Endpoint {
    */
   async #awaitMetadata(stateless: StatelessSeries, { refs }: AnnouncedSeries, bytes: Uint8Array): Promise<void> {
     const { metadata } = this.#deps
-    await metadata?.since(this.#appendedMs)
-    const lacks = (): boolean =>
-      stateless.lacksMetadata(decodeWriteBatch(bytes, columns), refs, (one) => this.#series.isSent(one))
-    while (!this.#stopping && metadata?.mayLack(this.#appendedMs) === true && lacks()) await metadata.since(Infinity)
+    await metadata?.refreshIfOlderThan(this.#appendedMs)
+
+    const lacksMetadata = (): boolean =>
+      stateless.lacksMetadata(decodeWriteBatch(bytes, columns), refs, (series) => this.#series.isSent(series))
+    const farFutureMs = Infinity
+    while (!this.#isStopping && metadata?.mayStillArrive(this.#appendedMs) === true && lacksMetadata())
+      await metadata.refreshIfOlderThan(farFutureMs)
   }
 
   /** The shard's number for log messages. */
@@ -412,11 +458,9 @@ export class Endpoint {
     return this.#deps.log.shardShown ?? shard
   }
 
-  #passed(shard: number, offset: number): void {
-    const at = this.#at
-    at[shard * 2] = offset + 1
-    at[shard * 2 + 1] = 0
-    if (this.#reading.state === 'skipping') this.#reading = readTo(this.#reading, at)
+  #advancePast(shard: number, offset: number): void {
+    moveToRecord(this.#readPositions, shard, offset + 1)
+    if (this.#reading.state === 'skipping') this.#reading = afterReadingTo(this.#reading, this.#readPositions)
   }
 
   #route(record: RoutedRecord): void {
@@ -424,12 +468,12 @@ export class Endpoint {
     // While requests are repeated, only their first record sets the pace, because the reader afterwards returns to the
     // position of the slowest write shard.
     if (this.#reading.state !== 'repeating' || this.#pace.unsent === undefined) {
-      this.#pace.read(batch, decisions)
+      this.#pace.noteRecord(batch, decisions)
       for (const writeShard of this.#writeShards) writeShard.limitSpan()
     }
     const reader = {
       series: this.#series,
-      announced: this.#announced[shard]!,
+      announced: this.#announcedByShard[shard]!,
       reading: this.#reading,
       writeShards: this.#writeShards,
     }
@@ -437,17 +481,29 @@ export class Endpoint {
     this.#samplesInSlice += batch.length
   }
 
-  #countWriteShards(tookMs: number): void {
-    const { metrics, options, clock } = this.#deps
-    const behindMs =
-      metrics.highestSentMs === 0
-        ? 0
-        : (this.#merge.isBehind ? clock.nowMs() : this.#rates.newestMs) - metrics.highestSentMs
-    const desired = this.#rates.desired(metrics, tookMs, this.#writeShards.length, behindMs)
-    this.#share(metrics.all.shardsDesired, desired)
+  #updateWantedWriteShards(tookMs: number): void {
+    const { metrics, options } = this.#deps
+    const behindMs = this.#behindMs()
+    const desired = this.#rates.updateDesiredShards(metrics, tookMs, this.#writeShards.length, behindMs)
+    this.#setShardGauge(metrics.families.shardsDesired, desired)
+
     // More write shards would not help while requests fail. After a restart, the number must match the stored positions
     // at first.
     if (this.#reading.state !== 'following' || this.#writeShards.some((writeShard) => writeShard.isFailing)) return
     this.#wantedWriteShards = desiredWriteShards(desired, this.#writeShards.length, behindMs, options.queue)
   }
+
+  /** How far the newest sent sample is behind the newest one in the log; 0 until a sample has been sent. */
+  #behindMs(): number {
+    const { metrics, clock } = this.#deps
+    if (metrics.highestSentMs === 0) return 0
+    const newestInLogMs = this.#merge.isBehind ? clock.nowMs() : this.#rates.newestMs
+    return newestInLogMs - metrics.highestSentMs
+  }
+}
+
+/** The offset of a log shard's last record that has entries before the position. */
+function lastRecordBefore(positions: Positions, shard: number): number {
+  const offset = offsetIn(positions, shard)
+  return entryIn(positions, shard) === 0 ? offset - 1 : offset
 }

@@ -12,31 +12,32 @@ import type { SentSeries } from './sent-series.ts'
  * them; else null.
  */
 export function mixedOrder(
-  { length, refs, times, histograms }: WriteBatch,
+  { length: floatCount, refs, times, histograms }: WriteBatch,
   announced: AnnouncedSeries,
   { hashes }: SentSeries,
 ): number[] | null {
-  if (length === 0 || histograms.length === 0) return null
+  if (floatCount === 0 || histograms.length === 0) return null
 
-  const keyOf = (ref: number): number => {
-    // −1 if the ref is not announced. It then has no hash, and is ordered on its own
+  const seriesKey = (ref: number): number => {
+    // If the ref is not announced, this is −1. Then there is no hash, and the ref counts as a series of its own
     const series = (announced.refs[ref] ?? 0) - 1
     // Outside a hive, two refs with equal labels have different numbers in `SentSeries`, and share only the hash
     const labelsHash = hashes[series]
     return orderKey(ref, labelsHash, announced.replicas)
   }
-  const order = new HistogramOrder(histograms, (index) => keyOf(histograms[index]!.ref))
+  const order = new HistogramOrder(histograms, (index) => seriesKey(histograms[index]!.ref))
 
   const entries: number[] = []
-  const addHistogram = (index: number): void => void entries.push(length + index)
-  for (let i = 0; i < length; i++) {
+  const addHistogram = (index: number): void => void entries.push(floatCount + index)
+  for (let i = 0; i < floatCount; i++) {
     // Adds the histograms of this float's series that must precede it
-    order.before(keyOf(refs[i]!), times[i]!, addHistogram)
+    order.before(seriesKey(refs[i]!), times[i]!, addHistogram)
     entries.push(i)
   }
-  const hasEarlyHistograms = entries.length > length
+  const hasEarlyHistograms = entries.length > floatCount
   if (!hasEarlyHistograms) return null
 
+  // Adds the histograms that precede no float
   order.rest(addHistogram)
   return entries
 }

@@ -5,22 +5,23 @@
 // Each record comes with the storage's decisions on which of its samples were stored. Records name series by numbers
 // (refs), so a reader usually starts at a base: a checkpoint with the labels of these numbers.
 import type { Logger } from '../../core/base/logger.ts'
-import type { Log, LogRecord } from '../../../cluster/ports.ts'
+import type { Log, LogReadFailure, LogRecord } from '../../../cluster/ports.ts'
 import { readFailureOf } from '../../../cluster/read-failure.ts'
 import { appendedMsOf } from '../../../protocols/bus/write-batch.ts'
+import { allStored } from '../shards/shared/decisions.ts'
 import { DecisionReader, type Decisions, type ReadDecisions } from './decision-reader.ts'
 
 /**
- * `isRebuilt`: the record stands in for those of a lost log. It has what the storage holds now, which may differ each
- * time it is read.
+ * If a hive loses a log, its unsent records are rebuilt from the storage. Such a record (`isRebuilt`) has what the
+ * storage holds now, which may differ each time it is read.
  */
 export type SendableRecord = LogRecord & Readonly<{ isRebuilt?: boolean }>
 
 export type SendableLog = Pick<Log, 'end'> &
   Readonly<{
     /**
-     * @param lacksRefs the reader began in a lost log. It may not know that log's refs, so all records of it must be
-     * rebuilt.
+     * @param lacksRefs true if the reader began in a lost log. It may not know the refs of that log, so it must get
+     * only rebuilt records for it.
      */
     read: (shard: number, from: number, lacksRefs?: boolean) => AsyncIterable<SendableRecord>
     /**
@@ -32,7 +33,10 @@ export type SendableLog = Pick<Log, 'end'> &
     isShared?: boolean
     /** If one shard of a hive is presented as a single-shard log, this is its real number, for log messages. */
     shardShown?: number
-    /** If a split has created that shard: the number by which series hashes were divided at the start of its log. */
+    /**
+     * If a split has created that shard: the modulus at the start of its log. A shard has the series whose hash equals
+     * its number modulo the modulus.
+     */
     modulus?: number
     /** The poll interval at the end of the log. */
     pollMs?: number
@@ -47,16 +51,18 @@ export type DecidedRecord = Readonly<{ shard: number; record: SendableRecord; de
 
 type LogMergeDependencies = Readonly<{ log: SendableLog; decisions: ReadDecisions; logger: Logger }>
 
-type Source = {
+/** The state of reading one log shard. */
+type Cursor = {
   readonly decisions: DecisionReader
   readonly shard: number
   readonly lacksRefs: boolean
-  /** The offset of the next record to read. */
-  next: number
+  nextOffset: number
+  /** Null while no iterator is open. */
   records: AsyncIterator<SendableRecord> | null
-  /** The record that has been read but not returned yet. `headMs` is the time at which it was written. */
-  head: SendableRecord | null
-  headMs: number
+  /** The record that has been read but not returned yet. */
+  peeked: SendableRecord | null
+  /** The time at which `peeked` was written. */
+  peekedMs: number
 }
 
 /** An endpoint with more unread records than this in a shard has a backlog. */
@@ -65,102 +71,119 @@ const behindRecords = 16
 export class LogMerge {
   readonly #log: SendableLog
   readonly #logger: Logger
-  readonly #sources: readonly Source[]
-  readonly #onLost: (shard: number, records: number) => void
+  readonly #cursors: readonly Cursor[]
+  readonly #onLost: (shard: number, recordCount: number) => void
 
   /** The last wanted record of each shard; null for no limit. */
-  until: readonly number[] | null = null
+  lastWantedOffsets: readonly number[] | null = null
 
   /** @param onLost is called for damaged or missing records; reading continues after them. */
   constructor(
     { log, decisions, logger }: LogMergeDependencies,
-    from: readonly number[],
-    onLost: (shard: number, records: number) => void,
+    firstOffsets: readonly number[],
+    onLost: (shard: number, recordCount: number) => void,
   ) {
     this.#log = log
     this.#logger = logger
     this.#onLost = onLost
-    this.#sources = from.map((next, shard) => ({
+    this.#cursors = firstOffsets.map((offset, shard) => ({
       shard,
       decisions: new DecisionReader(decisions, shard),
-      lacksRefs: log.isRebuilt?.(next) === true,
-      next,
+      lacksRefs: log.isRebuilt?.(offset) === true,
+      nextOffset: offset,
       records: null,
-      head: null,
-      headMs: 0,
+      peeked: null,
+      peekedMs: 0,
     }))
   }
 
   get isBehind(): boolean {
-    return this.#sources.some(({ shard, next }) => this.#log.end(shard) - next > behindRecords)
+    return this.#cursors.some(({ shard, nextOffset }) => this.#log.end(shard) - nextOffset > behindRecords)
   }
 
   /** Whether the log has no further record. */
   get isAtEnd(): boolean {
-    return this.#sources.every(({ shard, next, head }) => head === null && next > this.#log.end(shard))
+    return this.#cursors.every(({ shard, nextOffset, peeked }) => peeked === null && nextOffset > this.#log.end(shard))
   }
 
-  /** Whether all wanted records have been read. */
-  get hasAll(): boolean {
-    return this.#sources.every(({ shard, next, head }) => head === null && next > (this.until?.[shard] ?? -1))
+  /** Whether all records up to `lastWantedOffsets` have been returned. */
+  get hasReadAllWanted(): boolean {
+    return this.#cursors.every(({ shard, nextOffset, peeked }) => {
+      const lastWanted = this.lastWantedOffsets?.[shard]
+      const isPastLimit = lastWanted === undefined || nextOffset > lastWanted
+      return peeked === null && isPastLimit
+    })
   }
 
   /** Whether the next record waits for the storage to apply it, which decides which of its samples are sent. */
   get isWaiting(): boolean {
-    return this.#sources.some(({ head }) => head !== null)
+    return this.#cursors.some(({ peeked }) => peeked !== null)
   }
 
   /** Returns null at the end of the log, and while `isWaiting`. */
   async next(): Promise<DecidedRecord | null> {
-    let first: Source | null = null
-    for (const source of this.#sources) {
-      if (source.head === null) await this.#readHead(source)
-      if (source.head !== null && (first === null || source.headMs < first.headMs)) first = source
+    let oldest: Cursor | null = null
+    for (const cursor of this.#cursors) {
+      if (cursor.peeked === null) await this.#peek(cursor)
+      if (cursor.peeked === null) continue
+      if (oldest === null || cursor.peekedMs < oldest.peekedMs) oldest = cursor
     }
-    if (first === null) return null
-    const record = first.head!
-    const decisions = record.isRebuilt === true ? null : await first.decisions.of(record.offset)
+    if (oldest === null) return null
+
+    const record = oldest.peeked!
+    const decisions = record.isRebuilt === true ? allStored : await oldest.decisions.read(record.offset)
     if (decisions === 'pending') return null
-    first.head = null
-    return { shard: first.shard, record, decisions }
+    oldest.peeked = null
+    return { shard: oldest.shard, record, decisions }
   }
 
-  async #readHead(source: Source): Promise<void> {
-    const { shard } = source
-    if (this.until !== null && source.next > this.until[shard]!) return
-    const isOpened = source.records === null
-    if (source.records === null) {
-      if (source.next > this.#log.end(shard)) return
-      source.records = this.#log.read(shard, source.next, source.lacksRefs)[Symbol.asyncIterator]()
+  /** Reads the shard's next record into `cursor.peeked`, if there is one. */
+  async #peek(cursor: Cursor): Promise<void> {
+    const { shard } = cursor
+    if (this.lastWantedOffsets !== null && cursor.nextOffset > this.lastWantedOffsets[shard]!) return
+
+    const isNewIterator = cursor.records === null
+    if (cursor.records === null) {
+      if (cursor.nextOffset > this.#log.end(shard)) return
+      cursor.records = this.#log.read(shard, cursor.nextOffset, cursor.lacksRefs)[Symbol.asyncIterator]()
     }
+
     try {
-      const { done, value } = await source.records.next()
+      const { done, value } = await cursor.records.next()
       if (done === true) {
-        source.records = null
-        // The iterator may predate the newest records, so a new one is opened. If that is empty too, they have not
-        // arrived yet.
-        return isOpened ? undefined : await this.#readHead(source)
+        cursor.records = null
+        // An old iterator may predate the newest records, so a new one is tried. If a new iterator is empty, the
+        // records have not arrived yet.
+        if (!isNewIterator) await this.#peek(cursor)
+        return
       }
-      source.head = value
-      source.headMs = appendedMsOf(value.bytes)
-      source.next = value.offset + 1
+      cursor.peeked = value
+      cursor.peekedMs = appendedMsOf(value.bytes)
+      cursor.nextOffset = value.offset + 1
     } catch (thrown) {
-      source.records = null
+      cursor.records = null
       const failure = readFailureOf(thrown)
       if (failure === null) throw thrown
-      // Continues at the log's first record, after the damaged one, or after the end of a log that has lost its tail
-      const next =
-        failure.kind === 'truncated'
-          ? failure.first
-          : failure.kind === 'corrupt'
-            ? failure.offset + 1
-            : failure.last + 1
+
+      const resumeOffset = offsetAfterFailure(failure)
       this.#logger.error(
-        { shard: this.#log.shardShown ?? shard, from: source.next, next, ...failure },
+        { shard: this.#log.shardShown ?? shard, from: cursor.nextOffset, next: resumeOffset, ...failure },
         'records of the log are lost and are not sent',
       )
-      this.#onLost(shard, next - source.next)
-      source.next = next
+      this.#onLost(shard, resumeOffset - cursor.nextOffset)
+      cursor.nextOffset = resumeOffset
     }
+  }
+}
+
+/** The offset at which reading continues after a failure. */
+function offsetAfterFailure(failure: LogReadFailure): number {
+  switch (failure.kind) {
+    case 'truncated': // the log's oldest records are gone
+      return failure.first
+    case 'corrupt': // one record is damaged
+      return failure.offset + 1
+    case 'regressed': // the log has lost its newest records
+      return failure.last + 1
   }
 }

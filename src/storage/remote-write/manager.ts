@@ -7,8 +7,7 @@
 //                        └ kept from here    position ┘
 //
 // An endpoint's positions have a row for each of its parallel senders: in `done` up to where it has sent, and in
-// `sending` where its request in flight ends. A row has two numbers for each log shard: a record's offset at
-// `shard * 2`, and then the index of a sample in that record.
+// `sending` where its request in flight ends (positions.ts).
 import { smallest } from '../../core/base/extremes.ts'
 import { Serial } from '../../core/base/serial.ts'
 import { crc32c } from '../../core/base/crc32c.ts'
@@ -36,7 +35,16 @@ import { SeriesMetadata } from './series-metadata.ts'
 import { RemoteWriteMetrics } from './metrics.ts'
 import { EndpointMetrics } from './endpoint-metrics.ts'
 import type { HiveProgress } from './pace.ts'
-import { earlier, isBefore, type EndpointPositions, type Positions } from './positions.ts'
+import {
+  earlier,
+  isBefore,
+  lowestOffset,
+  moveToRecord,
+  offsetIn,
+  startsOfRecords,
+  type EndpointPositions,
+  type Positions,
+} from './positions.ts'
 import { PositionsFile, type PositionStore } from './positions-file.ts'
 import { reportRemoved } from './removed-sections.ts'
 import { matchProgress, wantedSections, type Progress, type Section } from './sections.ts'
@@ -89,7 +97,7 @@ export type RemoteWriteDependencies = Readonly<{
   environment?: LoginPorts['environment']
   keys: LoginPorts['keys']
   flushDeadlineMs: number
-  bounds?: KeepingBounds
+  bounds?: BacklogBounds
   /** Replaces the maximum age in `bounds`. */
   ageMsMax?: number
 }>
@@ -98,7 +106,7 @@ export type RemoteWriteDependencies = Readonly<{
  * Limits of the log that is retained for endpoints with a backlog. A new base is taken when the log has grown by
  * `newBaseBytes`, or after `newBaseAgeMs` if that is set. Without a backlog, the log is released up to the newest base.
  */
-export type KeepingBounds = Readonly<{
+export type BacklogBounds = Readonly<{
   bytesMax: number
   ageMsMax: number
   /** A log below this size is kept at any age. Default: 0. */
@@ -106,19 +114,21 @@ export type KeepingBounds = Readonly<{
   newBaseBytes: number
   newBaseAgeMs?: number
 }>
-export const defaultBounds: KeepingBounds = { bytesMax: 8 * 2 ** 30, ageMsMax: 48 * 3_600_000, newBaseBytes: 256 << 20 }
-const singleServerBounds: KeepingBounds = { ...defaultBounds, bytesMin: 256 << 20 }
+export const defaultBounds: BacklogBounds = { bytesMax: 8 * 2 ** 30, ageMsMax: 48 * 3_600_000, newBaseBytes: 256 << 20 }
+const singleServerBounds: BacklogBounds = { ...defaultBounds, bytesMin: 256 << 20 }
 
 const saveEveryMs = 5_000
 const recentDropMs = 24 * 3_600_000
 /** If the log is full, samples older than this are dropped, because new samples are more important. */
 const fullAgeMsMax = 60_000
+/** So many bases in a shard mean that an endpoint has a backlog. Another base would not release any of the log. */
+const backlogBases = 3
 
 /** An endpoint's settings and the external labels. It keeps running over a reload only if both stay the same. */
-type Identity = readonly [RemoteWriteOptions, Labels]
+type Identity = Readonly<{ options: RemoteWriteOptions; externalLabels: Labels }>
 
 type Running = {
-  /** Under which its progress is stored: its name, or else its URL. */
+  /** The key of its stored progress: its name, or else its URL. */
   readonly key: string
   /** Its URL and a checksum of its settings, by which the progress is recognized if the key changes. */
   readonly section: Section
@@ -129,25 +139,25 @@ type Running = {
   readonly metadata: MetadataSender | null
   readonly metrics: EndpointMetrics
 }
-/** `unwritten` has the base's content if it could not be written to disk. */
-type KnownBase = Readonly<{ offset: number; takenMs: number; unwritten?: Base }>
+/** Describes a base. `unwritten` has the base's content if it could not be written to disk. */
+type BaseInfo = Readonly<{ offset: number; takenMs: number; unwritten?: Base }>
 
 export class RemoteWrite implements Backlog {
   readonly #deps: RemoteWriteDependencies
-  readonly #bounds: KeepingBounds
-  readonly #file: PositionStore
+  readonly #bounds: BacklogBounds
+  readonly #store: PositionStore
   readonly #shards: number
   readonly #metrics: RemoteWriteMetrics
   /** The bases of each shard, in ascending order. Empty while there are no endpoints. */
-  #bases: KnownBase[][] = []
+  #bases: BaseInfo[][] = []
   #running: Running[] = []
-  /** The stored progress of endpoints from before the restart. */
-  #known: Map<string, Progress> | null = null
+  /** The progress of endpoints that do not run, by key. Null until the first configuration is applied. */
+  #storedProgress: Map<string, Progress> | null = null
   /** The progress on disk, which determines how much of the log is kept. */
-  #saved: ReadonlyMap<string, EndpointPositions> = new Map()
+  #savedPositions: ReadonlyMap<string, EndpointPositions> = new Map()
   /** The size of the log when the newest bases were added, less what has been released since. */
-  #bytesAtBase = 0
-  /** When a limit last cost unsent samples, by the monotonic clock. */
+  #logBytesAtBases = 0
+  /** When unsent samples were last dropped because of a limit, by the monotonic clock. */
   #droppedMs = -Infinity
   /** Null while nothing is being sent. */
   #timer: Timer | null = null
@@ -160,9 +170,9 @@ export class RemoteWrite implements Backlog {
     this.#bounds = { ...bounds, ageMsMax: deps.ageMsMax ?? bounds.ageMsMax }
     this.#shards = deps.log.endsAtOpen.length
     this.#metrics = deps.metrics instanceof RemoteWriteMetrics ? deps.metrics : new RemoteWriteMetrics(deps.metrics)
-    this.#file =
+    this.#store =
       deps.positions ??
-      new PositionsFile(deps.disk, deps.dataDirectory, deps.logger, () => this.#metrics.droppedBacklog('lost'))
+      new PositionsFile(deps.disk, deps.dataDirectory, deps.logger, () => this.#metrics.countDroppedBacklog('lost'))
     deps.log.attachBacklog?.(this)
   }
 
@@ -171,46 +181,54 @@ export class RemoteWrite implements Backlog {
     return this.#changes.run(() => this.#apply(options, externalLabels))
   }
 
-  async #apply(all: readonly RemoteWriteOptions[], externalLabels: Labels): Promise<void> {
-    const wanted = wantedSections(all).map((one) => ({ ...one, identity: [one.options, externalLabels] as const }))
+  async #apply(configured: readonly RemoteWriteOptions[], externalLabels: Labels): Promise<void> {
+    const { log, logger, flushDeadlineMs } = this.#deps
+    const wanted = wantedSections(configured).map((entry) => ({
+      ...entry,
+      identity: { options: entry.options, externalLabels },
+    }))
     // Clients are created first, so that invalid credentials reject the configuration before anything changes.
-    const clients = this.#clientsFor(wanted)
-    const { log } = this.#deps
-    const beginNew = this.#known === null ? log.beginNew : undefined
-    const known = (this.#known ??= this.#readProgress())
-    const same = (running: Running): boolean =>
+    const clients = this.#createClients(wanted)
+    const isFirstConfiguration = this.#storedProgress === null
+    const beginNew = isFirstConfiguration ? log.beginNew : undefined
+    this.#storedProgress ??= this.#readProgress()
+    const stored = this.#storedProgress
+
+    const isUnchanged = (running: Running): boolean =>
       wanted.some(({ key, identity }) => key === running.key && sameValue(identity, running.identity))
-    const ending = this.#running.filter((running) => !same(running))
-    this.#running = this.#running.filter(same)
+    const ending = this.#running.filter((running) => !isUnchanged(running))
+    this.#running = this.#running.filter(isUnchanged)
     // Records that are appended while an endpoint flushes are not its backlog.
     const ends = log.endsAtOpen.map((_, shard) => log.end(shard))
     await Promise.all(
       ending.map(async (running) => {
-        await Promise.all([running.endpoint.stop(this.#deps.flushDeadlineMs), running.metadata?.stop()])
-        known.set(running.key, progressOf(running))
+        await Promise.all([running.endpoint.stop(flushDeadlineMs), running.metadata?.stop()])
+        stored.set(running.key, progressOf(running))
         running.metrics.remove()
         await running.client.close()
       }),
     )
+
     const starting = wanted.filter(({ key }) => !this.#running.some((running) => running.key === key))
-    const matches = matchProgress(starting, known, new Map(ending.map(({ key, identity }) => [key, identity[0]])))
-    const continued = new Set(matches.values())
-    for (const [key, progress] of known)
-      if (!continued.has(key)) reportRemoved(key, progress, ends, this.#metrics, this.#deps.logger, log.shardShown)
+    const stoppedOptions = new Map(ending.map(({ key, identity }) => [key, identity.options]))
+    const storedKeys = matchProgress(starting, stored, stoppedOptions)
+    const continued = new Set(storedKeys.values())
+    for (const [key, progress] of stored)
+      if (!continued.has(key)) reportRemoved(key, progress, ends, this.#metrics, logger, log.shardShown)
+
     if (wanted.length === 0) return this.#forgetAll()
     if (this.#bases.length === 0) await this.#openBases()
     for (const { key, section, identity } of starting) {
-      // Where an endpoint without stored progress begins
-      const now = Float64Array.from({ length: this.#shards * 2 }, (_, i) =>
-        i % 2 === 0 ? (beginNew ?? log.end(i / 2) + 1) : 0,
-      )
-      const positions = matches.has(key) ? known.get(matches.get(key)!)! : { done: [now], sending: [now] }
-      this.#running.push(this.#start(key, section, identity, positions, clients.get(key)!))
+      const initial = startsOfRecords(log.endsAtOpen.map((_, shard) => beginNew ?? log.end(shard) + 1))
+      const storedKey = storedKeys.get(key)
+      const positions = storedKey === undefined ? { done: [initial], sending: [initial] } : stored.get(storedKey)!
+      this.#running.push(this.#startEndpoint(key, section, identity, positions, clients.get(key)!))
     }
-    for (const key of known.keys()) if (!wanted.some((one) => one.key === key)) this.#file.forget(key)
-    known.clear()
-    await this.#saveAndKeep()
-    this.#schedule()
+
+    for (const key of stored.keys()) if (!wanted.some((entry) => entry.key === key)) this.#store.forget(key)
+    stored.clear()
+    await this.#saveAndTrim()
+    this.#scheduleSave()
   }
 
   /**
@@ -219,31 +237,31 @@ export class RemoteWrite implements Backlog {
    */
   #readProgress(): Map<string, Progress> {
     const { log, logger } = this.#deps
-    const known = this.#file.read(this.#shards)
-    for (const [key, progress] of known) {
-      const next = Float64Array.from(log.endsAtOpen.flatMap((end) => [end + 1, 0]))
+    const stored = this.#store.read(this.#shards)
+    for (const [key, progress] of stored) {
+      const logEnd = startsOfRecords(log.endsAtOpen.map((end) => end + 1))
       const { done, sending } = progress
-      if (![...done, ...sending].some((row) => isBefore(next, row))) continue
+      if (![...done, ...sending].some((row) => isBefore(logEnd, row))) continue
 
-      const withinLog = (row: Positions): Positions => earlier(row, next)
-      known.set(key, { ...progress, done: done.map(withinLog), sending: sending.map(withinLog) })
+      const withinLog = (row: Positions): Positions => earlier(row, logEnd)
+      stored.set(key, { ...progress, done: done.map(withinLog), sending: sending.map(withinLog) })
       logger.error(
         { endpoint: redactUrl(key) },
         'the log has lost its newest records: their unsent samples are given up, and sending continues with new ones',
       )
-      this.#metrics.droppedBacklog('lost')
+      this.#metrics.countDroppedBacklog('lost')
     }
-    return known
+    return stored
   }
 
   /** Creates clients for all endpoints that do not run yet, by key. */
-  #clientsFor(wanted: readonly Readonly<{ key: string; identity: Identity }>[]): ReadonlyMap<string, HttpClient> {
+  #createClients(wanted: readonly Readonly<{ key: string; identity: Identity }>[]): ReadonlyMap<string, HttpClient> {
     const { http, disk, clock, environment = {}, keys, userAgent } = this.#deps
     const clients = new Map<string, HttpClient>()
     try {
       for (const { key, identity } of wanted) {
         if (this.#running.some((running) => running.key === key && sameValue(identity, running.identity))) continue
-        clients.set(key, sendingClient(identity[0], http, { disk, clock, environment, keys }, userAgent))
+        clients.set(key, sendingClient(identity.options, http, { disk, clock, environment, keys }, userAgent))
       }
       return clients
     } catch (thrown) {
@@ -256,8 +274,8 @@ export class RemoteWrite implements Backlog {
     this.#timer?.cancel()
     this.#timer = null
     this.#bases = []
-    this.#known = new Map()
-    this.#file.clear()
+    this.#storedProgress = new Map()
+    this.#store.clear()
     for (let shard = 0; shard < this.#shards; shard++) await this.#deps.log.keepFrom(shard, Infinity)
   }
 
@@ -272,30 +290,32 @@ export class RemoteWrite implements Backlog {
       const end = log.endsAtOpen[shard]!
       // This prevents records from being deleted while the bases are loaded.
       await log.keepFrom(shard, log.first(shard))
-      const found = this.#file.bases(shard)
-      for (const offset of found)
-        if (offset + 1 < log.first(shard) || offset > end) this.#file.removeBase(shard, offset)
-      const usable = found.filter((offset) => offset + 1 >= log.first(shard) && offset < end)
-      const bases = usable.map((offset) => ({ offset, takenMs: this.#file.baseTakenMs(shard, offset) }))
+
+      const offsets = this.#store.bases(shard)
+      const hasItsRecords = (offset: number): boolean => offset + 1 >= log.first(shard)
+      for (const offset of offsets) if (!hasItsRecords(offset) || offset > end) this.#store.removeBase(shard, offset)
+      const usable = offsets.filter((offset) => hasItsRecords(offset) && offset < end)
+      const bases = usable.map((offset) => ({ offset, takenMs: this.#store.baseTakenMs(shard, offset) }))
       this.#bases.push(bases)
-      if (end < Infinity && log.first(shard) <= end + 1)
-        await this.#addBase(shard, { offset: end, publishers: [] }, nowMs)
-      else if (end < Infinity || bases.length === 0) await this.#takeBase(shard, nowMs)
+
+      const isUnshared = end < Infinity
+      if (isUnshared && hasItsRecords(end)) await this.#storeBase(shard, emptyBase(end), nowMs)
+      else if (isUnshared || bases.length === 0) await this.#takeNewBase(shard, nowMs)
     }
-    this.#bytesAtBase = log.bytes
+    this.#logBytesAtBases = log.bytes
   }
 
-  async #takeBases(takenMs: number): Promise<void> {
-    for (let shard = 0; shard < this.#shards; shard++) await this.#takeBase(shard, takenMs)
-    this.#bytesAtBase = this.#deps.log.bytes
+  async #takeNewBases(takenMs: number): Promise<void> {
+    for (let shard = 0; shard < this.#shards; shard++) await this.#takeNewBase(shard, takenMs)
+    this.#logBytesAtBases = this.#deps.log.bytes
   }
 
-  async #takeBase(shard: number, takenMs: number): Promise<void> {
+  async #takeNewBase(shard: number, takenMs: number): Promise<void> {
     const base = await this.#deps.announced(shard)
     // From now on, the log is retained from this base, even if a snapshot of the head no longer needs it.
     if (this.#bases[shard]!.length === 0) await this.#deps.log.keepFrom(shard, base.offset + 1)
     if (this.#bases[shard]!.at(-1)?.offset === base.offset) return
-    await this.#addBase(shard, base, takenMs)
+    await this.#storeBase(shard, base, takenMs)
   }
 
   /** The shard's number for log messages. */
@@ -303,26 +323,25 @@ export class RemoteWrite implements Backlog {
     return this.#deps.log.shardShown ?? shard
   }
 
-  async #addBase(shard: number, base: Base, takenMs: number): Promise<void> {
-    const known = { offset: base.offset, takenMs }
+  async #storeBase(shard: number, base: Base, takenMs: number): Promise<void> {
+    const info = { offset: base.offset, takenMs }
     try {
-      await this.#file.writeBase(shard, base, takenMs)
-      this.#bases[shard]!.push(known)
+      await this.#store.writeBase(shard, base, takenMs)
+      this.#bases[shard]!.push(info)
     } catch (thrown) {
       this.#deps.logger.error(
         { shard: this.#displayedShard(shard), err: messageOf(thrown) },
         'cannot write down what remote write needs to go on after a crash',
       )
-      this.#bases[shard]!.push({ ...known, unwritten: base })
+      this.#bases[shard]!.push({ ...info, unwritten: base })
     }
   }
 
-  /** Tries again to write bases that could not be written. */
-  async #writeAgain(shard: number, bases: KnownBase[]): Promise<void> {
+  async #retryUnwrittenBases(shard: number, bases: BaseInfo[]): Promise<void> {
     for (const [i, { unwritten, offset, takenMs }] of bases.entries()) {
       if (unwritten === undefined) continue
       try {
-        await this.#file.writeBase(shard, unwritten, takenMs)
+        await this.#store.writeBase(shard, unwritten, takenMs)
       } catch {
         return // the first failure was logged
       }
@@ -330,29 +349,36 @@ export class RemoteWrite implements Backlog {
     }
   }
 
-  #start(key: string, section: Section, identity: Identity, positions: EndpointPositions, client: HttpClient): Running {
+  #startEndpoint(
+    key: string,
+    section: Section,
+    identity: Identity,
+    positions: EndpointPositions,
+    client: HttpClient,
+  ): Running {
     const { log, decisions, clock, logger, userAgent } = this.#deps
-    const [options, externalLabels] = identity
+    const { options, externalLabels } = identity
     const { url } = section
-    const name = options.name || crc32c(utf8Bytes(key)).toString(16).padStart(8, '0').slice(0, 6)
-    const metrics = new EndpointMetrics(this.#metrics, name, url, options.protobufMessage !== 'prometheus.WriteRequest')
+    const name = options.name || generatedName(key)
+    const isVersion2 = options.protobufMessage !== 'prometheus.WriteRequest'
+    const metrics = new EndpointMetrics(this.#metrics, name, url, isVersion2)
     const rules = compileRelabel(options.writeRelabelRules)
     const relabel = (labels: Labels): Labels | null => rules.apply(mergeLabels(externalLabels, labels))
-    const child = logger.child({ remote_name: name, url })
+    const endpointLogger = logger.child({ remote_name: name, url })
     let running: Running | null = null
     const onSend = (): void | Promise<boolean> =>
-      running === null ? undefined : this.#file.note(key, progressOf(running))
-    const isMetadataInline = options.protobufMessage !== 'prometheus.WriteRequest'
+      running === null ? undefined : this.#store.note(key, progressOf(running))
+
+    // Version 2 sends metadata with each series, and version 1 in separate requests.
     const everyMs = options.metadata.sendIntervalMs
     // The stateless modes cannot work without metadata, so they override `metadata_config.send`.
     const wantsMetadata = options.metadata.send || options.mode !== 'none'
     const seriesMetadata =
-      isMetadataInline && wantsMetadata
-        ? new SeriesMetadata({ metadata: this.#deps.metadata, clock, everyMs })
-        : undefined
+      isVersion2 && wantsMetadata ? new SeriesMetadata({ metadata: this.#deps.metadata, clock, everyMs }) : undefined
     const otherShards = this.#deps.otherShards?.bind(null, key, section)
-    const start = (wanted: EndpointPositions): Endpoint => {
-      const { bases, from } = this.#basesFor(wanted, child)
+
+    const start = (wantedPositions: EndpointPositions): Endpoint => {
+      const { bases, from } = this.#findStart(wantedPositions, endpointLogger)
       return new Endpoint({
         options,
         relabel,
@@ -363,7 +389,7 @@ export class RemoteWrite implements Backlog {
         positions: from,
         client,
         clock,
-        logger: child,
+        logger: endpointLogger,
         metrics,
         userAgent,
         metadata: seriesMetadata,
@@ -373,13 +399,13 @@ export class RemoteWrite implements Backlog {
       })
     }
     const metadata =
-      options.metadata.send && !isMetadataInline
+      options.metadata.send && !isVersion2
         ? new MetadataSender({
             options,
             client,
             clock,
             userAgent,
-            logger: child,
+            logger: endpointLogger,
             metrics,
             metadata: this.#deps.metadata,
           })
@@ -392,57 +418,59 @@ export class RemoteWrite implements Backlog {
    * Finds the last base before the positions in each shard. If there is none, the endpoint skips ahead to the oldest
    * readable base.
    */
-  #basesFor(positions: EndpointPositions, logger: Logger): Readonly<{ bases: Base[]; from: EndpointPositions }> {
+  #findStart(positions: EndpointPositions, logger: Logger): Readonly<{ bases: Base[]; from: EndpointPositions }> {
     const from = {
       ...positions,
       done: positions.done.map((row) => row.slice()),
       sending: positions.sending.map((row) => row.slice()),
     }
-    const bases = this.#bases.map((known, shard) => {
-      const first = smallest(positions.done.map((row) => row[shard * 2]!))
-      if (this.#deps.log.isRebuilt?.(first) === true) {
-        // Rebuilt records may differ from those that were sent, so no request can be repeated unchanged, and no entry
-        // can be skipped.
-        reset(from, shard, first)
-        return { offset: first - 1, publishers: [] }
+    const bases = this.#bases.map((infos, shard) => {
+      const firstNeeded = lowestOffset(positions.done, shard)
+      if (this.#deps.log.isRebuilt?.(firstNeeded) === true) {
+        // The records were lost, and are rebuilt from the storage. They may differ from those that were sent, so no
+        // request can be repeated unchanged, and no entry can be skipped.
+        for (const row of [...from.done, ...from.sending]) moveToRecord(row, shard, firstNeeded)
+        return emptyBase(firstNeeded - 1)
       }
-      const before = known.filter(({ offset }) => offset < first)
-      for (const { offset, unwritten } of before.toReversed()) {
-        const base = unwritten ?? this.#file.readBase(shard, offset)
+
+      const load = ({ offset, unwritten }: BaseInfo): Base | null => unwritten ?? this.#store.readBase(shard, offset)
+      for (const info of infos.filter(({ offset }) => offset < firstNeeded).toReversed()) {
+        const base = load(info)
         if (base !== null) return base
       }
-      for (const { offset, unwritten } of known) {
-        const base = offset < first ? null : (unwritten ?? this.#file.readBase(shard, offset))
+
+      for (const info of infos.filter(({ offset }) => offset >= firstNeeded)) {
+        const base = load(info)
         if (base === null) continue
         logger.error(
-          { shard: this.#displayedShard(shard), from: first, until: offset },
+          { shard: this.#displayedShard(shard), from: firstNeeded, until: info.offset },
           'samples that were not sent are given up: the log is not kept any longer',
         )
-        this.#metrics.droppedBacklog('lost')
-        raise(from, shard, offset + 1)
+        this.#metrics.countDroppedBacklog('lost')
+        skipTo(from, shard, info.offset + 1)
         return base
       }
-      return { offset: first - 1, publishers: [] }
+      return emptyBase(firstNeeded - 1)
     })
     return { bases, from }
   }
 
-  #schedule(): void {
+  #scheduleSave(): void {
     this.#timer?.cancel()
     this.#timer = this.#deps.clock.after(saveEveryMs, () => {
       void this.#changes
-        .run(() => (this.#timer === null ? Promise.resolve() : this.#saveAndKeep()))
+        .run(() => (this.#timer === null ? Promise.resolve() : this.#saveAndTrim()))
         .finally(() => {
-          if (this.#timer !== null) this.#schedule()
+          if (this.#timer !== null) this.#scheduleSave()
         })
     })
   }
 
   /** Never rejects. */
-  async #saveAndKeep({ isEnding = false } = {}): Promise<void> {
+  async #saveAndTrim({ isEnding = false } = {}): Promise<void> {
     try {
       await this.#save(isEnding)
-      if (!isEnding) await this.#keep()
+      if (!isEnding) await this.#trimLog()
     } catch (thrown) {
       this.#deps.logger.error(
         { err: messageOf(thrown) },
@@ -454,44 +482,47 @@ export class RemoteWrite implements Backlog {
   async #save(isEnding: boolean): Promise<void> {
     for (const { metrics } of this.#running) metrics.showSegment(this.#deps.log.segment)
     const positions = new Map(this.#running.map((running) => [running.key, progressOf(running)]))
-    this.#saved = await this.#file.write(positions, isEnding)
+    this.#savedPositions = await this.#store.write(positions, isEnding)
   }
 
   /** Adds new bases, drops samples beyond the limits, and releases unnecessary parts of the log. */
-  async #keep(): Promise<void> {
+  async #trimLog(): Promise<void> {
     const { log, clock } = this.#deps
     const { bytesMax, bytesMin = 0, ageMsMax, newBaseBytes, newBaseAgeMs = Infinity } = this.#bounds
     const isFull = log.isFull === true
     const isOld = (takenMs: number): boolean => clock.nowMs() - takenMs > (isFull ? fullAgeMsMax : ageMsMax)
-    const isDue = (bases: readonly KnownBase[]): boolean => {
+    const needsNewBase = (bases: readonly BaseInfo[]): boolean => {
       const { takenMs } = bases.at(-1)!
-      // Three or more bases mean that an endpoint has a backlog, so another base would not release any of the log.
-      return (isFull && isOld(takenMs)) || (bases.length < 3 && clock.nowMs() - takenMs > newBaseAgeMs)
+      if (isFull && isOld(takenMs)) return true
+      return bases.length < backlogBases && clock.nowMs() - takenMs > newBaseAgeMs
     }
-    if (log.bytes - this.#bytesAtBase >= newBaseBytes || this.#bases.some(isDue)) await this.#takeBases(clock.nowMs())
+    const hasGrown = log.bytes - this.#logBytesAtBases >= newBaseBytes
+    if (hasGrown || this.#bases.some(needsNewBase)) await this.#takeNewBases(clock.nowMs())
 
-    const tooMuch = log.bytes > bytesMax
+    const isTooLarge = log.bytes > bytesMax
     // While head snapshots still need records that remote write has released, dropping more would free no file
-    const isHeld = log.isShared !== true && this.#bases.some((bases, shard) => log.first(shard) <= bases[0]!.offset)
+    const isHeldBySnapshots =
+      log.isShared !== true && this.#bases.some(([oldest], shard) => log.first(shard) <= oldest!.offset)
+    const mustShrink = isTooLarge && !isHeldBySnapshots
     // By shard, the offset of the second base, if the records up to it must be given up
     const expired = new Map<number, number>()
-    for (const [shard, [, second]] of this.#bases.entries())
-      if (second !== undefined && ((tooMuch && !isHeld) || (log.bytes >= bytesMin && isOld(second.takenMs))))
-        expired.set(shard, second.offset)
-    if (expired.size > 0) await this.#giveUp(expired, 'the log has grown too large or too old')
+    for (const [shard, [, second]] of this.#bases.entries()) {
+      if (second === undefined) continue
+      if (mustShrink || (log.bytes >= bytesMin && isOld(second.takenMs))) expired.set(shard, second.offset)
+    }
+    if (expired.size > 0) await this.#dropUnsent(expired, 'the log has grown too large or too old')
 
     for (const [shard, bases] of this.#bases.entries()) {
-      const needed = smallest(
-        Array.from(this.#saved.values(), ({ done }) => smallest(done.map((row) => row[shard * 2]!))),
-      )
-      await this.#writeAgain(shard, bases)
+      const firstNeeded = smallest(Array.from(this.#savedPositions.values(), ({ done }) => lowestOffset(done, shard)))
+      await this.#retryUnwrittenBases(shard, bases)
       // A base replaces its predecessor only once it is on disk, where it survives a crash, unless the log is too
       // large.
-      const isUseful = (base: KnownBase): boolean => base.offset < needed && (base.unwritten === undefined || tooMuch)
-      while (bases.length > 1 && isUseful(bases[1]!)) this.#file.removeBase(shard, bases.shift()!.offset)
+      const replacesPredecessor = ({ offset, unwritten }: BaseInfo): boolean =>
+        offset < firstNeeded && (unwritten === undefined || isTooLarge)
+      while (bases.length > 1 && replacesPredecessor(bases[1]!)) this.#store.removeBase(shard, bases.shift()!.offset)
       await this.#release(shard)
     }
-    this.#bytesAtBase = Math.min(this.#bytesAtBase, log.bytes)
+    this.#logBytesAtBases = Math.min(this.#logBytesAtBases, log.bytes)
   }
 
   /** Releases the log before a shard's oldest base. */
@@ -501,24 +532,26 @@ export class RemoteWrite implements Backlog {
     await log.keepFrom(shard, this.#bases[shard]![0]!.offset + 1)
     // Subtract the released bytes, so that the growth since the newest bases still counts. Otherwise a log at its size
     // limit would get no further bases
-    this.#bytesAtBase = Math.max(0, this.#bytesAtBase - Math.max(0, bytesBefore - log.bytes))
+    const releasedBytes = Math.max(0, bytesBefore - log.bytes)
+    this.#logBytesAtBases = Math.max(0, this.#logBytesAtBases - releasedBytes)
   }
 
   /** Makes all endpoints skip their unsent records up to an offset of each given shard. */
-  async #giveUp(until: ReadonlyMap<number, number>, why: string): Promise<void> {
+  async #dropUnsent(lastOffsets: ReadonlyMap<number, number>, reason: string): Promise<void> {
     const { clock, logger } = this.#deps
     for (const running of this.#running) {
-      const unsent = [...until].filter(([shard, offset]) => running.endpoint.neededFrom(shard) <= offset)
+      const unsent = [...lastOffsets].filter(([shard, offset]) => running.endpoint.neededFrom(shard) <= offset)
       if (unsent.length === 0) continue
 
-      await running.endpoint.stop(0)
+      const noFlushMs = 0
+      await running.endpoint.stop(noFlushMs)
       const positions = running.endpoint.positions()
-      for (const [shard, offset] of unsent) raise(positions, shard, offset + 1)
+      for (const [shard, offset] of unsent) skipTo(positions, shard, offset + 1)
       logger.error(
         { shards: unsent.map(([shard]) => this.#displayedShard(shard)).join(), endpoint: redactUrl(running.key) },
-        `samples that could not be sent are given up: ${why}`,
+        `samples that could not be sent are given up: ${reason}`,
       )
-      this.#metrics.droppedBacklog('limit')
+      this.#metrics.countDroppedBacklog('limit')
       this.#droppedMs = clock.monotonicMs()
       running.endpoint = running.start(positions)
     }
@@ -533,17 +566,20 @@ export class RemoteWrite implements Backlog {
   }
 
   baseBytes(): number {
-    return this.#file.baseBytes?.() ?? 0
+    return this.#store.baseBytes?.() ?? 0
   }
 
   addBases(nowMs: number): Promise<void> {
     return this.#changes.run(async () => {
-      if (this.#timer !== null) await this.#takeBases(nowMs)
+      if (this.#timer !== null) await this.#takeNewBases(nowMs)
     })
   }
 
   droppableOffsets(untilMs: number): number[] {
-    return this.#bases.map((bases) => (bases.findLast(({ takenMs }) => takenMs <= untilMs) ?? bases[0])?.offset ?? 0)
+    return this.#bases.map((bases) => {
+      const base = bases.findLast(({ takenMs }) => takenMs <= untilMs) ?? bases[0]
+      return base?.offset ?? 0
+    })
   }
 
   dropOldest(untilMs: number): Promise<boolean> {
@@ -552,11 +588,11 @@ export class RemoteWrite implements Backlog {
       if (this.#timer === null || oldestMs > untilMs) return false
 
       const offsets = this.droppableOffsets(oldestMs)
-      await this.#giveUp(new Map(offsets.entries()), 'the size limit of the retention leaves no room for them')
+      await this.#dropUnsent(new Map(offsets.entries()), 'the size limit of the retention leaves no room for them')
       // This does not wait for the new positions to be saved, which a full disk would prevent. After a crash, endpoints
       // skip to the oldest base anyway.
       for (const [shard, bases] of this.#bases.entries()) {
-        while (bases[0]!.offset < offsets[shard]!) this.#file.removeBase(shard, bases.shift()!.offset)
+        while (bases[0]!.offset < offsets[shard]!) this.#store.removeBase(shard, bases.shift()!.offset)
         await this.#release(shard)
       }
       return true
@@ -591,8 +627,8 @@ export class RemoteWrite implements Backlog {
           await endpoint.stop(deadlineMs)
         }),
       )
-      await this.#saveAndKeep({ isEnding: true })
-      this.#file.close()
+      await this.#saveAndTrim({ isEnding: true })
+      this.#store.close()
       await Promise.all(this.#running.map(({ client }) => client.close()))
     })
   }
@@ -602,16 +638,18 @@ function progressOf({ endpoint, section }: Running): Progress {
   return { ...endpoint.positions(), section }
 }
 
-/** Advances every position in the shard to at least `offset`. */
-function raise({ done, sending }: EndpointPositions, shard: number, offset: number): void {
-  for (const row of [...done, ...sending]) {
-    if (row[shard * 2]! >= offset) continue
-    row[shard * 2] = offset
-    row[shard * 2 + 1] = 0
-  }
+/** Six hexadecimal digits, as the `remote_name` of an endpoint without a name. */
+function generatedName(key: string): string {
+  const checksum = crc32c(utf8Bytes(key)).toString(16).padStart(8, '0')
+  return checksum.slice(0, 6)
 }
 
-/** Moves every position in the shard to the start of the record at `offset`. */
-function reset({ done, sending }: EndpointPositions, shard: number, offset: number): void {
-  for (const row of [...done, ...sending]) row.set([offset, 0], shard * 2)
+/** A base without any refs. */
+function emptyBase(offset: number): Base {
+  return { offset, publishers: [] }
+}
+
+/** Advances every position in the shard to at least `offset`. */
+function skipTo({ done, sending }: EndpointPositions, shard: number, offset: number): void {
+  for (const row of [...done, ...sending]) if (offsetIn(row, shard) < offset) moveToRecord(row, shard, offset)
 }

@@ -18,7 +18,7 @@ export type MetadataDependencies = PostDependencies &
     metrics: EndpointMetrics
   }>
 
-const message = { contentType: 'application/x-protobuf', version: '0.1.0' }
+const version1 = { contentType: 'application/x-protobuf', version: '0.1.0' }
 
 export class MetadataSender {
   readonly #deps: MetadataDependencies
@@ -40,9 +40,9 @@ export class MetadataSender {
       await this.#wake.wait(sendIntervalMs)
       if (this.#cancel.aborted) return
       try {
-        const all = await metadata()
-        for (let from = 0; from < all.length && !this.#cancel.aborted; from += entriesMax)
-          await this.#send(all.slice(from, from + entriesMax))
+        const entries = await metadata()
+        for (let from = 0; from < entries.length && !this.#cancel.aborted; from += entriesMax)
+          await this.#send(entries.slice(from, from + entriesMax))
       } catch (thrown) {
         logger.error({ err: String(thrown) }, 'cannot collect metadata: it is tried again')
       }
@@ -51,24 +51,28 @@ export class MetadataSender {
 
   async #send(entries: readonly SentMetadata[]): Promise<void> {
     const { options, metrics, logger, clock } = this.#deps
-    const { all } = metrics
+    const { families } = metrics
     const { minBackoffMs, maxBackoffMs } = options.queue
     const body = encodeSnappy(encodeWriteV1([], entries))
     // Retries end at the next round, which has newer metadata.
-    const untilMs = clock.monotonicMs() + options.metadata.sendIntervalMs
+    const deadlineMs = clock.monotonicMs() + options.metadata.sendIntervalMs
     let backOffMs = Math.max(1, minBackoffMs)
     for (let attempt = 0; !this.#cancel.aborted; attempt++) {
-      const outcome = await post(this.#deps, message, body, attempt, this.#cancel)
-      metrics.of(all.metadataBytes).inc(body.length)
-      // `taken`: accepted. `refused`: rejected for good. Otherwise it is retried, after the wait that the receiver asks
-      // for, if any
-      if (outcome.kind === 'taken') return metrics.of(all.metadata).inc(entries.length)
-      if (outcome.kind === 'refused' || clock.monotonicMs() > untilMs) {
-        metrics.of(all.metadataFailed).inc(entries.length)
-        return logger.error({ count: entries.length, err: outcome.why }, 'non-recoverable error while sending metadata')
+      const outcome = await post(this.#deps, version1, body, attempt, this.#cancel)
+      metrics.series(families.metadataBytes).inc(body.length)
+      if (outcome.kind === 'taken') {
+        metrics.series(families.metadata).inc(entries.length)
+        return
       }
-      metrics.of(all.metadataRetried).inc(entries.length)
-      const waitMs = outcome.afterMs > 0 ? outcome.afterMs : backOffMs
+      if (outcome.kind === 'refused' || clock.monotonicMs() > deadlineMs) {
+        metrics.series(families.metadataFailed).inc(entries.length)
+        logger.error({ count: entries.length, err: outcome.reason }, 'non-recoverable error while sending metadata')
+        return
+      }
+
+      metrics.series(families.metadataRetried).inc(entries.length)
+      // The receiver may ask for a certain wait
+      const waitMs = outcome.retryAfterMs > 0 ? outcome.retryAfterMs : backOffMs
       await this.#wake.wait(waitMs)
       backOffMs = nextWaitMs(waitMs, maxBackoffMs)
     }

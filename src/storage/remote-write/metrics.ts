@@ -1,6 +1,6 @@
 // The metrics of remote write. RemoteWriteMetrics registers them once, and EndpointMetrics updates the series of one
-// endpoint. A row is the set of series with one `remote_name` and `url`. In a hive, each shard has its own endpoint,
-// and they share a row.
+// endpoint, which have its `remote_name` and `url`. In a hive, each shard has its own sender for an endpoint, and these
+// senders share the series.
 import type { HistogramMetric, MetricsRegistry, Numbers } from '../../core/base/metrics.ts'
 
 export type SampleKind = 'samples' | 'exemplars' | 'histograms'
@@ -19,10 +19,10 @@ export type DropReason =
  */
 const backlogReasons = ['removed', 'limit', 'lost'] as const
 
-export const byKind = <T>(make: (kind: SampleKind) => T): Readonly<Record<SampleKind, T>> => ({
-  samples: make('samples'),
-  exemplars: make('exemplars'),
-  histograms: make('histograms'),
+export const byKind = <T>(create: (kind: SampleKind) => T): Readonly<Record<SampleKind, T>> => ({
+  samples: create('samples'),
+  exemplars: create('exemplars'),
+  histograms: create('histograms'),
 })
 
 /**
@@ -32,6 +32,7 @@ export const byKind = <T>(make: (kind: SampleKind) => T): Readonly<Record<Sample
 export class RemoteWriteMetrics {
   /** The number of entries (samples, exemplars and histograms) that were read from the log. */
   readonly read: Readonly<Record<SampleKind, Numbers>>
+  /** The newest timestamp that any endpoint has read. */
   readonly highest: Numbers
   readonly total: Readonly<Record<SampleKind, Numbers>>
   readonly failed: Readonly<Record<SampleKind, Numbers>>
@@ -42,7 +43,7 @@ export class RemoteWriteMetrics {
   readonly metadataFailed: Numbers
   readonly metadataRetried: Numbers
   /** For each field of metadata, the number of samples that were sent with it. Only for version 2. */
-  readonly described: Readonly<Record<'samples' | 'histograms', Numbers>>
+  readonly withMetadata: Readonly<Record<'samples' | 'histograms', Numbers>>
   readonly enqueueRetries: Numbers
   readonly duration: HistogramMetric
   readonly highestRead: Numbers
@@ -59,38 +60,36 @@ export class RemoteWriteMetrics {
   readonly recordsRead: Numbers
   /** The metrics of the log's readers, by endpoint name. */
   readonly watcher: Readonly<Record<'decodeFailures' | 'beforeTailing' | 'skipped', Numbers>>
-  /** It has no labels of an endpoint, because it must outlast a removed one. */
+  /** This counter has no labels of an endpoint, because it must still be exposed after the endpoint is removed. */
   readonly #droppedBacklogs: Numbers
-  /**
-   * For each row (a pair of `remote_name` and `url`), the number of endpoints that share it, and their count of read
-   * entries.
-   */
-  readonly #rows = new Map<string, { uses: number; readonly read: Record<SampleKind, number> }>()
+  /** By `endpointKey`: the number of senders that share the endpoint's series, and the entries that they have read. */
+  readonly #endpoints = new Map<string, { senders: number; readonly readCounts: Record<SampleKind, number> }>()
 
   constructor(registry: MetricsRegistry) {
-    const own = ['remote_name', 'url']
-    const counter = (name: string, help: string, labels = own): Numbers =>
+    const endpointLabels = ['remote_name', 'url']
+    const noLabels: string[] = []
+    const counter = (name: string, help: string, labels = endpointLabels): Numbers =>
       registry.counter(`prometheus_remote_storage_${name}`, help, labels)
-    const gauge = (name: string, help: string, labels = own): Numbers =>
+    const gauge = (name: string, help: string, labels = endpointLabels): Numbers =>
       registry.gauge(`prometheus_remote_storage_${name}`, help, labels)
 
     this.read = byKind((kind) =>
       counter(
         `${kind}_in_total`,
-        `${capital(kind)} in to remote storage, compare to ${kind} out for queue managers.`,
-        [],
+        `${capitalize(kind)} in to remote storage, compare to ${kind} out for queue managers.`,
+        noLabels,
       ),
     )
     this.highest = gauge(
       'highest_timestamp_in_seconds',
       'Highest timestamp that has come into the remote storage via the Appender interface, in seconds since epoch. Initialized to 0 when no data has been received yet.',
-      [],
+      noLabels,
     )
     // Always 0, because Promhive does not intern labels.
     counter(
       'string_interner_zero_reference_releases_total',
       'The number of times release has been called for strings that are not interned.',
-      [],
+      noLabels,
     )
 
     this.total = byKind((kind) => counter(`${kind}_total`, `Total number of ${kind} sent to remote storage.`))
@@ -110,7 +109,7 @@ export class RemoteWriteMetrics {
       counter(
         `${kind}_dropped_total`,
         `Total number of ${kind} which were dropped after being read from the WAL before being sent via remote write, either via relabelling, due to being too old or unintentionally because of an unknown reference ID.`,
-        [...own, 'reason'],
+        [...endpointLabels, 'reason'],
       ),
     )
     this.pending = byKind((kind) =>
@@ -126,13 +125,13 @@ export class RemoteWriteMetrics {
       'metadata_retried_total',
       'Total number of metadata entries which failed on send to remote storage but were retried because the send error was recoverable.',
     )
-    const described = (kind: string): Numbers =>
+    const withMetadata = (kind: string): Numbers =>
       counter(
         `${kind}_metadata_total`,
         `Total number of ${kind} sent to remote storage using Remote Write 2.0 with the specified metadata field set.`,
-        [...own, 'field'],
+        [...endpointLabels, 'field'],
       )
-    this.described = { samples: described('samples'), histograms: described('histograms') }
+    this.withMetadata = { samples: withMetadata('samples'), histograms: withMetadata('histograms') }
 
     this.enqueueRetries = counter(
       'enqueue_retries_total',
@@ -142,7 +141,7 @@ export class RemoteWriteMetrics {
       'prometheus_remote_storage_sent_batch_duration_seconds',
       'Duration of send calls to the remote storage.',
       [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 25, 60, 120, 300],
-      own,
+      endpointLabels,
     )
     this.highestRead = gauge(
       'queue_highest_timestamp_seconds',
@@ -194,38 +193,43 @@ export class RemoteWriteMetrics {
     this.watcher = watcher
   }
 
-  droppedBacklog(reason: (typeof backlogReasons)[number]): void {
+  countDroppedBacklog(reason: (typeof backlogReasons)[number]): void {
     this.#droppedBacklogs.labels(reason).inc()
   }
 
   /**
-   * Registers an endpoint for a row. Returns the counts that all endpoints of this row share, which start at the
-   * current totals.
+   * Registers a sender of an endpoint. Returns the counts of read entries that all senders of this endpoint share,
+   * which start at the current totals.
    */
-  begin(name: string, url: string): Record<SampleKind, number> {
-    const key = `${name}\n${url}`
-    const row = this.#rows.get(key) ?? { uses: 0, read: byKind((kind) => this.read[kind].value) }
-    this.#rows.set(key, row)
-    row.uses++
-    return row.read
+  addSender(name: string, url: string): Record<SampleKind, number> {
+    const key = endpointKey(name, url)
+    const endpoint = this.#endpoints.get(key) ?? { senders: 0, readCounts: byKind((kind) => this.read[kind].value) }
+    this.#endpoints.set(key, endpoint)
+    endpoint.senders++
+    return endpoint.readCounts
   }
 
-  /** Returns true if no other endpoint uses the row. */
-  end(name: string, url: string): boolean {
-    const key = `${name}\n${url}`
-    const row = this.#rows.get(key)
-    if (row === undefined || --row.uses > 0) return false
-    this.#rows.delete(key)
+  /** Returns true if this was the endpoint's last sender. */
+  removeSender(name: string, url: string): boolean {
+    const key = endpointKey(name, url)
+    const endpoint = this.#endpoints.get(key)
+    if (endpoint === undefined) return false
+
+    endpoint.senders--
+    if (endpoint.senders > 0) return false
+    this.#endpoints.delete(key)
     return true
   }
 }
+
+const endpointKey = (name: string, url: string): string => `${name}\n${url}`
 
 /** Registers the counters of the log's readers, which Prometheus calls WAL watchers. */
 function watcherCounters(
   registry: MetricsRegistry,
 ): RemoteWriteMetrics['watcher'] & Readonly<{ recordsRead: Numbers }> {
-  const watcher = (what: string, help: string, labels = ['consumer']): Numbers =>
-    registry.counter(`prometheus_wal_watcher_${what}_total`, help, labels)
+  const watcher = (name: string, help: string, labels = ['consumer']): Numbers =>
+    registry.counter(`prometheus_wal_watcher_${name}_total`, help, labels)
 
   return {
     recordsRead: watcher('records_read', 'Number of records read by the WAL watcher from the WAL.', [
@@ -249,4 +253,4 @@ function watcherCounters(
   }
 }
 
-const capital = (word: string): string => word[0]!.toUpperCase() + word.slice(1)
+const capitalize = (word: string): string => word[0]!.toUpperCase() + word.slice(1)

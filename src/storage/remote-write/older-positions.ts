@@ -1,10 +1,12 @@
-// A position of remote write says how far it has sent: a record of the log, and the index of an entry (a sample) in it.
+// Compatibility with the positions that older releases of remote write have stored. A position says how far an endpoint
+// has sent: it names a record of the log, and the index of a sample in that record.
 //
-// Keeps the stored positions of earlier releases apart from those in "mixed order", in which the floats and histograms
-// of a record are interleaved (entry-order.ts). Those releases did not have that order. For a record with n entries,
-// their positions have indexes below 2n, which say nothing about what was sent in mixed order.
+// Some records are sent in "mixed order", which interleaves their floats and histograms (entry-order.ts). Older
+// releases did not have that order, so their indexes say nothing about what was sent in it. For a record with n
+// samples, they stored indexes below 2n. Indexes in mixed order therefore begin at 2n: an endpoint that resumes from an
+// older position then skips no sample of such a record.
 
-/** The index of a record's first entry in mixed order. It follows all older indexes, so that these skip no entry. */
+/** The index of a record's first sample in mixed order. */
 export function firstMixedIndex(entryCount: number): number {
   return 2 * entryCount
 }

@@ -61,7 +61,7 @@ export type PaceDependencies = Readonly<{
   logger: Logger
   batchSendDeadlineMs: number
   /** The marks of the oldest unsent samples of the endpoint's write shards. */
-  pending: () => readonly (Mark | undefined)[]
+  pendingMarks: () => readonly (Mark | undefined)[]
   /** Undefined outside a hive. */
   otherShards: OtherShards | undefined
   /** Stores the endpoint's progress, where the other shards find it. */
@@ -70,28 +70,30 @@ export type PaceDependencies = Readonly<{
 
 type OtherShard = {
   readonly mark: Mark
-  /** Since when the shard could have made progress, on the monotonic clock and on `Pace.#upMs`. */
-  since: Readonly<{ ms: number; upMs: number }>
-  /** When the running trial began. */
-  triedMs: number | null
+  /** Since when the shard could have made progress, on the monotonic clock and on `Pace.#receiverUpMs`. */
+  since: Readonly<{ monotonicMs: number; receiverUpMs: number }>
+  /** When the running trial began; null if there is none. */
+  trialStartMs: number | null
   isLeftBehind: boolean
 }
 
 export const isSameMark = (a: Mark | undefined, b: Mark | undefined): boolean =>
   a?.sampleMs === b?.sampleMs && a?.writtenMs === b?.writtenMs
 
+/** Orders marks by the times of their samples, and then by the times of writing. */
+const compareMarks = (a: Mark, b: Mark): number => a.sampleMs - b.sampleMs || a.writtenMs - b.writtenMs
+
 export class Pace {
   readonly #deps: PaceDependencies
-  /** The mark of the record that was read last. */
-  reading: Mark
-  /** Whether the log may have unsent samples after that record. */
+  lastReadMark: Mark
+  /** Whether the log may have unsent samples after the record that was read last. */
   #hasUnread: boolean
   #others: ReadonlyMap<number, OtherShard> = new Map()
   /**
-   * A request that begins after this time needs newer marks of the other shards, because an idle one may have got a
-   * backlog.
+   * Up to this `sampleMs`, requests may rely on `#others`. A later request must fetch the marks of the other shards
+   * again, because an idle shard may have got a backlog.
    */
-  #othersUntilMs = -Infinity
+  #othersFreshUntilMs = -Infinity
   /** The value of `unsent` that was last stored for the other shards. */
   #published: Mark | undefined
   /** The `sampleMs` of the newest request that the receiver has responded to, from this or another shard. */
@@ -99,7 +101,7 @@ export class Pace {
   /**
    * A clock that runs only while the receiver responds. During an outage, no shard can be expected to make progress.
    */
-  #upMs = 0
+  #receiverUpMs = 0
   #respondedMs: number
   #probedMs = -Infinity
 
@@ -107,21 +109,25 @@ export class Pace {
   constructor(deps: PaceDependencies, stored: Pick<EndpointPositions, 'unsent' | 'sentMs'>) {
     this.#deps = deps
     this.sentMs = stored.sentMs ?? 0
-    this.reading = stored.unsent ?? { sampleMs: 0, writtenMs: 0 }
+    this.lastReadMark = stored.unsent ?? { sampleMs: 0, writtenMs: 0 }
     this.#hasUnread = stored.unsent !== undefined
     this.#respondedMs = deps.clock.monotonicMs()
   }
 
   /** Must be called for each record before its samples go to the write shards. */
-  read({ appendedMs, length, times, histograms }: WriteBatch, decisions: Uint8Array | null): void {
+  noteRecord({ appendedMs, length: floatCount, times, histograms }: WriteBatch, decisions: Uint8Array | null): void {
     let newestMs = -Infinity
-    for (let i = 0; i < length + histograms.length; i++) {
-      const timeMs = i < length ? times[i]! : histograms[i - length]!.timeMs
+    for (let i = 0; i < floatCount + histograms.length; i++) {
+      const timeMs = i < floatCount ? times[i]! : histograms[i - floatCount]!.timeMs
       if (timeMs > newestMs && decisions?.[i] !== decision.dropped) newestMs = timeMs
     }
-    if (newestMs === -Infinity) return
+    const hasStoredSamples = newestMs > -Infinity
+    if (!hasStoredSamples) return
+
     const writtenMs = Math.floor(appendedMs)
-    this.reading = { sampleMs: Math.max(this.reading.sampleMs, Math.min(Math.floor(newestMs), writtenMs)), writtenMs }
+    // A timestamp in the future counts as the time of writing
+    const sampleMs = Math.min(Math.floor(newestMs), writtenMs)
+    this.lastReadMark = { sampleMs: Math.max(this.lastReadMark.sampleMs, sampleMs), writtenMs }
     this.#hasUnread = true
   }
 
@@ -131,86 +137,107 @@ export class Pace {
   }
 
   /**
-   * The mark that the other shards keep pace with. Without a backlog, it is dated to when the samples are due, so that
-   * a shard that gets only old timestamps delays nobody. Omitting it would not do, because the node may crash and
-   * return hours later.
+   * The mark that the other shards keep pace with; undefined if all is sent. Without a backlog, its `writtenMs` is
+   * moved forward to the deadline for sending the samples, so that a shard that gets only old timestamps delays no
+   * other. The mark cannot simply be omitted then, because the node may crash and return hours later.
    */
   get unsent(): Mark | undefined {
-    const oldest = this.#oldest()
-    if (oldest === undefined || this.#hasUnread || this.reading.sampleMs - oldest.sampleMs > spanMs) return oldest
-    const dueMs = oldest.writtenMs + Math.ceil(this.#deps.batchSendDeadlineMs) + sendMsMax
-    return this.#deps.clock.nowMs() < dueMs ? { ...oldest, writtenMs: dueMs } : oldest
+    const oldest = this.#oldestMark()
+    if (oldest === undefined) return undefined
+    const hasBacklog = this.#hasUnread || this.lastReadMark.sampleMs - oldest.sampleMs > spanMs
+    if (hasBacklog) return oldest
+
+    const deadlineMs = oldest.writtenMs + Math.ceil(this.#deps.batchSendDeadlineMs) + sendMsMax
+    return this.#deps.clock.nowMs() < deadlineMs ? { ...oldest, writtenMs: deadlineMs } : oldest
   }
 
   /** The mark of the endpoint's oldest unsent samples; undefined if it has none. */
-  #oldest(): Mark | undefined {
-    let oldest = this.#hasUnread ? this.reading : undefined
-    for (const mark of this.#deps.pending())
-      if (
-        mark !== undefined &&
-        (oldest === undefined || (mark.sampleMs - oldest.sampleMs || mark.writtenMs - oldest.writtenMs) < 0)
-      )
-        oldest = mark
+  #oldestMark(): Mark | undefined {
+    let oldest = this.#hasUnread ? this.lastReadMark : undefined
+    for (const mark of this.#deps.pendingMarks()) {
+      if (mark === undefined) continue
+      if (oldest === undefined || compareMarks(mark, oldest) < 0) oldest = mark
+    }
     return oldest
   }
 
   /** Whether a request that begins at this mark may be sent now. Never rejects. */
   async allows(mark: Mark): Promise<boolean> {
     const { otherShards, publish } = this.#deps
-    const isAheadHere = (): boolean => mark.sampleMs - (this.#oldest() ?? mark).sampleMs > leadMs
-    if (otherShards === undefined) return !isAheadHere()
-    if (!isAheadHere() && mark.sampleMs <= this.#othersUntilMs && !this.#isAheadOfOthers(mark)) return true
+    const isAheadLocally = (): boolean => {
+      const oldest = this.#oldestMark() ?? mark
+      return mark.sampleMs - oldest.sampleMs > leadMs
+    }
+    if (otherShards === undefined) return !isAheadLocally()
+
+    const areOthersFresh = mark.sampleMs <= this.#othersFreshUntilMs
+    if (!isAheadLocally() && areOthersFresh && !this.#checkWaitForOthers(mark)) return true
+
     // Publish the mark now. Progress is usually stored only before a request, so two waiting shards could otherwise
     // wait for each other's outdated marks.
     const { unsent } = this
-    if (!isSameMark(unsent, this.#published) && (await publish()) === true) this.#published = unsent
-    if (isAheadHere()) return false
-    this.#see(await otherShards())
-    this.#othersUntilMs = mark.sampleMs + spanMs
-    return !this.#isAheadOfOthers(mark)
+    if (!isSameMark(unsent, this.#published)) {
+      const isStored = await publish()
+      if (isStored === true) this.#published = unsent
+    }
+    if (isAheadLocally()) return false
+
+    this.#updateOtherShards(await otherShards())
+    this.#othersFreshUntilMs = mark.sampleMs + spanMs
+    return !this.#checkWaitForOthers(mark)
   }
 
   /** Adopts the progress of the other shards. The wait for a shard begins again whenever its mark changes. */
-  #see({ marks, sentMs }: HiveProgress): void {
+  #updateOtherShards({ marks, sentMs }: HiveProgress): void {
     this.sentMs = Math.max(this.sentMs, sentMs)
-    const known = (shard: number, mark: Mark): OtherShard => {
-      const before = this.#others.get(shard)
-      return before !== undefined && isSameMark(before.mark, mark)
-        ? before
-        : { mark, since: this.#now(), triedMs: null, isLeftBehind: false }
+    const updatedState = (shard: number, mark: Mark): OtherShard => {
+      const previous = this.#others.get(shard)
+      if (previous !== undefined && isSameMark(previous.mark, mark)) return previous
+      return { mark, since: this.#timestamp(), trialStartMs: null, isLeftBehind: false }
     }
-    this.#others = new Map(Array.from(marks, ([shard, mark]) => [shard, known(shard, mark)]))
+    this.#others = new Map(Array.from(marks, ([shard, mark]) => [shard, updatedState(shard, mark)]))
   }
 
-  #now(): OtherShard['since'] {
-    return { ms: this.#deps.clock.monotonicMs(), upMs: this.#upMs }
+  #timestamp(): OtherShard['since'] {
+    return { monotonicMs: this.#deps.clock.monotonicMs(), receiverUpMs: this.#receiverUpMs }
   }
 
   /** Whether a request must wait for another shard. This also begins trials, and may leave a stuck shard behind. */
-  #isAheadOfOthers({ sampleMs, writtenMs }: Mark): boolean {
-    const now = this.#now()
+  #checkWaitForOthers({ sampleMs, writtenMs }: Mark): boolean {
+    const now = this.#timestamp()
     const awaited = [...this.#others].filter(
       ([, { mark, isLeftBehind }]) => !isLeftBehind && mark.sampleMs >= this.sentMs - leftBehindMs,
     )
-    // Only the slowest shards can count as stuck. The others make no progress because they wait for those
+
+    // Only the slowest shards can count as stuck. Faster shards make no progress because they wait for the slowest
     const oldestMs = smallest(awaited.map(([, { mark }]) => mark.sampleMs))
     const slowest = awaited.filter(([, { mark }]) => mark.sampleMs <= oldestMs + leadMs).map(([shard]) => shard)
     // A mark is in the future after the clock was set back.
-    const fromMs = Math.min(sampleMs, this.#deps.clock.nowMs())
-    let isAhead = false
+    const requestMs = Math.min(sampleMs, this.#deps.clock.nowMs())
+
+    let mustWait = false
     for (const [shard, other] of awaited) {
       if (!slowest.includes(shard)) other.since = now
+      const isWithinLead = other.mark.sampleMs >= requestMs - leadMs
       // A shard that gets only old timestamps is always behind, so only the records that were written earlier count.
-      if (other.mark.sampleMs >= fromMs - leadMs || other.mark.writtenMs > writtenMs) continue
-      // Whether the request may serve as a trial. Otherwise only probes (`claimProbe`) show that the receiver is up
-      const isNear = fromMs <= Math.max(other.mark.sampleMs + trialLeadMs, this.sentMs + leadMs)
-      if (isNear && now.ms - other.since.ms >= patienceMs) other.triedMs ??= now.ms
-      // Some receivers respond to a probe while they can store nothing. Then several shards would be without progress.
-      else if (!isNear && slowest.length === 1 && now.upMs - other.since.upMs >= patienceMs)
-        this.#leaveBehind(shard, other)
-      else isAhead = true
+      const wasWrittenLater = other.mark.writtenMs > writtenMs
+      if (isWithinLead || wasWrittenLater) continue
+
+      const mayBeTrial = requestMs <= Math.max(other.mark.sampleMs + trialLeadMs, this.sentMs + leadMs)
+      if (mayBeTrial) {
+        const stuckMs = now.monotonicMs - other.since.monotonicMs
+        if (stuckMs >= patienceMs) other.trialStartMs ??= now.monotonicMs
+        else mustWait = true
+        continue
+      }
+
+      // Without a trial, only probes (`claimProbe`) show that the receiver is up. Some receivers respond to a probe
+      // while they can store nothing. Then several shards are stuck, and so only a single one is left behind.
+      const stuckWhileUpMs = now.receiverUpMs - other.since.receiverUpMs
+      if (slowest.length === 1 && stuckWhileUpMs >= patienceMs) this.#leaveBehind(shard, other)
+      else mustWait = true
     }
-    return isAhead
+    return mustWait
   }
 
   #leaveBehind(shard: number, other: OtherShard): void {
@@ -222,29 +249,32 @@ export class Pace {
   }
 
   /** Must be called when the receiver has accepted or refused a request. `mark` is undefined for a probe. */
-  responded(mark?: Mark): void {
+  noteResponse(mark?: Mark): void {
     const nowMs = this.#deps.clock.monotonicMs()
-    this.#upMs += Math.min(nowMs - this.#respondedMs, 2 * probeEveryMs)
+    // A long time without a response may have been an outage, and so does not count in full
+    this.#receiverUpMs += Math.min(nowMs - this.#respondedMs, 2 * probeEveryMs)
     this.#respondedMs = nowMs
     if (mark === undefined) return
+
     this.sentMs = Math.max(this.sentMs, mark.sampleMs)
     for (const [shard, other] of this.#others) {
-      if (other.triedMs === null) continue
+      if (other.trialStartMs === null) continue
       // A slow trial means that the receiver was down, which may also be why the other shard made no progress
-      if (nowMs - other.triedMs < trialMsMax) this.#leaveBehind(shard, other)
-      else other.since = this.#now()
-      other.triedMs = null
+      if (nowMs - other.trialStartMs < trialMsMax) this.#leaveBehind(shard, other)
+      else other.since = this.#timestamp()
+      other.trialStartMs = null
     }
   }
 
   /**
-   * Whether a write shard that has to wait should now send a probe: a request without samples, which tells a shard that
-   * has failed from a receiver that is down. Its own samples would not do, because the receiver might return just in
-   * time to accept them.
+   * Whether a write shard that has to wait should now send a probe: a request without samples, which distinguishes a
+   * failed shard from a receiver that is down. The waiting samples cannot serve as the probe, because the receiver
+   * might return just in time to accept them.
    */
   claimProbe(mark: Mark): boolean {
     const nowMs = this.#deps.clock.monotonicMs()
-    if (nowMs - Math.max(this.#respondedMs, this.#probedMs) < probeEveryMs || !this.#isAheadOfOthers(mark)) return false
+    const silentMs = nowMs - Math.max(this.#respondedMs, this.#probedMs)
+    if (silentMs < probeEveryMs || !this.#checkWaitForOthers(mark)) return false
     this.#probedMs = nowMs
     return true
   }

@@ -28,9 +28,19 @@ import { sectionShape, type Progress } from './sections.ts'
 import type { AnnouncedBefore, Base } from '../../../protocols/bus/peer-responses.ts'
 
 export const baseMagic = 0x31425250
-const headBytes = 32
+const headerBytes = 32
+const checksumOffset = 4
+/** The checksum covers all bytes from here on. */
+const takenMsOffset = 8
+const firstPublisherOffset = 16
+/** A publisher's id and its sequence number. */
+const publisherBytes = 16
+const noPublisher = -1
 /** Stands in place of a record's length, and marks the start of the next publisher. */
-const nextPublisher = 0xffffffff
+const nextPublisherMarker = 0xffffffff
+const littleEndian = true
+const baseNamePattern = /^base-(\d+)-(\d+)$/
+
 /** A row for each write shard, with two numbers for each log: an offset, and an entry within that record. */
 const rowsShape = list(list(integer))
 /**
@@ -38,6 +48,7 @@ const rowsShape = list(list(integer))
  * `turn`: see `#turn`. `section` describes the endpoint's section of the configuration.
  */
 const entryShape = object({ key: text, turn: count, done: rowsShape, sending: rowsShape, section: sectionShape })
+type Entry = ReturnType<typeof entryShape>
 const fileShape = object({ version: count, endpoints: list(entryShape) })
 
 /** Stores the progress of endpoints, and bases. A hive has another implementation, which keeps the progress on NATS. */
@@ -50,8 +61,8 @@ export interface PositionStore {
    */
   write(endpoints: ReadonlyMap<string, Progress>, isEnding: boolean): Promise<ReadonlyMap<string, Progress>>
   /**
-   * Stores the progress before each request. May return a promise: true allows the request, false asks for another
-   * call.
+   * Stores the progress before each request. The request may be sent if this returns nothing, or resolves with true.
+   * If it resolves with false, the progress is not stored yet, and it must be called again.
    */
   note(key: string, positions: Progress): void | Promise<boolean>
   forget(key: string): void
@@ -76,8 +87,8 @@ export class PositionsFile implements PositionStore {
   readonly #directory: string
   readonly #logger: Logger
   readonly #onLost: () => void
-  /** The progress in places.json as text, to skip writes that would change nothing. */
-  #written = ''
+  /** The progress in places.json as text, to skip writes that would change nothing. Null before the first write. */
+  #writtenState: string | null = null
   /** A sequence number for stored progress: of two entries for an endpoint, the one with the higher number is newer. */
   #turn = 0
   /** Open files by endpoint. */
@@ -93,25 +104,24 @@ export class PositionsFile implements PositionStore {
 
   /** The progress by endpoint. If the file can't be read, logs this, and endpoints begin with new samples. */
   read(shards: number): Map<string, Progress> {
-    const found = new Map<string, ReturnType<typeof entryShape>>()
-    const keepIfNewest = (entry: ReturnType<typeof entryShape>): void => {
+    const newestEntries = new Map<string, Entry>()
+    const keepIfNewest = (entry: Entry): void => {
       // Ignore an entry that is malformed, or was written for another number of shards
-      const rows = [...entry.done, ...entry.sending]
-      if (
-        entry.done.length === 0 ||
-        entry.done.length !== entry.sending.length ||
-        rows.some((row) => row.length !== shards * 2)
-      )
-        return
+      const { done, sending } = entry
+      if (done.length === 0 || done.length !== sending.length) return
+      if ([...done, ...sending].some((row) => row.length !== shards * 2)) return
+
       this.#turn = Math.max(this.#turn, entry.turn)
-      if (entry.turn >= (found.get(entry.key)?.turn ?? 0)) found.set(entry.key, entry)
+      if (entry.turn >= (newestEntries.get(entry.key)?.turn ?? 0)) newestEntries.set(entry.key, entry)
     }
 
-    const parsed = (name: string): unknown => JSON.parse(utf8Text(this.#disk.read(`${this.#directory}/${name}`)))
+    const readJson = (name: string): unknown => JSON.parse(utf8Text(this.#disk.read(`${this.#directory}/${name}`)))
+    // Shapes name the path to a wrong value in their errors
+    const rootPath = ''
     for (const name of this.#disk.list(this.#directory)) {
       try {
-        if (name === 'places.json') fileShape(parsed(name), '').endpoints.forEach(keepIfNewest)
-        else if (/^now-.*\.json$/.test(name)) keepIfNewest(entryShape(parsed(name), ''))
+        if (name === 'places.json') fileShape(readJson(name), rootPath).endpoints.forEach(keepIfNewest)
+        else if (/^now-.*\.json$/.test(name)) keepIfNewest(entryShape(readJson(name), rootPath))
       } catch (thrown) {
         // A lack of resources does not mean that the file is damaged
         if (isShortage(thrown)) throw thrown
@@ -125,16 +135,17 @@ export class PositionsFile implements PositionStore {
       }
     }
 
-    const columns = (rows: readonly (readonly number[])[]): Float64Array[] => rows.map((row) => Float64Array.from(row))
+    const toPositions = (rows: readonly (readonly number[])[]): Float64Array[] =>
+      rows.map((row) => Float64Array.from(row))
     return new Map(
-      Array.from(found, ([key, { done, sending, section }]) => [
+      Array.from(newestEntries, ([key, { done, sending, section }]) => [
         key,
-        { done: columns(done), sending: columns(sending), section },
+        { done: toPositions(done), sending: toPositions(sending), section },
       ]),
     )
   }
 
-  #entry(key: string, { done, sending, section }: Progress): ReturnType<typeof entryShape> {
+  #nextEntry(key: string, { done, sending, section }: Progress): Entry {
     return {
       key,
       turn: ++this.#turn,
@@ -148,23 +159,23 @@ export class PositionsFile implements PositionStore {
     const state = JSON.stringify(
       Array.from(endpoints, ([key, { done, sending, section }]) => [key, done, sending, section]),
     )
-    if (state === this.#written) return endpoints
-    const entries = Array.from(endpoints, ([key, positions]) => this.#entry(key, positions))
-    await this.#replace('places.json', utf8Bytes(JSON.stringify({ version: 1, endpoints: entries }) + '\n'))
-    this.#written = state
+    if (state === this.#writtenState) return endpoints
+    const entries = Array.from(endpoints, ([key, progress]) => this.#nextEntry(key, progress))
+    await this.#replaceFile('places.json', utf8Bytes(JSON.stringify({ version: 1, endpoints: entries }) + '\n'))
+    this.#writtenState = state
     return endpoints
   }
 
-  async note(key: string, positions: Progress): Promise<boolean> {
-    if (!this.#notes.has(key)) this.#notes.set(key, new ProgressNote(this.#disk, this.#notesOf(key)))
-    await this.#notes.get(key)!.write(JSON.stringify(this.#entry(key, positions)))
+  async note(key: string, progress: Progress): Promise<boolean> {
+    if (!this.#notes.has(key)) this.#notes.set(key, new ProgressNote(this.#disk, this.#notePaths(key)))
+    await this.#notes.get(key)!.write(JSON.stringify(this.#nextEntry(key, progress)))
     return true
   }
 
   /** Deletes the note of a removed endpoint. The next `write` drops its entry from places.json. */
   forget(key: string): void {
     this.close([key])
-    for (const path of this.#notesOf(key)) this.#disk.remove(path)
+    for (const path of this.#notePaths(key)) this.#disk.remove(path)
   }
 
   /** Closes files; the next note opens them again. */
@@ -175,11 +186,12 @@ export class PositionsFile implements PositionStore {
     }
   }
 
-  #notesOf(key: string): string[] {
-    return ['', '-2'].map((suffix) => `${this.#directory}/now-${crc32c(utf8Bytes(key)).toString(16)}${suffix}.json`)
+  #notePaths(key: string): string[] {
+    const stem = `${this.#directory}/now-${crc32c(utf8Bytes(key)).toString(16)}`
+    return [`${stem}.json`, `${stem}-2.json`]
   }
 
-  async #replace(name: string, bytes: Uint8Array): Promise<void> {
+  async #replaceFile(name: string, bytes: Uint8Array): Promise<void> {
     const disk = this.#disk
     const path = `${this.#directory}/${name}`
     makeDurableDirectory(disk, this.#directory)
@@ -192,25 +204,27 @@ export class PositionsFile implements PositionStore {
    * unknown.
    */
   readSent(shard: number): Uint8Array | null {
-    const path = this.#sentOf(shard)
+    const path = this.#sentPath(shard)
     return this.#disk.exists(path) ? this.#disk.read(path) : null
   }
 
   writeSent(shard: number, sent: Uint8Array): Promise<void> {
-    return this.#replace(`sent-${shard}.json`, sent)
+    return this.#replaceFile(`sent-${shard}.json`, sent)
   }
 
-  #sentOf(shard: number): string {
+  #sentPath(shard: number): string {
     return `${this.#directory}/sent-${shard}.json`
   }
 
   /** The offsets of a shard's bases, in ascending order. */
   bases(shard: number): number[] {
-    const found = this.#disk.list(this.#directory).flatMap((name) => {
-      const match = /^base-(\d+)-(\d+)$/.exec(name)
-      return match !== null && Number(match[1]) === shard ? [Number(match[2])] : []
+    const offsets = this.#disk.list(this.#directory).flatMap((name) => {
+      const match = baseNamePattern.exec(name)
+      if (match === null) return []
+      const [, baseShard, offset] = match
+      return Number(baseShard) === shard ? [Number(offset)] : []
     })
-    return found.sort((a, b) => a - b)
+    return offsets.sort((a, b) => a - b)
   }
 
   /** Null if the base is damaged. */
@@ -219,51 +233,55 @@ export class PositionsFile implements PositionStore {
     if (!this.#disk.exists(path)) return null
     const bytes = this.#disk.read(path)
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
-    if (
-      bytes.length < headBytes ||
-      view.getUint32(0, true) !== baseMagic ||
-      view.getUint32(4, true) !== crc32c(bytes, 8, bytes.length)
-    ) {
+    const isIntact =
+      bytes.length >= headerBytes &&
+      view.getUint32(0, littleEndian) === baseMagic &&
+      view.getUint32(checksumOffset, littleEndian) === crc32c(bytes, takenMsOffset, bytes.length)
+    if (!isIntact) {
       this.#logger.error({ path }, 'a file of remote write is damaged')
       return null
     }
 
-    let records: Uint8Array[] = []
     const publishers: AnnouncedBefore[] = []
-    const beginPublisher = (at: number): void =>
-      void publishers.push({
-        publisher: view.getFloat64(at, true),
-        sequence: view.getFloat64(at + 8, true),
-        records: (records = []),
-      })
+    // The records of the publisher that was read last
+    let records: Uint8Array[] = []
+    const beginPublisher = (position: number): void => {
+      const publisher = view.getFloat64(position, littleEndian)
+      const sequence = view.getFloat64(position + Float64Array.BYTES_PER_ELEMENT, littleEndian)
+      records = []
+      publishers.push({ publisher, sequence, records })
+    }
 
     // The first publisher is part of the header
-    if (view.getFloat64(16, true) >= 0) beginPublisher(16)
-    for (let at = headBytes; at < bytes.length;) {
-      const length = view.getUint32(at, true)
-      at += 4
-      if (length === nextPublisher) {
-        beginPublisher(at)
-        at += 16
+    const hasPublisher = view.getFloat64(firstPublisherOffset, littleEndian) >= 0
+    if (hasPublisher) beginPublisher(firstPublisherOffset)
+
+    let position = headerBytes
+    while (position < bytes.length) {
+      const length = view.getUint32(position, littleEndian)
+      position += Uint32Array.BYTES_PER_ELEMENT
+      if (length === nextPublisherMarker) {
+        beginPublisher(position)
+        position += publisherBytes
         continue
       }
-      records.push(bytes.subarray(at, at + length))
-      at += length
+      records.push(bytes.subarray(position, position + length))
+      position += length
     }
     return { offset, publishers }
   }
 
   async writeBase(shard: number, { offset, publishers }: Base, takenMs: number): Promise<void> {
-    const out = new ByteWriter(headBytes)
+    const out = new ByteWriter(headerBytes)
     out.u32(baseMagic)
     out.u32(0) // the checksum, which is set below
     out.f64(takenMs)
     if (publishers.length === 0) {
-      out.f64(-1)
-      out.f64(0)
+      out.f64(noPublisher)
+      out.f64(0) // the sequence number
     }
     for (const [i, { publisher, sequence, records }] of publishers.entries()) {
-      if (i > 0) out.u32(nextPublisher)
+      if (i > 0) out.u32(nextPublisherMarker)
       out.f64(publisher)
       out.f64(sequence)
       for (const record of records) {
@@ -272,16 +290,16 @@ export class PositionsFile implements PositionStore {
       }
     }
 
-    out.view.setUint32(4, crc32c(out.bytes, 8, out.length), true)
-    await this.#replace(`base-${shard}-${offset}`, out.written())
+    out.view.setUint32(checksumOffset, crc32c(out.bytes, takenMsOffset, out.length), littleEndian)
+    await this.#replaceFile(`base-${shard}-${offset}`, out.written())
   }
 
   baseTakenMs(shard: number, offset: number): number {
     const file = this.#disk.open(`${this.#directory}/base-${shard}-${offset}`, 'read')
-    const head = new Uint8Array(headBytes)
-    file.read(head, 0)
+    const header = new Uint8Array(headerBytes)
+    file.read(header, 0)
     file.close()
-    return new DataView(head.buffer).getFloat64(8, true)
+    return new DataView(header.buffer).getFloat64(takenMsOffset, littleEndian)
   }
 
   removeBase(shard: number, offset: number): void {
@@ -289,13 +307,13 @@ export class PositionsFile implements PositionStore {
   }
 
   baseBytes(): number {
-    const names = this.#disk.list(this.#directory).filter((name) => /^base-\d+-\d+$/.test(name))
+    const names = this.#disk.list(this.#directory).filter((name) => baseNamePattern.test(name))
     return names.reduce((sum, name) => sum + this.#disk.stat(`${this.#directory}/${name}`).sizeBytes, 0)
   }
 
   /** Deletes all files, because there are no endpoints any more. */
   clear(): void {
-    this.#written = ''
+    this.#writtenState = null
     this.close()
     this.#disk.remove(this.#directory)
   }

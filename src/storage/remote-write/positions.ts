@@ -1,14 +1,20 @@
-// Describes how far remote write has come in the log. `Positions` has two numbers for each log shard: the offset of a
-// record, and the index of the first entry (sample) in it that has not been handled. The index is the entry's number,
-// with floats before histograms. If a record's entries must be sent in another order (entry-order.ts), the index is the
-// entry's rank in that order plus twice the number of entries.
+// Describes how far remote write has come in the log, and compares such positions.
+import { smallest } from '../../core/base/extremes.ts'
+
+/**
+ * Two numbers for each log shard: the offset of a record, and the index of the first entry (sample) in it that has not
+ * been handled. Entries are counted with floats before histograms. Records that must be sent in another order have
+ * other indexes, see entry-order.ts and older-positions.ts.
+ */
 export type Positions = Float64Array
+
 /**
  * Places a record in time, by which senders keep pace (pace.ts). `writtenMs` is when it was written to the log.
  * `sampleMs` is the time of the newest sample up to that record, so old timestamps among new ones have no effect.
  * Timestamps in the future count as the time of writing.
  */
 export type Mark = Readonly<{ sampleMs: number; writtenMs: number }>
+
 /** The progress of an endpoint: a row for each of its parallel senders, or a single row if nothing was pending. */
 export type EndpointPositions = Readonly<{
   /** All entries before these positions are done: the receiver accepted or rejected them, or they were dropped. */
@@ -27,28 +33,66 @@ export type EndpointPositions = Readonly<{
   sentMs?: number | undefined
 }>
 
+const numbersPerShard = 2
+
+/** All positions are 0. */
+export function newPositions(shards: number): Positions {
+  return new Float64Array(shards * numbersPerShard)
+}
+
+/** The positions at the start of one record in each shard. */
+export function startsOfRecords(offsets: readonly number[]): Positions {
+  const positions = newPositions(offsets.length)
+  for (const [shard, offset] of offsets.entries()) moveToRecord(positions, shard, offset)
+  return positions
+}
+
+export function shardCount(positions: Positions): number {
+  return positions.length / numbersPerShard
+}
+
+export function offsetIn(positions: Positions, shard: number): number {
+  return positions[shard * numbersPerShard]!
+}
+
+export function entryIn(positions: Positions, shard: number): number {
+  return positions[shard * numbersPerShard + 1]!
+}
+
+/** Sets the position in one shard, by default to the start of a record. */
+export function moveToRecord(positions: Positions, shard: number, offset: number, entry = 0): void {
+  positions[shard * numbersPerShard] = offset
+  positions[shard * numbersPerShard + 1] = entry
+}
+
+/** The offset that the slowest of several senders has reached in a shard. */
+export function lowestOffset(rows: readonly Positions[], shard: number): number {
+  return smallest(rows.map((row) => offsetIn(row, shard)))
+}
+
+function isBeforeInShard(a: Positions, b: Positions, shard: number): boolean {
+  const isSameRecord = offsetIn(a, shard) === offsetIn(b, shard)
+  return isSameRecord ? entryIn(a, shard) < entryIn(b, shard) : offsetIn(a, shard) < offsetIn(b, shard)
+}
+
 /** Whether `a` is before `b` in any shard. */
 export function isBefore(a: Positions, b: Positions): boolean {
-  return a.some((position, i) => i % 2 === 0 && (position < b[i]! || (position === b[i] && a[i + 1]! < b[i + 1]!)))
+  for (let shard = 0; shard < shardCount(a); shard++) if (isBeforeInShard(a, b, shard)) return true
+  return false
 }
 
 /** The earlier position for each shard. */
 export function earlier(a: Positions, b: Positions): Positions {
-  const out = a.slice()
-  for (let i = 0; i < out.length; i += 2) {
-    const other = b.subarray(i, i + 2)
-    if (isBefore(other, a.subarray(i, i + 2))) out.set(other, i)
-  }
-  return out
+  const result = a.slice()
+  for (let shard = 0; shard < shardCount(a); shard++)
+    if (isBeforeInShard(b, a, shard)) moveToRecord(result, shard, offsetIn(b, shard), entryIn(b, shard))
+  return result
 }
 
 /** The later position for each shard. */
 export function later(a: Positions, b: Positions): Positions {
-  const out = a.slice()
-  for (let i = 0; i < out.length; i += 2) {
-    if (b[i]! < a[i]! || (b[i] === a[i] && b[i + 1]! <= a[i + 1]!)) continue
-    out[i] = b[i]!
-    out[i + 1] = b[i + 1]!
-  }
-  return out
+  const result = a.slice()
+  for (let shard = 0; shard < shardCount(a); shard++)
+    if (isBeforeInShard(a, b, shard)) moveToRecord(result, shard, offsetIn(b, shard), entryIn(b, shard))
+  return result
 }

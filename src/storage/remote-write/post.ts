@@ -13,20 +13,26 @@ export type PostDependencies = Readonly<{
   userAgent: string
 }>
 
-/** `taken`: accepted. `refused`: rejected for good. `afterMs` is the wait that the receiver asks for; 0 for none. */
 export type Outcome =
+  /** The receiver has accepted the request. */
   | Readonly<{ kind: 'taken' }>
-  | Readonly<{ kind: 'refused'; status: number; why: string }>
-  | Readonly<{ kind: 'retry'; why: string; afterMs: number }>
+  /** The receiver has rejected the request for good. */
+  | Readonly<{ kind: 'refused'; status: number; reason: string }>
+  /** `retryAfterMs` is the wait that the receiver asks for; 0 for none. */
+  | Readonly<{ kind: 'retry'; reason: string; retryAfterMs: number }>
 
 /** Receivers send only short responses. */
 const responseBytesMax = 1 << 20
+/** So much of a response's body is quoted in errors at most. */
 const shownBytes = 512
 
-/** Never rejects. */
+/**
+ * Never rejects.
+ * @param attempt 0 for the first attempt.
+ */
 export async function post(
   { options, client, clock, userAgent }: PostDependencies,
-  message: Readonly<{ contentType: string; version: string }>,
+  protocol: Readonly<{ contentType: string; version: string }>,
   body: Uint8Array,
   attempt: number,
   signal: Cancellation,
@@ -34,15 +40,16 @@ export async function post(
   const headers: Record<string, string> = {
     ...options.headers,
     'content-encoding': 'snappy',
-    'content-type': options.mode === 'none' ? message.contentType : `${message.contentType};mode=${options.mode}`,
+    'content-type': options.mode === 'none' ? protocol.contentType : `${protocol.contentType};mode=${options.mode}`,
     'user-agent': userAgent,
-    'x-prometheus-remote-write-version': message.version,
+    'x-prometheus-remote-write-version': protocol.version,
   }
   if (attempt > 0) headers['retry-attempt'] = String(attempt)
+
   let status: number
   let retryAfter = ''
-  let written = 0
-  let text = ''
+  let writtenCount = 0
+  let firstBodyLine = ''
   try {
     const request = {
       method: 'POST',
@@ -56,25 +63,30 @@ export async function post(
     status = response.status
     retryAfter = response.headers['retry-after'] ?? ''
     for (const kind of ['samples', 'histograms', 'exemplars'])
-      written += Number(response.headers[`x-prometheus-remote-write-${kind}-written`] ?? 0)
-    text = new TextDecoder().decode(response.body.subarray(0, shownBytes)).split('\n')[0]!
+      writtenCount += Number(response.headers[`x-prometheus-remote-write-${kind}-written`] ?? 0)
+    const bodyStart = new TextDecoder().decode(response.body.subarray(0, shownBytes))
+    firstBodyLine = bodyStart.split('\n')[0]!
   } catch (thrown) {
     // A response whose body is too large still has a status, which counts
-    const answered =
-      thrown instanceof PromhiveError && thrown.code === 'TOO_LARGE' ? thrown.detail['status'] : undefined
-    if (typeof answered !== 'number') return { kind: 'retry', why: messageOf(thrown), afterMs: 0 }
-    status = answered
+    const isTooLarge = thrown instanceof PromhiveError && thrown.code === 'TOO_LARGE'
+    const responseStatus = isTooLarge ? thrown.detail['status'] : undefined
+    if (typeof responseStatus !== 'number') return { kind: 'retry', reason: messageOf(thrown), retryAfterMs: 0 }
+    status = responseStatus
   }
+
   if (status >= 200 && status < 300) {
-    if (!message.version.startsWith('2') || written > 0) return { kind: 'taken' }
+    const isVersion2 = protocol.version.startsWith('2')
+    if (!isVersion2 || writtenCount > 0) return { kind: 'taken' }
     // A 2.0 receiver must say how much it has written. Source: remote write 2.0, "Required Written Response Headers".
     return {
       kind: 'refused',
       status,
-      why: `server returned HTTP status ${status}, but does not confirm that it has written anything: it may only support version 1`,
+      reason: `server returned HTTP status ${status}, but does not confirm that it has written anything: it may only support version 1`,
     }
   }
-  const why = `server returned HTTP status ${status}: ${text}`
-  if (status < 500 && !(status === 429 && options.queue.retryOnRateLimit)) return { kind: 'refused', status, why }
-  return { kind: 'retry', why, afterMs: retryAfterMs(retryAfter, clock.nowMs()) }
+
+  const reason = `server returned HTTP status ${status}: ${firstBodyLine}`
+  const isRetriable = status >= 500 || (status === 429 && options.queue.retryOnRateLimit)
+  if (!isRetriable) return { kind: 'refused', status, reason }
+  return { kind: 'retry', reason, retryAfterMs: retryAfterMs(retryAfter, clock.nowMs()) }
 }

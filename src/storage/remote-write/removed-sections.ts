@@ -1,15 +1,16 @@
-// Reports the backlog of a section of `remote_write` that no section of the present configuration continues.
-import { smallest } from '../../core/base/extremes.ts'
+// When an entry (a section) of `remote_write` is removed from the configuration, its unsent samples are given up. This
+// logs and counts that loss.
 import type { Logger } from '../../core/base/logger.ts'
 import { redactUrl } from '../../core/model/net/url.ts'
 import type { RemoteWriteMetrics } from './metrics.ts'
+import { lowestOffset } from './positions.ts'
 import type { Progress } from './sections.ts'
 
 /**
  * Does nothing if all was sent.
  * @param key the section's name, or else its URL.
  * @param ends the last offset of each log shard.
- * @param shard in a hive, the shard that was sent.
+ * @param hiveShard in a hive, the shard whose samples the section has sent.
  */
 export function reportRemoved(
   key: string,
@@ -17,15 +18,16 @@ export function reportRemoved(
   ends: readonly number[],
   metrics: RemoteWriteMetrics,
   logger: Logger,
-  shard?: number,
+  hiveShard?: number,
 ): void {
-  // `done` has a row for each parallel sender. `row[i * 2]` is the first offset of shard i that it has not finished
-  if (ends.every((end, i) => smallest(done.map((row) => row[i * 2]!)) > end)) return
-  metrics.droppedBacklog('removed')
+  const wasAllSent = ends.every((end, logShard) => lowestOffset(done, logShard) > end)
+  if (wasAllSent) return
+
+  metrics.countDroppedBacklog('removed')
   const fields = {
     endpoint: redactUrl(key),
     ...(section && { url: section.url }),
-    ...(shard !== undefined && { shard }),
+    ...(hiveShard !== undefined && { shard: hiveShard }),
   }
   logger.warn(fields, 'samples that were not sent are given up: their section of remote_write is gone')
 }

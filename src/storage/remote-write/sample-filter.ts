@@ -19,32 +19,32 @@ export class SampleFilter {
     this.#options = options
     this.#series = series
     this.#stateless = stateless
-    this.oldestMs = options.queue.sampleAgeLimitMs > 0 ? nowMs - options.queue.sampleAgeLimitMs : -Infinity
-  }
-
-  /** Why a sample is dropped; null if it is sent. The kind `end` is a staleness marker. */
-  #drops(series: number, kind: 'float' | 'histogram' | 'end', timeMs: number, startTimeMs: number): DropReason | null {
-    if (timeMs < this.oldestMs) return 'too_old'
-    // `isSent` is false if relabeling has dropped the series
-    return this.#series.isSent(series)
-      ? (this.#stateless?.refuses(series, kind, startTimeMs) ?? null)
-      : 'dropped_series'
+    const { sampleAgeLimitMs } = options.queue
+    const hasAgeLimit = sampleAgeLimitMs > 0
+    this.oldestMs = hasAgeLimit ? nowMs - sampleAgeLimitMs : -Infinity
   }
 
   /**
-   * As `#drops`. A histogram that is `unwanted`, because the endpoint takes no native histograms, is not counted as
-   * dropped.
+   * Why a histogram is not sent; null if it is sent. `unwanted` means that the endpoint takes no native histograms,
+   * which does not count as dropping them.
    */
-  dropsHistogram(series: number, sample: BatchHistogram): DropReason | 'unwanted' | null {
+  histogramDropReason(series: number, sample: BatchHistogram): DropReason | 'unwanted' | null {
     const { timeMs, startTimeMs, histogram } = sample
-    const why = this.#drops(series, isStale(histogram.sum) ? 'end' : 'histogram', timeMs, startTimeMs)
-    if (why !== null || this.converts(sample)) return why
+    if (timeMs < this.oldestMs) return 'too_old'
+    // `isSent` is false if relabeling has dropped the series
+    if (!this.#series.isSent(series)) return 'dropped_series'
+
+    const kind = isStale(histogram.sum) ? 'end' : 'histogram'
+    const statelessReason = this.#stateless?.dropReason(series, kind, startTimeMs) ?? null
+    if (statelessReason !== null) return statelessReason
+
+    if (this.convertsToClassic(sample)) return null
     if (!this.#options.sendNativeHistograms) return 'unwanted'
-    const isV1 = this.#options.protobufMessage !== 'io.prometheus.write.v2.Request'
-    return isV1 && histogram.schema === customBucketsSchema ? 'nhcb_in_rw1_not_supported' : null
+    const isVersion1 = this.#options.protobufMessage !== 'io.prometheus.write.v2.Request'
+    return isVersion1 && histogram.schema === customBucketsSchema ? 'nhcb_in_rw1_not_supported' : null
   }
 
-  converts({ histogram }: BatchHistogram): boolean {
+  convertsToClassic({ histogram }: BatchHistogram): boolean {
     return this.#options.convertNhcbToClassic && histogram.schema === customBucketsSchema
   }
 }

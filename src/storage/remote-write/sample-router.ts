@@ -9,7 +9,7 @@ import { isStaleAt } from '../../core/model/staleness.ts'
 import type { WriteBatch } from '../../../protocols/bus/batch-parts.ts'
 import type { WriteRequestBuilder } from '../../../protocols/remote/write-request.ts'
 import type { AnnouncedSeries } from '../shards/shared/announced.ts'
-import { ClassicSeries, floatSender, sendAsClassic } from './classic-series.ts'
+import { ClassicSeries, floatSender, noStartTime, sendAsClassic } from './classic-series.ts'
 import type { EndpointDependencies } from './endpoint-dependencies.ts'
 import { mixedOrder } from './entry-order.ts'
 import { firstMixedIndex } from './older-positions.ts'
@@ -30,9 +30,9 @@ type SampleRouterDependencies = Pick<EndpointDependencies, 'options' | 'log' | '
      * The reader's position: for each log shard, a record's offset at `shard * 2`, and then the index of its next
      * entry. The router advances it with each sample, and write shards note it when a request is full.
      */
-    at: Positions
+    readPositions: Positions
     /** Encodes the labels of classic series. */
-    former: WriteRequestBuilder
+    labelEncoder: WriteRequestBuilder
     rates: WriteShardRates
     /** With `mode: stateless`, refuses the samples whose metadata is incomplete. Otherwise null. */
     stateless: StatelessSeries | null
@@ -59,27 +59,31 @@ export type RoutedRecord = Readonly<{
   isUnchecked: boolean
 }>
 
-/**
- * A record that is being sent. A receiver may refuse its samples from before `doubtfulMs`, although they are in order.
- */
+/** A record that is being routed. */
 type OpenRecord = RoutedRecord &
-  Readonly<{ reader: ReaderState; filter: SampleFilter; doubtfulMs: number; exemplars: RecordExemplars | null }>
+  Readonly<{
+    reader: ReaderState
+    filter: SampleFilter
+    /** The receiver may refuse samples from before this time, although they are in order. */
+    doubtfulMs: number
+    exemplars: RecordExemplars | null
+  }>
 
 export class SampleRouter {
   readonly #deps: SampleRouterDependencies
-  readonly #at: Positions
-  readonly #former: WriteRequestBuilder
+  readonly #readPositions: Positions
+  readonly #labelEncoder: WriteRequestBuilder
   readonly #rates: WriteShardRates
   readonly #stateless: StatelessSeries | null
   /** Null if native histograms with custom buckets are not converted to classic ones. */
   readonly #classic: ClassicSeries | null
   /** The number of floats whose refs were not announced. */
-  #unknown = 0
+  #unknownRefCount = 0
 
   constructor(deps: SampleRouterDependencies) {
     this.#deps = deps
-    this.#at = deps.at
-    this.#former = deps.former
+    this.#readPositions = deps.readPositions
+    this.#labelEncoder = deps.labelEncoder
     this.#rates = deps.rates
     this.#stateless = deps.stateless
     this.#classic = deps.options.convertNhcbToClassic ? new ClassicSeries() : null
@@ -92,184 +96,249 @@ export class SampleRouter {
 
   route({ shard, offset, batch, decisions, isUnchecked }: RoutedRecord, reader: ReaderState): void {
     const { options, clock, metrics } = this.#deps
-    const { length, histograms } = batch
-    const exemplars = this.#exemplarsOf(batch, decisions)
+    const { length: floatCount, histograms } = batch
+    const exemplars = this.#readExemplars(batch, decisions)
     const filter = new SampleFilter(options, reader.series, this.#stateless, clock.nowMs())
     // A storage shard without newer samples accepts old ones. The receiver may refuse them, because it has the newer
     // samples of the other shards.
     const doubtfulMs = isUnchecked ? Infinity : batch.appendedMs - receiverBoundMs
     const record: OpenRecord = { shard, offset, batch, decisions, isUnchecked, reader, filter, doubtfulMs, exemplars }
     const takesHistograms = histograms.length > 0 && (options.sendNativeHistograms || this.#classic !== null)
-    const unknownBefore = this.#unknown
-    // Null for the usual order: all floats, and then the histograms. `first` is the position of the first entry.
-    // The order does not depend on the options, because positions outlast a change of them.
-    const order = mixedOrder(batch, reader.announced, reader.series)
-    const count = length + histograms.length
-    const first = order === null ? 0 : firstMixedIndex(count)
-    let newestMs = order === null ? this.#floats(record, 0, length, 0) : -Infinity
-    for (let i = order === null ? length : 0; i < count; i++) {
-      const entry = order?.[i] ?? i
-      if (entry < length) newestMs = Math.max(newestMs, this.#floats(record, entry, entry + 1, first + i))
-      else if (takesHistograms) newestMs = Math.max(newestMs, this.#histogram(record, entry, first + i))
-    }
-    this.#rates.in += takesHistograms ? count : length
-    metrics.read('samples', length)
-    if (takesHistograms) metrics.read('histograms', histograms.length)
-    if (this.#unknown > 0 && unknownBefore === 0)
+    const hadUnknownRefs = this.#unknownRefCount > 0
+
+    const newestMs = this.#routeEntries(record, takesHistograms)
+
+    this.#rates.readCount += takesHistograms ? floatCount + histograms.length : floatCount
+    metrics.countRead('samples', floatCount)
+    if (takesHistograms) metrics.countRead('histograms', histograms.length)
+    if (this.#unknownRefCount > 0 && !hadUnknownRefs)
       this.#deps.logger.error(
-        { shard: this.#deps.log.shardShown ?? shard, offset, samples: this.#unknown },
+        { shard: this.#deps.log.shardShown ?? shard, offset, samples: this.#unknownRefCount },
         'samples are not sent whose series were announced in records that are lost',
       )
     // The remaining exemplars belong to samples that are not sent.
     if (exemplars !== null)
-      for (const { left } of exemplars.values()) this.#drop('exemplars', left.length, 'dropped_series')
-    if (newestMs > this.#rates.newestMs) {
-      this.#rates.newestMs = newestMs
-      if (newestMs / 1000 > metrics.of(metrics.all.highestRead).value)
-        metrics.of(metrics.all.highestRead).set(newestMs / 1000)
-      if (newestMs / 1000 > metrics.all.highest.value) metrics.all.highest.set(newestMs / 1000)
+      for (const { unsent } of exemplars.values()) this.#countDropped('exemplars', unsent.length, 'dropped_series')
+    if (newestMs > this.#rates.newestMs) this.#setNewestRead(newestMs)
+  }
+
+  /** Passes the entries to the write shards. Returns the time of the newest one. */
+  #routeEntries(record: OpenRecord, takesHistograms: boolean): number {
+    const { batch, reader } = record
+    const floatCount = batch.length
+    const entryCount = floatCount + batch.histograms.length
+    // The order does not depend on the options, because positions outlast a change of them.
+    const order = mixedOrder(batch, reader.announced, reader.series)
+
+    // The usual order: all floats, and then the histograms. The position of an entry is its number
+    if (order === null) {
+      const firstEntry = 0
+      let newestMs = this.#routeFloats(record, firstEntry, floatCount, firstEntry)
+      if (!takesHistograms) return newestMs
+      for (let entry = floatCount; entry < entryCount; entry++)
+        newestMs = Math.max(newestMs, this.#routeHistogram(record, entry, entry))
+      return newestMs
     }
+
+    const firstPosition = firstMixedIndex(entryCount)
+    let newestMs = -Infinity
+    for (let i = 0; i < entryCount; i++) {
+      const entry = order[i] ?? i
+      const position = firstPosition + i
+      if (entry < floatCount) newestMs = Math.max(newestMs, this.#routeFloats(record, entry, entry + 1, position))
+      else if (takesHistograms) newestMs = Math.max(newestMs, this.#routeHistogram(record, entry, position))
+    }
+    return newestMs
+  }
+
+  #setNewestRead(newestMs: number): void {
+    const { metrics } = this.#deps
+    this.#rates.newestMs = newestMs
+
+    const newestSeconds = newestMs / 1000
+    const endpointGauge = metrics.series(metrics.families.highestRead)
+    const globalGauge = metrics.families.highest
+    if (newestSeconds > endpointGauge.value) endpointGauge.set(newestSeconds)
+    if (newestSeconds > globalGauge.value) globalGauge.set(newestSeconds)
   }
 
   /** The write shard for an entry; null if the entry is not sent now. */
-  #writeShardOf({ shard, offset, reader }: OpenRecord, series: number, entry: number): WriteShard | null {
+  #writeShardFor({ shard, offset, reader }: OpenRecord, series: number, entry: number): WriteShard | null {
     const index = reader.series.hashes[series]! % reader.writeShards.length
     if (reader.reading.state !== 'following' && !isToSend(reader.reading, index, shard, offset, entry)) return null
     return reader.writeShards[index]!
   }
 
   /** Sends the floats [from, to), the first of which has `position`. Returns the time of the newest one. */
-  #floats(record: OpenRecord, from: number, to: number, position: number): number {
+  #routeFloats(record: OpenRecord, from: number, to: number, position: number): number {
     const { shard, offset, batch, reader, filter, doubtfulMs, exemplars } = record
     const { refs, times, startTimes, bits } = batch
-    const { refs: known, isWide } = reader.announced
-    const { series } = reader
+    const { refs: seriesByRef, isBeforeSplit } = reader.announced
+    const { series: sentSeries } = reader
     const { oldestMs } = filter
-    const at = this.#at
+    const readPositions = this.#readPositions
     let newestMs = -Infinity
-    let tooOld = 0
-    let dropped = 0
-    let unknown = 0
+    let tooOldCount = 0
+    let relabeledAwayCount = 0
+    let unknownRefCount = 0
+
     for (let i = from; i < to; i++, position++) {
-      const one = (known[refs[i]!] ?? 0) - 1
-      if (one < 0) {
-        // A record from before a split (`isWide`) also has series of the other shard, which are not lost
-        if (!isWide) unknown++
+      const ref = refs[i]!
+      const series = (seriesByRef[ref] ?? 0) - 1
+      if (series < 0) {
+        // A record from before a split also has series of the other shard, which are not lost
+        if (!isBeforeSplit) unknownRefCount++
         continue
       }
-      const time = times[i]!
-      const timing = this.#timingOf(record, i, one, time)
+
+      const timeMs = times[i]!
+      const timing = this.#classify(record, i, series, timeMs)
       if (timing === null) continue
-      if (time > newestMs) newestMs = time
-      if (time < oldestMs) {
-        tooOld++
+      if (timeMs > newestMs) newestMs = timeMs
+      if (timeMs < oldestMs) {
+        tooOldCount++
         continue
       }
-      if (!series.isSent(one)) {
-        dropped++
+      if (!sentSeries.isSent(series)) {
+        relabeledAwayCount++
         continue
       }
-      const why = this.#stateless?.refuses(one, isStaleAt(bits, i) ? 'end' : 'float', startTimes?.[i] ?? 0) ?? null
-      if (why !== null) {
-        this.#drop('samples', 1, why)
-        continue
-      }
-      const writeShard = this.#writeShardOf(record, one, position)
-      if (writeShard === null) continue
-      const isLate = timing === 'late'
-      const builder = writeShard.select(timing, time, time < doubtfulMs)
-      at[shard * 2] = offset
-      at[shard * 2 + 1] = position + 1
-      // A float ends the classic series of a converted histogram: it is a staleness marker, or the series has changed
-      // its type.
-      if (this.#classic !== null && this.#classic.has(one) && (!isLate || isStaleAt(bits, i))) {
-        this.#classic.end(one, builder.labelsOf(series.form(one)), floatSender(this.#former, builder, time), isLate)
-        if (isStaleAt(bits, i)) {
-          writeShard.added('samples', time, shard)
+      if (this.#stateless !== null) {
+        const kind = isStaleAt(bits, i) ? 'end' : 'float'
+        const dropReason = this.#stateless.dropReason(series, kind, startTimes?.[i] ?? noStartTime)
+        if (dropReason !== null) {
+          this.#countDropped('samples', 1, dropReason)
           continue
         }
       }
+
+      const writeShard = this.#writeShardFor(record, series, position)
+      if (writeShard === null) continue
+      const isLate = timing === 'late'
+      const isDoubtful = timeMs < doubtfulMs
+      const builder = writeShard.select(timing, timeMs, isDoubtful)
+      readPositions[shard * 2] = offset
+      readPositions[shard * 2 + 1] = position + 1
+
+      // A float ends the classic series of a converted histogram: it is a staleness marker, or the series has changed
+      // its type.
+      if (this.#classic !== null && this.#classic.has(series)) {
+        const isMarker = isStaleAt(bits, i)
+        if (isMarker || !isLate) {
+          const labels = builder.labelsOf(sentSeries.encodedLabels(series))
+          this.#classic.end(series, labels, floatSender(this.#labelEncoder, builder, timeMs), isLate)
+        }
+        if (isMarker) {
+          writeShard.noteAdded('samples', timeMs, shard)
+          continue
+        }
+      }
+
       if (startTimes !== null) builder.startTimeMs = startTimes[i]!
-      const own = takeExemplars(exemplars, refs[i]!, time)
-      if (own === undefined) builder.sample(series.form(one), time, bits[i * 2]!, bits[i * 2 + 1]!)
-      else builder.sampleWith(series.form(one), time, [bits[i * 2]!, bits[i * 2 + 1]!], own)
-      writeShard.added('samples', time, shard, own?.length)
+      const lowBits = bits[i * 2]!
+      const highBits = bits[i * 2 + 1]!
+      const sampleExemplars = takeExemplars(exemplars, ref, timeMs)
+      const encodedLabels = sentSeries.encodedLabels(series)
+      if (sampleExemplars === undefined) builder.sample(encodedLabels, timeMs, lowBits, highBits)
+      else builder.sampleWith(encodedLabels, timeMs, [lowBits, highBits], sampleExemplars)
+      writeShard.noteAdded('samples', timeMs, shard, sampleExemplars?.length)
     }
-    this.#drop('samples', tooOld, 'too_old')
-    this.#drop('samples', dropped, 'dropped_series')
-    this.#drop('samples', unknown, 'unintentionally_dropped_series')
-    this.#unknown += unknown
+
+    this.#countDropped('samples', tooOldCount, 'too_old')
+    this.#countDropped('samples', relabeledAwayCount, 'dropped_series')
+    this.#countDropped('samples', unknownRefCount, 'unintentionally_dropped_series')
+    this.#unknownRefCount += unknownRefCount
     return newestMs
   }
 
   /**
-   * A write shard has separate requests for samples that are `inOrder`, `late` (older than one of their series), or
-   * `old` (far behind other series). Also notes the series' newest time.
+   * Returns which of a write shard's requests gets a sample: `inOrder`, `late` (older than another sample of its
+   * series), or `old` (far behind other series). Null if the sample was not stored, or is a repetition. Also updates
+   * the series' newest time.
    *
-   * Returns the request that gets the sample; null if it was not stored. A sample that is in order in the storage is
-   * still late for the receiver if newer ones were sent before: from a clock that was far ahead, or from the rebuilt
-   * records of a lost log.
+   * A sample that is in order in the storage is still late for the receiver if newer ones were sent before: from a
+   * clock that was far ahead, or from the rebuilt records of a lost log.
    */
-  #timingOf(
+  #classify(
     { decisions, isUnchecked, doubtfulMs, reader }: OpenRecord,
     entry: number,
     series: number,
     timeMs: number,
   ): Timing | null {
-    const decided = decisions === null ? decision.stored : decisions[entry]!
-    if (decided === decision.dropped) return null
-    const { newest } = reader.series
-    if (timeMs <= newest[series]!) return isUnchecked && timeMs === newest[series] ? null : 'late'
-    newest[series] = timeMs
-    if (decided === decision.stored) return 'inOrder'
+    const entryDecision = decisions === null ? decision.stored : decisions[entry]!
+    if (entryDecision === decision.dropped) return null
+
+    const { newestMs } = reader.series
+    if (timeMs <= newestMs[series]!) {
+      const isRepeated = isUnchecked && timeMs === newestMs[series]
+      return isRepeated ? null : 'late'
+    }
+
+    newestMs[series] = timeMs
+    if (entryDecision === decision.stored) return 'inOrder'
     return timeMs < doubtfulMs ? 'old' : 'late'
   }
 
-  #drop(kind: SampleKind, count: number, reason: DropReason): void {
-    if (count > 0) this.#deps.metrics.drop({ samples: 0, exemplars: 0, histograms: 0, [kind]: count }, reason)
+  #countDropped(kind: SampleKind, count: number, reason: DropReason): void {
+    if (count > 0) this.#deps.metrics.countDropped({ samples: 0, exemplars: 0, histograms: 0, [kind]: count }, reason)
   }
 
   /** Sends a histogram. Returns its time, or −Infinity if it was not stored, or is of an unknown series. */
-  #histogram(record: OpenRecord, entry: number, position: number): number {
+  #routeHistogram(record: OpenRecord, entry: number, position: number): number {
     const { shard, offset, batch, reader, filter, doubtfulMs, exemplars } = record
     const sample = batch.histograms[entry - batch.length]!
     const { ref, timeMs, startTimeMs, histogram } = sample
-    const { series } = reader
-    const one = (reader.announced.refs[ref] ?? 0) - 1
-    if (one < 0 && !reader.announced.isWide) this.#drop('histograms', 1, 'unintentionally_dropped_series')
-    const timing = one < 0 ? null : this.#timingOf(record, entry, one, timeMs)
-    if (timing === null) return -Infinity
-    const why = filter.dropsHistogram(one, sample)
-    if (why !== null && why !== 'unwanted') this.#drop('histograms', 1, why)
-    // A histogram that is not wanted still ends the classic series of its predecessors.
-    const onlyEnds = why === 'unwanted' && timing !== 'late' && this.#classic?.has(one) === true
-    const writeShard = why === null || onlyEnds ? this.#writeShardOf(record, one, position) : null
-    if (writeShard === null) return timeMs
-    const isLate = timing === 'late'
-    const builder = writeShard.select(timing, timeMs, timeMs < doubtfulMs)
-    this.#at[shard * 2] = offset
-    this.#at[shard * 2 + 1] = position + 1
-    const isConverted = filter.converts(sample)
-    if (this.#classic !== null && (isConverted || (!isLate && this.#classic.has(one)))) {
-      const labels = builder.labelsOf(series.form(one))
-      const send = floatSender(this.#former, builder, timeMs, isConverted ? startTimeMs : 0)
-      if (!isConverted) this.#classic.end(one, labels, send)
-      else if (isLate) sendAsClassic(labels, histogram, send)
-      else this.#classic.send(one, labels, histogram, send)
+    const { series: sentSeries, announced } = reader
+    const series = (announced.refs[ref] ?? 0) - 1
+    if (series < 0) {
+      if (!announced.isBeforeSplit) this.#countDropped('histograms', 1, 'unintentionally_dropped_series')
+      return -Infinity
     }
-    const own = onlyEnds ? [] : (takeExemplars(exemplars, ref, timeMs) ?? [])
-    const isNative = !isConverted && !onlyEnds
-    builder.startTimeMs = isNative ? startTimeMs : 0
-    if (isNative) builder.sampleWith(series.form(one), timeMs, histogram, own)
-    writeShard.added(onlyEnds ? 'samples' : 'histograms', timeMs, shard, isNative ? own.length : 0)
+
+    const timing = this.#classify(record, entry, series, timeMs)
+    if (timing === null) return -Infinity
+    const isLate = timing === 'late'
+    const endsClassicSeries = !isLate && this.#classic?.has(series) === true
+
+    const dropReason = filter.histogramDropReason(series, sample)
+    if (dropReason !== null && dropReason !== 'unwanted') this.#countDropped('histograms', 1, dropReason)
+    // A histogram that is not wanted still ends the classic series of its predecessors.
+    const sendsOnlyMarkers = dropReason === 'unwanted' && endsClassicSeries
+    if (dropReason !== null && !sendsOnlyMarkers) return timeMs
+
+    const writeShard = this.#writeShardFor(record, series, position)
+    if (writeShard === null) return timeMs
+    const isDoubtful = timeMs < doubtfulMs
+    const builder = writeShard.select(timing, timeMs, isDoubtful)
+    this.#readPositions[shard * 2] = offset
+    this.#readPositions[shard * 2 + 1] = position + 1
+
+    const isConverted = filter.convertsToClassic(sample)
+    if (this.#classic !== null && (isConverted || endsClassicSeries)) {
+      const labels = builder.labelsOf(sentSeries.encodedLabels(series))
+      const send = floatSender(this.#labelEncoder, builder, timeMs, isConverted ? startTimeMs : noStartTime)
+      if (!isConverted) this.#classic.end(series, labels, send)
+      else if (isLate) sendAsClassic(labels, histogram, send)
+      else this.#classic.send(series, labels, histogram, send)
+    }
+
+    const sampleExemplars = sendsOnlyMarkers ? [] : (takeExemplars(exemplars, ref, timeMs) ?? [])
+    if (isConverted || sendsOnlyMarkers) {
+      builder.startTimeMs = noStartTime
+      writeShard.noteAdded(sendsOnlyMarkers ? 'samples' : 'histograms', timeMs, shard)
+    } else {
+      builder.startTimeMs = startTimeMs
+      builder.sampleWith(sentSeries.encodedLabels(series), timeMs, histogram, sampleExemplars)
+      writeShard.noteAdded('histograms', timeMs, shard, sampleExemplars.length)
+    }
     return timeMs
   }
 
   /** The exemplars of a record by ref; null if there are none to send. */
-  #exemplarsOf(batch: WriteBatch, decisions: Uint8Array | null): RecordExemplars | null {
+  #readExemplars(batch: WriteBatch, decisions: Uint8Array | null): RecordExemplars | null {
     const { exemplars } = batch
     if (exemplars.length === 0 || !this.#deps.options.sendExemplars) return null
-    this.#deps.metrics.read('exemplars', exemplars.length)
+    this.#deps.metrics.countRead('exemplars', exemplars.length)
     return exemplarsByRef(batch, decisions)
   }
 }

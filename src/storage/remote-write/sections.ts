@@ -1,6 +1,6 @@
-// Finds the stored progress that belongs to each section of `remote_write`. Progress is stored under a key: the
-// section's name, or else its URL and position. Operators edit all three, so the progress also records the section that
-// it was made with.
+// Finds the stored progress that belongs to each section (list entry) of `remote_write`. Progress is stored under a
+// key: the section's name, or else its URL and its index in the list. Operators may edit name, URL and order, so the
+// progress also records the section that it was made with.
 import { utf8Bytes } from '../../core/base/bytes.ts'
 import { crc32c } from '../../core/base/crc32c.ts'
 import { sameValue } from '../../core/base/secret.ts'
@@ -20,21 +20,27 @@ export type WantedSection = Readonly<{ key: string; section: Section; options: R
 
 export const sectionShape = withDefault<Section | undefined>(object({ url: text, settings: count }), undefined)
 
-/** Leaves out the name, and the queue, which a hive divides by its number of shards. Secrets print as `<secret>`. */
+/**
+ * The checksum leaves out the name, and the queue settings, which a hive divides by its number of shards. It does not
+ * depend on secrets either, because they print as `<secret>`.
+ */
 export function sectionOf(options: RemoteWriteOptions): Section {
   const url = redactUrl(options.url)
-  return { url, settings: crc32c(utf8Bytes(JSON.stringify({ ...options, url, name: '', queue: null }))) }
+  const settingsText = JSON.stringify({ ...options, url, name: '', queue: null })
+  return { url, settings: crc32c(utf8Bytes(settingsText)) }
 }
 
-export function wantedSections(all: readonly RemoteWriteOptions[]): WantedSection[] {
-  return all.map((options, i) => {
-    // Several unnamed entries may have the same URL, but each needs its own key.
+const isUnnamed = (options: RemoteWriteOptions): boolean => options.name === ''
+
+export function wantedSections(configured: readonly RemoteWriteOptions[]): WantedSection[] {
+  return configured.map((options, index) => {
     const section = sectionOf(options)
+    if (options.name) return { key: options.name, section, options }
+
+    // Several unnamed entries may have the same URL, but each needs its own key.
     const { url } = section
-    const key =
-      options.name ||
-      (all.findIndex((other) => other.name === '' && redactUrl(other.url) === url) === i ? url : `${url} ${i}`)
-    return { key, section, options }
+    const firstWithUrl = configured.findIndex((other) => isUnnamed(other) && redactUrl(other.url) === url)
+    return { key: index === firstWithUrl ? url : `${url} ${index}`, section, options }
   })
 }
 
@@ -43,11 +49,13 @@ export function wantedSections(all: readonly RemoteWriteOptions[]): WantedSectio
  * section had no name. Up to release 0.3, such a key could contain a password.
  */
 export function urlOf(key: string, { section }: Progress): string {
-  return section?.url ?? redactUrl(key.replace(/ \d+$/, ''))
+  const indexSuffix = / \d+$/
+  return section?.url ?? redactUrl(key.replace(indexSuffix, ''))
 }
 
 /**
- * Returns, by the key of a section, the key of the progress from which it continues. New sections are missing.
+ * Returns a map from the key of each wanted section to the key of the stored progress from which it continues. New
+ * sections are not in the map.
  * @param stopped the options of the endpoints that a reload has just stopped, by key. Unlike checksums, they include
  * secrets.
  */
@@ -56,24 +64,30 @@ export function matchProgress(
   stored: ReadonlyMap<string, Progress>,
   stopped: ReadonlyMap<string, RemoteWriteOptions>,
 ): Map<string, string> {
-  type Test = (one: WantedSection, key: string) => boolean
-  const hasOptions: Test = ({ options }, key) =>
-    stopped.has(key) && sameValue({ ...stopped.get(key), name: options.name }, options)
-  const hasSection: Test = ({ section }, key) => sameValue(section, stored.get(key)!.section)
-  const hasKey: Test = (one, key) => one.key === key || one.key === redactUrl(key)
-  const hasUrl: Test = ({ section }, key) => section.url === urlOf(key, stored.get(key)!)
+  type Criterion = (entry: WantedSection, storedKey: string) => boolean
+  const sameOptions: Criterion = ({ options }, storedKey) =>
+    stopped.has(storedKey) && sameValue({ ...stopped.get(storedKey), name: options.name }, options)
+  const sameSection: Criterion = ({ section }, storedKey) => sameValue(section, stored.get(storedKey)!.section)
+  const sameKey: Criterion = ({ key }, storedKey) => key === storedKey || key === redactUrl(storedKey)
+  const sameUrl: Criterion = ({ section }, storedKey) => section.url === urlOf(storedKey, stored.get(storedKey)!)
+
+  // Each round matches the sections that meet all its criteria. The best evidence comes first. An equal key alone is
+  // weak: if one of two sections with the same URL gets a name, the other section takes over its former key.
+  const rounds = [[sameOptions, sameKey], [sameOptions], [sameSection, sameKey], [sameSection], [sameKey], [sameUrl]]
   const matches = new Map<string, string>()
-  const free = new Set(stored.keys())
-  // The best evidence comes first, because naming one of two sections with the same URL gives its key to the other
-  for (const tests of [[hasOptions, hasKey], [hasOptions], [hasSection, hasKey], [hasSection], [hasKey], [hasUrl]])
-    for (const one of wanted) {
-      const found = matches.has(one.key) ? undefined : [...free].find((key) => tests.every((test) => test(one, key)))
-      if (found === undefined) continue
-      matches.set(one.key, found)
-      free.delete(found)
+  const unmatchedKeys = new Set(stored.keys())
+  for (const criteria of rounds) {
+    for (const entry of wanted) {
+      if (matches.has(entry.key)) continue
+      const storedKey = [...unmatchedKeys].find((key) => criteria.every((isMet) => isMet(entry, key)))
+      if (storedKey === undefined) continue
+      matches.set(entry.key, storedKey)
+      unmatchedKeys.delete(storedKey)
     }
-  // A section that keeps its name always continues, even if a copy of its old settings does so too
+  }
+
+  // A section that keeps its name always continues, even if a copy of its old settings has got the same progress
   for (const { key, options } of wanted)
-    if (!matches.has(key) && options.name !== '' && stored.has(key)) matches.set(key, key)
+    if (!matches.has(key) && !isUnnamed(options) && stored.has(key)) matches.set(key, key)
   return matches
 }

@@ -6,6 +6,8 @@ import { PairRows } from '../../ingest/ha-pairs/series-state.ts'
 import type { SeriesForm } from '../../../protocols/remote/write-request.ts'
 
 const pageBytes = 256 << 10
+const initialCapacity = 1024
+const noPage = -1
 
 /** `used`: the bytes that have been filled. `live`: the part of them that belongs to series which still exist. */
 type Page = { bytes: Uint8Array; view: DataView; used: number; live: number }
@@ -16,29 +18,34 @@ function emptyPage(size: number): Page {
 }
 
 export class SentSeries {
-  /** The result of `form`, which is reused. */
-  readonly #form: SeriesForm = { bytes: new Uint8Array(0), view: new DataView(new ArrayBuffer(0)), start: 0, end: 0 }
+  /** The object that `encodedLabels` returns each time. */
+  readonly #reusedResult: SeriesForm = {
+    bytes: new Uint8Array(0),
+    view: new DataView(new ArrayBuffer(0)),
+    start: 0,
+    end: 0,
+  }
   readonly #pages: Page[] = []
   readonly #freePages: number[] = []
-  /** The index of the page that gets new labels; −1 before the first. */
-  #open = -1
-  /** By series: the page of its labels, and below their start and length in that page. */
-  #pageOf = new Uint32Array(1024)
-  #starts = new Uint32Array(1024)
+  /** The index of the page that gets new labels. */
+  #openPage = noPage
+  // By series: the page of its labels, and their start and length in that page.
+  #pageIndexes = new Uint32Array(initialCapacity)
+  #starts = new Uint32Array(initialCapacity)
   /** 0 if relabeling has dropped the series. */
-  #lengths = new Uint32Array(1024)
+  #lengths = new Uint32Array(initialCapacity)
   /**
    * By series: its hash, which selects one of the endpoint's parallel senders. Depends only on the labels in the log.
    */
-  hashes = new Uint32Array(1024)
+  hashes = new Uint32Array(initialCapacity)
   /** The time of each series' newest sample that was read. */
-  newest = new Float64Array(1024)
+  newestMs = new Float64Array(initialCapacity)
   /** The state of series from HA pairs. Only for unknown-decisions.ts. */
-  readonly replicas = new PairRows()
+  readonly pairRows = new PairRows()
   /** The numbers of removed series, for reuse. */
-  readonly #free: number[] = []
+  readonly #freeNumbers: number[] = []
   #count = 0
-  readonly #shared = new SharedNumbers()
+  readonly #shared = new SharedSeries()
   readonly #isShared: boolean
 
   /**
@@ -50,58 +57,65 @@ export class SentSeries {
   }
 
   /**
-   * @param form the encoded labels; null if the series must not be sent.
+   * Returns the series' number.
+   * @param encodedLabels null if the series must not be sent.
    * @param hasReplica the series is from an HA pair, so that it is announced for each server, also outside a hive.
    */
-  add(form: Uint8Array | null, hash: number, hasReplica = false): number {
+  add(encodedLabels: Uint8Array | null, hash: number, hasReplica = false): number {
     const shared = this.#isShared || hasReplica ? this.#shared : null
-    const known = form === null ? undefined : shared?.find(hash, (series) => this.#isSame(series, form))
-    if (known !== undefined) return known
-    const series = this.#free.pop() ?? this.#count++
+    if (shared !== null && encodedLabels !== null) {
+      const existing = shared.acquire(hash, (series) => this.#hasLabels(series, encodedLabels))
+      if (existing !== undefined) return existing
+    }
+
+    const series = this.#freeNumbers.pop() ?? this.#count++
     if (series >= this.hashes.length) this.#grow(series + 1)
     this.hashes[series] = hash
-    this.newest[series] = -Infinity
-    if (form === null || form.length === 0) return series
+    this.newestMs[series] = -Infinity
+    if (encodedLabels === null || encodedLabels.length === 0) return series
+
     shared?.add(hash, series)
-    const index = this.#room(form.length)
-    this.#lengths[series] = form.length
+    const index = this.#openPageWithRoom(encodedLabels.length)
+    this.#lengths[series] = encodedLabels.length
     const page = this.#pages[index]!
-    page.bytes.set(form, page.used)
-    this.#pageOf[series] = index
+    page.bytes.set(encodedLabels, page.used)
+    this.#pageIndexes[series] = index
     this.#starts[series] = page.used
-    page.used += form.length
-    page.live += form.length
+    page.used += encodedLabels.length
+    page.live += encodedLabels.length
     return series
   }
 
-  #isSame(series: number, form: Uint8Array): boolean {
-    if (this.#lengths[series] !== form.length) return false
-    const { bytes, start } = this.form(series)
-    return form.every((byte, i) => byte === bytes[start + i])
+  #hasLabels(series: number, encodedLabels: Uint8Array): boolean {
+    if (this.#lengths[series] !== encodedLabels.length) return false
+    const { bytes, start } = this.encodedLabels(series)
+    return encodedLabels.every((byte, i) => byte === bytes[start + i])
   }
 
-  /** @param nowMs the time when the publisher released the series, according to the log. */
+  /** @param nowMs the time when the writing node released the series, according to the log. */
   remove(series: number, nowMs = 0): void {
     if (!this.#shared.has(series)) return this.#remove(series)
-    this.#shared.release(series, nowMs, (gone) => {
-      this.#shared.remove(this.hashes[gone]!, gone)
-      this.#remove(gone)
+    this.#shared.release(series, nowMs, (expired) => {
+      this.#shared.remove(this.hashes[expired]!, expired)
+      this.#remove(expired)
     })
   }
 
   /** Removes a series. Its page is reused when all its series are removed, or compacted when most are. */
   #remove(series: number): void {
-    this.#free.push(series)
-    this.replicas.clear(series)
+    this.#freeNumbers.push(series)
+    this.pairRows.clear(series)
     const length = this.#lengths[series]!
     if (length === 0) return
+
     this.#lengths[series] = 0
-    const index = this.#pageOf[series]!
+    const index = this.#pageIndexes[series]!
     const page = this.#pages[index]!
     page.live -= length
     if (page.live > 0) return
+
     page.used = 0
-    if (index === this.#open) return
+    if (index === this.#openPage) return
     if (page.bytes.length > pageBytes) this.#pages[index] = emptyPage(pageBytes)
     this.#freePages.push(index)
   }
@@ -110,115 +124,134 @@ export class SentSeries {
     return this.#lengths[series]! > 0
   }
 
-  /** The encoded labels, valid until the next call. */
-  form(series: number): SeriesForm {
-    const form = this.#form
-    const page = this.#pages[this.#pageOf[series]!]!
-    form.bytes = page.bytes
-    form.view = page.view
-    form.start = this.#starts[series]!
-    form.end = form.start + this.#lengths[series]!
-    return form
+  /** The result is valid until the next call. */
+  encodedLabels(series: number): SeriesForm {
+    const result = this.#reusedResult
+    const page = this.#pages[this.#pageIndexes[series]!]!
+    result.bytes = page.bytes
+    result.view = page.view
+    result.start = this.#starts[series]!
+    result.end = result.start + this.#lengths[series]!
+    return result
   }
 
-  /** The index of a page with room for this many bytes, which becomes the open page. */
-  #room(length: number): number {
-    const open = this.#pages[this.#open]
-    if (open !== undefined && open.used + length <= open.bytes.length) return this.#open
-    const free = length <= pageBytes ? this.#freePages.pop() : undefined
-    if (free !== undefined) return (this.#open = free)
-    const sparse = this.#pages.findIndex(({ live }) => live + length <= pageBytes / 2)
-    if (sparse >= 0) return (this.#open = this.#compact(sparse))
-    return (this.#open = this.#pages.push(emptyPage(Math.max(length, pageBytes))) - 1)
+  /** Finds a page with room for this many bytes, and makes it the open page. Returns its index. */
+  #openPageWithRoom(length: number): number {
+    const page = this.#pages[this.#openPage]
+    const hasRoom = page !== undefined && page.used + length <= page.bytes.length
+    if (!hasRoom) this.#openPage = this.#allocatePage(length)
+    return this.#openPage
   }
 
-  /**
-   * Moves the remaining labels of a page to its start. Otherwise one lasting series would hold a whole page. Returns
-   * `index`.
-   */
-  #compact(index: number): number {
+  /** Returns the index of a free page, or else of a mostly unused one, or else of a new one. */
+  #allocatePage(length: number): number {
+    const freeIndex = length <= pageBytes ? this.#freePages.pop() : undefined
+    if (freeIndex !== undefined) return freeIndex
+
+    const sparseIndex = this.#pages.findIndex(({ live }) => live + length <= pageBytes / 2)
+    if (sparseIndex >= 0) {
+      this.#compact(sparseIndex)
+      return sparseIndex
+    }
+
+    this.#pages.push(emptyPage(Math.max(length, pageBytes)))
+    return this.#pages.length - 1
+  }
+
+  /** Moves the remaining labels of a page to its start. Otherwise one lasting series would hold a whole page. */
+  #compact(index: number): void {
     const { bytes, live } = this.#pages[index]!
-    const page = (this.#pages[index] = { ...emptyPage(pageBytes), live })
+    const page = { ...emptyPage(pageBytes), live }
+    this.#pages[index] = page
     for (let series = 0; series < this.#count; series++) {
-      if (this.#pageOf[series] !== index || this.#lengths[series] === 0) continue
+      if (this.#pageIndexes[series] !== index || this.#lengths[series] === 0) continue
       const start = this.#starts[series]!
       page.bytes.set(bytes.subarray(start, start + this.#lengths[series]!), page.used)
       this.#starts[series] = page.used
       page.used += this.#lengths[series]!
     }
-    return index
   }
 
-  #grow(series: number): void {
-    const capacity = Math.max(series, this.hashes.length * 2)
-    this.#pageOf = growTo(this.#pageOf, capacity)
+  #grow(capacityMin: number): void {
+    const capacity = Math.max(capacityMin, this.hashes.length * 2)
+    this.#pageIndexes = growTo(this.#pageIndexes, capacity)
     this.#starts = growTo(this.#starts, capacity)
     this.#lengths = growTo(this.#lengths, capacity)
     this.hashes = growTo(this.hashes, capacity)
-    this.newest = growTo(this.newest, capacity)
+    this.newestMs = growTo(this.newestMs, capacity)
   }
 }
 
 /** How long a series is kept after its last publisher has released it, because another node may continue it. */
-const keptMs = 600_000
+const gracePeriodMs = 600_000
+/** Expired releases are removed from their list when there are so many, and they are at least half of it. */
+const expiredReleasesMax = 1024
 
 /**
  * Counts the publishers (writing nodes) of each series. A series without any is kept for a while, so that its newest
  * timestamp is still known if another node continues it.
  */
-class SharedNumbers {
+class SharedSeries {
+  /** The series with each hash. Most hashes have only one, which is stored without an array. */
   readonly #byHash = new Map<number, number | number[]>()
-  readonly #holders = new Map<number, number>()
-  /**
-   * Series that lost their last publisher, in the order of their release. Those before the index `#next` have expired.
-   */
-  readonly #left: { series: number; atMs: number }[] = []
-  #next = 0
-  readonly #leftMs = new Map<number, number>()
+  readonly #publisherCounts = new Map<number, number>()
+  /** Series that lost their last publisher, in the order of their release. The first `#expiredCount` have expired. */
+  readonly #releases: { series: number; releasedMs: number }[] = []
+  #expiredCount = 0
+  readonly #lastReleaseMs = new Map<number, number>()
 
   has(series: number): boolean {
-    return this.#holders.has(series)
+    return this.#publisherCounts.has(series)
   }
 
   /** Finds a series that is known already, and counts one more publisher for it. */
-  find(hash: number, isSame: (series: number) => boolean): number | undefined {
-    const found = this.#byHash.get(hash)
-    const series =
-      typeof found === 'object' ? found.find(isSame) : found !== undefined && isSame(found) ? found : undefined
-    if (series !== undefined) this.#holders.set(series, this.#holders.get(series)! + 1)
+  acquire(hash: number, isSame: (series: number) => boolean): number | undefined {
+    const candidates = this.#byHash.get(hash)
+    let series: number | undefined
+    if (Array.isArray(candidates)) series = candidates.find(isSame)
+    else if (candidates !== undefined && isSame(candidates)) series = candidates
+
+    if (series !== undefined) this.#publisherCounts.set(series, this.#publisherCounts.get(series)! + 1)
     return series
   }
 
   add(hash: number, series: number): void {
-    const found = this.#byHash.get(hash)
-    this.#byHash.set(hash, found === undefined ? series : [found, series].flat())
-    this.#holders.set(series, 1)
+    const candidates = this.#byHash.get(hash)
+    this.#byHash.set(hash, candidates === undefined ? series : [candidates, series].flat())
+    this.#publisherCounts.set(series, 1)
   }
 
-  /** Counts one publisher less. Calls `gone` for every series that has had none for `keptMs`. */
-  release(series: number, nowMs: number, gone: (series: number) => void): void {
-    const holders = this.#holders.get(series)! - 1
-    this.#holders.set(series, holders)
-    if (holders === 0) {
-      this.#left.push({ series, atMs: nowMs })
-      this.#leftMs.set(series, nowMs)
+  /** Counts one publisher less. Calls `onExpired` for every series that has had none for `gracePeriodMs`. */
+  release(series: number, nowMs: number, onExpired: (series: number) => void): void {
+    const publisherCount = this.#publisherCounts.get(series)! - 1
+    this.#publisherCounts.set(series, publisherCount)
+    if (publisherCount === 0) {
+      this.#releases.push({ series, releasedMs: nowMs })
+      this.#lastReleaseMs.set(series, nowMs)
     }
-    while (this.#left[this.#next] !== undefined && this.#left[this.#next]!.atMs <= nowMs - keptMs) {
-      const { series: one, atMs } = this.#left[this.#next++]!
+    this.#expire(nowMs - gracePeriodMs, onExpired)
+  }
+
+  #expire(releasedUntilMs: number, onExpired: (series: number) => void): void {
+    while (this.#expiredCount < this.#releases.length) {
+      const { series, releasedMs } = this.#releases[this.#expiredCount]!
+      if (releasedMs > releasedUntilMs) break
+      this.#expiredCount++
       // Another publisher may have used the series since, and may have released it later.
-      if (this.#holders.get(one) === 0 && this.#leftMs.get(one) === atMs) gone(one)
+      if (this.#publisherCounts.get(series) === 0 && this.#lastReleaseMs.get(series) === releasedMs) onExpired(series)
     }
-    if (this.#next < 1024 || this.#next * 2 < this.#left.length) return
-    this.#left.splice(0, this.#next)
-    this.#next = 0
+
+    if (this.#expiredCount < expiredReleasesMax || this.#expiredCount < this.#releases.length / 2) return
+    this.#releases.splice(0, this.#expiredCount)
+    this.#expiredCount = 0
   }
 
   remove(hash: number, series: number): void {
-    const found = this.#byHash.get(hash)
-    const rest = typeof found === 'object' ? found.filter((one) => one !== series) : []
-    if (rest.length === 0) this.#byHash.delete(hash)
-    else this.#byHash.set(hash, rest)
-    this.#holders.delete(series)
-    this.#leftMs.delete(series)
+    const candidates = this.#byHash.get(hash)
+    const remaining = Array.isArray(candidates) ? candidates.filter((other) => other !== series) : []
+    if (remaining.length === 0) this.#byHash.delete(hash)
+    else this.#byHash.set(hash, remaining)
+    this.#publisherCounts.delete(series)
+    this.#lastReleaseMs.delete(series)
   }
 }

@@ -6,8 +6,8 @@ import type { Clock } from '../../core/ports/clock.ts'
 import type { SentMetadata } from '../../../protocols/remote/write-encode.ts'
 import { nextWaitMs } from '../../core/base/back-off.ts'
 
-/** The suffixes that series may have in addition to their family's name. */
-const suffixes: Readonly<Record<string, readonly MetricType[]>> = {
+/** The suffixes that a series may add to the name of its metric family, each with the types that use it. */
+const typesBySuffix: Readonly<Record<string, readonly MetricType[]>> = {
   _total: ['counter'],
   _bucket: ['histogram', 'gaugehistogram'],
   _sum: ['histogram', 'summary'],
@@ -22,12 +22,15 @@ const suffixes: Readonly<Record<string, readonly MetricType[]>> = {
  * How long metadata is kept after its last report. The staleness markers of a metric are sent after targets stop
  * reporting it.
  */
-const keptMs = 10 * 60_000
+const retainedMs = 10 * 60_000
 /**
  * How long after the start targets may still lack their first scrape: the default scrape interval, plus discovery and a
  * slow scrape.
  */
 const firstScrapeMs = 90_000
+const firstBackOffMs = 500
+/** The least time between two refreshes that `refreshIfOlderThan` causes. */
+const refreshPauseMs = 1000
 
 export type SeriesMetadataDependencies = Readonly<{
   metadata: () => Promise<readonly SentMetadata[]>
@@ -38,86 +41,91 @@ export type SeriesMetadataDependencies = Readonly<{
 
 export class SeriesMetadata {
   readonly #deps: SeriesMetadataDependencies
-  readonly #known = new Map<string, SentMetadata>()
+  readonly #byFamily = new Map<string, SentMetadata>()
   /** The time of the last report for each family. */
   readonly #reportedMs = new Map<string, number>()
   /** The monotonic time at which the last refresh ended. */
-  #askedMs = -Infinity
+  #refreshEndedMs = -Infinity
   /** The pause before an unknown name triggers the next refresh. */
-  #waitMs = 500
-  #asking: Promise<void> | null = null
-  /** The start time of the last successful refresh. */
-  #knownMs = -Infinity
+  #backOffMs = firstBackOffMs
+  #runningRefresh: Promise<void> | null = null
+  /** The wall time at which the last successful refresh began. */
+  #currentAsOfMs = -Infinity
   readonly #startedMs: number
   /** The monotonic time by which all targets are taken to have been scraped. */
-  readonly #scrapedMs: number
+  readonly #allScrapedAtMs: number
 
   constructor(deps: SeriesMetadataDependencies) {
     this.#deps = deps
     this.#startedMs = deps.clock.nowMs()
-    this.#scrapedMs = deps.clock.monotonicMs() + firstScrapeMs
+    this.#allScrapedAtMs = deps.clock.monotonicMs() + firstScrapeMs
   }
 
-  /** The metadata for a series with this name; null if it is not known yet, or doesn't exist. */
-  readonly of = (name: string): SentMetadata | null => {
-    const known = this.#known.get(name) ?? this.#family(name)
-    if (known === null) this.#request()
-    return known
+  /** The metadata for a series with this name. If none is known, returns null, and may begin a refresh. */
+  readonly get = (name: string): SentMetadata | null => {
+    const metadata = this.#byFamily.get(name) ?? this.#findBySuffix(name)
+    if (metadata === null) this.#refreshUnlessRecent()
+    return metadata
   }
 
-  #family(name: string): SentMetadata | null {
-    const cut = name.lastIndexOf('_')
-    const types = cut > 0 ? suffixes[name.slice(cut)] : undefined
-    const family = types === undefined ? undefined : this.#known.get(name.slice(0, cut))
-    return family !== undefined && types!.includes(family.type) ? family : null
-  }
+  /** Finds the family `x` of a series such as `x_bucket`. */
+  #findBySuffix(name: string): SentMetadata | null {
+    const suffixStart = name.lastIndexOf('_')
+    if (suffixStart <= 0) return null
+    const types = typesBySuffix[name.slice(suffixStart)]
+    if (types === undefined) return null
 
-  /**
-   * Whether metadata for a record of this time may still arrive, because it predates the start and targets have yet to
-   * be scraped.
-   */
-  mayLack(appendedMs: number): boolean {
-    return appendedMs < this.#startedMs && this.#deps.clock.monotonicMs() < this.#scrapedMs
+    const family = this.#byFamily.get(name.slice(0, suffixStart))
+    return family !== undefined && types.includes(family.type) ? family : null
   }
 
   /**
-   * Refreshes the cache unless it is newer than this wall-clock time. Waits so as to refresh at most once per second.
+   * Whether the metadata for a log record that was written at this time may still arrive. It may if the record predates
+   * the start of this cache, and targets have yet to be scraped.
    */
-  async since(appendedMs: number): Promise<void> {
+  mayStillArrive(appendedMs: number): boolean {
+    return appendedMs < this.#startedMs && this.#deps.clock.monotonicMs() < this.#allScrapedAtMs
+  }
+
+  /** Refreshes the cache unless it is newer than this wall time. */
+  async refreshIfOlderThan(timeMs: number): Promise<void> {
     const { clock } = this.#deps
-    if (this.#knownMs > appendedMs) return
-    await this.#asking
-    if (this.#knownMs > appendedMs) return
-    const leftMs = this.#askedMs + 1000 - clock.monotonicMs()
-    if (leftMs > 0) await clock.sleep(leftMs)
-    await this.#requestNow()
+    if (this.#currentAsOfMs > timeMs) return
+    await this.#runningRefresh
+    if (this.#currentAsOfMs > timeMs) return
+
+    const remainingMs = this.#refreshEndedMs + refreshPauseMs - clock.monotonicMs()
+    if (remainingMs > 0) await clock.sleep(remainingMs)
+    await this.#refresh()
   }
 
-  #request(): void {
-    if (this.#asking === null && this.#deps.clock.monotonicMs() - this.#askedMs >= this.#waitMs) void this.#requestNow()
+  #refreshUnlessRecent(): void {
+    if (this.#runningRefresh !== null) return
+    if (this.#deps.clock.monotonicMs() - this.#refreshEndedMs >= this.#backOffMs) void this.#refresh()
   }
 
-  #requestNow(): Promise<void> {
+  #refresh(): Promise<void> {
     const { metadata, clock, everyMs } = this.#deps
     const startedMs = clock.nowMs()
-    const done = (): void => {
-      this.#asking = null
-      this.#askedMs = clock.monotonicMs()
-      this.#waitMs = nextWaitMs(this.#waitMs, everyMs)
+    const finish = (): void => {
+      this.#runningRefresh = null
+      this.#refreshEndedMs = clock.monotonicMs()
+      this.#backOffMs = nextWaitMs(this.#backOffMs, everyMs)
     }
-    this.#asking ??= metadata().then((all) => {
-      for (const one of all) {
-        this.#known.set(one.family, one)
-        this.#reportedMs.set(one.family, startedMs)
+
+    this.#runningRefresh ??= metadata().then((entries) => {
+      for (const entry of entries) {
+        this.#byFamily.set(entry.family, entry)
+        this.#reportedMs.set(entry.family, startedMs)
       }
       for (const [family, reportedMs] of this.#reportedMs) {
-        if (startedMs - reportedMs <= keptMs) continue
-        this.#known.delete(family)
+        if (startedMs - reportedMs <= retainedMs) continue
+        this.#byFamily.delete(family)
         this.#reportedMs.delete(family)
       }
-      this.#knownMs = startedMs
-      done()
-    }, done)
-    return this.#asking
+      this.#currentAsOfMs = startedMs
+      finish()
+    }, finish)
+    return this.#runningRefresh
   }
 }

@@ -12,8 +12,8 @@ import { cloudHttpClientOptions, type SigV4Options } from '../../core/model/http
 import type { Clock } from '../../core/ports/clock.ts'
 import type { Http, HttpClient, HttpRequest } from '../../core/ports/http.ts'
 
-/** Prometheus' label for the metrics of these connections. */
-const name = 'remote_storage_write_client'
+/** The value of the label `dialer_name` in the metrics of these connections, as in Prometheus. */
+const dialerName = 'remote_storage_write_client'
 const googleScope = 'https://www.googleapis.com/auth/monitoring.write'
 const azureClouds: Readonly<Record<string, Readonly<{ scope: string; authority: string }>>> = {
   AzurePublic: { scope: 'https://monitor.azure.com//.default', authority: 'https://login.microsoftonline.com' },
@@ -22,6 +22,8 @@ const azureClouds: Readonly<Record<string, Readonly<{ scope: string; authority: 
 }
 /** The timeout for requests for credentials. */
 const loginTimeoutMs = 30_000
+/** The name of Amazon Managed Service for Prometheus in signatures. */
+const defaultAwsService = 'aps'
 
 /** Creates the client for an endpoint. Throws CONFIG_INVALID if the credentials can't be used. */
 export function sendingClient(
@@ -30,29 +32,21 @@ export function sendingClient(
   ports: LoginPorts,
   userAgent: string,
 ): HttpClient {
-  const own = options.roundRobinDns ? { ...options.http, roundRobinDns: true } : options.http
+  const httpOptions = options.roundRobinDns ? { ...options.http, roundRobinDns: true } : options.http
   const { sigv4, azureAd, googleIam } = options
+
   if (googleIam !== null) {
     const login = googleLogin(ports, googleScope, { file: googleIam.credentialsFile })
-    const oauth2 = login.http.oauth2
-    return signed(
-      http.client(oauth2 === undefined ? own : { ...own, oauth2 }, name),
-      http,
-      ports.clock,
-      userAgent,
-      login.authorize,
-    )
+    const { oauth2 } = login.http
+    const client = http.client(oauth2 === undefined ? httpOptions : { ...httpOptions, oauth2 }, dialerName)
+    return signingClient(client, http, ports.clock, userAgent, login.authorize)
   }
-  const client = http.client(own, name)
+
+  const client = http.client(httpOptions, dialerName)
   if (azureAd !== null) {
     const { scope, authority } = azureClouds[azureAd.cloud]!
-    return signed(
-      client,
-      http,
-      ports.clock,
-      userAgent,
-      azureTokens(identityOf(azureAd), azureAd.scope || scope, authority, ports),
-    )
+    const authorize = azureTokens(azureIdentity(azureAd), azureAd.scope || scope, authority, ports)
+    return signingClient(client, http, ports.clock, userAgent, authorize)
   }
   return sigv4 === null ? client : awsClient(client, sigv4, http, ports, userAgent)
 }
@@ -66,19 +60,19 @@ export function awsClient(
   userAgent: string,
 ): HttpClient {
   const account = AwsAccount.forSigning(sigv4, ports)
-  return signed(
+  return signingClient(
     client,
     http,
     ports.clock,
     userAgent,
     (api, { method, url, headers = {}, body = new Uint8Array(0) }) =>
-      account.sign(api, sigv4.serviceName || 'aps', { method, url, headers, body }),
+      account.sign(api, sigv4.serviceName || defaultAwsService, { method, url, headers, body }),
     () => account.forget(),
   )
 }
 
-function identityOf(given: NonNullable<RemoteWriteOptions['azureAd']>): AzureIdentity {
-  const { oauth, workload_identity: workload, managed_identity: machine, sdk, certificate } = given
+function azureIdentity(azureAd: NonNullable<RemoteWriteOptions['azureAd']>): AzureIdentity {
+  const { oauth, workload_identity: workload, managed_identity: machine, sdk, certificate } = azureAd
   if (oauth !== null)
     return {
       kind: 'secret',
@@ -104,30 +98,34 @@ function identityOf(given: NonNullable<RemoteWriteOptions['azureAd']>): AzureIde
   }
 }
 
-/** Adds the headers from `sign` to each request. `refused` is called for 401 and 403, to discard cached credentials. */
-function signed(
+/**
+ * Wraps a client so that it adds the headers from `sign` to each request. `sign` gets an `Api` with which it can fetch
+ * credentials from the cloud.
+ * @param onUnauthorized is called for the statuses 401 and 403, to discard cached credentials.
+ */
+function signingClient(
   client: HttpClient,
   http: Http,
   clock: Clock,
   userAgent: string,
   sign: (api: Api, request: HttpRequest) => Promise<Readonly<Record<string, string>>>,
-  refused = (): void => {},
+  onUnauthorized = (): void => {},
 ): HttpClient {
-  const logins = http.client(cloudHttpClientOptions)
+  const loginClient = http.client(cloudHttpClientOptions)
   const closed = new Cancel()
-  const api = new Api(logins, clock, loginTimeoutMs, userAgent, closed)
+  const api = new Api(loginClient, clock, loginTimeoutMs, userAgent, closed)
   return {
     async request(request) {
       const response = await client.request({
         ...request,
         headers: { ...request.headers, ...(await sign(api, request)) },
       })
-      if (response.status === 401 || response.status === 403) refused()
+      if (response.status === 401 || response.status === 403) onUnauthorized()
       return response
     },
     async close() {
       closed.cancel()
-      await Promise.all([client.close(), logins.close()])
+      await Promise.all([client.close(), loginClient.close()])
     },
   }
 }

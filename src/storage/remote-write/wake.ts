@@ -4,7 +4,7 @@ import type { Clock, Timer } from '../../core/ports/clock.ts'
 /** Lets a loop sleep until `now` is called. */
 export class Wake {
   readonly #clock: Clock
-  #called = false
+  #isWakeUpPending = false
   #resolve: (() => void) | null = null
   #timer: Timer | null = null
 
@@ -14,13 +14,13 @@ export class Wake {
 
   /** Ends the current wait, or the next one. */
   now(): void {
-    this.#called = true
+    this.#isWakeUpPending = true
     this.#resolve?.()
   }
 
   /** Resolves after `ms`, or when `now` is called; immediately if it was called since the last wait. */
   async wait(ms: number): Promise<void> {
-    if (!this.#called) {
+    if (!this.#isWakeUpPending) {
       await new Promise<void>((resolve) => {
         this.#resolve = resolve
         if (ms < Infinity) this.#timer = this.#clock.after(ms, resolve)
@@ -29,6 +29,6 @@ export class Wake {
       this.#timer?.cancel()
       this.#timer = null
     }
-    this.#called = false
+    this.#isWakeUpPending = false
   }
 }

@@ -8,49 +8,60 @@ export const ratesEveryMs = 10_000
 /** The weight of the newest measurement in a moving average. */
 const weight = 0.2
 /** The share of the backlog that the write shards should send per second. */
-const catchUp = 0.05
+const catchUpShare = 0.05
 /** The number of write shards is only changed if the desired number differs by more than this share. */
 const tolerance = 0.3
 
 class MovingRate {
-  /** −1 before the first measurement. */
-  #value = -1
+  /** Null before the first measurement. */
+  #average: number | null = null
+
+  /** Adds a measurement, and returns the new average. */
   add(perSecond: number): number {
-    this.#value = this.#value < 0 ? perSecond : this.#value + weight * (perSecond - this.#value)
-    return this.#value
+    const previous = this.#average
+    this.#average = previous === null ? perSecond : previous + weight * (perSecond - previous)
+    return this.#average
   }
 }
 
-/** The average numbers of received and sent entries per second, over about the last minute. */
+/** The average numbers of read and sent samples per second, over about the last minute. */
 export class WriteShardRates {
-  /** The number of entries that were read since the last calculation. */
-  in = 0
+  /** The number of samples that were read since the last calculation. */
+  readCount = 0
   /** The time of the newest sample that was read. */
   newestMs = 0
-  readonly #in = new MovingRate()
-  readonly #out = new MovingRate()
-  readonly #busy = new MovingRate()
-  readonly #dropped = new MovingRate()
+  readonly #readRate = new MovingRate()
+  readonly #sentRate = new MovingRate()
+  readonly #busyRate = new MovingRate()
+  readonly #droppedRate = new MovingRate()
 
   /**
-   * The number of write shards that would keep up and reduce the backlog, not rounded. Resets the counters.
+   * Updates the averages from the counters, and resets these. Returns the number of write shards that would keep up and
+   * reduce the backlog, not rounded.
    * @param tookMs the time since the last call.
    * @param behindMs how far the newest sent sample is behind.
    */
-  desired(sent: EndpointMetrics, tookMs: number, writeShards: number, behindMs: number): number {
+  updateDesiredShards(metrics: EndpointMetrics, tookMs: number, writeShards: number, behindMs: number): number {
     const perSecond = (count: number): number => (count * 1000) / tookMs
-    const read = this.#in.add(perSecond(this.in))
-    const out = this.#out.add(perSecond(sent.out))
-    const busy = this.#busy.add(perSecond(sent.outMs / 1000))
-    const dropped = this.#dropped.add(perSecond(sent.droppedByRules))
-    this.in = sent.out = sent.outMs = sent.droppedByRules = 0
-    if (out <= 0) return writeShards
-    // `kept` is the rate of entries that relabeling lets pass, and `busy / out` the seconds that sending one takes
-    const kept = read * (out / (dropped + out))
-    return (busy / out) * (kept + catchUp * kept * (behindMs / 1000))
+    const readRate = this.#readRate.add(perSecond(this.readCount))
+    const sentRate = this.#sentRate.add(perSecond(metrics.sentCount))
+    const busySecondsRate = this.#busyRate.add(perSecond(metrics.sendingMs / 1000))
+    const droppedRate = this.#droppedRate.add(perSecond(metrics.droppedByRelabeling))
+
+    this.readCount = 0
+    metrics.sentCount = 0
+    metrics.sendingMs = 0
+    metrics.droppedByRelabeling = 0
+    if (sentRate <= 0) return writeShards
+
+    const rateAfterRelabeling = readRate * (sentRate / (droppedRate + sentRate))
+    const catchUpRate = catchUpShare * rateAfterRelabeling * (behindMs / 1000)
+    const secondsPerSample = busySecondsRate / sentRate
+    return secondsPerSample * (rateAfterRelabeling + catchUpRate)
   }
 }
 
+/** The number of write shards to run, from the unrounded `desired` number and the current one, `writeShards`. */
 export function desiredWriteShards(
   desired: number,
   writeShards: number,
@@ -58,10 +69,14 @@ export function desiredWriteShards(
   queue: RemoteWriteOptions['queue'],
 ): number {
   // The current number may be outside the limits too, because an endpoint keeps it across a reload or restart.
-  const limited = (count: number): number => Math.min(Math.max(count, queue.minShards, 1), Math.max(queue.maxShards, 1))
-  if (desired > writeShards * (1 - tolerance) && desired < writeShards * (1 + tolerance)) return limited(writeShards)
+  const withinLimits = (count: number): number =>
+    Math.min(Math.max(count, queue.minShards, 1), Math.max(queue.maxShards, 1))
+
+  const isWithinTolerance = desired > writeShards * (1 - tolerance) && desired < writeShards * (1 + tolerance)
+  if (isWithinTolerance) return withinLimits(writeShards)
+
   const wanted = Math.ceil(desired)
   // With fewer write shards, the backlog would grow.
-  if (wanted < writeShards && behindMs > ratesEveryMs) return limited(writeShards)
-  return limited(wanted)
+  if (wanted < writeShards && behindMs > ratesEveryMs) return withinLimits(writeShards)
+  return withinLimits(wanted)
 }

@@ -22,14 +22,16 @@ import type { SampleKind } from './metrics.ts'
 import type { EndpointMetrics } from './endpoint-metrics.ts'
 import type { SendableLog } from './log-merge.ts'
 import { spanMs, type Pace } from './pace.ts'
-import { later, type Mark, type Positions } from './positions.ts'
+import { later, offsetIn, type Mark, type Positions } from './positions.ts'
 import { post } from './post.ts'
 import { Wake } from './wake.ts'
 import { nextWaitMs } from '../../core/base/back-off.ts'
 
 /**
- * The requests of a batch, in the order in which they are sent. `old` samples are far behind other series, but in order
- * within their own, which they must stay. `late` ones are older than a sample of their series.
+ * A batch has up to three requests, which are sent in this order:
+ * - `old`: samples that are far behind other series, but in order within their own series.
+ * - `inOrder`: all ordinary samples.
+ * - `late`: samples that are older than another sample of their series.
  */
 const timings = ['old', 'inOrder', 'late'] as const
 export type Timing = (typeof timings)[number]
@@ -53,7 +55,7 @@ type Request = Readonly<{
  */
 type Batch = Readonly<{ requests: readonly Request[]; mark: Mark; after: Positions }>
 
-/** What the receiver has refused of all parts of a request, and its first reason. */
+/** What the receiver has refused of all parts of a request, as log fields. `err` is the first reason, or else ''. */
 type Refused = { count: number; exemplarCount: number; err: string }
 
 /** A request that is being built. */
@@ -65,9 +67,9 @@ type Draft = {
 }
 
 /**
- * A receiver may refuse a whole backlog, which must not take a request for each sample. So each timing has an allowance
- * of splits, which grows by each sample that is accepted, up to `splitsMax`. The allowance of `inOrder` also grows by
- * `splitsPerBatch`. The others start small, because many receivers accept no old or late sample at all.
+ * A receiver may refuse a whole backlog, and halving must not lead to a request for each sample then. So each timing
+ * has a budget of splits, which grows by one for each accepted sample, up to `splitsMax`. The budget of `inOrder` also
+ * grows by `splitsPerBatch`. The other budgets start small, because many receivers accept no old or late sample at all.
  */
 const splitsMax = 8_192
 const splitsPerBatch = 8
@@ -77,6 +79,7 @@ const sampleRefusals = [400, 409]
 /** A write shard that is ahead checks again after a tenth of the time that it has waited, within these bounds. */
 const paceCheckMsMin = 50
 const paceCheckMsMax = 5_000
+const warnEveryAttempts = 100
 
 export type WriteShardDependencies = Readonly<{
   options: RemoteWriteOptions
@@ -86,8 +89,8 @@ export type WriteShardDependencies = Readonly<{
   logger: Logger
   metrics: EndpointMetrics
   userAgent: string
-  /** The reader's positions, which the reader updates. */
-  at: Positions
+  /** How far the endpoint has read the log. The endpoint updates this array. */
+  readPositions: Positions
   pace: Pace
   /** Called before a request is sent for the first time, see EndpointDependencies. */
   onSend: () => void | Promise<boolean>
@@ -111,47 +114,47 @@ export class WriteShard {
   /** The draft that gets the next entry. */
   #selected: Draft
   /** The number of samples and exemplars in all drafts. */
-  #built = 0
-  #builtSinceMs = 0
+  #draftedCount = 0
+  #draftedSinceMs = 0
   /** The mark of the first record in the drafts; undefined while they are empty. */
-  #builtFrom: Mark | undefined
+  #firstDraftedMark: Mark | undefined
   readonly #splitsLeft: Record<Timing, number> = { old: lateSplitsAtStart, inOrder: splitsMax, late: lateSplitsAtStart }
   /** The number of samples and exemplars in the queue and in the request that is being built. */
-  pending = 0
+  pendingCount = 0
   readonly #wake: Wake
   /** Ends the wait before the next attempt. */
-  readonly #hurry: Wake
+  readonly #retryWake: Wake
   /** Ends the wait for slower senders. */
   readonly #paceWake: Wake
   readonly #cancel = new Cancel()
-  #stopping = false
+  #isStopping = false
   /** The write shard's positions after the request that is being sent. */
   sendingTo: Positions | null = null
-  /** If true, all added entries become one request, which is sent after `release`. */
-  #isHeld: boolean
+  /** If true, the write shard only repeats a request from before a restart; see the constructor. */
+  #isRepeating: boolean
   /** Whether the last attempt failed. */
   isFailing = false
   readonly ended: Promise<void>
 
   /**
-   * @param isHeld rebuilds a request that was in flight when the program stopped: all entries added until `release`
+   * @param isRepeating rebuilds a request that was in flight when the program stopped: all entries added until `flush`
    * form one request.
    */
-  constructor(deps: WriteShardDependencies, positions: Positions, isHeld = false) {
-    this.#isHeld = isHeld
+  constructor(deps: WriteShardDependencies, positions: Positions, isRepeating = false) {
+    this.#isRepeating = isRepeating
     this.#deps = deps
     this.#selected = emptyDraft(deps.newBuilder())
     this.#drafts = { inOrder: this.#selected, old: null, late: null }
     this.positions = positions
     this.#wake = new Wake(deps.clock)
-    this.#hurry = new Wake(deps.clock)
+    this.#retryWake = new Wake(deps.clock)
     this.#paceWake = new Wake(deps.clock)
     this.ended = this.#run()
   }
 
   /** The mark of the oldest unsent samples, if there are any. */
-  get oldest(): Mark | undefined {
-    return this.#queue[0]?.mark ?? this.#builtFrom
+  get oldestMark(): Mark | undefined {
+    return this.#queue[0]?.mark ?? this.#firstDraftedMark
   }
 
   /** Must be called when another write shard has made progress. */
@@ -160,26 +163,32 @@ export class WriteShard {
   }
 
   /**
-   * Must be called before the entries of each record. A write shard with few series would otherwise put hours into one
-   * request.
+   * Ends the current batch if it covers a long time. A write shard with few series would otherwise put hours into one
+   * request. Must be called before the entries of each record.
    */
   limitSpan(): void {
-    if (this.#builtFrom !== undefined && this.#deps.pace.reading.sampleMs - this.#builtFrom.sampleMs > spanMs)
-      this.release()
+    if (this.#firstDraftedMark === undefined) return
+    const coveredMs = this.#deps.pace.lastReadMark.sampleMs - this.#firstDraftedMark.sampleMs
+    if (coveredMs > spanMs) this.flush()
   }
 
   get isFull(): boolean {
     const { capacity, maxSamplesPerSend } = this.#deps.options.queue
-    return this.pending >= Math.max(1, capacity, maxSamplesPerSend)
+    return this.pendingCount >= Math.max(1, capacity, maxSamplesPerSend)
   }
 
-  /** Returns the builder for the next entry. */
+  /** Chooses the draft for the next entry, and returns its builder. @param isDoubtful see `Request.isDoubtful`. */
   select(timing: Timing, timeMs: number, isDoubtful: boolean): WriteRequestBuilder {
-    // An old sample must not overtake an earlier one of its series.
-    if (timing === 'inOrder' || (timing === 'old' && timeMs > this.#inOrderFromMs)) {
+    // The request `old` is sent first. An old sample must not overtake an earlier one of its series that way.
+    const mightOvertake = timing === 'old' && timeMs > this.#inOrderFromMs
+    if (timing === 'inOrder' || mightOvertake) {
       this.#selected = this.#drafts.inOrder
       if (timeMs < this.#inOrderFromMs) this.#inOrderFromMs = timeMs
-    } else this.#selected = this.#drafts[timing] ??= emptyDraft(this.#deps.newBuilder())
+    } else {
+      this.#drafts[timing] ??= emptyDraft(this.#deps.newBuilder())
+      this.#selected = this.#drafts[timing]
+    }
+
     if (isDoubtful || timing !== 'inOrder') this.#selected.isDoubtful = true
     return this.#selected.builder
   }
@@ -188,35 +197,39 @@ export class WriteShard {
    * Must be called after adding an entry of a log shard to the builder, when the reader's positions are after this
    * entry.
    */
-  added(kind: SampleKind, timeMs: number, shard: number, exemplars = 0): void {
-    if (this.pending === 0) {
+  noteAdded(kind: SampleKind, timeMs: number, shard: number, exemplars = 0): void {
+    if (this.pendingCount === 0) {
       // Positions have two numbers for each log shard: an offset, and the index of an entry (a sample) in that record.
       // This steps back to the entry that was just added, which is the first unsent one
-      const before = this.#deps.at.slice()
-      before[shard * 2 + 1]!--
-      this.positions = later(before, this.positions)
+      const firstUnsent = this.#deps.readPositions.slice()
+      const entryColumn = shard * 2 + 1
+      firstUnsent[entryColumn]!--
+      this.positions = later(firstUnsent, this.positions)
     }
+
     const draft = this.#selected
-    if (this.#built === 0) {
-      this.#builtSinceMs = this.#deps.clock.monotonicMs()
-      this.#builtFrom = this.#deps.pace.reading
+    if (this.#draftedCount === 0) {
+      this.#draftedSinceMs = this.#deps.clock.monotonicMs()
+      this.#firstDraftedMark = this.#deps.pace.lastReadMark
       this.#wake.now()
     }
+
     draft.counts[kind]++
     draft.counts.exemplars += exemplars
-    this.#built += 1 + exemplars
-    this.pending += 1 + exemplars
+    this.#draftedCount += 1 + exemplars
+    this.pendingCount += 1 + exemplars
     this.#deps.metrics.pending[kind].inc()
     if (exemplars > 0) this.#deps.metrics.pending.exemplars.inc(exemplars)
     if (timeMs > draft.newestMs) draft.newestMs = timeMs
-    if (this.#isHeld || this.#built < this.#deps.options.queue.maxSamplesPerSend) return
+
+    if (this.#isRepeating || this.#draftedCount < this.#deps.options.queue.maxSamplesPerSend) return
     this.#seal()
     this.#wake.now()
   }
 
   /** Queues the requests that are being built, without waiting until they are full. */
-  release(): void {
-    if (this.pending > 0) this.#seal()
+  flush(): void {
+    if (this.pendingCount > 0) this.#seal()
     this.#wake.now()
   }
 
@@ -225,15 +238,17 @@ export class WriteShard {
     const requests: Request[] = []
     for (const timing of timings) {
       const draft = this.#drafts[timing]
-      if (draft === null || sum(draft.counts) === 0) continue
+      if (draft === null || sampleCount(draft.counts) === 0) continue
       const { builder, counts, newestMs, isDoubtful } = draft
       const { body, bytes, described } = builder.finish()
       requests.push({ body, bytes, described, counts, newestMs, isDoubtful, timing })
       Object.assign(draft, emptyDraft(builder))
     }
-    this.#queue.push({ requests, mark: this.#builtFrom!, after: later(this.#deps.at, this.positions) })
-    this.#builtFrom = undefined
-    this.#built = 0
+
+    const after = later(this.#deps.readPositions, this.positions)
+    this.#queue.push({ requests, mark: this.#firstDraftedMark!, after })
+    this.#firstDraftedMark = undefined
+    this.#draftedCount = 0
     this.#inOrderFromMs = Infinity
   }
 
@@ -241,40 +256,46 @@ export class WriteShard {
     const { clock, options } = this.#deps
     for (;;) {
       if (this.#queue.length === 0) {
-        if (this.pending === 0 || this.#isHeld) {
-          if (this.#stopping) return
+        if (this.pendingCount === 0 || this.#isRepeating) {
+          if (this.#isStopping) return
           await this.#wake.wait(Infinity)
           continue
         }
-        const leftMs = this.#builtSinceMs + options.queue.batchSendDeadlineMs - clock.monotonicMs()
-        if (leftMs > 0 && !this.#stopping) {
-          await this.#wake.wait(leftMs)
+        const remainingMs = this.#draftedSinceMs + options.queue.batchSendDeadlineMs - clock.monotonicMs()
+        if (remainingMs > 0 && !this.#isStopping) {
+          await this.#wake.wait(remainingMs)
           continue
         }
         this.#seal()
       }
+
       const { requests, mark, after } = this.#queue[0]!
-      // A request that waits does not count as being sent, because a restart would repeat it at once.
-      if (!this.#isHeld && !(await this.#keepPace(mark))) return
+      // `sendingTo` is set only after this wait, because a restart would repeat the request at once.
+      const maySend = this.#isRepeating || (await this.#keepPace(mark))
+      if (!maySend) return
       this.sendingTo = after
-      if (!(await this.#mayBegin())) return
+      const isProgressStored = await this.#storeProgress()
+      if (!isProgressStored) return
+
       this.#allowSplits('inOrder', splitsPerBatch)
-      // After a hive has lost a log, the receiver may already have samples up to this offset. There, an endpoint reads
-      // only one shard, whose offset is the first number
-      const mayRepeat = this.positions[0]! <= (this.#deps.log.repeatedUntil ?? 0)
+      // After a hive has lost a log, the receiver may already have the samples up to `repeatedUntil`. An endpoint of a
+      // hive reads only one log shard
+      const onlyShard = 0
+      const mayRepeat = offsetIn(this.positions, onlyShard) <= (this.#deps.log.repeatedUntil ?? 0)
       for (const request of requests) {
         const refused: Refused = { count: 0, exemplarCount: 0, err: '' }
         const isDone = await this.#send(request, mayRepeat, refused)
-        if (refused.err !== '') this.#log(refused)
+        if (refused.err !== '') this.#logRefused(refused)
         if (!isDone) return
       }
-      this.#deps.pace.responded(mark)
+
+      this.#deps.pace.noteResponse(mark)
       this.#queue.shift()
       this.sendingTo = null
       this.positions = after
       for (const { counts } of requests) {
-        this.pending -= sum(counts) + counts.exemplars
-        this.#uncount(counts)
+        this.pendingCount -= sampleCount(counts) + counts.exemplars
+        this.#subtractPending(counts)
       }
       this.#deps.onRoom()
     }
@@ -285,30 +306,32 @@ export class WriteShard {
     const { clock, pace, newBuilder } = this.#deps
     const startedMs = clock.monotonicMs()
     while (!(await pace.allows(mark))) {
-      if (this.#stopping) return false
+      if (this.#isStopping) return false
       if (pace.claimProbe(mark)) {
-        const empty = newBuilder()
-        if ((await post(this.#deps, empty, empty.finish().body, 0, this.#cancel)).kind !== 'retry') pace.responded()
+        const emptyBuilder = newBuilder()
+        const firstAttempt = 0
+        const outcome = await post(this.#deps, emptyBuilder, emptyBuilder.finish().body, firstAttempt, this.#cancel)
+        if (outcome.kind !== 'retry') pace.noteResponse()
       }
-      await this.#paceWake.wait(
-        Math.min(Math.max(paceCheckMsMin, (clock.monotonicMs() - startedMs) / 10), paceCheckMsMax),
-      )
+      const waitedMs = clock.monotonicMs() - startedMs
+      await this.#paceWake.wait(Math.min(Math.max(paceCheckMsMin, waitedMs / 10), paceCheckMsMax))
     }
     return true
   }
 
-  /** Returns false if the write shard ends before the request may be sent. */
-  async #mayBegin(): Promise<boolean> {
+  /** Stores the endpoint's progress before a request. Returns false if the write shard ends before that succeeds. */
+  async #storeProgress(): Promise<boolean> {
     const { clock, metrics, onSend } = this.#deps
     for (;;) {
       const startedMs = clock.monotonicMs()
-      const mayBegin = onSend()
-      if (mayBegin === undefined || (await mayBegin)) {
+      const storing = onSend()
+      const isStored = storing === undefined || (await storing)
+      if (isStored) {
         // A slow disk calls for more write shards, just as a slow receiver does.
-        metrics.outMs += clock.monotonicMs() - startedMs
+        metrics.sendingMs += clock.monotonicMs() - startedMs
         return true
       }
-      if (this.#stopping) return false
+      if (this.#isStopping) return false
     }
   }
 
@@ -316,6 +339,7 @@ export class WriteShard {
    * Retries the request until it is accepted, rejected permanently or too old. Returns false if the write shard stops
    * first.
    * @param mayRepeat the receiver may have any of the samples, because a log was lost.
+   * @param refused collects what the receiver refuses.
    */
   async #send(request: Request, mayRepeat: boolean, refused: Refused): Promise<boolean> {
     const { builder } = this.#drafts.inOrder
@@ -325,51 +349,54 @@ export class WriteShard {
     let backOffMs = Math.max(1, minBackoffMs)
     for (let attempt = 0; !this.#cancel.aborted; attempt++) {
       if (sampleAgeLimitMs > 0 && clock.nowMs() - newestMs > sampleAgeLimitMs) {
-        metrics.drop(counts, 'too_old')
+        metrics.countDropped(counts, 'too_old')
         return true
       }
-      if (attempt === 0) metrics.describe(described)
+
+      if (attempt === 0) metrics.countMetadata(described)
       const startedMs = clock.monotonicMs()
       const outcome = await post(this.#deps, builder, body, attempt, this.#cancel)
       if (this.#cancel.aborted) return false
       const tookMs = clock.monotonicMs() - startedMs
-      metrics.sent(tookMs, bytes)
+      metrics.countAttempt(tookMs, bytes)
       this.isFailing = outcome.kind === 'retry'
-      if (outcome.kind !== 'taken' && options.failedRequestLogging) {
-        logger.debug({ err: outcome.why, request: base64(body) }, 'Failed to send remote write request')
-      }
+
       if (outcome.kind === 'taken') {
-        this.#allowSplits(request.timing, sum(counts))
-        metrics.succeeded(counts, newestMs, tookMs)
+        this.#allowSplits(request.timing, sampleCount(counts))
+        metrics.countAccepted(counts, newestMs, tookMs)
         return true
       }
+      if (options.failedRequestLogging)
+        logger.debug({ err: outcome.reason, request: base64(body) }, 'Failed to send remote write request')
+
       if (outcome.kind === 'refused' && sampleRefusals.includes(outcome.status)) {
         const halves = this.#split(request, mayRepeat)
         for (const half of halves) if (!(await this.#send(half, mayRepeat, refused))) return false
         if (halves.length > 0 || mayRepeat) return true
       }
       if (outcome.kind === 'refused') {
-        if (!this.#isHeld) metrics.failed(counts, tookMs)
-        refused.count += sum(counts)
+        if (!this.#isRepeating) metrics.countRejected(counts, tookMs)
+        refused.count += sampleCount(counts)
         refused.exemplarCount += counts.exemplars
-        refused.err ||= outcome.why
+        refused.err ||= outcome.reason
         return true
       }
-      metrics.retry(counts)
-      const waitMs = outcome.afterMs > 0 ? outcome.afterMs : backOffMs
-      if (attempt === 0 || attempt % 100 === 0)
-        logger.warn({ err: outcome.why, backoff: `${waitMs}ms` }, 'Failed to send batch, retrying')
-      if (this.#stopping) return false
-      await this.#hurry.wait(waitMs)
-      if (this.#stopping) return false
+
+      metrics.countRetried(counts)
+      const waitMs = outcome.retryAfterMs > 0 ? outcome.retryAfterMs : backOffMs
+      if (attempt % warnEveryAttempts === 0)
+        logger.warn({ err: outcome.reason, backoff: `${waitMs}ms` }, 'Failed to send batch, retrying')
+      if (this.#isStopping) return false
+      await this.#retryWake.wait(waitMs)
+      if (this.#isStopping) return false
       backOffMs = nextWaitMs(waitMs, maxBackoffMs)
     }
     return false
   }
 
-  #log(refused: Refused): void {
+  #logRefused(refused: Refused): void {
     const { logger } = this.#deps
-    if (!this.#isHeld) logger.error(refused, 'non-recoverable error')
+    if (!this.#isRepeating) logger.error(refused, 'non-recoverable error')
     else
       logger.info(
         { count: refused.count, answer: refused.err },
@@ -385,10 +412,13 @@ export class WriteShard {
   #split(request: Request, mayRepeat: boolean): Request[] {
     const { timing, isDoubtful } = request
     const isUnlimited = mayRepeat && timing === 'inOrder'
-    if (!isUnlimited && !(isDoubtful && this.#splitsLeft[timing] > 0)) return []
+    const hasBudget = isDoubtful && this.#splitsLeft[timing] > 0
+    if (!isUnlimited && !hasBudget) return []
+
     const bodies = splitRequest(request.body, this.#drafts.inOrder.builder.version)
     if (bodies === null) return []
     if (!isUnlimited) this.#splitsLeft[timing]--
+
     // The metadata has already been counted.
     const described = new Uint32Array(request.described.length)
     return bodies.map((body, i) => ({
@@ -402,9 +432,9 @@ export class WriteShard {
 
   /** Sends the remaining requests, and ends. If one fails, the rest remains in the log. */
   stop(): void {
-    this.#stopping = true
+    this.#isStopping = true
     this.#wake.now()
-    this.#hurry.now()
+    this.#retryWake.now()
     this.#paceWake.now()
   }
 
@@ -415,12 +445,13 @@ export class WriteShard {
   }
 
   /** Must be called after the write shard has ended: its unsent entries are no longer counted as pending. */
-  forget(): void {
-    for (const unsent of [...this.#queue.flatMap(({ requests }) => requests), ...Object.values(this.#drafts)])
-      if (unsent !== null) this.#uncount(unsent.counts)
+  clearPendingGauges(): void {
+    const queued = this.#queue.flatMap(({ requests }) => requests)
+    const drafts = Object.values(this.#drafts).filter((draft) => draft !== null)
+    for (const { counts } of [...queued, ...drafts]) this.#subtractPending(counts)
   }
 
-  #uncount(counts: Request['counts']): void {
+  #subtractPending(counts: Request['counts']): void {
     for (const kind of kinds) this.#deps.metrics.pending[kind].inc(-counts[kind])
   }
 }
@@ -429,11 +460,11 @@ function emptyDraft(builder: WriteRequestBuilder): Draft {
   return { builder, counts: { samples: 0, exemplars: 0, histograms: 0 }, newestMs: -Infinity, isDoubtful: false }
 }
 
-/** The counts for one of the two halves of a request. */
-function halfOf({ samples, exemplars, histograms }: Request['counts'], part: number): Request['counts'] {
-  const half = (count: number): number => (count + part) >> 1
+/** The counts for the half of a request with the index 0 or 1. The second half gets the remainder of an odd count. */
+function halfOf({ samples, exemplars, histograms }: Request['counts'], index: number): Request['counts'] {
+  const half = (count: number): number => (count + index) >> 1
   return { samples: half(samples), exemplars: half(exemplars), histograms: half(histograms) }
 }
 
 const kinds = ['samples', 'exemplars', 'histograms'] as const
-const sum = (counts: Request['counts']): number => counts.samples + counts.histograms
+const sampleCount = (counts: Request['counts']): number => counts.samples + counts.histograms

@@ -20,13 +20,13 @@ export type ConversionStatus = Readonly<{
   /** False in about the first minute after a start, in which the amounts are 0. */
   knowsBlocks: boolean
   dense: Amount
-  /** The plain blocks that are old enough, including those that are held. */
+  /** The plain blocks that are old enough, including those that cannot be converted now. */
   pending: Amount
   /** The block that is being converted. */
   current: string | null
   /** One entry for each reason. */
   holds: readonly (RewriteHold & Readonly<{ blocks: number }>)[]
-  /** These three count from the start of the process. */
+  // These three count from the start of the process.
   converted: number
   failures: number
   savedBytes: number
@@ -37,6 +37,7 @@ export type DenseConversionDependencies = Readonly<{
   options: Readonly<{ denseAfterMs?: number; sidecarSign?: string | undefined }>
   clock: Clock
   driver: RewriteDriver
+  /** `markDense` records in the data directory that it has dense blocks, so that older releases refuse to open it. */
   layout: Readonly<{ markDense(): void }>
   /** Undefined on a single server. `allowDenseBlocks` resolves with null, or with the reason why it cannot. */
   hive: Readonly<{ allowDenseBlocks(): Promise<string | null> }> | undefined
@@ -45,6 +46,7 @@ export type DenseConversionDependencies = Readonly<{
 export class DenseConversion implements RewritePlan {
   readonly kind = 'dense'
   readonly #deps: DenseConversionDependencies
+  /** The age from which blocks are converted; 0 if none are. */
   readonly #afterMs: number
   #blocks = new Map<string, BlockSize>()
   readonly #totals = { converted: 0, failures: 0, savedBytes: 0 }
@@ -60,15 +62,15 @@ export class DenseConversion implements RewritePlan {
     return {
       afterMs: this.#afterMs,
       knowsBlocks: this.#knowsBlocks,
-      dense: amountOf(this.#dense()),
-      pending: amountOf(this.#pending()),
-      current: driver.currentOf(this),
-      holds: countHolds(driver.holdsOf(this)),
+      dense: amountOf(this.#denseBlocks()),
+      pending: amountOf(this.#pendingBlocks()),
+      current: driver.currentBlock(this),
+      holds: countHolds(driver.holds(this)),
       ...this.#totals,
     }
   }
 
-  /** Takes the blocks of all workers. */
+  /** Updates the list of blocks from the reports of all storage workers. */
   observe(blocks: readonly BlockSize[]): void {
     this.#knowsBlocks = true
     this.#blocks = new Map(blocks.map((block) => [block.meta.ulid, block]))
@@ -81,13 +83,13 @@ export class DenseConversion implements RewritePlan {
   /** To be called after each `observe`. */
   start(): void {
     // Even without the flag, dense blocks come from other nodes and from backups
-    if (this.#dense().length > 0) void this.lockOutOlderReleases()
-    if (this.#pending().length > 0) this.#deps.driver.start(this)
+    if (this.#denseBlocks().length > 0) void this.lockOutOlderReleases()
+    if (this.#pendingBlocks().length > 0) this.#deps.driver.start(this)
   }
 
   /** The newest blocks come first, because they stay longest. */
-  round(): Promise<BlockMeta[]> {
-    const metas = this.#pending().map(({ meta }) => meta)
+  beginRound(): Promise<BlockMeta[]> {
+    const metas = this.#pendingBlocks().map(({ meta }) => meta)
     return Promise.resolve(metas.sort((a, b) => a.maxTime - b.maxTime).reverse())
   }
 
@@ -95,16 +97,16 @@ export class DenseConversion implements RewritePlan {
     return this.#blocks.has(ulid)
   }
 
-  holdOf(): RewriteHold | null {
+  findHold(): RewriteHold | null {
     const { sidecarSign } = this.#deps.options
     return sidecarSign === undefined ? null : sidecarHold(sidecarSign)
   }
 
-  permit(): Promise<RewriteHold | null> {
+  prepare(): Promise<RewriteHold | null> {
     return this.lockOutOlderReleases()
   }
 
-  ended({ ulid }: BlockMeta, outcome: RewriteOutcome): void {
+  noteOutcome({ ulid }: BlockMeta, outcome: RewriteOutcome): void {
     if (outcome.kind === 'held' && outcome.hold.reason === 'failure') this.#totals.failures++
     if (outcome.kind !== 'replaced') return
 
@@ -118,23 +120,24 @@ export class DenseConversion implements RewritePlan {
   async lockOutOlderReleases(): Promise<RewriteHold | null> {
     const { hive, layout, driver } = this.#deps
     try {
-      const why = (await hive?.allowDenseBlocks()) ?? null
-      // Dense blocks that a node has brought along need the mark, whatever the other members run
-      if (!driver.isStopped && (why === null || this.#dense().length > 0)) layout.markDense()
-      return why === null ? null : { reason: 'members', why }
+      const hiveProblem = (await hive?.allowDenseBlocks()) ?? null
+      // A node may have joined with dense blocks. Its directory then needs the mark, whatever the other members run
+      const isAllowed = hiveProblem === null
+      if (!driver.isStopped && (isAllowed || this.#denseBlocks().length > 0)) layout.markDense()
+      return isAllowed ? null : { reason: 'members', why: hiveProblem }
     } catch (thrown) {
       return { reason: lacksRoom(thrown) ? 'space' : 'busy', why: messageOf(thrown) }
     }
   }
 
-  #dense(): BlockSize[] {
+  #denseBlocks(): BlockSize[] {
     return [...this.#blocks.values()].filter(({ meta }) => isDense(meta))
   }
 
-  #pending(): BlockSize[] {
+  #pendingBlocks(): BlockSize[] {
     if (this.#afterMs === 0) return []
-    const untilMs = this.#deps.clock.nowMs() - this.#afterMs
-    return [...this.#blocks.values()].filter(({ meta }) => !isDense(meta) && meta.maxTime <= untilMs)
+    const oldEnoughMs = this.#deps.clock.nowMs() - this.#afterMs
+    return [...this.#blocks.values()].filter(({ meta }) => !isDense(meta) && meta.maxTime <= oldEnoughMs)
   }
 }
 

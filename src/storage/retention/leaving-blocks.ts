@@ -1,6 +1,6 @@
-// Retention of a storage whose blocks are uploaded: it removes only blocks that are in the bucket, and announces them
-// some time before. From then on queries read the time of these blocks from the bucket, so that no query finds it in
-// neither place.
+// Delays the removal of blocks on a storage that uploads them to a bucket. Only uploaded blocks may be removed, and
+// their removal is announced some time before. From the announcement on, queries read the time range of these blocks
+// from the bucket. So no query looks for a local block that has just been removed.
 import type { Clock } from '../../core/ports/clock.ts'
 import type { BlockMeta } from '../tsdb/block/meta.ts'
 
@@ -13,10 +13,10 @@ type Plan = Readonly<{ beyondTime: string[]; beyondSize: string[] }>
 export class LeavingBlocks {
   readonly #clock: Pick<Clock, 'monotonicMs'>
   /**
-   * The monotonic time from which an announced block may be removed. The keys are its sources, the original blocks from
-   * which it was merged: unlike its name, they survive a compaction.
+   * For each announced block, the monotonic time from which it may be removed. The keys are the block's sources: the
+   * original blocks from which it was merged. Unlike the block's name, they survive a compaction.
    */
-  #announced = new Map<string, number>()
+  #removableAtMs = new Map<string, number>()
   #untilMs = -Infinity
 
   constructor(clock: Pick<Clock, 'monotonicMs'>) {
@@ -29,23 +29,31 @@ export class LeavingBlocks {
   }
 
   /**
-   * The part of a plan that may be carried out now. The rest is announced, if it is in the bucket.
-   * @param uploaded the blocks of which the bucket has all samples. @param noticeMs between announcement and removal.
+   * Announces the removal of the plan's uploaded blocks. Returns the part of the plan that may be carried out now,
+   * because it was announced long enough ago.
+   * @param uploaded the blocks of which the bucket has all samples.
+   * @param noticeMs the time between announcement and removal.
    */
-  allowed<P extends Plan>(plan: P, uploaded: readonly BlockMeta[], noticeMs: number): P {
+  announce<P extends Plan>(plan: P, uploaded: readonly BlockMeta[], noticeMs: number): P {
     const nowMs = this.#clock.monotonicMs()
-    const wanted = new Set([...plan.beyondTime, ...plan.beyondSize])
-    const leaving = uploaded.filter(({ ulid }) => wanted.has(ulid))
+    const planned = new Set([...plan.beyondTime, ...plan.beyondSize])
+    const leaving = uploaded.filter(({ ulid }) => planned.has(ulid))
     this.#untilMs = leaving.reduce((end, { maxTime }) => Math.max(end, maxTime), this.#untilMs)
+
     // Each block has its own delay, even within a time that was announced before. An old block may have been uploaded
     // late, and other nodes must first learn of that upload
-    this.#announced = new Map(
-      leaving.flatMap(sourcesOf).map((source) => [source, this.#announced.get(source) ?? nowMs + noticeMs]),
-    )
-    const due = leaving.filter((meta) => sourcesOf(meta).every((source) => this.#announced.get(source)! <= nowMs))
-    const names = new Set(due.map(({ ulid }) => ulid))
-    const only = (some: readonly string[]): string[] => some.filter((name) => names.has(name))
-    return { ...plan, beyondTime: only(plan.beyondTime), beyondSize: only(plan.beyondSize) }
+    const previous = this.#removableAtMs
+    this.#removableAtMs = new Map()
+    for (const source of leaving.flatMap(sourcesOf))
+      this.#removableAtMs.set(source, previous.get(source) ?? nowMs + noticeMs)
+
+    const hasWaited = (source: string): boolean => this.#removableAtMs.get(source)! <= nowMs
+    const removable = new Set(leaving.filter((meta) => sourcesOf(meta).every(hasWaited)).map(({ ulid }) => ulid))
+    return {
+      ...plan,
+      beyondTime: plan.beyondTime.filter((ulid) => removable.has(ulid)),
+      beyondSize: plan.beyondSize.filter((ulid) => removable.has(ulid)),
+    }
   }
 }
 

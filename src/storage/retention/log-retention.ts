@@ -66,7 +66,7 @@ const intervalMsMax = 30 * 60_000
 /** A backlog of so many intervals may displace blocks: three hours, about as much as the log of a Prometheus has. */
 const protectedIntervals = 6
 /** During a backlog, checkpoints are this share of the size limit apart, which bounds the number of files. */
-const backlogStep = 0.01
+const backlogStepShare = 0.01
 /** Caps that distance, so that a backlog can be dropped in parts if a limit is set or lowered during the outage. */
 const backlogStepBytesMax = 4 << 20
 /** A larger log gets a checkpoint right after a start, so that frequent restarts cannot put it off. */
@@ -78,54 +78,63 @@ export class LogRetention {
   /** The most recent checkpoints, oldest first. */
   #checkpoints: readonly Moment[] = []
   /** When the present interval began; null before the first run. */
-  #begun: Moment | null = null
+  #intervalStart: Moment | null = null
   /** The last offset of each shard when the present interval began. */
-  #ends: readonly number[]
+  #intervalStartOffsets: readonly number[]
   #appendedAtCheckpointBytes = 0
 
   constructor(deps: LogRetentionDependencies) {
     this.#deps = deps
     this.#intervalMs = Math.min(intervalMsMax, deps.options.chunkRangeMs / 4)
-    this.#ends = deps.log.endsAtOpen
+    this.#intervalStartOffsets = deps.log.endsAtOpen
   }
 
   /**
    * Never rejects, because the retention of blocks must also run on a full disk.
-   * @param room null if no size limit can cost history.
+   * @param room null if the size of the log cannot cause samples to be lost, as in an agent or with a bucket.
    */
   async run(newestSampleMs: number, room: LogRoom | null): Promise<void> {
     const { log, clock, logger } = this.#deps
     const clockMs = clock.nowMs()
     const now = { clockMs, sampleMs: Math.min(clockMs, newestSampleMs) }
-    const report = (thrown: unknown): void =>
+    const logFailure = (thrown: unknown): void =>
       logger.warn({ err: messageOf(thrown) }, 'cannot shorten the log: it is tried again')
 
-    const isDue = this.#begun === null ? log.bytes > bytesAtStartMax : elapsedMs(this.#begun, now) >= this.#intervalMs
-    const stepBytes = room === null ? Infinity : Math.min(room.limitBytes * backlogStep, backlogStepBytesMax)
-    if (isDue) await this.#beginInterval(now, stepBytes).catch(report)
-    this.#begun ??= now
+    const startsInterval =
+      this.#intervalStart === null
+        ? log.bytes > bytesAtStartMax
+        : elapsedMs(this.#intervalStart, now) >= this.#intervalMs
+    const stepBytes = room === null ? Infinity : Math.min(room.limitBytes * backlogStepShare, backlogStepBytesMax)
+    if (startsInterval) await this.#beginInterval(now, stepBytes).catch(logFailure)
+    this.#intervalStart ??= now
 
     if (room === null || room.limitBytes === Infinity) return
-    await this.#releaseEarlierRuns(room.limitBytes - room.headBytes - room.keptBlockBytes(0)).catch(report)
-    await this.#fitBacklog(now, room).catch(report)
+    const emptyLogBytes = 0
+    const bytesBesideBlocks = room.limitBytes - room.headBytes - room.keptBlockBytes(emptyLogBytes)
+    await this.#releaseEarlierRuns(bytesBesideBlocks).catch(logFailure)
+    await this.#fitBacklog(now, room).catch(logFailure)
   }
 
+  /** @param stepBytes during a backlog, the log must have grown by this much to get another checkpoint. */
   async #beginInterval(now: Moment, stepBytes: number): Promise<void> {
     const { log, appender } = this.#deps
     const grownBytes = appender.bytesAppended - this.#appendedAtCheckpointBytes
-    if (log.backlog?.isBehind !== true || grownBytes >= stepBytes) {
+    const hasBacklog = log.backlog?.isBehind === true
+    if (!hasBacklog || grownBytes >= stepBytes) {
       await log.beginSegment()
       // A base is a point from which remote write can start to read, so that the log before it can be released
       await log.backlog?.addBases(now.clockMs)
       this.#checkpoints = [...this.#checkpoints.slice(-protectedIntervals), now]
       this.#appendedAtCheckpointBytes = appender.bytesAppended
     }
-    this.#begun = now
+    this.#intervalStart = now
 
     // The shards that have had no record in the whole interval, and so would get no new snapshot by themselves
-    const idle = this.#ends.flatMap((end, shard) => (end > 0 && end === log.end(shard) ? [shard] : []))
-    await this.#renewSnapshots(idle)
-    this.#ends = this.#ends.map((_, shard) => log.end(shard))
+    const idleShards = this.#intervalStartOffsets.flatMap((end, shard) =>
+      end > 0 && end === log.end(shard) ? [shard] : [],
+    )
+    await this.#renewSnapshots(idleShards)
+    this.#intervalStartOffsets = this.#intervalStartOffsets.map((_, shard) => log.end(shard))
   }
 
   /**
@@ -138,7 +147,10 @@ export class LogRetention {
     if (shards.length === 0) return true
     const save = async (): Promise<boolean> => {
       let areSaved = true
-      for (const shard of shards) if (!(await workers.requestOwner(shard, operations.save, { shard }))) areSaved = false
+      for (const shard of shards) {
+        const isSaved = await workers.requestOwner(shard, operations.save, { shard })
+        if (!isSaved) areSaved = false
+      }
       return areSaved
     }
 
@@ -160,18 +172,20 @@ export class LogRetention {
 
     // This step writes nothing, so it also works on a full disk
     for (const [shard, end] of log.endsAtOpen.entries()) {
-      const [newest = 0, older = 0] = snapshotOffsets(disk, options.dataDirectory, shard)
-      // A snapshot beyond that end may be from a lost log, whose offsets new records reuse
-      if (newest <= end) await log.trim(shard, older + 1)
+      const [newestSnapshot = 0, olderSnapshot = 0] = snapshotOffsets(disk, options.dataDirectory, shard)
+      // A snapshot beyond the log's end at startup may be from a lost log, whose offsets new records reuse
+      if (newestSnapshot <= end) await log.trim(shard, olderSnapshot + 1)
     }
 
     if (this.#fits(roomBytes)) return
-    await this.#renewSnapshots(log.heldBySnapshots().filter((shard) => log.first(shard) <= log.endsAtOpen[shard]!))
+    const hasEarlierRecords = (shard: ShardId): boolean => log.first(shard) <= log.endsAtOpen[shard]!
+    await this.#renewSnapshots(log.heldBySnapshots().filter(hasEarlierRecords))
   }
 
   #fits(roomBytes: number): boolean {
     const { log } = this.#deps
-    return log.bytes + (log.backlog?.isBehind === true ? log.backlog.baseBytes() : 0) <= roomBytes
+    const backlogBaseBytes = log.backlog?.isBehind === true ? log.backlog.baseBytes() : 0
+    return log.bytes + backlogBaseBytes <= roomBytes
   }
 
   /** Drops the oldest parts of a backlog until the log fits, but none of the protected intervals. */
@@ -181,20 +195,23 @@ export class LogRetention {
     if (backlog?.isBehind !== true) return
 
     const protectedMs = protectedIntervals * this.#intervalMs
-    const old = this.#checkpoints.findLast((checkpoint) => elapsedMs(checkpoint, now) >= protectedMs)
-    const untilMs = Math.max(now.clockMs - protectedMs, old?.clockMs ?? -Infinity)
-    const roomBytes = this.#backlogRoom(room, log.bytesAfter(backlog.droppableOffsets(untilMs)))
+    const lastUnprotected = this.#checkpoints.findLast((checkpoint) => elapsedMs(checkpoint, now) >= protectedMs)
+    const droppableUntilMs = Math.max(now.clockMs - protectedMs, lastUnprotected?.clockMs ?? -Infinity)
+    const protectedBytes = log.bytesAfter(backlog.droppableOffsets(droppableUntilMs))
+    const roomBytes = this.#backlogRoom(room, protectedBytes)
 
     while (backlog.isBehind && !this.#fits(roomBytes)) {
-      if (!(await backlog.dropOldest(untilMs))) return
+      const hasDropped = await backlog.dropOldest(droppableUntilMs)
+      if (!hasDropped) return
       // While snapshots hold the same files, dropping more would free nothing
-      if (!(await this.#renewSnapshots(log.heldBySnapshots()))) return
+      const areRenewed = await this.#renewSnapshots(log.heldBySnapshots())
+      if (!areRenewed) return
     }
   }
 
   /**
-   * The size above which a backlog costs a block. Blocks that do not even fit beside the protected intervals do not
-   * count, because they are removed whatever is dropped.
+   * The size that the log may have before retention removes a block to make room for it. Blocks that do not even fit
+   * beside the protected intervals do not count, because they are removed whatever is dropped.
    */
   #backlogRoom({ limitBytes, headBytes, keptBlockBytes }: LogRoom, protectedBytes: number): number {
     const { log, disk, options } = this.#deps

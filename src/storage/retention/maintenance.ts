@@ -39,15 +39,15 @@ export interface Shipping {
    */
   readonly onCut: ((untilMs: number) => void) | null
   isDown(): boolean
-  /** Lists the bucket. */
+  /** Updates the list of the bucket's blocks. */
   list(): Promise<unknown>
   /** The disk space that uploads can use. */
   freeBytes(): number
   /** Filters the storage's blocks for those whose samples are all in the bucket, according to its last list. */
   uploaded<Block extends LocalBlock & Pick<BlockMeta, 'shard'>>(blocks: readonly Block[]): Block[]
   /**
-   * The bucket's blocks of an uploaded block's time, if they have passed a recent check. Otherwise null, and the check
-   * begins.
+   * The blocks in the bucket that have the time range of an uploaded block, if they have recently been verified.
+   * Otherwise this returns null, and begins to verify them.
    */
   copiesOf(block: BlockMeta): readonly BucketCopy[] | null
   /**
@@ -70,7 +70,10 @@ export interface RetentionInHive {
   readonly isClockDoubted: boolean
   /** Whether foreign blocks are divided into shards, and then removed. */
   readonly importsBlocks: boolean
-  /** The start of the history for which all nodes with the same size limit have enough disk space. */
+  /**
+   * Nodes with the same size limit keep the same history. Each publishes the oldest time that it has room for, and
+   * `fromMs` returns the start of the history that all of them have room for.
+   */
   readonly horizon: Readonly<{ fromMs(limit: string): number; publish(limit: string, fromMs: number): void }>
   /** Whether this node is the leader of a shard, which triggers work that must be done once. */
   isLeader(shard: ShardId): boolean
@@ -101,18 +104,24 @@ export type MaintenanceDependencies = Readonly<{
   rules: Pick<RuleRetention, 'run'>
 }>
 
+const noTimeLimit = 0
+const minuteMs = 60_000
+
+/** -Infinity if there are no blocks. */
+const newestEndMs = (blocks: MaintainResponse['blocks']): number => largest(blocks.map(({ meta }) => meta.maxTime))
+
 export class Maintenance {
   readonly #deps: MaintenanceDependencies
-  readonly #leaving: LeavingBlocks
-  readonly #ended: EndedHeads
-  readonly #jumps: Readonly<Record<keyof typeof trustAfterMs, ClockJump>>
+  readonly #leavingBlocks: LeavingBlocks
+  readonly #endedHeads: EndedHeads
+  readonly #clockJumps: Readonly<Record<keyof typeof trustAfterMs, ClockJump>>
   readonly #logRetention: LogRetention | undefined
   /** The end of the last samples that the size limit has removed before their time, and that limit. */
-  #shortened: Readonly<{ untilMs: number; maxBytes: number }> | null = null
+  #lastEarlyRemoval: Readonly<{ untilMs: number; maxBytes: number }> | null = null
   #isRetentionPaused = false
   #hasReportedUnknownSize = false
   /** The limit for the blocks' size, in the form in which nodes of a hive compare it. */
-  #sizeLimit = ''
+  #sizeLimitKey = ''
   #blocks: MaintainResponse['blocks'] = []
   /** Whether retention would remove a block that is not in the bucket. */
   #waitsForUploads = false
@@ -126,10 +135,10 @@ export class Maintenance {
 
   constructor(deps: MaintenanceDependencies) {
     this.#deps = deps
-    this.#leaving = new LeavingBlocks(deps.clock)
-    this.#ended = new EndedHeads(deps)
+    this.#leavingBlocks = new LeavingBlocks(deps.clock)
+    this.#endedHeads = new EndedHeads(deps)
     this.#logRetention = deps.log && new LogRetention({ ...deps, log: deps.log })
-    this.#jumps = {
+    this.#clockJumps = {
       retention: new ClockJump(deps.clock, trustAfterMs.retention),
       uploads: new ClockJump(deps.clock, trustAfterMs.uploads),
     }
@@ -138,9 +147,10 @@ export class Maintenance {
   /** Samples before this time may soon be removed, on this or another node, because the bucket contains them. */
   leavingUntilMs({ blocks: { retentionMs } }: Settings): number {
     const { clock, hive } = this.#deps
-    // other nodes may have shorter blocks, which are removed earlier
+    // The margin is for other nodes, which may have shorter blocks that are removed earlier
     const byTimeMs = retentionMs > 0 ? clock.nowMs() - retentionMs + 2 * noticeMsMin : -Infinity
-    const wantedMs = Math.max(this.#leaving.untilMs, byTimeMs, hive?.horizon.fromMs(this.#sizeLimit) ?? -Infinity)
+    const bySizeMs = hive?.horizon.fromMs(this.#sizeLimitKey) ?? -Infinity
+    const wantedMs = Math.max(this.#leavingBlocks.untilMs, byTimeMs, bySizeMs)
     return Math.min(wantedMs, this.shipping?.inBucketUntilMs() ?? -Infinity)
   }
 
@@ -152,7 +162,10 @@ export class Maintenance {
   /** Why appends are refused, so that uploads have room; null if they are not. */
   refusal(): string | null {
     const { shipping } = this
-    if (shipping === null || !(this.#waitsForUploads || shipping.isDown())) return null
+    if (shipping === null) return null
+    const areUploadsLate = this.#waitsForUploads || shipping.isDown()
+    if (!areUploadsLate) return null
+
     const { disk, options, appender } = this.#deps
     const diskBytes = disk.space(options.dataDirectory)?.totalBytes ?? Infinity
     const roomBytes = uploadRoomBytes(this.#blocks, {
@@ -167,7 +180,7 @@ export class Maintenance {
 
   /** Whether the present size limit has removed samples that the retention time would still keep. */
   get isShortened(): boolean {
-    return this.#shortened !== null
+    return this.#lastEarlyRemoval !== null
   }
 
   get #isClockDoubted(): boolean {
@@ -191,15 +204,19 @@ export class Maintenance {
     const responses = await workers.requestAll(operations.maintain, null)
     this.diskWait = responses.find(({ diskWait }) => diskWait !== undefined)?.diskWait ?? null
     conversion.observe(responses.flatMap(({ blocks }) => blocks))
-    const removed = await this.#retain(settings, responses)
+    const removed = await this.#applyRetention(settings, responses)
     conversion.forget(removed)
+
     // after a jump ahead, the current window has been cut; it gets more samples if the clock is set back
-    const hasJumped = this.#jumps.uploads.check()
+    const hasJumped = this.#clockJumps.uploads.check()
     const mayCopy = !hasJumped && !this.#isClockDoubted
-    const copies = mayCopy && (this.shipping?.onCut || options.wholeBlocksDirectory)
-    const uncopied = new Set(copies ? await this.#copy(settings, responses, removed) : [])
+    const needsWindows = Boolean(this.shipping?.onCut || options.wholeBlocksDirectory)
+    const uncopied = new Set(
+      mayCopy && needsWindows ? await this.#copyCompleteWindows(settings, responses, removed) : [],
+    )
+
     await rules.run({
-      newestMs: Math.min(clock.nowMs(), largest(this.#blocks.map(({ meta }) => meta.maxTime))),
+      newestMs: Math.min(clock.nowMs(), newestEndMs(this.#blocks)),
       isClockDoubted: this.#isRetentionPaused || this.#isClockDoubted,
       uncopied,
       hasArrivals: responses.some(({ hasArrivals }) => hasArrivals),
@@ -212,18 +229,18 @@ export class Maintenance {
    * Finds the complete windows, for the bucket, and begins to write their missing copies for other programs. Returns
    * the blocks that these copies need.
    */
-  async #copy(
+  async #copyCompleteWindows(
     { owner = '' }: Settings,
     responses: readonly MaintainResponse[],
     removed: ReadonlySet<string>,
   ): Promise<string[]> {
     const { workers, disk, options } = this.#deps
     const heads = responses.flatMap((response) => response.heads)
-    const written = await this.#ended.write(heads)
-    // A shard may have cut samples into a block before its head was written. Blocks that are listed afterwards include
-    // this one
+    const written = await this.#endedHeads.write(heads)
+    // A shard may have cut samples into a block just before its head was written, so the blocks are listed again
     const listed = written.ended === 0 ? responses : await workers.requestAll(operations.maintain, null)
     const blocks = [...written.blocks, ...listed.flatMap((response) => response.blocks.map(({ meta }) => meta))]
+
     // A window takes samples until half a window after its end.
     // The heads do not show that after a restore or a takeover, when they begin empty.
     const newestMs = Math.max(
@@ -233,65 +250,62 @@ export class Maintenance {
     const headFromMs = Math.min(written.headFromMs, newestMs - options.chunkRangeMs / 2)
     const windows = { rangeMs: options.chunkRangeMs, headFromMs, owner }
     this.shipping?.onCut?.(headFromMs)
+
     const { wholeBlocksDirectory = '' } = options
     if (wholeBlocksDirectory === '') return []
 
     const present = wholeBlockNames(disk, wholeBlocksDirectory)
-    const left = blocks.filter(({ ulid }) => !removed.has(ulid))
-    const plan = planWholeBlocks(left, { ...windows, present })
-    // A copy is written only once, so it waits for a damaged block
-    const ofBlocks = workers.losses.all.filter(({ block }) => block !== undefined)
-    const missing = plan.missing.filter(
-      ({ startMs, endMs }) => affecting(ofBlocks, [{ startMs, endMs: endMs - 1 }]).length === 0,
-    )
-    await this.#copyWindows(wholeBlocksDirectory, { ...plan, missing })
+    const remaining = blocks.filter(({ ulid }) => !removed.has(ulid))
+    const plan = planWholeBlocks(remaining, { ...windows, present })
+    // A copy is written only once, so it waits until damaged blocks of its window are repaired
+    const blockLosses = workers.losses.all.filter(({ block }) => block !== undefined)
+    const missing = plan.missing.filter(({ startMs, endMs }) => {
+      const inclusiveSpan = { startMs, endMs: endMs - 1 }
+      return affecting(blockLosses, [inclusiveSpan]).length === 0
+    })
+    await this.#writeCopies(wholeBlocksDirectory, { ...plan, missing })
     return plan.missing.flatMap(({ parts }) => parts)
   }
 
   /** Removes blocks according to the retention. @returns their names. */
-  async #retain(settings: Settings, responses: readonly MaintainResponse[]): Promise<ReadonlySet<string>> {
-    const { clock, logger, workers, logFiles, hive } = this.#deps
+  async #applyRetention(settings: Settings, responses: readonly MaintainResponse[]): Promise<ReadonlySet<string>> {
+    const { clock, logger, workers, logFiles, hive, disk, options } = this.#deps
     const { retentionMs, retentionBytes: bytes, retentionPercentage } = settings.blocks
     const maxBytes = this.#bytesMax(settings)
-    // A replica that is being copied or dropped must not displace the history of the others.
-    // So its blocks and its share of a worker's head count as 0 bytes, and so do foreign blocks that a hive imports
-    const counts = ({ shard }: Readonly<{ shard: number }>): boolean => hive?.serves(shard) ?? true
-    const stays = ({ shard }: BlockMeta): boolean => (shard === null ? hive?.importsBlocks !== true : counts(shard))
-    const ofHeads = ({ heads, headBytes }: MaintainResponse): number =>
-      (headBytes * heads.filter(counts).length) / Math.max(1, heads.length)
-    const headBytes = responses.reduce((sum, response) => sum + ofHeads(response), 0)
-    this.#sizeLimit = retentionPercentage > 0 ? `${retentionPercentage}%` : `${bytes}`
-    const roomFromMs = hive?.horizon.fromMs(this.#sizeLimit) ?? -Infinity
-    const blocks = responses
-      .flatMap((response) => response.blocks)
-      .map(({ meta, sizeBytes }) => ({ meta, sizeBytes: stays(meta) ? sizeBytes : 0 }))
+    const { blocks, headBytes } = this.#countedSizes(responses)
+    this.#sizeLimitKey = retentionPercentage > 0 ? `${retentionPercentage}%` : `${bytes}`
+    const roomFromMs = hive?.horizon.fromMs(this.#sizeLimitKey) ?? -Infinity
+
     const nowMs = clock.nowMs()
-    const hasJumped = this.#jumps.retention.check()
+    const hasJumped = this.#clockJumps.retention.check()
     if (hasJumped && !this.#isRetentionPaused)
       logger.warn({}, 'the clock has jumped ahead: retention by time pauses until the clock is set back, or for a day')
     this.#isRetentionPaused = hasJumped
     const limits = {
-      retentionMs: hasJumped || this.#isClockDoubted ? 0 : retentionMs,
+      retentionMs: hasJumped || this.#isClockDoubted ? noTimeLimit : retentionMs,
       nowMs,
       maxBytes,
       headBytes,
       roomFromMs,
     }
+
     if (this.#logRetention !== undefined) {
       const newestMs = largest(responses.flatMap(({ heads }) => heads.map((head) => head.newestMs)))
       await this.#logRetention.run(newestMs, this.#logRoom(blocks, limits))
     }
 
-    const wanted = planRetention(blocks, { ...limits, headBytes: headBytes + logFiles.size().bytes })
+    // With a bucket, only a part of the blocks beyond the limits may be removed now
+    const fullPlan = planRetention(blocks, { ...limits, headBytes: headBytes + logFiles.size().bytes })
     const { shipping } = this
     const isFirstRun = this.#blocks.length === 0
     this.#blocks = blocks
-    const uploaded =
-      shipping === null ? [] : await this.#checked(shipping, new Set([...wanted.beyondTime, ...wanted.beyondSize]))
+    const beyondLimits = new Set([...fullPlan.beyondTime, ...fullPlan.beyondSize])
+    const uploaded = shipping === null ? [] : await this.#confirmUploads(shipping, beyondLimits)
     // Begins the checks of the bucket's blocks, which run between the announcement of a removal and the removal
     const copies = new Map(uploaded.map((meta) => [meta.ulid, shipping!.copiesOf(meta)]))
-    const plan = shipping === null ? wanted : this.#leaving.allowed(wanted, uploaded, shipping.noticeMs)
-    hive?.horizon.publish(this.#sizeLimit, plan.roomFromMs)
+    const plan = shipping === null ? fullPlan : this.#leavingBlocks.announce(fullPlan, uploaded, shipping.noticeMs)
+    hive?.horizon.publish(this.#sizeLimitKey, plan.roomFromMs)
+
     const beyondTime = new Set(plan.beyondTime)
     const expiring = [...new Set([...plan.beyondTime, ...plan.beyondSize])]
       .map((ulid): LocalRemoval => ({
@@ -302,32 +316,49 @@ export class Maintenance {
       }))
       .filter((block) => shipping === null || block.copies !== null)
     const removed = new Set(expiring.map(({ ulid }) => ulid))
-    const ends = blocks.map(({ meta }) => meta.maxTime)
-    const byTimeMs =
-      retentionMs > 0 && !hasJumped && !this.#isClockDoubted ? Math.min(nowMs, largest(ends)) - retentionMs : -Infinity
-    // The time before which samples count as expired
-    const expiredMs = Math.max(
-      byTimeMs,
-      plan.roomFromMs,
-      largest(ends.filter((_, i) => removed.has(blocks[i]!.meta.ulid))),
-    )
+    const removedBlocks = blocks.filter(({ meta }) => removed.has(meta.ulid))
+
+    const expiresByTime = retentionMs > 0 && !hasJumped && !this.#isClockDoubted
+    const byTimeMs = expiresByTime ? Math.min(nowMs, newestEndMs(blocks)) - retentionMs : -Infinity
+    const expiredBeforeMs = Math.max(byTimeMs, plan.roomFromMs, newestEndMs(removedBlocks))
     // Recorded losses end when their time has expired. With a bucket, samples beyond the retention are still needed, so
     // only the losses of removed blocks end
-    const ended =
+    const endedLosses =
       shipping === null
-        ? workers.losses.all.filter(({ endMs }) => endMs < expiredMs)
-        : this.#inBucket(uploaded, removed)
-    await removeBlocks({ logger, removals: this.removals, drop: (some) => this.#drop(some) }, expiring)
+        ? workers.losses.all.filter(({ endMs }) => endMs < expiredBeforeMs)
+        : this.#lossesOfRemoved(uploaded, removed)
+
+    await removeBlocks({ logger, removals: this.removals, drop: (removals) => this.#dropBlocks(removals) }, expiring)
     // The first run also records what has expired before, in case nothing has recorded it
-    if (removed.size > 0 || isFirstRun)
-      recordExpiry(this.#deps.disk, this.#deps.options.dataDirectory, expiredMs, logger)
-    if (ended.length > 0) await workers.requestAll(repairOperations.endLosses, ended)
+    if (removed.size > 0 || isFirstRun) recordExpiry(disk, options.dataDirectory, expiredBeforeMs, logger)
+    if (endedLosses.length > 0) await workers.requestAll(repairOperations.endLosses, endedLosses)
+
     // With a bucket, no samples are lost
     if (shipping === null) {
-      const bySize = blocks.filter(({ meta }) => removed.has(meta.ulid) && !beyondTime.has(meta.ulid))
-      this.#reportShortening(largest(bySize.map(({ meta }) => meta.maxTime)), { ...limits, retentionMs })
+      const removedBySize = removedBlocks.filter(({ meta }) => !beyondTime.has(meta.ulid))
+      this.#reportShortening(newestEndMs(removedBySize), { ...limits, retentionMs })
     }
     return removed
+  }
+
+  /**
+   * The sizes of blocks and heads that count for the size limit. A replica that is being copied or dropped must not
+   * displace the history of the others. So its blocks and its share of a worker's head count as 0 bytes, and so do
+   * foreign blocks that a hive imports.
+   */
+  #countedSizes(responses: readonly MaintainResponse[]): Pick<MaintainResponse, 'blocks' | 'headBytes'> {
+    const { hive } = this.#deps
+    const isServed = ({ shard }: Readonly<{ shard: number }>): boolean => hive?.serves(shard) ?? true
+    const isCounted = ({ shard }: BlockMeta): boolean =>
+      shard === null ? hive?.importsBlocks !== true : isServed(shard)
+    const servedHeadBytes = ({ heads, headBytes }: MaintainResponse): number =>
+      (headBytes * heads.filter(isServed).length) / Math.max(1, heads.length)
+
+    const headBytes = responses.reduce((sum, response) => sum + servedHeadBytes(response), 0)
+    const blocks = responses
+      .flatMap((response) => response.blocks)
+      .map(({ meta, sizeBytes }) => ({ meta, sizeBytes: isCounted(meta) ? sizeBytes : 0 }))
+    return { blocks, headBytes }
   }
 
   /** The room that the log can take without costing history. An agent has no history, and a bucket keeps it. */
@@ -353,44 +384,53 @@ export class Maintenance {
   #reportShortening(untilMs: number, { retentionMs, maxBytes, nowMs }: RetentionLimits): void {
     const isEarly = (endMs: number): boolean => retentionMs > 0 && nowMs - endMs < retentionMs
     if (isEarly(untilMs)) {
-      this.#shortened = { untilMs, maxBytes }
-      const keptMs = Math.max(0, Math.round((nowMs - untilMs) / 60_000) * 60_000)
+      this.#lastEarlyRemoval = { untilMs, maxBytes }
+      const keptMs = Math.max(0, Math.round((nowMs - untilMs) / minuteMs) * minuteMs)
       this.#deps.logger.warn(
         { kept: printDuration(keptMs), retention_time: printDuration(retentionMs), limit_bytes: maxBytes },
         'the size limit has removed samples before their retention time ended',
       )
-    } else if (this.#shortened?.maxBytes !== maxBytes || !isEarly(this.#shortened.untilMs)) this.#shortened = null
+      return
+    }
+
+    const previous = this.#lastEarlyRemoval
+    const stillApplies = previous?.maxBytes === maxBytes && isEarly(previous.untilMs)
+    if (!stillApplies) this.#lastEarlyRemoval = null
   }
 
-  #drop(blocks: readonly LocalRemoval[]): Promise<unknown> {
-    const beyond = (limit: LocalRemoval['limit']): string[] =>
+  #dropBlocks(blocks: readonly LocalRemoval[]): Promise<unknown> {
+    const ulidsBeyond = (limit: LocalRemoval['limit']): string[] =>
       blocks.filter((block) => block.limit === limit).map(({ ulid }) => ulid)
     return this.#deps.workers.requestAll(operations.dropBlocks, {
-      beyondTime: beyond('time'),
-      beyondSize: beyond('size'),
+      beyondTime: ulidsBeyond('time'),
+      beyondSize: ulidsBeyond('size'),
     })
   }
 
   /** Lists the bucket again, and returns the expired blocks whose samples it has. */
-  async #checked(shipping: Shipping, expired: ReadonlySet<string>): Promise<BlockMeta[]> {
-    const uploaded = (): BlockMeta[] =>
+  async #confirmUploads(shipping: Shipping, expired: ReadonlySet<string>): Promise<BlockMeta[]> {
+    const findUploaded = (): BlockMeta[] =>
       shipping.uploaded(this.#blocks.map(({ meta }) => meta)).filter(({ ulid }) => expired.has(ulid))
-    const { length } = uploaded()
-    this.#waitsForUploads = length < expired.size
-    return length === 0 || shipping.isDown() ? [] : shipping.list().then(uploaded, () => [])
+    const uploadedCount = findUploaded().length
+    this.#waitsForUploads = uploadedCount < expired.size
+    if (uploadedCount === 0 || shipping.isDown()) return []
+
+    // If the bucket cannot be listed, no block counts as uploaded
+    return shipping.list().then(findUploaded, () => [])
   }
 
   /** The losses and pending imports of the uploaded blocks that retention removes. */
-  #inBucket(uploaded: readonly BlockMeta[], removed: ReadonlySet<string>): Loss[] {
-    const keys = new Set(uploaded.filter((meta) => isForeign(meta) && removed.has(meta.ulid)).map(importKey))
+  #lossesOfRemoved(uploaded: readonly BlockMeta[], removed: ReadonlySet<string>): Loss[] {
+    const importKeys = new Set(uploaded.filter((meta) => isForeign(meta) && removed.has(meta.ulid)).map(importKey))
     return this.#deps.workers.losses.all.filter(
-      ({ id, block }) => keys.has(id) || (block !== undefined && removed.has(block)),
+      ({ id, block }) => importKeys.has(id) || (block !== undefined && removed.has(block)),
     )
   }
 
-  async #copyWindows(directory: string, plan: WholeBlockPlan): Promise<void> {
-    if (plan.missing.length + plan.obsolete.length > 0)
-      await this.#deps.workers.request(0, operations.writeWholeBlocks, { directory, plan })
+  async #writeCopies(directory: string, plan: WholeBlockPlan): Promise<void> {
+    if (plan.missing.length === 0 && plan.obsolete.length === 0) return
+    const firstWorker = 0
+    await this.#deps.workers.request(firstWorker, operations.writeWholeBlocks, { directory, plan })
   }
 
   async #cutStaleSeries(
@@ -398,11 +438,13 @@ export class Maintenance {
     responses: readonly MaintainResponse[],
   ): Promise<void> {
     const { appender, hive } = this.#deps
-    const stale = responses.reduce((sum, response) => sum + response.staleSeries, 0)
+    const staleSeries = responses.reduce((sum, response) => sum + response.staleSeries, 0)
     const series = responses.reduce((sum, response) => sum + response.series, 0)
+    const isDisabled = threshold === 0
+    if (isDisabled || staleSeries === 0 || staleSeries < threshold * series) return
     // if a window is about to be written to blocks, its stale series are included
-    if (threshold === 0 || stale === 0 || stale < threshold * series || responses.some(({ cutIsNear }) => cutIsNear))
-      return
+    if (responses.some(({ cutIsNear }) => cutIsNear)) return
+
     this.staleSeriesCompactions++
     await appender.cutStaleSeries((shard) => hive?.isLeader(shard) ?? true)
   }

@@ -4,7 +4,7 @@
 // reason why a block cannot be rewritten now, such as a lack of disk space. A dense block is one in Promhive's own,
 // smaller format.
 //
-//   pending ─▶ no hold of the plan or the worker ─▶ the plan permits it ─▶ the worker writes, compares and replaces it
+//   pending ─▶ no hold of the plan or the worker ─▶ the plan prepares it ─▶ the worker writes, compares and replaces it
 import { messageOf } from '../../core/base/errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import type { Clock } from '../../core/ports/clock.ts'
@@ -16,15 +16,15 @@ import type { BlockMeta } from '../tsdb/block/meta.ts'
 export interface RewritePlan {
   readonly kind: RewriteKind
   /** Begins a round. Returns its blocks, in the order in which each is tried once. */
-  round(): Promise<readonly BlockMeta[]>
+  beginRound(): Promise<readonly BlockMeta[]>
   /** False once a block is gone, or needs no rewrite any more. */
   isPending(ulid: string): boolean
   /** A reason to wait that the workers do not know. */
-  holdOf(meta: BlockMeta): RewriteHold | null
+  findHold(meta: BlockMeta): RewriteHold | null
   /** Called last before each rewrite, to do what must precede it. Returns a hold if that is not possible. */
-  permit(): Promise<RewriteHold | null>
+  prepare(): Promise<RewriteHold | null>
   /** Called after each attempt of a worker, whatever its outcome. */
-  ended(meta: BlockMeta, outcome: RewriteOutcome): Promise<void> | void
+  noteOutcome(meta: BlockMeta, outcome: RewriteOutcome): Promise<void> | void
 }
 
 export type RewriteDriverDependencies = Readonly<{
@@ -35,17 +35,19 @@ export type RewriteDriverDependencies = Readonly<{
 
 type Progress = {
   /** Whether another round follows the present one. */
-  isDue: boolean
+  wantsRound: boolean
   /** The blocks that are yet to be tried in this round; the next one is last. */
   queue: BlockMeta[]
-  /** By block: its last hold, and the monotonic time before which it is not tried again (0: in the next round). */
-  readonly held: Map<string, Readonly<{ hold: RewriteHold; retryMs: number }>>
+  /** By block: its last hold, and the monotonic time before which it is not tried again. */
+  readonly held: Map<string, Readonly<{ hold: RewriteHold; retryAtMs: number }>>
 }
 
 const pollMsMin = 10
 const pollMsMax = 500
 /** A failure is likely to recur, and each attempt may write the whole block. */
 const retryFailureMs = 3_600_000
+/** The value of `retryAtMs` for a block that is tried again in the next round. */
+const noRetryDelay = 0
 
 const messages = {
   dense: {
@@ -76,19 +78,20 @@ export class RewriteDriver {
   }
 
   /** The block that is being rewritten for a plan; null if there is none. */
-  currentOf(plan: RewritePlan): string | null {
+  currentBlock(plan: RewritePlan): string | null {
     return this.#current?.plan === plan ? this.#current.ulid : null
   }
 
   /** One hold for each pending block whose last attempt has met one. */
-  holdsOf(plan: RewritePlan): RewriteHold[] {
-    return [...(this.#plans.get(plan)?.held ?? [])].flatMap(([ulid, { hold }]) => (plan.isPending(ulid) ? [hold] : []))
+  holds(plan: RewritePlan): RewriteHold[] {
+    const held = this.#plans.get(plan)?.held ?? []
+    return [...held].filter(([ulid]) => plan.isPending(ulid)).map(([, { hold }]) => hold)
   }
 
   /** Begins a round of a plan in the background, after the one that is running. */
   start(plan: RewritePlan): void {
-    const progress = this.#plans.get(plan) ?? { isDue: true, queue: [], held: new Map() }
-    progress.isDue = true
+    const progress = this.#plans.get(plan) ?? { wantsRound: true, queue: [], held: new Map() }
+    progress.wantsRound = true
     this.#plans.set(plan, progress)
     if (!this.#isRunning) void this.#run()
   }
@@ -107,14 +110,15 @@ export class RewriteDriver {
     for (let waitMs = pollMsMin; !this.#isStopped; waitMs = Math.min(2 * waitMs, pollMsMax)) {
       const states = await workers.requestAll(operations.rewriteState, null)
       const outcomes = states.filter((state) => state.kind !== 'running')
-      if (outcomes.length === states.length) return outcomes.find(({ kind }) => kind !== 'idle') ?? { kind: 'idle' }
+      const areAllDone = outcomes.length === states.length
+      if (areAllDone) return outcomes.find(({ kind }) => kind !== 'idle') ?? { kind: 'idle' }
       await clock.sleep(waitMs)
     }
     return { kind: 'idle' }
   }
 
   async #run(): Promise<void> {
-    const hasWork = ({ isDue, queue }: Progress): boolean => isDue || queue.length > 0
+    const hasWork = ({ wantsRound, queue }: Progress): boolean => wantsRound || queue.length > 0
     this.#isRunning = true
     while (!this.#isStopped && this.#plans.values().some(hasWork))
       for (const [plan, progress] of this.#plans) if (hasWork(progress)) await this.#takeTurn(plan, progress)
@@ -125,8 +129,8 @@ export class RewriteDriver {
   async #takeTurn(plan: RewritePlan, progress: Progress): Promise<void> {
     try {
       if (progress.queue.length === 0) {
-        progress.isDue = false
-        progress.queue = (await plan.round()).toReversed()
+        progress.wantsRound = false
+        progress.queue = (await plan.beginRound()).toReversed()
         for (const ulid of progress.held.keys()) if (!plan.isPending(ulid)) progress.held.delete(ulid)
       }
       const meta = progress.queue.pop()
@@ -142,34 +146,41 @@ export class RewriteDriver {
   async #rewrite(plan: RewritePlan, progress: Progress, meta: BlockMeta): Promise<void> {
     const { clock, workers } = this.#deps
     const { ulid } = meta
-    if (this.#isStopped || !plan.isPending(ulid) || clock.monotonicMs() < (progress.held.get(ulid)?.retryMs ?? 0))
-      return
+    if (this.#isStopped || !plan.isPending(ulid)) return
+    const retryAtMs = progress.held.get(ulid)?.retryAtMs ?? noRetryDelay
+    if (clock.monotonicMs() < retryAtMs) return
 
     // The last turn may have ended with an error while a worker was busy
     await this.untilIdle()
     const rewrite = { kind: plan.kind, ulid }
-    const hold =
-      plan.holdOf(meta) ??
-      (await workers.requestAll(operations.rewriteHold, rewrite)).find((one) => one !== null) ??
-      (await plan.permit())
-    if (hold !== null) return this.#hold(plan, progress, ulid, hold)
+    let hold = plan.findHold(meta)
+    if (hold === null) {
+      const workerHolds = await workers.requestAll(operations.rewriteHold, rewrite)
+      hold = workerHolds.find((workerHold) => workerHold !== null) ?? null
+    }
+    hold ??= await plan.prepare()
+    if (hold !== null) return this.#recordHold(plan, progress, ulid, hold)
     if (this.#isStopped || !plan.isPending(ulid)) return
 
     this.#current = { plan, ulid }
     await workers.requestAll(operations.startRewrite, rewrite)
     const outcome = await this.untilIdle()
-    if (outcome.kind === 'held') this.#hold(plan, progress, ulid, outcome.hold)
+    if (outcome.kind === 'held') this.#recordHold(plan, progress, ulid, outcome.hold)
     else progress.held.delete(ulid)
-    await plan.ended(meta, outcome)
+    await plan.noteOutcome(meta, outcome)
   }
 
-  #hold({ kind }: RewritePlan, { held }: Progress, ulid: string, hold: RewriteHold): void {
+  #recordHold({ kind }: RewritePlan, { held }: Progress, ulid: string, hold: RewriteHold): void {
     const { clock, logger } = this.#deps
     const hasFailed = hold.reason === 'failure'
-    if (hasFailed) logger.error({ block: ulid, err: hold.why }, messages[kind].failed)
-    else if (!held.values().some((other) => other.hold.reason === hold.reason))
-      logger[hold.reason === 'busy' ? 'info' : 'warn']({ block: ulid, ...hold }, messages[kind].held)
-    held.set(ulid, { hold, retryMs: hasFailed ? clock.monotonicMs() + retryFailureMs : 0 })
+    const isNewReason = !held.values().some((other) => other.hold.reason === hold.reason)
+    if (hasFailed) {
+      logger.error({ block: ulid, err: hold.why }, messages[kind].failed)
+    } else if (isNewReason) {
+      const level = hold.reason === 'busy' ? 'info' : 'warn'
+      logger[level]({ block: ulid, ...hold }, messages[kind].held)
+    }
+    held.set(ulid, { hold, retryAtMs: hasFailed ? clock.monotonicMs() + retryFailureMs : noRetryDelay })
   }
 }
 
@@ -178,5 +189,5 @@ export function countHolds<Hold extends Readonly<{ reason: string }>>(
   holds: readonly Hold[],
 ): (Hold & Readonly<{ blocks: number }>)[] {
   const byReason = Map.groupBy(holds, ({ reason }) => reason)
-  return Array.from(byReason.values(), (same) => ({ ...same[0]!, blocks: same.length }))
+  return Array.from(byReason.values(), (sameReason) => ({ ...sameReason[0]!, blocks: sameReason.length }))
 }

@@ -51,10 +51,10 @@ export function readStatedRetention(disk: Disk, dataDirectory: string): StatedRe
 export function stateRetention(disk: Disk, dataDirectory: string, retention: StatedRetention, logger: Logger): void {
   const { timeMs, hasSizeLimit, delayMs } = retention
   const rules = retention.rules.map((rule) => ({ match: rule.match, timeMs: rule.timeMs }))
-  const stated = { timeMs, hasSizeLimit, rules, delayMs }
+  const record = { timeMs, hasSizeLimit, rules, delayMs }
   try {
-    if (JSON.stringify(readStatedRetention(disk, dataDirectory)) !== JSON.stringify(stated))
-      writeState(disk, pathIn(dataDirectory), format, stated)
+    if (JSON.stringify(readStatedRetention(disk, dataDirectory)) !== JSON.stringify(record))
+      writeState(disk, pathIn(dataDirectory), format, record)
   } catch (thrown) {
     logger.warn({ err: messageOf(thrown) }, 'cannot record the retention: commands that add samples may not warn of it')
   }
@@ -73,33 +73,37 @@ export function removalWarnings(
 ): string[] {
   const { timeMs, hasSizeLimit, rules, delayMs } = retention
   const warnings: string[] = []
-  if (timeMs > 0 && oldestMs < nowMs - timeMs)
+  const hasTimeLimit = timeMs > 0
+  if (hasTimeLimit && oldestMs < nowMs - timeMs)
     warnings.push(
       `The ${owner}'s retention is ${printDuration(timeMs)}, so it removes the samples from before ` +
-        `${dayText(nowMs - timeMs)} without a delay. To keep them, raise the retention first.`,
+        `${printDate(nowMs - timeMs)} without a delay. To keep them, raise the retention first.`,
     )
   if (hasSizeLimit)
     warnings.push(
       `The ${owner} has a size limit. If these samples exceed it, it removes its oldest ones without a delay.`,
     )
 
-  // The general retention removes the samples of a rule with the same time
-  const removing = rules.filter(
-    (rule) => (timeMs === 0 || rule.timeMs < timeMs) && oldestMs < nowMs + delayMs - rule.timeMs,
-  )
-  const when =
-    delayMs === 0 ? 'at once, because their delay is 0s' : `${printDuration(delayMs)} after it has found them`
-  if (removing.length > 0) {
-    const removals = removing.map((rule) => {
-      const series = rule.match !== '' ? rule.match : rules.length > 1 ? 'all other series' : 'all series'
-      return `${series} from before ${dayText(nowMs + delayMs - rule.timeMs)} (kept for ${printDuration(rule.timeMs)})`
+  // When its delay ends, a rule removes the samples before this time
+  const cutoffMs = (rule: RetentionRuleData): number => nowMs + delayMs - rule.timeMs
+  // Only a rule that is shorter than the general retention removes anything itself
+  const isShorter = (rule: RetentionRuleData): boolean => !hasTimeLimit || rule.timeMs < timeMs
+  const removingRules = rules.filter((rule) => isShorter(rule) && oldestMs < cutoffMs(rule))
+
+  if (removingRules.length > 0) {
+    const delayText =
+      delayMs === 0 ? 'at once, because their delay is 0s' : `${printDuration(delayMs)} after it has found them`
+    const remainingSeries = rules.length > 1 ? 'all other series' : 'all series'
+    const removals = removingRules.map((rule) => {
+      const series = rule.match === '' ? remainingSeries : rule.match
+      return `${series} from before ${printDate(cutoffMs(rule))} (kept for ${printDuration(rule.timeMs)})`
     })
     warnings.push(
-      `The ${owner}'s retention rules remove such samples ${when}: ${removals.join('; ')}. ` +
+      `The ${owner}'s retention rules remove such samples ${delayText}: ${removals.join('; ')}. ` +
         'To keep them, put a longer rule first.',
     )
   }
   return warnings
 }
 
-const dayText = (ms: number): string => new Date(ms).toISOString().slice(0, 10)
+const printDate = (ms: number): string => new Date(ms).toISOString().slice(0, 'YYYY-MM-DD'.length)

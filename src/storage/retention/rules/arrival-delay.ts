@@ -1,9 +1,9 @@
-// Retention rules leave blocks that have arrived by a join, backfill, import or restore alone for the rules' delay. The
-// storage workers record these arrivals (../../shards/worker/block-arrivals.ts). This class sends the workers the time
-// that has passed, and keeps the status.
+// Retention rules wait for their delay before they remove samples from blocks that have arrived by a join, backfill,
+// import or restore. This gives the operator time to react to a warning. The storage workers record these arrivals
+// (../../shards/worker/block-arrivals.ts). This class sends the workers the time that has passed, and keeps the status.
 //
-// An arrival is a group of blocks that wait together. Its delay counts only while a notice announces the present rules
-// to the operator, and begins again when the rules change, which their digest shows.
+// An arrival is a group of blocks that wait together. Its delay advances only while the operator is being warned of the
+// present rules ("announced"). It begins again when the rules change, which is detected by a digest of the rules.
 import type { RetentionArrival } from '../../../../protocols/http/retention-rules.ts'
 import { sha256Hex } from '../../../core/base/digests.ts'
 import { largest, smallest } from '../../../core/base/extremes.ts'
@@ -26,22 +26,26 @@ export class ArrivalDelay {
   #waiting: ArrivalsResponse['waiting'] = []
   /** The part of the delay that has passed since the last `run`. */
   #passedMs = 0
-  /** The names of the foreign blocks (those with series of all shards) that do not wait. */
+  /** The names of the blocks that belong to no single shard (foreign blocks), and do not wait for the delay. */
   settledForeignBlocks: readonly string[] = []
 
   constructor(deps: ArrivalDelayDependencies) {
     this.#deps = deps
   }
 
-  pass(passedMs: number): void {
+  /** Counts time towards the delay. The next `run` reports it to the workers. */
+  addPassedTime(passedMs: number): void {
     this.#passedMs += passedMs
   }
 
-  /** @param announced the rules that the operator has been warned of; null while the delay pauses. */
+  /**
+   * Reports the passed time to the workers, and fetches their arrivals.
+   * @param announced the rules that the operator has been warned of; null while the delay pauses.
+   */
   async run(announced: RetentionRules | null): Promise<void> {
     const announcement = announced && {
       rules: digestOf(announced),
-      // Without rules, there is nothing to wait for. Later ones have their own delay
+      // Without rules, there is nothing to wait for. Rules that are added later have their own delay
       delayMs: announced.rules.length === 0 ? 0 : announced.delayMs,
       passedMs: this.#passedMs,
     }
@@ -51,13 +55,19 @@ export class ArrivalDelay {
     this.settledForeignBlocks = responses.flatMap(({ settledForeignBlocks }) => settledForeignBlocks)
   }
 
-  /** The arrivals with samples that are old enough for a rule at the end of their delay. The first ends soonest. */
+  /**
+   * The arrivals that will lose samples when their delay ends, in the order of these ends. `startMs` and `endMs` are
+   * the times of an arrival's samples, and `untilMs` is the end of its delay.
+   * @param generalMs the retention time of all series; 0 for no limit.
+   */
   status(loaded: RetentionRules, generalMs: number): RetentionArrival[] {
     const { rules, delayMs } = loaded
     const nowMs = this.#deps.clock.nowMs()
     const digest = digestOf(loaded)
-    // `generalMs` is the retention time of all series, 0 for no limit. Only shorter rules remove anything
-    const shortestMs = smallest(rules.map(({ timeMs }) => timeMs).filter((ms) => generalMs === 0 || ms < generalMs))
+    // Only rules that are shorter than the general retention remove anything
+    const isShorter = (timeMs: number): boolean => generalMs === 0 || timeMs < generalMs
+    const shortestMs = smallest(rules.map(({ timeMs }) => timeMs).filter(isShorter))
+
     const arrivals = this.#waiting
       .map(({ startMs, endMs, announced }) => {
         const waitedMs = announced?.rules === digest ? announced.waitedMs : 0
@@ -68,8 +78,8 @@ export class ArrivalDelay {
 
     const groups: RetentionArrival[][] = []
     for (const arrival of arrivals) {
-      const last = groups.at(-1)
-      if (last !== undefined && arrival.untilMs - last[0]!.untilMs < sameEndMs) last.push(arrival)
+      const lastGroup = groups.at(-1)
+      if (lastGroup !== undefined && arrival.untilMs - lastGroup[0]!.untilMs < sameEndMs) lastGroup.push(arrival)
       else groups.push([arrival])
     }
     return groups.map((group) => ({

@@ -1,6 +1,6 @@
 // Chooses the blocks from which retention rules remove samples, oldest first, and keeps the progress for metrics and
-// pages. ../rewrite-driver.ts has them rewritten. It begins a `round`, and for each block calls `holdOf`, `permit` and
-// `ended`. A hold is a reason why a block cannot be rewritten now.
+// pages. ../rewrite-driver.ts has them rewritten. It calls `beginRound`, and for each block `findHold`, `prepare` and
+// `noteOutcome`. A hold is a reason why a block cannot be rewritten now.
 import type { RetentionRulesStatus } from '../../../../protocols/http/retention-rules.ts'
 import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
 import type { Logger } from '../../../core/base/logger.ts'
@@ -31,6 +31,13 @@ export type BlockExpiryDependencies = Readonly<{
 
 const notUploaded: RewriteHold = { reason: 'sidecar', why: 'a Thanos sidecar has yet to upload the block' }
 
+/** The metric of retention rules was released with fewer reasons than that of dense blocks, so two are merged. */
+function reportedReason(reason: RewriteHold['reason']): Exclude<RewriteHold['reason'], 'links' | 'import'> {
+  if (reason === 'links') return 'space'
+  if (reason === 'import') return 'busy'
+  return reason
+}
+
 export class BlockExpiry implements RewritePlan {
   readonly kind = 'expiry'
   readonly #deps: BlockExpiryDependencies
@@ -44,10 +51,7 @@ export class BlockExpiry implements RewritePlan {
   }
 
   status(): Pick<RetentionRulesStatus, 'holds' | 'pendingBlocks' | 'removed'> {
-    // The metric of retention rules was released with fewer reasons than that of dense blocks
-    const holds = this.#deps.driver.holdsOf(this).map(({ reason, why }) => {
-      return { reason: reason === 'links' ? 'space' : reason === 'import' ? 'busy' : reason, why } as const
-    })
+    const holds = this.#deps.driver.holds(this).map(({ reason, why }) => ({ reason: reportedReason(reason), why }))
     return { holds: countHolds(holds), pendingBlocks: this.#pending.size, removed: { ...this.#removed } }
   }
 
@@ -62,14 +66,14 @@ export class BlockExpiry implements RewritePlan {
     this.#pending.clear()
   }
 
-  async round(): Promise<BlockMeta[]> {
+  async beginRound(): Promise<BlockMeta[]> {
     const { workers, driver } = this.#deps
     await driver.untilIdle()
     await workers.requestAll(operations.startExpiryCheck, null)
     await driver.untilIdle()
     const blocks = (await workers.requestAll(operations.expiringBlocks, null)).flat()
     this.#pending = new Set(blocks.map(({ ulid }) => ulid))
-    this.#awaitsUpload = this.#uploadTest()
+    this.#awaitsUpload = this.#loadUploadCheck()
     return blocks.sort((a, b) => a.maxTime - b.maxTime)
   }
 
@@ -77,29 +81,35 @@ export class BlockExpiry implements RewritePlan {
     return this.#pending.has(ulid)
   }
 
-  holdOf(meta: BlockMeta): RewriteHold | null {
+  findHold(meta: BlockMeta): RewriteHold | null {
     return this.#awaitsUpload(meta) ? notUploaded : null
   }
 
-  /** A round may take hours, in which another member may get other rules. */
-  async permit(): Promise<RewriteHold | null> {
-    const why = await this.#deps.disagreement()
-    if (why !== null) return { reason: 'members', why }
-    this.#forgetBucket()
+  /** Checks again that the hive agrees on the rules, because a member may get other rules during a round of hours. */
+  async prepare(): Promise<RewriteHold | null> {
+    const disagreement = await this.#deps.disagreement()
+    if (disagreement !== null) return { reason: 'members', why: disagreement }
+    this.#removeBucketRecords()
     return null
   }
 
-  async ended(meta: BlockMeta, outcome: RewriteOutcome): Promise<void> {
-    // `expired`: the rules keep none of the block's samples, so it is removed here. `idle`: nothing was changed
-    if (outcome.kind === 'held' || (outcome.kind === 'expired' && !(await this.#drop(meta)))) return
+  async noteOutcome(meta: BlockMeta, outcome: RewriteOutcome): Promise<void> {
+    if (outcome.kind === 'held') return
+    // The rules keep none of the block's samples, so the whole block is removed
+    if (outcome.kind === 'expired') {
+      const isGone = await this.#dropBlock(meta)
+      if (!isGone) return
+    }
+
     this.#pending.delete(meta.ulid)
-    if (outcome.kind === 'idle') return
+    const hasChangedNothing = outcome.kind === 'idle'
+    if (hasChangedNothing) return
     this.#removed.series += outcome.freed.series
     this.#removed.bytes += Math.max(0, outcome.freed.bytes)
   }
 
   /** Returns whether the block is gone. */
-  async #drop(meta: BlockMeta): Promise<boolean> {
+  async #dropBlock(meta: BlockMeta): Promise<boolean> {
     const { workers, logger, disk, options } = this.#deps
     const { ulid } = meta
     const drop = async (): Promise<void> => {
@@ -112,20 +122,24 @@ export class BlockExpiry implements RewritePlan {
       recordEmptied(disk, options.dataDirectory, meta, logger)
       return true
     } catch (thrown) {
-      // Usually it has been merged meanwhile. Otherwise the next round finds its hold
+      // Usually the block has been merged meanwhile. Otherwise the next round finds out why it must wait
       logger.debug({ block: ulid, err: messageOf(thrown) }, 'A block with only expired samples stays for now')
       return false
     }
   }
 
-  /** Returns a test for whether a block must wait for its upload. A sidecar would never upload a rewritten block. */
-  #uploadTest(): (meta: BlockMeta) => boolean {
+  /**
+   * Returns a function that says whether a block must wait until it is uploaded or copied. A Thanos sidecar would never
+   * upload a rewritten block.
+   */
+  #loadUploadCheck(): (meta: BlockMeta) => boolean {
     const { disk, options, logger } = this.#deps
-    const named = options.blocks.uploadsFile ?? ''
-    const path = named === '' ? `${options.dataDirectory}/thanos.shipper.json` : named
-    // Other signs of a sidecar may be a coincidence, so its file must exist too. A sidecar that has run has written it
-    if (named === '' && (options.sidecarSign === undefined || !disk.exists(path)))
-      return ({ ulid }) => this.#uncopied.has(ulid)
+    const configuredPath = options.blocks.uploadsFile ?? ''
+    const isConfigured = configuredPath !== ''
+    const path = isConfigured ? configuredPath : `${options.dataDirectory}/thanos.shipper.json`
+    // The signs of a sidecar may be a coincidence. A sidecar that has really run has also written its file of uploads
+    const hasUploader = isConfigured || (options.sidecarSign !== undefined && disk.exists(path))
+    if (!hasUploader) return ({ ulid }) => this.#uncopied.has(ulid)
 
     try {
       return readUploadTest(disk, path)
@@ -140,7 +154,7 @@ export class BlockExpiry implements RewritePlan {
    * Removes the records of which local blocks have the same samples as a bucket that this storage once used. If the
    * bucket were attached again, queries would trust them, and miss the series that the rules have removed locally.
    */
-  #forgetBucket(): void {
+  #removeBucketRecords(): void {
     const { disk, options } = this.#deps
     const directory = `${options.dataDirectory}/promhive/history`
     const paths = ['coverage.json', 'uploaded.json'].map((name) => `${directory}/${name}`)

@@ -1,11 +1,14 @@
-// The delay of new retention rules, and its record ‹data›/promhive/retention-rules.json.
+// Changed retention rules act only after a delay, so that the operator can notice a mistake before samples are removed.
+// This counts the delay, and records it in ‹data›/promhive/retention-rules.json. A, B and C are sets of rules:
 //
-//   file     A ──────────── B ───── C ───────────────────────▶
-//   acting   A ──────────── A, B ── A, B, C ─── (delay) ─── C ▶     a sample goes only if all of these remove it
+//   in the file   A ──────────── B ───── C ───────────────────────▶
+//   acting        A ──────────── A, B ── A, B, C ─── (delay) ─── C ▶
 //
-// The delay counts the time in which the server runs, by the monotonic clock. A date would not do: after a start,
-// nothing tells a clock that is ahead from a long stop, and nobody has seen a notice during that stop. Without a usable
-// record, as after a restore, the earlier rules are taken to have kept everything.
+// A sample is removed only if all acting sets remove it.
+//
+// The delay counts only the time in which the server runs, by the monotonic clock. An end date would not do: after a
+// start, a clock that is ahead looks the same as a long stop, and nobody has seen a warning during a stop. Without a
+// usable record, as after a restore, the earlier rules are taken to have kept everything.
 import { messageOf } from '../../../core/base/errors.ts'
 import type { Logger } from '../../../core/base/logger.ts'
 import { failure, type Result } from '../../../core/base/result.ts'
@@ -19,7 +22,10 @@ import { readState, writeState, type StateFormat } from '../../../core/ports/sta
 type RuleSet = readonly RetentionRule[]
 
 type DelayRecord = Readonly<{
-  /** '' outside a hive. Rules that were in force elsewhere have not been announced for this hive's samples. */
+  /**
+   * The hive's id; '' on a single server. The record of another hive is ignored, because the operator has not been
+   * warned of what its rules remove from this hive's samples.
+   */
   hive: string
   current: RuleSet
   /** The last rules whose delay has passed, and all since then. Empty if the delay of `current` has passed. */
@@ -36,11 +42,13 @@ export type RuleDelayDependencies = Readonly<{
   hive: string
 }>
 
-/** After more edits within one delay, nothing is removed until it ends. */
-const earlierMax = 16
+/** If the rules are changed more often than this within one delay, nothing is removed until the delay ends. */
+const earlierSetsMax = 16
 
-const kind = textOf((one) => ['=', '!=', '=~', '!~'].includes(one), 'an operator') as Shape<MatchKind>
-const ruleSet = list(object({ match: text, matchers: list(object({ name: text, kind, value: text })), timeMs: count }))
+const matchKind = textOf((operator) => ['=', '!=', '=~', '!~'].includes(operator), 'an operator') as Shape<MatchKind>
+const ruleSet = list(
+  object({ match: text, matchers: list(object({ name: text, kind: matchKind, value: text })), timeMs: count }),
+)
 const format: StateFormat<DelayRecord> = {
   shape: object({ hive: text, current: ruleSet, earlier: list(ruleSet), waitedMs: count }),
 }
@@ -53,7 +61,7 @@ export class RuleDelay {
   #record: DelayRecord
   #isSaved = true
   /** The monotonic time up to which `waitedMs` is counted; null while the delay pauses. */
-  #countedMs: number | null = null
+  #countedUntilMs: number | null = null
 
   constructor(deps: RuleDelayDependencies) {
     this.#deps = deps
@@ -76,48 +84,54 @@ export class RuleDelay {
   }
 
   get isPaused(): boolean {
-    return this.#countedMs === null
+    return this.#countedUntilMs === null
   }
 
   remainingMs(delayMs: number): number {
-    const uncountedMs = this.#countedMs === null ? 0 : this.#deps.clock.monotonicMs() - this.#countedMs
+    const uncountedMs = this.#countedUntilMs === null ? 0 : this.#deps.clock.monotonicMs() - this.#countedUntilMs
     return this.isWaiting ? Math.max(0, delayMs - this.#record.waitedMs - uncountedMs) : 0
   }
 
-  /** Takes the rules of the file. Returns whether they are new, so that the delay begins again. */
+  /** Sets the rules of the file as the current ones. Returns whether they are new, so that the delay begins again. */
   adopt(rules: RuleSet): boolean {
     if (rulesKey(rules) === rulesKey(this.#record.current)) return false
 
-    const distinct = [...new Map(this.sets.map((set) => [rulesKey(set), set])).values()]
-    const earlier = distinct.length > earlierMax ? keepEverything : distinct
-    this.#countedMs = null
+    const setsByKey = new Map(this.sets.map((set) => [rulesKey(set), set]))
+    const distinct = [...setsByKey.values()]
+    const earlier = distinct.length > earlierSetsMax ? keepEverything : distinct
+    this.#countedUntilMs = null
     // Without rules, there is nothing to wait for
-    this.#change({ current: rules, earlier: rules.length === 0 ? [] : earlier, waitedMs: 0 })
+    this.#updateRecord({ current: rules, earlier: rules.length === 0 ? [] : earlier, waitedMs: 0 })
     return true
   }
 
-  /** Counts the time since the last call, unless the delay has paused since, and returns that time. */
-  count(): number {
+  /** Counts the time since the last call towards the delay, and returns that time. After a pause, it is 0. */
+  advance(): number {
     const nowMs = this.#deps.clock.monotonicMs()
-    const passedMs = Math.floor(nowMs - (this.#countedMs ?? nowMs))
-    this.#countedMs = nowMs
-    if (this.isWaiting && passedMs > 0) this.#change({ waitedMs: this.#record.waitedMs + passedMs })
-    else if (!this.#isSaved) this.#change({})
+    const passedMs = Math.floor(nowMs - (this.#countedUntilMs ?? nowMs))
+    this.#countedUntilMs = nowMs
+
+    if (this.isWaiting && passedMs > 0) this.#updateRecord({ waitedMs: this.#record.waitedMs + passedMs })
+    else if (!this.#isSaved) this.#save()
     return passedMs
   }
 
   pause(): void {
-    this.#countedMs = null
+    this.#countedUntilMs = null
   }
 
   end(): void {
-    this.#change({ earlier: [], waitedMs: 0 })
+    this.#updateRecord({ earlier: [], waitedMs: 0 })
+  }
+
+  #updateRecord(change: Partial<DelayRecord>): void {
+    this.#record = { ...this.#record, ...change }
+    this.#save()
   }
 
   /** Never throws, because the rules may be what frees a full disk. */
-  #change(change: Partial<DelayRecord>): void {
+  #save(): void {
     const { disk, logger } = this.#deps
-    this.#record = { ...this.#record, ...change }
     try {
       if (this.#record.current.length > 0) writeState(disk, this.#path, format, this.#record)
       else {
@@ -134,13 +148,13 @@ export class RuleDelay {
 
   #read(): DelayRecord | null {
     const { disk, logger, hive } = this.#deps
-    let found: Result<DelayRecord | null>
+    let result: Result<DelayRecord | null>
     try {
-      found = readState(disk, this.#path, format)
+      result = readState(disk, this.#path, format)
     } catch (thrown) {
-      found = failure(messageOf(thrown))
+      result = failure(messageOf(thrown))
     }
-    const { value: record, problem } = found
+    const { value: record, problem } = result
     if (problem === null) return record?.hive === hive ? record : null
 
     logger.warn(

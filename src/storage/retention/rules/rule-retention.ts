@@ -25,15 +25,15 @@ import { RuleDelay } from './delay.ts'
 /** What the members of a hive know of each other's rules. */
 export interface RuleAgreement {
   publish(rules: RetentionRules, state: Omit<StatedRules, 'digest'>): void
-  /** Why the published rules must not act; null if all members have them. */
+  /** Why the published rules must not act; null if all members have the same rules. */
   obstacle(): string | null
-  /** Whether their delay has passed on another live member. */
+  /** Whether the delay of the published rules has passed on another live member. */
   isInForce(): boolean
   /** Whether all other members have also cancelled a change and returned to these rules, or have them in force. */
   isCancelled(): boolean
-  /** The names of the other members whose file differs from their rules. */
+  /** The names of the other members whose file differs from their loaded rules, which pauses the delay. */
   pausingNodes(): string[]
-  /** Throws UNAVAILABLE. */
+  /** Reads the members' latest states. Throws UNAVAILABLE. */
   refresh(): Promise<void>
 }
 
@@ -73,13 +73,13 @@ export class RuleRetention {
   readonly #expiry: BlockExpiry
   #settings: RuleSettings
   /** Null until the general retention has run. */
-  #round: RetentionRound | null = null
+  #lastRound: RetentionRound | null = null
   /** What keeps the rules from acting at all. */
   #hold: RetentionHold | null = null
   /** Why a running delay pauses although the members have the same rules; null if none does. */
   #fileProblem: string | null = null
   /** What the workers have been sent, as JSON. */
-  #sent: string
+  #sentOptionsJson: string
 
   /** @param settings the settings with which the workers were started. */
   constructor(deps: RuleRetentionDependencies, settings: RuleSettings) {
@@ -88,8 +88,8 @@ export class RuleRetention {
     this.#delay = new RuleDelay({ ...deps, dataDirectory: deps.options.dataDirectory, hive: deps.hive?.id ?? '' })
     this.#arrivals = new ArrivalDelay(deps)
     this.#expiry = new BlockExpiry({ ...deps, disagreement: () => this.#disagreement() })
-    this.#sent = JSON.stringify(this.#blockOptions())
-    this.#adopt()
+    this.#sentOptionsJson = JSON.stringify(this.#blockOptions())
+    this.#adoptRules()
   }
 
   /** Null without --storage.retention.file. It has no warnings, because the storage alone cannot compute these. */
@@ -97,22 +97,26 @@ export class RuleRetention {
     const { retentionRules } = this.#settings
     if (retentionRules === undefined) return null
 
-    const dataOf = (rules: readonly RetentionRule[]) => rules.map(({ match, timeMs }) => ({ match, timeMs }))
+    const describe = (rules: readonly RetentionRule[]) => rules.map(({ match, timeMs }) => ({ match, timeMs }))
     const { rules, delayMs, file } = retentionRules
     const { isWaiting, sets } = this.#delay
     const { holds, ...progress } = this.#expiry.status()
     const arrivals = this.#arrivals.status(retentionRules, this.#settings.blocks.retentionMs)
-    const why = isWaiting || arrivals.length > 0 ? this.#fileProblem : null
-    const fileHolds = why === null ? [] : [{ reason: 'file', why, blocks: null } as const]
+    const isAnyDelayRunning = isWaiting || arrivals.length > 0
+    const fileProblem = isAnyDelayRunning ? this.#fileProblem : null
+    const fileHolds = fileProblem === null ? [] : [{ reason: 'file', why: fileProblem, blocks: null } as const]
+    // A hold of all rules hides the holds of single blocks
+    const ruleHolds = this.#hold === null ? holds : [this.#hold]
+
     return {
       file,
-      inForce: dataOf(isWaiting ? sets[0]! : rules),
+      inForce: describe(isWaiting ? sets[0]! : rules),
       waiting: isWaiting
-        ? { rules: dataOf(rules), untilMs: Math.round(this.#deps.clock.nowMs() + this.#delay.remainingMs(delayMs)) }
+        ? { rules: describe(rules), untilMs: Math.round(this.#deps.clock.nowMs() + this.#delay.remainingMs(delayMs)) }
         : null,
       arrivals,
       isDelayPaused: this.#delay.isPaused,
-      holds: [...(this.#hold === null ? holds : [this.#hold]), ...fileHolds],
+      holds: [...ruleHolds, ...fileHolds],
       ...progress,
     }
   }
@@ -122,22 +126,25 @@ export class RuleRetention {
     return this.#delay.sets
   }
 
-  /** Also passes the options of blocks on to the workers. Once it resolves, no sample goes that the new rules keep. */
+  /**
+   * Applies new settings, and passes their options of blocks on to the workers. Once this resolves, no sample is
+   * removed that the new rules keep.
+   */
   async configure(settings: RuleSettings): Promise<void> {
     this.#settings = settings
-    this.#adopt()
-    await this.#send(this.#blockOptions())
+    this.#adoptRules()
+    await this.#sendOptions(this.#blockOptions())
   }
 
   /** To be called after each run of the general retention. The blocks are rewritten in the background. */
   async run(round: RetentionRound): Promise<void> {
-    this.#round = round
+    this.#lastRound = round
     this.#advance()
     if (round.hasArrivals || this.#settings.retentionRules !== undefined)
       await this.#arrivals.run(this.#delay.isPaused ? null : this.#rules)
 
     const options = this.#blockOptions()
-    if (JSON.stringify(options) !== this.#sent) await this.#send(options)
+    if (JSON.stringify(options) !== this.#sentOptionsJson) await this.#sendOptions(options)
     if (options.cutoffs !== null) this.#expiry.start(round.uncopied)
   }
 
@@ -145,9 +152,11 @@ export class RuleRetention {
     return this.#settings.retentionRules ?? noRetentionRules
   }
 
-  #adopt(): void {
+  #adoptRules(): void {
     const { rules, delayMs } = this.#rules
-    if (this.#delay.adopt(rules) && this.#delay.isWaiting && !this.#delay.isCancelled && delayMs > 0)
+    const hasChanged = this.#delay.adopt(rules)
+    const beginsDelay = hasChanged && this.#delay.isWaiting && !this.#delay.isCancelled
+    if (beginsDelay && delayMs > 0)
       this.#deps.logger.warn(
         { rules: rules.length, delay: printDuration(delayMs) },
         'The retention rules have changed: until their delay ends, they remove only what the earlier ones did',
@@ -160,32 +169,37 @@ export class RuleRetention {
     const { logger, hive } = this.#deps
     const agreement = hive?.retentionRules
     const { rules } = this.#rules
-    const ownProblem = this.#ownFileProblem()
+    const localProblem = this.#localFileProblem()
     const publish = (): void =>
       agreement?.publish(this.#rules, {
         isInForce: !this.#delay.isWaiting,
-        isCancelled: this.#delay.isCancelled || undefined,
-        hasOtherFile: ownProblem !== null || undefined,
+        // Flags that are not set are left out of the published state
+        isCancelled: this.#delay.isCancelled ? true : undefined,
+        hasOtherFile: localProblem !== null ? true : undefined,
       })
     publish()
 
-    // A node without rules must not end the delay of its imports while other members have rules
+    // Also for a node without rules, which must not end the delay of its imports while other members have rules
     const obstacle = agreement?.obstacle() ?? null
-    const fileProblem = ownProblem ?? othersFileProblem(agreement?.pausingNodes() ?? [])
-    this.#showFileProblem(this.#delay.isWaiting || this.#round?.hasArrivals === true ? fileProblem : null)
+    const fileProblem = localProblem ?? othersFileProblem(agreement?.pausingNodes() ?? [])
+    const isAnyDelayRunning = this.#delay.isWaiting || this.#lastRound?.hasArrivals === true
+    this.#showFileProblem(isAnyDelayRunning ? fileProblem : null)
 
-    if (obstacle !== null || fileProblem !== null) this.#delay.pause()
-    else {
-      // `count` advances the delay of new rules, and returns the elapsed time, which also counts for arrived blocks
-      this.#arrivals.pass(this.#delay.count())
-      if (this.#endDelayIfDue()) publish()
+    if (obstacle !== null || fileProblem !== null) {
+      this.#delay.pause()
+    } else {
+      const passedMs = this.#delay.advance()
+      this.#arrivals.addPassedTime(passedMs)
+      const hasEnded = this.#endDelayIfDue()
+      if (hasEnded) publish()
     }
 
-    const before = this.#hold
+    const previousHold = this.#hold
     if (rules.length === 0) this.#hold = null
     else if (obstacle !== null) this.#hold = { reason: 'members', why: obstacle, blocks: null }
-    else this.#hold = this.#round?.isClockDoubted === true ? { reason: 'clock', why: clockHold, blocks: null } : null
-    if (this.#hold !== null && this.#hold.why !== before?.why)
+    else if (this.#lastRound?.isClockDoubted === true) this.#hold = { reason: 'clock', why: clockHold, blocks: null }
+    else this.#hold = null
+    if (this.#hold !== null && this.#hold.why !== previousHold?.why)
       logger.warn({ reason: this.#hold.reason, why: this.#hold.why }, 'Retention rules remove nothing for now')
   }
 
@@ -202,7 +216,7 @@ export class RuleRetention {
     const { rules, delayMs } = this.#rules
     if (!this.#delay.isWaiting) return false
 
-    // A node that was down may not know that the other rules have come into force meanwhile
+    // All members must have cancelled the change. While this node was down, the change may have come into force
     const isCancelled = this.#delay.isCancelled && (agreement?.isCancelled() ?? true)
     // A node that joins takes over the hive's delay. Otherwise its replicas would differ from the others for that long
     const hasPassed = this.#delay.remainingMs(delayMs) === 0 || agreement?.isInForce() === true
@@ -220,26 +234,26 @@ export class RuleRetention {
    * How the file differs from the loaded rules; null if it does not. An operator who has deleted or corrected the file
    * wants no removal, even if the reload has failed or was forgotten.
    */
-  #ownFileProblem(): string | null {
+  #localFileProblem(): string | null {
     const { readRules } = this.#deps
     const loaded = this.#settings.retentionRules
     if (readRules === undefined || loaded === undefined || loaded.rules.length === 0) return null
 
-    const found = readRules(loaded.file)
-    if (found === null)
+    const inFile = readRules(loaded.file)
+    if (inFile === null)
       return `${loaded.file} is missing or invalid. Correct it, or write "rules: []" to cancel the rules, and reload`
-    const isSame = rulesKey(found.rules) === rulesKey(loaded.rules) && found.delayMs === loaded.delayMs
+    const isSame = rulesKey(inFile.rules) === rulesKey(loaded.rules) && inFile.delayMs === loaded.delayMs
     return isSame ? null : `${loaded.file} differs from the loaded rules. Reload, and check that the reload succeeds`
   }
 
   /** Null if the rules do not act. */
   #currentCutoffs(): Cutoffs | null {
-    if (this.#round === null || this.#hold !== null || this.#rules.rules.length === 0) return null
-    const { newestMs } = this.#round
+    if (this.#lastRound === null || this.#hold !== null || this.#rules.rules.length === 0) return null
+    const { newestMs } = this.#lastRound
     const { retentionMs } = this.#settings.blocks
 
     const cutoffOf = ({ matchers, timeMs }: RetentionRule) => {
-      // The general retention removes such samples without a rewrite
+      // A rule that is not shorter than the general retention needs no cutoff: whole blocks expire without a rewrite
       if (retentionMs > 0 && timeMs >= retentionMs) return { matchers, fromMs: -Infinity }
       // A cutoff advances in steps, so that blocks are not rewritten for every few samples
       const stepMs = cutoffStepMs(timeMs, this.#deps.options.chunkRangeMs)
@@ -253,8 +267,8 @@ export class RuleRetention {
     return { ...withRuleTimes(this.#settings), cutoffs, settledForeignBlocks: this.#arrivals.settledForeignBlocks }
   }
 
-  #send(options: BlockOptions): Promise<void> {
-    this.#sent = JSON.stringify(options)
+  #sendOptions(options: BlockOptions): Promise<void> {
+    this.#sentOptionsJson = JSON.stringify(options)
     if (options.cutoffs === null) this.#expiry.forget()
     return this.#deps.workers.setBlockOptions(options)
   }
@@ -271,7 +285,7 @@ function othersFileProblem(nodes: readonly string[]): string | null {
   return `the file of rules is missing or changed on these nodes: ${nodes.join(', ')}. Correct it there, and reload`
 }
 
-/** The options of blocks for workers that have no cutoffs yet. */
+/** The options of blocks for workers that have no cutoffs yet, with the times of the rules that remove samples. */
 export function withRuleTimes({ blocks, retentionRules }: RuleSettings): BlockOptions {
   const times = (retentionRules?.rules ?? []).map(({ timeMs }) => timeMs)
   const shorter = times.filter((timeMs) => blocks.retentionMs === 0 || timeMs < blocks.retentionMs)

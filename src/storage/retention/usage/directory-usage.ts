@@ -23,8 +23,8 @@ const kindsByPath = new Map<string, SpaceKind>([
 ])
 
 /**
- * Takes a step for each file. A file with several names counts once, and for a block rather than for a snapshot,
- * because the names of blocks sort first.
+ * Yields before each file, so that the caller can pause. A file with several hard links counts once. It counts for a
+ * block rather than for a snapshot, because the names of blocks sort first.
  * @param denseBlocks the names of the blocks in Promhive's own, smaller format.
  */
 export function* measureDirectory(
@@ -33,10 +33,10 @@ export function* measureDirectory(
   denseBlocks: ReadonlySet<string>,
 ): Steps<DirectoryUsage> {
   const bytes = { blocks: 0, denseBlocks: 0, head: 0, log: 0, snapshots: 0, bucketCache: 0, other: 0 }
-  const seen = new Set<string>()
+  const countedFileIds = new Set<string>()
   /** The part of the blocks that has further hard links. */
   let linkedBytes = 0
-  let entries = 0
+  let entryCount = 0
   let isComplete = true
 
   function kindOf(path: string): SpaceKind | undefined {
@@ -44,25 +44,29 @@ export function* measureDirectory(
     return denseBlocks.has(path) ? 'denseBlocks' : 'blocks'
   }
 
-  function count({ bytes: size, sharedId }: Allocation, kind: SpaceKind): void {
+  function addAllocation({ bytes: size, sharedId }: Allocation, kind: SpaceKind): void {
     // Only a file with several hard links has this id
     if (sharedId !== null) {
-      if (seen.has(sharedId)) return
-      seen.add(sharedId)
+      if (countedFileIds.has(sharedId)) return
+      countedFileIds.add(sharedId)
       if (kind === 'blocks' || kind === 'denseBlocks') linkedBytes += size
     }
     bytes[kind] += size
   }
 
+  /** @param prefix the folder's path within the data directory, such as `/promhive`; empty for its root. */
   function* visit(prefix: string, parentKind: SpaceKind): Steps {
     for (const name of disk.list(`${directory}${prefix}`)) {
-      if (++entries > entriesMax) return
+      entryCount++
+      if (entryCount > entriesMax) return
       yield
+
       const path = `${prefix}/${name}`
-      const kind = kindOf(path.slice(1)) ?? parentKind
+      const withoutLeadingSlash = path.slice(1)
+      const kind = kindOf(withoutLeadingSlash) ?? parentKind
       try {
         const allocation = allocationOf(disk, `${directory}${path}`)
-        count(allocation, kind)
+        addAllocation(allocation, kind)
         if (allocation.isDirectory) yield* visit(path, kind)
       } catch (thrown) {
         if (isShortage(thrown)) throw thrown
@@ -72,9 +76,9 @@ export function* measureDirectory(
     }
   }
 
-  count(allocationOf(disk, directory), 'other')
+  addAllocation(allocationOf(disk, directory), 'other')
   yield* visit('', 'other')
-  return { bytes, linkedBytes, isComplete: isComplete && entries <= entriesMax }
+  return { bytes, linkedBytes, isComplete: isComplete && entryCount <= entriesMax }
 }
 
 function allocationOf(disk: Disk, path: string): Allocation {

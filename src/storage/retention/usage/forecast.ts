@@ -13,7 +13,14 @@ import { largest } from '../../../core/base/extremes.ts'
 import { sumOfBytes } from '../../tsdb/sampling/draw.ts'
 import { partOf, type StoredGroups } from '../../tsdb/sampling/stored-groups.ts'
 import { measureGrowth, type Growth } from './growth.ts'
-import { blockCounter, blockLengthAt, lifetimesOf, type Lifetime, type RetentionPolicy } from './lifetimes.ts'
+import {
+  blockCounter,
+  blockLengthAt,
+  lifetimesOf,
+  shortestBlockMs,
+  type Lifetime,
+  type RetentionPolicy,
+} from './lifetimes.ts'
 
 export type ForecastFacts = Readonly<{
   nowMs: number
@@ -41,6 +48,13 @@ const horizonMs = 1000 * 365 * dayMs
 const inHeadBlocks = 1.5
 const inLogBlocks = 1 / 3
 const logBytesPerSample = 4
+/** The value of `historyMs` for the state that the blocks reach in the end. */
+const unlimitedHistory = Infinity
+/** The search for the time at which the disk is full begins here, and each step is longer by this factor. */
+const firstSearchStepMs = 60_000
+const searchStepFactor = 1.03
+/** The precision of `longestTime`. */
+const precisionMs = 1000
 
 /** Null if no series gets samples, and no block is recent. */
 export function forecast(facts: ForecastFacts): StorageForecast | null {
@@ -50,46 +64,45 @@ export function forecast(facts: ForecastFacts): StorageForecast | null {
   if (samplesPerMs === 0) return null
 
   // The head and the log of a new server have yet to reach their size
-  const shortestBlockMs = policy.blockLengthsFor(policy.generalMs)[0]!
-  const usualHeadAndLogBytes =
-    shortestBlockMs *
-    (inHeadBlocks * model.sum(({ bytesPerMs }) => bytesPerMs) + inLogBlocks * samplesPerMs * logBytesPerSample)
+  const headBytesPerMs = inHeadBlocks * model.sum(({ bytesPerMs }) => bytesPerMs)
+  const logBytesPerMs = inLogBlocks * samplesPerMs * logBytesPerSample
+  const usualHeadAndLogBytes = shortestBlockMs(policy) * (headBytesPerMs + logBytesPerMs)
   const headGrowthBytes = stored.blocks.length === 0 ? Math.max(0, usualHeadAndLogBytes - facts.headAndLogBytes) : 0
 
-  // The size of the blocks at each limit
+  // The total size of the blocks when they reach the time limit, the size limit, or the end of the disk
   const reusableBytes = Math.max(0, sumOfBytes(stored.blocks) - linkedBytes)
-  const atLimit = {
-    time: model.bytesOfHistory(policy, Infinity),
+  const blockBytesAt = {
+    time: model.bytesOfHistory(policy, unlimitedHistory),
     size: sizeBytes > 0 ? Math.max(0, sizeBytes - facts.headAndLogBytes - headGrowthBytes) : Infinity,
     disk: Math.max(0, reusableBytes + spareBytes - headGrowthBytes),
   }
-  const roomBytes = Math.min(atLimit.size, atLimit.disk)
+  const roomBytes = Math.min(blockBytesAt.size, blockBytesAt.disk)
   const otherBytes = Math.max(0, usedBytes - reusableBytes) + headGrowthBytes
 
   // The disk may also fill on the way to a size that fits, such as while new rules wait for their delay
-  const fullInMs = model.timeUntilFull(atLimit.size)
-  const first = atLimit.size < atLimit.time ? 'size' : 'time'
-  const withoutDisk = atLimit[first] === Infinity ? 'none' : first
-  const limit = fullInMs === null ? withoutDisk : 'disk'
+  const fullInMs = model.timeUntilFull(blockBytesAt.size)
+  const retentionLimit = blockBytesAt.size < blockBytesAt.time ? 'size' : 'time'
+  const limitWithoutDisk = blockBytesAt[retentionLimit] === Infinity ? 'none' : retentionLimit
+  const limit = fullInMs === null ? limitWithoutDisk : 'disk'
 
-  const sizeKeeps = limit === 'size' ? model.historyWithin(roomBytes) : null
+  const historyAtSizeLimit = limit === 'size' ? model.historyWithin(roomBytes) : null
   const fittingTimeMs = roomBytes === Infinity ? null : model.retentionWithin(roomBytes)
   const bytesPerMs = model.finalBytesPerMs()
   return {
     bytesPerDay: Math.round(bytesPerMs * dayMs),
     bytesPerSample: bytesPerMs / samplesPerMs,
-    neededBytes: roundedOrNull(atLimit.time + otherBytes),
+    neededBytes: roundedOrNull(blockBytesAt.time + otherBytes),
     roomBytes: roundedOrNull(roomBytes + otherBytes),
     limit,
-    fitsMs: sizeKeeps?.leastMs ?? fittingTimeMs,
-    keepsMsMax: sizeKeeps?.mostMs ?? null,
+    fitsMs: historyAtSizeLimit?.leastMs ?? fittingTimeMs,
+    keepsMsMax: historyAtSizeLimit?.mostMs ?? null,
     fullInMs,
   }
 }
 
 /** What each group's blocks will take at most, by its key; Infinity if they grow without a limit. */
 export function neededBytesByGroup(facts: ForecastFacts): number[] {
-  return new DiskModel(facts).bytesByGroup(lifetimesOf(facts.policy), Infinity)
+  return new DiskModel(facts).bytesByGroup(lifetimesOf(facts.policy), unlimitedHistory)
 }
 
 const roundedOrNull = (value: number): number | null => (Number.isFinite(value) ? Math.round(value) : null)
@@ -107,8 +120,8 @@ class DiskModel {
     this.#growths = lifetimesOf(facts.policy).map(({ key }) => measureGrowth(facts.stored, key, facts.nowMs))
   }
 
-  sum(of: (growth: Growth) => number): number {
-    return this.#growths.reduce((sum, growth) => sum + of(growth), 0)
+  sum(valueOf: (growth: Growth) => number): number {
+    return this.#growths.reduce((sum, growth) => sum + valueOf(growth), 0)
   }
 
   /** The growth once blocks are merged and converted. */
@@ -121,21 +134,21 @@ class DiskModel {
     }, 0)
   }
 
-  /** The most that blocks take when they reach back so far, at the present growth. */
+  /** The most bytes that blocks take when they have the samples of the last `historyMs`, at the present growth. */
   bytesOfHistory(policy: RetentionPolicy, historyMs: number): number {
     return this.bytesByGroup(lifetimesOf(policy), historyMs).reduce((sum, bytes) => sum + bytes)
   }
 
   bytesByGroup(lifetimes: readonly Lifetime[], historyMs: number): number[] {
     const { denseAfterMs, policy } = this.#facts
-    const countBlocks = blockCounter(lifetimes, policy.blockLengthsFor(policy.generalMs)[0]!)
+    const countBlocks = blockCounter(lifetimes, shortestBlockMs(policy))
     return lifetimes.map(({ key, timeMs, stepMs }) => {
       const { bytesPerMs, bytesPerBlock, denseShare } = this.#growths[key]!
       const keptMs = Math.min(historyMs, timeMs + stepMs)
       if (bytesPerMs === 0) return 0
       if (keptMs === Infinity) return Infinity
 
-      const plainMs = Math.min(keptMs, denseAfterMs || Infinity)
+      const plainMs = denseAfterMs > 0 ? Math.min(keptMs, denseAfterMs) : keptMs
       const sampleBytes = bytesPerMs * (plainMs + denseShare * (keptMs - plainMs))
       return sampleBytes + bytesPerBlock * countBlocks(keptMs)
     })
@@ -144,21 +157,26 @@ class DiskModel {
   /** The longest general retention whose blocks fit. Rules of the same length change with it. */
   retentionWithin(roomBytes: number): number {
     const { policy } = this.#facts
+    // A rule with an infinite time follows the general retention, whatever that is
     const rules = policy.rules.map((rule) => (rule.timeMs === policy.generalMs ? { ...rule, timeMs: Infinity } : rule))
-    return longestTime((generalMs) => this.bytesOfHistory({ ...policy, rules, generalMs }, Infinity) <= roomBytes)
+    return longestTime(
+      (generalMs) => this.bytesOfHistory({ ...policy, rules, generalMs }, unlimitedHistory) <= roomBytes,
+    )
   }
 
   /** How far back a size limit keeps samples: just after it has removed a block, and just before. */
   historyWithin(roomBytes: number): Readonly<{ leastMs: number; mostMs: number }> {
     const { policy, stored } = this.#facts
     const inBlocksMs = longestTime((historyMs) => this.bytesOfHistory(policy, historyMs) <= roomBytes)
-    const lengths = policy.blockLengthsFor(policy.generalMs)
+    const lengthsMs = policy.blockLengthsFor(policy.generalMs)
     const lifetimes = lifetimesOf(policy)
-    const merged = lengths.filter((ms) => ms <= blockLengthAt(lifetimes, inBlocksMs - ms))
+    // The lengths that the oldest block can have reached by merges
+    const mergedLengthsMs = lengthsMs.filter((lengthMs) => lengthMs <= blockLengthAt(lifetimes, inBlocksMs - lengthMs))
     // An imported block may be longer than any that a merge makes
-    const removedMs = largest([...merged, ...stored.blocks.map(({ startMs, endMs }) => endMs - startMs)])
+    const storedLengthsMs = stored.blocks.map(({ startMs, endMs }) => endMs - startMs)
+    const removedMs = largest([...mergedLengthsMs, ...storedLengthsMs])
     // The head always has at least half of the shortest block
-    const inHeadMs = lengths[0]! / 2
+    const inHeadMs = shortestBlockMs(policy) / 2
     return { leastMs: Math.max(0, inBlocksMs - removedMs) + inHeadMs, mostMs: inBlocksMs + inHeadMs }
   }
 
@@ -171,25 +189,30 @@ class DiskModel {
     if (spareBytes === Infinity) return null
     const lifetimes = lifetimesOf(policy)
     const general = lifetimes.at(-1)!
-    const pieces = piecesOf(stored, lifetimes)
+    const pieces = splitIntoPieces(stored, lifetimes)
     const storedBytes = sumOfBytes(stored.blocks)
 
     const isFullAfter = (elapsedMs: number): boolean => {
       const atMs = nowMs + elapsedMs
       // While a rule waits for its delay, its series have the general retention
-      const actual = (lifetime: Lifetime): Lifetime =>
+      const lifetimeInForce = (lifetime: Lifetime): Lifetime =>
         atMs < lifetime.fromMs ? { ...general, key: lifetime.key } : lifetime
-      const oldBytes = pieces.reduce((sum, piece) => sum + this.#bytesLeft(piece, actual(piece.lifetime), atMs), 0)
-      const newBytes = this.bytesByGroup(lifetimes.map(actual), elapsedMs).reduce((sum, bytes) => sum + bytes)
+      const oldBytes = pieces.reduce(
+        (sum, piece) => sum + this.#bytesLeft(piece, lifetimeInForce(piece.lifetime), atMs),
+        0,
+      )
+      const newBytesByGroup = this.bytesByGroup(lifetimes.map(lifetimeInForce), elapsedMs)
+      const newBytes = newBytesByGroup.reduce((sum, bytes) => sum + bytes)
+
       const keptOldBytes = Math.min(oldBytes, Math.max(0, blockBytesMax - newBytes))
-      // Blocks with other links are the oldest ones, and their removal frees nothing
+      // Blocks with other hard links are the oldest ones, and their removal frees nothing
       const freedBytes = Math.max(0, storedBytes - keptOldBytes - linkedBytes)
       return Math.min(newBytes, blockBytesMax) - freedBytes > spareBytes
     }
 
-    // The space does not grow steadily, so the search goes forward, in steps that are small beside their time
+    // The used space rises and falls, so a binary search would not find the first time at which the disk is full
     if (isFullAfter(0)) return 0
-    for (let elapsedMs = 60_000; elapsedMs < horizonMs; elapsedMs *= 1.03)
+    for (let elapsedMs = firstSearchStepMs; elapsedMs < horizonMs; elapsedMs *= searchStepFactor)
       if (isFullAfter(elapsedMs)) return Math.round(elapsedMs)
     return null
   }
@@ -198,16 +221,18 @@ class DiskModel {
   #bytesLeft({ startMs, endMs, bytes, isDense }: Piece, lifetime: Lifetime, atMs: number): number {
     const { key, timeMs, stepMs, isByRule } = lifetime
     const { denseAfterMs } = this.#facts
+    // The general retention removes only whole blocks
     const isKeptWhole = !isByRule && atMs < endMs + timeMs
-    const keptMs = endMs - (atMs - timeMs - stepMs)
-    const keptShare = isKeptWhole ? 1 : Math.max(0, Math.min(1, keptMs / Math.max(1, endMs - startMs)))
+    const oldestKeptMs = atMs - timeMs - stepMs
+    const unexpiredShare = (endMs - oldestKeptMs) / Math.max(1, endMs - startMs)
+    const keptShare = isKeptWhole ? 1 : Math.max(0, Math.min(1, unexpiredShare))
     const becomesDense = !isDense && denseAfterMs > 0 && atMs >= endMs + denseAfterMs
     return bytes * keptShare * (becomesDense ? this.#growths[key]!.denseShare : 1)
   }
 }
 
 /** A server may have tens of thousands of blocks, so those that end at about the same time are joined. */
-function piecesOf({ blocks }: StoredGroups, lifetimes: readonly Lifetime[]): Piece[] {
+function splitIntoPieces({ blocks }: StoredGroups, lifetimes: readonly Lifetime[]): Piece[] {
   const piecesMax = 200
   const spanMs = largest(blocks.map(({ endMs }) => endMs)) - (blocks[0]?.startMs ?? 0)
   const pieces = new Map<string, Piece>()
@@ -216,11 +241,12 @@ function piecesOf({ blocks }: StoredGroups, lifetimes: readonly Lifetime[]): Pie
     for (const lifetime of lifetimes) {
       const bytes = partOf(block, lifetime.key)?.bytes
       if (bytes === undefined) continue
-      const name = [lifetime.key, isDense, Math.floor((endMs * piecesMax) / spanMs)].join()
-      const piece = pieces.get(name) ?? { lifetime, isDense, startMs, endMs, bytes: 0 }
+      const timeSlot = Math.floor((endMs * piecesMax) / spanMs)
+      const pieceKey = [lifetime.key, isDense, timeSlot].join()
+      const piece = pieces.get(pieceKey) ?? { lifetime, isDense, startMs, endMs, bytes: 0 }
       piece.endMs = Math.max(piece.endMs, endMs)
       piece.bytes += bytes
-      pieces.set(name, piece)
+      pieces.set(pieceKey, piece)
     }
   }
   return [...pieces.values()]
@@ -228,12 +254,12 @@ function piecesOf({ blocks }: StoredGroups, lifetimes: readonly Lifetime[]): Pie
 
 /** Searches for the longest time that fits. */
 function longestTime(fits: (ms: number) => boolean): number {
-  let low = 0
-  let high = horizonMs
-  while (high - low > 1000) {
-    const middle = (low + high) / 2
-    if (fits(middle)) low = middle
-    else high = middle
+  let lowMs = 0
+  let highMs = horizonMs
+  while (highMs - lowMs > precisionMs) {
+    const middleMs = (lowMs + highMs) / 2
+    if (fits(middleMs)) lowMs = middleMs
+    else highMs = middleMs
   }
-  return Math.round(low)
+  return Math.round(lowMs)
 }

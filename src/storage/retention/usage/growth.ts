@@ -27,46 +27,56 @@ export type Growth = Readonly<{
 
 const dayMs = 86_400_000
 const weekMs = 7 * dayMs
-/** Blocks know the bytes per sample better than the head, so they count while the two rates are this close. */
+/** Blocks give the more exact size of samples, so the head's rate counts only if it exceeds theirs by this factor. */
 const sameRateFactor = 1.1
 
 export function measureGrowth({ blocks, head }: StoredGroups, key: GroupKey, nowMs: number): Growth {
   // A wrong clock may have left blocks of the future
-  const past = blocks.filter(({ startMs, samples }) => startMs < nowMs && samples > 0)
-  const { plain = [], dense = [] } = Object.groupBy(past, ({ isDense }) => (isDense ? 'dense' : 'plain'))
-  const newest = (some: readonly GroupedBlock[], lengthMs: number): Totals => {
-    const endMs = Math.min(nowMs, largest(some.map((block) => block.endMs)))
-    return totalsWithin(some, key, { startMs: endMs - lengthMs, endMs })
+  const pastBlocks = blocks.filter(({ startMs, samples }) => startMs < nowMs && samples > 0)
+  const { plain = [], dense = [] } = Object.groupBy(pastBlocks, ({ isDense }) => (isDense ? 'dense' : 'plain'))
+  const totalsOfNewest = (candidates: readonly GroupedBlock[], lengthMs: number): Totals => {
+    const endMs = Math.min(nowMs, largest(candidates.map((block) => block.endMs)))
+    return totalsWithin(candidates, key, { startMs: endMs - lengthMs, endMs })
   }
 
-  const current = head.get(key) ?? emptyHeadPart
-  const ofPlain = newest(plain, weekMs)
-  const ofDense = newest(dense, weekMs)
-  const densePerSample = quotient(ofDense.bytes, ofDense.samples)
-  const plainPerSample =
-    quotient(ofPlain.bytes, ofPlain.samples) ?? quotient(current.bytesPerMs, current.samplesPerMs) ?? densePerSample
+  const inHead = head.get(key) ?? emptyHeadPart
+  const plainWeek = totalsOfNewest(plain, weekMs)
+  const denseWeek = totalsOfNewest(dense, weekMs)
+  const denseBytesPerSample = quotient(denseWeek.bytes, denseWeek.samples)
+  // The best measurement that exists
+  const plainBytesPerSample =
+    quotient(plainWeek.bytes, plainWeek.samples) ??
+    quotient(inHead.bytesPerMs, inHead.samplesPerMs) ??
+    denseBytesPerSample
 
-  const isRecent = past.some(({ endMs }) => endMs > nowMs - weekMs)
-  const day = newest(isRecent ? past : [], dayMs)
-  const samplesPerMs = quotient(day.samples, day.coveredMs) ?? 0
-  const bytesPerMs = samplesPerMs * (plainPerSample ?? 0)
-  const hasGrown = current.samplesPerMs > sameRateFactor * samplesPerMs
+  // The rates according to the blocks. They are 0 if no block is recent
+  const hasRecentBlock = pastBlocks.some(({ endMs }) => endMs > nowMs - weekMs)
+  const lastDay = totalsOfNewest(hasRecentBlock ? pastBlocks : [], dayMs)
+  const samplesPerMs = quotient(lastDay.samples, lastDay.coveredMs) ?? 0
+  const bytesPerMs = samplesPerMs * (plainBytesPerSample ?? 0)
+  const bytesPerBlock = quotient(lastDay.repeatedByteMs, lastDay.coveredMs) ?? 0
 
-  const measuredShare = quotient(densePerSample ?? 0, plainPerSample ?? 0)
+  // Without dense blocks, there may be estimates of the size that plain blocks would have as dense ones
+  const measuredShare = quotient(denseBytesPerSample ?? 0, plainBytesPerSample ?? 0)
+  const estimatedShare = quotient(plainWeek.denseBytes, plainWeek.bytes)
+  const denseShare = Math.min(1, measuredShare ?? estimatedShare ?? 1)
+
+  const isHeadFaster = inHead.samplesPerMs > sameRateFactor * samplesPerMs
+  if (!isHeadFaster) return { samplesPerMs, bytesPerMs, bytesPerBlock, denseShare }
   return {
-    samplesPerMs: hasGrown ? current.samplesPerMs : samplesPerMs,
-    bytesPerMs: hasGrown ? Math.max(current.bytesPerMs, bytesPerMs) : bytesPerMs,
-    bytesPerBlock: Math.max(hasGrown ? current.repeatedBytes : 0, quotient(day.repeatedByteMs, day.coveredMs) ?? 0),
-    denseShare: Math.min(1, measuredShare ?? quotient(ofPlain.denseBytes, ofPlain.bytes) ?? 1),
+    samplesPerMs: inHead.samplesPerMs,
+    bytesPerMs: Math.max(inHead.bytesPerMs, bytesPerMs),
+    bytesPerBlock: Math.max(inHead.repeatedBytes, bytesPerBlock),
+    denseShare,
   }
 }
 
-/** Null unless both were measured. */
+/** Null unless both numbers are positive. A total of 0 means that nothing was measured. */
 const quotient = (a: number, b: number): number | null => (a > 0 && b > 0 ? a / b : null)
 
 type Totals = Readonly<{
   samples: number
-  /** These two are without the repeated bytes. */
+  // `bytes` and `denseBytes` are without the repeated bytes.
   bytes: number
   denseBytes: number
   /** The repeated bytes of each block times its length. */
@@ -82,9 +92,9 @@ function totalsWithin(blocks: readonly GroupedBlock[], key: GroupKey, span: Span
   const overlapMs = ({ startMs, endMs }: Span): number =>
     Math.max(0, Math.min(endMs, span.endMs) - Math.max(startMs, span.startMs))
 
-  const within = blocks.filter((block) => overlapMs(block) > 0)
+  const overlapping = blocks.filter((block) => overlapMs(block) > 0)
   const totals = { samples: 0, bytes: 0, denseBytes: 0, repeatedByteMs: 0 }
-  for (const block of within) {
+  for (const block of overlapping) {
     const part = partOf(block, key)
     if (part === undefined) continue
     const share = overlapMs(block) / (block.endMs - block.startMs)
@@ -93,5 +103,5 @@ function totalsWithin(blocks: readonly GroupedBlock[], key: GroupKey, span: Span
     totals.denseBytes += share * ((part.denseBytes ?? part.bytes) - part.repeatedBytes)
     totals.repeatedByteMs += overlapMs(block) * part.repeatedBytes
   }
-  return { ...totals, coveredMs: periodsOf(within).reduce((sum, period) => sum + overlapMs(period), 0) }
+  return { ...totals, coveredMs: periodsOf(overlapping).reduce((sum, period) => sum + overlapMs(period), 0) }
 }

@@ -8,13 +8,13 @@ import { longRules, selectsAllOf, type RetentionRule } from '../../../core/model
 import type { StoredGroups } from '../../tsdb/sampling/stored-groups.ts'
 
 export type IdleRuleSources = Readonly<{
-  /** Groups the series of this disk by other rules. */
+  /** Groups the series of this disk by the given rules. */
   measure: (rules: readonly RetentionRule[]) => Promise<StoredGroups>
-  /** Asks all blocks and all nodes, because a measurement may read only some of them. */
+  /** Whether a matching series exists. This asks all blocks and nodes, whereas `measure` may read only some. */
   hasSeries: (matchers: readonly Matcher[], sinceMs?: number) => Promise<boolean>
 }>
 
-/** Longer than the pauses of a daily job. */
+/** A rule without samples for this long is reported. It is longer than the pauses of a daily job. */
 const silenceMs = 36 * 3_600_000
 
 /** @param stored grouped by these rules. */
@@ -23,10 +23,12 @@ export async function idleRuleWarnings(
   stored: StoredGroups,
   { measure, hasSeries }: IdleRuleSources,
 ): Promise<string[]> {
-  // The file's parser has warned of the rules whose selectors alone show that they are hidden
+  // A rule is hidden if an earlier one matches all its series. Where the selectors alone show that, the file's parser
+  // has already warned
   const isSurelyHidden = ({ matchers }: RetentionRule, index: number): boolean =>
     rules.slice(0, index).some((earlier) => selectsAllOf(earlier.matchers, matchers))
-  const idle = rules.filter((rule, i) => rule.match !== '' && !stored.totals.has(i) && !isSurelyHidden(rule, i))
+  const lacksSeries = ({ match }: RetentionRule, index: number): boolean => match !== '' && !stored.totals.has(index)
+  const idle = rules.filter((rule, index) => lacksSeries(rule, index) && !isSurelyHidden(rule, index))
   if (idle.length === 0) return []
 
   // If a rule finds series without the others, earlier rules have taken them
@@ -54,7 +56,10 @@ export async function silentRuleWarnings(
 
   const warnings: string[] = []
   for (const rule of longRules(rules)) {
-    if (stored.totals.has(rules.indexOf(rule)) && !(await hasSeries(rule.matchers, nowMs - silenceMs)))
+    const hasOldSeries = stored.totals.has(rules.indexOf(rule))
+    if (!hasOldSeries) continue
+    const hasNewSamples = await hasSeries(rule.matchers, nowMs - silenceMs)
+    if (!hasNewSamples)
       warnings.push(
         `the rule for ${rule.match} gets no new samples: if its series were renamed, a shorter rule now removes them`,
       )

@@ -6,9 +6,11 @@ import type { BlockFacts } from '../../tsdb/sampling/contents.ts'
 export function periodsOf(blocks: readonly BlockFacts[]): BlockPeriod[] {
   const periods: BlockPeriod[] = []
   for (const { startMs, endMs, bytes, isDense } of blocks.toSorted((a, b) => a.startMs - b.startMs)) {
-    const own = { startMs, endMs, blocks: 1, bytes, denseBytes: isDense ? bytes : 0 }
-    const overlaps = startMs < (periods.at(-1)?.endMs ?? -Infinity)
-    periods.push(overlaps ? joined(periods.pop()!, own) : own)
+    const period = { startMs, endMs, blocks: 1, bytes, denseBytes: isDense ? bytes : 0 }
+    const previous = periods.at(-1)
+    const overlaps = previous !== undefined && startMs < previous.endMs
+    if (overlaps) periods[periods.length - 1] = joinPeriods(previous, period)
+    else periods.push(period)
   }
   return periods
 }
@@ -17,10 +19,10 @@ export function periodsOf(blocks: readonly BlockFacts[]): BlockPeriod[] {
 export function coarsened(periods: readonly BlockPeriod[], count: number): BlockPeriod[] {
   const groupSize = Math.ceil(periods.length / count)
   const groups = Map.groupBy(periods, (_, i) => Math.floor(i / groupSize))
-  return Array.from(groups.values(), (group) => group.reduce(joined))
+  return Array.from(groups.values(), (group) => group.reduce(joinPeriods))
 }
 
-const joined = (earlier: BlockPeriod, later: BlockPeriod): BlockPeriod => ({
+const joinPeriods = (earlier: BlockPeriod, later: BlockPeriod): BlockPeriod => ({
   startMs: earlier.startMs,
   endMs: Math.max(earlier.endMs, later.endMs),
   blocks: earlier.blocks + later.blocks,

@@ -7,7 +7,7 @@ import type { RulePreview, RuleRemoval } from '../../../../protocols/http/retent
 import { smallest } from '../../../core/base/extremes.ts'
 import { emptyHeadPart } from '../../tsdb/sampling/head-groups.ts'
 import { partOf, totalsOf, type GroupedBlock } from '../../tsdb/sampling/stored-groups.ts'
-import { lifetimesOf, type Lifetime } from './lifetimes.ts'
+import { lifetimesOf, shortestBlockMs, type Lifetime } from './lifetimes.ts'
 import { neededBytesByGroup, type ForecastFacts } from './forecast.ts'
 
 /** One row for each rule, and a last one for the series without a rule, unless a rule matches all series. */
@@ -27,47 +27,74 @@ export function previewRules(facts: ForecastFacts): RulePreview[] {
       next: nextRemoval(facts, lifetime),
     }
   })
-  return policy.rules.some(({ matchers }) => matchers.length === 0) ? rows.slice(0, -1) : rows
+  const hasCatchAllRule = policy.rules.some(({ matchers }) => matchers.length === 0)
+  return hasCatchAllRule ? rows.slice(0, -1) : rows
 }
 
 const finiteOrNull = (value: number): number | null => (Number.isFinite(value) ? value : null)
 
 /** When the group first loses samples, and how many series and bytes go then. Assumes that new samples keep coming. */
-function nextRemoval({ stored, policy, nowMs }: ForecastFacts, lifetime: Lifetime): RuleRemoval | null {
-  const { key, timeMs, fromMs, isByRule, stepMs } = lifetime
+function nextRemoval(facts: ForecastFacts, lifetime: Lifetime): RuleRemoval | null {
+  const { stored, nowMs } = facts
+  const { key, isByRule } = lifetime
   const total = stored.totals.get(key)
   if (total === undefined) return null
+
   const blocks = stored.blocks.filter((block) => block.groups.parts.has(key))
-  const stepAfter = (ms: number): number => (Math.floor(ms / stepMs) + 1) * stepMs
+  const times = removalTimes(facts, lifetime, blocks, total.oldestMs)
+  if (times === null) return null
+  const { atMs, untilMs } = times
 
-  // A rule removes the samples before its cutoff. The general retention waits for the end of a block, after its merges
-  const firstBlockEndMs = smallest(blocks.map(({ endMs }) => endMs))
-  const hasEnded = !isByRule && blocks.length > 0 && stepAfter(firstBlockEndMs - 1) < nowMs - stepMs
-  const firstEndMs = hasEnded ? firstBlockEndMs : stepAfter(total.oldestMs)
-
-  // Times count back from the end of the newest block, which is written half of its length after that end
-  const windowMs = policy.blockLengthsFor(policy.generalMs)[0]!
-  const dueMs = Math.ceil((firstEndMs + timeMs) / windowMs) * windowMs + windowMs / 2
-  // Imported or restored blocks (arrivals) are left alone until their own delay ends
-  const delayed = (isByRule ? (policy.arrivals ?? []) : []).find(
-    ({ startMs, endMs }) => startMs < firstEndMs && total.oldestMs <= endMs,
-  )
-  const atMs = Math.max(nowMs, fromMs, dueMs, delayed?.untilMs ?? -Infinity)
-  if (!Number.isFinite(atMs)) return null
-  // The removal happens at `atMs`, and takes the samples before `untilMs`
-  const expiredMs = Math.floor((atMs - windowMs / 2) / windowMs) * windowMs - timeMs
-  const untilMs = isByRule ? stepAfter(expiredMs) - stepMs : expiredMs
-
-  const shareBefore = (startMs: number, endMs: number): number =>
+  // The share of a time range that is removed
+  const rangeShare = (startMs: number, endMs: number): number =>
     Math.max(0, Math.min(1, (untilMs - startMs) / Math.max(1, endMs - startMs)))
-  const blockShare = (block: GroupedBlock): number =>
-    isByRule ? shareBefore(partOf(block, key)!.oldestMs, block.endMs) : Number(block.endMs <= untilMs)
-  const going = blocks.filter((block) => blockShare(block) > 0)
-  const inHead = stored.head.get(key) ?? emptyHeadPart
-  const headShare = inHead.samples > 0 ? shareBefore(inHead.oldestMs, nowMs) : 0
+  const blockShare = (block: GroupedBlock): number => {
+    if (isByRule) return rangeShare(partOf(block, key)!.oldestMs, block.endMs)
+    return block.endMs <= untilMs ? 1 : 0
+  }
+  const affectedBlocks = blocks.filter((block) => blockShare(block) > 0)
+  const blockBytes = affectedBlocks.reduce((sum, block) => sum + blockShare(block) * partOf(block, key)!.bytes, 0)
 
-  const bytes = going.reduce((sum, block) => sum + blockShare(block) * partOf(block, key)!.bytes, 0)
-  // Blocks that were not read have no count of their own
-  const series = totalsOf(going, new Map(headShare > 0 ? [[key, inHead]] : [])).get(key)?.series || total.series
-  return { atMs, untilMs, series, bytes: Math.round(bytes + headShare * inHead.bytes) }
+  const inHead = stored.head.get(key) ?? emptyHeadPart
+  const headShare = inHead.samples > 0 ? rangeShare(inHead.oldestMs, nowMs) : 0
+  const affectedHead = new Map(headShare > 0 ? [[key, inHead]] : [])
+
+  // Only some blocks are read. If none of the affected ones was, the group's total stands in for their series
+  const countedSeries = totalsOf(affectedBlocks, affectedHead).get(key)?.series
+  const series = countedSeries || total.series
+  return { atMs, untilMs, series, bytes: Math.round(blockBytes + headShare * inHead.bytes) }
+}
+
+/**
+ * The group's next removal happens at `atMs`, and takes the samples before `untilMs`. Null if there will be none.
+ * @param blocks the blocks with samples of the group, and `oldestMs` the time of its oldest sample.
+ */
+function removalTimes(
+  { policy, nowMs }: ForecastFacts,
+  { timeMs, fromMs, isByRule, stepMs }: Lifetime,
+  blocks: readonly GroupedBlock[],
+  oldestMs: number,
+): Readonly<{ atMs: number; untilMs: number }> | null {
+  const nextStepAfter = (ms: number): number => (Math.floor(ms / stepMs) + 1) * stepMs
+
+  // The end of the samples that go first. For a rule, that is the end of a step. The general retention removes a whole
+  // block, which merges will still extend to a full step unless that step ended long ago
+  const firstBlockEndMs = smallest(blocks.map(({ endMs }) => endMs))
+  const isFirstBlockFinal = blocks.length > 0 && nextStepAfter(firstBlockEndMs - 1) < nowMs - stepMs
+  const firstEndMs = !isByRule && isFirstBlockFinal ? firstBlockEndMs : nextStepAfter(oldestMs)
+
+  // Retention counts back from the end of the newest block. A block is written half of its length after its end
+  const windowMs = shortestBlockMs(policy)
+  const expiresAtMs = Math.ceil((firstEndMs + timeMs) / windowMs) * windowMs + windowMs / 2
+
+  // Rules leave imported or restored blocks (arrivals) alone until their own delay ends
+  const arrivals = isByRule ? (policy.arrivals ?? []) : []
+  const delayingArrival = arrivals.find(({ startMs, endMs }) => startMs < firstEndMs && oldestMs <= endMs)
+  const atMs = Math.max(nowMs, fromMs, expiresAtMs, delayingArrival?.untilMs ?? -Infinity)
+  if (!Number.isFinite(atMs)) return null
+
+  const newestBlockEndMs = Math.floor((atMs - windowMs / 2) / windowMs) * windowMs
+  const expiredMs = newestBlockEndMs - timeMs
+  // A rule removes only whole steps
+  return { atMs, untilMs: isByRule ? nextStepAfter(expiredMs) - stepMs : expiredMs }
 }

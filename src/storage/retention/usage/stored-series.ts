@@ -24,7 +24,7 @@ import {
 export type StoredSeriesDependencies = Readonly<{
   workers: Pick<StorageWorkers, 'requestAll'>
   clock: Pick<Clock, 'nowMs'>
-  /** While a hive divides a block that has no shard among its shards, the samples are there twice, and count once. */
+  /** A hive may import a block that has no shard into its shards. The samples are then there twice, and count once. */
   hive: Readonly<{ importsBlocks: boolean }> | undefined
 }>
 
@@ -64,36 +64,43 @@ export class StoredSeries {
   async #measure(query: GroupsQuery, signal: Cancellation | undefined): Promise<StoredGroups> {
     const { workers, clock, hive } = this.#deps
     const { grouping, scope = [], estimatesDense = false } = query
-    const ofHeads = await workers.requestAll(
+    // `encodedMax` is the number of series whose size in the dense format is estimated
+    const headResponses = await workers.requestAll(
       usageOperations.headGroups,
       { grouping, scope, measuredMax: headMeasuredMax, encodedMax: 0, nowMs: clock.nowMs() },
       signal,
     )
     const head = new Map<GroupKey, HeadPart>()
-    for (const [key, part] of ofHeads.flat()) head.set(key, addHeadParts(head.get(key) ?? emptyHeadPart, part))
+    for (const [key, part] of headResponses.flat()) head.set(key, addHeadParts(head.get(key) ?? emptyHeadPart, part))
 
-    const blocks = (await workers.requestAll(usageOperations.usage, null, signal))
-      .flatMap((usage) => usage.blocks)
-      .filter(({ shard }) => shard !== null || hive?.importsBlocks !== true)
+    const usages = await workers.requestAll(usageOperations.usage, null, signal)
+    const isBeingImported = ({ shard }: BlockFacts): boolean => shard === null && hive?.importsBlocks === true
+    const blocks = usages.flatMap((usage) => usage.blocks).filter((block) => !isBeingImported(block))
     const totalBytes = sumOfBytes(blocks)
     const plainEndMs = largest(blocks.filter(({ isDense }) => !isDense).map(({ endMs }) => endMs))
-    const encodedFromMs = estimatesDense ? Math.min(plainEndMs, clock.nowMs()) - weekMs : Infinity
+    const estimateDenseFromMs = estimatesDense ? Math.min(plainEndMs, clock.nowMs()) - weekMs : Infinity
+
     const cacheKey = JSON.stringify([grouping, scope, estimatesDense])
     const cached = this.#cache.get(cacheKey)
-    const read = new Map<string, BlockGroups>()
+    const usedBlocks = new Map<string, BlockGroups>()
 
     const readBlock = async ({ ulid, bytes, endMs }: BlockFacts): Promise<BlockGroups | null> => {
-      const options = blockOptions({ grouping, scope, estimatesDense: endMs > encodedFromMs }, bytes / totalBytes)
-      const groups = cached?.get(ulid) ?? (await this.#read(ulid, options, signal))
-      if (groups !== null) read.set(ulid, groups)
+      const shareOfStorage = bytes / totalBytes
+      const options = blockOptions({ grouping, scope, estimatesDense: endMs > estimateDenseFromMs }, shareOfStorage)
+      const groups = cached?.get(ulid) ?? (await this.#readFromWorker(ulid, options, signal))
+      if (groups !== null) usedBlocks.set(ulid, groups)
       return groups
     }
     const stored = await measureStoredGroups({ blocks, head }, blocksMax[grouping.kind], readBlock)
-    this.#remember(cacheKey, read)
+    this.#remember(cacheKey, usedBlocks)
     return stored
   }
 
-  async #read(ulid: string, options: GroupOptions, signal: Cancellation | undefined): Promise<BlockGroups | null> {
+  async #readFromWorker(
+    ulid: string,
+    options: GroupOptions,
+    signal: Cancellation | undefined,
+  ): Promise<BlockGroups | null> {
     const responses = await this.#deps.workers.requestAll(usageOperations.blockGroups, { ...options, ulid }, signal)
     const found = responses.find((response) => response !== null)
     return found === undefined ? null : { sizeBytes: found.sizeBytes, parts: new Map(found.parts) }
@@ -104,8 +111,10 @@ export class StoredSeries {
     cache.delete(cacheKey)
     if (countParts([blocks]) > cachedPartsMax) return
     cache.set(cacheKey, blocks)
-    while (cache.size > cachedQueriesMax || countParts([...cache.values()]) > cachedPartsMax)
-      cache.delete(cache.keys().next().value!)
+    while (cache.size > cachedQueriesMax || countParts([...cache.values()]) > cachedPartsMax) {
+      const [leastRecentlyUsed] = cache.keys()
+      cache.delete(leastRecentlyUsed!)
+    }
   }
 }
 

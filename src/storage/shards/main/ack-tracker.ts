@@ -13,7 +13,7 @@ import { PromhiveError } from '../../../core/base/errors.ts'
 import { counted } from '../shared/counts.ts'
 import { overLimit, readRefusals, unannounced } from '../shared/refusals.ts'
 import type { AppenderOptions } from './appender-options.ts'
-import { leave, type Part, type Sealed, type ShardOutbox } from './shard-outbox.ts'
+import { resolveAsPending, type Part, type Sealed, type ShardOutbox } from './shard-outbox.ts'
 import type { WriterLimits } from './writer-limits.ts'
 import { assert } from '../../../core/base/assert.ts'
 
@@ -32,22 +32,22 @@ type RecordWaiter = {
 
 interface ShardAcks {
   readonly shard: number
-  readonly outbox: Pick<ShardOutbox, 'open' | 'sending' | 'checkClockBeforeMs' | 'unackedSequence'>
+  readonly outbox: Pick<ShardOutbox, 'openSeries' | 'isSending' | 'checkClockBeforeMs' | 'unackedSequence'>
   /** Durable records that are not applied yet, by offset, in order. */
   readonly waiting: Map<number, RecordWaiter>
   /** Offset of the newest record that the log has confirmed. */
-  durable: number
+  durableOffset: number
   /** Acks that arrived before the log confirmed their record: the rejected samples, by offset. */
   readonly earlyAcks: Map<number, Uint32Array | null>
   /** Whether an ack is overdue and none has arrived since. While this is set, appends do not wait for acks. */
   isUnresponsive: boolean
   /**
-   * The value of `durable` when all series were last announced again; −1 if never. Records up to this offset precede
-   * that announcement, so their unknown refs do not call for another.
+   * The value of `durableOffset` when all series were last announced again. Records up to this offset precede that
+   * announcement, so their unknown refs do not call for another.
    */
-  announcedAt: number
+  reannouncedOffset: number
   /** Offset of the last record that a partial replica has acknowledged. */
-  partialUntil: number
+  partiallyAckedOffset: number
   /** Monotonic time at which rejected samples last forced a clock check. */
   forcedCheckMs: number
 }
@@ -60,6 +60,10 @@ type AckOptions = Pick<AppenderOptions, 'clock' | 'appliedWaitMs' | 'forgetMs' |
  * interval limits the rewinds while two nodes of a hive disagree about the time.
  */
 const forcedCheckEveryMs = 30_000
+/** Lower than every offset. */
+const noOffset = -1
+/** Overdue acks are looked for this often within `appliedWaitMs`. */
+const sweepsPerWait = 4
 
 export class AckTracker {
   /** The size of the records that await an ack. The appender rejects appends while it is too large. */
@@ -81,11 +85,11 @@ export class AckTracker {
       shard: outbox.shard,
       outbox,
       waiting: new Map(),
-      durable: 0,
+      durableOffset: 0,
       earlyAcks: new Map(),
       isUnresponsive: false,
-      announcedAt: -1,
-      partialUntil: -1,
+      reannouncedOffset: noOffset,
+      partiallyAckedOffset: noOffset,
       forcedCheckMs: -Infinity,
     }
   }
@@ -108,20 +112,20 @@ export class AckTracker {
   durable(shard: number, offset: number, record: Sealed, size: number): void {
     const acks = this.#shards[shard]!
     this.bytes += size
-    acks.durable = offset
+    acks.durableOffset = offset
     // early acks with lower offsets belong to spooled records, for which no append waits
-    for (const earlier of acks.earlyAcks.keys()) if (earlier < offset) acks.earlyAcks.delete(earlier)
+    for (const earlierOffset of acks.earlyAcks.keys()) if (earlierOffset < offset) acks.earlyAcks.delete(earlierOffset)
 
     const { parts, sequence, floats } = record
-    // `open` is null outside a hive, where shards never split
-    const bytes = acks.outbox.open === null ? null : record.bytes
+    const isInHive = acks.outbox.openSeries !== null
+    const bytes = isInHive ? record.bytes : null
     const waiter: RecordWaiter = { parts, sequence, floats, size, bytes, sinceMs: this.#options.clock.monotonicMs() }
 
-    const early = acks.earlyAcks.get(offset)
-    if (early !== undefined) {
+    const earlyRefusals = acks.earlyAcks.get(offset)
+    if (earlyRefusals !== undefined) {
       acks.earlyAcks.delete(offset)
-      if (offset <= acks.partialUntil) this.#failIfTooOld(waiter)
-      this.#finish(acks, waiter, early)
+      if (offset <= acks.partiallyAckedOffset) this.#failIfTooOld(waiter)
+      this.#finish(acks, waiter, earlyRefusals)
       return
     }
 
@@ -135,8 +139,7 @@ export class AckTracker {
     // Shows queries that this record may not be applied yet, although its appends have ended (unfinished-appends.ts)
     outbox.unackedSequence = Math.max(outbox.unackedSequence ?? 0, waiter.sequence)
     this.#failIfTooOld(waiter)
-    // Resolves the appends as `pending`
-    leave(waiter.parts)
+    resolveAsPending(waiter.parts)
     waiter.parts = []
   }
 
@@ -148,10 +151,12 @@ export class AckTracker {
     const { clock } = this.#options
     // The shard is certain to accept samples up to this age
     const safeAgeMs = Math.max(this.#options.safeAgeMs ?? Infinity, this.#outOfOrderWindowMs())
-    const durableAtMs = clock.nowMs() - (clock.monotonicMs() - sinceMs)
+    const durableWallMs = clock.nowMs() - (clock.monotonicMs() - sinceMs)
     for (const { owner } of parts) {
-      // Only scrapes have `lingers`. `lateMs` is an out-of-order window that applies to this append alone
-      if (owner.lingers || durableAtMs - owner.oldestMs <= Math.max(safeAgeMs, owner.lateMs)) continue
+      const isScrape = owner.lingers
+      // `lateMs` is an out-of-order window that applies to this append alone
+      const isYoungEnough = durableWallMs - owner.oldestMs <= Math.max(safeAgeMs, owner.lateMs)
+      if (isScrape || isYoungEnough) continue
       owner.failure ??= new PromhiveError(
         'UNAVAILABLE',
         'cannot append: samples may be too old, and no node with an in-sync replica has said whether they are stored',
@@ -168,23 +173,26 @@ export class AckTracker {
   applied(shard: number, offset: number, refusals: Uint32Array | null, isPartial: boolean): void {
     const acks = this.#shards[shard]!
     acks.isUnresponsive = false
-    if (isPartial) acks.partialUntil = Math.max(acks.partialUntil, offset)
-    if (refusals !== null && offset > acks.announcedAt) this.#announceAgain(acks, refusals)
-    if (refusals !== null) this.#suspectClock(acks, refusals)
+    if (isPartial) acks.partiallyAckedOffset = Math.max(acks.partiallyAckedOffset, offset)
+    if (refusals !== null) {
+      if (offset > acks.reannouncedOffset) this.#announceIfRefsUnknown(acks, refusals)
+      this.#checkClockIfTooOld(acks, refusals)
+    }
 
     // acks are cumulative: records are applied in order, so the earlier ones are applied too, and only their acks were
     // lost
-    for (const [earlier, one] of acks.waiting) {
-      if (earlier >= offset) break
-      acks.waiting.delete(earlier)
-      this.#failIfTooOld(one)
-      this.#finish(acks, one, null)
+    for (const [earlierOffset, earlierWaiter] of acks.waiting) {
+      if (earlierOffset >= offset) break
+      acks.waiting.delete(earlierOffset)
+      this.#failIfTooOld(earlierWaiter)
+      const unknownRefusals = null
+      this.#finish(acks, earlierWaiter, unknownRefusals)
     }
 
     const waiter = acks.waiting.get(offset)
     if (waiter === undefined) {
       // The ack may be for the record in flight, whose offset is not known yet. `durable` then picks the ack up
-      if (offset > acks.durable && acks.outbox.sending) acks.earlyAcks.set(offset, refusals)
+      if (offset > acks.durableOffset && acks.outbox.isSending) acks.earlyAcks.set(offset, refusals)
       return
     }
 
@@ -211,11 +219,9 @@ export class AckTracker {
   /**
    * A replica that started in the middle of the log may not know some refs. All open series are then announced again.
    */
-  #announceAgain(acks: ShardAcks, refusals: Uint32Array): void {
-    let isUnknown = false
-    readRefusals(refusals, (_, reason) => (isUnknown ||= reason === unannounced))
-    if (!isUnknown) return
-    acks.announcedAt = acks.durable
+  #announceIfRefsUnknown(acks: ShardAcks, refusals: Uint32Array): void {
+    if (!hasRefusal(refusals, (reason) => reason === unannounced)) return
+    acks.reannouncedOffset = acks.durableOffset
     this.#options.announceAgain?.(acks.shard)
   }
 
@@ -223,12 +229,10 @@ export class AckTracker {
    * Samples may be rejected as too old because another node's clock is ahead. Setting `checkClockBeforeMs`
    * to Infinity makes the next record request a clock check.
    */
-  #suspectClock(acks: ShardAcks, refusals: Uint32Array): void {
+  #checkClockIfTooOld(acks: ShardAcks, refusals: Uint32Array): void {
     const nowMs = this.#options.clock.monotonicMs()
     if (nowMs - acks.forcedCheckMs < forcedCheckEveryMs) return
-    let isTooOld = false
-    readRefusals(refusals, (_, reason) => (isTooOld ||= reason === counted.outOfBounds || reason === counted.tooOld))
-    if (!isTooOld) return
+    if (!hasRefusal(refusals, (reason) => reason === counted.outOfBounds || reason === counted.tooOld)) return
     acks.forcedCheckMs = nowMs
     acks.outbox.checkClockBeforeMs = Infinity
   }
@@ -241,7 +245,7 @@ export class AckTracker {
     assert(this.bytes >= 0, 'more bytes were acked than sent')
     if (refusals !== null) passRefusals(shard, waiter, refusals, this.#limits)
     for (const { owner } of waiter.parts) {
-      owner.parts--
+      owner.openParts--
       owner.settle()
     }
   }
@@ -249,10 +253,10 @@ export class AckTracker {
   /** Periodically stops appends from waiting for acks that are overdue, and marks their shards as unresponsive. */
   #sweepLater(): void {
     this.#isSweepScheduled = true
-    this.#options.clock.after(this.#options.appliedWaitMs / 4, () => {
+    this.#options.clock.after(this.#options.appliedWaitMs / sweepsPerWait, () => {
       this.#isSweepScheduled = false
-      const now = this.#options.clock.monotonicMs()
-      const overdueUntilMs = now - this.#options.appliedWaitMs
+      const nowMs = this.#options.clock.monotonicMs()
+      const overdueUntilMs = nowMs - this.#options.appliedWaitMs
       const { forgetMs = Infinity } = this.#options
 
       let needsNextSweep = false
@@ -264,7 +268,7 @@ export class AckTracker {
           }
           // An overdue record stays in `waiting`, so a later sweep must forget it
           if (forgetMs < Infinity) needsNextSweep = true
-          if (now - waiter.sinceMs > forgetMs) {
+          if (nowMs - waiter.sinceMs > forgetMs) {
             acks.waiting.delete(offset)
             this.bytes -= waiter.size
           }
@@ -277,21 +281,34 @@ export class AckTracker {
   }
 }
 
+function hasRefusal(refusals: Uint32Array, isWanted: (reason: number) => boolean): boolean {
+  let isFound = false
+  readRefusals(refusals, (_, reason) => {
+    if (isWanted(reason)) isFound = true
+  })
+  return isFound
+}
+
 /**
  * Passes each rejected sample of a record to its append, which counts it. A sample over a series limit goes through
  * `limits`, which remembers the refused series. An unknown ref fails the whole append, so that its client retries.
  */
 function passRefusals(shard: number, waiter: RecordWaiter, refusals: Uint32Array, limits: WriterLimits): void {
-  readRefusals(refusals, (index, reason, why) => {
-    const histogram = index - waiter.floats
-    const part = histogram >= 0 ? partOf(waiter, 'histogramTo', histogram) : partOf(waiter, 'to', index)
-    if (reason === overLimit) limits.refused(shard, why().limited!, waiter.sequence, part?.owner, histogram >= 0)
-    else if (reason !== unannounced) part?.owner.refuse(reason, histogram >= 0, why)
-    else if (part !== undefined)
-      part.owner.failure ??= new PromhiveError(
+  readRefusals(refusals, (index, reason, readDetails) => {
+    const isHistogram = index >= waiter.floats
+    const part = isHistogram ? partOf(waiter, 'histogramTo', index - waiter.floats) : partOf(waiter, 'to', index)
+    const append = part?.owner
+
+    if (reason === overLimit) {
+      limits.noteRefusal(shard, readDetails().limited!, waiter.sequence, append, isHistogram)
+    } else if (reason !== unannounced) {
+      append?.countRejected(reason, isHistogram, readDetails)
+    } else if (append !== undefined) {
+      append.failure ??= new PromhiveError(
         'UNAVAILABLE',
         'cannot append: a replica does not know all series yet, which the next append announces',
       )
+    }
   })
 }
 
@@ -299,16 +316,12 @@ function passRefusals(shard: number, waiter: RecordWaiter, refusals: Uint32Array
  * The part that contains the float or histogram with this index. This is a binary search, because a record can have as
  * many parts as samples: each synthetic zero at a start time has its own part.
  */
-function partOf(
-  { parts }: RecordWaiter,
-  end: 'to' | 'histogramTo',
-  index: number,
-): RecordWaiter['parts'][number] | undefined {
+function partOf({ parts }: RecordWaiter, endField: 'to' | 'histogramTo', index: number): Part | undefined {
   let low = 0
   let high = parts.length
   while (low < high) {
     const middle = (low + high) >>> 1
-    if (parts[middle]![end] > index) high = middle
+    if (parts[middle]![endField] > index) high = middle
     else low = middle + 1
   }
   return parts[low]

@@ -1,4 +1,5 @@
-// What the appender (appender.ts) is constructed with.
+// The options of the appender (appender.ts), which writes this node's samples as records to the logs of their shards. A
+// shard acks a record once it has applied it. Received samples are those of remote write and OTLP.
 import type { Clock } from '../../../core/ports/clock.ts'
 import type { AppendOutcome, Log } from '../../../../cluster/ports.ts'
 

@@ -9,7 +9,7 @@
 // (shard-outbox.ts) with the record that is being built. Sealing that record encodes it and queues it for sending.
 //
 // A `PendingAppend` collects the result of one call. It has a part in each record with its samples, and settles once it
-// is `sealed` (gets no more parts) and all parts have ended. Appends of scrapes linger: they wait briefly for others.
+// `isSealed` (gets no more parts) and all parts have ended. Appends of scrapes linger: they wait briefly for others.
 import { assert } from '../../../core/base/assert.ts'
 import { ByteWriter } from '../../../core/base/bytes.ts'
 import { PromhiveError } from '../../../core/base/errors.ts'
@@ -45,6 +45,9 @@ export type { RecordLog }
 
 /** The most samples of one series that are added in one go, so that the size of the record is checked often enough. */
 const runMax = 4096
+/** The size of a record is checked only once per 2^14 floats. */
+const sizeCheckBits = 14
+const sizeCheckMask = (1 << sizeCheckBits) - 1
 
 export class LogAppender implements Appender {
   /** Sends the series limits with the records, and remembers the series that shards have refused. */
@@ -61,7 +64,7 @@ export class LogAppender implements Appender {
   /** The number of a handle's bits below its ref. */
   readonly #shardBits: number
   readonly #labels = new ByteWriter(1024)
-  /** Creation time of the newest series. Queries use these times to return series in the order of their creation. */
+  /** Creation time of the newest series, in microseconds. Queries return series in the order of their creation. */
   #createdUs = 0
   /**
    * Part of every record: how far a late sample may be behind the newest one of its shard; 0 to reject late samples.
@@ -75,16 +78,17 @@ export class LogAppender implements Appender {
   /** Deletions that some shards have yet to apply. */
   activeDeletions = 0
   /** Set by `fence`. */
-  #fenced: PromhiveError | null = null
+  #fenceError: PromhiveError | null = null
   /** Called just before an append resolves or rejects. */
-  readonly #settled = (append: PendingAppend): void => {
+  readonly #onSettled = (append: PendingAppend): void => {
     this.activeAppends--
-    append.failure ??= this.#fenced
+    append.failure ??= this.#fenceError
   }
 
   constructor(options: AppenderOptions) {
     const { firstShards = options.shards } = options
-    assert((firstShards & (firstShards - 1)) === 0, `${firstShards} shards are not a power of two`)
+    const isPowerOfTwo = (firstShards & (firstShards - 1)) === 0
+    assert(isPowerOfTwo, `${firstShards} shards are not a power of two`)
     this.#options = options
     // The binary logarithm, rounded down
     this.#shardBits = 31 - Math.clz32(options.shards)
@@ -150,7 +154,8 @@ export class LogAppender implements Appender {
     const handle = this.limits.handleOf(outbox.shard, ref)
     if (handle >= this.#hashes.length) this.#hashes = growTo(this.#hashes, 2 * (handle + 1))
     this.#hashes[handle] = hash
-    this.limits.opened(handle, outbox.sequence + 1, isExempt)
+    const announcingSequence = outbox.sequence + 1
+    this.limits.noteOpened(handle, announcingSequence, isExempt)
 
     outbox.builder.announceRange(ref, labels.view, 0, labels.length, this.#createdUs)
     if (outbox.builder.byteLength > this.#sender.sealBytes) this.#sender.seal(outbox)
@@ -186,25 +191,28 @@ export class LogAppender implements Appender {
 
   /** Returns the appender for remote write and OTLP. */
   receiving(): Appender {
+    // The series limits apply to received series
+    const isReceivedExempt = false
     return {
       admit: () => {
         const bytes = this.#sender.bytes + this.#acks.bytes
         // `admit` is called before a request's samples are appended, and must leave room for them. Waiting records also
-        // take about twice their size. So the limit is a quarter of that of `append`, but no less than one worker's
-        // queue of unapplied records may hold
+        // take about twice their size. So the limit here is a quarter of the limit of `append`. But it is no less than
+        // what one worker's queue of unapplied records may hold
         const { receivedBytesMax = Infinity } = this.#options
-        if (bytes <= Math.min(receivedBytesMax, Math.max(unappliedBytesMax, receivedBytesMax / 4))) return
+        const admittedBytesMax = Math.min(receivedBytesMax, Math.max(unappliedBytesMax, receivedBytesMax / 4))
+        if (bytes <= admittedBytesMax) return
         this.appendsRefused++
         throw new PromhiveError('UNAVAILABLE', `cannot append samples: ${bytes} bytes are waiting for the log`)
       },
-      open: (labels, isExempt = false) => this.open(labels, isExempt),
-      openBytes: (labels) => this.openBytes(labels, false),
+      open: (labels, isExempt = isReceivedExempt) => this.open(labels, isExempt),
+      openBytes: (labels) => this.openBytes(labels, isReceivedExempt),
       isRefused: (handle) => this.isRefused(handle),
       release: (handle) => this.release(handle),
       append: (batch) => {
         this.#options.onReceived?.()
-        const why = this.#options.whyNotDurable?.() ?? null
-        if (why !== null) return this.#refuse(batch, why)
+        const reason = this.#options.whyNotDurable?.() ?? null
+        if (reason !== null) return this.#refuse(batch, reason)
         // A transaction is a large request, which fills its records alone
         const group = batch.transaction === undefined ? this.#group : null
         return this.#append(batch, 'now', this.#options.receivedBytesMax, group)
@@ -220,39 +228,39 @@ export class LogAppender implements Appender {
     return this.appendDeletion({ matchers, startMs, endMs })
   }
 
-  /** Like `deleteSeries`, for the shards selected by `isMeant`. */
-  appendDeletion(deletion: BatchDeletion, isMeant?: (shard: number) => boolean): Promise<AppendResult> {
+  /** Like `deleteSeries`, for the selected shards. */
+  appendDeletion(deletion: BatchDeletion, isSelected?: (shard: number) => boolean): Promise<AppendResult> {
     this.activeDeletions++
-    return this.#broadcast(({ builder }) => builder.addDeletion(deletion), isMeant).finally(
+    return this.#broadcast(({ builder }) => builder.addDeletion(deletion), isSelected).finally(
       () => this.activeDeletions--,
     )
   }
 
   /**
-   * Sends every shard, or those selected by `isMeant`, a record, which may be empty. Unless the result is `pending`,
-   * all their earlier records have been applied.
+   * Sends a record, which may be empty, to the selected shards; by default to all. Unless the result is `pending`, all
+   * their earlier records have then been applied.
    */
-  barrier(isMeant?: (shard: number) => boolean): Promise<AppendResult> {
-    return this.#broadcast((outbox) => this.#sender.seal(outbox), isMeant)
+  barrier(isSelected?: (shard: number) => boolean): Promise<AppendResult> {
+    return this.#broadcast((outbox) => this.#sender.seal(outbox), isSelected)
   }
 
-  /** Makes the shards selected by `isMeant` write their stale series to blocks. Resolves when they have started. */
-  cutStaleSeries(isMeant?: (shard: number) => boolean): Promise<AppendResult> {
-    return this.#broadcast(({ builder }) => builder.cutStaleSeries(), isMeant)
+  /** Makes the selected shards write their stale series to blocks. Resolves when they have started. */
+  cutStaleSeries(isSelected?: (shard: number) => boolean): Promise<AppendResult> {
+    return this.#broadcast(({ builder }) => builder.cutStaleSeries(), isSelected)
   }
 
   /** Makes one append that spans the selected shards. `write` adds its content to each shard's record. */
   #broadcast(
     write: (outbox: ShardOutbox) => void,
-    isMeant: (shard: number) => boolean = () => true,
+    isSelected: (shard: number) => boolean = () => true,
   ): Promise<AppendResult> {
     return new Promise((resolve, reject) => {
       const pending = this.#beginAppend(resolve, reject)
-      for (const outbox of this.#sender.outboxes.filter(({ shard }) => isMeant(shard))) {
+      for (const outbox of this.#sender.outboxes.filter(({ shard }) => isSelected(shard))) {
         beginPart(outbox, pending)
         write(outbox)
       }
-      pending.sealed = true
+      pending.isSealed = true
       pending.settle()
       this.#sender.schedule('now')
     })
@@ -265,7 +273,7 @@ export class LogAppender implements Appender {
   ): PendingAppend {
     this.appends++
     this.activeAppends++
-    return new PendingAppend(resolve, reject, lingers, this.#settled)
+    return new PendingAppend(resolve, reject, lingers, this.#onSettled)
   }
 
   /** Records that are durable and not applied yet. */
@@ -282,10 +290,11 @@ export class LogAppender implements Appender {
   }
 
   /** Fails all pending and later appends, because this process may no longer write to its hive. */
-  fence(why: string): void {
-    this.#fenced = new PromhiveError('UNAVAILABLE', `cannot append: ${why}`)
-    // Ends all waits for acks, as if the logs were lost. `#settled` then turns the results into failures
-    for (const { shard } of this.#sender.outboxes) this.replaced(shard, Infinity)
+  fence(reason: string): void {
+    this.#fenceError = new PromhiveError('UNAVAILABLE', `cannot append: ${reason}`)
+    // Ends all waits for acks, as if the logs were lost. `#onSettled` then turns the results into failures
+    const afterAllOffsets = Infinity
+    for (const { shard } of this.#sender.outboxes) this.replaced(shard, afterAllOffsets)
   }
 
   #append(
@@ -294,39 +303,40 @@ export class LogAppender implements Appender {
     bytesMax = this.#options.outstandingBytesMax,
     group: GroupCommit | null = null,
   ): Promise<AppendResult> {
-    const linger = when === 'linger'
-    if (this.#fenced !== null) return Promise.reject(this.#fenced)
+    const isScrape = when === 'linger'
+    if (this.#fenceError !== null) return Promise.reject(this.#fenceError)
     const { refusal } = this.#options
     const outstandingBytes = this.#sender.bytes + this.#acks.bytes
     const isFull = outstandingBytes > bytesMax
-    const why = isFull ? `${outstandingBytes} bytes are waiting for the log` : (refusal?.(linger) ?? null)
-    if (why !== null) return this.#refuse(batch, why)
+    const reason = isFull ? `${outstandingBytes} bytes are waiting for the log` : (refusal?.(isScrape) ?? null)
+    if (reason !== null) return this.#refuse(batch, reason)
 
     const appending = new Promise<AppendResult>((resolve, reject) => {
-      const pending = this.#beginAppend(resolve, reject, linger)
+      const pending = this.#beginAppend(resolve, reject, isScrape)
       if (group !== null) pending.isUrgent = false
       // An out-of-order window for this append alone
       pending.lateMs = batch.lateMs ?? 0
       if (batch.origin !== undefined) pending.origin = batch.origin
       pending.transaction = batch.transaction?.join() ?? null
       this.#distribute(this.limits.withoutRefused(batch, pending), pending)
-      pending.sealed = true
+      pending.isSealed = true
       pending.settle()
       this.#sender.schedule(when)
     })
     return group?.add(appending) ?? appending
   }
 
-  #refuse({ length }: SampleBatch, why: string): Promise<never> {
+  #refuse({ length }: SampleBatch, reason: string): Promise<never> {
     this.appendsRefused++
-    return Promise.reject(new PromhiveError('UNAVAILABLE', `cannot append ${length} samples: ${why}`))
+    return Promise.reject(new PromhiveError('UNAVAILABLE', `cannot append ${length} samples: ${reason}`))
   }
 
   /** Adds the samples and exemplars of a batch to the records of their shards. */
   #distribute(batch: SampleBatch, pending: PendingAppend): void {
     const startTimes = this.#options.storesStartTimes === true ? (batch.startTimes ?? null) : null
-    if (batch.times === null && startTimes === null && (batch.histograms?.length ?? 0) === 0)
-      this.#distributePlain(batch, pending)
+    const hasHistograms = (batch.histograms?.length ?? 0) > 0
+    const isPlain = batch.times === null && startTimes === null && !hasHistograms
+    if (isPlain) this.#distributePlain(batch, pending)
     else this.#distributeRuns(batch, startTimes, pending)
 
     if (batch.times === null && batch.length > 0) pending.oldestMs = Math.min(pending.oldestMs, batch.timeMs)
@@ -346,12 +356,12 @@ export class LogAppender implements Appender {
    * consecutive floats of one series.
    */
   #distributeRuns(batch: SampleBatch, startTimes: Float64Array | null, pending: PendingAppend): void {
-    const bits = this.#shardBits
+    const shardBits = this.#shardBits
     const { handles, values, times, timeMs, length, histograms = [], zeros } = batch
     // `zeros` has, by series, the times of synthetic samples of value 0. Their rejections must not count for the append
-    const ofZeros = zeros === undefined ? pending : syntheticAppend(pending)
-    const ownerOf = (handle: SeriesHandle, atMs: number): PendingAppend =>
-      zeros?.get(handle)?.has(atMs) ? ofZeros : pending
+    const zerosAppend = zeros === undefined ? pending : syntheticAppend(pending)
+    const ownerOf = (handle: SeriesHandle, sampleMs: number): PendingAppend =>
+      zeros?.get(handle)?.has(sampleMs) ? zerosAppend : pending
     const addHistogram = (index: number): void => {
       const sample = histograms[index]!
       this.#addHistogram(sample, ownerOf(sample.handle, sample.timeMs))
@@ -360,28 +370,30 @@ export class LogAppender implements Appender {
     // A large append is split into several records, and the older samples of a series must be in the earlier ones. So
     // `order.before` adds the histograms that precede a float of their series, and `order.rest` the remaining ones
     const order = histograms.length === 0 ? null : new HistogramOrder(histograms, (index) => histograms[index]!.handle)
+    const canJoinRuns = order === null && startTimes === null && zeros === undefined
+
     for (let i = 0; i < length;) {
       const handle = handles[i]!
+      const sampleMs = times === null ? timeMs : times[i]!
       // remote write sends many samples of one series after each other
-      let end = i + 1
-      if (order === null && startTimes === null && zeros === undefined)
-        while (end < length && end - i < runMax && handles[end] === handle) end++
-      else if (order !== null) order.before(handle, times === null ? timeMs : times[i]!, addHistogram)
+      let runEnd = i + 1
+      if (canJoinRuns) while (runEnd < length && runEnd - i < runMax && handles[runEnd] === handle) runEnd++
+      else if (order !== null) order.before(handle, sampleMs, addHistogram)
 
       const outbox = this.#outboxOf(handle)
-      const owner = zeros === undefined ? pending : ownerOf(handle, times?.[i] ?? timeMs)
+      const owner = zeros === undefined ? pending : ownerOf(handle, sampleMs)
       if (outbox.owner !== owner) beginPart(outbox, owner)
-      if (times !== null && times[i]! < pending.oldestMs) pending.oldestMs = times[i]!
+      if (times !== null && sampleMs < pending.oldestMs) pending.oldestMs = sampleMs
 
       const { builder } = outbox
-      const before = builder.length
-      if (end === i + 1) builder.add(handle >>> bits, times === null ? timeMs : times[i]!, values[i]!)
-      else builder.addRun(handle >>> bits, batch, i, end)
+      const lengthBefore = builder.length
+      if (runEnd === i + 1) builder.add(handle >>> shardBits, sampleMs, values[i]!)
+      else builder.addRun(handle >>> shardBits, batch, i, runEnd)
       if (startTimes !== null) builder.startedAt(startTimes[i]!)
-      // The size is checked only once per 2^14 samples
-      if (before >> 14 !== builder.length >> 14 && builder.byteLength > this.#sender.sealBytes)
-        this.#sender.seal(outbox)
-      i = end
+
+      const needsSizeCheck = lengthBefore >> sizeCheckBits !== builder.length >> sizeCheckBits
+      if (needsSizeCheck && builder.byteLength > this.#sender.sealBytes) this.#sender.seal(outbox)
+      i = runEnd
     }
     order?.rest(addHistogram)
   }
@@ -393,23 +405,23 @@ export class LogAppender implements Appender {
   #distributePlain({ handles, values, timeMs, length }: SampleBatch, pending: PendingAppend): void {
     const routes = this.#routes
     const hashes = this.#hashes
-    const bits = this.#shardBits
+    const shardBits = this.#shardBits
     for (let i = 0; i < length; i++) {
       const handle = handles[i]!
       const outbox = routes[hashes[handle]!]!
       if (outbox.owner !== pending) beginPart(outbox, pending)
       const { builder } = outbox
-      builder.add(handle >>> bits, timeMs, values[i]!)
-      // The size is checked only once per 2^14 samples
-      if ((builder.length & 0x3fff) === 0 && builder.byteLength > this.#sender.sealBytes) this.#sender.seal(outbox)
+      builder.add(handle >>> shardBits, timeMs, values[i]!)
+      const needsSizeCheck = (builder.length & sizeCheckMask) === 0
+      if (needsSizeCheck && builder.byteLength > this.#sender.sealBytes) this.#sender.seal(outbox)
     }
   }
 
   #addHistogram({ handle, timeMs, histogram, startTimeMs }: HistogramSample, pending: PendingAppend): void {
     const outbox = this.#outboxOf(handle)
     beginPart(outbox, pending)
-    const started = this.#options.storesStartTimes === true ? (startTimeMs ?? 0) : 0
-    outbox.builder.addHistogram({ ref: handle >>> this.#shardBits, timeMs, startTimeMs: started, histogram })
+    const storedStartMs = this.#options.storesStartTimes === true ? (startTimeMs ?? 0) : 0
+    outbox.builder.addHistogram({ ref: handle >>> this.#shardBits, timeMs, startTimeMs: storedStartMs, histogram })
     outbox.histograms++
     pending.appended++
     pending.oldestMs = Math.min(pending.oldestMs, timeMs)
@@ -430,7 +442,7 @@ export class LogAppender implements Appender {
 
   /** The series that this node has announced to a shard. Only in a hive. */
   openSeries(shard: number): OpenSeries {
-    return this.#sender.outboxes[shard]!.open!
+    return this.#sender.outboxes[shard]!.openSeries!
   }
 
   /** Must be called with the ack of every applied record. See `AckTracker.applied`. */
@@ -457,7 +469,7 @@ function syntheticAppend({ lingers, isUrgent }: PendingAppend): PendingAppend {
   const ignore = (): void => {}
   return Object.assign(new PendingAppend(ignore, ignore, lingers, ignore), {
     origin: origin.synthetic,
-    sealed: true,
+    isSealed: true,
     isUrgent,
   })
 }

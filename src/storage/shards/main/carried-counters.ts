@@ -2,7 +2,7 @@
 // not distort rates.
 import type { MetricFamily, MetricSample } from '../../../core/base/metrics.ts'
 
-const keyOf = ({ name }: MetricFamily, { suffix, labels }: MetricSample): string =>
+const sampleKey = ({ name }: MetricFamily, { suffix, labels }: MetricSample): string =>
   `${name}${suffix} ${labels.join(' ')}`
 const isCumulative = ({ kind }: MetricFamily): boolean => kind === 'counter' || kind === 'histogram'
 
@@ -15,14 +15,14 @@ export class CarriedCounters {
    * at zero: a worker counts the series that it loads as created.
    */
   note(lastOfOld: readonly MetricFamily[], firstOfNew: readonly MetricFamily[]): void {
-    this.#add(lastOfOld, 1)
-    this.#add(firstOfNew, -1)
+    this.#addToOffsets(lastOfOld, { sign: 1 })
+    this.#addToOffsets(firstOfNew, { sign: -1 })
   }
 
-  #add(families: readonly MetricFamily[], sign: number): void {
+  #addToOffsets(families: readonly MetricFamily[], { sign }: Readonly<{ sign: 1 | -1 }>): void {
     for (const family of families.filter(isCumulative))
       for (const sample of family.samples) {
-        const key = keyOf(family, sample)
+        const key = sampleKey(family, sample)
         this.#offsets.set(key, (this.#offsets.get(key) ?? 0) + sign * sample.value)
       }
   }
@@ -34,7 +34,7 @@ export class CarriedCounters {
       if (!isCumulative(family)) return family
       // If a worker has crashed since, its restarted counter plus a negative offset may be below zero
       const valueOf = (sample: MetricSample): number =>
-        Math.max(0, sample.value + (this.#offsets.get(keyOf(family, sample)) ?? 0))
+        Math.max(0, sample.value + (this.#offsets.get(sampleKey(family, sample)) ?? 0))
       return { ...family, samples: family.samples.map((sample) => ({ ...sample, value: valueOf(sample) })) }
     })
   }

@@ -14,25 +14,25 @@ export class ClockJump {
   readonly #clock: Pick<Clock, 'nowMs' | 'monotonicMs'>
   readonly #trustAfterMs: number
   /** Wall time minus monotonic time, when the wall clock was last trusted. */
-  #offsetMs: number
+  #trustedOffsetMs: number
   /** Monotonic time at which the jump was noticed; null if there is none. */
   #noticedMs: number | null = null
 
-  constructor(clock: Pick<Clock, 'nowMs' | 'monotonicMs'>, afterMs: number) {
+  constructor(clock: Pick<Clock, 'nowMs' | 'monotonicMs'>, waitMs: number) {
     this.#clock = clock
-    this.#trustAfterMs = afterMs
-    this.#offsetMs = clock.nowMs() - clock.monotonicMs()
+    this.#trustAfterMs = waitMs
+    this.#trustedOffsetMs = clock.nowMs() - clock.monotonicMs()
   }
 
   /** Checks the clock, and returns whether it has recently jumped ahead. Must be called regularly. */
   check(): boolean {
     const monotonicMs = this.#clock.monotonicMs()
     const offsetMs = this.#clock.nowMs() - monotonicMs
-    if (offsetMs - this.#offsetMs >= jumpMsMin) {
+    if (offsetMs - this.#trustedOffsetMs >= jumpMsMin) {
       this.#noticedMs ??= monotonicMs
       if (monotonicMs - this.#noticedMs < this.#trustAfterMs) return true
     }
-    this.#offsetMs = offsetMs
+    this.#trustedOffsetMs = offsetMs
     this.#noticedMs = null
     return false
   }

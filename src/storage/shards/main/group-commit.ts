@@ -16,11 +16,11 @@ export class GroupCommit {
   readonly #clock: Clock
   readonly #flush: () => void
   /** The requests that have not finished, whether they wait or are being written. */
-  #active = 0
+  #activeCount = 0
   /** The highest number of concurrent requests during the last few flushes. */
   #peak = 0
   /** The requests that wait for the next flush. */
-  #waiting = 0
+  #waitingCount = 0
   #timer: Timer | null = null
 
   constructor(clock: Clock, flush: () => void) {
@@ -30,21 +30,26 @@ export class GroupCommit {
 
   /** @param appending an append whose samples wait for a flush. */
   add<T>(appending: Promise<T>): Promise<T> {
-    this.#peak = Math.max(this.#peak, ++this.#active)
-    if (++this.#waiting >= this.#peak / 2) this.#release()
-    else
+    this.#activeCount++
+    this.#waitingCount++
+    this.#peak = Math.max(this.#peak, this.#activeCount)
+
+    if (this.#waitingCount >= this.#peak / 2) {
+      this.#flushWaiting()
+    } else {
       this.#timer ??= this.#clock.after(waitMsMax, () => {
         // Too few requests came in time, so the peak is outdated
-        this.#peak = this.#active
-        this.#release()
+        this.#peak = this.#activeCount
+        this.#flushWaiting()
       })
-    return appending.finally(() => this.#active--)
+    }
+    return appending.finally(() => this.#activeCount--)
   }
 
-  #release(): void {
+  #flushWaiting(): void {
     this.#timer?.cancel()
     this.#timer = null
-    this.#waiting = 0
+    this.#waitingCount = 0
     this.#peak *= peakDecay
     this.#flush()
   }

@@ -1,4 +1,5 @@
-// The main thread's view of a shard that a storage worker holds (workers.ts).
+// The main thread's state of a shard that a storage worker holds (workers.ts). A shard is first loaded from its
+// snapshot, then replays the rest of its log, and then follows the log as new records arrive (log-feeder.ts).
 import { firstModulusOf } from '../../../../protocols/bus/shard-numbers.ts'
 
 /** A replay in progress. `done` is called when the records up to offset `end` are applied. */
@@ -13,18 +14,18 @@ export type HeldShard = {
   state: Readonly<{ kind: 'opening' | 'open' | 'joining' }>
   /** Offset of the last applied record. */
   applied: number
-  /** Offset of the last record that following the log has delivered. */
+  /** Offset of the last record that was read by following the log. */
   followedTo: number
   /**
    * The records from this offset to `applied` are known to have had no late or dropped samples, so remote write need
    * not ask the worker about them. Infinity if no such record is known.
    */
-  storedFrom: number
-  /** Identifies the log that the shard follows by its first offset, as a hive may replace a log; null until open. */
+  allStoredFrom: number
+  /** The first offset of the log that the shard follows. A hive may replace a log by another. Null until it is open. */
   log: number | null
   /**
-   * The shard has the series whose hash equals its number modulo this power of two, which a split doubles. A lower
-   * bound until the shard is open.
+   * The shard has the series whose hash equals its number modulo this power of two, which a split doubles. Until the
+   * shard is open, this is only a lower bound.
    */
   modulus: number
   /** While the shard splits, the modulus that it had before; otherwise null. */
@@ -36,14 +37,15 @@ export type HeldShard = {
   cancelFollow: (() => void) | null
 }
 
-/** @param shardsTotal the number of shards before any split. `firstModulusOf` applies to a shard that a split made. */
+/** @param shardsTotal the number of shards before any split. */
 export function newShard(shard: number, shardsTotal: number): HeldShard {
+  // A shard that a split has created begins with a modulus above `shardsTotal`
   const modulus = Math.max(shardsTotal, firstModulusOf(shard))
   return {
     state: { kind: 'opening' },
     applied: 0,
     followedTo: 0,
-    storedFrom: Infinity,
+    allStoredFrom: Infinity,
     log: null,
     modulus,
     splitsFrom: null,
@@ -66,6 +68,13 @@ export function close(held: HeldShard): void {
   endReplay(held)
 }
 
+/** Resolves when the worker has loaded the shard, or the shard is closed. Only the latest call's promise resolves. */
+export function whenOpened(held: HeldShard): Promise<void> {
+  return new Promise((resolve) => {
+    held.onOpened = resolve
+  })
+}
+
 export function unfollow(held: HeldShard): void {
   held.cancelFollow?.()
   held.cancelFollow = null
@@ -80,5 +89,5 @@ export function endReplay(held: HeldShard): void {
 export function noteApplied(held: HeldShard | undefined, offset: number): void {
   if (held === undefined) return
   held.applied = offset
-  if (offset >= (held.replay?.end ?? Infinity)) endReplay(held)
+  if (held.replay !== null && offset >= held.replay.end) endReplay(held)
 }

@@ -5,10 +5,10 @@ import type { Gaps } from '../shared/gaps.ts'
 import { affecting, isGap, spansOf } from '../shared/losses.ts'
 
 export class KnownLosses {
-  #ofWorkers: (readonly Loss[])[] = []
+  #lossesByWorker: (readonly Loss[])[] = []
   #isReplacing = false
   /** For each running call of `during`, the losses that were reported since it began. */
-  readonly #watchers = new Set<Map<string, Loss>>()
+  readonly #runningReads = new Set<Map<string, Loss>>()
   #onNew: (() => void) | null = null
   all: readonly Loss[] = []
   /**
@@ -17,13 +17,13 @@ export class KnownLosses {
    */
   found = 0
 
-  /** The losses that affect reads. A covered one is a pending import whose block can be read on this node. */
+  /** The losses that affect reads. A covered loss does not: it is a pending import of a block that can be read. */
   get uncovered(): Loss[] {
     return this.all.filter(({ isCovered }) => isCovered !== true)
   }
 
   set(worker: number, losses: readonly Loss[]): void {
-    this.#ofWorkers[worker] = losses
+    this.#lossesByWorker[worker] = losses
     if (!this.#isReplacing) this.#update(losses)
   }
 
@@ -33,29 +33,38 @@ export class KnownLosses {
    */
   async replacing(replaceWorkers: () => Promise<void>): Promise<void> {
     this.#isReplacing = true
-    this.#ofWorkers = []
+    this.#lossesByWorker = []
     try {
       await replaceWorkers()
     } finally {
       this.#isReplacing = false
-      this.#update(this.#ofWorkers.flat())
+      this.#update(this.#lossesByWorker.flat())
     }
   }
 
+  /** @param losses the losses that have just been reported. */
   #update(losses: readonly Loss[]): void {
-    const known = new Set(this.all.map(keyOf))
-    const added = losses.filter((loss) => !known.has(keyOf(loss)))
+    const previousKeys = new Set(this.all.map(lossKey))
+    const added = losses.filter((loss) => !previousKeys.has(lossKey(loss)))
     this.found += added.filter((loss) => loss.isImport !== true && !isGap(loss)).length
-    this.all = this.#ofWorkers.flat()
-    for (const seen of this.#watchers)
-      for (const loss of losses) if (seen.get(keyOf(loss))?.isCovered !== false) seen.set(keyOf(loss), loss)
+    this.all = this.#lossesByWorker.flat()
+
+    for (const reported of this.#runningReads) {
+      for (const loss of losses) {
+        // A loss that has affected the read must not be replaced by a later report in which it is covered
+        const hasAffectedRead = reported.get(lossKey(loss))?.isCovered === false
+        if (!hasAffectedRead) reported.set(lossKey(loss), loss)
+      }
+    }
     if (added.length > 0) this.#onNew?.()
   }
 
   /** Sets the one listener for new losses. Returns a function that removes it. */
   onNew(listener: () => void): () => void {
     this.#onNew = listener
-    return () => void (this.#onNew = null)
+    return () => {
+      this.#onNew = null
+    }
   }
 
   /**
@@ -63,44 +72,47 @@ export class KnownLosses {
    * because a repair may meanwhile end a loss that affected the read.
    */
   async during<T>(read: () => Promise<T>): Promise<readonly [result: T, losses: readonly Loss[]]> {
-    const before = this.all
-    const seen = new Map<string, Loss>()
-    this.#watchers.add(seen)
+    const lossesAtStart = this.all
+    const reported = new Map<string, Loss>()
+    this.#runningReads.add(reported)
     try {
-      return [await read(), seen.size === 0 ? before : [...before, ...seen.values()]]
+      const result = await read()
+      return [result, reported.size === 0 ? lossesAtStart : [...lossesAtStart, ...reported.values()]]
     } finally {
-      this.#watchers.delete(seen)
+      this.#runningReads.delete(reported)
     }
   }
 
   /**
    * Runs a read on a single server, and notes in `gaps` what the response lacks. If `gaps` needs whole ranges, shards
    * with losses are omitted, and the read is repeated when it finds a loss in a further shard.
+   * @param operation the name of the workers' operation. With `request`, it tells which times are read.
    * @param read is given the shards to leave out.
    */
-  async noting<T>(
+  async readNotingGaps<T>(
     gaps: Gaps,
     operation: string,
     request: unknown,
     read: (omitted: ReadonlySet<number>) => Promise<T>,
   ): Promise<T> {
     const omitted = new Set<number>()
-    const note = (losses: readonly Loss[]): void => {
+    const noteLosses = (losses: readonly Loss[]): void => {
       for (const loss of affecting(losses, spansOf(operation, request))) {
         gaps.lacksSpan(loss)
         if (gaps.needsWholeRange) omitted.add(loss.shard)
       }
     }
-    note(this.all)
+
+    noteLosses(this.all)
     for (;;) {
-      const { size } = omitted
+      const omittedBefore = omitted.size
       const [result, losses] = await this.during(() => read(omitted))
-      note(losses)
-      if (omitted.size === size) return result
+      noteLosses(losses)
+      if (omitted.size === omittedBefore) return result
     }
   }
 }
 
-function keyOf({ shard, id }: Loss): string {
+function lossKey({ shard, id }: Loss): string {
   return `${shard} ${id}`
 }

@@ -7,7 +7,7 @@
 // records that were already applied (`regressed`), or a record is damaged (`corrupt`).
 //
 // `held` is the main thread's state of a shard (held-shard.ts). Each transition replaces the object `held.state`, so
-// asynchronous work compares it by identity to learn that it is obsolete (`isOver`).
+// asynchronous work compares it by identity to learn that it is obsolete.
 import { every } from '../../../core/ports/clock.ts'
 import type { RunningWorker } from '../../../core/ports/compute.ts'
 import type { Log, LogReadFailure, LogRecord } from '../../../../cluster/ports.ts'
@@ -69,8 +69,8 @@ export class LogFeeder {
   }
 
   /** Removes the records that a shard's snapshots cover, unless remote write needs them. Never rejects. */
-  async trim(owner: FedWorker, shard: number, before: number): Promise<void> {
-    await trimLog(this.#log!, shard, before, this.#options)
+  async trim(owner: FedWorker, shard: number, beforeOffset: number): Promise<void> {
+    await trimLog(this.#log!, shard, beforeOffset, this.#options)
     const log = await this.#log!
     if (owner.shards.has(shard) && !this.#isStopping()) send(owner, { kind: 'trimmed', shard, first: log.first(shard) })
   }
@@ -97,14 +97,15 @@ export class LogFeeder {
     // The hive has replaced the log that the snapshot belongs to. The caller does not wait for the recovery
     if (this.#options.others?.isCurrentLog(shard, held.log!) === false) {
       send(owner, { kind: 'caughtUp', shard })
-      return void this.#rejoinLog(owner, log, shard, held.applied)
+      void this.#rejoinLog(owner, log, shard, held.applied)
+      return
     }
 
-    const end = log.end(shard)
+    const logEnd = log.end(shard)
     let { applied } = held
     // Reports the offset that the loaded snapshot covers
     this.#options.others?.saved(shard, applied)
-    if (end === 0 && this.#options.others !== undefined) {
+    if (logEnd === 0 && this.#options.others !== undefined) {
       // An end of 0 may mean that NATS is down, perhaps for long. So the replica catches up from the records on the
       // local disk. The log is trimmed only up to the snapshot, because the next start needs these records again.
       await log.trim(shard, applied + 1)
@@ -112,11 +113,11 @@ export class LogFeeder {
       if (!isStillHeld()) return
     }
 
-    this.#options.replay.total += Math.max(0, end - applied)
+    this.#options.replay.total += Math.max(0, logEnd - applied)
     const replayed = Promise.withResolvers<void>()
-    if (applied < end) held.replay = { end, done: replayed.resolve }
+    if (applied < logEnd) held.replay = { end: logEnd, done: replayed.resolve }
     this.#follow(owner, log, shard, applied + 1)
-    if (applied < end) {
+    if (applied < logEnd) {
       const stopWatching = endsWithoutLog ? this.#watchReplay(owner, log, held, shard) : null
       await replayed.promise
       stopWatching?.()
@@ -132,24 +133,26 @@ export class LogFeeder {
     const { replay, state } = held
     if (others === undefined || replay === null) return null
 
-    const isOver = (): boolean => held.state !== state || this.#isStopping()
+    const isObsolete = (): boolean => held.state !== state || this.#isStopping()
     const isWaitingAt = (offset: number): boolean =>
       held.replay === replay && held.cancelFollow !== null && held.followedTo === offset && offset < replay.end
 
-    let checkedTo = held.followedTo
+    let offsetAtLastCheck = held.followedTo
     const check = async (): Promise<void> => {
-      const offset = checkedTo
-      checkedTo = held.followedTo
+      const offset = offsetAtLastCheck
+      offsetAtLastCheck = held.followedTo
       // Acts only if no record has come since the previous check, nor while NATS was being probed
-      if (!isWaitingAt(offset) || !(await others.isLogDown(shard)) || !isWaitingAt(offset)) return
+      if (!isWaitingAt(offset)) return
+      const isLogDown = await others.isLogDown(shard)
+      if (!isLogDown || !isWaitingAt(offset)) return
 
       logger.warn(
         { shard, offset, end: replay.end },
         'NATS has failed during the replay of a shard: this node starts with what it has',
       )
       unfollow(held)
-      const last = await this.#replayFromDisk(owner, held, shard, offset, isOver)
-      if (!isOver()) this.#follow(owner, log, shard, last + 1)
+      const lastOffset = await this.#replayFromDisk(owner, held, shard, offset, isObsolete)
+      if (!isObsolete()) this.#follow(owner, log, shard, lastOffset + 1)
       replay.done()
     }
     return every(clock, stalledMs, () => void check())
@@ -170,19 +173,21 @@ export class LogFeeder {
   async followAgain(owner: FedWorker, shard: number): Promise<void> {
     const log = await this.#log!
     const held = owner.shards.get(shard)
-    if (held?.state.kind !== 'open' || held.replay !== null || held.splitsFrom !== null) return
+    if (held?.state.kind !== 'open') return
+    const isBusy = held.replay !== null || held.splitsFrom !== null
+    if (isBusy) return
 
     const isCurrentLog = this.#options.others!.isCurrentLog(shard, held.log!)
-    const last = Math.max(held.applied, held.followedTo)
+    const lastOffset = Math.max(held.applied, held.followedTo)
     if (!isCurrentLog) {
       unfollow(held)
       owner.outbox.sendDeferred([shard])
-      void this.#rejoinLog(owner, log, shard, last)
+      void this.#rejoinLog(owner, log, shard, lastOffset)
     } else if (held.cancelFollow === null) {
       // The replica had stopped at a gap, which has grown since. Report the gap again, because no skip would record it
       // if NATS has lost the log meanwhile
       send(owner, { kind: 'stalled', shard })
-      this.#follow(owner, log, shard, last + 1)
+      this.#follow(owner, log, shard, lastOffset + 1)
     }
   }
 
@@ -194,18 +199,22 @@ export class LogFeeder {
   async #rejoinLog(owner: FedWorker, log: ReadableLog, shard: number, offset: number): Promise<void> {
     const held = owner.shards.get(shard)
     if (held === undefined) return
-    const joining = (held.state = { kind: 'joining' })
+    const joining = { kind: 'joining' } as const
+    held.state = joining
     endReplay(held)
-    const isOver = (): boolean => held.state !== joining
-    const before = { log: held.log!, offset: await this.#replayFromDisk(owner, held, shard, offset, isOver) }
-    if (isOver()) return
+    const isObsolete = (): boolean => held.state !== joining
 
-    const position = await this.#options.others!.continueLog(shard, before, isOver)
-    if (isOver()) return
+    const formerLog = held.log!
+    const replayedOffset = await this.#replayFromDisk(owner, held, shard, offset, isObsolete)
+    const ownPosition = { log: formerLog, offset: replayedOffset }
+    if (isObsolete()) return
+
+    const position = await this.#options.others!.continueLog(shard, ownPosition, isObsolete)
+    if (isObsolete()) return
     held.state = { kind: 'open' }
     // The replica has diverged from the others, and will be replaced
     if (position === null) return
-    if (position.log !== before.log) {
+    if (position.log !== ownPosition.log) {
       held.log = position.log
       send(owner, { kind: 'replaced', shard, first: position.log })
     }
@@ -220,20 +229,23 @@ export class LogFeeder {
     owner: FedWorker,
     held: HeldShard,
     shard: number,
-    offset: number,
-    isOver: () => boolean,
+    afterOffset: number,
+    isObsolete: () => boolean,
   ): Promise<number> {
     const { promise: replayed, resolve: done } = Promise.withResolvers<void>()
     // The end is known only when all records have been read
     held.replay = { end: Infinity, done }
+
+    let offset = afterOffset
     for await (const record of this.#options.others!.received(shard, offset + 1)) {
-      await owner.outbox.backlog.room()
-      if (isOver()) return offset
+      await owner.outbox.backlog.waitForRoom()
+      if (isObsolete()) return offset
       if (this.#splitsAt(held, record)) await this.#split(owner, held, shard, record)
       else this.#forward(owner, shard, record)
       offset = record.offset
     }
-    if (isOver()) return offset
+    if (isObsolete()) return offset
+
     owner.outbox.flush()
     held.replay = { end: offset, done }
     // Ends the replay at once if the worker has already applied the last record
@@ -248,92 +260,93 @@ export class LogFeeder {
   #follow(owner: FedWorker, log: ReadableLog, shard: number, from: number): void {
     const { worker, outbox } = owner
     const held = owner.shards.get(shard)!
-    let last = from - 1
-    held.followedTo = last
-    const cancel = log.follow(
-      shard,
-      from,
-      (record) => {
-        last = record.offset
-        held.followedTo = last
-        if (!this.#splitsAt(held, record)) return this.#forward(owner, shard, record)
-        unfollow(held)
-        void this.#split(owner, held, shard, record).then(
-          (isOpen) => isOpen && this.#follow(owner, log, shard, last + 1),
-        )
-      },
-      (why) => {
-        if (owner.worker !== worker || this.#isStopping()) return
-        if (held.cancelFollow === cancel) held.cancelFollow = null
-        outbox.sendDeferred([shard])
-        outbox.flush()
+    let lastOffset = from - 1
+    held.followedTo = lastOffset
 
-        this.#recover(owner, log, held, shard, last, why)
-      },
-      () => outbox.backlog.room(),
-    )
+    const onRecord = (record: LogRecord): void => {
+      lastOffset = record.offset
+      held.followedTo = lastOffset
+      if (!this.#splitsAt(held, record)) return this.#forward(owner, shard, record)
+
+      unfollow(held)
+      void this.#split(owner, held, shard, record).then((isStillOpen) => {
+        if (isStillOpen) this.#follow(owner, log, shard, lastOffset + 1)
+      })
+    }
+    const onFailure = (failure: LogReadFailure): void => {
+      if (owner.worker !== worker || this.#isStopping()) return
+      if (held.cancelFollow === cancel) held.cancelFollow = null
+      outbox.sendDeferred([shard])
+      outbox.flush()
+
+      this.#recover(owner, log, held, shard, lastOffset, failure)
+    }
+
+    const cancel = log.follow(shard, from, onRecord, onFailure, () => outbox.backlog.waitForRoom())
     held.cancelFollow = cancel
   }
 
   /**
    * Decides where a shard continues when its log cannot be read.
-   * @param last the offset of the last record that was read.
+   * @param lastOffset the offset of the last record that was read.
    */
   #recover(
     owner: FedWorker,
     log: ReadableLog,
     held: HeldShard,
     shard: number,
-    last: number,
-    why: LogReadFailure,
+    lastOffset: number,
+    failure: LogReadFailure,
   ): void {
     // In a hive, the other nodes may help to recover
     const { logger, logDirectory, others } = this.#options
-    if (others !== undefined && isLogLost(others, shard, { log: held.log!, offset: last }, why)) {
+    if (others !== undefined && isLogLost(others, shard, { log: held.log!, offset: lastOffset }, failure)) {
       if (!others.isRetiredLog(shard, held.log!))
         logger.warn(
-          { shard, applied: last, ...why },
+          { shard, applied: lastOffset, ...failure },
           'NATS lacks records that this node has: it finds where the log continues',
         )
-      return void this.#rejoinLog(owner, log, shard, last)
+      void this.#rejoinLog(owner, log, shard, lastOffset)
+      return
     }
     // A partial replica stands in while the in-sync ones are down, and is meant to have only what the log still has
-    if (why.kind === 'truncated' && others?.isPartial(shard) === true) {
-      send(owner, { kind: 'skip', shard, until: why.first - 1, cause: 'partialReplica' })
-      this.#follow(owner, log, shard, why.first)
+    if (failure.kind === 'truncated' && others?.isPartial(shard) === true) {
+      send(owner, { kind: 'skip', shard, until: failure.first - 1, cause: 'partialReplica' })
+      this.#follow(owner, log, shard, failure.first)
       return
     }
     // The replica will be replaced by a copy from another node, so it stops following the log
-    if (why.kind === 'truncated' && others?.replaceIfPossible(shard) === true) {
+    const willBeCopied = failure.kind === 'truncated' && others?.replaceIfPossible(shard) === true
+    if (willBeCopied) {
       send(owner, { kind: 'stalled', shard })
       endReplay(held)
       return
     }
 
     // Otherwise the records are lost, and the shard continues with what the log has
-    if (why.kind === 'regressed') {
+    if (failure.kind === 'regressed') {
       logger.error(
-        { shard, log: logDirectory, applied: last, ...why },
+        { shard, log: logDirectory, applied: lastOffset, ...failure },
         'the log ends before what a shard has applied: its newest records are lost',
       )
-      noteApplied(held, why.last)
-      send(owner, { kind: 'regressed', shard, last: why.last })
-      this.#follow(owner, log, shard, why.last + 1)
+      noteApplied(held, failure.last)
+      send(owner, { kind: 'regressed', shard, last: failure.last })
+      this.#follow(owner, log, shard, failure.last + 1)
       return
     }
 
-    const until = why.kind === 'truncated' ? why.first - 1 : why.offset
-    if (why.kind === 'truncated') this.recordsLost += until - last
+    const lastLostOffset = failure.kind === 'truncated' ? failure.first - 1 : failure.offset
+    if (failure.kind === 'truncated') this.recordsLost += lastLostOffset - lastOffset
     else {
       this.recordsLost++
       this.recordsCorrupt++
     }
     logger.error(
-      { shard, log: logDirectory, until, ...why },
+      { shard, log: logDirectory, until: lastLostOffset, ...failure },
       'records of the log are damaged: the shard continues after them',
     )
-    send(owner, { kind: 'skip', shard, until, cause: 'damage' })
-    this.#follow(owner, log, shard, until + 1)
+    send(owner, { kind: 'skip', shard, until: lastLostOffset, cause: 'damage' })
+    this.#follow(owner, log, shard, lastLostOffset + 1)
   }
 
   /**
@@ -358,7 +371,9 @@ export class LogFeeder {
         return this.#workers.requestOwner(shard, operation, request)
       },
       forward: () => this.#forward(owner, shard, record),
-      open: (child) => void (this.#isStopping() || this.#workers.hold(child)),
+      open: (child) => {
+        if (!this.#isStopping()) void this.#workers.hold(child)
+      },
     }
 
     this.splits.begun++
@@ -381,14 +396,20 @@ export class LogFeeder {
    * its queries (`mayWait`). During a replay, records share messages until the last one.
    */
   #forward(owner: FedWorker, shard: number, record: LogRecord): void {
-    // The remainder is the epoch in the id of the record's writer
-    this.publisher = Math.max(this.publisher, record.publisher % publisherEpochs)
+    const epoch = record.publisher % publisherEpochs
+    this.publisher = Math.max(this.publisher, epoch)
+
     const replay = owner.shards.get(shard)?.replay ?? null
-    if (replay === null && this.#options.others?.mayWait(shard) === true) owner.outbox.defer({ shard, ...record })
-    else owner.outbox.add({ shard, ...record }, replay !== null && record.offset < replay.end)
+    if (replay === null && this.#options.others?.mayWait(shard) === true) {
+      owner.outbox.defer({ shard, ...record })
+    } else {
+      const isMoreComing = replay !== null && record.offset < replay.end
+      owner.outbox.add({ shard, ...record }, isMoreComing)
+    }
   }
 }
 
 function send({ worker }: FedWorker, message: ToWorker): void {
-  worker?.send(message, [])
+  const nothingTransferred: ArrayBuffer[] = []
+  worker?.send(message, nothingTransferred)
 }

@@ -47,20 +47,24 @@ type Waiter = Readonly<{ rank: Rank; isPart: boolean; bytes: number; admit: (res
  * While queries wait, the queue is checked this often, because the limit changes with the heads and clients may become
  * slow.
  */
-const checkMs = 500
+const checkEveryMs = 500
 /** While queries run, the free memory of the process is measured this often. */
-const measureMs = 100
+const measureEveryMs = 100
 /**
  * A repeated attempt gets this multiple of the memory that the last one wanted when it failed, because the rest of the
  * query may need more.
  */
-const growth = 1.5
+const retryGrowthFactor = 1.5
+/** The first attempt begins with no memory, and reserves more as it runs. */
+const firstAttemptBytes = 0
+/** Orders the arrivals within one millisecond. */
+const arrivalStepMs = 0.001
 
 export class MemoryQueue {
   readonly pool: MemoryPool
   readonly #thread: ThreadMemory
   readonly #clock: Clock
-  /** The pool counts the memory of each running query in a numbered slot. */
+  /** The pool counts the memory of each running query in a slot. Their numbers begin at 1. */
   readonly #freeSlots = Array.from({ length: slotsMax }, (_, i) => slotsMax - i)
   /** A reservation has a `hold` once its query only sends the response. Such a query cannot be restarted. */
   readonly #running = new Set<Reservation>()
@@ -68,12 +72,11 @@ export class MemoryQueue {
   readonly #waiting: Waiter[] = []
   readonly #freeBytes: (() => number) | undefined
   #isCheckScheduled = false
-  /** Whether the timer for the next measurement is set. */
-  #isMeasuring = false
+  #isMeasureScheduled = false
   #isPaused = false
   #lastArrivedMs = -Infinity
-  #waits = 0
-  #refusals = 0
+  #waitCount = 0
+  #refusalCount = 0
 
   /** @param freeBytes measures how far the process is below its memory limit; negative above it. */
   constructor(thread: ThreadMemory, clock: Clock, freeBytes?: () => number) {
@@ -90,10 +93,10 @@ export class MemoryQueue {
    */
   async run<T>(demand: MemoryDemand, work: (reservation: Reservation) => Promise<T>): Promise<T> {
     const { priority, signal } = demand
-    const rank = { priority, arrivedMs: demand.arrivedElsewhereMs ?? this.#arrival() }
+    const rank = { priority, arrivedMs: demand.arrivedElsewhereMs ?? this.#nextArrivalMs() }
     const deadlineMs = this.#clock.monotonicMs() + demand.timeoutMs
-    // The first attempt begins with 0 bytes, and reserves more as it runs
-    let reservation = this.#tryReserve(rank, 0) ?? (await this.#wait(demand, rank, 0, deadlineMs))
+    let reservation = this.#tryReserve(rank, firstAttemptBytes)
+    reservation ??= await this.#wait(demand, rank, firstAttemptBytes, deadlineMs)
 
     for (;;) {
       const attempt = reservation
@@ -103,23 +106,26 @@ export class MemoryQueue {
       if (signal.aborted) cancel()
       else signal.addEventListener('abort', cancel, { once: true })
 
-      let next: Promise<Reservation>
+      let nextReservation: Promise<Reservation>
       try {
         return await work(attempt)
       } catch (thrown) {
         // Other workers may still be running their part
         attempt.cancel()
         // Nonzero only if the attempt has run out of memory
-        const wanted = this.pool.wantedBytes(attempt.slot)
-        if (signal.aborted || (wanted === 0 && !attempt.isRestarted)) throw thrown
-        if (wanted > this.pool.limitOf(priority)) throw this.#refusal(demand, wanted)
+        const wantedBytes = this.pool.wantedBytes(attempt.slot)
+        const mayRetry = wantedBytes !== 0 || attempt.isRestarted
+        if (signal.aborted || !mayRetry) throw thrown
+        if (wantedBytes > this.pool.limitOf(priority)) throw this.#refuse(demand, wantedBytes)
+
         // Queues before it releases its memory, so that later queries do not take it
-        next = this.#wait(demand, rank, Math.max(wanted * growth, this.pool.grantedBytes(attempt.slot)), deadlineMs)
+        const retryBytes = Math.max(wantedBytes * retryGrowthFactor, this.pool.grantedBytes(attempt.slot))
+        nextReservation = this.#wait(demand, rank, retryBytes, deadlineMs)
       } finally {
         signal.removeEventListener('abort', cancel)
         release()
       }
-      reservation = await next
+      reservation = await nextReservation
     }
   }
 
@@ -129,8 +135,7 @@ export class MemoryQueue {
    */
   pause(): () => void {
     this.#isPaused = true
-    for (const reservation of Array.from(this.#running))
-      if (reservation.hold === null && !reservation.aborted) reservation.restart()
+    for (const reservation of Array.from(this.#running)) if (canRestart(reservation)) reservation.restart()
     return () => {
       this.#isPaused = false
       this.#admit()
@@ -150,24 +155,33 @@ export class MemoryQueue {
 
   status(): QueryMemoryStatus {
     const { clientBytes: limitBytes, reservedBytes } = this.pool
-    return { limitBytes, reservedBytes, waiting: this.#waiting.length, waits: this.#waits, refusals: this.#refusals }
+    return {
+      limitBytes,
+      reservedBytes,
+      waiting: this.#waiting.length,
+      waits: this.#waitCount,
+      refusals: this.#refusalCount,
+    }
   }
 
   /** The wall time, with a fraction that orders the arrivals within one millisecond. */
-  #arrival(): number {
+  #nextArrivalMs(): number {
     const nowMs = this.#clock.nowMs()
-    return (this.#lastArrivedMs =
-      Math.floor(this.#lastArrivedMs) === Math.floor(nowMs) ? this.#lastArrivedMs + 0.001 : nowMs)
+    const isSameMillisecond = Math.floor(this.#lastArrivedMs) === Math.floor(nowMs)
+    this.#lastArrivedMs = isSameMillisecond ? this.#lastArrivedMs + arrivalStepMs : nowMs
+    return this.#lastArrivedMs
   }
 
   /** Returns null if the query has to wait. */
   #tryReserve(rank: Rank, bytes: number): Reservation | null {
     if (this.#isPaused) return null
     const { priority } = rank
-    if (!this.#isMeasuring) this.#measure()
+    if (!this.#isMeasureScheduled) this.#measure()
     const slot = this.#freeSlots.at(-1)
+    if (slot === undefined) return null
     // The limit may have shrunk since the size was chosen
-    if (slot === undefined || !this.pool.open(slot, priority, Math.min(bytes, this.pool.limitOf(priority)))) return null
+    const isGranted = this.pool.open(slot, priority, Math.min(bytes, this.pool.limitOf(priority)))
+    if (!isGranted) return null
 
     this.#freeSlots.pop()
     const reservation = new Reservation(this.#thread, slot, rank, () => {
@@ -198,9 +212,9 @@ export class MemoryQueue {
       if (largest !== undefined && !pool.isSmall(pool.grantedBytes(largest.slot))) largest.restart()
     }
 
-    this.#isMeasuring = true
-    this.#clock.after(measureMs, () => {
-      this.#isMeasuring = false
+    this.#isMeasureScheduled = true
+    this.#clock.after(measureEveryMs, () => {
+      this.#isMeasureScheduled = false
       if (this.#running.size > 0) this.#measure()
     })
   }
@@ -212,32 +226,34 @@ export class MemoryQueue {
     bytes: number,
     deadlineMs: number,
   ): Promise<Reservation> {
-    if (!this.#isPaused) this.#waits++
+    if (!this.#isPaused) this.#waitCount++
     return new Promise((resolve, reject) => {
-      const leave = (): void => {
+      const leaveQueue = (): void => {
         timer.cancel()
-        signal.removeEventListener('abort', canceled)
+        signal.removeEventListener('abort', onAbort)
         this.#waiting.splice(this.#waiting.indexOf(waiter), 1)
       }
       const fail = (thrown: PromhiveError): void => {
-        leave()
+        leaveQueue()
         reject(thrown)
         this.#admit()
       }
-      const canceled = (): void => fail(new PromhiveError('QUERY_CANCELED', 'query was canceled in query queue'))
+      const onAbort = (): void => fail(new PromhiveError('QUERY_CANCELED', 'query was canceled in query queue'))
       const timer = this.#clock.after(Math.max(0, deadlineMs - this.#clock.monotonicMs()), () => {
         if (this.#isPaused) return fail(new PromhiveError('QUERY_TIMEOUT', 'query timed out in query queue'))
-        const sizes = `it needs about ${sizeText(bytes / growth)}, and other queries use ${sizeText(this.pool.reservedBytes)} of ${sizeText(this.pool.clientBytes)}`
+        const needed = sizeText(bytes / retryGrowthFactor)
+        const used = `${sizeText(this.pool.reservedBytes)} of ${sizeText(this.pool.clientBytes)}`
+        const sizes = `it needs about ${needed}, and other queries use ${used}`
         const message = `query timed out waiting for memory: ${sizes}. Try again later, or ${advice}`
         fail(new PromhiveError('QUERY_TIMEOUT', message, { isWaitingForMemory: true }))
       })
 
       const admit = (reservation: Reservation): void => {
-        leave()
+        leaveQueue()
         resolve(reservation)
       }
       const waiter: Waiter = { rank, isPart: arrivedElsewhereMs !== undefined, bytes, admit }
-      signal.addEventListener('abort', canceled, { once: true })
+      signal.addEventListener('abort', onAbort, { once: true })
       this.#waiting.push(waiter)
       this.#waiting.sort((a, b) => compareRanks(a.rank, b.rank))
       this.#admit()
@@ -258,16 +274,16 @@ export class MemoryQueue {
       else waiter.admit(reservation)
     }
 
-    const first = this.#waiting[0]
-    this.pool.setWaiting(first !== undefined)
-    if (first === undefined) return
+    const firstWaiter = this.#waiting[0]
+    this.pool.setWaiting(firstWaiter !== undefined)
+    if (firstWaiter === undefined) return
     // Rules must not be late, and a waiting part may be in a deadlock with another node
-    if (first.rank.priority === priorities.rule || this.#waiting.some(({ isPart }) => isPart))
-      this.#preempt(first, isCheck)
+    if (firstWaiter.rank.priority === priorities.rule || this.#waiting.some(({ isPart }) => isPart))
+      this.#preempt(firstWaiter, isCheck)
 
     if (this.#isCheckScheduled) return
     this.#isCheckScheduled = true
-    this.#clock.after(checkMs, () => {
+    this.#clock.after(checkEveryMs, () => {
       this.#isCheckScheduled = false
       // Queries that are sending their responses cannot be restarted, so their senders are notified that others wait
       const isUrgent = this.#waiting[0]?.rank.priority === priorities.rule
@@ -286,21 +302,22 @@ export class MemoryQueue {
     const running = Array.from(this.#running)
     const limitBytes = this.pool.limitOf(rank.priority)
     // What the waiter needs beyond the free memory, and beyond what cancelled queries are about to release
-    let missing = Math.min(bytes, limitBytes) - (limitBytes - this.pool.reservedBytes)
-    for (const reservation of running) if (reservation.aborted) missing -= sizeOf(reservation)
+    let missingBytes = Math.min(bytes, limitBytes) - (limitBytes - this.pool.reservedBytes)
+    for (const reservation of running) if (reservation.aborted) missingBytes -= sizeOf(reservation)
 
-    const later = running.filter(
-      (one) => compareRanks(one.rank, rank) > 0 && one.hold === null && !one.aborted && sizeOf(one) > 0,
+    const candidates = running.filter(
+      (reservation) => compareRanks(reservation.rank, rank) > 0 && canRestart(reservation) && sizeOf(reservation) > 0,
     )
-    for (const reservation of later.sort((a, b) => sizeOf(b) - sizeOf(a))) {
-      if (missing <= 0 || (!hasWaited && this.pool.isSmall(sizeOf(reservation)))) return
-      missing -= sizeOf(reservation)
+    for (const reservation of candidates.sort((a, b) => sizeOf(b) - sizeOf(a))) {
+      if (missingBytes <= 0) return
+      if (!hasWaited && this.pool.isSmall(sizeOf(reservation))) return
+      missingBytes -= sizeOf(reservation)
       reservation.restart()
     }
   }
 
-  #refusal({ priority, advice }: MemoryDemand, wantedBytes: number): PromhiveError {
-    this.#refusals++
+  #refuse({ priority, advice }: MemoryDemand, wantedBytes: number): PromhiveError {
+    this.#refusalCount++
     const limitBytes = this.pool.limitOf(priority)
     const sizes = `it needs at least ${sizeText(wantedBytes)} of memory, and one query may use ${sizeText(limitBytes)}`
     return new PromhiveError(
@@ -312,6 +329,11 @@ export class MemoryQueue {
       },
     )
   }
+}
+
+/** False for a query that is sending its response, or has been cancelled already. */
+function canRestart({ hold, aborted }: Reservation): boolean {
+  return hold === null && !aborted
 }
 
 function compareRanks(a: Rank, b: Rank): number {
@@ -348,5 +370,7 @@ export function queryMemoryMetrics({
 
 function sizeText(bytes: number): string {
   const mib = bytes / 2 ** 20
-  return mib >= 1024 ? `${(mib / 1024).toFixed(1)} GiB` : `${mib.toFixed(mib < 10 ? 1 : 0)} MiB`
+  if (mib >= 1024) return `${(mib / 1024).toFixed(1)} GiB`
+  const decimals = mib < 10 ? 1 : 0
+  return `${mib.toFixed(decimals)} MiB`
 }

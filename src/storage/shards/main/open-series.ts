@@ -12,28 +12,31 @@ export type OpenSeriesEntry = Readonly<{ sequence: number; announced: Uint8Array
 type Series = Readonly<{ labels: Uint8Array; createdUs: number }>
 
 const tidyBytesMin = 64 << 10
+const bytesPerRef = 4
+/** Records without samples need no out-of-order window. */
+const noOutOfOrderWindow = 0
 
-const bytesOf = ({ announced, released }: OpenSeriesEntry): number => announced.length + released.length * 4
+const bytesOf = ({ announced, released }: OpenSeriesEntry): number => announced.length + released.length * bytesPerRef
 
 export class OpenSeries {
   #entries: OpenSeriesEntry[] = []
   #bytes = 0
   /** Size after the last `tidy`. */
-  #tidyBytes = 0
+  #bytesAfterTidy = 0
   #hasReleased = false
   /**
    * Set after a split, because the entries then include series of other shards. This shard has those whose hash equals
    * `shard` modulo `modulus`.
    */
-  #own: Readonly<{ shard: number; modulus: number }> | null = null
+  #placement: Readonly<{ shard: number; modulus: number }> | null = null
 
-  /** Follows a split of the shard. Returns the child's series. */
+  /** Follows a split, in which the new shard `child` takes half of the series. Returns the child's series. */
   split(parent: number, child: number, modulus: number): OpenSeries {
-    const ofChild = new OpenSeries()
-    for (const entry of this.#entries) ofChild.note(entry)
-    this.#own = { shard: parent, modulus }
-    ofChild.#own = { shard: child, modulus }
-    return ofChild
+    const childSeries = new OpenSeries()
+    for (const entry of this.#entries) childSeries.note(entry)
+    this.#placement = { shard: parent, modulus }
+    childSeries.#placement = { shard: child, modulus }
+    return childSeries
   }
 
   get entries(): readonly OpenSeriesEntry[] {
@@ -50,23 +53,27 @@ export class OpenSeries {
 
   /** Whether the entries have grown enough since the last `tidy` that many may be for released series. */
   get needsTidying(): boolean {
-    return this.#hasReleased && this.#bytes > Math.max(tidyBytesMin, this.#tidyBytes * 2)
+    return this.#hasReleased && this.#bytes > Math.max(tidyBytesMin, this.#bytesAfterTidy * 2)
   }
 
   /**
-   * Merges the entries before the record with the sequence `before` into one, without the released series. Those
+   * Merges the entries before the record `beforeSequence` into one, without the released series. Those
    * earlier records cannot be sent again afterwards.
    */
-  tidy(before = Infinity): void {
-    const later = this.#entries.filter(({ sequence }) => sequence >= before)
-    // The merged entry gets the sequence of the last one that it replaces
-    const sequence = this.#entries.at(-1 - later.length)?.sequence
-    if (sequence === undefined) return
+  tidy(beforeSequence = Infinity): void {
+    const laterEntries = this.#entries.filter(({ sequence }) => sequence >= beforeSequence)
+    const lastMerged = this.#entries.at(-1 - laterEntries.length)
+    if (lastMerged === undefined) return
+
     const builder = new WriteBatchBuilder()
-    for (const [ref, { labels, createdUs }] of this.#openBefore(before)) builder.announce(ref, labels, createdUs)
-    this.#entries = [{ sequence, announced: builder.announced(), released: [] }, ...later]
-    this.#bytes = this.#tidyBytes = this.#entries.reduce((sum, entry) => sum + bytesOf(entry), 0)
-    this.#hasReleased = later.some(({ released }) => released.length > 0)
+    for (const [ref, { labels, createdUs }] of this.#openBefore(beforeSequence))
+      builder.announce(ref, labels, createdUs)
+    const merged = { sequence: lastMerged.sequence, announced: builder.announced(), released: [] }
+    this.#entries = [merged, ...laterEntries]
+
+    this.#bytes = this.#entries.reduce((sum, entry) => sum + bytesOf(entry), 0)
+    this.#bytesAfterTidy = this.#bytes
+    this.#hasReleased = laterEntries.some(({ released }) => released.length > 0)
   }
 
   /**
@@ -77,12 +84,13 @@ export class OpenSeries {
     const builder = new WriteBatchBuilder()
     for (const [ref, { labels, createdUs }] of this.#openBefore(sequence)) {
       builder.announce(ref, labels, createdUs)
-      if (builder.byteLength > bytesMax) records.push(builder.encode(nowMs, 0, limitsOf))
+      if (builder.byteLength > bytesMax) records.push(builder.encode(nowMs, noOutOfOrderWindow, limitsOf))
     }
-    if (!builder.empty) records.push(builder.encode(nowMs, 0, limitsOf))
+    if (!builder.empty) records.push(builder.encode(nowMs, noOutOfOrderWindow, limitsOf))
     return records
   }
 
+  /** By ref, the series that were open before the record `sequence`. */
   #openBefore(sequence: number): Map<number, Series> {
     const open = new Map<number, Series>()
     for (const entry of this.#entries) {
@@ -93,10 +101,11 @@ export class OpenSeries {
       )
       for (const ref of released) open.delete(ref)
     }
-    const own = this.#own
-    if (own === null) return open
+
+    const placement = this.#placement
+    if (placement === null) return open
     for (const [ref, { labels }] of open)
-      if (hashOfLabelBytes(labels, 0, labels.length) % own.modulus !== own.shard) open.delete(ref)
+      if (hashOfLabelBytes(labels, 0, labels.length) % placement.modulus !== placement.shard) open.delete(ref)
     return open
   }
 }

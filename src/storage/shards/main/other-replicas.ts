@@ -1,5 +1,5 @@
 // What the log feeder (log-feeder.ts) needs from the rest of a hive, mainly to recover a replica whose log is
-// truncated, lost or replaced.
+// truncated, lost or replaced. A log is identified by its first offset.
 import type { LogReadFailure, LogRecord } from '../../../../cluster/ports.ts'
 import { isLaterLog } from '../../../../protocols/bus/cluster-table.ts'
 import type { Offset, ShardId } from '../../../core/model/ids.ts'
@@ -14,14 +14,19 @@ export function isLogLost(
   others: OtherReplicas,
   shard: ShardId,
   { log, offset }: ReplicaPosition,
-  why: LogReadFailure,
+  failure: LogReadFailure,
 ): boolean {
-  // `regressed`: the log ends before records that were already applied. `truncated`: the next record is gone
-  if (why.kind !== 'truncated') return why.kind === 'regressed'
-  // A new partial replica starts at the beginning of the log, however many records have followed
-  if (offset < log && others.isPartial(shard) && others.isCurrentLog(shard, log)) return false
-  // `why.first` is the first offset that NATS has. A log that replaces a lost one begins at a far higher offset
-  return isLaterLog(why.first, offset + 1)
+  // `regressed`: the log ends before records that were already applied
+  if (failure.kind === 'regressed') return true
+  // `truncated`: the next record is gone
+  if (failure.kind !== 'truncated') return false
+
+  // A new partial replica starts at the beginning of the log, however many records have been trimmed since
+  const hasNoRecordYet = offset < log
+  if (hasNoRecordYet && others.isPartial(shard) && others.isCurrentLog(shard, log)) return false
+
+  // `failure.first` is the first offset that NATS has. A log that replaces a lost one begins at a far higher offset
+  return isLaterLog(failure.first, offset + 1)
 }
 
 export interface OtherReplicas {

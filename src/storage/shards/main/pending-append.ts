@@ -13,9 +13,9 @@ const lateOutcomes: readonly number[] = [outcome.outOfOrder, outcome.outOfBounds
 /** One call of `append`, until all its records are applied. */
 export class PendingAppend {
   /** The number of parts that the append still waits for. */
-  parts = 0
+  openParts = 0
   /** Set once all samples have been added to records. */
-  sealed = false
+  isSealed = false
 
   appended = 0
   outOfOrder = 0
@@ -37,6 +37,7 @@ export class PendingAppend {
   transaction: Transaction | null = null
   /** Time of the oldest sample. */
   oldestMs = Infinity
+  /** The reason for the first rejection of a sample; '' if there was none. */
   firstError = ''
   isFirstErrorLate = false
   /** The error with which the append will reject; null if there is none. */
@@ -48,23 +49,23 @@ export class PendingAppend {
   readonly lingers: boolean
   /** Whether its records are sent at once. Otherwise it lingers, or waits for concurrent write requests. */
   isUrgent: boolean
-  readonly #settled: (append: PendingAppend) => void
+  readonly #onSettled: (append: PendingAppend) => void
 
   constructor(
     resolve: (result: AppendResult) => void,
     reject: (thrown: unknown) => void,
     lingers: boolean,
-    settled: (append: PendingAppend) => void,
+    onSettled: (append: PendingAppend) => void,
   ) {
     this.resolve = resolve
     this.reject = reject
     this.lingers = lingers
     this.isUrgent = !lingers
-    this.#settled = settled
+    this.#onSettled = onSettled
   }
 
   /** Counts a sample that its shard has rejected. `reason` is a value of `outcome`. */
-  refuse(reason: number, isHistogram: boolean, why: () => Refusal): void {
+  countRejected(reason: number, isHistogram: boolean, readDetails: () => Refusal): void {
     this.appended--
     if (isHistogram) this.histogramsRefused++
     if (reason === outcome.outOfOrder) this.outOfOrder++
@@ -73,12 +74,12 @@ export class PendingAppend {
     else this.tooOld++
 
     if (this.firstError !== '') return
-    this.firstError = refusalText(why())
+    this.firstError = refusalText(readDetails())
     this.isFirstErrorLate = lateOutcomes.includes(reason)
   }
 
   /** Counts a sample of a series that a limit has refused. It must not be counted in `appended`. */
-  limit(handle: SeriesHandle, cause: LimitCause, isHistogram: boolean): void {
+  countOverLimit(handle: SeriesHandle, cause: LimitCause, isHistogram: boolean): void {
     this.overLimit++
     if (isHistogram) this.histogramsRefused++
     this.firstOverLimit ??= { handle, cause }
@@ -86,10 +87,13 @@ export class PendingAppend {
 
   /** Resolves or rejects the append if it is sealed and has no outstanding part. Otherwise does nothing. */
   settle(): void {
-    assert(this.parts >= 0, 'a part of an append has ended twice, so the append may have been acknowledged too early')
-    if (!this.sealed || this.parts > 0) return
+    assert(
+      this.openParts >= 0,
+      'a part of an append has ended twice, so the append may have been acknowledged too early',
+    )
+    if (!this.isSealed || this.openParts > 0) return
     this.transaction?.leave()
-    this.#settled(this)
+    this.#onSettled(this)
     if (this.failure !== null) this.reject(this.failure)
     else this.resolve(this)
   }

@@ -16,11 +16,11 @@ type Request = Readonly<{
 
 export class PendingRequests {
   /** For each slot, 1 if its request is cancelled. */
-  readonly flags = new SharedArrayBuffer(cancelSlots * 4)
+  readonly flags = new SharedArrayBuffer(cancelSlots * Int32Array.BYTES_PER_ELEMENT)
   readonly #cancelled = new Int32Array(this.flags)
   readonly #freeSlots = Array.from({ length: cancelSlots }, (_, i) => i)
   readonly #requests = new Map<number, Request>()
-  #next = 1
+  #nextId = 1
 
   /**
    * Registers a request, and resolves with its response. `send` gets the request's id and the slot of its cancellation
@@ -30,7 +30,7 @@ export class PendingRequests {
     const slot = this.#freeSlots.pop()
     if (slot === undefined)
       return Promise.reject(new PromhiveError('UNAVAILABLE', `${cancelSlots} requests are waiting for storage workers`))
-    const id = this.#next++
+    const id = this.#nextId++
     return new Promise<A>((resolve, reject) => {
       let cancel: (() => void) | null = null
       if (signal !== undefined) {
@@ -43,8 +43,8 @@ export class PendingRequests {
     })
   }
 
-  /** The pending requests without a memory reservation, that is, those that are not part of a query. */
-  unreserved(): object[] {
+  /** The pending requests that are not part of a query, which shows in that they have no memory reservation. */
+  outsideQueries(): object[] {
     return [...this.#requests.values()].filter(({ signal }) => reservationOf(signal) === null)
   }
 
@@ -55,19 +55,19 @@ export class PendingRequests {
   }
 
   resolve(id: number, body: unknown): void {
-    this.#settle(id)?.resolve(body)
+    this.#remove(id)?.resolve(body)
   }
 
   reject(id: number, thrown: Error): void {
-    this.#settle(id)?.reject(thrown)
+    this.#remove(id)?.reject(thrown)
   }
 
   /** Rejects all requests to a worker. */
-  rejectOf(worker: number, thrown: Error): void {
+  rejectAllTo(worker: number, thrown: Error): void {
     for (const [id, request] of this.#requests) if (request.worker === worker) this.reject(id, thrown)
   }
 
-  #settle(id: number): Request | undefined {
+  #remove(id: number): Request | undefined {
     const request = this.#requests.get(id)
     if (request === undefined) return undefined
     this.#requests.delete(id)

@@ -10,7 +10,7 @@ export const unappliedBytesMax = 8 << 20
 /** A slow worker is sent only as many records as it can apply in this time, because each request waits for them. */
 const unappliedMsMax = 500
 /** The limit does not fall below this, however slow the worker is. */
-const unappliedBytesMaxLeast = 256 << 10
+const limitBytesMin = 256 << 10
 /** The time that readers leave to pending requests, as a share of the time that applying the earlier records took. */
 const requestShare = 0.5
 const requestMsMax = 2_000
@@ -31,7 +31,7 @@ export class RecordBacklog {
   /** The size of the records that the worker has been sent, and has yet to apply. */
   #unappliedBytes = 0
   #bytesMax = unappliedBytesMax
-  #requests = 0
+  #pendingRequests = 0
   #wait: Wait | null = null
 
   constructor(clock: Clock) {
@@ -44,7 +44,7 @@ export class RecordBacklog {
   }
 
   /** Resolves when the worker can take more records. */
-  room(): Promise<void> {
+  waitForRoom(): Promise<void> {
     if (this.#unappliedBytes > this.#bytesMax)
       this.#wait ??= {
         ended: Promise.withResolvers(),
@@ -56,6 +56,7 @@ export class RecordBacklog {
     return this.#wait?.ended.promise ?? Promise.resolve()
   }
 
+  /** Notes that the worker has been sent records. */
   sent(bytes: number): void {
     this.#unappliedBytes += bytes
   }
@@ -68,20 +69,21 @@ export class RecordBacklog {
 
     wait.appliedBytes += bytes
     const waitedMs = this.#clock.monotonicMs() - wait.startMs
-    const bytesInTime = (wait.appliedBytes / waitedMs) * unappliedMsMax
-    this.#bytesMax = Math.max(unappliedBytesMaxLeast, Math.min(unappliedBytesMax, bytesInTime))
+    const bytesPerMs = wait.appliedBytes / waitedMs
+    const applicableBytes = bytesPerMs * unappliedMsMax
+    this.#bytesMax = Math.max(limitBytesMin, Math.min(unappliedBytesMax, applicableBytes))
 
-    if (this.#isReady) this.#endWait()
+    if (this.#mayContinue) this.#endWait()
     else if (wait.appliedBytes >= wait.startBytes)
       wait.timer = this.#clock.after(Math.min(requestMsMax, waitedMs * requestShare), () => this.#endWait())
   }
 
   /** Notes that the worker has been sent a request. Returns the function to call when it has responded. */
   beginRequest(): () => void {
-    this.#requests++
+    this.#pendingRequests++
     return () => {
-      this.#requests--
-      if (this.#isReady) this.#endWait()
+      this.#pendingRequests--
+      if (this.#mayContinue) this.#endWait()
     }
   }
 
@@ -91,8 +93,8 @@ export class RecordBacklog {
     this.#endWait()
   }
 
-  get #isReady(): boolean {
-    return this.#requests === 0 && this.#unappliedBytes <= this.#bytesMax
+  get #mayContinue(): boolean {
+    return this.#pendingRequests === 0 && this.#unappliedBytes <= this.#bytesMax
   }
 
   #endWait(): void {

@@ -6,7 +6,7 @@
 // samples, records carry announcements, which assign a number (ref) to a series, and releases, which free refs. The
 // announcements of a failed record are carried over to the next one.
 //
-// A record has a part for each append that shares it: the part's `owner`. In a hive, `outbox.open` keeps the
+// A record has a part for each append that shares it: the part's `owner`. In a hive, `outbox.openSeries` keeps the
 // announcements, so that they can be sent again if a log is lost.
 import { limits } from '../../../core/base/limits.ts'
 import { untilMark } from '../../../core/ports/clock.ts'
@@ -15,7 +15,15 @@ import { modulusOf, parentOf, powerOfTwoBelow } from '../../../../protocols/bus/
 import { markClockCheck, markModulus, WriteBatchBuilder, type LimitsOf } from '../../../../protocols/bus/write-batch.ts'
 import type { AckTracker } from './ack-tracker.ts'
 import type { AppenderOptions, RecordLog } from './appender-options.ts'
-import { childOutbox, endPart, failQueue, giveBackRefs, leave, newOutbox, type ShardOutbox } from './shard-outbox.ts'
+import {
+  childOutbox,
+  endPart,
+  failQueue,
+  giveBackRefs,
+  newOutbox,
+  resolveAsPending,
+  type ShardOutbox,
+} from './shard-outbox.ts'
 import { noteSealed } from './unfinished-appends.ts'
 import type { WriterLimits } from './writer-limits.ts'
 import { assert } from '../../../core/base/assert.ts'
@@ -31,6 +39,17 @@ const sealBytesMax = limits.batchBytes * 4
  * records.
  */
 const releaseEveryRecords = 16
+/**
+ * The appender seals a record just above `sealBytes`. Announcements that exceed it by this factor must have been
+ * carried over from failed records.
+ */
+const carriedOverFactor = 1.25
+/** Records without samples need no out-of-order window. */
+const noOutOfOrderWindow = 0
+/** How often an append with an unknown outcome is repeated, and the first of the waits, which double. */
+const ambiguousRetriesMax = 5
+const firstRetryMs = 100
+const drainPollMs = 5
 
 export class RecordSender {
   /** A record is sealed (encoded and queued for sending) once it exceeds this size. */
@@ -45,9 +64,8 @@ export class RecordSender {
   readonly #acks: AckTracker
   readonly #outOfOrderWindowMs: () => number
   readonly #outboxes: ShardOutbox[]
-  /** Whether `schedule` has set its timer, and whether it has queued its microtask. */
-  #isLingering = false
-  #isFlushing = false
+  #isLingerTimerSet = false
+  #isFlushQueued = false
 
   /** Begins with the largest power of two within `options.shards`. The other shards must be added with `split`. */
   constructor(
@@ -65,7 +83,8 @@ export class RecordSender {
       newOutbox(shard, { keepsSeries: options.resendsFrom !== undefined }, options.recordBytesMax),
     )
     for (const outbox of this.#outboxes) {
-      outbox.releasedAt = outbox.sequence = options.sequenceFrom ?? 0
+      outbox.sequence = options.sequenceFrom ?? 0
+      outbox.allReleasedSequence = outbox.sequence
       acks.addShard(outbox)
     }
   }
@@ -81,13 +100,10 @@ export class RecordSender {
     const parent = this.#outboxes[parentOf(child)]!
     // The child begins with copies of the parent's unacked records, so all samples must be in sealed ones
     while (!parent.builder.empty) this.seal(parent)
-    const outbox = childOutbox(
-      parent,
-      this.#acks.unacked(parent.shard),
-      child,
-      modulusOf(child, child + 1),
-      this.#options.recordBytesMax,
-    )
+    const shardsAfterSplit = child + 1
+    const modulus = modulusOf(child, shardsAfterSplit)
+    const outbox = childOutbox(parent, this.#acks.unacked(parent.shard), child, modulus, this.#options.recordBytesMax)
+
     for (const { bytes } of outbox.queue) this.bytes += bytes.length
     this.#outboxes.push(outbox)
     this.#acks.addShard(outbox)
@@ -99,21 +115,21 @@ export class RecordSender {
    * If the shard has split, marks a record with the shard's modulus, by which replicas learn of the split. The modulus
    * is the power of two by which a shard selects series hashes, and a split doubles it.
    */
-  #marked(bytes: Uint8Array, shard: number): Uint8Array {
+  #withModulusMark(bytes: Uint8Array, shard: number): Uint8Array {
     const modulus = modulusOf(shard, this.#outboxes.length)
-    return modulus > (this.#options.firstShards ?? this.#options.shards) ? markModulus(bytes, modulus) : bytes
+    const hasSplit = modulus > (this.#options.firstShards ?? this.#options.shards)
+    return hasSplit ? markModulus(bytes, modulus) : bytes
   }
 
   /** Encodes the record being built, and queues it for sending. */
   seal(outbox: ShardOutbox): void {
-    // the appender seals just above the limit, so a much larger size means that announcements were carried over from
-    // failed records
-    if (outbox.builder.announcementBytes > this.sealBytes * 1.25) this.#sealAnnouncements(outbox)
+    if (outbox.builder.announcementBytes > this.sealBytes * carriedOverFactor) this.#sealAnnouncements(outbox)
 
     endPart(outbox)
     const floats = outbox.builder.length
     const released = outbox.released.splice(0, outbox.builder.releaseCount)
-    outbox.open?.note({ sequence: outbox.sequence + 1, announced: outbox.builder.announced(), released })
+    outbox.openSeries?.note({ sequence: outbox.sequence + 1, announced: outbox.builder.announced(), released })
+
     const nowMs = this.#options.clock.nowMs()
     const bytes = outbox.builder.encode(
       nowMs,
@@ -125,9 +141,10 @@ export class RecordSender {
     if (nowMs < outbox.checkClockBeforeMs) markClockCheck(bytes)
     outbox.checkClockBeforeMs = nowMs
 
+    outbox.sequence++
     outbox.queue.push({
-      bytes: this.#marked(bytes, outbox.shard),
-      sequence: ++outbox.sequence,
+      bytes: this.#withModulusMark(bytes, outbox.shard),
+      sequence: outbox.sequence,
       parts: outbox.parts,
       floats,
       released,
@@ -143,8 +160,8 @@ export class RecordSender {
     outbox.histograms = 0
 
     // If releases have waited for too many records, seals one without samples, which can carry them
-    if (outbox.released.length === 0) outbox.releasedAt = outbox.sequence
-    else if (outbox.sequence - outbox.releasedAt >= releaseEveryRecords) this.seal(outbox)
+    if (outbox.released.length === 0) outbox.allReleasedSequence = outbox.sequence
+    else if (outbox.sequence - outbox.allReleasedSequence >= releaseEveryRecords) this.seal(outbox)
   }
 
   /**
@@ -152,19 +169,26 @@ export class RecordSender {
    * for one record.
    */
   #sealAnnouncements(outbox: ShardOutbox): void {
-    const part = new WriteBatchBuilder()
-    const sealPart = (): void => {
-      const sequence = ++outbox.sequence
-      outbox.open?.note({ sequence, announced: part.announced(), released: [] })
-      const bytes = part.encode(this.#options.clock.nowMs(), 0, this.limitsOf(outbox.shard))
-      outbox.queue.push({ bytes: this.#marked(bytes, outbox.shard), sequence, parts: [], floats: 0, released: [] })
+    const builder = new WriteBatchBuilder()
+    const sealBuilder = (): void => {
+      outbox.sequence++
+      const { sequence } = outbox
+      outbox.openSeries?.note({ sequence, announced: builder.announced(), released: [] })
+      const bytes = builder.encode(this.#options.clock.nowMs(), noOutOfOrderWindow, this.limitsOf(outbox.shard))
+      outbox.queue.push({
+        bytes: this.#withModulusMark(bytes, outbox.shard),
+        sequence,
+        parts: [],
+        floats: 0,
+        released: [],
+      })
       this.bytes += bytes.length
     }
     readAnnouncements(outbox.builder.takeAnnouncements(), (ref, labels, from, to, createdUs) => {
-      part.announce(ref, labels.subarray(from, to), createdUs)
-      if (part.byteLength > this.sealBytes) sealPart()
+      builder.announce(ref, labels.subarray(from, to), createdUs)
+      if (builder.byteLength > this.sealBytes) sealBuilder()
     })
-    if (!part.empty) sealPart()
+    if (!builder.empty) sealBuilder()
   }
 
   /** Returns the function that gives a record of this shard its series limits. */
@@ -175,22 +199,23 @@ export class RecordSender {
   /** Sends the due records in a microtask or, with `linger`, all records when the time for lingering ends. */
   schedule(when: 'linger' | 'now'): void {
     const linger = when === 'linger'
-    if (linger && !this.#isLingering) {
-      this.#isLingering = true
+    if (linger && !this.#isLingerTimerSet) {
+      this.#isLingerTimerSet = true
       this.#options.clock.after(untilMark(this.#options.clock, this.#options.lingerMs), () => {
-        this.#isLingering = false
+        this.#isLingerTimerSet = false
         this.#flushAll()
       })
     }
 
-    if (linger || this.#isFlushing) return
-    this.#isFlushing = true
+    if (linger || this.#isFlushQueued) return
+    this.#isFlushQueued = true
     queueMicrotask(() => {
-      this.#isFlushing = false
+      this.#isFlushQueued = false
       // A due record may also have samples of appends that could still wait. The samples that these appends have for
       // other shards are then sent too, so that no append stays half written
-      if (this.#outboxes.some(({ isDue, parts }) => isDue && parts.some(({ owner }) => !owner.isUrgent)))
-        this.#flushAll()
+      const takesWaitingAppends = ({ isDue, parts }: ShardOutbox): boolean =>
+        isDue && parts.some(({ owner }) => !owner.isUrgent)
+      if (this.#outboxes.some(takesWaitingAppends)) this.#flushAll()
       else this.#flush()
     })
   }
@@ -208,7 +233,7 @@ export class RecordSender {
 
   #flush(): void {
     for (const outbox of this.#outboxes)
-      if (!outbox.sending && (outbox.isDue || outbox.queue.length > 0)) void this.#send(outbox)
+      if (!outbox.isSending && (outbox.isDue || outbox.queue.length > 0)) void this.#send(outbox)
   }
 
   /**
@@ -216,30 +241,32 @@ export class RecordSender {
    * records few and large.
    */
   async #send(outbox: ShardOutbox): Promise<void> {
-    outbox.sending = true
+    outbox.isSending = true
     const isRefused = (ref: number): boolean => this.#limits.isRefused(this.#limits.handleOf(outbox.shard, ref))
     for (;;) {
       if (outbox.queue.length === 0) {
-        const { isDue, builder, open, shard } = outbox
+        const { isDue, builder, openSeries, shard } = outbox
         // `tidy` drops the announcements that will never be resent. The queue must be empty for that, because
         // `resendsFrom` only knows the records that were passed to the log
-        if (open?.needsTidying === true) open.tidy(this.#options.resendsFrom!(shard))
+        if (openSeries?.needsTidying === true) openSeries.tidy(this.#options.resendsFrom!(shard))
         // a record with samples does not release refs, so pending releases get a record of their own if no samples are
         // waiting
-        if (builder.empty || !(isDue || builder.releasesNow)) break
+        const shouldSeal = !builder.empty && (isDue || builder.releasesNow)
+        if (!shouldSeal) break
         this.seal(outbox)
       }
 
       assert(outbox.inFlight === null, 'a shard has two records in flight, which the log could reorder')
-      const record = (outbox.inFlight = outbox.queue.shift()!)
+      const record = outbox.queue.shift()!
+      outbox.inFlight = record
       const size = record.bytes.length
       const { publisher, log } = this.#options
       let result: Awaited<ReturnType<RecordLog['append']>>
       try {
         result = await log.append(outbox.shard, record.bytes, { publisher, sequence: record.sequence })
         // An ambiguous append may have been stored. A retry is safe, because shards drop duplicates by sequence
-        for (let tries = 0; result.kind === 'ambiguous' && tries < 5; tries++) {
-          await this.#options.clock.sleep(100 << tries)
+        for (let retries = 0; result.kind === 'ambiguous' && retries < ambiguousRetriesMax; retries++) {
+          await this.#options.clock.sleep(firstRetryMs * 2 ** retries)
           result = await log.append(outbox.shard, record.bytes, { publisher, sequence: record.sequence })
         }
         // These appends will succeed without an ack. If the shard is about to split, the hive first spools their
@@ -261,24 +288,25 @@ export class RecordSender {
       } else if (result.kind === 'spooled') {
         this.bytes -= size
         giveBackRefs(outbox, record.released, this.#options.clock.monotonicMs(), isRefused)
-        // No ack will come while the log is down, so `leave` resolves the record's appends now
+        // No ack will come while the log is down
         outbox.unackedSequence = record.sequence
-        leave(record.parts)
+        resolveAsPending(record.parts)
         if (outbox.queue.length === 0) await this.#options.clock.sleep(spooledPauseMs)
       } else {
-        // Fails the appends of this record and of all queued ones, whose size `failQueue` returns
-        this.bytes -= size + failQueue(outbox, record, result)
+        // Fails the appends of this record and of all queued ones
+        const queuedBytes = failQueue(outbox, record, result)
+        this.bytes -= size + queuedBytes
         // carried-over announcements wait for the next append; retrying them at once would fail in a tight loop
         if (outbox.parts.length === 0) break
       }
     }
-    outbox.sending = false
+    outbox.isSending = false
     assert(this.bytes >= 0, 'more bytes were sent than sealed')
   }
 
   /** Resolves when everything appended so far is in the log. */
   async drain(): Promise<void> {
     this.#flushAll()
-    while (this.#outboxes.some((outbox) => outbox.sending)) await this.#options.clock.sleep(5)
+    while (this.#outboxes.some((outbox) => outbox.isSending)) await this.#options.clock.sleep(drainPollMs)
   }
 }

@@ -15,6 +15,6 @@ export function refusalText({ outcome: reason, duplicate }: Refusal): string {
   const text = refusalTexts[reason] ?? 'unknown'
   if (duplicate === null) return text
   const { timeMs, existing, given } = duplicate
-  const before = existing === null ? 'is a histogram' : formatFloatG(existing)
-  return `${text} ${timeMs}; overrides not allowed: existing ${before}, new value ${formatFloatG(given)}`
+  const existingText = existing === null ? 'is a histogram' : formatFloatG(existing)
+  return `${text} ${timeMs}; overrides not allowed: existing ${existingText}, new value ${formatFloatG(given)}`
 }

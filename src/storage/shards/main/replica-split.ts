@@ -43,40 +43,46 @@ export async function splitReplica(
   { isOver, request, forward, open }: SplitSteps,
   { workers, others, clock, logger }: SplitDependencies,
 ): Promise<void> {
-  let logged = ''
+  let lastLoggedError: string | null = null
   /** Retries a step until it succeeds or the parent is gone. */
   const retry = async (step: () => Promise<void>): Promise<void> => {
     while (!isOver()) {
       try {
         return await step()
       } catch (thrown) {
-        if (!isOver() && messageOf(thrown) !== logged)
-          logger.error(
-            { shard, err: (logged = messageOf(thrown)) },
-            'Cannot split the replica of a shard now: it waits and retries',
-          )
-        if (!isOver()) others.cannotSplit(shard)
+        if (!isOver()) {
+          const err = messageOf(thrown)
+          if (err !== lastLoggedError)
+            logger.error({ shard, err }, 'Cannot split the replica of a shard now: it waits and retries')
+          lastLoggedError = err
+          others.cannotSplit(shard)
+        }
         await clock.sleep(retryMs)
       }
     }
   }
+
   const children: ShardId[] = []
-  while (parent.modulus < modulus && !isOver())
-    await retry(async () => {
-      const child = shard + parent.modulus
-      // A child that is not in the table was left by a split that a crash interrupted. It is created again, because the
-      // parent may have newer records.
-      if (workers.holds(child) && !others.isListed(child)) await workers.drop(child)
-      if (isOver()) return
-      // If this node has the child already, or is copying or dropping it, the parent is only narrowed (`child: null`)
-      const isWanted = !workers.holds(child) && !others.isMoving(child)
-      if (await request(operations.split, { shard, modulus: 2 * parent.modulus, child: isWanted ? child : null }))
-        children.push(child)
-      parent.modulus *= 2
-    })
+  const splitOnce = async (): Promise<void> => {
+    const child = shard + parent.modulus
+    // A child that is not in the table was left by a split that a crash interrupted. It is created again, because the
+    // parent may have newer records.
+    if (workers.holds(child) && !others.isListed(child)) await workers.drop(child)
+    if (isOver()) return
+
+    // If this node has the child already, or is copying or dropping it, the parent is only narrowed
+    const createsChild = !workers.holds(child) && !others.isMoving(child)
+    const splitRequest = { shard, modulus: 2 * parent.modulus, child: createsChild ? child : null }
+    const hasCreatedChild = await request(operations.split, splitRequest)
+    if (hasCreatedChild) children.push(child)
+    parent.modulus *= 2
+  }
+
+  while (parent.modulus < modulus && !isOver()) await retry(splitOnce)
   if (!isOver()) forward()
   await retry(async () => {
-    if (!(await request(operations.saveSplit, { shard }))) throw new Error('its snapshot cannot be written')
+    const isSaved = await request(operations.saveSplit, { shard })
+    if (!isSaved) throw new Error('its snapshot cannot be written')
   })
   for (const child of children) open(child)
 }

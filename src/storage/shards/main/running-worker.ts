@@ -23,9 +23,10 @@ export interface Running {
   headBytes: number
   series: number
   /**
-   * For each message with records that the worker has yet to apply, the function that ends its task in `WorkerLoad`.
+   * For each message with records that the worker has yet to apply, oldest first: the function that ends the
+   * measurement of its load.
    */
-  readonly applying: (() => void)[]
+  readonly endLoadTasks: (() => void)[]
   /** Set when other workers have taken its place. */
   isRetired: boolean
 }
@@ -44,7 +45,7 @@ export function newWorkers(
       leaving: new Map(),
       outbox: new WorkerOutbox(clock, (records, transfer) => {
         if (running.worker === null) return
-        running.applying.push(load.begin(index, 'records'))
+        running.endLoadTasks.push(load.begin(index, 'records'))
         running.worker.send({ kind: 'records', records } satisfies ToWorker, transfer)
       }),
       worker: null,
@@ -53,7 +54,7 @@ export function newWorkers(
       failures: 0,
       headBytes: 0,
       series: 0,
-      applying: [],
+      endLoadTasks: [],
       isRetired: false,
     }
     return running

@@ -3,7 +3,7 @@
 //
 // A record announces the labels of a ref once. The series is then open until a later record releases the ref.
 //
-// Several appends share a record, each with its own part. An append counts its outstanding parts in `owner.parts`, and
+// Several appends share a record, each with its own part. An append counts its parts in `owner.openParts`, and
 // `owner.settle` resolves or rejects it once none is left.
 import type { AppendOutcome } from '../../../../cluster/ports.ts'
 import { PromhiveError } from '../../../core/base/errors.ts'
@@ -45,7 +45,7 @@ export interface ShardOutbox {
   /** Released refs that are in no sealed record yet. */
   released: number[]
   /** The sequence of the last record after which no ref was waiting to be released. */
-  releasedAt: number
+  allReleasedSequence: number
 
   /** The sealed records that wait to be sent, oldest first. */
   readonly queue: Sealed[]
@@ -57,7 +57,7 @@ export interface ShardOutbox {
   /** The newest record whose appends have stopped waiting for its ack; null once it or a later one is acked. */
   unackedSequence: number | null
   /** Whether the sender's loop is running for this shard (record-sender.ts). */
-  sending: boolean
+  isSending: boolean
   /** The record that has left the queue and is not durable yet. */
   inFlight: Sealed | null
   /**
@@ -75,19 +75,23 @@ export interface ShardOutbox {
   /** Released refs that can be reused now. */
   readonly freeRefs: number[]
   /**
-   * In a hive: released refs that cannot be reused yet (see `quarantineMs`), oldest first. `isSifted`: the refs that a
-   * limit has refused have been taken out (see `siftAfterMs`).
+   * In a hive: released refs that cannot be reused yet (see `quarantineMs`), oldest first. `areRefusedFreed`: the refs
+   * whose series a limit has refused have been moved to `freeRefs` (see `refusalsKnownAfterMs`).
    */
-  readonly quarantinedRefs: { readonly sinceMs: number; refs: readonly number[]; isSifted: boolean }[]
+  readonly quarantinedRefs: { readonly sinceMs: number; refs: readonly number[]; areRefusedFreed: boolean }[]
 
   /**
    * In a clock check, the shard looks for samples far ahead of the writer's clock. The next record requests one if the
    * wall clock is before this time: that of the previous record, or Infinity to force a check.
    */
   checkClockBeforeMs: number
-  /** The open series. Null outside a hive, where they never have to be announced again. */
-  readonly open: OpenSeries | null
+  /** Null outside a hive, where series never have to be announced again. */
+  readonly openSeries: OpenSeries | null
 }
+
+const bytesPerRef = 4
+/** The end of a part that may still get samples. */
+const notEnded = -1
 
 /** @param keepsSeries whether open series may have to be announced again. */
 export function newOutbox(
@@ -95,20 +99,21 @@ export function newOutbox(
   { keepsSeries }: Readonly<{ keepsSeries: boolean }>,
   recordBytesMax = Infinity,
 ): ShardOutbox {
+  // Released refs may take a quarter of a record
+  const releasedRefsMax = Math.floor(recordBytesMax / 4 / bytesPerRef)
   return {
     shard,
-    // Released refs have four bytes each, and may take a quarter of a record
-    builder: new WriteBatchBuilder(Math.floor(recordBytesMax / 16)),
+    builder: new WriteBatchBuilder(releasedRefsMax),
     parts: [],
     owner: null,
     histograms: 0,
     lateMs: 0,
     released: [],
-    releasedAt: 0,
+    allReleasedSequence: 0,
     queue: [],
     unfinished: [],
     unackedSequence: null,
-    sending: false,
+    isSending: false,
     inFlight: null,
     isDue: false,
     sequence: 0,
@@ -116,7 +121,7 @@ export function newOutbox(
     freeRefs: [],
     quarantinedRefs: [],
     checkClockBeforeMs: Infinity,
-    open: keepsSeries ? new OpenSeries() : null,
+    openSeries: keepsSeries ? new OpenSeries() : null,
   }
 }
 
@@ -136,16 +141,17 @@ export function childOutbox(
   assert(parent.builder.empty, `shard ${child} would miss the unsealed samples of its parent`)
   const { sequence, unusedRefs, freeRefs, quarantinedRefs, inFlight } = parent
   const unacked = [...durable, ...(inFlight === null ? [] : [inFlight]), ...parent.queue]
-  const queue = unacked.map((one): Sealed => ({
-    bytes: one.bytes.slice(),
-    sequence: one.sequence,
-    parts: one.parts,
-    floats: one.floats,
+  const queue = unacked.map((record): Sealed => ({
+    bytes: record.bytes.slice(),
+    sequence: record.sequence,
+    parts: record.parts,
+    floats: record.floats,
     released: [],
   }))
   // The appends now wait for the child's acks too
-  for (const { parts } of queue) for (const { owner } of parts) owner.parts++
-  const open = parent.open!.split(parent.shard, child, modulus)
+  for (const { parts } of queue) for (const { owner } of parts) owner.openParts++
+
+  const openSeries = parent.openSeries!.split(parent.shard, child, modulus)
   const unfinished = [...parent.unfinished]
   return {
     ...newOutbox(child, { keepsSeries: true }, recordBytesMax),
@@ -155,7 +161,7 @@ export function childOutbox(
     quarantinedRefs,
     queue,
     unfinished,
-    open,
+    openSeries,
   }
 }
 
@@ -169,45 +175,47 @@ const quarantineMs = 900_000
  * After this time, the acks have shown whether a series limit refused the series of a released ref. Replicas have no
  * series for such a ref, so it needs no quarantine.
  */
-const siftAfterMs = 5_000
+const refusalsKnownAfterMs = 5_000
 
 /** A ref for a new series. */
 export function takeRef(outbox: ShardOutbox, clock: Pick<Clock, 'monotonicMs'>): number {
   const { freeRefs, quarantinedRefs } = outbox
-  // the clock is read last, because that costs more than the rest of opening a series
-  while (
-    freeRefs.length === 0 &&
-    quarantinedRefs.length > 0 &&
-    clock.monotonicMs() - quarantinedRefs[0]!.sinceMs > quarantineMs
-  )
+  // The conditions are in this order because reading the clock costs more than the rest of opening a series
+  while (freeRefs.length === 0 && quarantinedRefs.length > 0) {
+    const hasQuarantineEnded = clock.monotonicMs() - quarantinedRefs[0]!.sinceMs > quarantineMs
+    if (!hasQuarantineEnded) break
     appendAll(freeRefs, quarantinedRefs.shift()!.refs)
+  }
   return freeRefs.pop() ?? outbox.unusedRefs.first++
 }
 
 /** Makes refs reusable, in a hive after a delay. Call it once the record that releases them is durable. */
 export function giveBackRefs(
-  { open, freeRefs, quarantinedRefs }: ShardOutbox,
+  { openSeries, freeRefs, quarantinedRefs }: ShardOutbox,
   refs: readonly number[],
   nowMs: number,
   isRefused: (ref: number) => boolean,
 ): void {
-  if (open === null) return appendAll(freeRefs, refs)
+  const isInHive = openSeries !== null
+  if (!isInHive) return appendAll(freeRefs, refs)
 
-  if (refs.length > 0) quarantinedRefs.push({ sinceMs: nowMs, refs, isSifted: false })
-  // Frees the refused refs of the entries that are old enough and not yet sifted
-  for (const quarantined of quarantinedRefs.slice(quarantinedRefs.findLastIndex(({ isSifted }) => isSifted) + 1)) {
-    if (nowMs - quarantined.sinceMs < siftAfterMs) break
+  if (refs.length > 0) quarantinedRefs.push({ sinceMs: nowMs, refs, areRefusedFreed: false })
+
+  // Frees the refs of refused series early
+  const firstUnchecked = quarantinedRefs.findLastIndex(({ areRefusedFreed }) => areRefusedFreed) + 1
+  for (const quarantined of quarantinedRefs.slice(firstUnchecked)) {
+    if (nowMs - quarantined.sinceMs < refusalsKnownAfterMs) break
     appendAll(freeRefs, quarantined.refs.filter(isRefused))
     quarantined.refs = quarantined.refs.filter((ref) => !isRefused(ref))
-    quarantined.isSifted = true
+    quarantined.areRefusedFreed = true
   }
 }
 
 /** Resolves appends whose samples are durable, without waiting until they are applied. */
-export function leave(parts: readonly Part[]): void {
+export function resolveAsPending(parts: readonly Part[]): void {
   for (const { owner } of parts) {
     owner.pending = true
-    owner.parts--
+    owner.openParts--
     owner.settle()
   }
 }
@@ -219,19 +227,25 @@ export function beginPart(outbox: ShardOutbox, owner: PendingAppend): void {
   if (outbox.owner === owner) return
   outbox.owner = owner
   endPart(outbox)
-  outbox.parts.push({ owner, from: outbox.builder.length, to: -1, histogramFrom: outbox.histograms, histogramTo: -1 })
+  outbox.parts.push({
+    owner,
+    from: outbox.builder.length,
+    to: notEnded,
+    histogramFrom: outbox.histograms,
+    histogramTo: notEnded,
+  })
   outbox.builder.setOrigin(owner.origin)
   if (owner.isUrgent) outbox.isDue = true
   outbox.lateMs = Math.max(outbox.lateMs, owner.lateMs)
-  owner.parts++
+  owner.openParts++
 }
 
-/** Sets the ends of the last part, which are −1 until then. */
+/** Ends the last part after the samples that the record has now. */
 export function endPart({ parts, builder, histograms }: ShardOutbox): void {
-  const last = parts.at(-1)
-  if (last === undefined) return
-  last.to = builder.length
-  last.histogramTo = histograms
+  const lastPart = parts.at(-1)
+  if (lastPart === undefined) return
+  lastPart.to = builder.length
+  lastPart.histogramTo = histograms
 }
 
 /**
@@ -248,12 +262,12 @@ export function failQueue(outbox: ShardOutbox, record: Sealed, result: Exclude<A
 
   const queued = outbox.queue.splice(0)
   // Newest first, because `carryOver` puts a record's announcements and releases before those in the builder
-  for (const one of [record, ...queued].reverse()) {
-    outbox.builder.carryOver(decodeWriteBatch(one.bytes))
-    outbox.released = one.released.concat(outbox.released)
-    for (const { owner } of one.parts) {
+  for (const failed of [record, ...queued].reverse()) {
+    outbox.builder.carryOver(decodeWriteBatch(failed.bytes))
+    outbox.released = failed.released.concat(outbox.released)
+    for (const { owner } of failed.parts) {
       owner.failure = failure
-      owner.parts--
+      owner.openParts--
       owner.settle()
     }
   }

@@ -10,20 +10,21 @@ type TrimDependencies = Readonly<{
   onTrimmed: (durationMs: number, failed: boolean) => void
 }>
 
-/** Removes the records before the offset `before`. Never rejects. */
+/** Removes the records before `beforeOffset`. Never rejects. */
 export async function trimLog(
-  log: Promise<Pick<Log, 'trim'>>,
+  openingLog: Promise<Pick<Log, 'trim'>>,
   shard: number,
-  before: number,
+  beforeOffset: number,
   { clock, logger, onTrimmed }: TrimDependencies,
 ): Promise<void> {
-  const started = clock.monotonicMs()
-  let failed = false
+  const startedMs = clock.monotonicMs()
+  let hasFailed = false
   try {
-    await (await log).trim(shard, before)
+    const log = await openingLog
+    await log.trim(shard, beforeOffset)
   } catch (thrown) {
-    failed = true
+    hasFailed = true
     logger.error({ shard, err: messageOf(thrown) }, 'cannot trim the log: it is tried again after the next snapshot')
   }
-  onTrimmed(clock.monotonicMs() - started, failed)
+  onTrimmed(clock.monotonicMs() - startedMs, hasFailed)
 }

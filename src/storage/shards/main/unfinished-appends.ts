@@ -10,10 +10,12 @@ import type { EntryRange, HiddenAppends } from '../../../../protocols/bus/append
 
 /** Bounds the list of records if a transaction is abandoned. */
 const listedMsMax = 6 * hiddenMsMax
+/** The index of `to` in an `EntryRange`, which is [shard, sequence, from, to]. */
+const rangeEndIndex = 3
 
 /** An append is unfinished while it waits for a shard, may get more samples, or belongs to an open transaction. */
 const isUnfinished = ({ owner }: Part): boolean =>
-  owner.parts > 0 || !owner.sealed || owner.transaction?.isOpen === true
+  owner.openParts > 0 || !owner.isSealed || owner.transaction?.isOpen === true
 
 /**
  * Lists a new record, and forgets old ones that have nothing left to hide. Must be called when a record has been
@@ -21,22 +23,32 @@ const isUnfinished = ({ owner }: Part): boolean =>
  */
 export function noteSealed(outbox: ShardOutbox, floats: number, nowMs: number): void {
   const { unfinished, sequence, parts } = outbox
-  while (
-    unfinished.length > 0 &&
-    (nowMs - unfinished[0]!.sealedMs > listedMsMax || !unfinished[0]!.parts.some(isUnfinished))
-  )
+  while (unfinished.length > 0) {
+    const oldest = unfinished[0]!
+    const isTooOld = nowMs - oldest.sealedMs > listedMsMax
+    if (!isTooOld && oldest.parts.some(isUnfinished)) break
     unfinished.shift()
+  }
   unfinished.push({ sequence, parts, floats, sealedMs: nowMs })
 }
 
-/** What a query that begins now must not see: the samples of unfinished appends, and all later records. */
+/**
+ * What a query that begins now must not see: the samples of unfinished appends, and all later records.
+ * @param publisher identifies this run of the node as the writer of the records.
+ */
 export function hiddenAppends(publisher: number, outboxes: readonly ShardOutbox[]): HiddenAppends {
   const ranges: EntryRange[] = []
-  const add = (shard: number, sequence: number, from: number, to: number): void => {
-    const last = ranges.at(-1)
-    // Extends the last range, [shard, sequence, from, to], if the new one directly follows it
-    if (last?.[0] === shard && last[1] === sequence && last[3] === from) last[3] = to
-    else if (from < to) ranges.push([shard, sequence, from, to])
+  const addRange = (shard: number, sequence: number, from: number, to: number): void => {
+    const lastRange = ranges.at(-1)
+    if (lastRange !== undefined) {
+      const [lastShard, lastSequence, , lastTo] = lastRange
+      const continuesLastRange = lastShard === shard && lastSequence === sequence && lastTo === from
+      if (continuesLastRange) {
+        lastRange[rangeEndIndex] = to
+        return
+      }
+    }
+    if (from < to) ranges.push([shard, sequence, from, to])
   }
 
   for (const outbox of outboxes) {
@@ -44,10 +56,10 @@ export function hiddenAppends(publisher: number, outboxes: readonly ShardOutbox[
     outbox.unfinished = outbox.unfinished.filter(({ parts }) => parts.some(isUnfinished))
     for (const { sequence, parts, floats } of outbox.unfinished) {
       const hidden = parts.filter(isUnfinished)
-      for (const { from, to } of hidden) add(outbox.shard, sequence, from, to)
+      for (const { from, to } of hidden) addRange(outbox.shard, sequence, from, to)
       // A record's histograms are numbered after its floats
       for (const { histogramFrom, histogramTo } of hidden)
-        add(outbox.shard, sequence, floats + histogramFrom, floats + histogramTo)
+        addRange(outbox.shard, sequence, floats + histogramFrom, floats + histogramTo)
     }
   }
 

@@ -2,9 +2,9 @@
 // query, so a node has one until series, waiting queries or a backlog of records call for more.
 //
 // For series and records, the number rises at once; for queries, after some seconds of slow ones. It falls after an
-// idle time, which doubles whenever a reduction turns out too early. Two needs are tracked, and the larger one counts.
-// `bursts`, such as queries or a backfill, have a short idle time. `ingestion`, for series and recurring backlogs of
-// records, has a long one.
+// idle time, which doubles whenever a reduction turns out too early. Two needs are tracked, and the larger one counts:
+// - `bursts`, such as queries or a backfill, have a short idle time.
+// - `ingestion`, for series and recurring backlogs of records, has a long one.
 //
 // Load is measured over short windows of time (worker-load.ts). A task is a query's request or a batch of records.
 import { loadWindowMs, type LoadWindow } from './worker-load.ts'
@@ -19,7 +19,7 @@ const saturatedShare = 0.8
  * Load adds workers only if a task takes at least this long. Dividing a query of a few milliseconds among workers
  * multiplies its cost, and even twenty such queries at a time stay below this limit.
  */
-const slowMs = { query: 1_000, records: 200 }
+const slowTaskMs = { query: 1_000, records: 200 }
 /**
  * How long slow queries must have kept all workers busy before workers are added. A change costs some seconds, because
  * queries start again and the new workers' code is cold.
@@ -41,6 +41,8 @@ const keptShare = 0.5
 export const coldBacklogsMax = 3
 /** Backlogs within this time after the first one are the same burst. */
 const burstMs = 60_000
+/** A core counts as idle if the process uses less than this share of it. */
+const idleCoreShare = 0.5
 /** How long workers must be unneeded before they are removed: at first, and at most after doubling. */
 export const idleMs = {
   ingestion: { first: 30 * 60_000, max: 8 * 3_600_000 },
@@ -63,12 +65,13 @@ export function workersForSeries(series: number, limits: WorkerLimits): number {
   return series <= seriesOfOneWorker ? 1 : usefulWorkers(powerOfTwoAtLeast(series / seriesPerWorker), limits)
 }
 
-/** The workers that a load of so many cores keeps: enough to be busy for a quarter of the time. */
+/** The workers to keep for a load of so many cores: so many that each is busy for at most a quarter of the time. */
 function workersForLoad(cores: number, limits: WorkerLimits): number {
-  return cores < keptShare * saturatedShare ? 1 : usefulWorkers(powerOfTwoAtLeast(4 * cores), limits)
+  const isLight = cores < keptShare * saturatedShare
+  return isLight ? 1 : usefulWorkers(powerOfTwoAtLeast(4 * cores), limits)
 }
 
-const powerOfTwoAtLeast = (least: number): number => 2 ** Math.ceil(Math.log2(Math.max(1, least)))
+const powerOfTwoAtLeast = (minimum: number): number => 2 ** Math.ceil(Math.log2(Math.max(1, minimum)))
 
 export class WorkerDemand {
   /** The cause of the last change of `wanted`. */
@@ -78,7 +81,7 @@ export class WorkerDemand {
   /** The times of the recent windows that count towards `slowQueriesMs`. */
   #slowWindowsMs: number[] = []
   /** The number of windows so far in which records had a backlog. */
-  #backlogs = 0
+  #backlogWindows = 0
   /** The time of the first backlog after the ignored ones, or after a long time without any; Infinity until then. */
   #firstBacklogMs = Infinity
   #lastBacklogMs = -Infinity
@@ -107,31 +110,38 @@ export class WorkerDemand {
     const { busy, cores, applying, slowestMs } = window
     // Busy workers count only as far as the CPU usage confirms it. Those that wait for a disk or for a core gain
     // nothing from more threads
-    const running = Math.min(busy, cores / saturatedShare)
-    const hasIdleCore = cores < limits.cores - 0.5
-    const isOverloaded =
-      running >= workers * saturatedShare && (slowestMs.query >= slowMs.query || slowestMs.records >= slowMs.records)
+    const effectiveWorkers = Math.min(busy, cores / saturatedShare)
+    const hasIdleCore = cores < limits.cores - idleCoreShare
+    const isSaturated = effectiveWorkers >= workers * saturatedShare
+    const hasSlowTask = slowestMs.query >= slowTaskMs.query || slowestMs.records >= slowTaskMs.records
+    const isOverloaded = isSaturated && hasSlowTask
 
     // Records are the cause only if they were slower than all queries. Otherwise they may just have waited behind one
     const isBacklog = isOverloaded && slowestMs.records > slowestMs.query
-    if (isBacklog && ++this.#backlogs <= coldBacklogsMax) return
     if (isBacklog) {
+      this.#backlogWindows++
+      if (this.#backlogWindows <= coldBacklogsMax) return
       // No idle time would keep the workers between backlogs that are this far apart, so each is a burst of its own
       if (nowMs - this.#lastBacklogMs > idleMs.ingestion.max) this.#firstBacklogMs = nowMs
       this.#lastBacklogMs = nowMs
     }
 
     // Overload raises one need to the maximum: `ingestion` if backlogs recur, and otherwise `bursts`
-    const cause = isBacklog && nowMs - this.#firstBacklogMs > burstMs ? this.#ingestion : this.#bursts
-    const most = usefulWorkers(Infinity, limits)
+    const isRecurringBacklog = isBacklog && nowMs - this.#firstBacklogMs > burstMs
+    const raisedNeed = isRecurringBacklog ? this.#ingestion : this.#bursts
+    const workersMax = usefulWorkers(Infinity, limits)
     if (isOverloaded && hasIdleCore) {
       // Records need no merging, so more workers always apply them sooner. That also helps the queries between them
       const isIngesting = isBacklog || applying >= workers * ingestingShare
       const needsMore = isIngesting || this.#countSlowQueries(limits, nowMs)
-      if (needsMore && cause.raise(most, nowMs)) this.reason = 'load'
+      if (needsMore) {
+        const hasRisen = raisedNeed.raise(workersMax, nowMs)
+        if (hasRisen) this.reason = 'load'
+      }
     }
-    for (const need of [this.#ingestion, this.#bursts])
-      need.keep(isOverloaded ? workers : workersForLoad(running, limits), nowMs)
+
+    const stillNeeded = isOverloaded ? workers : workersForLoad(effectiveWorkers, limits)
+    for (const need of [this.#ingestion, this.#bursts]) need.keep(stillNeeded, nowMs)
   }
 
   /** Counts a window of slow queries. Returns true, and starts counting anew, once they call for more workers. */
@@ -139,7 +149,7 @@ export class WorkerDemand {
     if (cores < coresForQueriesMin) return false
 
     // Added workers would not be kept between queries that are further apart
-    this.#slowWindowsMs = [...this.#slowWindowsMs.filter((atMs) => nowMs - atMs <= idleMs.bursts.max), nowMs]
+    this.#slowWindowsMs = [...this.#slowWindowsMs.filter((windowMs) => nowMs - windowMs <= idleMs.bursts.max), nowMs]
     if (this.#slowWindowsMs.length * loadWindowMs < slowQueriesMs) return false
     this.#slowWindowsMs = []
     return true
@@ -147,11 +157,11 @@ export class WorkerDemand {
 
   /** Must be called regularly, because it also reduces `wanted`. */
   noteSeries(series: number, limits: WorkerLimits, nowMs: number): void {
-    const before = this.wanted
+    const wantedBefore = this.wanted
     this.#ingestion.raise(workersForSeries(series, limits), nowMs)
     this.#ingestion.keep(workersForSeries(series / keptShare, limits), nowMs)
     for (const need of [this.#ingestion, this.#bursts]) need.reduceIfIdle(nowMs)
-    if (this.wanted !== before) this.reason = this.wanted > before ? 'series' : 'idle'
+    if (this.wanted !== wantedBefore) this.reason = this.wanted > wantedBefore ? 'series' : 'idle'
   }
 }
 
@@ -164,7 +174,7 @@ class Need {
   /** When all these workers were last needed. */
   #allNeededAtMs: number
   /** The most workers that have been needed since then. A reduction goes down to this number. */
-  #peakSince = 1
+  #peakSinceAllNeeded = 1
   #idleMs: number
   #reducedAtMs = -Infinity
 
@@ -179,8 +189,8 @@ class Need {
   raise(workers: number, nowMs: number): boolean {
     if (workers <= this.workers) return false
     const { first, max } = this.#boundsMs
-    // A rise soon after a reduction shows that the reduction was too early
-    this.#idleMs = nowMs - this.#reducedAtMs < max ? Math.min(2 * this.#idleMs, max) : first
+    const wasReducedTooEarly = nowMs - this.#reducedAtMs < max
+    this.#idleMs = wasReducedTooEarly ? Math.min(2 * this.#idleMs, max) : first
     this.#set(workers, nowMs)
     return true
   }
@@ -188,18 +198,18 @@ class Need {
   /** Notes how many workers are needed now. This can delay or limit a reduction, but never adds workers. */
   keep(workers: number, nowMs: number): void {
     if (workers >= this.workers) this.#set(this.workers, nowMs)
-    else this.#peakSince = Math.max(this.#peakSince, workers)
+    else this.#peakSinceAllNeeded = Math.max(this.#peakSinceAllNeeded, workers)
   }
 
   reduceIfIdle(nowMs: number): void {
     if (this.workers === 1 || nowMs - this.#allNeededAtMs < this.#idleMs) return
     this.#reducedAtMs = nowMs
-    this.#set(this.#peakSince, nowMs)
+    this.#set(this.#peakSinceAllNeeded, nowMs)
   }
 
   #set(workers: number, nowMs: number): void {
     this.workers = workers
     this.#allNeededAtMs = nowMs
-    this.#peakSince = 1
+    this.#peakSinceAllNeeded = 1
   }
 }

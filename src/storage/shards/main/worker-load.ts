@@ -30,7 +30,7 @@ export class WorkerLoad {
   readonly #clock: Clock
   readonly #tasks = new Set<Task>()
   /** The number of tasks of each worker that has any. */
-  readonly #counts = new Map<number, number>()
+  readonly #taskCounts = new Map<number, number>()
   #listener: Readonly<{ cpuMs: () => number; onWindow: (window: LoadWindow) => void }> | null = null
   #window: OpenWindow | null = null
   #timer: Timer | null = null
@@ -49,17 +49,18 @@ export class WorkerLoad {
     if (this.#listener === null) return () => {}
     const task = { kind, sinceMs: this.#advance() }
     this.#tasks.add(task)
-    this.#counts.set(worker, (this.#counts.get(worker) ?? 0) + 1)
-    this.#schedule()
+    this.#taskCounts.set(worker, (this.#taskCounts.get(worker) ?? 0) + 1)
+    this.#updateTimer()
+
     return () => {
       const tookMs = this.#advance() - task.sinceMs
       const { slowestMs } = this.#window!
       slowestMs[kind] = Math.max(slowestMs[kind], tookMs)
       this.#tasks.delete(task)
-      const left = this.#counts.get(worker)! - 1
-      if (left > 0) this.#counts.set(worker, left)
-      else this.#counts.delete(worker)
-      this.#schedule()
+      const remainingTasks = this.#taskCounts.get(worker)! - 1
+      if (remainingTasks > 0) this.#taskCounts.set(worker, remainingTasks)
+      else this.#taskCounts.delete(worker)
+      this.#updateTimer()
     }
   }
 
@@ -80,10 +81,12 @@ export class WorkerLoad {
     const nowMs = this.#clock.monotonicMs()
     const window = this.#window
     if (window !== null) {
-      window.busyMs += (nowMs - window.countedMs) * this.#counts.size
+      const busyWorkers = this.#taskCounts.size
+      window.busyMs += (nowMs - window.countedMs) * busyWorkers
       window.countedMs = nowMs
       if (nowMs - window.startMs < loadWindowMs) return nowMs
     }
+
     const { cpuMs, onWindow } = this.#listener!
     this.#window = {
       startMs: nowMs,
@@ -94,6 +97,8 @@ export class WorkerLoad {
       slowestMs: { query: 0, records: 0 },
     }
     if (window === null) return nowMs
+
+    // Reports the window that has ended
     const lengthMs = nowMs - window.startMs
     const { slowestMs } = window
     for (const { kind, sinceMs } of this.#tasks) slowestMs[kind] = Math.max(slowestMs[kind], nowMs - sinceMs)
@@ -107,7 +112,7 @@ export class WorkerLoad {
   }
 
   /** During a single long query, nothing calls `#advance`, so a timer has to end the window. */
-  #schedule(): void {
+  #updateTimer(): void {
     if (this.#tasks.size === 0) {
       this.#timer?.cancel()
       this.#timer = null
@@ -116,7 +121,7 @@ export class WorkerLoad {
     this.#timer ??= this.#clock.after(loadWindowMs, () => {
       this.#timer = null
       this.#advance()
-      this.#schedule()
+      this.#updateTimer()
     })
   }
 }

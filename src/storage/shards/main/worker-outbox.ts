@@ -6,29 +6,32 @@ import { hasDeletions } from '../../../../protocols/bus/write-batch.ts'
 import { RecordBacklog } from './record-backlog.ts'
 
 /** The size of a message with replayed records. */
-const replayBytes = 256 << 10
+const replayMessageBytes = 256 << 10
 /**
  * Limits on the age and total size of deferred records. Applied together, many samples need only one lookup of their
  * series.
  */
-const waitMs = 10_000
-const waitBytesMax = 4 << 20
+const deferMsMax = 10_000
+const deferredBytesMax = 4 << 20
 
 /** Passing a buffer to a thread costs more than copying this many bytes. */
 export const smallBytesMax = 4 << 10
+/** Joined records begin at multiples of this, because the first version of the record format is read in place. */
+const alignmentBytes = 8
 
 export class WorkerOutbox {
   /** Tracks the records that the worker has been sent and has yet to apply. */
   readonly backlog: RecordBacklog
   readonly #clock: Clock
   readonly #send: (records: readonly WorkerRecord[], transfer: readonly ArrayBuffer[]) => void
+  /** The records of the next message. */
   #records: WorkerRecord[] = []
   #bytes = 0
-  #isFlushing = false
+  #isFlushQueued = false
   /** The deferred records of each shard. */
-  readonly #waiting = new Map<number, WorkerRecord[]>()
-  #waitingBytes = 0
-  #isSendScheduled = false
+  readonly #deferred = new Map<number, WorkerRecord[]>()
+  #deferredBytes = 0
+  #isDeferTimerSet = false
 
   constructor(clock: Clock, send: (records: readonly WorkerRecord[], transfer: readonly ArrayBuffer[]) => void) {
     this.backlog = new RecordBacklog(clock)
@@ -41,50 +44,57 @@ export class WorkerOutbox {
    * message.
    */
   add(record: WorkerRecord, isMoreComing: boolean): void {
-    this.#queueWaiting(record.shard)
+    this.#queueDeferred(record.shard)
     this.#queue(record)
-    if ((isMoreComing && this.#bytes < replayBytes) || this.#isFlushing) return
-    this.#isFlushing = true
+    const waitsForMore = isMoreComing && this.#bytes < replayMessageBytes
+    if (waitsForMore || this.#isFlushQueued) return
+    this.#isFlushQueued = true
     queueMicrotask(() => this.flush())
   }
 
   /** Defers a record that no caller waits for. */
   defer(record: WorkerRecord): void {
     // Deletions are not deferred: applied late, one would also affect blocks that were backfilled after it.
-    if (hasDeletions(record.bytes)) return this.add(record, false)
-    if (!this.#isSendScheduled) {
-      this.#isSendScheduled = true
-      this.#clock.after(waitMs, () => {
-        this.#isSendScheduled = false
+    if (hasDeletions(record.bytes)) {
+      const isMoreComing = false
+      this.add(record, isMoreComing)
+      return
+    }
+
+    if (!this.#isDeferTimerSet) {
+      this.#isDeferTimerSet = true
+      this.#clock.after(deferMsMax, () => {
+        this.#isDeferTimerSet = false
         this.sendAllDeferred()
       })
     }
-    const records = this.#waiting.get(record.shard)
-    if (records === undefined) this.#waiting.set(record.shard, [record])
+
+    const records = this.#deferred.get(record.shard)
+    if (records === undefined) this.#deferred.set(record.shard, [record])
     else records.push(record)
-    this.#waitingBytes += record.bytes.length
-    if (this.#waitingBytes > Math.min(waitBytesMax, this.backlog.bytesMax)) this.sendAllDeferred()
+    this.#deferredBytes += record.bytes.length
+    if (this.#deferredBytes > Math.min(deferredBytesMax, this.backlog.bytesMax)) this.sendAllDeferred()
   }
 
   /** The offset of a shard's newest deferred record; undefined if there is none. */
-  newestWaiting(shard: number): number | undefined {
-    return this.#waiting.get(shard)?.at(-1)?.offset
+  newestDeferred(shard: number): number | undefined {
+    return this.#deferred.get(shard)?.at(-1)?.offset
   }
 
   /** Sends the deferred records of some shards now, in one message. */
   sendDeferred(shards: readonly number[]): void {
-    if (!shards.some((shard) => this.#waiting.has(shard))) return
-    for (const shard of shards) this.#queueWaiting(shard)
+    if (!shards.some((shard) => this.#deferred.has(shard))) return
+    for (const shard of shards) this.#queueDeferred(shard)
     this.flush()
   }
 
   sendAllDeferred(): void {
-    for (const shard of this.#waiting.keys()) this.#queueWaiting(shard)
+    for (const shard of this.#deferred.keys()) this.#queueDeferred(shard)
     this.flush()
   }
 
   flush(): void {
-    this.#isFlushing = false
+    this.#isFlushQueued = false
     if (this.#records.length === 0) return
     const records = joinSmall(this.#records)
     this.backlog.sent(this.#bytes)
@@ -99,14 +109,14 @@ export class WorkerOutbox {
 
   /** Drops the deferred records of a shard. */
   forget(shard: number): void {
-    this.#takeWaiting(shard)
+    this.#takeDeferred(shard)
   }
 
   clear(): void {
     this.#records = []
     this.#bytes = 0
-    this.#waiting.clear()
-    this.#waitingBytes = 0
+    this.#deferred.clear()
+    this.#deferredBytes = 0
     this.backlog.clear()
   }
 
@@ -116,30 +126,31 @@ export class WorkerOutbox {
   }
 
   /** Moves the deferred records of a shard into the next message, so that they precede newer ones. */
-  #queueWaiting(shard: number): void {
-    for (const record of this.#takeWaiting(shard)) this.#queue(record)
+  #queueDeferred(shard: number): void {
+    for (const record of this.#takeDeferred(shard)) this.#queue(record)
   }
 
-  #takeWaiting(shard: number): readonly WorkerRecord[] {
-    const records = this.#waiting.get(shard)
+  #takeDeferred(shard: number): readonly WorkerRecord[] {
+    const records = this.#deferred.get(shard)
     if (records === undefined) return noRecords
-    this.#waiting.delete(shard)
-    for (const { bytes } of records) this.#waitingBytes -= bytes.length
+    this.#deferred.delete(shard)
+    for (const { bytes } of records) this.#deferredBytes -= bytes.length
     return records
   }
 }
 
 /** Moves small records into one buffer. */
 function joinSmall(records: readonly WorkerRecord[]): WorkerRecord[] {
-  // Each record begins at a multiple of 8, because columns in records of the first format version are read in place
-  const roomOf = ({ bytes: { length } }: WorkerRecord): number => (length > smallBytesMax ? 0 : (length + 7) & ~7)
-  const joined = new Uint8Array(records.reduce((sum, record) => sum + roomOf(record), 0))
-  let at = 0
+  // The space that a record takes in the joined buffer; 0 for a large record, which keeps its own buffer
+  const joinedBytesOf = ({ bytes: { length } }: WorkerRecord): number =>
+    length > smallBytesMax ? 0 : Math.ceil(length / alignmentBytes) * alignmentBytes
+  const joined = new Uint8Array(records.reduce((sum, record) => sum + joinedBytesOf(record), 0))
+  let position = 0
   return records.map((record) => {
-    if (roomOf(record) === 0) return record
-    const bytes = joined.subarray(at, at + record.bytes.length)
+    if (joinedBytesOf(record) === 0) return record
+    const bytes = joined.subarray(position, position + record.bytes.length)
     bytes.set(record.bytes)
-    at += roomOf(record)
+    position += joinedBytesOf(record)
     return { ...record, bytes }
   })
 }

@@ -18,6 +18,7 @@ export type ResizeDependencies = Readonly<{
   workers: StorageWorkers
   appender: Readonly<{ activeDeletions: number }>
   clock: Clock
+  /** Returns the unfinished appends of all writers, which a query that begins now must not see. */
   isolation: () => Promise<Visibility>
   /** Called when queries have been paused, which restarts the running ones. */
   onPause?: () => void
@@ -27,25 +28,33 @@ export type ResizeDependencies = Readonly<{
 const drainMs = 1_000
 const pollMs = 10
 
+const busyReason = 'a long request or response is in progress'
+
 /** Resolves with null if the number of workers has changed, and otherwise with the reason why it cannot change now. */
 export async function resizeWorkers(count: number, deps: ResizeDependencies): Promise<string | null> {
   const { workers, appender, clock } = deps
-  const busy = 'a long request or response is in progress'
+
   // First waits only for the requests and responses that are running now, since queries are not paused yet
-  const earlier = new Set(workers.unrepeatable())
-  if (!(await until(clock, drainMs, () => !workers.unrepeatable().some((one) => earlier.has(one))))) return busy
+  const runningNow = new Set(workers.unrepeatable())
+  const haveEnded = await pollUntil(clock, drainMs, () => !workers.unrepeatable().some((work) => runningNow.has(work)))
+  if (!haveEnded) return busyReason
   const obstacle = await workers.obstacle()
   if (obstacle !== null) return obstacle
+
   const discardThreads = await workers.prepare(count)
   const resume = workers.queryMemory.pause()
   deps.onPause?.()
   try {
-    // Deletions must finish too. Until the first shard has applied one, the other workers hide its samples in blocks
-    // that all shards share (foreign ones) only in memory, which new workers would not have
+    // Deletions must finish too. For blocks that all shards share, a deletion exists only in the workers' memory until
+    // the first shard has applied it, and new workers would not have it
     const isPending = (): boolean => workers.unrepeatable().length > 0 || appender.activeDeletions > 0
-    // `replace` must begin in the same turn of the event loop in which `isPending` was false
-    for (const endMs = clock.monotonicMs() + drainMs; isPending(); await clock.sleep(pollMs))
-      if (clock.monotonicMs() >= endMs) return busy
+    // Not `pollUntil`, because `replace` must begin in the same turn of the event loop in which nothing is pending
+    const deadlineMs = clock.monotonicMs() + drainMs
+    while (isPending()) {
+      if (clock.monotonicMs() >= deadlineMs) return busyReason
+      await clock.sleep(pollMs)
+    }
+
     const refusal = await workers.replace(count)
     if (refusal === null) await finishAppends(deps)
     return refusal
@@ -59,18 +68,29 @@ export async function resizeWorkers(count: number, deps: ResizeDependencies): Pr
  * Waits until the appends that are unfinished now have finished. The new workers cannot hide samples that they loaded
  * from snapshots, so a query would otherwise see parts of such appends.
  */
-async function finishAppends({ clock, isolation }: ResizeDependencies): Promise<void> {
-  // By writer and shard, the number of the newest record now. The wait ends when only later records are unfinished
-  const before = new Map((await isolation()).isolation.map(({ publisher, sequences }) => [publisher, sequences]))
-  await until(clock, hiddenMsMax, async () =>
-    (await isolation()).isolation.every(({ publisher, unfinished }) =>
-      unfinished.every(([shard, sequence]) => sequence > (before.get(publisher)?.[shard] ?? -1)),
-    ),
-  )
+async function finishAppends({ clock, isolation: readVisibility }: ResizeDependencies): Promise<void> {
+  // For each writer (publisher), `sequences` has the number of its newest record in each shard
+  const atStart = await readVisibility()
+  const sequencesByWriter = new Map(atStart.isolation.map(({ publisher, sequences }) => [publisher, sequences]))
+  const isLaterRecord = (publisher: number, shard: number, sequence: number): boolean => {
+    const newestAtStart = sequencesByWriter.get(publisher)?.[shard]
+    return newestAtStart === undefined || sequence > newestAtStart
+  }
+
+  await pollUntil(clock, hiddenMsMax, async () => {
+    const { isolation } = await readVisibility()
+    return isolation.every(({ publisher, unfinished }) =>
+      unfinished.every(([shard, sequence]) => isLaterRecord(publisher, shard, sequence)),
+    )
+  })
 }
 
-async function until(clock: Clock, limitMs: number, isDone: () => boolean | Promise<boolean>): Promise<boolean> {
-  for (const endMs = clock.monotonicMs() + limitMs; !(await isDone()); await clock.sleep(pollMs))
-    if (clock.monotonicMs() >= endMs) return false
+/** Resolves with true when `isDone` does, and with false after the time limit. */
+async function pollUntil(clock: Clock, limitMs: number, isDone: () => boolean | Promise<boolean>): Promise<boolean> {
+  const deadlineMs = clock.monotonicMs() + limitMs
+  while (!(await isDone())) {
+    if (clock.monotonicMs() >= deadlineMs) return false
+    await clock.sleep(pollMs)
+  }
   return true
 }

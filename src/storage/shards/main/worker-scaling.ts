@@ -33,16 +33,23 @@ export function scaleWorkers(deps: ScalingDependencies): () => void {
     if (state !== 'ready') return
     demand.noteSeries(workers.series, limits(), clock.monotonicMs())
     // `wantedAtStart` is the number for the next start, and `wanted` the number for now
-    if (demand.wantedAtStart !== remembered) deps.remember((remembered = demand.wantedAtStart))
+    if (demand.wantedAtStart !== remembered) {
+      remembered = demand.wantedAtStart
+      deps.remember(remembered)
+    }
     if (demand.wanted === workers.count || clock.monotonicMs() < retryAtMs) return
 
     state = 'resizing'
     let waitMs = Math.min(retryMs.max, retryMs.first * 2 ** failures)
     // An attempt that pauses queries restarts them. If it then fails, the next attempt is delayed by the maximum, so
     // that a long query can finish
-    const isDone = await resize(demand.wanted, demand.reason, { ...deps, onPause: () => (waitMs = retryMs.max) })
-    failures = isDone ? 0 : failures + 1
-    retryAtMs = isDone ? -Infinity : clock.monotonicMs() + waitMs
+    const onPause = (): void => {
+      waitMs = retryMs.max
+    }
+    const hasResized = await resize(demand.wanted, demand.reason, { ...deps, onPause })
+
+    failures = hasResized ? 0 : failures + 1
+    retryAtMs = hasResized ? -Infinity : clock.monotonicMs() + waitMs
     workers.load.reset()
     if (state === 'resizing') state = 'ready'
   }
@@ -68,8 +75,11 @@ export function cycleWorkers(deps: ScalingDependencies, everyMs: number): () => 
     if (isResizing) return
     isResizing = true
     const { count } = deps.workers
-    const more = usefulWorkers(2 * count, deps.limits())
-    void resize(more > count ? more : 1, 'test', deps).then(() => (isResizing = false))
+    const doubled = usefulWorkers(2 * count, deps.limits())
+    const nextCount = doubled > count ? doubled : 1
+    void resize(nextCount, 'test', deps).then(() => {
+      isResizing = false
+    })
   })
 }
 
@@ -79,14 +89,14 @@ async function resize(to: number, reason: string, deps: ScalingDependencies): Pr
   const fields = { from: workers.count, to, reason }
   const startMs = clock.monotonicMs()
   try {
-    const why = await resizeWorkers(to, deps)
-    if (why === null)
+    const refusal = await resizeWorkers(to, deps)
+    if (refusal === null)
       logger.info(
         { ...fields, ms: Math.round(clock.monotonicMs() - startMs) },
         'The number of storage workers has changed',
       )
-    else logger.debug({ ...fields, why }, 'The number of storage workers cannot change now')
-    return why === null
+    else logger.debug({ ...fields, why: refusal }, 'The number of storage workers cannot change now')
+    return refusal === null
   } catch (thrown) {
     logger.warn({ ...fields, err: messageOf(thrown) }, 'Cannot change the number of storage workers: it is tried again')
     return false

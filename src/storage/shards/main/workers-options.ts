@@ -26,6 +26,7 @@ export type WorkersOptions = Readonly<{
   collectGarbage?: CollectGarbage | undefined
   /** Measures how far the process is below its memory limit. */
   freeBytes?: (() => number) | undefined
+  /** The number of workers at the start. */
   workers: number
   /** The maximum number of workers after a resize. Default: `workers`. */
   workersMax?: number

@@ -10,7 +10,7 @@ import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
 import { noteWork } from '../../../core/base/thread/work.ts'
 import { backOffMs, restartDefault } from '../../../core/base/back-off.ts'
 import { failure, success, type Result } from '../../../core/base/result.ts'
-import { close, newShard, noteApplied, unfollow } from './held-shard.ts'
+import { close, newShard, unfollow, whenOpened } from './held-shard.ts'
 import { PendingRequests } from './pending-requests.ts'
 import {
   closeWorker,
@@ -38,12 +38,17 @@ import { reservationOf } from '../../../core/base/query-memory/reservation.ts'
 import { MemoryQueue } from './memory-queue.ts'
 import { KnownLosses } from './known-losses.ts'
 import { LogFeeder, type ReadableLog } from './log-feeder.ts'
+import { handleAcks } from './worker-acks.ts'
 import { WorkerLoad } from './worker-load.ts'
 import type { ReplayProgress, WorkersOptions } from './workers-options.ts'
 
 export type { ReadableLog }
 
 const unsteadyReason = 'a shard is being opened, split or removed'
+/** The first offset of a shard's original log. A log that replaces it begins later. */
+const originalLogStart = 1
+const allShards = null
+const noReservation = 0
 
 export class StorageWorkers {
   #options: WorkersOptions
@@ -54,9 +59,9 @@ export class StorageWorkers {
   readonly #feeder: LogFeeder
   readonly #labelStampsBuffer: SharedArrayBuffer
   readonly #labelStamps: Int32Array
-  #stopping = false
+  #isStopping = false
   /** The highest publisher epoch in the snapshots that shards were opened from. An epoch numbers a node's starts. */
-  #snapshotPublisher = 0
+  #snapshotEpoch = 0
   readonly replay: ReplayProgress
   /** The memory that all queries share, in the workers and in the main thread. */
   readonly queryMemory: MemoryQueue
@@ -74,7 +79,7 @@ export class StorageWorkers {
   constructor(options: WorkersOptions) {
     this.#options = options
     this.replay = options.replay
-    this.#feeder = new LogFeeder(options, this, () => this.#stopping)
+    this.#feeder = new LogFeeder(options, this, () => this.#isStopping)
     this.load = new WorkerLoad(options.clock)
     const {
       workers,
@@ -86,11 +91,11 @@ export class StorageWorkers {
     const { memory = memoryBudget(Infinity) } = setup
     const pool = new MemoryPool(newPoolSetup(memory, workersMax))
     // The allocator keeps most of what queries free, so they must leave room for a burst of scrapes and writes
-    const freeBytes =
-      options.freeBytes && (() => this.freeBytes() - (memory.limitBytes === Infinity ? 0 : memory.scrapeBytes))
+    const reserveBytes = memory.limitBytes === Infinity ? 0 : memory.scrapeBytes
+    const freeBytes = options.freeBytes && (() => this.freeBytes() - reserveBytes)
     this.queryMemory = new MemoryQueue(new ThreadMemory(pool, options.collectGarbage), options.clock, freeBytes)
 
-    this.#labelStampsBuffer = new SharedArrayBuffer(workersMax * 4)
+    this.#labelStampsBuffer = new SharedArrayBuffer(workersMax * Int32Array.BYTES_PER_ELEMENT)
     this.#labelStamps = new Int32Array(this.#labelStampsBuffer)
     const shards = new Map(held.map((shard) => [shard, newShard(shard, setup.shardsTotal)]))
     this.#running = newWorkers(shards, workers, options.clock, this.load)
@@ -102,7 +107,7 @@ export class StorageWorkers {
 
   /** The highest publisher epoch that any shard has seen, in snapshots or in the log. */
   get publisher(): number {
-    return Math.max(this.#snapshotPublisher, this.#feeder.publisher)
+    return Math.max(this.#snapshotEpoch, this.#feeder.publisher)
   }
 
   get recordsLost(): number {
@@ -147,16 +152,14 @@ export class StorageWorkers {
   }
 
   /**
-   * Resolves with a promise for each shard, which resolves when the shard is open; null if the worker has been ended
-   * again.
+   * Resolves with a promise for each shard, which resolves when the shard is open. Resolves with null if the thread has
+   * been ended again.
    */
   async #startThread(running: Running, inherited?: InheritedState): Promise<Map<number, Promise<void>> | null> {
     const { compute, entry, setup } = this.#options
     running.startedMs = this.#options.clock.monotonicMs()
     const shards = [...running.shards.keys()]
-    const opened = new Map(
-      Array.from(running.shards, ([shard, held]) => [shard, new Promise<void>((done) => (held.onOpened = done))]),
-    )
+    const opened = new Map(Array.from(running.shards, ([shard, held]) => [shard, whenOpened(held)]))
     const worker = await compute.start(
       entry,
       {
@@ -171,11 +174,13 @@ export class StorageWorkers {
         queryPool: this.queryMemory.pool.setup,
         inherited,
       } satisfies WorkerSetup,
-      (why) => this.#exited(running, why),
+      (why) => this.#handleExit(running, why),
     )
 
     // If shards were added or dropped meanwhile, the worker has loaded the wrong ones, and must start again.
-    if (this.#stopping || shards.join() !== [...running.shards.keys()].join()) return worker.end().then(() => null)
+    const haveShardsChanged = shards.join() !== [...running.shards.keys()].join()
+    if (this.#isStopping || haveShardsChanged) return worker.end().then(() => null)
+
     running.worker = worker
     this.losses.set(running.index, [])
     worker.onMessage((message) => {
@@ -195,7 +200,7 @@ export class StorageWorkers {
 
   /** The requests and responses that would fail if the workers were replaced now. A resize waits for them to end. */
   unrepeatable(): readonly object[] {
-    return [...this.#requests.unreserved(), ...this.queryMemory.responses()]
+    return [...this.#requests.outsideQueries(), ...this.queryMemory.responses()]
   }
 
   /** Why the workers cannot be replaced now; null if they can. */
@@ -207,9 +212,8 @@ export class StorageWorkers {
   }
 
   #isSteady(): boolean {
-    return (
-      !this.#stopping && this.#replacing === null && this.#feeder.splits.running === 0 && this.#running.every(isSteady)
-    )
+    if (this.#isStopping || this.#replacing !== null) return false
+    return this.#feeder.splits.running === 0 && this.#running.every(isSteady)
   }
 
   /** Starts threads that load the code for `count` workers. Resolves with a function that ends the unused ones. */
@@ -227,9 +231,9 @@ export class StorageWorkers {
     const { promise, resolve } = Promise.withResolvers<void>()
     this.#replacing = promise
     try {
-      const { value: handed, problem } = await this.#handOver()
+      const { value: handedOver, problem } = await this.#handOver()
       if (problem !== null) return problem
-      await this.losses.replacing(() => this.#takeOver(handed, count))
+      await this.losses.replacing(() => this.#takeOver(handedOver, count))
       return null
     } finally {
       this.#replacing = null
@@ -251,48 +255,51 @@ export class StorageWorkers {
       ),
     )
 
-    const intact = this.#running.filter(({ worker, index }) => worker === threads[index])
-    const refusal =
-      intact.length < threads.length ? failure(unsteadyReason) : responses.find((response) => response.problem !== null)
+    const survivors = this.#running.filter(({ worker, index }) => worker === threads[index])
+    const hasCrashed = survivors.length < threads.length
+    const refusal = hasCrashed ? failure(unsteadyReason) : responses.find((response) => response.problem !== null)
     if (refusal === undefined) return success(responses.map(({ value }) => value!))
-    for (const running of intact) for (const shard of running.shards.keys()) await this.#feeder.resume(running, shard)
+    for (const running of survivors)
+      for (const shard of running.shards.keys()) await this.#feeder.resume(running, shard)
     return refusal
   }
 
   /** Ends the old workers, and starts `count` new ones from the snapshots that `#handOver` has saved. */
-  async #takeOver(handed: readonly HandedOver[], count: number): Promise<void> {
-    const old = this.#running
-    for (const running of old) running.isRetired = true
-    await Promise.allSettled(old.map(({ index }) => this.#request(index, closeWorker, { isSaved: true })))
-    await Promise.all(old.map(async ({ worker }) => worker?.end()))
-    for (const { index } of old) this.queryMemory.pool.setHeadBytes(index, 0)
+  async #takeOver(handedOver: readonly HandedOver[], count: number): Promise<void> {
+    const oldWorkers = this.#running
+    for (const running of oldWorkers) running.isRetired = true
+    await Promise.allSettled(oldWorkers.map(({ index }) => this.#request(index, closeWorker, { isSaved: true })))
+    await Promise.all(oldWorkers.map(async ({ worker }) => worker?.end()))
+    for (const { index } of oldWorkers) this.queryMemory.pool.setHeadBytes(index, 0)
 
-    const shards = new Map(old.flatMap((running) => [...running.shards]).sort(([a], [b]) => a - b))
+    const shards = new Map(oldWorkers.flatMap((running) => [...running.shards]).sort(([a], [b]) => a - b))
     const { headBytes, series } = this
     this.#running = newWorkers(shards, count, this.#options.clock, this.load)
     // Estimates until the new workers report their own, so that limits do not see empty heads
     for (const running of this.#running)
       Object.assign(running, { headBytes: headBytes / count, series: series / count })
 
-    const inherited = combinedState(handed)
-    const after = await Promise.all(
+    const inherited = combinedState(handedOver)
+    const firstStatuses = await Promise.all(
       this.#running.map((running) => this.#startSuccessor(running, inherited).catch(() => [])),
     )
-    this.replacements.push({ before: handed.map(({ status }) => status), after: after.flat() })
+    this.replacements.push({ before: handedOver.map(({ status }) => status), after: firstStatuses.flat() })
   }
 
   /**
-   * Starts a worker whose shards have just been saved. Resolves with its first status. If it fails, `#exited` restarts
-   * the worker.
+   * Starts a worker whose shards have just been saved. Resolves with its first status, or with an empty list if it has
+   * ended again. If it fails, `#handleExit` restarts the worker.
    */
   async #startSuccessor(running: Running, inherited: InheritedState): Promise<WorkerStatus[]> {
-    const applied = new Map(Array.from(running.shards, ([shard, held]) => [shard, held.applied]))
+    const appliedBefore = new Map(Array.from(running.shards, ([shard, held]) => [shard, held.applied]))
     const opened = await this.#startThread(running, inherited)
     const { worker } = running
     // The response follows all messages about the shards that the worker has loaded
     const status = await this.#request(running.index, operations.status, null)
     if (opened === null || running.worker !== worker) return []
-    if (running.shards.entries().every(([shard, held]) => held.applied === applied.get(shard))) {
+
+    const isComplete = running.shards.entries().every(([shard, held]) => held.applied === appliedBefore.get(shard))
+    if (isComplete) {
       for (const shard of running.shards.keys()) await this.#feeder.resume(running, shard)
     } else {
       // A snapshot could not be read, so the shard lacks samples until it has replayed its log
@@ -332,14 +339,15 @@ export class StorageWorkers {
    * do not count.
    */
   receivedTo(shard: number): number {
-    return this.#workerOf(shard).outbox.newestWaiting(shard) ?? this.appliedTo(shard)
+    return this.#workerOf(shard).outbox.newestDeferred(shard) ?? this.appliedTo(shard)
   }
 
   /** Log and last record of a shard's replica; null if this node has none, or is opening it. */
   positionOf(shard: number): ReplicaPosition | null {
     const held = this.#workerOf(shard).shards.get(shard)
+    if (held === undefined || held.log === null) return null
     // While a replica without a log replays records from the local disk, its position is not final
-    if (held === undefined || held.log === null || (held.state.kind === 'joining' && held.replay !== null)) return null
+    if (held.state.kind === 'joining' && held.replay !== null) return null
     return { log: held.log, offset: this.receivedTo(shard) }
   }
 
@@ -361,8 +369,9 @@ export class StorageWorkers {
   awaitsSplit(shard: number): boolean {
     // Checks each ancestor: at a smaller modulus, the series of this shard belong to `shard % modulus`
     for (let modulus = 1; modulus <= shard; modulus *= 2) {
-      const held = this.#workerOf(shard % modulus).shards.get(shard % modulus)
-      if ((held?.splitsFrom ?? held?.modulus) === modulus) return true
+      const ancestor = this.#workerOf(shard % modulus).shards.get(shard % modulus)
+      const modulusBeforeSplit = ancestor?.splitsFrom ?? ancestor?.modulus
+      if (modulusBeforeSplit === modulus) return true
     }
     return false
   }
@@ -383,10 +392,10 @@ export class StorageWorkers {
 
   /**
    * Opens another shard from its directory. Resolves when the shard has caught up.
-   * @param inLog the first offset of the log at whose start an empty shard begins. A shard's original log starts at 1.
+   * @param logStart the first offset of the log at whose start an empty shard begins.
    * @param modulus the minimum modulus of the shard. It is needed for an empty shard, which has no snapshot with one.
    */
-  async hold(shard: number, inLog = 1, modulus = 1): Promise<void> {
+  async hold(shard: number, logStart = originalLogStart, modulus = 1): Promise<void> {
     while (this.#replacing !== null) await this.#replacing
     const running = this.#workerOf(shard)
     if (running.shards.has(shard)) return
@@ -395,16 +404,16 @@ export class StorageWorkers {
     // a worker that is being restarted opens the shard at its start
     if (running.worker === null) return
 
-    const opened = new Promise<void>((resolve) => (held.onOpened = resolve))
-    this.#send(running, { kind: 'adopt', shard, modulus })
-    if (inLog !== 1) {
+    const opened = whenOpened(held)
+    this.#sendMessage(running, { kind: 'adopt', shard, modulus })
+    if (logStart !== originalLogStart) {
       await opened
       if (running.shards.get(shard) !== held || running.worker === null) return
-      held.log = inLog
-      held.applied = inLog - 1
+      held.log = logStart
+      held.applied = logStart - 1
       // the skip marks the records of earlier logs as missing, and must precede the snapshot that `replaced` writes
-      this.#send(running, { kind: 'skip', shard, until: inLog - 1, cause: 'formerLog' })
-      this.#send(running, { kind: 'replaced', shard, first: inLog })
+      this.#sendMessage(running, { kind: 'skip', shard, until: logStart - 1, cause: 'formerLog' })
+      this.#sendMessage(running, { kind: 'replaced', shard, first: logStart })
     }
     await this.#feeder.catchUp(running, shard, opened)
   }
@@ -423,9 +432,9 @@ export class StorageWorkers {
     running.outbox.flush()
     close(held)
     if (running.worker === null) return
-    const gone = new Promise<void>((resolve) => running.leaving.set(shard, resolve))
-    this.#send(running, { kind: 'abandon', shard, keepsBlocks })
-    await gone
+    const removed = new Promise<void>((resolve) => running.leaving.set(shard, resolve))
+    this.#sendMessage(running, { kind: 'abandon', shard, keepsBlocks })
+    await removed
   }
 
   /** Makes a replica that has stopped following its log determine again where it continues, as after a restart. */
@@ -439,7 +448,7 @@ export class StorageWorkers {
     for (const { outbox } of this.#running) outbox.sendDeferred(shards)
   }
 
-  #send(running: Running, message: ToWorker, transfer: readonly ArrayBuffer[] = []): void {
+  #sendMessage(running: Running, message: ToWorker, transfer: readonly ArrayBuffer[] = []): void {
     running.worker?.send(message, transfer)
   }
 
@@ -455,12 +464,12 @@ export class StorageWorkers {
         if (held !== undefined) {
           held.state = { kind: 'open' }
           held.applied = message.applied
-          held.storedFrom = Infinity
+          held.allStoredFrom = Infinity
           held.log = message.log
           held.modulus = message.modulus
           held.onOpened()
         }
-        this.#snapshotPublisher = Math.max(this.#snapshotPublisher, message.publisher)
+        this.#snapshotEpoch = Math.max(this.#snapshotEpoch, message.publisher)
         return
       }
       case 'losses':
@@ -471,14 +480,14 @@ export class StorageWorkers {
         running.leaving.delete(message.shard)
         return
       case 'applied':
-        this.#handleAcks(running, message)
+        handleAcks(running, message, this.load, this.#options)
         return
       case 'snapshot':
         this.#options.others?.saved(message.shard, message.applied)
         void this.#feeder.trim(running, message.shard, message.trimBefore)
         return
       case 'foreignDeletions':
-        this.#send(this.#running[foreignBlocksWorker]!, message)
+        this.#sendMessage(this.#running[foreignBlocksWorker]!, message)
         return
       case 'answer':
         this.#requests.addWork(message.id, message.workMs)
@@ -494,36 +503,15 @@ export class StorageWorkers {
     }
   }
 
-  /** Notes the progress of the worker and its shards, and passes each ack on. */
-  #handleAcks(running: Running, message: Extract<FromWorker, { kind: 'applied' }>): void {
-    const { offsets, refusals, areStored, recordBytes, applyingMs = 0 } = message
-    this.load.noteApplying(applyingMs)
-    // Ends the measurement of load for the oldest batch of records
-    if (recordBytes !== undefined) running.applying.shift()?.()
-    running.outbox.backlog.applied(recordBytes ?? 0)
-    // Each record has three numbers: shard, offset and publisher
-    for (let i = 0; i < offsets.length; i += 3) {
-      const shard = offsets[i]!
-      const offset = offsets[i + 1]!
-      const held = running.shards.get(shard)
-      // `storedFrom` begins the latest run of records whose samples were all stored in order; see `decisions`
-      if (held !== undefined)
-        held.storedFrom = areStored?.[i / 3] === true ? Math.min(held.storedFrom, offset) : Infinity
-      noteApplied(held, offset)
-      if (this.replay.done < this.replay.total) this.replay.done++
-      this.#options.onApplied(shard, offset, refusals?.get(i) ?? null, offsets[i + 2]!, held?.modulus ?? 1)
-    }
-  }
-
   /** Fails the requests of a thread that has ended. Unless the end was intended, restarts it after a back-off. */
-  #exited(running: Running, why: string): void {
+  #handleExit(running: Running, why: string): void {
     running.worker = null
     // Invalidates the cached responses about this worker's labels
     Atomics.add(this.#labelStamps, running.index, 1)
     this.queryMemory.pool.setBorrowedBytes(running.index, 0)
     running.outbox.clear()
-    for (const end of running.applying.splice(0)) end()
-    this.#requests.rejectOf(
+    for (const endLoadTask of running.endLoadTasks.splice(0)) endLoadTask()
+    this.#requests.rejectAllTo(
       running.index,
       new PromhiveError('UNAVAILABLE', `storage worker ${running.index} ended: ${why}`),
     )
@@ -531,23 +519,24 @@ export class StorageWorkers {
     if (running.isRetired) return
 
     for (const held of running.shards.values()) close(held)
-    for (const gone of running.leaving.values()) gone()
+    for (const removed of running.leaving.values()) removed()
     running.leaving.clear()
-    if (this.#stopping) return
+    if (this.#isStopping) return
 
     const { clock, random } = this.#options
     if (clock.monotonicMs() - running.startedMs >= restartDefault.quietMs) running.failures = 0
-    const delayMs = Math.round(backOffMs(restartDefault, running.failures++, random))
+    const delayMs = Math.round(backOffMs(restartDefault, running.failures, random))
+    running.failures++
     this.restarts++
     this.#options.logger.error({ worker: running.index, why, delayMs }, 'a storage worker ended and is started again')
     running.restart = 'waiting'
     clock.after(delayMs, () => {
-      if (this.#stopping) return
+      if (this.#isStopping) return
       running.restart = 'recovering'
       // A worker that ends before it is ready also reports its exit, which has then scheduled the next start.
-      this.#start(running).catch(
-        (thrown: unknown) => running.restart === 'waiting' || this.#exited(running, String(thrown)),
-      )
+      this.#start(running).catch((thrown: unknown) => {
+        if (running.restart !== 'waiting') this.#handleExit(running, String(thrown))
+      })
     })
   }
 
@@ -562,7 +551,7 @@ export class StorageWorkers {
     signal?: Cancellation,
     transfer: readonly ArrayBuffer[] = [],
   ): Promise<A> {
-    return this.#whenReplaced(() => this.#request(worker, operation, body, signal, null, transfer))
+    return this.#whenReplaced(() => this.#request(worker, operation, body, signal, allShards, transfer))
   }
 
   /** Sends a request to the only worker. Resolves with null if there are several. */
@@ -597,9 +586,9 @@ export class StorageWorkers {
     if (shards !== null) this.sendDeferred(shards)
     const reservation = reservationOf(signal)
     const response = this.#requests.add<A>(worker, signal, (id, slot) =>
-      this.#send(
+      this.#sendMessage(
         running,
-        { kind: 'request', id, slot, reservation: reservation?.slot ?? 0, op, body, shards },
+        { kind: 'request', id, slot, reservation: reservation?.slot ?? noReservation, op, body, shards },
         transfer,
       ),
     )
@@ -635,7 +624,7 @@ export class StorageWorkers {
   readonly decisions = async (shard: number, from: number): Promise<DecisionRange | null> => {
     const held = this.#workerOf(shard).shards.get(shard)
     // `records` lists only those with late or dropped samples, so an empty list means that all were stored
-    if (held !== undefined && held.storedFrom <= from && from <= held.applied)
+    if (held !== undefined && held.allStoredFrom <= from && from <= held.applied)
       return { until: held.applied, records: [] }
     return this.requestOwner(shard, operations.decisions, { shard, from })
   }
@@ -645,13 +634,12 @@ export class StorageWorkers {
    * in `gaps`, and their shards may be omitted.
    */
   readonly requestAll: SeriesHolders['requestAll'] = (operation, request, signal, gaps) => {
-    if (gaps === undefined) return this.requestAbout(null, operation, request, signal)
-    return this.losses.noting(gaps, operation.name, request, (omitted) => {
-      const rest =
-        omitted.size === 0
-          ? null
-          : this.#running.flatMap(({ shards }) => [...shards.keys()]).filter((id) => !omitted.has(id))
-      return this.requestAbout(rest, operation, request, signal)
+    if (gaps === undefined) return this.requestAbout(allShards, operation, request, signal)
+    return this.losses.readNotingGaps(gaps, operation.name, request, (omitted) => {
+      if (omitted.size === 0) return this.requestAbout(allShards, operation, request, signal)
+      const heldShards = this.#running.flatMap(({ shards }) => [...shards.keys()])
+      const readableShards = heldShards.filter((shard) => !omitted.has(shard))
+      return this.requestAbout(readableShards, operation, request, signal)
     })
   }
 
@@ -682,14 +670,14 @@ export class StorageWorkers {
 
   /** Ends the workers without snapshots, because opening the storage has failed. */
   async giveUp(): Promise<void> {
-    this.#stopping = true
+    this.#isStopping = true
     await Promise.all(this.#running.map(async ({ worker }) => worker?.end()))
   }
 
   /** Snapshots every shard and ends the workers. */
   async stop(): Promise<void> {
     while (this.#replacing !== null) await this.#replacing
-    this.#stopping = true
+    this.#isStopping = true
     this.#stopFollowing()
     await Promise.allSettled(
       this.#running.map((running) => this.#request(running.index, closeWorker, { isSaved: false })),

@@ -17,25 +17,32 @@ import type { PendingAppend } from './pending-append.ts'
 /** How many samples of this node a limit has refused, and when it last refused one. */
 export type LimitRefusals = { cause: LimitCause; samples: number; lastMs: number }
 
+/** The state of a series to which the limits do not apply; see `WriterLimits.#states`. */
 const exempt = 0
-const ownPrefix = 'promhive_'
+
+const ownMetricPrefix = 'promhive_'
 /**
- * The canonical bytes of a metric name with this prefix. The byte at `ownLengthAt` is the name's length, so comparisons
- * skip it.
+ * The encoding of a label `__name__` whose value is this prefix. It has one byte for the length of the label's name,
+ * the name, one byte for the length of the value, and the value.
  */
-const ownBytes = labelBytes(['__name__', ownPrefix])
-const ownLengthAt = '__name__'.length + 1
+const ownPrefixBytes = labelBytes(['__name__', ownMetricPrefix])
+/** The index of the byte with the length of the metric name. It varies, so comparisons skip it. */
+const nameLengthIndex = '__name__'.length + 1
 
 /** Scrapes of Promhive's own metrics are exempt, because they report the refusals. */
 export function isOwnMetric(labels: Labels): boolean {
-  return labelValue(labels, '__name__').startsWith(ownPrefix)
+  return labelValue(labels, '__name__').startsWith(ownMetricPrefix)
 }
 
+/** Like `isOwnMetric`, for encoded labels. */
 export function isOwnMetricBytes(labels: Uint8Array): boolean {
-  for (let at = 0; at < labels.length; at = labelEnd(labels, at)) {
-    let same = 0
-    while (same < ownBytes.length && (same === ownLengthAt || labels[at + same] === ownBytes[same])) same++
-    if (same > ownLengthAt) return same === ownBytes.length
+  for (let labelStart = 0; labelStart < labels.length; labelStart = labelEnd(labels, labelStart)) {
+    let matched = 0
+    for (; matched < ownPrefixBytes.length; matched++)
+      if (matched !== nameLengthIndex && labels[labelStart + matched] !== ownPrefixBytes[matched]) break
+
+    const isNameLabel = matched > nameLengthIndex
+    if (isNameLabel) return matched === ownPrefixBytes.length
   }
   return false
 }
@@ -59,7 +66,7 @@ export class WriterLimits {
   #states = new Float64Array(0)
   readonly #causes = new CauseTable<LimitRefusals>()
   /** The cause of the previous refusal, which most refusals of an ack share. */
-  #last: Readonly<{ cause: LimitCause; id: number }> | null = null
+  #lastCause: Readonly<{ cause: LimitCause; id: number }> | null = null
 
   constructor(clock: Pick<Clock, 'nowMs'>, shardBits: number) {
     this.#clock = clock
@@ -72,11 +79,12 @@ export class WriterLimits {
    * valid when its series moves.
    */
   handleOf(shard: number, ref: number): SeriesHandle {
-    return ((ref << this.#shardBits) | (shard & ((1 << this.#shardBits) - 1))) >>> 0
+    const shardMask = (1 << this.#shardBits) - 1
+    return ((ref << this.#shardBits) | (shard & shardMask)) >>> 0
   }
 
   /** @param sequence the sequence of the record that announces the series. */
-  opened(handle: SeriesHandle, sequence: number, isExempt: boolean): void {
+  noteOpened(handle: SeriesHandle, sequence: number, isExempt: boolean): void {
     if (handle >= this.#states.length) {
       if (isExempt) return
       this.#states = growTo(this.#states, nextCapacity(this.#states.length, handle + 1))
@@ -89,25 +97,27 @@ export class WriterLimits {
   }
 
   /** The limits for a record with these announcements; null if it needs none. */
-  forRecord(shard: number, bytes: Uint8Array): BatchLimits | null {
-    const limits = bytes.length === 0 ? null : this.current(shard)
+  forRecord(shard: number, announcements: Uint8Array): BatchLimits | null {
+    const limits = announcements.length === 0 ? null : this.current(shard)
     if (limits === null) return null
     // A bit for each announced series, which is set if the series is exempt
-    const bits: number[] = []
-    const reader = new AnnouncementReader(bytes)
+    const exemptBits: number[] = []
+    const reader = new AnnouncementReader(announcements)
     for (let i = 0; reader.next(); i++) {
-      if ((this.#states[this.handleOf(shard, reader.ref)] ?? exempt) !== exempt) continue
-      while (bits.length <= i >> 3) bits.push(0)
-      bits[i >> 3]! |= 1 << (i & 7)
+      const state = this.#states[this.handleOf(shard, reader.ref)] ?? exempt
+      if (state !== exempt) continue
+      const byteIndex = i >> 3
+      while (exemptBits.length <= byteIndex) exemptBits.push(0)
+      exemptBits[byteIndex]! |= 1 << (i & 7)
     }
-    return { ...limits, exempt: Uint8Array.from(bits) }
+    return { ...limits, exempt: Uint8Array.from(exemptBits) }
   }
 
   /**
    * Notes a sample that a shard has refused in the record `sequence`.
    * @param append the append that the sample belongs to; undefined if it no longer waits for the ack.
    */
-  refused(
+  noteRefusal(
     shard: number,
     { ref, cause }: NonNullable<Refusal['limited']>,
     sequence: number,
@@ -116,58 +126,72 @@ export class WriterLimits {
   ): void {
     const handle = this.handleOf(shard, ref)
     if (append !== undefined) append.appended--
-    append?.limit(handle, cause, isHistogram)
-    if (this.#last?.cause !== cause) {
+    append?.countOverLimit(handle, cause, isHistogram)
+
+    if (this.#lastCause?.cause !== cause) {
       const id = this.#causes.idOf(cause.by, cause.value, () => {
         this.onRefusing(cause)
         return { cause, samples: 0, lastMs: 0 }
       })
-      this.#last = { cause, id }
+      this.#lastCause = { cause, id }
       Object.assign(this.#causes.get(id)!, { cause, lastMs: this.#clock.nowMs() })
     }
-    this.#causes.get(this.#last.id)!.samples++
+    this.#causes.get(this.#lastCause.id)!.samples++
+
     const state = this.#states[handle] ?? exempt
-    if (state > 0 && state <= sequence) this.#states[handle] = -this.#last.id
+    const isAnnouncedByThen = state > 0 && state <= sequence
+    if (isAnnouncedByThen) this.#states[handle] = -this.#lastCause.id
   }
 
   /** Returns the batch without the samples of refused series, which are counted for the append. */
   withoutRefused(batch: SampleBatch, pending: PendingAppend): SampleBatch {
     // No series has ever been refused
-    if (this.#last === null) return batch
+    if (this.#lastCause === null) return batch
+
+    // A negative state means that the series is refused. A handle beyond the array is exempt
     const { handles, length, histograms = [], exemplars = [] } = batch
     const states = this.#states
-    let first = 0
-    while (first < length && !(states[handles[first]!]! < 0)) first++
+    let hasRefusedFloat = false
+    for (let i = 0; i < length && !hasRefusedFloat; i++) hasRefusedFloat = states[handles[i]!]! < 0
     const isKept = ({ handle }: Readonly<{ handle: SeriesHandle }>): boolean => !this.isRefused(handle)
-    if (first === length && histograms.every(isKept) && exemplars.every(isKept)) return batch
+    if (!hasRefusedFloat && histograms.every(isKept) && exemplars.every(isKept)) return batch
+
+    // Samples that the server has added itself do not count as refused: the zeros at start times, and the staleness
+    // markers of scrapes
+    const isScrape = pending.lingers
     const nowMs = this.#clock.nowMs()
-    // Samples that the server has added itself do not count as refused: the zeros at start times, and below the
-    // staleness markers of scrapes (only their appends have `lingers`)
-    const count = (handle: SeriesHandle, timeMs: number, kind: 'histogram' | 'float'): void => {
+    const countRefused = (handle: SeriesHandle, timeMs: number, kind: 'histogram' | 'float'): void => {
       if (batch.zeros?.get(handle)?.has(timeMs)) return
-      const refusals = this.#causes.get(-states[handle]!)
-      pending.limit(handle, refusals?.cause ?? forgottenCause, kind === 'histogram')
+      const causeId = -states[handle]!
+      const refusals = this.#causes.get(causeId)
+      pending.countOverLimit(handle, refusals?.cause ?? forgottenCause, kind === 'histogram')
       if (refusals === undefined) return
       refusals.samples++
       refusals.lastMs = nowMs
     }
+
     const bits = new Uint32Array(batch.values.buffer, batch.values.byteOffset, length * 2)
     const indexes = new Uint32Array(length)
-    let n = 0
+    let keptCount = 0
     for (let i = 0; i < length; i++) {
-      if (!(states[handles[i]!]! < 0)) indexes[n++] = i
-      else if (!pending.lingers || !isStaleAt(bits, i)) count(handles[i]!, batch.times?.[i] ?? batch.timeMs, 'float')
+      const handle = handles[i]!
+      const isRefused = states[handle]! < 0
+      if (!isRefused) indexes[keptCount++] = i
+      else if (!isScrape || !isStaleAt(bits, i)) countRefused(handle, batch.times?.[i] ?? batch.timeMs, 'float')
     }
-    for (const one of histograms)
-      if (!isKept(one) && !(pending.lingers && isStale(one.histogram.sum))) count(one.handle, one.timeMs, 'histogram')
-    const kept = indexes.subarray(0, n)
+    for (const sample of histograms) {
+      if (isKept(sample)) continue
+      if (!isScrape || !isStale(sample.histogram.sum)) countRefused(sample.handle, sample.timeMs, 'histogram')
+    }
+
+    const keptIndexes = indexes.subarray(0, keptCount)
     return {
       ...batch,
-      length: n,
-      handles: kept.map((i) => handles[i]!),
-      values: pick(batch.values, kept),
-      times: batch.times && pick(batch.times, kept),
-      startTimes: batch.startTimes ? pick(batch.startTimes, kept) : null,
+      length: keptCount,
+      handles: keptIndexes.map((i) => handles[i]!),
+      values: selectEntries(batch.values, keptIndexes),
+      times: batch.times && selectEntries(batch.times, keptIndexes),
+      startTimes: batch.startTimes ? selectEntries(batch.startTimes, keptIndexes) : null,
       histograms: histograms.filter(isKept),
       exemplars: exemplars.filter(isKept),
     }
@@ -178,13 +202,13 @@ export class WriterLimits {
   }
 }
 
-/** Copies some entries of a column bit for bit. */
-function pick(column: Float64Array, indexes: Uint32Array): Float64Array {
-  const from = new Uint32Array(column.buffer, column.byteOffset, column.length * 2)
-  const to = new Uint32Array(indexes.length * 2)
+/** Copies some entries of a column bit for bit, as two words each, so that staleness markers stay what they are. */
+function selectEntries(column: Float64Array, indexes: Uint32Array): Float64Array {
+  const sourceWords = new Uint32Array(column.buffer, column.byteOffset, column.length * 2)
+  const selectedWords = new Uint32Array(indexes.length * 2)
   for (let i = 0; i < indexes.length; i++) {
-    to[i * 2] = from[indexes[i]! * 2]!
-    to[i * 2 + 1] = from[indexes[i]! * 2 + 1]!
+    selectedWords[i * 2] = sourceWords[indexes[i]! * 2]!
+    selectedWords[i * 2 + 1] = sourceWords[indexes[i]! * 2 + 1]!
   }
-  return new Float64Array(to.buffer)
+  return new Float64Array(selectedWords.buffer)
 }

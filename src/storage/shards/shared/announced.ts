@@ -10,21 +10,28 @@ import { hashOfLabelBytes } from '../../../../protocols/bus/shard-numbers.ts'
 import { readAnnouncements } from '../../../../protocols/bus/announcements.ts'
 import type { WriteBatch } from '../../../../protocols/bus/batch-parts.ts'
 import { modulusOfRecord } from '../../../../protocols/bus/write-batch.ts'
-import { publisherEpochs } from './publishers.ts'
+import { nodeOfPublisher, replaces } from './publishers.ts'
 import { setReplica, type PublisherRefs } from '../../../ingest/ha-pairs/record-verdicts.ts'
 import { decision } from './decisions.ts'
 
 /** `add` creates a series from announced label bytes[from, to) and returns its number; `remove` deletes it. */
-export interface SeriesKeeper {
+export interface SeriesTable {
   add(bytes: Uint8Array, from: number, to: number): number
   remove(series: number): void
 }
 
-/** `hashes`: in a hive, the lowest bits of the placement hash of each ref. */
+/**
+ * `hashes`: in a hive, the lowest bits of each ref's hash, which selects its shard. `sequence`: the number of the
+ * publisher's last accepted record.
+ */
 type Publisher = PublisherRefs & { hashes: Uint8Array; sequence: number }
 
+const initialRefCapacity = 1024
+/** The replica of a series that is not from an HA pair. */
+const noReplica = 0
+
 export class AnnouncedSeries {
-  readonly #keeper: SeriesKeeper
+  readonly #table: SeriesTable
   readonly #publishers = new Map<number, Publisher>()
   /** The publisher of the last accepted record. */
   #current: Publisher = { refs: new Uint32Array(0), hashes: new Uint8Array(0), sequence: 0 }
@@ -36,12 +43,12 @@ export class AnnouncedSeries {
    */
   #modulus: number
   /** Whether the last record was made before the last split, so that its unknown refs are those of other shards. */
-  isWide = false
+  isBeforeSplit = false
 
-  constructor(keeper: SeriesKeeper, isShared = false, { shard = 0, modulus = 1 } = {}) {
+  constructor(table: SeriesTable, isShared = false, { shard = 0, modulus = 1 } = {}) {
     this.#shard = shard
     this.#modulus = modulus
-    this.#keeper = keeper
+    this.#table = table
     this.#isShared = isShared
   }
 
@@ -58,8 +65,9 @@ export class AnnouncedSeries {
   /** Must be called for each record of the log, including duplicates, before it is handled. */
   followSplit(record: Uint8Array): void {
     const modulus = modulusOfRecord(record)
-    this.isWide = modulus < this.#modulus
+    this.isBeforeSplit = modulus < this.#modulus
     if (modulus <= this.#modulus) return
+
     this.#modulus = modulus
     for (const { refs, hashes } of this.#publishers.values())
       for (let ref = 0; ref < hashes.length; ref++) if (hashes[ref]! % modulus !== this.#shard) this.#forget(refs, ref)
@@ -69,11 +77,11 @@ export class AnnouncedSeries {
    * Selects the refs of a record's publisher. Returns false for a duplicate record, and for one from an earlier run of
    * its node.
    */
-  accepts(publisher: number, sequence: number): boolean {
-    const known = this.#publishers.get(publisher) ?? this.#begin(publisher)
-    if (known === null || sequence <= known.sequence) return false
-    known.sequence = sequence
-    this.#current = known
+  acceptRecord(publisher: number, sequence: number): boolean {
+    const state = this.#publishers.get(publisher) ?? this.#addPublisher(publisher)
+    if (state === null || sequence <= state.sequence) return false
+    state.sequence = sequence
+    this.#current = state
     return true
   }
 
@@ -81,20 +89,18 @@ export class AnnouncedSeries {
    * Registers a publisher and drops those that it supersedes, as the storage does (src/storage/shards/worker/shard.ts).
    * Returns null if a later run of the same node is already known.
    */
-  #begin(id: number): Publisher | null {
-    // An id is the node's number × `publisherEpochs`, plus a count of its starts
-    const node = Math.floor(id / publisherEpochs)
-    for (const [other, publisher] of this.#publishers) {
-      const its = Math.floor(other / publisherEpochs)
-      if (its === node && other > id) return null
-      // Node 0 is a standalone server, which never shares the log with other publishers.
-      if (its !== node && its !== 0 && node !== 0) continue
-      this.#clear(publisher)
-      this.#publishers.delete(other)
+  #addPublisher(id: number): Publisher | null {
+    for (const [otherId, publisher] of this.#publishers) {
+      const isLaterRunOfNode = nodeOfPublisher(otherId) === nodeOfPublisher(id) && otherId > id
+      if (isLaterRunOfNode) return null
+      if (!replaces(id, otherId)) continue
+      this.#forgetAllOf(publisher)
+      this.#publishers.delete(otherId)
     }
-    const made = { refs: new Uint32Array(1024), hashes: new Uint8Array(0), sequence: 0 }
-    this.#publishers.set(id, made)
-    return made
+
+    const added = { refs: new Uint32Array(initialRefCapacity), hashes: new Uint8Array(0), sequence: 0 }
+    this.#publishers.set(id, added)
+    return added
   }
 
   /** Adds the series that the record announces. */
@@ -104,43 +110,55 @@ export class AnnouncedSeries {
     readAnnouncements(announcements, (ref, bytes, from, to) => {
       if (ref >= current.refs.length) current.refs = growTo(current.refs, Math.max(ref + 1, current.refs.length * 2))
       this.#forget(current.refs, ref)
-      // The labels of a series from an HA pair follow a tag that names its server. 0 means that there is none
-      setReplica(current, ref, untagged(bytes, from, to) === from ? 0 : taggedReplica(bytes, from))
+
+      // The labels of a series from an HA pair follow a tag that names its server
+      const hasTag = untagged(bytes, from, to) !== from
+      setReplica(current, ref, hasTag ? taggedReplica(bytes, from) : noReplica)
+
       if (this.#isShared) {
         if (ref >= current.hashes.length) current.hashes = growTo(current.hashes, current.refs.length)
         current.hashes[ref] = hashOfLabelBytes(bytes, from, to)
-        if (this.#modulus > 1 && current.hashes[ref] % this.#modulus !== this.#shard) return
+        const isOfOtherShard = this.#modulus > 1 && current.hashes[ref] % this.#modulus !== this.#shard
+        if (isOfOtherShard) return
       }
-      current.refs[ref] = this.#keeper.add(bytes, from, to) + 1
+      current.refs[ref] = this.#table.add(bytes, from, to) + 1
     })
   }
 
-  /** Updates the newest time of each series from a record that was sent earlier. */
-  noteTimes({ length, refs, times, histograms }: WriteBatch, decisions: Uint8Array | null, newest: Float64Array): void {
-    for (let entry = 0; entry < length + histograms.length; entry++) {
-      const one = (this.refs[entry < length ? refs[entry]! : histograms[entry - length]!.ref] ?? 0) - 1
-      const timeMs = entry < length ? times[entry]! : histograms[entry - length]!.timeMs
-      if (one >= 0 && decisions?.[entry] !== decision.dropped && timeMs > newest[one]!) newest[one] = timeMs
+  /**
+   * Raises `newestMs`, the time of each series' newest sample, by the stored samples of a record.
+   * @param decisions what the storage did with each sample; null if it has stored all.
+   */
+  updateNewestTimes(batch: WriteBatch, decisions: Uint8Array | null, newestMs: Float64Array): void {
+    const { length: floatCount, refs, times, histograms } = batch
+    for (let entry = 0; entry < floatCount + histograms.length; entry++) {
+      const histogram = entry < floatCount ? null : histograms[entry - floatCount]!
+      const ref = histogram === null ? refs[entry]! : histogram.ref
+      const timeMs = histogram === null ? times[entry]! : histogram.timeMs
+
+      const series = (this.refs[ref] ?? 0) - 1
+      if (series < 0 || decisions?.[entry] === decision.dropped) continue
+      if (timeMs > newestMs[series]!) newestMs[series] = timeMs
     }
   }
 
-  /** Must be called after handling the record's samples. */
+  /** Removes the series whose refs the record releases. Must be called after handling the record's samples. */
   release({ released }: WriteBatch): void {
     for (const ref of released) this.#forget(this.#current.refs, ref)
   }
 
   clear(): void {
-    for (const publisher of this.#publishers.values()) this.#clear(publisher)
+    for (const publisher of this.#publishers.values()) this.#forgetAllOf(publisher)
   }
 
-  #clear({ refs }: Publisher): void {
+  #forgetAllOf({ refs }: Publisher): void {
     for (let ref = 0; ref < refs.length; ref++) this.#forget(refs, ref)
   }
 
   #forget(refs: Uint32Array, ref: number): void {
-    const entry = refs[ref] ?? 0
-    if (entry === 0) return
+    const series = (refs[ref] ?? 0) - 1
+    if (series < 0) return
     refs[ref] = 0
-    this.#keeper.remove(entry - 1)
+    this.#table.remove(series)
   }
 }

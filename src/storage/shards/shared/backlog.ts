@@ -1,6 +1,9 @@
-// The part of a single server's log that remote write retains (src/storage/remote-write/manager.ts), as retention sees
-// it. A base is a point of a shard's log at which a reader can start, stored with the state that the reader needs
-// there.
+// The interface by which retention (src/storage/retention/log-retention.ts) controls the backlog of remote write
+// (src/storage/remote-write/manager.ts). The backlog is the part of a single server's log that is retained because it
+// has yet to be sent.
+//
+// A base is a checkpoint in a shard's log, stored with the state that a reader needs to start there. The log can be
+// released only up to a base.
 
 export interface Backlog {
   /** Whether records from before the newest bases are retained. */

@@ -10,10 +10,13 @@ export const decision = {
 } as const
 export type Decision = (typeof decision)[keyof typeof decision]
 
+/** Stands for the decisions on a record whose entries were all `stored`. */
+export const allStored = null
+
 /** By default, a Prometheus refuses samples that are this much older than its newest one. */
 export const receiverBoundMs = 3_600_000
 
-/** The decisions on a record, run-length encoded: each number is 4 × the length of a run + its decision. */
+/** The decisions on a record, run-length encoded: each number is `runFactor` × the length of a run + its decision. */
 export type RecordDecisions = readonly [offset: number, runs: readonly number[]]
 
 /**
@@ -22,18 +25,31 @@ export type RecordDecisions = readonly [offset: number, runs: readonly number[]]
  */
 export type DecisionRange = Readonly<{ until: number; records: readonly RecordDecisions[] | null }>
 
+const decisionBits = 2
+const runFactor = 1 << decisionBits
+const decisionMask = runFactor - 1
+
 export function encodeDecisions(decisions: Uint8Array): number[] {
   const runs: number[] = []
-  for (let start = 0, end = 0; start < decisions.length; start = end) {
-    while (end < decisions.length && decisions[end] === decisions[start]) end++
-    runs.push(4 * (end - start) + decisions[start]!)
+  let start = 0
+  while (start < decisions.length) {
+    const runDecision = decisions[start]!
+    let end = start + 1
+    while (end < decisions.length && decisions[end] === runDecision) end++
+    runs.push(runFactor * (end - start) + runDecision)
+    start = end
   }
   return runs
 }
 
 export function decodeDecisions(runs: readonly number[]): Uint8Array {
-  const decisions = new Uint8Array(runs.reduce((sum, run) => sum + (run >>> 2), 0))
-  let at = 0
-  for (const run of runs) for (const end = at + (run >>> 2); at < end; at++) decisions[at] = run & 3
+  const entryCount = runs.reduce((sum, run) => sum + (run >>> decisionBits), 0)
+  const decisions = new Uint8Array(entryCount)
+
+  let entry = 0
+  for (const run of runs) {
+    const end = entry + (run >>> decisionBits)
+    for (; entry < end; entry++) decisions[entry] = run & decisionMask
+  }
   return decisions
 }

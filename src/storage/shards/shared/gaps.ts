@@ -2,7 +2,7 @@
 // the samples that can be read, rather than an error, when some replicas are down, behind or damaged.
 import { largest, smallest } from '../../../core/base/extremes.ts'
 import type { Loss } from '../../../../protocols/bus/repair-messages.ts'
-import { isGap, printSpan } from './losses.ts'
+import { dateMsMax, isGap, printSpan } from './losses.ts'
 
 export type GapsOptions = Readonly<{
   /** The start of the range that is read: missing samples before it are not gaps. */
@@ -27,15 +27,15 @@ export class Gaps {
   shards = 0
   readonly #unread = new Set<number>()
   /** By shard: samples before this time may be missing. */
-  readonly #until = new Map<number, number>()
+  readonly #missingBeforeMs = new Map<number, number>()
   /** By shard: samples that were written from this time on may be missing. */
-  readonly #from = new Map<number, number>()
-  /** The shards with each kind of gap. The method that adds to a set says what it means. */
+  readonly #missingSinceMs = new Map<number, number>()
+  // The shards with each other kind of gap. The method that adds to a set says what it means.
   readonly #logLost = new Set<number>()
   readonly #logMoving = new Set<number>()
-  readonly #forgotten = new Set<number>()
+  readonly #newestUnconfirmed = new Set<number>()
   readonly #spooled = new Set<number>()
-  readonly #stale = new Set<number>()
+  readonly #missedRecords = new Set<number>()
   readonly #unapplied = new Set<number>()
   readonly #losses: Loss[] = []
   readonly #unreachableReceivers = new Set<string>()
@@ -56,12 +56,12 @@ export class Gaps {
   }
 
   lacksBefore(shard: number, untilMs: number): void {
-    if (untilMs > this.startMs) this.#until.set(shard, untilMs)
+    if (untilMs > this.startMs) this.#missingBeforeMs.set(shard, untilMs)
   }
 
   /** Records written since this time may be missing. This affects any range, because writers may send old samples. */
   lacksSince(shard: number, fromMs: number): void {
-    this.#from.set(shard, fromMs)
+    this.#missingSinceMs.set(shard, fromMs)
   }
 
   /** NATS has lost the shard's log, so any sample may be missing until a log is in use again. */
@@ -79,7 +79,7 @@ export class Gaps {
    * not responded since.
    */
   lacksNewest(shard: number): void {
-    this.#forgotten.add(shard)
+    this.#newestUnconfirmed.add(shard)
   }
 
   /** The replica has not yet received records that their writers have spooled: kept on disk while NATS is down. */
@@ -99,7 +99,7 @@ export class Gaps {
 
   /** The shard was read from a replica that has missed a part of the log. */
   lacksMissed(shard: number): void {
-    this.#stale.add(shard)
+    this.#missedRecords.add(shard)
   }
 
   /** No responding replica has all samples in the time range of this loss. */
@@ -108,79 +108,78 @@ export class Gaps {
   }
 
   get isEmpty(): boolean {
-    if (this.#losses.length > 0) return false
-    return (
-      this.#unread.size +
-        this.#until.size +
-        this.#from.size +
-        this.#logLost.size +
-        this.#logMoving.size +
-        this.#forgotten.size +
-        this.#stale.size +
-        this.#unapplied.size +
-        this.#spooled.size ===
-      0
-    )
+    const shardsByReason = [
+      this.#unread,
+      this.#missingBeforeMs,
+      this.#missingSinceMs,
+      this.#logLost,
+      this.#logMoving,
+      this.#newestUnconfirmed,
+      this.#missedRecords,
+      this.#unapplied,
+      this.#spooled,
+    ]
+    return this.#losses.length === 0 && shardsByReason.every(({ size }) => size === 0)
   }
 
   /** Whether no sample is known to be missing, and only the ends of logs could not be confirmed. */
   get isOnlyUnconfirmed(): boolean {
     // Each of these two reasons gives one warning, so the numbers are equal if there is no other reason
-    const reasons = [this.#from, this.#forgotten].filter(({ size }) => size > 0)
+    const reasons = [this.#missingSinceMs, this.#newestUnconfirmed].filter(({ size }) => size > 0)
     return this.warnings().length === reasons.length
   }
 
   /** Describes what is missing, with one warning for each reason. */
   warnings(): string[] {
-    const share = (size: number): string => `${size} of ${this.shards} shards`
-    const texts: string[] = []
+    const ofAllShards = (size: number): string => `${size} of ${this.shards} shards`
+    const warnings: string[] = []
     if (this.#unread.size > 0)
-      texts.push(
-        `partial response: the series of ${share(this.#unread.size)} are missing, because no node that has them answers`,
+      warnings.push(
+        `partial response: the series of ${ofAllShards(this.#unread.size)} are missing, because no node that has them answers`,
       )
-    if (this.#until.size > 0)
-      texts.push(
-        `partial response: in ${share(this.#until.size)}, samples from before ${time(largest(this.#until.values()))} may be missing, because no node that has them answers`,
+    if (this.#missingBeforeMs.size > 0)
+      warnings.push(
+        `partial response: in ${ofAllShards(this.#missingBeforeMs.size)}, samples from before ${printTime(largest(this.#missingBeforeMs.values()))} may be missing, because no node that has them answers`,
       )
-    if (this.#from.size > 0) {
-      const fromMs = smallest(this.#from.values())
-      const samples = fromMs > 0 ? `samples written since ${time(fromMs)}` : 'samples'
-      texts.push(
-        `partial response: in ${share(this.#from.size)}, ${samples} may be missing, because this part of the hive is cut off`,
+    if (this.#missingSinceMs.size > 0) {
+      const fromMs = smallest(this.#missingSinceMs.values())
+      const samples = fromMs > 0 ? `samples written since ${printTime(fromMs)}` : 'samples'
+      warnings.push(
+        `partial response: in ${ofAllShards(this.#missingSinceMs.size)}, ${samples} may be missing, because this part of the hive is cut off`,
       )
     }
     if (this.#logLost.size > 0)
-      texts.push(
-        `partial response: in ${share(this.#logLost.size)}, samples may be missing until their log continues, because the NATS servers have lost it`,
+      warnings.push(
+        `partial response: in ${ofAllShards(this.#logLost.size)}, samples may be missing until their log continues, because the NATS servers have lost it`,
       )
     if (this.#logMoving.size > 0)
-      texts.push(
-        `partial response: in ${share(this.#logMoving.size)}, samples may be missing until NATS has moved to its new servers`,
+      warnings.push(
+        `partial response: in ${ofAllShards(this.#logMoving.size)}, samples may be missing until NATS has moved to its new servers`,
       )
-    if (this.#forgotten.size > 0)
-      texts.push(
-        `partial response: in ${share(this.#forgotten.size)}, the last samples before a crash may be missing, because the NATS servers have not answered since`,
+    if (this.#newestUnconfirmed.size > 0)
+      warnings.push(
+        `partial response: in ${ofAllShards(this.#newestUnconfirmed.size)}, the last samples before a crash may be missing, because the NATS servers have not answered since`,
       )
     if (this.#spooled.size > 0)
-      texts.push(
-        `partial response: in ${share(this.#spooled.size)}, samples are missing that wait on the disk of a node for the NATS servers`,
+      warnings.push(
+        `partial response: in ${ofAllShards(this.#spooled.size)}, samples are missing that wait on the disk of a node for the NATS servers`,
       )
     if (this.#unapplied.size > 0)
-      texts.push(
-        `partial response: in ${share(this.#unapplied.size)}, the newest samples are missing, because they have not reached a replica yet`,
+      warnings.push(
+        `partial response: in ${ofAllShards(this.#unapplied.size)}, the newest samples are missing, because they have not reached a replica yet`,
       )
-    if (this.#stale.size > 0)
-      texts.push(
-        `partial response: in ${share(this.#stale.size)}, samples may be missing, because the only node that answers has not caught up since it was down`,
+    if (this.#missedRecords.size > 0)
+      warnings.push(
+        `partial response: in ${ofAllShards(this.#missedRecords.size)}, samples may be missing, because the only node that answers has not caught up since it was down`,
       )
-    for (const [why, losses] of Map.groupBy(this.#losses, reasonOf)) {
+    for (const [reason, losses] of Map.groupBy(this.#losses, describeLoss)) {
       const span = {
         startMs: smallest(losses.map(({ startMs }) => startMs)),
         endMs: largest(losses.map(({ endMs }) => endMs)),
       }
-      texts.push(`partial response: samples ${printSpan(span)} may be missing, because ${why}`)
+      warnings.push(`partial response: samples ${printSpan(span)} may be missing, because ${reason}`)
     }
-    return texts
+    return warnings
   }
 
   /** Describes what may be missing, although the response does not count as partial. */
@@ -193,12 +192,11 @@ export class Gaps {
   }
 }
 
-function reasonOf(loss: Loss): string {
+function describeLoss(loss: Loss): string {
   if (loss.isImport === true) return 'blocks have yet to be imported'
   return isGap(loss) ? 'the replicas that had them are gone' : 'files are damaged, and no intact copy is available'
 }
 
-/** 8.64e15 is the largest time that a `Date` can hold. */
-function time(ms: number): string {
-  return Number.isFinite(ms) && Math.abs(ms) < 8.64e15 ? new Date(ms).toISOString() : 'now'
+function printTime(ms: number): string {
+  return Number.isFinite(ms) && Math.abs(ms) < dateMsMax ? new Date(ms).toISOString() : 'now'
 }

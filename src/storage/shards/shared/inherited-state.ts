@@ -16,14 +16,17 @@ export type QueriedState = Readonly<{
   startMs: number
   /** The time of the newest read that was forgotten to make room; 0 if none was. */
   forgottenMs: number
-  names: readonly (readonly [string, MetricRead])[]
-  selectors: readonly (readonly [string, MetricRead])[]
+  /** The reads by metric name, and by the key of a selector. */
+  names: readonly (readonly [name: string, read: MetricRead])[]
+  selectors: readonly (readonly [key: string, read: MetricRead])[]
 }>
 export type MetricRead = Readonly<{ matchers: readonly Matcher[]; atMs: number }>
 
 export function combinedState(states: readonly InheritedState[]): InheritedState {
   const waitMs = smallest(states.map(({ scrub }) => scrub.waitMs))
-  const verified = waitMs === 0 ? states.flatMap(({ scrub }) => scrub.verified) : []
+  // Only a pass that is still running needs to know which blocks it has read
+  const isPassRunning = waitMs === 0
+  const verified = isPassRunning ? states.flatMap(({ scrub }) => scrub.verified) : []
   // Every query reads from all workers, so they have the same list of queried metrics
   return { queried: states[0]!.queried, scrub: { waitMs, verified: [...new Set(verified)] } }
 }

@@ -28,15 +28,15 @@ export const hiddenMsMax = 5_000
 export const hiveHiddenMsMax = 15_000
 
 /**
- * A shard's leader is the replica that acks its records, and the others are followers.
- *
- * Lets a follower answer without asking NATS for the end of the log, like the read index of Raft. By shard, `offsets`
- * has the newest record that the leader had applied or any node had written when the query began, and `leaders` the
- * node that vouches for it. It holds only for this revision of the hive's table.
+ * Lets a follower answer a query without asking NATS for the end of the log, like the read index of Raft. A shard's
+ * leader is the replica that acks its records, and the other replicas are followers.
  */
 export type ReadIndex = Readonly<{
+  /** The index holds only for this revision of the hive's table. */
   revision: number
+  /** By shard, the newest record that the leader had applied or any node had written when the query began. */
   offsets: readonly number[]
+  /** By shard, the node that vouches for the offset. */
   leaders: readonly (number | undefined)[]
 }>
 

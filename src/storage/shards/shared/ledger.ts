@@ -20,12 +20,13 @@ export type RequestedDeletion = DeletionRequest & Readonly<{ matchers: readonly 
 /** Times with which a deletion deletes nothing, also when an older release applies it. */
 const emptyRange = { startMs: Number.MIN_SAFE_INTEGER, endMs: Number.MIN_SAFE_INTEGER, arrivedBeforeMs: -Infinity }
 
+/** The requests of those deletions that have one, each with its matchers. */
 export function requestsOf(deletions: readonly BatchDeletion[]): RequestedDeletion[] {
-  return deletions.flatMap(({ matchers, request }) =>
-    request === undefined
-      ? []
-      : [{ ...request, matchers: matchers.map(({ name, kind, value }) => ({ name, kind, value })) }],
-  )
+  return deletions.flatMap(({ matchers, request }) => {
+    if (request === undefined) return []
+    const plainMatchers = matchers.map(({ name, kind, value }) => ({ name, kind, value }))
+    return [{ ...request, matchers: plainMatchers }]
+  })
 }
 
 /** A copy of a deletion for shards that may have missed it. Shards whose ledger has the request skip the copy. */
@@ -48,8 +49,10 @@ export function reapplying(reapplies: Required<BatchDeletion>['reapplies']): Bat
 
 /** Whether `a` is `b`, or a later request (one with a higher id) for the same series and at least the same times. */
 function covers(a: RequestedDeletion, b: RequestedDeletion): boolean {
-  if (a.id <= b.id || a.startMs > b.startMs || a.endMs < b.endMs) return a.id === b.id
-  return JSON.stringify(a.matchers) === JSON.stringify(b.matchers)
+  if (a.id === b.id) return true
+  const isLater = a.id > b.id
+  const includesTimes = a.startMs <= b.startMs && a.endMs >= b.endMs
+  return isLater && includesTimes && JSON.stringify(a.matchers) === JSON.stringify(b.matchers)
 }
 
 /**
@@ -57,8 +60,11 @@ function covers(a: RequestedDeletion, b: RequestedDeletion): boolean {
  * to the blocks of its owner, or with `ofAllServers` to those of all servers.
  */
 export function implies(a: RequestedDeletion, b: RequestedDeletion): boolean {
-  const isSameServer = (a.isInherited !== true && b.isInherited !== true) || labelsEqual(a.owner ?? [], b.owner ?? [])
-  return a.id === b.id || (isSameServer && (a.ofAllServers || !b.ofAllServers) && covers(a, b))
+  if (a.id === b.id) return true
+  const areBothLocal = a.isInherited !== true && b.isInherited !== true
+  const isSameServer = areBothLocal || labelsEqual(a.owner ?? [], b.owner ?? [])
+  const reachesSameServers = a.ofAllServers || !b.ofAllServers
+  return isSameServer && reachesSameServers && covers(a, b)
 }
 
 /**
@@ -70,7 +76,8 @@ export function missingFrom<T extends RequestedDeletion>(
   deletions: readonly T[],
 ): T[] {
   const ids = new Set(ledger.map(({ id }) => id))
-  return deletions.filter((deletion) => !ids.has(deletion.id) && !ledger.some((one) => covers(one, deletion)))
+  const isApplied = (deletion: T): boolean => ids.has(deletion.id) || ledger.some((entry) => covers(entry, deletion))
+  return deletions.filter((deletion) => !isApplied(deletion))
 }
 
 /**
@@ -88,15 +95,25 @@ export function resolved(
 
   return deletions.flatMap((deletion) => {
     const { isRepeat = false, reapplies } = deletion
-    const [requested] = requestsOf([deletion])
-    if (reapplies === undefined) return isRepeat && applied.some((one) => implies(one, requested!)) ? [] : [deletion]
+    if (reapplies !== undefined) return reappliedDeletions(earlier, reapplies)
+    if (!isRepeat) return [deletion]
 
-    return earlier.flatMap(({ matchers, request, ...times }) => {
-      if (request === undefined || reapplies.known.includes(request.id)) return []
-      const startMs = Math.max(times.startMs, reapplies.startMs)
-      const endMs = Math.min(times.endMs, request.endMs, reapplies.endMs)
-      return startMs > endMs ? [] : [{ ...emptyRange, matchers, startMs, endMs }]
-    })
+    const [requested] = requestsOf([deletion])
+    const isApplied = applied.some((request) => implies(request, requested!))
+    return isApplied ? [] : [deletion]
+  })
+}
+
+/** The entries whose requests the writer did not know, limited to the time range of its samples. */
+function reappliedDeletions(
+  entries: readonly LedgerEntry[],
+  reapplies: Required<BatchDeletion>['reapplies'],
+): BatchDeletion[] {
+  return entries.flatMap(({ matchers, request, ...times }) => {
+    if (request === undefined || reapplies.known.includes(request.id)) return []
+    const startMs = Math.max(times.startMs, reapplies.startMs)
+    const endMs = Math.min(times.endMs, request.endMs, reapplies.endMs)
+    return startMs > endMs ? [] : [{ ...emptyRange, matchers, startMs, endMs }]
   })
 }
 
@@ -104,11 +121,17 @@ export function resolved(
 export function withoutImplied(ledger: readonly LedgerEntry[], added: BatchDeletion): readonly LedgerEntry[] {
   const [request] = requestsOf([added])
   if (request === undefined || added.isRepeat === true) return ledger
-  // A request for another bucket stays, because that bucket may not have it yet
-  const isRedundant = (one: RequestedDeletion): boolean =>
-    implies(request, one) && (!one.bucket || one.bucket === request.bucket)
-  // An entry stays if it names foreign blocks (`imports`), because their imports must still apply it
-  return ledger.filter((entry) => (entry.imports?.length ?? 0) > 0 || !requestsOf([entry]).some(isRedundant))
+
+  const isRedundant = (older: RequestedDeletion): boolean => {
+    // A request for another bucket stays, because that bucket may not have it yet
+    const isForOtherBucket = Boolean(older.bucket) && older.bucket !== request.bucket
+    return implies(request, older) && !isForOtherBucket
+  }
+  return ledger.filter((entry) => {
+    // An entry stays if it names foreign blocks, because their imports must still apply it
+    const namesForeignBlocks = (entry.imports?.length ?? 0) > 0
+    return namesForeignBlocks || !requestsOf([entry]).some(isRedundant)
+  })
 }
 
 /** Whether a foreign block (one with series of all shards) was in the hive before a deletion, and so is affected. */
@@ -127,29 +150,27 @@ export function deletionsFor(
   { id: key, arrivedMs, ledgerLength, deletions }: StoredLoss,
   ledger: readonly BatchDeletion[],
 ): BatchDeletion[] {
-  // `ledgerLength` is the ledger's length when the loss was found. An import, which has `arrivedMs`, cannot go by that:
-  // a replica that is catching up may hear of a foreign block before it applies earlier deletions
-  const from = arrivedMs === undefined ? ledgerLength : Infinity
-  return [...deletions, ...ledger.filter((deletion, i) => i >= from || precedes({ key, arrivedMs }, deletion))]
+  // `ledgerLength` is the ledger's length when the loss was found. An import cannot go by that: a replica that is
+  // catching up may hear of a foreign block before it applies earlier deletions
+  const isImport = arrivedMs !== undefined
+  const isSinceLoss = (index: number): boolean => !isImport && index >= ledgerLength
+  const fromLedger = ledger.filter((deletion, index) => isSinceLoss(index) || precedes({ key, arrivedMs }, deletion))
+  return [...deletions, ...fromLedger]
 }
 
 /** Removes duplicates, which arise because each deletion is in the ledgers of all shards. */
 export function distinct(deletions: readonly LedgerEntry[]): LedgerEntry[] {
-  return [
-    ...new Map(
-      deletions.map((deletion) => [deletion.request?.id ?? JSON.stringify({ ...deletion, offset: 0 }), deletion]),
-    ).values(),
-  ]
+  // The offset is not compared, because each shard has its own
+  const identityOf = (deletion: LedgerEntry) => deletion.request?.id ?? JSON.stringify({ ...deletion, offset: 0 })
+  const byIdentity = new Map(deletions.map((deletion) => [identityOf(deletion), deletion]))
+  return [...byIdentity.values()]
 }
 
 /** The deletions in the ledger of any shard that can be read. */
 export async function readLedgers(holders: Pick<SeriesHolders, 'requestAll'>): Promise<LedgerEntry[]> {
   // With a `Gaps`, a shard that cannot be read is left out instead of failing the request
-  const statuses = await holders.requestAll(
-    operations.status,
-    { withLedger: true },
-    undefined,
-    new Gaps({ startMs: -Infinity }),
-  )
+  const gaps = new Gaps({ startMs: -Infinity })
+  const noSignal = undefined
+  const statuses = await holders.requestAll(operations.status, { withLedger: true }, noSignal, gaps)
   return distinct(statuses.flatMap(({ ledger = [] }) => ledger))
 }

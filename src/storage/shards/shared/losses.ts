@@ -4,6 +4,8 @@ import type { Loss, TimeSpan } from '../../../../protocols/bus/repair-messages.t
 import { PromhiveError } from '../../../core/base/errors.ts'
 
 const gapPrefix = 'gap after '
+/** The largest time that a `Date` can hold. */
+export const dateMsMax = 8.64e15
 
 /** The id of the loss of a hive's replica that cannot get the records after `offset`. */
 export function gapId(offset: number): string {
@@ -43,9 +45,14 @@ export function spanOf({ minTime, maxTime }: Readonly<{ minTime: number; maxTime
 export function spansOf(operation: string, request: unknown): readonly TimeSpan[] {
   if (operation === 'runLeaves') return (request as Readonly<{ leaves: readonly TimeSpan[] }>).leaves
   // Unlike the other ranges, a window does not include its end.
-  if (operation === 'writeWindow') return [{ ...(request as TimeSpan), endMs: (request as TimeSpan).endMs - 1 }]
+  if (operation === 'writeWindow') {
+    const window = request as TimeSpan
+    return [{ ...window, endMs: window.endMs - 1 }]
+  }
   return rangeOperations.has(operation) ? [request as TimeSpan] : []
 }
+
+/** The operations (operations.ts) whose requests have `startMs` and `endMs`. */
 const rangeOperations = new Set([
   'labelNames',
   'labelValues',
@@ -74,8 +81,10 @@ export function refuseLosses(losses: readonly Loss[]): void {
   if (losses.length > 0) throw new PromhiveError('UNAVAILABLE', printLoss(losses[0]!), { losses })
 }
 
+/** The losses in an error from `refuseLosses`; none for other errors. */
 export function lossesOf(thrown: unknown): readonly Loss[] {
-  return (thrown instanceof PromhiveError ? (thrown.detail['losses'] as readonly Loss[] | undefined) : undefined) ?? []
+  if (!(thrown instanceof PromhiveError)) return []
+  return (thrown.detail['losses'] as readonly Loss[] | undefined) ?? []
 }
 
 /** Resolves with null if a read was refused because of losses. */
@@ -91,7 +100,7 @@ export function printLoss(loss: Loss): string {
 }
 
 export function printSpan({ startMs, endMs }: TimeSpan): string {
-  // 8.64e15 is the largest time that a `Date` can hold
-  const time = (ms: number): string => new Date(Math.max(-8.64e15, Math.min(ms, 8.64e15))).toISOString()
-  return `${startMs === -Infinity ? 'up' : `from ${time(startMs)}`} to ${time(endMs)}`
+  const printTime = (ms: number): string => new Date(Math.max(-dateMsMax, Math.min(ms, dateMsMax))).toISOString()
+  const start = startMs === -Infinity ? 'up' : `from ${printTime(startMs)}`
+  return `${start} to ${printTime(endMs)}`
 }

@@ -36,9 +36,12 @@ export type LedgerEntry = BatchDeletion & Readonly<{ offset: number }>
  */
 export type BlockArrival = TimeSpan &
   Readonly<{
-    /** One source of each block. */
+    /** One compaction source of each block, see `ListedBlock`. */
     sources: readonly string[]
-    /** The digest of the rules that the arrival's notice has announced, and for how long. Null until it is shown. */
+    /**
+     * The delay advances only while the operator is warned of it. `rules` is the digest of the rules that the warning
+     * was about, and `waitedMs` how long it has been shown. Null until it is shown.
+     */
     announced: Readonly<{ rules: string; waitedMs: number }> | null
     /** The part of the delay that has passed since the first block arrived. */
     ageMs: number
@@ -46,7 +49,7 @@ export type BlockArrival = TimeSpan &
     isOpen: boolean
   }>
 
-/** Reports that the notice about the rules with the digest `rules` has been shown for a further `passedMs`. */
+/** Reports that the warning about the rules with the digest `rules` has been shown for a further `passedMs`. */
 export type Announcement = Readonly<{ rules: string; delayMs: number; passedMs: number }>
 
 export type Manifest = Readonly<{
@@ -82,15 +85,22 @@ export const emptyManifest: Manifest = {
 }
 
 const codec = msgpackCodec()
+const checksumBytes = 4
+const littleEndian = true
 
 /** Null if the shard's directory has none. Throws STORAGE_CORRUPT. */
 export function readManifest(disk: Disk, directory: string): Manifest | null {
   const path = `${directory}/manifest`
   if (!disk.exists(path)) return null
   const bytes = disk.read(path)
-  if (bytes.length <= 4 || new DataView(bytes.buffer, bytes.byteOffset).getUint32(0, true) !== crc32c(bytes, 4))
-    throw corrupt(path, 0, 'checksum does not match')
-  return withLedger(codec.unpack(bytes.subarray(4)) as AnyManifest) as Manifest
+  const isIntact =
+    bytes.length > checksumBytes &&
+    new DataView(bytes.buffer, bytes.byteOffset).getUint32(0, littleEndian) === crc32c(bytes, checksumBytes)
+  const checksumOffset = 0
+  if (!isIntact) throw corrupt(path, checksumOffset, 'checksum does not match')
+
+  // `withLedger` converts the manifests of older releases
+  return withLedger(codec.unpack(bytes.subarray(checksumBytes)) as AnyManifest) as Manifest
 }
 
 /** Like `readManifest`, but a missing or damaged file counts as an empty one. */
@@ -114,9 +124,9 @@ export function loadManifest(
 /** Returns the size of the file. */
 export function writeManifest(disk: Disk, directory: string, manifest: Manifest): number {
   const packed = codec.pack({ ...manifest, ...olderFields })
-  const bytes = new Uint8Array(4 + packed.length)
-  bytes.set(packed, 4)
-  new DataView(bytes.buffer).setUint32(0, crc32c(packed), true)
+  const bytes = new Uint8Array(checksumBytes + packed.length)
+  bytes.set(packed, checksumBytes)
+  new DataView(bytes.buffer).setUint32(0, crc32c(packed), littleEndian)
   replaceFile(disk, `${directory}/manifest`, bytes)
   return bytes.length
 }

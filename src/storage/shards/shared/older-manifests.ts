@@ -16,11 +16,14 @@ import { readState, writeState, type StateFormat } from '../../../core/ports/sta
 type Deletions = readonly BatchDeletion[]
 export type AnyManifest = Readonly<{ ledger?: Deletions; losses: readonly object[]; importDeletions: Deletions }>
 
+/** The fields that every written manifest must have for release 0.3. */
 export const olderFields = { importDeletions: [] }
 
 /** Converts a manifest of any release: moves the deletions for imports to the ledger, and fills in missing fields. */
 export function withLedger({ importDeletions, ...manifest }: AnyManifest): object {
-  const ledger = [...(manifest.ledger ?? []), ...importDeletions.map((deletion) => ({ ...deletion, offset: 0 }))]
+  // The offsets of their records are unknown, so these deletions count as older than every record
+  const convertedDeletions = importDeletions.map((deletion) => ({ ...deletion, offset: 0 }))
+  const ledger = [...(manifest.ledger ?? []), ...convertedDeletions]
   return {
     deletedUntil: 0,
     ...manifest,
@@ -53,7 +56,10 @@ export function removeOlderProgress(disk: Disk, directory: string): void {
   disk.syncDirectory(directory)
 }
 
-/** Writes the file `deletions` into the directory of a transfer, and returns its entry for the list of files. */
+/**
+ * Writes the file `deletions` into the directory of a transfer, and returns its entry for the list of files.
+ * @param offset the value of `deletedUntil`. Its default, 0, needs no file.
+ */
 export function offerOlderProgress(disk: Disk, directory: string, offset: number): CopiedFile[] {
   if (offset === 0) return []
   const name = 'shard/deletions'

@@ -45,6 +45,7 @@ export type SelectRequest = Readonly<{
   matchers: readonly (readonly Matcher[])[]
   startMs: number
   endMs: number
+  /** The most results to return; 0 for no limit. */
   limit: number
   /**
    * Set when the server checks the selectors of its own rules. The worker may then return whichever series it finds
@@ -172,7 +173,10 @@ export interface SeriesHolders {
   appendsOf?(node: number, timeoutMs: number): Promise<HiddenAppends>
 }
 
-/** Declares an operation. Does not compile if request or response has a Map, which cannot travel to other nodes. */
+/**
+ * Declares an operation. If its request or response contains a Map, which cannot travel to other nodes, the type of
+ * `name` becomes `never`, so that the declaration does not compile.
+ */
 export function operation<Q, A>(name: [MapsIn<Q | A>] extends [never] ? string : never): Operation<Q, A> {
   return { name }
 }
@@ -212,8 +216,8 @@ export const operations = {
   exemplars: operation<SelectRequest, readonly SeriesWithExemplars[]>('exemplars'),
 
   /**
-   * The worker's statistics. The request's fields ask for optional parts of `WorkerStatus`. A shard is idle if its
-   * newest sample is before `idleBeforeMs`.
+   * The worker's statistics. The request's fields ask for optional parts of `WorkerStatus`, which explains them. A
+   * shard is idle if its newest sample is before `idleBeforeMs`.
    */
   status: operation<
     Readonly<{
@@ -253,8 +257,8 @@ export const operations = {
     'linkShard',
   ),
   /**
-   * Makes hinted records visible to queries before the log delivers them. Returns false, and does nothing, if the
-   * worker does not have the shard or lacks a record listed in `after`.
+   * Makes records visible to queries before the log delivers them (see `HintedRecord`). Returns false, and does
+   * nothing, if the worker does not have the shard or lacks a record listed in `after`.
    */
   addHints: operation<
     Readonly<{ shard: number; after: readonly RecordId[]; records: readonly HintedRecord[] }>,

@@ -22,7 +22,7 @@ const format: StateFormat<StorageOrigin> = {
     takenMs: withDefault<number | undefined>(integer, undefined),
     /** The address of the bucket that the storage has used last. */
     bucket: withDefault<string | undefined>(text, undefined),
-    deletions: list((one) => one as RequestedDeletion),
+    deletions: list((deletion) => deletion as RequestedDeletion),
   }),
 }
 
@@ -34,9 +34,10 @@ export function writeOrigin(disk: Disk, directory: string, origin: StorageOrigin
 /** Moves the folder origin/ of `directory`, if there is one, into the storage, and replaces the previous one. */
 export function takeOrigin(disk: Disk, directory: string, dataDirectory: string): void {
   if (!disk.exists(`${directory}/${originFile}`)) return
+  const source = directoryOf(`${directory}/${originFile}`)
   const target = directoryOf(`${dataDirectory}/promhive/${originFile}`)
   disk.remove(target)
-  disk.rename(directoryOf(`${directory}/${originFile}`), target)
+  disk.rename(source, target)
   for (const changed of [directoryOf(target), directory]) disk.syncDirectory(changed)
 }
 
@@ -50,8 +51,8 @@ export function readOrigin(disk: Disk, dataDirectory: string, logger: Logger): S
  */
 export function readOriginIn(disk: Disk, directory: string, logger: Logger): StorageOrigin | null {
   const path = `${directory}/${originFile}`
-  const { value: found, problem } = readState(disk, path, format)
-  if (problem === null) return found
+  const { value: origin, problem } = readState(disk, path, format)
+  if (problem === null) return origin
   logger.error(
     { path, err: problem },
     'the file is damaged: repeat the deletions that were made without the bucket before the backup',

@@ -1,23 +1,33 @@
-/**
- * A publisher is one run of a node's appender. Its id is node × 2^32 + epoch, and a node's newer epoch supersedes its
- * older ones. A node outside a hive has number 0.
- */
+// Compares the ids of publishers. A publisher is one run of a node that writes records to the logs. Its id is
+// node × 2^32 + epoch, where the epoch counts the node's starts. A node's newer epoch supersedes its older ones.
+
+/** The number of epochs that a node can have. */
 export const publisherEpochs = 2 ** 32
 
-/** The known publisher of the same node that has superseded this one; 0 if there is none. */
-export function successorOf(id: number, known: ReadonlyMap<number, unknown>): number {
-  if (known.has(id)) return 0
-  // The lowest id of the next node
-  const nextNode = (Math.floor(id / publisherEpochs) + 1) * publisherEpochs
-  return known.keys().find((other) => other > id && other < nextNode) ?? 0
+/** The number of a node outside a hive. */
+const standaloneNode = 0
+const noPublisher = 0
+
+export function nodeOfPublisher(id: number): number {
+  return Math.floor(id / publisherEpochs)
 }
 
 /**
- * Whether the new publisher `id` supersedes an earlier one. It does if both are of the same node, or if either is of
- * node 0: a node outside a hive never writes at the same time as another publisher.
+ * The active publisher of the same node that has superseded this one; 0 if there is none.
+ * @param active the publishers that a shard accepts records from, by id.
  */
-export function replaces(id: number, earlier: number): boolean {
-  const node = Math.floor(id / publisherEpochs)
-  const its = Math.floor(earlier / publisherEpochs)
-  return its === node || its === 0 || node === 0
+export function successorOf(id: number, active: ReadonlyMap<number, unknown>): number {
+  if (active.has(id)) return noPublisher
+  const firstIdOfNextNode = (nodeOfPublisher(id) + 1) * publisherEpochs
+  return active.keys().find((other) => other > id && other < firstIdOfNextNode) ?? noPublisher
+}
+
+/**
+ * Whether the new publisher `id` supersedes an earlier one. It does if both are of the same node, or if either is
+ * standalone: a node outside a hive never writes at the same time as another publisher.
+ */
+export function replaces(id: number, earlierId: number): boolean {
+  const node = nodeOfPublisher(id)
+  const earlierNode = nodeOfPublisher(earlierId)
+  return earlierNode === node || earlierNode === standaloneNode || node === standaloneNode
 }

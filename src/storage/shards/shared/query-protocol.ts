@@ -137,11 +137,10 @@ export type VectorResponse = Timings &
 export type BatchResponse = Readonly<{ vectors: readonly VectorResponse[] }>
 export type FinalResponse = QueryResponse | VectorResponse | BatchResponse | CostResponse | PlanResponse
 
-/**
- * Leaves that every worker runs, with the budget of the request. `remote`: for each leaf, the series of other servers.
- */
+/** The leaves of one stage, which every worker runs. */
 export type LeavesRequest = Readonly<{
   leaves: readonly ExtendedLeaf[]
+  /** The query's limits: its budget. */
   request: Pick<QueryRequest, 'samplesMax' | 'seriesMax' | 'samplesReadMax' | 'timeoutMs'>
   isolation?: Isolation
   /** In a batch: the first leaf of each query, at which a new budget begins. */
@@ -150,6 +149,7 @@ export type LeavesRequest = Readonly<{
   mayEncode?: boolean
   /** Set if the query keeps or reuses steps. */
   changes?: ChangesRequest | undefined
+  /** For each leaf, the series of other servers. */
   remote?: readonly (readonly RemoteColumns[])[]
   /** Like `remote`, but as chunks. Only trials (`promhive try`) set it, because nodes before 0.6 would ignore it. */
   flat?: readonly (readonly FlatSeries[])[]
@@ -171,8 +171,8 @@ export type LeavesResponse = readonly ReportedLeafResult[] | Uint8Array
 export type ReportedLeafResult = PackedLeafResult & Readonly<{ report?: ReadReport }>
 
 /**
- * Many series in a few typed arrays. The labels and chunks of series i are from entry i to entry i + 1 of `labelStarts`
- * and `chunkStarts`. Ids are indexes of `texts`.
+ * Many series in a few typed arrays. Series i has the `labelIds` from `labelStarts[i]` up to `labelStarts[i + 1]`, and
+ * the chunks from `chunkStarts[i]` up to `chunkStarts[i + 1]`. An id is an index into `texts`.
  */
 export type FlatSeries = Readonly<{
   texts: readonly string[]
@@ -183,7 +183,7 @@ export type FlatSeries = Readonly<{
   hashes: Uint32Array
   labelStarts: Uint32Array
   chunkStarts: Uint32Array
-  /** Chunk k is from entry k to entry k + 1 of `byteStarts`. */
+  /** Chunk k has the `bytes` from `byteStarts[k]` up to `byteStarts[k + 1]`. */
   chunks: Readonly<{
     encodings: Uint8Array
     minTimes: Float64Array
@@ -212,14 +212,14 @@ export type RemoteColumns = Readonly<{
  */
 export type LeafOverlay = Readonly<{ steps: Uint8Array; results: readonly PackedLeafResult[] }>
 
-/**
- * Results of a stage's leaves, for each worker that ran them. `hidden`: steps for which some samples cannot be read.
- */
+/** Gives the coordinator the results of a stage's leaves. */
 export type ProvideRequest = Readonly<{
   /** Identifies the query in its coordinator, as given in the `StageResponse`. */
   id: number
+  /** The response of each worker that ran the leaves. */
   results: LeavesResponse[]
   overlays?: LeafOverlay[]
+  /** The steps for which some samples cannot be read. */
   hidden?: HiddenSteps
   /** True if no source has added a warning or an info so far, or has replaced or hidden steps. */
   isPlain?: boolean

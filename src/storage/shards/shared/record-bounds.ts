@@ -30,6 +30,7 @@ const clocksApartMsMax = 10_000
  */
 export const setBackMsMax = 86_400_000
 
+/** `maxTime` is the time of the shard's newest sample before the record. */
 export function boundsOf(
   batch: WriteBatch,
   { maxTime, minValidMs }: Readonly<{ maxTime: number; minValidMs: number }>,
@@ -43,6 +44,7 @@ export function boundsOf(
 
 /** Whether the settings or the senders of a record allow any late samples. */
 export function mayHaveLate(batch: WriteBatch, { setBackToMs }: Bounds): boolean {
+  // `origins` is null unless the record has samples of special senders, such as tenants or HA pairs
   return batch.outOfOrderWindowMs > 0 || setBackToMs < Infinity || batch.origins !== null
 }
 
@@ -57,7 +59,8 @@ export function mayBeBacklog(
   { minValidMs }: Bounds,
 ): boolean {
   // `origins` has the kind of sender of each sample. `plain` is an ordinary one, and `synthetic` is Promhive itself
-  if (origins === null || origins[entry] === origin.plain || origins[entry] === origin.synthetic) return false
+  const sender = origins === null ? origin.plain : origins[entry]
+  if (sender === origin.plain || sender === origin.synthetic) return false
   return timeMs >= Math.min(minValidMs, appendedMs - limits.backlogMsMax)
 }
 

@@ -1,6 +1,13 @@
 // Encodes the rejected samples of a record as 32-bit words. A shard writes this list into its ack, and the appender
-// reads it. An entry begins with the sample's index in the record and a code. A ref is the number by which the record
-// names a series.
+// reads it. A ref is the number by which the record names a series. An entry has one of these forms:
+//
+//   index of the sample · outcome
+//   index of the sample · refusedBesideFloat or refusedBesideHistogram · timestamp · existing value · new value
+//   index of the sample · overLimit + number of the cause · ref
+//   length of the JSON  · describesCause · the JSON of a cause, padded to whole words
+//   epoch               · superseded
+//
+// The timestamp and the values are doubles, which take two words each.
 import type { WriteBatch } from '../../../../protocols/bus/batch-parts.ts'
 import { utf8Bytes, utf8Text } from '../../../core/base/bytes.ts'
 import { forgottenCause, type LimitCause } from '../../../core/model/series-limits.ts'
@@ -29,55 +36,63 @@ const describesCause = 20
  * their cause within the ack, and is followed by the ref.
  */
 export const overLimit = 32
-/** A duplicate is followed by three doubles, which take this many words. */
-const detailWords = 6
-const detail = new Float64Array(1)
-const detailBits = new Uint32Array(detail.buffer)
 
-/** Adds a float whose timestamp already has another value. `high` and `low` are the two words of that value. */
+/** The two words with which every entry begins. */
+const headerWords = 2
+const wordBytes = 4
+const wordsPerDouble = 2
+/** Converts between a double and its two words. */
+const double64 = new Float64Array(1)
+const doubleWords = new Uint32Array(double64.buffer)
+
+/** Adds a float whose timestamp already has another value. `high` and `low` are the two words of the existing value. */
 export function refuseDuplicate(
   refusals: number[],
   index: number,
   code: number,
-  time: number,
+  timeMs: number,
   { bits }: WriteBatch,
   high: number,
   low: number,
 ): void {
-  detail[0] = time
-  refusals.push(index, code, detailBits[0]!, detailBits[1]!, low, high, bits[index * 2]!, bits[index * 2 + 1]!)
+  double64[0] = timeMs
+  refusals.push(index, code)
+  refusals.push(doubleWords[0]!, doubleWords[1]!) // the timestamp
+  refusals.push(low, high) // the existing value
+  refusals.push(bits[index * 2]!, bits[index * 2 + 1]!) // the new value
 }
 
 /** Adds the samples of refused series to the refusals of one record. */
 export class OverLimitList {
   readonly #refusals: number[]
   readonly #causeOf: (id: number) => LimitCause
-  readonly #codes = new Map<number, number>()
+  readonly #codesByCause = new Map<number, number>()
   /** The JSON of the causes, by code. All forgotten causes share one entry, so the number of entries is bounded. */
-  readonly #described: string[] = []
+  readonly #causeJsons: string[] = []
 
   constructor(refusals: number[], causeOf: (id: number) => LimitCause) {
     this.#refusals = refusals
     this.#causeOf = causeOf
   }
 
-  add(index: number, ref: number, cause: number): void {
-    const code = this.#codes.get(cause) ?? this.#describe(cause)
+  add(index: number, ref: number, causeId: number): void {
+    const code = this.#codesByCause.get(causeId) ?? this.#describe(causeId)
     this.#refusals.push(index, code, ref)
   }
 
-  #describe(cause: number): number {
-    const json = JSON.stringify(this.#causeOf(cause))
-    if (!this.#described.includes(json)) {
-      this.#described.push(json)
+  /** Adds the description of a cause, unless the list has it. Returns the cause's code. */
+  #describe(causeId: number): number {
+    const json = JSON.stringify(this.#causeOf(causeId))
+    if (!this.#causeJsons.includes(json)) {
+      this.#causeJsons.push(json)
       const bytes = utf8Bytes(json)
-      const words = new Uint32Array(Math.ceil(bytes.length / 4))
+      const words = new Uint32Array(Math.ceil(bytes.length / wordBytes))
       new Uint8Array(words.buffer).set(bytes)
       this.#refusals.push(bytes.length, describesCause)
       for (const word of words) this.#refusals.push(word)
     }
-    const code = overLimit + this.#described.indexOf(json)
-    this.#codes.set(cause, code)
+    const code = overLimit + this.#causeJsons.indexOf(json)
+    this.#codesByCause.set(causeId, code)
     return code
   }
 }
@@ -92,55 +107,55 @@ export type Refusal = Readonly<{
   limited?: Readonly<{ ref: number; cause: LimitCause }>
 }>
 
-/**
- * Calls `each` for every rejected sample. An entry is the sample's index and an outcome. After `refusedBesideFloat` and
- * `refusedBesideHistogram`, three doubles follow: the timestamp, the existing value and the new value.
- */
+/** Calls `onRefusal` for every rejected sample. `readDetails` decodes the rest of its entry, which is rarely needed. */
 export function readRefusals(
   refusals: Uint32Array,
-  each: (index: number, outcome: number, why: () => Refusal) => void,
+  onRefusal: (index: number, outcome: number, readDetails: () => Refusal) => void,
 ): void {
-  const double = (at: number): number => {
-    detailBits[0] = refusals[at]!
-    detailBits[1] = refusals[at + 1]!
-    return detail[0]!
-  }
   const causes: LimitCause[] = []
-  for (let at = 0; at < refusals.length;) {
-    const from = at + 2
-    const code = refusals[at + 1]!
+  let position = 0
+  while (position < refusals.length) {
+    const index = refusals[position]!
+    const code = refusals[position + 1]!
+    const detailStart = position + headerWords
+
     if (code === describesCause) {
-      causes.push(
-        JSON.parse(
-          utf8Text(new Uint8Array(refusals.buffer, refusals.byteOffset + from * 4, refusals[at])),
-        ) as LimitCause,
-      )
-      at = from + Math.ceil(refusals[at]! / 4)
-      continue
+      const jsonLength = index
+      const json = new Uint8Array(refusals.buffer, refusals.byteOffset + detailStart * wordBytes, jsonLength)
+      causes.push(JSON.parse(utf8Text(json)) as LimitCause)
+      position = detailStart + Math.ceil(jsonLength / wordBytes)
+    } else if (code >= overLimit) {
+      const limited = { ref: refusals[detailStart]!, cause: causes[code - overLimit] ?? forgottenCause }
+      onRefusal(index, overLimit, () => ({ outcome: overLimit, duplicate: null, limited }))
+      position = detailStart + 1
+    } else if (code === refusedBesideFloat || code === refusedBesideHistogram) {
+      onRefusal(index, outcome.duplicate, () => readDuplicate(refusals, detailStart, code))
+      position = detailStart + 3 * wordsPerDouble
+    } else {
+      onRefusal(index, code, () => ({ outcome: code, duplicate: null }))
+      position = detailStart
     }
-    if (code >= overLimit) {
-      const limited = { ref: refusals[from]!, cause: causes[code - overLimit] ?? forgottenCause }
-      each(refusals[at]!, overLimit, () => ({ outcome: overLimit, duplicate: null, limited }))
-      at = from + 1
-      continue
-    }
-    const isDetailed = code === refusedBesideFloat || code === refusedBesideHistogram
-    const result = isDetailed ? outcome.duplicate : code
-    each(refusals[at]!, result, () => ({
-      outcome: result,
-      duplicate: isDetailed
-        ? {
-            timeMs: double(from),
-            existing: code === refusedBesideFloat ? double(from + 2) : null,
-            given: double(from + 4),
-          }
-        : null,
-    }))
-    at = from + (isDetailed ? detailWords : 0)
   }
+}
+
+/** Decodes the three doubles that `refuseDuplicate` has written from `start` on. */
+function readDuplicate(refusals: Uint32Array, start: number, code: number): Refusal {
+  const timeMs = readDouble(refusals, start)
+  const existing = code === refusedBesideFloat ? readDouble(refusals, start + wordsPerDouble) : null
+  const given = readDouble(refusals, start + 2 * wordsPerDouble)
+  return { outcome: outcome.duplicate, duplicate: { timeMs, existing, given } }
+}
+
+function readDouble(words: Uint32Array, start: number): number {
+  doubleWords[0] = words[start]!
+  doubleWords[1] = words[start + 1]!
+  return double64[0]!
 }
 
 /** If a record was refused because its publisher is superseded: the epoch of the newer publisher. Otherwise 0. */
 export function supersededBy(refusals: Uint32Array | null): number {
-  return refusals?.[1] === superseded ? refusals[0]! : 0
+  if (refusals === null) return 0
+  const epoch = refusals[0]!
+  const code = refusals[1]
+  return code === superseded ? epoch : 0
 }

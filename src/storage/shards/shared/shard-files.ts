@@ -21,17 +21,21 @@ export function shardDirectory(dataDirectory: string, shard: number): string {
   return `${dataDirectory}/promhive/shards/${shard}`
 }
 
-const prefix = 'snapshot-'
+const snapshotPrefix = 'snapshot-'
 const damagedPrefix = 'damaged-'
+const snapshotsKept = 2
+/** Offsets in names are padded to this length, so that the names sort like the offsets. */
+const offsetDigits = 16
+const startOfFile = 0
 
-const nameOf = (applied: number): string => prefix + String(applied).padStart(16, '0')
-const offsetOf = (name: string): number => Number(name.slice(name.indexOf(prefix) + prefix.length))
+const snapshotName = (applied: number): string => snapshotPrefix + String(applied).padStart(offsetDigits, '0')
+const offsetInName = (name: string): number => Number(name.slice(name.indexOf(snapshotPrefix) + snapshotPrefix.length))
 
 /** Newest first. */
 function snapshotNames(disk: Disk, directory: string): string[] {
   return disk
     .list(directory)
-    .filter((name) => name.startsWith(prefix) && !name.endsWith('.tmp'))
+    .filter((name) => name.startsWith(snapshotPrefix) && !name.endsWith('.tmp'))
     .sort()
     .reverse()
 }
@@ -43,14 +47,16 @@ export function decisionFiles(
 ): Readonly<{ name: string; from: number; until: number }>[] {
   const files = disk.list(directory).flatMap((name) => {
     const match = /^decisions-(\d+)-(\d+)$/.exec(name)
-    return match === null ? [] : [{ name, from: Number(match[1]), until: Number(match[2]) }]
+    if (match === null) return []
+    const [, from, until] = match
+    return [{ name, from: Number(from), until: Number(until) }]
   })
   return files.sort((a, b) => a.from - b.from)
 }
 
 /** The offset of the last record in each snapshot, newest first. */
 export function snapshotOffsets(disk: Disk, dataDirectory: string, shard: number): number[] {
-  return snapshotNames(disk, shardDirectory(dataDirectory, shard)).map(offsetOf)
+  return snapshotNames(disk, shardDirectory(dataDirectory, shard)).map(offsetInName)
 }
 
 /** Offset of the last record in the newest snapshot; 0 if there is none. */
@@ -62,7 +68,7 @@ export function newestSnapshotOffset(disk: Disk, dataDirectory: string, shard: n
 export function setAsideNames(disk: Disk, dataDirectory: string, shard: number): string[] {
   return disk
     .list(shardDirectory(dataDirectory, shard))
-    .filter((name) => name.startsWith(damagedPrefix + prefix))
+    .filter((name) => name.startsWith(damagedPrefix + snapshotPrefix))
     .sort()
     .reverse()
 }
@@ -76,15 +82,16 @@ export function takeBackSnapshot(disk: Disk, dataDirectory: string, shard: numbe
 
 /** A reusable buffer for reading whole files. Each read overwrites the result of the previous one. */
 export class FileBuffer {
-  #bytes = new Uint8Array(0)
+  #buffer = new Uint8Array(0)
 
   read(disk: Disk, path: string): Uint8Array {
     const file = disk.open(path, 'read')
     try {
       const size = file.size()
-      // the next files are about as large
-      if (size > this.#bytes.length) this.#bytes = new Uint8Array(Math.ceil(size * 1.1))
-      return this.#bytes.subarray(0, file.read(this.#bytes.subarray(0, size), 0))
+      // Leaves a tenth to spare, because the next files are about as large
+      if (size > this.#buffer.length) this.#buffer = new Uint8Array(Math.ceil(size * 1.1))
+      const readBytes = file.read(this.#buffer.subarray(0, size), startOfFile)
+      return this.#buffer.subarray(0, readBytes)
     } finally {
       file.close()
     }
@@ -100,8 +107,8 @@ export function snapshotSizes(
   dataDirectory: string,
   shards: readonly number[],
 ): { series: number; chunks: number } {
-  const sum = { series: 0, chunks: 0 }
-  const head = new Uint8Array(snapshotHeadBytes)
+  const totals = { series: 0, chunks: 0 }
+  const header = new Uint8Array(snapshotHeadBytes)
   for (const shard of shards) {
     const directory = shardDirectory(dataDirectory, shard)
     const name = snapshotNames(disk, directory)[0]
@@ -109,10 +116,11 @@ export function snapshotSizes(
     try {
       const file = disk.open(`${directory}/${name}`, 'read')
       try {
-        const size = snapshotSize(head.subarray(0, file.read(head, 0)))
+        const readBytes = file.read(header, startOfFile)
+        const size = snapshotSize(header.subarray(0, readBytes))
         if (size === null) continue
-        sum.series += Math.min(size.series, Math.floor(file.size() / seriesBytesMin))
-        sum.chunks += Math.min(size.chunks, Math.floor(file.size() / chunkBytesMin))
+        totals.series += Math.min(size.series, Math.floor(file.size() / seriesBytesMin))
+        totals.chunks += Math.min(size.chunks, Math.floor(file.size() / chunkBytesMin))
       } finally {
         file.close()
       }
@@ -120,7 +128,7 @@ export function snapshotSizes(
       // `loadSnapshot` reads the snapshot later, or sets it aside
     }
   }
-  return sum
+  return totals
 }
 
 /** The minimum size in a snapshot of a series (its hash) and of a full chunk. */
@@ -137,14 +145,14 @@ export type LoadedSnapshot = Readonly<{ state: ShardState; series: number }>
 export function loadSnapshot(
   disk: Disk,
   dataDirectory: string,
-  given: Readonly<{ shard: number; head: Head; log: Logger; buffer: FileBuffer; onDamaged: () => void }>,
+  options: Readonly<{ shard: number; head: Head; log: Logger; buffer: FileBuffer; onDamaged: () => void }>,
 ): LoadedSnapshot | null {
-  const { shard, log, onDamaged } = given
+  const { shard, log, onDamaged } = options
   const directory = shardDirectory(dataDirectory, shard)
   makeDurableDirectory(disk, `${directory}/chunks`)
   for (const name of disk.list(directory)) if (name.endsWith('.tmp')) disk.remove(`${directory}/${name}`)
   return readSnapshot(disk, dataDirectory, {
-    ...given,
+    ...options,
     onDamaged(name, problem) {
       const path = `${directory}/${name}`
       onDamaged()
@@ -165,7 +173,7 @@ export function loadSnapshot(
 export function readSnapshot(
   disk: Disk,
   dataDirectory: string,
-  given: Readonly<{
+  options: Readonly<{
     shard: number
     head: Head
     buffer: FileBuffer
@@ -173,20 +181,20 @@ export function readSnapshot(
     onDamaged: (name: string, problem: string) => void
   }>,
 ): LoadedSnapshot | null {
-  const { shard, head, buffer, onDamaged } = given
+  const { shard, head, buffer, onDamaged } = options
   const directory = shardDirectory(dataDirectory, shard)
-  for (const name of given.names ?? snapshotNames(disk, directory)) {
+  for (const name of options.names ?? snapshotNames(disk, directory)) {
     const path = `${directory}/${name}`
     let problem: string | null
     try {
       const bytes = buffer.read(disk, path)
       problem = checkSnapshot(bytes)
-      const before = head.count
+      const seriesBefore = head.count
       if (problem === null) {
         const state = restoreSnapshot(head, bytes, shard)
         // After `moveSnapshotBack`, the name has a lower offset than the content
-        const applied = offsetOf(name) < state.applied ? offsetOf(name) : state.applied
-        return { state: { ...state, applied }, series: head.count - before }
+        const applied = offsetInName(name) < state.applied ? offsetInName(name) : state.applied
+        return { state: { ...state, applied }, series: head.count - seriesBefore }
       }
     } catch (thrown) {
       // A file that merely cannot be read now must not be set aside as damaged
@@ -202,7 +210,7 @@ export function readSnapshot(
 /** Removes snapshots with records after `applied`, because the log has lost these. */
 export function removeSnapshotsAfter(disk: Disk, dataDirectory: string, shard: number, applied: number): void {
   const directory = shardDirectory(dataDirectory, shard)
-  const ahead = snapshotNames(disk, directory).filter((name) => offsetOf(name) > applied)
+  const ahead = snapshotNames(disk, directory).filter((name) => offsetInName(name) > applied)
   // Oldest first, because a start after a crash loads the highest offset that is left
   for (const name of ahead.toReversed()) {
     disk.remove(`${directory}/${name}`)
@@ -211,15 +219,15 @@ export function removeSnapshotsAfter(disk: Disk, dataDirectory: string, shard: n
 }
 
 /**
- * Renames the newest snapshot to the offset `last`, if it is ahead of it, so that a start replays the records after
- * `last`. Unlike a new snapshot, this needs no free space.
+ * Renames the newest snapshot to `lastOffset`, if it is ahead of that, so that a start replays the records after
+ * `lastOffset`. Unlike a new snapshot, this needs no free space.
  */
-export function moveSnapshotBack(disk: Disk, dataDirectory: string, shard: number, last: number): void {
+export function moveSnapshotBack(disk: Disk, dataDirectory: string, shard: number, lastOffset: number): void {
   const directory = shardDirectory(dataDirectory, shard)
-  const ahead = snapshotNames(disk, directory).filter((name) => offsetOf(name) > last)
+  const ahead = snapshotNames(disk, directory).filter((name) => offsetInName(name) > lastOffset)
   // Oldest first: each replaces the one before, and a start after a crash still loads the newest
   for (const name of ahead.toReversed()) {
-    disk.rename(`${directory}/${name}`, `${directory}/${nameOf(last)}`)
+    disk.rename(`${directory}/${name}`, `${directory}/${snapshotName(lastOffset)}`)
     disk.syncDirectory(directory)
   }
 }
@@ -229,15 +237,17 @@ export function moveSnapshotBack(disk: Disk, dataDirectory: string, shard: numbe
  * sizes. Links are safe because these files are replaced, never modified.
  */
 export function linkShardFiles(disk: Disk, dataDirectory: string, shard: number, directory: string): CopiedFile[] {
-  const from = shardDirectory(dataDirectory, shard)
+  const source = shardDirectory(dataDirectory, shard)
   disk.makeDirectory(`${directory}/shard/chunks`)
-  const chunks = listNumbered(disk, `${from}/chunks`)
-  const decisions = decisionFiles(disk, from).map(({ name }) => name)
-  const names = [...snapshotNames(disk, from).slice(0, 1), ...decisions, ...chunks.map((name) => `chunks/${name}`)]
+  const chunks = listNumbered(disk, `${source}/chunks`)
+  const decisions = decisionFiles(disk, source).map(({ name }) => name)
+  const newestSnapshot = snapshotNames(disk, source).slice(0, 1)
+  const names = [...newestSnapshot, ...decisions, ...chunks.map((name) => `chunks/${name}`)]
+
   return names.flatMap((name) => {
-    if (!disk.exists(`${from}/${name}`)) return []
-    disk.link(`${from}/${name}`, `${directory}/shard/${name}`)
-    return [{ name: `shard/${name}`, bytes: disk.stat(`${from}/${name}`).sizeBytes }]
+    if (!disk.exists(`${source}/${name}`)) return []
+    disk.link(`${source}/${name}`, `${directory}/shard/${name}`)
+    return [{ name: `shard/${name}`, bytes: disk.stat(`${source}/${name}`).sizeBytes }]
   })
 }
 
@@ -247,19 +257,19 @@ export function linkBlocks(
   blocks: Iterable<Readonly<{ path: string; meta: BlockMeta }>>,
   directory: string,
 ): CopiedFile[] {
-  const out: CopiedFile[] = []
-  const note = (name: string): void => {
+  const files: CopiedFile[] = []
+  const listFiles = (name: string): void => {
     for (const entry of disk.list(`${directory}/${name}`)) {
       const { isDirectory, sizeBytes } = disk.stat(`${directory}/${name}/${entry}`)
-      if (isDirectory) note(`${name}/${entry}`)
-      else out.push({ name: `${name}/${entry}`, bytes: sizeBytes })
+      if (isDirectory) listFiles(`${name}/${entry}`)
+      else files.push({ name: `${name}/${entry}`, bytes: sizeBytes })
     }
   }
   for (const { path, meta } of blocks) {
     linkBlock(disk, path, `${directory}/blocks/${meta.ulid}`)
-    note(`blocks/${meta.ulid}`)
+    listFiles(`blocks/${meta.ulid}`)
   }
-  return out
+  return files
 }
 
 /** Removes all files of a shard except its blocks. */
@@ -268,17 +278,17 @@ export function removeShardFiles(disk: Disk, dataDirectory: string, shard: numbe
   disk.syncDirectory(`${dataDirectory}/promhive/shards`)
 }
 
-/** Removes all files that an earlier replica of a shard may have left, including its blocks, except those in `kept`. */
+/** Removes all files that an earlier replica of a shard may have left, including its blocks except `keptBlocks`. */
 export function removeReplicaFiles(
   disk: Disk,
   dataDirectory: string,
   shard: number,
   hive: string | undefined,
-  kept: readonly string[] = [],
+  keptBlocks: readonly string[] = [],
 ): void {
   disk.remove(shardDirectory(dataDirectory, shard))
   for (const name of blockNames(disk, dataDirectory))
-    if (!kept.includes(name) && isBlockOf(disk, `${dataDirectory}/${name}`, shard, hive))
+    if (!keptBlocks.includes(name) && isBlockOf(disk, `${dataDirectory}/${name}`, shard, hive))
       deleteBlock(disk, dataDirectory, name)
 }
 
@@ -302,44 +312,45 @@ export type WrittenSnapshot = Readonly<{ applied: number; series: number; bytes:
 export function* writeSnapshot(
   disk: Disk,
   dataDirectory: string,
-  given: Readonly<{ head: Head; state: ShardState; packs: boolean; hasRegressed?: boolean }>,
+  options: Readonly<{ head: Head; state: ShardState; packs: boolean; hasRegressed?: boolean }>,
   saveFirst?: Steps,
 ): Steps<WrittenSnapshot> {
-  const { head, state, packs } = given
+  const { head, state, packs } = options
   const directory = shardDirectory(dataDirectory, state.shard)
-  const name = nameOf(state.applied)
-  const temporary = `${directory}/${name}.tmp`
-  const file = disk.open(temporary, 'create')
-  const out = new PartWriter(file)
+  const name = snapshotName(state.applied)
+  const temporaryPath = `${directory}/${name}.tmp`
+  const file = disk.open(temporaryPath, 'create')
+  const writer = new PartWriter(file)
 
   let series = 0
   let size = 0
   try {
-    series = yield* encodeSnapshot(head, state, (bytes) => out.put(bytes), packs)
-    const written = out.end()
-    // The caller of the steps returns true if it has awaited the sync. Otherwise the sync blocks here
-    if ((yield () => file.sync()) !== true) file.syncNow()
+    series = yield* encodeSnapshot(head, state, (bytes) => writer.put(bytes), packs)
+    const writtenBytes = writer.end()
+    // Yields the asynchronous sync to the caller, which responds with true if it has awaited it
+    const isSynced = yield () => file.sync()
+    if (isSynced !== true) file.syncNow()
     if (saveFirst !== undefined) yield* saveFirst
-    size = written
+    size = writtenBytes
   } finally {
     file.close()
-    out.free()
+    writer.free()
     // The size is still 0 after a failure or a cancellation
-    if (size === 0) disk.remove(temporary)
+    if (size === 0) disk.remove(temporaryPath)
   }
 
-  disk.rename(temporary, `${directory}/${name}`)
+  disk.rename(temporaryPath, `${directory}/${name}`)
   yield* syncDirectorySteps(disk, directory)
-  if (given.hasRegressed === true) removeSnapshotsAfter(disk, dataDirectory, state.shard, state.applied)
-  for (const old of snapshotNames(disk, directory).slice(2)) disk.remove(`${directory}/${old}`)
+  if (options.hasRegressed === true) removeSnapshotsAfter(disk, dataDirectory, state.shard, state.applied)
+  for (const oldName of snapshotNames(disk, directory).slice(snapshotsKept)) disk.remove(`${directory}/${oldName}`)
   return { applied: state.applied, series, bytes: size }
 }
 
 /** Joins many small parts into few writes, and adds a checksum at the end. */
 class PartWriter {
   readonly #file: DiskFile
-  readonly #bytes = new Uint8Array(writeBytes)
-  #used = 0
+  readonly #buffer = new Uint8Array(bufferBytes)
+  #bufferedBytes = 0
   #position = 0
   #crc = 0
 
@@ -349,35 +360,36 @@ class PartWriter {
 
   put(bytes: Uint8Array): void {
     for (let from = 0; from < bytes.length;) {
-      const part = bytes.subarray(from, from + writeBytes - this.#used)
-      this.#bytes.set(part, this.#used)
-      this.#used += part.length
+      const part = bytes.subarray(from, from + bufferBytes - this.#bufferedBytes)
+      this.#buffer.set(part, this.#bufferedBytes)
+      this.#bufferedBytes += part.length
       from += part.length
-      if (this.#used === writeBytes) this.#flush()
+      if (this.#bufferedBytes === bufferBytes) this.#flush()
     }
   }
 
   /** Returns the size of the file. */
   end(): number {
     this.#flush()
-    const crc = new Uint8Array(4)
-    new DataView(crc.buffer).setUint32(0, this.#crc, true)
+    const crc = new Uint8Array(Uint32Array.BYTES_PER_ELEMENT)
+    const littleEndian = true
+    new DataView(crc.buffer).setUint32(0, this.#crc, littleEndian)
     this.put(crc)
     this.#flush()
     return this.#position
   }
 
   free(): void {
-    freeColumn(this.#bytes)
+    freeColumn(this.#buffer)
   }
 
   #flush(): void {
-    const bytes = this.#bytes.subarray(0, this.#used)
+    const bytes = this.#buffer.subarray(0, this.#bufferedBytes)
     this.#crc = crc32(bytes, this.#crc)
     this.#file.write(bytes, this.#position)
     this.#position += bytes.length
-    this.#used = 0
+    this.#bufferedBytes = 0
   }
 }
 
-const writeBytes = 512 << 10
+const bufferBytes = 512 << 10

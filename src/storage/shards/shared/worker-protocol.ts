@@ -88,11 +88,13 @@ export type WorkerSetup = Readonly<{
 }>
 
 export type BlockOptions = Readonly<{
-  /** 0 = none. */
+  /** The general retention time; 0 for no limit. */
   retentionMs: number
+  /** 0 for no limit. */
   retentionBytes: number
   /** Percentage of the disk, 0–100; replaces `retentionBytes` unless it is 0. */
   retentionPercentage: number
+  /** The longest time range of a merged block. */
   maxBlockMs: number
   /** Whether blocks that overlap are merged. */
   mergeOverlapping: boolean
@@ -143,15 +145,15 @@ export type WorkerRecord = Readonly<{
   bytes: Uint8Array
 }>
 
-/** `formerLog`: a new partial replica skips the logs before the current one. A message `replaced` follows that skip. */
+/**
+ * Why a shard skips records. `damage`: they are lost or cannot be read. `partialReplica`: a partial replica begins
+ * after them. `formerLog`: they are in a log before the current one, and the message `replaced` follows.
+ */
 export type SkipCause = 'damage' | 'partialReplica' | 'formerLog'
 
 export type ToWorker =
   | Readonly<{ kind: 'records'; records: readonly WorkerRecord[] }>
-  /**
-   * The shard skips the records up to and including `until`: the log is damaged, or a partial replica begins after
-   * them.
-   */
+  /** The shard skips the records up to and including `until`. */
   | Readonly<{ kind: 'skip'; shard: number; until: number; cause: SkipCause }>
   /** In a hive: the log no longer has the shard's next record, so the replica applies nothing until it is replaced. */
   | Readonly<{ kind: 'stalled'; shard: number }>

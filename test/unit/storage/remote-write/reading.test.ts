@@ -1,7 +1,12 @@
 // Which entries an endpoint sends after a restart: those of the request that was under way, then those behind it, then
 // all.
 import { expect, it } from 'vitest'
-import { begun, isToSend, readTo, repeated } from '../../../../src/storage/remote-write/reading.ts'
+import {
+  afterReadingTo,
+  afterRepeating,
+  initialReading,
+  isToSend,
+} from '../../../../src/storage/remote-write/reading.ts'
 
 // two write shards, one log shard: record and entry
 const done = [Float64Array.of(10, 2), Float64Array.of(12, 0)]
@@ -10,21 +15,25 @@ const repeating = { state: 'repeating', positions: { done, sending } }
 const following = { state: 'following' }
 
 it.each([
-  ['a request was under way', () => begun({ done, sending }), repeating],
-  ['no request was under way', () => begun({ done, sending: done }), { state: 'skipping', done }],
-  ['the request has been answered', () => repeated(repeating), { state: 'skipping', done: sending }],
-  ['a request is made again, however far the log was read', () => readTo(repeating, Float64Array.of(99, 0)), repeating],
+  ['a request was under way', () => initialReading({ done, sending }), repeating],
+  ['no request was under way', () => initialReading({ done, sending: done }), { state: 'skipping', done }],
+  ['the request has been answered', () => afterRepeating(repeating), { state: 'skipping', done: sending }],
+  [
+    'a request is made again, however far the log was read',
+    () => afterReadingTo(repeating, Float64Array.of(99, 0)),
+    repeating,
+  ],
   [
     'one write shard is not past its position',
-    () => readTo({ state: 'skipping', done }, Float64Array.of(11, 0)),
+    () => afterReadingTo({ state: 'skipping', done }, Float64Array.of(11, 0)),
     { state: 'skipping', done },
   ],
   [
     'all write shards are past their positions',
-    () => readTo({ state: 'skipping', done }, Float64Array.of(12, 0)),
+    () => afterReadingTo({ state: 'skipping', done }, Float64Array.of(12, 0)),
     following,
   ],
-  ['there is nothing to repeat', () => repeated(following), following],
+  ['there is nothing to repeat', () => afterRepeating(following), following],
 ])('%s', (_, step, expected) => expect(step()).toEqual(expected))
 
 it.each([

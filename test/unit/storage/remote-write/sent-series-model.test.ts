@@ -18,7 +18,7 @@ it.each([false, true])(
         held.push({ series: sent.add(Buffer.from(text), n % 1500), text })
       }
       const formOf = (series: number): string => {
-        const { bytes, start, end } = sent.form(series)
+        const { bytes, start, end } = sent.encodedLabels(series)
         return Buffer.from(bytes.buffer, start, end - start).toString()
       }
       expectSameLines(
@@ -46,7 +46,7 @@ it('a few lasting series do not hold the memory of those that came and went', ()
   }
   const pages = new Set<Uint8Array>()
   for (const [series, text] of lasting) {
-    const { bytes, start, end } = sent.form(series)
+    const { bytes, start, end } = sent.encodedLabels(series)
     expect(Buffer.from(bytes.subarray(start, end)).toString()).toBe(text)
     pages.add(bytes)
   }

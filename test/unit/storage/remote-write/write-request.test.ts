@@ -101,7 +101,7 @@ it('version 2 says beside each series what is known of its metric', async () => 
   const clock = simulatedClock(timeMs)
   let asked = 0
   const known = new SeriesMetadata({ metadata: async () => (asked++ < 1 ? [] : entries), clock, everyMs: 60_000 })
-  const builder = new WriteRequestV2(known.of)
+  const builder = new WriteRequestV2(known.get)
   const names = ['hits_total', 'load', 'load_count', 'up', 'wait_seconds_bucket']
   const seen: unknown[] = []
   for (let round = 0; round < 3; round++) {
@@ -131,13 +131,13 @@ it('knows what a series was when its end is sent, and forgets that later', async
   const clock = simulatedClock(timeMs)
   let exposed = [{ family: 'load', type: 'gauge', help: '' }]
   const known = new SeriesMetadata({ metadata: async () => exposed, clock, everyMs: 60_000 })
-  const stateless = new StatelessSeries(false, known.of)
+  const stateless = new StatelessSeries(false, known.get)
   stateless.add(1, ['__name__', 'load'])
   const seen: unknown[] = []
   for (const waitMs of [0, 15_000, 11 * 60_000]) {
     await clock.advance(waitMs)
-    await known.since(clock.nowMs() - 1)
-    seen.push(stateless.refuses(1, 'end', 0))
+    await known.refreshIfOlderThan(clock.nowMs() - 1)
+    seen.push(stateless.dropReason(1, 'end', 0))
     exposed = []
   }
   expect(seen).toEqual([null, null, 'missing_metadata_type'])
@@ -195,11 +195,9 @@ it.each([
     ) as [StatelessSeries, StatelessSeries]
     for (const one of [series, withStart])
       one.add(3, labelled === '' ? ['__name__', 'x_sum'] : ['__name__', 'x_sum', '__type__', labelled])
-    expect([series.refuses(3, kind, 0), withStart.refuses(3, kind, 5), withStart.refuses(3, kind, 0)]).toEqual([
-      why,
-      why,
-      whyNoStart,
-    ])
+    expect([series.dropReason(3, kind, 0), withStart.dropReason(3, kind, 5), withStart.dropReason(3, kind, 0)]).toEqual(
+      [why, why, whyNoStart],
+    )
   },
 )
 

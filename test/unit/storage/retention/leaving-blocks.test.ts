@@ -12,7 +12,7 @@ it('removes only what is in the bucket, some time after queries have begun to re
   )
   const allowed = (beyondTime: string[], beyondSize: string[], uploadedUntilMs: number): string =>
     Object.values(
-      leaving.allowed(
+      leaving.announce(
         { beyondTime, beyondSize },
         blocks.filter(({ maxTime }) => maxTime <= uploadedUntilMs),
         noticeMs,
@@ -35,7 +35,7 @@ it('a merged block waits for the notice of its newest source', () => {
   let nowMs = 0
   const leaving = new LeavingBlocks({ monotonicMs: () => (nowMs += noticeMs) })
   const allowed = (...sources) =>
-    leaving.allowed(
+    leaving.announce(
       { beyondTime: ['b'], beyondSize: [] },
       [{ ulid: 'b', maxTime: 1, compaction: { sources } }],
       noticeMs,

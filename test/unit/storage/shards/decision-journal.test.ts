@@ -29,7 +29,7 @@ it.each([
   journal.add(5, Uint8Array.of(1))
   act({ disk, journal })
   const reader = new DecisionReader(async (_, from) => journal.read(from, 5), 0)
-  const found = await Array.fromAsync([1, 2, 3, 4, 5], (offset) => reader.of(offset))
+  const found = await Array.fromAsync([1, 2, 3, 4, 5], (offset) => reader.read(offset))
   expect(found.map((one) => String(one).replaceAll(',', '')).join(' ')).toBe(expected)
 })
 
@@ -72,5 +72,5 @@ it.each([
   for (let step = steps.next(true); !step.done; step = steps.next(true)) await step.value()
   journal.save()
   const reader = new DecisionReader(async (_, from) => journal.read(from, 2), 0)
-  expect([disk.list('/s'), String(await reader.of(1)), String(await reader.of(2))]).toEqual([files, '1', '2'])
+  expect([disk.list('/s'), String(await reader.read(1)), String(await reader.read(2))]).toEqual([files, '1', '2'])
 })

@@ -11,7 +11,7 @@ function behindRecords(bytes) {
   const endQuery = backlog.beginRequest()
 
   let hasRoom = false
-  void backlog.room().then(() => (hasRoom = true))
+  void backlog.waitForRoom().then(() => (hasRoom = true))
   const hasRoomAfter = async (ms) => {
     await clock.advance(ms)
     return hasRoom
