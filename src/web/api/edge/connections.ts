@@ -4,11 +4,14 @@ import type { ServerHttp2Stream } from 'node:http2'
 import type { Server, Socket } from 'node:net'
 import type { Logger } from '../../../core/base/logger.ts'
 
-/**
- * `key` is from `keyOf`, `requests` counts the requests in progress, and `response` belongs to the newest request; null
- * before the first.
- */
-type Connection = { readonly key: string; readonly socket: Socket; requests: number; response: ServerResponse | null }
+type Connection = {
+  /** The client's address and both ports (`keyOf`). */
+  readonly key: string
+  readonly socket: Socket
+  activeRequests: number
+  /** The response to the newest request; null before the first. */
+  response: ServerResponse | null
+}
 /** Addresses and ports, which the plain socket and its TLS socket have in common. */
 type Peer = Readonly<{
   remoteAddress?: string | undefined
@@ -32,13 +35,13 @@ export class Connections {
   readonly #max: number
   readonly #logger: Logger
   readonly #counts: ListenerCounts | undefined
-  readonly #all = new Map<string, Connection>()
+  readonly #byKey = new Map<string, Connection>()
   /** Connections without a current request, sorted by idle time, the longest first. */
   readonly #idle = new Set<Connection>()
-  /** Connections by the object that receives their requests: the socket, the TLS socket, or the HTTP/2 session. */
-  readonly #known = new WeakMap<object, Connection>()
+  /** A transport is the object that receives a connection's requests: the socket, TLS socket or HTTP/2 session. */
+  readonly #byTransport = new WeakMap<object, Connection>()
   /** Whether the warning about the limit was logged. Reset when the number of connections falls below half of it. */
-  #full = false
+  #hasWarnedOfLimit = false
 
   /** @param max 0 for no limit. */
   constructor(max: number, logger: Logger, counts?: ListenerCounts) {
@@ -50,9 +53,10 @@ export class Connections {
   /** Applies the limit to a listener's connections, and responds to clients that speak plain HTTP to TLS. */
   watch(server: Server): void {
     server.prependListener('connection', (socket: Socket) => this.#admit(socket))
-    server.on('tlsClientError', (thrown: { code?: string }, secure: Socket) => {
-      const socket = thrown.code === 'ERR_SSL_HTTP_REQUEST' ? this.#all.get(keyOf(secure))?.socket : undefined
-      // the TLS handshake has failed, but the socket below it still works
+    server.on('tlsClientError', (thrown: { code?: string }, tlsSocket: Socket) => {
+      if (thrown.code !== 'ERR_SSL_HTTP_REQUEST') return
+      // The TLS handshake has failed, but the plain socket below it still works
+      const socket = this.#byKey.get(keyOf(tlsSocket))?.socket
       socket
         ?.setTimeout(closeGraceMs, () => socket.destroy())
         .resume()
@@ -64,31 +68,38 @@ export class Connections {
   track(request: IncomingMessage, response: ServerResponse): void {
     const { stream } = request as { stream?: ServerHttp2Stream }
     const transport = stream?.session ?? request.socket
-    const connection = this.#known.get(transport) ?? this.#all.get(keyOf(request.socket))
+    const connection = this.#byTransport.get(transport) ?? this.#byKey.get(keyOf(request.socket))
     if (connection === undefined) return
+
     connection.response = response
-    if (connection.requests++ === 0) {
-      this.#known.set(transport, connection)
+    connection.activeRequests++
+    if (connection.activeRequests === 1) {
+      this.#byTransport.set(transport, connection)
       this.#idle.delete(connection)
     }
     response.once('close', () => {
-      if (--connection.requests === 0 && !connection.socket.destroyed) this.#idle.add(connection)
+      connection.activeRequests--
+      if (connection.activeRequests === 0 && !connection.socket.destroyed) this.#idle.add(connection)
     })
   }
 
   /** The response to the newest request of a connection; null if there was no request. */
   lastResponse(transport: object): ServerResponse | null {
-    return (this.#known.get(transport) ?? this.#all.get(keyOf(transport)))?.response ?? null
+    return this.#find(transport)?.response ?? null
   }
 
   /** @returns a function that destroys the connection. */
   destroyer(transport: object): () => void {
-    const connection = this.#known.get(transport) ?? this.#all.get(keyOf(transport))
+    const connection = this.#find(transport)
     return () => connection?.socket.destroy()
   }
 
   closeAll(): void {
-    for (const { socket } of this.#all.values()) socket.destroy()
+    for (const { socket } of this.#byKey.values()) socket.destroy()
+  }
+
+  #find(transport: object): Connection | undefined {
+    return this.#byTransport.get(transport) ?? this.#byKey.get(keyOf(transport))
   }
 
   #admit(socket: Socket): void {
@@ -96,25 +107,27 @@ export class Connections {
       this.#counts.accepted()
       socket.once('close', this.#counts.closed)
     }
-    if (this.#max > 0 && this.#all.size >= this.#max) {
-      const [longest] = this.#idle
-      if (!this.#full)
+
+    if (this.#max > 0 && this.#byKey.size >= this.#max) {
+      const [longestIdle] = this.#idle
+      if (!this.#hasWarnedOfLimit)
         this.#logger.warn({ max: this.#max }, 'Too many connections; those that are silent the longest are closed')
-      this.#full = true
-      if (longest === undefined) return void socket.destroy()
-      this.#forget(longest)
-      longest.socket.destroy()
-    } else if (this.#all.size < this.#max / 2) this.#full = false
-    const connection = { key: keyOf(socket), socket, requests: 0, response: null }
-    this.#all.set(connection.key, connection)
+      this.#hasWarnedOfLimit = true
+      if (longestIdle === undefined) return void socket.destroy()
+      this.#forget(longestIdle)
+      longestIdle.socket.destroy()
+    } else if (this.#byKey.size < this.#max / 2) this.#hasWarnedOfLimit = false
+
+    const connection = { key: keyOf(socket), socket, activeRequests: 0, response: null }
+    this.#byKey.set(connection.key, connection)
     this.#idle.add(connection)
-    this.#known.set(socket, connection)
+    this.#byTransport.set(socket, connection)
     socket.once('close', () => this.#forget(connection))
   }
 
   #forget(connection: Connection): void {
     this.#idle.delete(connection)
-    if (this.#all.get(connection.key) === connection) this.#all.delete(connection.key)
+    if (this.#byKey.get(connection.key) === connection) this.#byKey.delete(connection.key)
   }
 }
 

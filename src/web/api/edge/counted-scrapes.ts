@@ -8,27 +8,30 @@ type Gather = () => Promise<readonly MetricFamily[]>
  * completed in the next one.
  */
 export function countedScrapes(metrics: MetricsRegistry, gather: Gather): Gather {
-  const done = metrics.counter(
+  const scrapes = metrics.counter(
     'promhttp_metric_handler_requests_total',
     'Total number of scrapes by HTTP status code.',
     ['code'],
   )
-  const good = done.labels('200')
-  const failed = done.labels('500')
+  const succeeded = scrapes.labels('200')
+  const failed = scrapes.labels('500')
   // Creates this series with the value 0. It is never increased
-  done.labels('503')
-  const served = metrics.gauge('promhttp_metric_handler_requests_in_flight', 'Current number of scrapes being served.')
+  scrapes.labels('503')
+  const inFlight = metrics.gauge(
+    'promhttp_metric_handler_requests_in_flight',
+    'Current number of scrapes being served.',
+  )
   return async () => {
-    served.inc()
+    inFlight.inc()
     try {
       const families = await gather()
-      good.inc()
+      succeeded.inc()
       return families
     } catch (thrown) {
       failed.inc()
       throw thrown
     } finally {
-      served.inc(-1)
+      inFlight.inc(-1)
     }
   }
 }

@@ -1,8 +1,9 @@
 // Rules for pages of other origins: the CORS headers that let them read,
 // and the check that keeps them from changing anything through a user's browser (CSRF).
 //
-// A surface describes the routes of a program. Its `corsOrigin` is the pattern for trusted origins. `.*` lets all
-// origins only read, unless `corsWrites` is set: then they may write too, and the surface has its own preflight routes.
+// A `Surface` describes the routes of a program. Origins that match its pattern `corsOrigin` may read and write. The
+// pattern `.*` is an exception: it lets all origins read, but none write. With `corsWrites`, `.*` allows writes too,
+// and the program answers preflight requests itself (`preflightRoute`).
 import type { IncomingHttpHeaders } from 'node:http'
 import { ownPageHeader } from '../../../../protocols/http/own-page.ts'
 import { compileRegex } from '../../../core/model/regex.ts'
@@ -11,7 +12,7 @@ import type { Route, Surface } from './routes.ts'
 
 type Headers = readonly (readonly [name: string, value: string])[]
 
-const readHeaders: Headers = [
+const readOnlyCorsHeaders: Headers = [
   ['Access-Control-Allow-Headers', 'Accept, Authorization, Content-Type, Origin'],
   ['Access-Control-Allow-Methods', 'GET, POST, OPTIONS'],
   ['Access-Control-Expose-Headers', 'Date'],
@@ -24,7 +25,7 @@ export const crossOriginRefusal = plainError(
 
 export class CrossOriginPolicy {
   /** Matches the origins that may read and write. Null if all origins may read and none may write. */
-  readonly #trusted: Readonly<{ test(origin: string): boolean }> | null
+  readonly #trustedOrigins: Readonly<{ test(origin: string): boolean }> | null
   readonly #fixedHeaders: Headers
   readonly #externalOrigin: string | undefined
 
@@ -33,15 +34,16 @@ export class CrossOriginPolicy {
     corsWrites = false,
     externalUrl,
   }: Pick<Surface, 'corsOrigin' | 'corsWrites' | 'externalUrl'>) {
-    this.#trusted = corsOrigin === '.*' && !corsWrites ? null : compileRegex(corsOrigin, { anchored: true })
-    this.#fixedHeaders = corsWrites ? [] : readHeaders
+    const isReadOnlyForAll = corsOrigin === '.*' && !corsWrites
+    this.#trustedOrigins = isReadOnlyForAll ? null : compileRegex(corsOrigin, { anchored: true })
+    this.#fixedHeaders = corsWrites ? [] : readOnlyCorsHeaders
     this.#externalOrigin = URL.parse(externalUrl)?.origin
   }
 
   /** The CORS headers of a response to a page of this origin. */
   headersFor(origin: string): Headers {
-    if (this.#trusted === null) return [...this.#fixedHeaders, ['Access-Control-Allow-Origin', '*']]
-    return this.#trusted.test(origin)
+    if (this.#trustedOrigins === null) return [...this.#fixedHeaders, ['Access-Control-Allow-Origin', '*']]
+    return this.#trustedOrigins.test(origin)
       ? [...this.#fixedHeaders, ['Access-Control-Allow-Origin', origin]]
       : this.#fixedHeaders
   }
@@ -52,27 +54,30 @@ export class CrossOriginPolicy {
    */
   allowsChange(headers: IncomingHttpHeaders): boolean {
     const { origin = '', 'sec-fetch-site': site } = headers
-    if (origin !== '' && this.#trusted?.test(origin) === true) return true
+    if (origin !== '' && this.#trustedOrigins?.test(origin) === true) return true
     // `none` means that the user made the request, such as from a bookmark
     if (site !== undefined) return site === 'same-origin' || site === 'none'
+
     // Browsers send Sec-Fetch-Site only over HTTPS and to localhost, but Origin with every request that can change
-    // something.
+    // something. So a request with neither header comes from a program.
     // Only the server's own pages can send `ownPageHeader`: others would need permission in a preflight request.
     if (origin === '' || headers[ownPageHeader] !== undefined) return true
+
     // Sandboxed frames and local files have the origin "null", which is not a URL.
-    const page = URL.parse(origin)
-    if (page === null) return false
+    const pageUrl = URL.parse(origin)
+    if (pageUrl === null) return false
     // Parsing normalizes case and default ports. The scheme is not compared, because a proxy may terminate TLS.
-    return (
-      origin === this.#externalOrigin ||
-      requestedHosts(headers).some((host) => URL.parse(`${page.protocol}//${host}`)?.host === page.host)
-    )
+    const isHostOfPage = (host: string): boolean => URL.parse(`${pageUrl.protocol}//${host}`)?.host === pageUrl.host
+    return origin === this.#externalOrigin || requestedHosts(headers).some(isHostOfPage)
   }
 }
 
+/** The parameter `host` in a Forwarded header, such as `for=10.0.0.1;host="example.com"`. */
+const forwardedHostPattern = /(?:^|[;,]) ?host="?([^";,]+)/gi
+
 /** The headers' candidates for the host that the browser requested. A page of another origin cannot set them. */
 function requestedHosts(headers: IncomingHttpHeaders): string[] {
-  const forwarded = [...(headers.forwarded ?? '').matchAll(/(?:^|[;,]) ?host="?([^";,]+)/gi)].map((match) => match[1])
+  const forwarded = [...(headers.forwarded ?? '').matchAll(forwardedHostPattern)].map(([, host]) => host)
   const hosts = [
     headers.host,
     headers[':authority'],

@@ -37,7 +37,9 @@ export function plainError(
   return plain(status, message + '\n', { 'X-Content-Type-Options': 'nosniff', ...headers })
 }
 
-const json = 'application/json'
+const jsonType = 'application/json'
+/** `successInPieces` serializes smaller responses at once. */
+const streamedBytesMin = 1 << 20
 
 /** The maximum number of warnings, and of infos, in a response. One further entry counts the omitted ones. */
 const annotationsMax = 10
@@ -45,8 +47,8 @@ const annotationsMax = 10
 export function success(data: unknown, warnings: readonly string[] = [], infos: readonly string[] = []): ApiResponse {
   return {
     status: 200,
-    contentType: json,
-    body: `{"status":"success","data":${JSON.stringify(data)}${tail(warnings, infos)}}`,
+    contentType: jsonType,
+    body: `{"status":"success","data":${JSON.stringify(data)}${annotationMembers(warnings, infos)}}`,
   }
 }
 
@@ -56,11 +58,15 @@ export function successText(
   warnings: readonly string[] = [],
   infos: readonly string[] = [],
 ): ApiResponse {
-  return { status: 200, contentType: json, body: `{"status":"success","data":${data}${tail(warnings, infos)}}` }
+  return {
+    status: 200,
+    contentType: jsonType,
+    body: `{"status":"success","data":${data}${annotationMembers(warnings, infos)}}`,
+  }
 }
 
-const head = utf8Bytes('{"status":"success","data":')
-const foot = utf8Bytes('}')
+const successOpening = utf8Bytes('{"status":"success","data":')
+const closingBrace = utf8Bytes('}')
 
 /** Like `success`, with `data` as bytes, which are neither copied nor parsed. */
 export function successBytes(
@@ -68,8 +74,9 @@ export function successBytes(
   warnings: readonly string[],
   infos: readonly string[],
 ): ApiResponse {
-  const end = warnings.length + infos.length === 0 ? foot : utf8Bytes(tail(warnings, infos) + '}')
-  return { status: 200, contentType: json, body: [head, ...data, end] }
+  const hasAnnotations = warnings.length > 0 || infos.length > 0
+  const end = hasAnnotations ? utf8Bytes(annotationMembers(warnings, infos) + '}') : closingBrace
+  return { status: 200, contentType: jsonType, body: [successOpening, ...data, end] }
 }
 
 /** Like `successBytes`, with `data` followed by bytes that are generated while they are sent. */
@@ -81,9 +88,9 @@ export function successStream(
 ): ApiResponse {
   async function* rest(): AsyncGenerator<string | Uint8Array> {
     yield* more
-    yield tail(warnings, infos) + '}'
+    yield annotationMembers(warnings, infos) + '}'
   }
-  return { status: 200, contentType: json, body: [head, ...data], rest: rest() }
+  return { status: 200, contentType: jsonType, body: [successOpening, ...data], rest: rest() }
 }
 
 /**
@@ -91,20 +98,26 @@ export function successStream(
  * @param restBytes the approximate total size of these strings.
  */
 export function successInPieces(data: object, restBytes: number, warnings: readonly string[] = []): ApiResponse {
-  if (restBytes < 1 << 20) return success(data, warnings)
+  if (restBytes < streamedBytesMin) return success(data, warnings)
   function* rest(): Generator<string> {
     yield* jsonPieces(data)
-    yield tail(warnings, []) + '}'
+    yield annotationMembers(warnings, []) + '}'
   }
-  return { status: 200, contentType: json, body: [head], rest: rest(), restBytes }
+  return { status: 200, contentType: jsonType, body: [successOpening], rest: rest(), restBytes }
 }
 
-const hasItems = (value: unknown): boolean => Array.isArray(value) && value.length > 0
+const isNonEmptyList = (value: unknown): boolean => Array.isArray(value) && value.length > 0
 
-/** Yields the JSON of a value in pieces. Only non-empty lists, and objects that directly contain one, are divided. */
+/** Only non-empty lists, and objects that directly contain one, are divided into pieces. */
+function isDivisible(value: unknown): value is object {
+  if (typeof value !== 'object' || value === null) return false
+  return isNonEmptyList(value) || Object.values(value).some(isNonEmptyList)
+}
+
+/** Yields the JSON of a value in pieces. */
 function* jsonPieces(value: unknown): Generator<string, void> {
-  if (typeof value !== 'object' || value === null || !(hasItems(value) || Object.values(value).some(hasItems)))
-    return yield JSON.stringify(value)
+  if (!isDivisible(value)) return yield JSON.stringify(value)
+
   const isList = Array.isArray(value)
   let separator = ''
   yield isList ? '[' : '{'
@@ -118,25 +131,25 @@ function* jsonPieces(value: unknown): Generator<string, void> {
 }
 
 /** The members that follow `data`, each with its leading comma. */
-function tail(warnings: readonly string[], infos: readonly string[]): string {
+function annotationMembers(warnings: readonly string[], infos: readonly string[]): string {
   let text = ''
-  if (warnings.length > 0) text += `,"warnings":${JSON.stringify(cut(warnings, 'warning'))}`
-  if (infos.length > 0) text += `,"infos":${JSON.stringify(cut(infos, 'info'))}`
+  if (warnings.length > 0) text += `,"warnings":${JSON.stringify(truncated(warnings, 'warning'))}`
+  if (infos.length > 0) text += `,"infos":${JSON.stringify(truncated(infos, 'info'))}`
   return text
 }
 
-function cut(annotations: readonly string[], what: string): readonly string[] {
-  // The list was already cut, and its last entry counts the omitted ones
-  const counted = annotations.length === annotationsMax + 1 && annotations.at(-1)!.endsWith(' annotations omitted')
-  if (annotations.length <= annotationsMax || counted) return annotations
+function truncated(annotations: readonly string[], kind: string): readonly string[] {
+  // If the list was already truncated, its last entry counts the omitted ones
+  const isTruncated = annotations.length === annotationsMax + 1 && annotations.at(-1)!.endsWith(' annotations omitted')
+  if (annotations.length <= annotationsMax || isTruncated) return annotations
   return [
     ...annotations.slice(0, annotationsMax),
-    `${annotations.length - annotationsMax} more ${what} annotations omitted`,
+    `${annotations.length - annotationsMax} more ${kind} annotations omitted`,
   ]
 }
 
 export function failure(status: number, errorType: string, error: string): ApiResponse {
-  return { status, contentType: json, body: JSON.stringify({ status: 'error', errorType, error }) }
+  return { status, contentType: jsonType, body: JSON.stringify({ status: 'error', errorType, error }) }
 }
 
 /**
@@ -146,8 +159,8 @@ export function failure(status: number, errorType: string, error: string): ApiRe
  */
 export function failureOf(thrown: unknown, logger: Logger): ApiResponse {
   if (thrown instanceof PromhiveError) {
-    const { status, api } = errorCodes[thrown.code]
-    return failure(api === 'unavailable' ? 500 : status, api, thrown.message)
+    const { status, api: errorType } = errorCodes[thrown.code]
+    return failure(errorType === 'unavailable' ? 500 : status, errorType, thrown.message)
   }
   logger.error(
     { err: messageOf(thrown), stack: thrown instanceof Error ? thrown.stack : undefined },

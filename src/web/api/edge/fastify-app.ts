@@ -44,12 +44,10 @@ export async function buildApp(surface: Surface, dependencies: AppDependencies):
     routerOptions: { querystringParser: () => ({}), maxParamLength: Number.MAX_SAFE_INTEGER },
     // Called for a path that cannot be decoded. Fastify runs no hooks for it.
     frameworkErrors: (thrown, request: FastifyRequest, reply: FastifyReply) =>
-      admit(request, reply, () =>
-        send(
-          reply,
-          request.url.startsWith(apiPath) ? failure(400, 'bad_data', thrown.message) : plainError(400, thrown.message),
-        ),
-      ),
+      admit(request, reply, () => {
+        const isApi = request.url.startsWith(apiPath)
+        send(reply, isApi ? failure(400, 'bad_data', thrown.message) : plainError(400, thrown.message))
+      }),
   })
   // Routes read their bodies themselves: each has its own limit and errors, and Go's servers accept content types that
   // Fastify rejects.
@@ -62,11 +60,13 @@ export async function buildApp(surface: Surface, dependencies: AppDependencies):
   app.setNotFoundHandler((request, reply) => send(reply, notFoundResponse(request, surface)))
   app.setErrorHandler((thrown, request, reply) => {
     // A streamed body ends with this error if the client disconnects before its first byte.
-    if ((thrown as NodeJS.ErrnoException | null)?.code === 'ERR_STREAM_PREMATURE_CLOSE' && request.cancellation.aborted)
-      return
+    const isPrematureClose = (thrown as NodeJS.ErrnoException | null)?.code === 'ERR_STREAM_PREMATURE_CLOSE'
+    if (isPrematureClose && request.cancellation.aborted) return
+
     const response = surface.errorResponse(thrown, request.routeOptions.config.api === true)
+    reply.removeHeader('Content-Encoding')
     // A refusal for lack of memory keeps the route's format of errors, but gets the status 413 or 503
-    send(reply.removeHeader('Content-Encoding'), thrown instanceof MemoryRefusal ? thrown.response(response) : response)
+    send(reply, thrown instanceof MemoryRefusal ? thrown.response(response) : response)
   })
 
   if (peers !== undefined) {
@@ -79,6 +79,12 @@ export async function buildApp(surface: Surface, dependencies: AppDependencies):
   return app
 }
 
+function isGrpcRequest({ httpVersionMajor, method, headers }: IncomingMessage): boolean {
+  if (httpVersionMajor !== 2 || method !== 'POST') return false
+  // Such as `application/grpc+proto`, but not `application/grpc-web`
+  return /^application\/grpc(?:[+;]|$)/i.test(headers['content-type'] ?? '')
+}
+
 /**
  * gRPC clients do not support a route prefix, so their routes are selected by protocol, and no other route matches
  * their requests.
@@ -86,10 +92,7 @@ export async function buildApp(surface: Surface, dependencies: AppDependencies):
 const protocolConstraint: Parameters<FastifyInstance['addConstraintStrategy']>[0] = {
   name: 'protocol',
   mustMatchWhenDerived: true,
-  deriveConstraint: ({ httpVersionMajor, method, headers }: IncomingMessage) =>
-    httpVersionMajor === 2 && method === 'POST' && /^application\/grpc(?:[+;]|$)/i.test(headers['content-type'] ?? '')
-      ? 'grpc'
-      : undefined,
+  deriveConstraint: (request: IncomingMessage) => (isGrpcRequest(request) ? 'grpc' : undefined),
   storage() {
     const handlers = new Map()
     return {

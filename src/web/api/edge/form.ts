@@ -20,10 +20,11 @@ export class Form {
   /** @param query without the `?`. */
   add(query: string): void {
     if (query === '') return
-    let count = 0
+    let pairCount = 0
     // Unlike `split`, this makes no strings for the pairs beyond the limit
     for (const [pair] of query.matchAll(/[^&]+/g)) {
-      if (++count > pairsMax) {
+      pairCount++
+      if (pairCount > pairsMax) {
         this.problem ??= `more than ${pairsMax} parameters`
         return
       }
@@ -31,9 +32,10 @@ export class Form {
         this.problem ??= 'invalid semicolon separator in query'
         continue
       }
-      const at = pair.indexOf('=')
-      const name = unescape(at < 0 ? pair : pair.slice(0, at))
-      const value = unescape(at < 0 ? '' : pair.slice(at + 1))
+
+      const equalsIndex = pair.indexOf('=')
+      const name = unescape(equalsIndex < 0 ? pair : pair.slice(0, equalsIndex))
+      const value = unescape(equalsIndex < 0 ? '' : pair.slice(equalsIndex + 1))
       if (name.problem !== null || value.problem !== null) {
         this.problem ??= name.problem ?? value.problem
         continue
@@ -68,8 +70,12 @@ export class Form {
 function unescape(text: string): { text: string; problem: string | null } {
   if (!text.includes('%') && !text.includes('+')) return { text, problem: null }
   const spaced = text.replaceAll('+', ' ')
-  const bad = /%(?![0-9a-fA-F]{2})/.exec(spaced)
-  if (bad !== null) return { text: '', problem: `invalid URL escape ${quote(text.slice(bad.index, bad.index + 3))}` }
+  const badEscape = /%(?![0-9a-fA-F]{2})/.exec(spaced)
+  if (badEscape !== null) {
+    const escape = text.slice(badEscape.index, badEscape.index + '%XX'.length)
+    return { text: '', problem: `invalid URL escape ${quote(escape)}` }
+  }
+
   try {
     return { text: decodeURIComponent(spaced), problem: null }
   } catch {
@@ -89,31 +95,31 @@ function unescape(text: string): { text: string; problem: string | null } {
 /** Reads the parameters of the URL and of a form body. Other bodies are left to the handlers. */
 export async function readForm(request: BodySource & Readonly<{ form: Form; query: string }>): Promise<void> {
   const { raw, memory, form, query } = request
-  const type = raw.headers['content-type'] ?? ''
-  const kind = type.split(';')[0]!.trim().toLowerCase()
-  if (kind !== 'application/x-www-form-urlencoded' && kind !== 'multipart/form-data') return form.add(query)
+  const contentType = raw.headers['content-type'] ?? ''
+  const mediaType = contentType.split(';')[0]!.trim().toLowerCase()
+  const isUrlEncoded = mediaType === 'application/x-www-form-urlencoded'
+  const isMultipart = mediaType === 'multipart/form-data'
+  if (!isUrlEncoded && !isMultipart) return form.add(query)
+
   const body = await readBody(request, formBytesMax)
   if (body === null)
     throw new PromhiveError('TOO_LARGE', 'error parsing form values: http: POST too large', { bytesMax: formBytesMax })
   try {
     // Reserves the memory that parsing will take, and may wait for it
-    await memory.acquireParsed(
-      body.bytes,
-      kind === 'multipart/form-data' ? parsingCosts.multipartForm : parsingCosts.form,
-    )
-    if (kind === 'application/x-www-form-urlencoded') form.add(new TextDecoder().decode(body.bytes))
+    await memory.acquireParsed(body.bytes, isMultipart ? parsingCosts.multipartForm : parsingCosts.form)
+    if (isUrlEncoded) form.add(new TextDecoder().decode(body.bytes))
     // as in Go: parameters of the URL precede those of multipart bodies, but follow those of URL-encoded ones
     form.add(query)
-    if (kind === 'multipart/form-data') await addParts(form, type, body.bytes)
+    if (isMultipart) await addParts(form, contentType, body.bytes)
   } finally {
     body.release()
   }
 }
 
 /** Adds the fields of a multipart form, which `curl -F` sends. Files are ignored. */
-async function addParts(form: Form, type: string, bytes: Uint8Array): Promise<void> {
+async function addParts(form: Form, contentType: string, bytes: Uint8Array): Promise<void> {
   try {
-    const parts = await new Response(Buffer.from(bytes), { headers: { 'content-type': type } }).formData()
+    const parts = await new Response(Buffer.from(bytes), { headers: { 'content-type': contentType } }).formData()
     for (const [name, value] of parts) if (typeof value === 'string') form.append(name, value)
   } catch (thrown) {
     throw badRequest(`error parsing form values: multipart: ${messageOf(thrown)}`)

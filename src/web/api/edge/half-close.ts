@@ -28,9 +28,11 @@ export function allowHalfClose(
   server.on('connection', (socket: Socket) =>
     socket.once('end', () => {
       const response = lastResponse(socket)
-      if (response === null || response.writableFinished || !isForScript(response)) return void socket.end()
+      const isResponsePending = response !== null && !response.writableFinished
+      if (!isResponsePending || !isForScript(response)) return void socket.end()
 
-      const timer = clock.after(queryPath.test(response.req.url ?? '') ? queryGraceMs : graceMs, () => socket.end())
+      const isQuery = queryPath.test(response.req.url ?? '')
+      const timer = clock.after(isQuery ? queryGraceMs : graceMs, () => socket.end())
       socket.once('close', () => timer.cancel())
     }),
   )

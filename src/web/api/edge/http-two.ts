@@ -47,8 +47,8 @@ export class Http2Sessions {
   readonly #clock: EdgeClock
   readonly #connections: Connections
   readonly #readTimeoutMs: number
-  readonly #all = new Map<ServerHttp2Session, SessionState>()
-  #timer: { cancel(): void } | null = null
+  readonly #states = new Map<ServerHttp2Session, SessionState>()
+  #checkTimer: { cancel(): void } | null = null
 
   /**
    * @param readTimeoutMs the time within which a whole request must arrive or its response must begin; also the limit
@@ -63,7 +63,7 @@ export class Http2Sessions {
   watch(server: Http2Server | Http2SecureServer): void {
     server.on('session', (session: ServerHttp2Session) => this.#add(session))
     server.on('stream', (stream: ServerHttp2Stream) => {
-      const state = stream.session === undefined ? undefined : this.#all.get(stream.session as ServerHttp2Session)
+      const state = stream.session === undefined ? undefined : this.#states.get(stream.session as ServerHttp2Session)
       if (state === undefined) return
       state.streams.set(stream, this.#clock.monotonicMs())
       stream.once('close', () => {
@@ -75,8 +75,8 @@ export class Http2Sessions {
 
   /** Asks all clients to send no further requests. Connections end after the last response. */
   close(): void {
-    this.#timer?.cancel()
-    for (const { session } of this.#all.values()) session.close()
+    this.#checkTimer?.cancel()
+    for (const { session } of this.#states.values()) session.close()
   }
 
   #add(session: ServerHttp2Session): void {
@@ -91,21 +91,22 @@ export class Http2Sessions {
       idleSinceMs: nowMs,
       closeTimer: null,
     }
-    this.#all.set(session, state)
+    this.#states.set(session, state)
     // errors of a client end its session and have no further consequences
     session.on('error', () => {})
     session.once('close', () => {
       state.closeTimer?.cancel()
-      this.#all.delete(session)
+      this.#states.delete(session)
     })
-    if (this.#all.size === 1) this.#scheduleCheck()
+    // One timer checks all sessions, and runs only while there are any
+    if (this.#states.size === 1) this.#scheduleCheck()
   }
 
   #scheduleCheck(): void {
-    this.#timer?.cancel()
-    this.#timer = this.#clock.after(Math.min(pingMsMax, this.#readTimeoutMs / 2), () => {
-      for (const state of this.#all.values()) this.#check(state)
-      if (this.#all.size > 0) this.#scheduleCheck()
+    this.#checkTimer?.cancel()
+    this.#checkTimer = this.#clock.after(Math.min(pingMsMax, this.#readTimeoutMs / 2), () => {
+      for (const state of this.#states.values()) this.#check(state)
+      if (this.#states.size > 0) this.#scheduleCheck()
     })
   }
 
@@ -116,18 +117,22 @@ export class Http2Sessions {
     const { bytesRead } = session.socket
     if (bytesRead !== state.bytesRead) state.lastReadMs = nowMs
     state.bytesRead = bytesRead
+
     if (streams.size === 0) {
       if (nowMs - state.idleSinceMs < this.#readTimeoutMs) return
       session.close()
       state.closeTimer = this.#clock.after(closeGraceMs, state.destroy)
       return
     }
+
+    // Cancels the requests that take too long to arrive
     const { NGHTTP2_ENHANCE_YOUR_CALM, NGHTTP2_STREAM_STATE_OPEN } = process.getBuiltinModule('node:http2').constants
     for (const [stream, sinceMs] of streams) {
-      // The response has begun, or the client has finished sending its request
-      const isWhole = stream.headersSent || stream.state.state !== NGHTTP2_STREAM_STATE_OPEN
-      if (!isWhole && nowMs - sinceMs >= this.#readTimeoutMs) stream.close(NGHTTP2_ENHANCE_YOUR_CALM)
+      // The response has not begun, and the client has not finished sending its request
+      const isArriving = !stream.headersSent && stream.state.state === NGHTTP2_STREAM_STATE_OPEN
+      if (isArriving && nowMs - sinceMs >= this.#readTimeoutMs) stream.close(NGHTTP2_ENHANCE_YOUR_CALM)
     }
+
     if (nowMs - state.lastReadMs < inactiveMsMax) return
     state.closeTimer = this.#clock.after(pingMsMax, state.destroy)
     session.ping((thrown) => {
@@ -138,13 +143,14 @@ export class Http2Sessions {
   }
 }
 
+/** The bytes with which every HTTP/2 connection begins. */
 const preface = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n')
 
 /**
  * Serves connections that begin with HTTP/2 without negotiating it over TLS, which clients of gRPC do.
  * The parser of HTTP/1.1 detects the HTTP/2 preface and stops there, so other connections have no additional cost.
- * @returns a function that serves such a connection, and returns false for others. `rest` is the bytes after the
- * preface.
+ * @returns a function that serves such a connection, and returns false for others. `code` is that of the parser's
+ * error, and `rest` is the bytes after the preface.
  */
 export function http2WithoutTls(
   headerBytesMax: number,
@@ -159,7 +165,8 @@ export function http2WithoutTls(
       server = process.getBuiltinModule('node:http2').createServer(http2Limits(headerBytesMax), onRequest as never)
       sessions.watch(server)
     }
-    // adding a listener makes the parser release the socket
+
+    // Adding a listener makes the parser of HTTP/1.1 release the socket
     socket.on('data', () => {}).pause()
     for (const event of ['data', 'end', 'error', 'drain', 'timeout']) socket.removeAllListeners(event)
     socket.unshift(Buffer.concat([preface, rest]))

@@ -13,11 +13,11 @@ export function manualRoutes(
   application: (request: ApiRequest) => Promise<ApiResponse>,
 ): Route[] {
   // The manual is needed most while the server is not ready
-  const common = { methods: ['GET'], right: 'login', needsReady: false } as const
+  const routeDefaults = { methods: ['GET'], right: 'login', needsReady: false } as const
 
   return [
     {
-      ...common,
+      ...routeDefaults,
       path: '/manual',
       // The same link gives a browser the application, and curl the text
       handler: async (request) => {
@@ -31,7 +31,7 @@ export function manualRoutes(
       },
     },
     {
-      ...common,
+      ...routeDefaults,
       path: '/manual/*',
       label: '/manual/*filepath',
       handler: ({ parameters, header, form }) => {

@@ -10,7 +10,10 @@ import { isInApiV2 } from './path-spellings.ts'
 import { prefixOf, splitUrl, type Surface } from './routes.ts'
 
 /** Double slashes, and the segments `.` and `..`, which result from joining a prefix and a path carelessly. */
-const unclean = /\/(?:\/|\.\.?(?:\/|$))/
+const uncleanPath = /\/(?:\/|\.\.?(?:\/|$))/
+
+/** The characters that are percent-encoded in a Location: quotes, backslashes, and all that are not visible ASCII. */
+const unsafeInLocation = /[^!#-[\]-~]/g
 
 /** Redirects to the clean form of a path, like Go's ServeMux. Null if the path is clean. */
 export function uncleanPathResponse(method: string, url: string, surface: Surface): ApiResponse | null {
@@ -19,7 +22,7 @@ export function uncleanPathResponse(method: string, url: string, surface: Surfac
   if (method === 'OPTIONS' && url === '*') return optionsResponse([])
   // Fastify's router skips the first character, and would take `*` for `/`.
   if (!path.startsWith('/')) return plainError(404, '404 page not found')
-  if (!unclean.test(path)) return null
+  if (!uncleanPath.test(path)) return null
 
   const segments: string[] = []
   for (const segment of path.split('/')) {
@@ -27,12 +30,10 @@ export function uncleanPathResponse(method: string, url: string, surface: Surfac
     else if (segment !== '' && segment !== '.') segments.push(segment)
   }
 
-  const end = path.endsWith('/') && segments.length > 0 ? '/' : ''
-  // Percent-encodes quotes, backslashes, and everything but visible ASCII
-  const location = (locationOf(`/${segments.join('/')}${end}`, path, surface) + url.slice(path.length)).replace(
-    /[^!#-[\]-~]/g,
-    encodeURIComponent,
-  )
+  const trailingSlash = path.endsWith('/') && segments.length > 0 ? '/' : ''
+  const cleanPath = `/${segments.join('/')}${trailingSlash}`
+  const unescapedLocation = locationOf(cleanPath, path, surface) + url.slice(path.length)
+  const location = unescapedLocation.replace(unsafeInLocation, encodeURIComponent)
   return redirect(307, location, `<a href="${location.replaceAll('&', '&amp;')}">Temporary Redirect</a>.\n\n`)
 }
 
@@ -42,33 +43,34 @@ export function uncleanPathResponse(method: string, url: string, surface: Surfac
 export function notFoundResponse({ server, method, url }: FastifyRequest, surface: Surface): ApiResponse {
   const prefix = prefixOf(surface)
   const { path } = splitUrl(url)
-  const moved = (to: string): ApiResponse => redirect(method === 'GET' ? 301 : 307, to + url.slice(path.length))
+  const query = url.slice(path.length)
+  const redirectTo = (to: string): ApiResponse => redirect(method === 'GET' ? 301 : 307, to + query)
   if (prefix !== '' && path === '/' && method === 'GET')
     return redirect(302, prefix, `<a href="${prefix}">Found</a>.\n\n`)
-  if (prefix !== '' && path === prefix) return moved(`${pathOf(surface.externalUrl) || prefix}/`)
+  if (prefix !== '' && path === prefix) return redirectTo(`${pathOf(surface.externalUrl) || prefix}/`)
 
   // Alertmanager's API v2 does not answer OPTIONS
   const answersOptions = method === 'OPTIONS' && !isInApiV2(path, surface)
-  const routedMethods = answersOptions
-    ? server.supportedMethods.filter(
-        (other) => server.findRoute({ method: other, url: path, constraints: {} }) !== null,
-      )
-    : []
-  if (routedMethods.length > 0) return optionsResponse(routedMethods)
-  if (answersOptions && path === '/') return optionsResponse(['GET'])
+  if (answersOptions) {
+    const routedMethods = server.supportedMethods.filter(
+      (otherMethod) => server.findRoute({ method: otherMethod, url: path, constraints: {} }) !== null,
+    )
+    if (routedMethods.length > 0) return optionsResponse(routedMethods)
+    if (path === '/') return optionsResponse(['GET'])
+  }
 
   const isApi = path.startsWith(prefix + surface.apiPrefix)
-  const allowed = server.supportedMethods.filter((other) => hasRoute(server, other, path)).sort()
-  if (allowed.length > 0)
+  const allowedMethods = server.supportedMethods.filter((otherMethod) => hasRoute(server, otherMethod, path)).sort()
+  if (allowedMethods.length > 0)
     return isApi
-      ? surface.notFound(path, method, allowed)
-      : plainError(405, 'Method Not Allowed', { Allow: allowed.join(', ') })
+      ? surface.notFound(path, method, allowedMethods)
+      : plainError(405, 'Method Not Allowed', { Allow: allowedMethods.join(', ') })
 
   const withSlashToggled = path.endsWith('/') ? path.slice(0, -1) : `${path}/`
-  const intended = [withSlashToggled, path.toLowerCase(), withSlashToggled.toLowerCase()].find(
-    (other) => other !== '' && hasRoute(server, method, other),
+  const intendedPath = [withSlashToggled, path.toLowerCase(), withSlashToggled.toLowerCase()].find(
+    (candidate) => candidate !== '' && hasRoute(server, method, candidate),
   )
-  if (intended !== undefined) return moved(locationOf(intended, path, surface))
+  if (intendedPath !== undefined) return redirectTo(locationOf(intendedPath, path, surface))
   return isApi ? surface.notFound(path, method, []) : plainError(404, '404 page not found')
 }
 
@@ -79,15 +81,18 @@ export function notFoundResponse({ server, method, url }: FastifyRequest, surfac
 function locationOf(to: string, from: string, surface: Surface): string {
   const prefix = prefixOf(surface)
   const proxyChangesPrefix = (pathOf(surface.externalUrl) || prefix) !== prefix
-  if (!proxyChangesPrefix || !to.startsWith(`${prefix}/`) || !from.startsWith(`${prefix}/`)) return to
+  const areBothBelowPrefix = to.startsWith(`${prefix}/`) && from.startsWith(`${prefix}/`)
+  if (!proxyChangesPrefix || !areBothBelowPrefix) return to
 
   // Goes up from the folder of `from` to the prefix, and then down to `to`
   const folders = from.slice(prefix.length).split('/').slice(1, -1)
-  const depth = folders.reduce(
-    (levels, name) => (name === '..' ? Math.max(0, levels - 1) : name === '.' ? levels : levels + 1),
-    0,
-  )
-  return (depth === 0 ? './' : '../'.repeat(depth)) + to.slice(prefix.length + 1)
+  let depth = 0
+  for (const folder of folders) {
+    if (folder === '..') depth = Math.max(0, depth - 1)
+    else if (folder !== '.') depth++
+  }
+  const upToPrefix = depth === 0 ? './' : '../'.repeat(depth)
+  return upToPrefix + to.slice(prefix.length + 1)
 }
 
 /** Ignores wildcards and empty parameters, which also match paths that do not exist. */

@@ -4,25 +4,25 @@ import type { FastifyInstance } from 'fastify'
 import { prefixOf, splitUrl, type Surface } from './routes.ts'
 
 /** A `#`, an encoded slash, or a trailing slash. */
-const unusual = /#|%2f|[^/]\/$/i
+const unusualSpelling = /#|%2f|[^/]\/$/i
 
 /** Returns the URL by which the request is routed. `surface` describes the program's routes and their prefixes. */
 export function canonicalUrl(app: FastifyInstance, method: string, url: string, surface: Surface): string {
-  const given = splitUrl(url).path
-  if (!unusual.test(given)) return url
+  const givenPath = splitUrl(url).path
+  if (!unusualSpelling.test(givenPath)) return url
 
   // Fastify would end the path at `#`, so a push to `/metrics/job/a#b` would go to the job `a`
-  let path = given.replaceAll('#', '%23')
+  let path = givenPath.replaceAll('#', '%23')
   // Alertmanager's API v2 ignores one trailing slash
   if (isInApiV2(path, surface)) path = path.replace(/(?<!\/)\/$/, '')
 
   // Encoded slashes stay if the path has a route with them: they then belong to a parameter, such as the name of a rule
-  // group
-  const isRouted = (one: string): boolean => app.findRoute({ method, url: one, constraints: {} }) !== null
+  // group. OPTIONS is answered for the paths of other methods' routes too, so it needs no route of its own.
+  const isRouted = (candidate: string): boolean => app.findRoute({ method, url: candidate, constraints: {} }) !== null
   const decoded = path.replace(/%2f/gi, '/')
   if (!isRouted(path) && (isRouted(decoded) || method === 'OPTIONS')) path = decoded
 
-  return path + url.slice(given.length)
+  return path + url.slice(givenPath.length)
 }
 
 export function isInApiV2(path: string, surface: Surface): boolean {

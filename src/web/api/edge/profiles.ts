@@ -54,63 +54,56 @@ export async function profileResponse(
   externalUrl: string,
   { parameters, form, signal, path }: ApiRequest,
 ): Promise<ApiResponse> {
-  const rest = parameters['*'] ?? ''
-  if (rest === 'pprof') {
+  const subpath = parameters['*'] ?? ''
+  if (subpath === 'pprof') {
     const to = `${pathOf(externalUrl)}${path}/`
     return { status: 301, contentType: 'text/html; charset=utf-8', body: '', headers: { Location: to } }
   }
-  if (!rest.startsWith('pprof/') || profiles === null) return plainError(404, '404 page not found')
-  const kind = rest.slice('pprof/'.length)
+  if (!subpath.startsWith('pprof/') || profiles === null) return plainError(404, '404 page not found')
+
+  const kind = subpath.slice('pprof/'.length)
   switch (kind) {
     case '':
       return { status: 200, contentType: 'text/html; charset=utf-8', body: indexPage(), headers: noSniff }
     case 'cmdline':
-      return {
-        status: 200,
-        contentType: 'text/plain; charset=utf-8',
-        body: profiles.commandLine().join('\0'),
-        headers: noSniff,
-      }
+      return textResponse(profiles.commandLine().join('\0'))
     case 'symbol':
-      return { status: 200, contentType: 'text/plain; charset=utf-8', body: 'num_symbols: 0\n', headers: noSniff }
+      return textResponse('num_symbols: 0\n')
     case 'trace':
-      return failed(
+      return pprofError(
         501,
         'Could not enable tracing: execution traces are of the Go runtime, this program does not run on it',
       )
   }
-  if (descriptions[kind] === undefined) return failed(404, 'Unknown profile')
-  const requested = Math.trunc(Number(form.first('seconds')))
-  const seconds = Number.isFinite(requested) && requested > 0 ? requested : null
+  if (descriptions[kind] === undefined) return pprofError(404, 'Unknown profile')
+
+  const requestedSeconds = Math.trunc(Number(form.first('seconds')))
+  const seconds = Number.isFinite(requestedSeconds) && requestedSeconds > 0 ? requestedSeconds : null
   if (seconds !== null && seconds > secondsMax)
-    return failed(400, `Could not profile for ${seconds} seconds: at most ${secondsMax}`)
+    return pprofError(400, `Could not profile for ${seconds} seconds: at most ${secondsMax}`)
+
   let profile: PprofProfile
   try {
-    profile = await record(profiles, kind, { seconds, collect: Number(form.first('gc')) > 0 }, signal)
+    profile = await recordProfile(profiles, kind, { seconds, collect: Number(form.first('gc')) > 0 }, signal)
   } catch (thrown) {
-    return failed(500, `Could not enable profiling: ${messageOf(thrown)}`)
+    return pprofError(500, `Could not enable profiling: ${messageOf(thrown)}`)
   }
   if (signal.aborted) return noContent
-  const debug = Number(form.first('debug')) || 0
-  if (debug > 0)
-    return {
-      status: 200,
-      contentType: 'text/plain; charset=utf-8',
-      body: printProfile(kind, profile, debug),
-      headers: noSniff,
-    }
+
+  const debugLevel = Number(form.first('debug')) || 0
+  if (debugLevel > 0) return textResponse(printProfile(kind, profile, debugLevel))
   return {
     status: 200,
     contentType: 'application/octet-stream',
-    body: [await zipped(encodeProfile(profile))],
+    body: [await gzipped(encodeProfile(profile))],
     headers: { ...noSniff, 'Content-Disposition': `attachment; filename="${kind}"` },
   }
 }
 
-/** `seconds` is null if the request gives no duration. */
+/** `seconds` is null if the request gives no duration. With `collect`, garbage is collected before a heap profile. */
 type ProfileOptions = Readonly<{ seconds: number | null; collect: boolean }>
 
-function record(
+function recordProfile(
   profiles: ProfilesBackend,
   kind: string,
   { seconds, collect }: ProfileOptions,
@@ -118,8 +111,10 @@ function record(
 ): PprofProfile | Promise<PprofProfile> {
   switch (kind) {
     case 'profile':
-    case 'fgprof':
-      return profiles.cpu(seconds ?? secondsDefault, kind === 'fgprof', signal)
+    case 'fgprof': {
+      const withIdle = kind === 'fgprof'
+      return profiles.cpu(seconds ?? secondsDefault, withIdle, signal)
+    }
     case 'allocs':
       return profiles.allocations(seconds ?? allocationSecondsDefault, signal)
     case 'heap':
@@ -133,14 +128,18 @@ function record(
   }
 }
 
-function zipped(bytes: Uint8Array): Promise<Uint8Array> {
+function gzipped(bytes: Uint8Array): Promise<Uint8Array> {
   return new Promise((resolve, reject) =>
-    gzip(bytes, (failure, done) => (failure === null ? resolve(done) : reject(failure))),
+    gzip(bytes, (failure, compressed) => (failure === null ? resolve(compressed) : reject(failure))),
   )
 }
 
-function failed(status: number, why: string): ApiResponse {
-  return plainError(status, why, { 'X-Go-Pprof': '1' })
+function textResponse(body: string): ApiResponse {
+  return { status: 200, contentType: 'text/plain; charset=utf-8', body, headers: noSniff }
+}
+
+function pprofError(status: number, message: string): ApiResponse {
+  return plainError(status, message, { 'X-Go-Pprof': '1' })
 }
 
 function indexPage(): string {

@@ -5,7 +5,7 @@ import { readZstdFrame } from '../../../core/model/net/zstd-frame.ts'
 import { ByteReader } from '../../../core/base/bytes.ts'
 import { threadCaches } from '../../../core/base/memory/thread-caches.ts'
 import { PromhiveError } from '../../../core/base/errors.ts'
-import { freeColumn } from '../../../core/base/short-lived-columns.ts'
+import { freeColumn as freeAtOnce } from '../../../core/base/short-lived-columns.ts'
 import { smallBytesMax, type RequestMemory } from './request-memory.ts'
 
 /** A request, and its reservation in the memory that all requests share. */
@@ -14,12 +14,13 @@ export type BodySource = Readonly<{ raw: IncomingMessage; memory: RequestMemory 
 export type Body = Readonly<{ bytes: Uint8Array; release: () => void }>
 
 /** Reusable buffers for bodies that arrive in several chunks. A request uses one only while its body arrives. */
-const spare: Buffer[] = []
+const spareBuffers: Buffer[] = []
 /** The number of buffers that are kept. */
-const spareMax = 16
+const spareBuffersMax = 16
 /** The size of the largest buffer that is kept. `threadCaches.spareBytesMax` limits all of them together. */
 const spareBytesMax = 4 << 20
-const nothing = (): void => {}
+const bufferBytesMin = 64 << 10
+const releaseNothing = (): void => {}
 
 /**
  * Returns the whole body in one piece, or null if it exceeds `bytesMax`; the rest of such a body is discarded.
@@ -29,66 +30,79 @@ const nothing = (): void => {}
  */
 export async function readBody(source: BodySource, bytesMax: number): Promise<Body | null> {
   const { raw, memory } = source
-  const announced = Number(raw.headers['content-length'] ?? NaN)
-  const dropRest = (): void => void raw.on('data', (chunk: Buffer) => dropChunk(chunk, source))
-  if (announced > bytesMax) return null
+  // NaN if the client announces no length, so that all comparisons with it are false
+  const announcedBytes = Number(raw.headers['content-length'] ?? NaN)
+  const dropRemainingChunks = (): void => void raw.on('data', (chunk: Buffer) => dropChunk(chunk, source))
+  if (announcedBytes > bytesMax) return null
   // Throws if a body of this size could never fit. It reserves nothing yet
-  if (announced > 0) memory.expect(announced)
+  if (announcedBytes > 0) memory.expect(announcedBytes)
   if (raw.aborted) throw clientGone(0)
-  if (raw.readableEnded) return { bytes: Buffer.alloc(0), release: nothing }
+  if (raw.readableEnded) return { bytes: Buffer.alloc(0), release: releaseNothing }
+
   return new Promise((resolve, reject) => {
-    let first: Buffer | null = null
+    let firstChunk: Buffer | null = null
+    // Null until a second chunk arrives
     let buffer: Buffer | null = null
     let length = 0
+
     const settle = (outcome: Body | null): void => {
       raw.off('data', onData).off('end', onEnd).off('error', onAbort).off('close', onAbort)
       resolve(outcome)
     }
+
     const onData = (chunk: Buffer): void => {
       if (length + chunk.length > bytesMax) {
-        if (buffer !== null) giveBack(buffer)
-        dropRest()
+        if (buffer !== null) releaseBuffer(buffer)
+        dropRemainingChunks()
         settle(null)
         return
       }
+
       try {
-        // A buffer of unknown size grows by doubling
-        memory.reserveBody(announced > 0 ? chunk.length : 2 * chunk.length)
+        // Without an announced length, the buffer grows by doubling, so it may take twice the size of the body
+        memory.reserveBody(announcedBytes > 0 ? chunk.length : 2 * chunk.length)
       } catch (refusal) {
-        dropRest()
+        dropRemainingChunks()
         return fail(refusal)
       }
-      if (first === null) first = chunk
+
+      if (firstChunk === null) firstChunk = chunk
       else {
         if (buffer === null) {
-          buffer = take(announced > 0 ? announced : (length + chunk.length) * 2)
-          buffer.set(first, 0)
+          buffer = takeBuffer(announcedBytes > 0 ? announcedBytes : (length + chunk.length) * 2)
+          buffer.set(firstChunk, 0)
         }
         if (buffer.length < length + chunk.length) {
-          const larger = take(Math.max(buffer.length * 2, length + chunk.length))
+          const larger = takeBuffer(Math.max(buffer.length * 2, length + chunk.length))
           larger.set(buffer.subarray(0, length), 0)
-          giveBack(buffer)
+          releaseBuffer(buffer)
           buffer = larger
         }
         buffer.set(chunk, length)
       }
       length += chunk.length
-      // The chunk has been copied into `buffer`, so its own memory is no longer needed
-      if (chunk !== first && (announced > smallBytesMax || length > smallBytesMax)) dropChunk(chunk, source)
+
+      // All chunks after the first have been copied into `buffer`, so their own memory is no longer needed
+      const isLargeBody = announcedBytes > smallBytesMax || length > smallBytesMax
+      if (chunk !== firstChunk && isLargeBody) dropChunk(chunk, source)
     }
+
     const onEnd = (): void => {
       // Node also ends an HTTP/2 request whose stream is reset with NO_ERROR in the middle of the body.
       if (raw.aborted) return onAbort()
-      const held = buffer
-      if (held !== null) settle({ bytes: held.subarray(0, length), release: () => giveBack(held) })
-      else settle({ bytes: first ?? Buffer.alloc(0), release: nothing })
+      const filledBuffer = buffer
+      if (filledBuffer !== null)
+        settle({ bytes: filledBuffer.subarray(0, length), release: () => releaseBuffer(filledBuffer) })
+      else settle({ bytes: firstChunk ?? Buffer.alloc(0), release: releaseNothing })
     }
+
     const onAbort = (): void => fail(clientGone(length))
     const fail = (thrown: unknown): void => {
       raw.off('data', onData).off('end', onEnd).off('error', onAbort).off('close', onAbort)
-      if (buffer !== null) giveBack(buffer)
+      if (buffer !== null) releaseBuffer(buffer)
       reject(thrown)
     }
+
     raw.on('data', onData).on('end', onEnd).on('error', onAbort).on('close', onAbort)
   })
 }
@@ -98,7 +112,8 @@ export async function readBody(source: BodySource, bytesMax: number): Promise<Bo
  * memory afterwards. Chunks of HTTP/2 are views of their session's buffer, so they can only be counted as garbage.
  */
 function dropChunk(chunk: Buffer, { raw, memory }: BodySource): void {
-  if (raw.httpVersionMajor === 1 && chunk.length === chunk.buffer.byteLength) freeColumn(chunk)
+  const ownsItsMemory = raw.httpVersionMajor === 1 && chunk.length === chunk.buffer.byteLength
+  if (ownsItsMemory) freeAtOnce(chunk)
   else memory.discard(chunk.length)
 }
 
@@ -106,20 +121,21 @@ const clientGone = (bytes: number): PromhiveError =>
   new PromhiveError('QUERY_CANCELED', 'cannot read the request body: the client has gone', { bytes })
 
 /** Returns a spare or new buffer of at least this size. */
-function take(size: number): Buffer {
-  for (let i = spare.length - 1; i >= 0; i--) {
-    if (spare[i]!.length >= size) return spare.splice(i, 1)[0]!
+function takeBuffer(size: number): Buffer {
+  for (let i = spareBuffers.length - 1; i >= 0; i--) {
+    if (spareBuffers[i]!.length >= size) return spareBuffers.splice(i, 1)[0]!
   }
-  let capacity = 64 << 10
+  let capacity = bufferBytesMin
   while (capacity < size) capacity *= 2
   return Buffer.allocUnsafeSlow(capacity)
 }
-/** Keeps a buffer as a spare one, or frees its memory at once with `freeColumn`. */
-function giveBack(buffer: Buffer): void {
-  const allBytes = spare.reduce((sum, { length }) => sum + length, buffer.length)
-  if (spare.length < spareMax && buffer.length <= spareBytesMax && allBytes <= threadCaches.spareBytesMax)
-    spare.push(buffer)
-  else freeColumn(buffer)
+
+/** Keeps a buffer as a spare one, or frees its memory. */
+function releaseBuffer(buffer: Buffer): void {
+  const totalBytes = spareBuffers.reduce((sum, { length }) => sum + length, buffer.length)
+  const hasRoom = spareBuffers.length < spareBuffersMax && totalBytes <= threadCaches.spareBytesMax
+  if (hasRoom && buffer.length <= spareBytesMax) spareBuffers.push(buffer)
+  else freeAtOnce(buffer)
 }
 
 const zstdFramesMax = 1_024
@@ -136,7 +152,7 @@ export async function decompress(
 ): Promise<Uint8Array> {
   const parts: Buffer[] = []
   let length = 0
-  const read = (packed: Uint8Array): Promise<void> =>
+  const decompressIntoParts = (compressed: Uint8Array): Promise<void> =>
     new Promise((resolve, reject) => {
       const stream = encoding === 'gzip' ? createGunzip() : createZstdDecompress()
       stream.on('data', (part: Buffer) => {
@@ -158,13 +174,16 @@ export async function decompress(
       stream.on('error', (thrown) =>
         reject(new PromhiveError('DECODE', `${encoding}: ${thrown.message}`, { bytes: bytes.length }, thrown)),
       )
-      stream.end(packed)
+      stream.end(compressed)
     })
-  if (encoding === 'gzip') await read(bytes)
-  else
-    for (let reader = new ByteReader(bytes), frames = 0; reader.remaining() > 0; frames++) {
+
+  if (encoding === 'gzip') await decompressIntoParts(bytes)
+  else {
+    const reader = new ByteReader(bytes)
+    for (let frames = 0; reader.remaining() > 0; frames++) {
       if (frames === zstdFramesMax) throw new PromhiveError('TOO_LARGE', `zstd: more than ${zstdFramesMax} frames`)
-      await read(readZstdFrame(reader))
+      await decompressIntoParts(readZstdFrame(reader))
     }
+  }
   return Buffer.concat(parts)
 }

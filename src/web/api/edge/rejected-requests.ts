@@ -25,6 +25,8 @@ const rewritableCodes: ReadonlySet<string> = new Set([
   // A repeated length
   'HPE_UNEXPECTED_CONTENT_LENGTH',
 ])
+/** A method and the beginning of a path. */
+const unfinishedRequestLine = /^[A-Z]+ \/[!-~\x80-\xff]*$/
 const statusByErrorCode: Readonly<Record<string, string>> = {
   HPE_HEADER_OVERFLOW: '431 Request Header Fields Too Large',
   HPE_CHUNK_EXTENSIONS_OVERFLOW: '413 Payload Too Large',
@@ -40,14 +42,14 @@ export type RejectedRequestOptions = Readonly<{
   /** Returns the last response on a connection; null if there was no request. */
   lastResponse: (socket: object) => ServerResponse | null
   /**
-   * Offers a rejected connection to another protocol, HTTP/2 without TLS. `rest` is the unparsed part of the packet.
+   * Offers a rejected connection to the server for HTTP/2 without TLS. `rest` is the unparsed part of the packet.
    * Returns whether the connection was taken.
    */
-  takeOther: ((code: string, rest: Uint8Array, socket: Socket) => boolean) | undefined
+  offerToHttp2: ((code: string, rest: Uint8Array, socket: Socket) => boolean) | undefined
 }>
 
 export function handleRejectedRequests(server: Server, options: RejectedRequestOptions): void {
-  const { onRequest, clock, headerBytesMax, readTimeoutMs, lastResponse, takeOther } = options
+  const { onRequest, clock, headerBytesMax, readTimeoutMs, lastResponse, offerToHttp2 } = options
 
   // This server has no port: it gets connections that the other server has accepted
   const secondServer = createServer({ maxHeaderSize: headerBytesMax }, withReadTimeout(onRequest, clock, readTimeoutMs))
@@ -66,13 +68,15 @@ export function handleRejectedRequests(server: Server, options: RejectedRequestO
     if (rawPacket !== undefined && isRewritable({ code, rawPacket, bytesParsed }, response)) {
       handedOver.add(socket)
       readHead(socket, rawPacket, options, (request) => secondServer.emit('connection', replayStream(socket, request)))
-    } else if (
-      rawPacket !== undefined &&
-      response === null &&
-      takeOther?.(code, rawPacket.subarray(bytesParsed), socket) === true
-    ) {
-      handedOver.add(socket)
-    } else refuse(socket, code, response)
+      return
+    }
+
+    const isNewConnection = response === null
+    if (rawPacket !== undefined && isNewConnection) {
+      const isTaken = offerToHttp2?.(code, rawPacket.subarray(bytesParsed), socket) === true
+      if (isTaken) return void handedOver.add(socket)
+    }
+    refuse(socket, code, response)
   })
 }
 
@@ -83,20 +87,21 @@ export function handleRejectedRequests(server: Server, options: RejectedRequestO
 function isRewritable({ code, rawPacket, bytesParsed }: Required<Rejection>, previous: ServerResponse | null): boolean {
   if (!rewritableCodes.has(code)) return false
   const text = rawPacket.toString('latin1')
-  const line = requestLine.exec(text)?.[0]
+  const [line] = requestLine.exec(text) ?? []
 
   // On a new connection, the beginning of a request line is enough, because a long URL may continue in the next packet
-  if (previous === null) return line !== undefined || /^[A-Z]+ \/[!-~\x80-\xff]*$/.test(text)
+  if (previous === null) return line !== undefined || unfinishedRequestLine.test(text)
 
   // On a used connection, the packet may begin with an earlier request or its body, which must not be replayed. Only an
   // invalid URL in the packet's first line proves that it does not.
-  return previous.writableFinished && code === 'HPE_INVALID_URL' && line !== undefined && bytesParsed < line.length
+  const isErrorInFirstLine = line !== undefined && bytesParsed < line.length
+  return previous.writableFinished && code === 'HPE_INVALID_URL' && isErrorInFirstLine
 }
 
 /** Takes the socket from the parser, and reads the rest of the request's head. */
 function readHead(
   socket: Socket,
-  first: Buffer,
+  firstPacket: Buffer,
   options: RejectedRequestOptions,
   onRewritten: (request: Buffer) => void,
 ): void {
@@ -106,34 +111,41 @@ function readHead(
 
   function stopReading(): void {
     timer?.cancel()
-    socket.off('data', add).off('end', fail)
+    socket.off('data', onPacket).off('end', fail)
   }
   function fail(code = ''): void {
     stopReading()
     refuse(socket, code, null)
   }
-  function add(packet: Buffer): void {
+  function onPacket(packet: Buffer): void {
     const request = head.add(packet)
     if (request === 'invalid') fail()
-    else if (request !== 'incomplete') {
+    else if (request === 'incomplete') {
+      if (head.length > headerBytesMax) fail('HPE_HEADER_OVERFLOW')
+    } else {
       stopReading()
       onRewritten(request)
-    } else if (head.length > headerBytesMax) fail('HPE_HEADER_OVERFLOW')
+    }
   }
 
   for (const event of ['data', 'end', 'error', 'drain', 'timeout']) socket.removeAllListeners(event)
   socket.on('error', () => socket.destroy())
-  socket.on('data', add).on('end', fail).on('close', stopReading)
-  add(first)
+  socket.on('data', onPacket).on('end', fail).on('close', stopReading)
+  onPacket(firstPacket)
 }
 
+/**
+ * Sends the status for a parser's error, and closes the connection. An unknown or empty `code` gives 400.
+ * @param response the last response on the connection; null if there was no request.
+ */
 function refuse(socket: InstanceType<typeof Duplex>, code: string, response: ServerResponse | null): void {
   // The client has sent more bytes after a request with `Connection: close`. That request is still valid, and its
   // response will close the connection.
   if (code === 'HPE_CLOSED_CONNECTION') return
 
   // Like Node's default handler: a response in progress must not be mixed with another one
-  if (socket.writable && (response === null || response.writableFinished || !response.headersSent))
+  const isResponding = response !== null && response.headersSent && !response.writableFinished
+  if (socket.writable && !isResponding)
     socket.write(`HTTP/1.1 ${statusByErrorCode[code] ?? '400 Bad Request'}\r\nConnection: close\r\n\r\n`)
   socket.end(() => socket.destroy())
 }

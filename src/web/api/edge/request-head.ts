@@ -6,7 +6,7 @@ export const requestLine = /^[A-Z]+ [^ \r\n]+ HTTP\/1\.[01]\r?\n/
 
 export class RequestHead {
   #text = ''
-  /** The last characters, because the empty line may be split between packets. */
+  /** The last two characters, because the empty line may be split between packets. */
   #tail = ''
 
   get length(): number {
@@ -23,9 +23,10 @@ export class RequestHead {
     const emptyLine = /\n\r?\n/.exec(recent)
     if (emptyLine === null) return 'incomplete'
 
-    const end = this.#text.length - recent.length + emptyLine.index + emptyLine[0].length
-    const head = strictForm(this.#text.slice(0, end))
-    return head === null ? 'invalid' : Buffer.from(head + this.#text.slice(end), 'latin1')
+    const recentOffset = this.#text.length - recent.length
+    const headEnd = recentOffset + emptyLine.index + emptyLine[0].length
+    const head = strictForm(this.#text.slice(0, headEnd))
+    return head === null ? 'invalid' : Buffer.from(head + this.#text.slice(headEnd), 'latin1')
   }
 }
 
@@ -34,17 +35,24 @@ export class RequestHead {
  * the request can't be interpreted as another request.
  */
 function strictForm(head: string): string | null {
-  if (!requestLine.test(head) || /\r(?!\n)/.test(head)) return null
+  const hasLoneCarriageReturn = /\r(?!\n)/.test(head)
+  if (!requestLine.test(head) || hasLoneCarriageReturn) return null
 
-  const [first, ...headers] = head.split(/\r?\n/).filter((line) => line !== '')
-  const encoded = first!.replace(/[\x80-\xff]/g, (byte) => `%${byte.charCodeAt(0).toString(16).toUpperCase()}`)
-
-  // Only identical Content-Length headers are removed. Conflicting ones stay, so that the parser rejects the request
-  const lengthAt = headers.findIndex((line) => /^content-length:/i.test(line))
-  const length = headers[lengthAt]?.toLowerCase()
-  const kept = headers.filter(
-    (line, i) => !/^connection[ \t]*:/i.test(line) && (i === lengthAt || line.toLowerCase() !== length),
+  const [firstLine, ...headers] = head.split(/\r?\n/).filter((line) => line !== '')
+  const encodedFirstLine = firstLine!.replace(
+    /[\x80-\xff]/g,
+    (byte) => `%${byte.charCodeAt(0).toString(16).toUpperCase()}`,
   )
 
-  return `${[encoded, ...kept, 'Connection: close'].join('\r\n')}\r\n\r\n`
+  // Only identical Content-Length headers are removed. Conflicting ones stay, so that the parser rejects the request
+  const firstLengthIndex = headers.findIndex((line) => /^content-length:/i.test(line))
+  const firstLengthHeader = headers[firstLengthIndex]?.toLowerCase()
+  const remainingHeaders = headers.filter((line, i) => {
+    const isRepeatedLength = i !== firstLengthIndex && line.toLowerCase() === firstLengthHeader
+    const isConnectionHeader = /^connection[ \t]*:/i.test(line)
+    return !isRepeatedLength && !isConnectionHeader
+  })
+
+  const lines = [encodedFirstLine, ...remainingHeaders, 'Connection: close']
+  return `${lines.join('\r\n')}\r\n\r\n`
 }

@@ -25,7 +25,7 @@ const smallParsingShare = 1.125
  * The memory that waiting requests may hold, in total and each. A queue of very large requests would create garbage
  * faster than the allocator returns memory.
  */
-const waitingShares = { all: 1 / 4, each: 1 / 16 }
+const waitingShares = { total: 1 / 4, perRequest: 1 / 16 }
 /** Shorter than the 30 seconds after which Grafana and remote write give up, so that they can show our error. */
 const waitMsMax = 20_000
 /**
@@ -33,6 +33,8 @@ const waitMsMax = 20_000
  * size, so if bodies filled the pool, none of them could be parsed.
  */
 const otherBodiesShare = 1 / 4
+/** A reservation above this share, unless it is small, counts as garbage when it is released. */
+const garbageShareMin = 1 / 64
 
 /**
  * Refuses a request for lack of memory. On all routes, the status is 413 if the request can never fit, and 503 if other
@@ -56,71 +58,73 @@ export class RequestPool {
   /** For each waiting request in order, a function that lets it continue if it fits. */
   readonly #waiting = new Set<() => void>()
   readonly #clock: Timers | undefined
-  readonly #collect: (() => void) | undefined
+  readonly #collectGarbage: (() => void) | undefined
   /** Memory that was discarded since the last forced garbage collection. */
   #garbageBytes = 0
 
   /**
-   * @param collect runs a full garbage collection.
+   * @param collectGarbage runs a full garbage collection.
    * @param clock without it, requests are refused instead of waiting.
    */
-  constructor(bytesMax = Infinity, collect?: () => void, clock?: Timers) {
+  constructor(bytesMax = Infinity, collectGarbage?: () => void, clock?: Timers) {
     this.#clock = clock
     this.bytesMax = bytesMax
-    this.#collect = collect
+    this.#collectGarbage = collectGarbage
   }
 
   /**
    * Adds `bytes` to a reservation of `heldBytes`, and returns whether there was room.
    * @param shareIfSmall the factor of the limit that applies if the reservation stays small
    */
-  take(heldBytes: number, bytes: number, shareIfSmall: number): boolean {
-    if (this.reservedBytes + bytes > this.bytesMax * (heldBytes + bytes <= smallBytesMax ? shareIfSmall : 1))
-      return false
+  tryReserve(heldBytes: number, bytes: number, shareIfSmall: number): boolean {
+    const staysSmall = heldBytes + bytes <= smallBytesMax
+    const limitBytes = staysSmall ? this.bytesMax * shareIfSmall : this.bytesMax
+    if (this.reservedBytes + bytes > limitBytes) return false
     this.reservedBytes += bytes
     return true
   }
 
   /**
-   * Like `take`, but calls `onEnd` with the result later. Returns a function that ends the wait early.
+   * Like `tryReserve`, but calls `onEnd` with the result later. Returns a function that ends the wait early.
    * Throws MemoryRefusal if there is no room to wait.
    */
-  wait(heldBytes: number, bytes: number, onEnd: (isTaken: boolean) => void): () => void {
-    const isTooLarge = heldBytes > Math.max(smallBytesMax, this.bytesMax * waitingShares.each)
-    if (this.#clock === undefined || isTooLarge || this.#waitingBytes + heldBytes > this.bytesMax * waitingShares.all)
-      throw busyError(this)
+  wait(heldBytes: number, bytes: number, onEnd: (isReserved: boolean) => void): () => void {
+    const isTooLarge = heldBytes > Math.max(smallBytesMax, this.bytesMax * waitingShares.perRequest)
+    const isQueueFull = this.#waitingBytes + heldBytes > this.bytesMax * waitingShares.total
+    if (this.#clock === undefined || isTooLarge || isQueueFull) throw busyError(this)
 
-    const end = ({ isTaken }: Readonly<{ isTaken: boolean }>): void => {
+    const end = ({ isReserved }: Readonly<{ isReserved: boolean }>): void => {
       if (!this.#waiting.delete(retry)) return
       timer.cancel()
       this.#waitingBytes -= heldBytes
-      // The held bytes count as reserved again, until the request releases them. After a success, `take` has added
+      // The held bytes count as reserved again, until the request releases them. After a success, `retry` has added
       // them.
-      if (!isTaken) this.reservedBytes += heldBytes
-      onEnd(isTaken)
+      if (!isReserved) this.reservedBytes += heldBytes
+      onEnd(isReserved)
     }
     const retry = (): void => {
-      if (this.take(0, heldBytes + bytes, smallParsingShare)) end({ isTaken: true })
+      // A waiting request has no reservation, so its held bytes are reserved together with the new ones
+      if (this.tryReserve(0, heldBytes + bytes, smallParsingShare)) end({ isReserved: true })
     }
 
     // During the wait, the held bytes count as waiting instead of reserved, which may make room for other requests
-    const timer = this.#clock.after(waitMsMax, () => end({ isTaken: false }))
+    const timer = this.#clock.after(waitMsMax, () => end({ isReserved: false }))
     this.reservedBytes -= heldBytes
     this.#waitingBytes += heldBytes
     this.#waiting.add(retry)
-    this.#wake()
-    return () => end({ isTaken: false })
+    this.#retryWaiting()
+    return () => end({ isReserved: false })
   }
 
-  #wake(): void {
+  #retryWaiting(): void {
     for (const retry of this.#waiting) retry()
   }
 
   /** Ends a reservation. A large one counts as garbage, because V8 may keep its memory for a long time. */
   release(bytes: number): void {
     this.reservedBytes -= bytes
-    if (bytes > Math.max(smallBytesMax, this.bytesMax / 64)) this.discard(bytes)
-    this.#wake()
+    if (bytes > Math.max(smallBytesMax, this.bytesMax * garbageShareMin)) this.discard(bytes)
+    this.#retryWaiting()
   }
 
   /** Counts memory that only a full garbage collection frees, and runs one when that exceeds half of the limit. */
@@ -128,7 +132,7 @@ export class RequestPool {
     this.#garbageBytes += bytes
     if (this.#garbageBytes <= this.bytesMax / 2) return
     this.#garbageBytes = 0
-    this.#collect?.()
+    this.#collectGarbage?.()
   }
 }
 
@@ -164,30 +168,33 @@ export class RequestMemory {
   /** Throws MemoryRefusal if the request could never reserve this much more. */
   expect(bytes: number): void {
     if (bytes <= this.roomBytes) return
-    // `memoryExcess` gives the words for "it" needing more than the limit
-    const why = memoryExcess('it', this.#pool.bytesMax)
-    throw new MemoryRefusal('TOO_LARGE', `cannot accept the request: ${why}. Send less at a time, or raise the limit`)
+    // "it would need more than the … MiB that the memory limit allows"
+    const reason = memoryExcess('it', this.#pool.bytesMax)
+    throw new MemoryRefusal(
+      'TOO_LARGE',
+      `cannot accept the request: ${reason}. Send less at a time, or raise the limit`,
+    )
   }
 
   /** To be called before memory is allocated, by code that cannot wait. Throws MemoryRefusal. */
   reserve(bytes: number): void {
     this.expect(bytes)
-    if (!this.#pool.take(this.#bytes, bytes, smallShare)) throw busyError(this.#pool)
+    if (!this.#pool.tryReserve(this.#bytes, bytes, smallShare)) throw busyError(this.#pool)
     this.#bytes += bytes
   }
 
   /** Like `reserve`, but waits for some time while other requests have the memory. */
   async acquire(bytes: number): Promise<void> {
     this.expect(bytes)
-    if (bytes === 0 || this.#pool.take(this.#bytes, bytes, smallParsingShare)) {
+    if (bytes === 0 || this.#pool.tryReserve(this.#bytes, bytes, smallParsingShare)) {
       this.#bytes += bytes
       return
     }
 
     if (this.#cancellation?.aborted === true) throw busyError(this.#pool)
     await new Promise<void>((resolve, reject) => {
-      this.#endWait = this.#pool.wait(this.#bytes, bytes, (isTaken) => {
-        if (!isTaken) return reject(busyError(this.#pool))
+      this.#endWait = this.#pool.wait(this.#bytes, bytes, (isReserved) => {
+        if (!isReserved) return reject(busyError(this.#pool))
         this.#bytes += bytes
         resolve()
       })
@@ -199,7 +206,8 @@ export class RequestMemory {
   reserveBody(bytes: number): void {
     const pool = this.#pool
     const isLarge = this.#bodyBytes + bytes > smallBytesMax
-    if (isLarge && pool.bodyBytes - this.#bodyBytes > pool.bytesMax * otherBodiesShare) throw busyError(pool)
+    const otherBodiesBytes = pool.bodyBytes - this.#bodyBytes
+    if (isLarge && otherBodiesBytes > pool.bytesMax * otherBodiesShare) throw busyError(pool)
     this.reserve(bytes)
     this.#bodyBytes += bytes
     pool.bodyBytes += bytes
@@ -210,7 +218,8 @@ export class RequestMemory {
    * with MemoryRefusal.
    */
   acquireParsed(text: Uint8Array, cost: TextCost): Promise<void> {
-    return this.acquire(this.#pool.bytesMax < Infinity ? Math.ceil(cost(text)) : 0)
+    const hasLimit = this.#pool.bytesMax < Infinity
+    return this.acquire(hasLimit ? Math.ceil(cost(text)) : 0)
   }
 
   /**
@@ -222,6 +231,7 @@ export class RequestMemory {
     this.#pool.bodyBytes -= this.#bodyBytes
     this.#pool.release(this.#bytes)
     this.#pool = new RequestPool(this.#pool.bytesMax)
-    this.#bytes = this.#bodyBytes = 0
+    this.#bytes = 0
+    this.#bodyBytes = 0
   }
 }

@@ -5,7 +5,7 @@ import { pipeline, Readable } from 'node:stream'
 import { createDeflate, createGzip } from 'node:zlib'
 import type { FastifyReply, onSendHookHandler } from 'fastify'
 import { utf8Bytes } from '../../../core/base/bytes.ts'
-import { compressBody, level } from './compression.ts'
+import { compressBody, compressionLevel } from './compression.ts'
 import type { ApiResponse } from './envelope.ts'
 import type { Progress } from './response-memory.ts'
 
@@ -17,7 +17,7 @@ const compressBytesMin = 1_400
  */
 const sliceBytes = 256 << 10
 /** Chunks are larger than Node's default, because in a busy process each chunk waits for a turn of the event loop. */
-const streaming = { level, chunkSize: 64 << 10 }
+const streamingZlibOptions = { level: compressionLevel, chunkSize: 64 << 10 }
 
 /**
  * Sends the response's `body`, and then its `rest`: further parts that are produced while the client reads.
@@ -37,8 +37,13 @@ export function send(reply: FastifyReply, response: ApiResponse, progress: Progr
   if (bytes >= sliceBytes || rest !== undefined)
     reply.send(Readable.from(slices(parts, rest, progress), { highWaterMark: 1 }))
   else if (bytes === 0) reply.send()
-  // Fastify does not recognize shared memory as bytes, so that is copied even if it is the only part.
-  else reply.send(parts.length === 1 && parts[0]!.buffer instanceof ArrayBuffer ? parts[0] : Buffer.concat(parts))
+  else reply.send(joined(parts))
+}
+
+function joined(parts: readonly Uint8Array[]): Uint8Array {
+  // Fastify does not recognize shared memory as bytes, so a part in shared memory is copied even if it is the only one.
+  const canSendAsItIs = parts.length === 1 && parts[0]!.buffer instanceof ArrayBuffer
+  return canSendAsItIs ? parts[0]! : Buffer.concat(parts)
 }
 
 function partsOf(body: ApiResponse['body']): readonly Uint8Array[] {
@@ -50,14 +55,15 @@ export function byteLength(parts: readonly Uint8Array[]): number {
   return parts.reduce((bytes, part) => bytes + part.length, 0)
 }
 
+/** Yields the whole body in slices. A slice counts in `progress` once the stream asks for the next one. */
 async function* slices(
   parts: readonly Uint8Array[],
   rest: ApiResponse['rest'],
   progress: Progress,
 ): AsyncGenerator<Uint8Array> {
   function* sliced(part: Uint8Array): Generator<Uint8Array> {
-    for (let at = 0; at < part.length; at += sliceBytes) {
-      const slice = part.subarray(at, at + sliceBytes)
+    for (let offset = 0; offset < part.length; offset += sliceBytes) {
+      const slice = part.subarray(offset, offset + sliceBytes)
       const { length } = slice
       yield slice
       progress.takenBytes += length
@@ -69,8 +75,10 @@ async function* slices(
   // Short texts are collected until they fill a slice, or until bytes follow.
   let text = ''
   for await (const piece of rest ?? []) {
-    if (typeof piece === 'string') text += piece
-    if (typeof piece === 'string' && text.length < sliceBytes) continue
+    if (typeof piece === 'string') {
+      text += piece
+      if (text.length < sliceBytes) continue
+    }
     yield* sliced(utf8Bytes(text))
     text = ''
     if (typeof piece !== 'string') yield* sliced(piece)
@@ -83,14 +91,14 @@ export const compress: onSendHookHandler = (request, reply, payload, next) => {
   const isLarge = payload instanceof Readable || (payload instanceof Uint8Array && payload.length >= compressBytesMin)
   if (!isLarge || request.routeOptions.config.compress !== true || reply.hasHeader('Content-Encoding')) return next()
 
-  const accepted = (request.headers['accept-encoding'] ?? '').split(',').map((name) => name.trim())
-  const encoding = accepted.find((name) => name === 'gzip' || name === 'deflate')
+  const acceptedEncodings = (request.headers['accept-encoding'] ?? '').split(',').map((name) => name.trim())
+  const encoding = acceptedEncodings.find((name) => name === 'gzip' || name === 'deflate')
   if (encoding === undefined) return next()
 
   reply.removeHeader('Content-Length').raw.setHeader('Content-Encoding', encoding)
   if (!(payload instanceof Readable)) return compressBody(payload, encoding, next)
 
-  const compressor = (encoding === 'gzip' ? createGzip : createDeflate)(streaming)
+  const compressor = encoding === 'gzip' ? createGzip(streamingZlibOptions) : createDeflate(streamingZlibOptions)
   // The pipeline passes errors on to the compressor, where Fastify handles them.
   pipeline(payload, compressor, () => {})
   next(null, compressor)

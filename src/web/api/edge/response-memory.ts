@@ -7,21 +7,22 @@ import type { ResponseHold } from '../../../core/base/query-memory/reservation.t
 
 /** The number of bytes that a client has read, which the responder updates. */
 export type Progress = { takenBytes: number }
-type Held = Readonly<{ response: ServerResponse; bytes: number; sinceMs: number; progress: Progress }>
+/** A large response that is being sent. */
+type HeldResponse = Readonly<{ response: ServerResponse; bytes: number; sinceMs: number; progress: Progress }>
 
 /** Smaller responses are not counted, so probes and most queries always get their response. */
 const countedBytesMin = 1 << 20
 /** A reader cannot count as slow before this time has passed. */
 const graceMs = 5_000
 /** A reader is slow if it has read fewer bytes per millisecond than this. */
-const slowRateMax = 1_000
+const slowBytesPerMsMax = 1_000
 
 export class ResponseMemory {
   readonly #bytesMax: number
   readonly #clock: EdgeClock
   readonly #logger: Logger
-  readonly #held = new Set<Held>()
-  #bytes = 0
+  readonly #held = new Set<HeldResponse>()
+  #heldBytes = 0
 
   /** @param bytesMax 0 for no limit. */
   constructor(bytesMax: number, clock: EdgeClock, logger: Logger) {
@@ -38,24 +39,28 @@ export class ResponseMemory {
   hold(response: ServerResponse, bytes: number): Progress | null {
     const progress = { takenBytes: 0 }
     if (bytes < countedBytesMin || this.#bytesMax <= 0) return progress
-    if (this.#bytes > 0 && this.#bytes + bytes > this.#bytesMax && !this.#makeRoom(bytes)) return null
+    if (!this.#fits(bytes, this.#heldBytes) && !this.#makeRoom(bytes)) return null
+
     const held = { response, bytes, sinceMs: this.#clock.monotonicMs(), progress }
     this.#held.add(held)
-    this.#bytes += bytes
-    response.once('close', () => this.#drop(held))
+    this.#heldBytes += bytes
+    response.once('close', () => this.#stopCounting(held))
     return progress
   }
 
   /**
    * Watches a response whose memory a query has reserved. Its reader is disconnected if it is slow while other queries
-   * wait for memory. If a rule's query waits (`isUrgent`), the reader is disconnected after `graceMs` at any rate.
+   * wait for memory. If a rule's query waits (`isUrgent`), a fast reader is disconnected after `graceMs` too.
    */
   watch(response: ServerResponse, hold: ResponseHold): Progress {
     const progress = { takenBytes: 0 }
     const sinceMs = this.#clock.monotonicMs()
     hold.onPressure = (isUrgent) => {
-      const tookMs = this.#clock.monotonicMs() - sinceMs
-      if (tookMs < graceMs || (!isUrgent && progress.takenBytes / tookMs >= slowRateMax)) return
+      const elapsedMs = this.#clock.monotonicMs() - sinceMs
+      if (elapsedMs < graceMs) return
+      const isFast = progress.takenBytes / elapsedMs >= slowBytesPerMsMax
+      if (isFast && !isUrgent) return
+
       this.#logger.warn(
         { read: progress.takenBytes },
         'Queries are waiting for the memory of a large response: its reader is disconnected',
@@ -67,25 +72,32 @@ export class ResponseMemory {
     return progress
   }
 
-  #drop(held: Held): void {
-    if (this.#held.delete(held)) this.#bytes -= held.bytes
+  /** Whether a response fits beside others that take `otherBytes`. One that is alone always fits. */
+  #fits(bytes: number, otherBytes: number): boolean {
+    return otherBytes === 0 || otherBytes + bytes <= this.#bytesMax
+  }
+
+  #stopCounting(held: HeldResponse): void {
+    if (this.#held.delete(held)) this.#heldBytes -= held.bytes
   }
 
   /** Disconnects the slowest readers until there is enough memory, but none if this would not suffice. */
   #makeRoom(bytes: number): boolean {
     const nowMs = this.#clock.monotonicMs()
-    const rateOf = ({ sinceMs, progress }: Held): number => progress.takenBytes / (nowMs - sinceMs)
-    const slow = [...this.#held].filter((held) => nowMs - held.sinceMs >= graceMs && rateOf(held) < slowRateMax)
-    // The bytes that would remain if all slow readers were disconnected
-    const staying = slow.reduce((left, held) => left - held.bytes, this.#bytes)
-    if (staying > 0 && staying + bytes > this.#bytesMax) return false
-    for (const held of slow.sort((a, b) => rateOf(a) - rateOf(b))) {
-      if (this.#bytes === 0 || this.#bytes + bytes <= this.#bytesMax) break
+    const rateOf = ({ sinceMs, progress }: HeldResponse): number => progress.takenBytes / (nowMs - sinceMs)
+    const slowResponses = [...this.#held].filter(
+      (held) => nowMs - held.sinceMs >= graceMs && rateOf(held) < slowBytesPerMsMax,
+    )
+    const bytesWithoutSlow = slowResponses.reduce((remaining, held) => remaining - held.bytes, this.#heldBytes)
+    if (!this.#fits(bytes, bytesWithoutSlow)) return false
+
+    for (const held of slowResponses.sort((a, b) => rateOf(a) - rateOf(b))) {
+      if (this.#fits(bytes, this.#heldBytes)) break
       this.#logger.warn(
         { bytes: held.bytes, read: held.progress.takenBytes },
         'Too many large answers are being sent: the slowest reader is disconnected',
       )
-      this.#drop(held)
+      this.#stopCounting(held)
       held.response.destroy()
     }
     return true

@@ -65,7 +65,7 @@ export type RouteDependencies = Readonly<{
   logger: Logger
   tracer?: Tracer
   /** Limits the memory of responses that clients have yet to read. */
-  memory: ResponseMemory
+  responseMemory: ResponseMemory
   /** Limits the memory for reading and parsing requests. */
   requestPool?: RequestPool
   /** Applies --web.config.file, and has its users. */
@@ -77,6 +77,7 @@ type Options = Readonly<{ surface: Surface; dependencies: RouteDependencies }>
 /** A request whose scope is yet to be set. */
 type PendingRequest = Omit<ApiRequest, 'scope'> & { scope: ApiRequest['scope'] }
 type Authorize = (route: Route, request: PendingRequest) => ReturnType<Handler>
+/** `prefix` is the beginning of the path, which handlers do not see. */
 type ServeContext = RouteDependencies & Readonly<{ prefix: string; authorize: Authorize }>
 
 export async function routesPlugin(app: FastifyInstance, { surface, dependencies }: Options): Promise<void> {
@@ -96,33 +97,31 @@ export async function routesPlugin(app: FastifyInstance, { surface, dependencies
   const authorize = authorizer(new RequestScopes(surface, dependencies.logger), access)
   // A flag such as --web.telemetry-path may give a route the path of another one. Fastify rejects duplicates, so only
   // the last one is registered.
-  const unique = new Map<string, RouteOptions>()
-  const add = (route: Route, url: string, constraints = {}): void => {
+  const uniqueRoutes = new Map<string, RouteOptions>()
+  const addRoute = (route: Route, url: string, constraints = {}): void => {
     assert(
       [...rights, 'login', 'none'].includes(route.right),
       `the route ${route.path} does not declare the right that it needs`,
     )
     const { label = route.path, api = route.path.startsWith(surface.apiPrefix) } = route
+    const isAtRoot = url === route.path || url === route.pathAtRoot
     for (const method of route.methods) {
       const config = { ...route, label, api, compress: route.compress ?? api, observe: surface.observer(label, method) }
-      const context = {
-        ...dependencies,
-        authorize,
-        // The part of the URL that handlers do not see; none for a route that is registered at the root
-        prefix: url === route.path || url === route.pathAtRoot ? '' : prefix,
-      }
+      const context = { ...dependencies, authorize, prefix: isAtRoot ? '' : prefix }
       const handler = (request: FastifyRequest, reply: FastifyReply) => serve(route, context, request, reply)
-      unique.set(JSON.stringify([method, url, constraints]), { method, url, constraints, config, handler })
+      uniqueRoutes.set(JSON.stringify([method, url, constraints]), { method, url, constraints, config, handler })
     }
   }
 
   // Fastify reads `:` as the start of a parameter, and `::` as a colon
-  for (const route of [...(access === null ? [] : loginRoutes(access, surface)), ...surface.routes])
-    add(route, prefix.replaceAll(':', '::') + route.path)
-  for (const route of prefix === '' ? [] : surface.routes)
-    if (route.alsoAtRoot) add(route, route.pathAtRoot ?? route.path)
-  for (const route of surface.grpc ?? []) add(route, route.path, { protocol: 'grpc' })
-  for (const options of unique.values()) app.route(options)
+  const escapedPrefix = prefix.replaceAll(':', '::')
+  const accessRoutes = access === null ? [] : loginRoutes(access, surface)
+  for (const route of [...accessRoutes, ...surface.routes]) addRoute(route, escapedPrefix + route.path)
+  if (prefix !== '') {
+    for (const route of surface.routes) if (route.alsoAtRoot) addRoute(route, route.pathAtRoot ?? route.path)
+  }
+  for (const route of surface.grpc ?? []) addRoute(route, route.path, { protocol: 'grpc' })
+  for (const options of uniqueRoutes.values()) app.route(options)
 }
 
 /** Adds cancellation, tracing and request metrics, and the compression whose result they measure. */
@@ -138,15 +137,19 @@ function observeRequests(app: FastifyInstance, { clock, logger, tracer }: RouteD
       const { statusCode } = raw
       if (!isComplete(raw)) request.cancellation.cancel()
       request.span?.set({ 'http.response.status_code': statusCode })
-      request.span?.end(!isComplete(raw) ? 'the client has gone' : statusCode >= 500 ? `status ${statusCode}` : null)
-      request.routeOptions.config.observe!(statusCode, (clock.monotonicMs() - startMs) / 1000, reply.bodyBytes)
+      request.span?.end(spanError(raw))
+      const seconds = (clock.monotonicMs() - startMs) / 1000
+      request.routeOptions.config.observe!(statusCode, seconds, reply.bodyBytes)
     })
     next()
   })
+
   app.addHook('onSend', compress)
   app.addHook('onSend', (request, reply, payload, next) => {
     if (payload instanceof Readable) {
-      payload.on('data', (chunk: Uint8Array) => (reply.bodyBytes += chunk.length))
+      payload.on('data', (chunk: Uint8Array) => {
+        reply.bodyBytes += chunk.length
+      })
       payload.on('error', (thrown) => {
         if (!request.cancellation.aborted) logSendError(logger, request, thrown)
       })
@@ -163,7 +166,9 @@ function checkOrigins(app: FastifyInstance, policy: CrossOriginPolicy): void {
     if (vary !== '') reply.raw.setHeader('Vary', vary)
     if (config.api && origin !== '')
       for (const [name, value] of policy.headersFor(origin)) reply.raw.setHeader(name, value)
-    if (config.readsOnly === true || !isUnsafeMethod(method) || policy.allowsChange(headers)) next()
+
+    const isChange = config.readsOnly !== true && isUnsafeMethod(method)
+    if (!isChange || policy.allowsChange(headers)) next()
     else send(reply, crossOriginRefusal)
   })
 }
@@ -195,15 +200,17 @@ function identifyCallers(app: FastifyInstance, access: AccessGuard): void {
  * log.
  */
 function authorizer(scopes: RequestScopes, access: AccessGuard | null): Authorize {
-  const call: Authorize = (route, request) => {
+  const callHandler: Authorize = (route, request) => {
     if (request.caller !== null) demandRight(request.caller, route)
-    request.scope = scopes.of(request, route)
+    request.scope = scopes.resolve(request, route)
     const handled = route.handler(request)
     return route.reloadsAccess === true && access !== null ? access.reloadAfter(handled) : handled
   }
-  if (access === null) return call
+  if (access === null) return callHandler
   return (route, request) =>
-    isAudited(route, request.method) ? access.audit(request, () => call(route, request)) : call(route, request)
+    isAudited(route, request.method)
+      ? access.audit(request, () => callHandler(route, request))
+      : callHandler(route, request)
 }
 
 function apiRequest(request: FastifyRequest, { prefix, guard }: ServeContext, memory: RequestMemory): PendingRequest {
@@ -233,22 +240,20 @@ function apiRequest(request: FastifyRequest, { prefix, guard }: ServeContext, me
 
 /** Calls the handler of a route and sends its response. */
 async function serve(route: Route, context: ServeContext, request: FastifyRequest, reply: FastifyReply) {
-  const { logger, memory, requestPool, authorize } = context
+  const { logger, responseMemory, requestPool, authorize } = context
   const { raw, method, cancellation } = request
   // The client left while its password was checked. Node has discarded the body, and no later event would release the
   // handler's resources.
   if (raw.aborted || reply.raw.destroyed) return
 
   // Only a read stops waiting for memory when its client leaves. Alerts and samples are still wanted after that.
-  const pending = apiRequest(
-    request,
-    context,
-    new RequestMemory(requestPool, route.right === 'read' ? cancellation : undefined),
-  )
+  const requestMemory = new RequestMemory(requestPool, route.right === 'read' ? cancellation : undefined)
+  const pending = apiRequest(request, context, requestMemory)
+  const mayHaveFormBody = route.ownBody !== true && (method === 'POST' || method === 'PUT')
   let response: Awaited<ReturnType<Handler>>
   try {
-    if (route.ownBody === true || (method !== 'POST' && method !== 'PUT')) pending.form.add(pending.query)
-    else await readForm(pending)
+    if (mayHaveFormBody) await readForm(pending)
+    else pending.form.add(pending.query)
     response = await authorize(route, pending)
   } finally {
     pending.memory.release()
@@ -278,8 +283,8 @@ async function serve(route: Route, context: ServeContext, request: FastifyReques
     // `send` reports to `progress`, so that slow readers can be disconnected when memory is short.
     const progress =
       hold === undefined
-        ? memory.hold(reply.raw, byteLength(body) + (response.restBytes ?? 0))
-        : memory.watch(reply.raw, hold)
+        ? responseMemory.hold(reply.raw, byteLength(body) + (response.restBytes ?? 0))
+        : responseMemory.watch(reply.raw, hold)
     if (progress === null) send(reply, memoryExhausted)
     else send(reply, response, progress)
   }
@@ -318,7 +323,14 @@ function beginSpan(
 ): Span | null {
   const { path } = splitUrl(url)
   const attributes = { 'http.request.method': method, 'url.path': path }
-  return tracer.begin(`${method} ${path}`, 'server', attributes, typeof traceparent === 'string' ? traceparent : '')
+  const parent = typeof traceparent === 'string' ? traceparent : ''
+  return tracer.begin(`${method} ${path}`, 'server', attributes, parent)
+}
+
+/** The error with which the span of a closed response ends; null if there is none. */
+function spanError(response: ServerResponse): string | null {
+  if (!isComplete(response)) return 'the client has gone'
+  return response.statusCode >= 500 ? `status ${response.statusCode}` : null
 }
 
 /**

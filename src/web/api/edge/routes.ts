@@ -69,8 +69,10 @@ export const prefixOf = ({ routePrefix }: Surface): string => (routePrefix === '
 
 /** Decodes nothing. The query is the text after `?`. */
 export function splitUrl(url: string): { path: string; query: string } {
-  const at = url.indexOf('?')
-  return at < 0 ? { path: url, query: '' } : { path: url.slice(0, at), query: url.slice(at + 1) }
+  const questionMarkIndex = url.indexOf('?')
+  return questionMarkIndex < 0
+    ? { path: url, query: '' }
+    : { path: url.slice(0, questionMarkIndex), query: url.slice(questionMarkIndex + 1) }
 }
 
 /** A request, for handlers. */

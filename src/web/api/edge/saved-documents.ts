@@ -25,18 +25,26 @@ export function ownerOf({ scope, caller }: Pick<ApiRequest, 'scope' | 'caller'>)
   const owner = scope.matchers.find(({ kind }) => kind === '=')?.value ?? ''
   if (owner === '')
     throw badRequest(`the request is for ${scope.text}: choose one tenant with the header X-Scope-OrgID`)
-  if (!scope.includes([caller!.scopeLabel, owner]))
-    throw new PromhiveError('FORBIDDEN', `no tenant matches ${scope.text}`)
+  // The scope's other matchers may exclude this tenant
+  const ownerLabels = [caller!.scopeLabel, owner]
+  if (!scope.includes(ownerLabels)) throw new PromhiveError('FORBIDDEN', `no tenant matches ${scope.text}`)
   return owner
 }
 
-/** The version in If-Match, or `*`; null for `If-None-Match: *`; undefined without either. Throws BAD_REQUEST. */
+/** Captures the version in an ETag: `"abc"`, `abc` or `W/"abc"`. Proxies that compress responses add the `W/`. */
+const etagPattern = /^(?:W\/)?"?(\w+)"?$/
+
+/**
+ * The version that the stored document must have for the request to apply. Throws BAD_REQUEST.
+ * - The version in If-Match, or `*` if any version will do.
+ * - Null if the document must not exist yet (`If-None-Match: *`).
+ * - Undefined if the request has no condition.
+ */
 export function expectedVersionOf({ header }: Pick<ApiRequest, 'header'>): string | null | undefined {
   const text = header('if-match').trim()
   if (text === '') return header('if-none-match') === '*' ? null : undefined
   if (text === '*') return text
-  // Proxies that compress responses mark their ETags as weak
-  const version = /^(?:W\/)?"?(\w+)"?$/.exec(text)?.[1]
+  const [, version] = etagPattern.exec(text) ?? []
   if (version === undefined) throw badRequest('If-Match must have exactly one ETag')
   return version
 }

@@ -23,6 +23,7 @@ import { handleRejectedRequests } from './rejected-requests.ts'
 import { Connections, type ListenerCounts } from './connections.ts'
 import { http2Limits, Http2Sessions, http2WithoutTls, type OnRequest } from './http-two.ts'
 import type { EdgeClock, PeerEndpoint, Surface } from './routes.ts'
+import type { RouteDependencies } from './routes-plugin.ts'
 import type { WebFiles } from './web-options.ts'
 import { clientAuthOf, clientProblem, secureContext, WebConfigFile, WebGuard } from './web-security.ts'
 
@@ -93,22 +94,25 @@ export async function startEdge(
   tools: EdgeTools,
 ): Promise<Api> {
   const { clock, logger } = tools
-  const file = options.webConfig === null ? null : new WebConfigFile(options.webConfig.path, options.webConfig.files)
+  const webConfigFile =
+    options.webConfig === null ? null : new WebConfigFile(options.webConfig.path, options.webConfig.files)
   const closing = new AbortController()
-  const source = tools.access ?? null
+  const accessSource = tools.access ?? null
   // With an access file, `AccessGuard` decides who must log in, so `WebGuard` leaves all paths open
-  const guard = new WebGuard(file, clock, logger, source === null ? new Set(options.openPaths) : 'all')
-  const memory = new ResponseMemory(options.responseBytesMax, clock, logger)
+  const openPaths = accessSource === null ? new Set(options.openPaths) : 'all'
+  const guard = new WebGuard(webConfigFile, clock, logger, openPaths)
+  const responseMemory = new ResponseMemory(options.responseBytesMax, clock, logger)
 
   // Imported here, so that programs that use `promhive/exporter` with their own server do not load Fastify.
   const { buildApp } = await import('./fastify-app.ts')
   const surface = surfaceOf(closing.signal)
-  const access =
-    source === null
-      ? null
-      : new (await import('./access/guard.ts')).AccessGuard({ source, surface, web: guard, clock, logger })
+  let access: RouteDependencies['access'] = null
+  if (accessSource !== null) {
+    const { AccessGuard } = await import('./access/guard.ts')
+    access = new AccessGuard({ source: accessSource, surface, web: guard, clock, logger })
+  }
   const requestPool = new RequestPool(options.requestBytesMax, options.collectGarbage, clock)
-  const app = await buildApp(surface, { ...tools, guard, memory, requestPool, access })
+  const app = await buildApp(surface, { ...tools, guard, responseMemory, requestPool, access })
 
   const connections = new Connections(options.connectionsMax, logger, tools.connections)
   const sessions = new Http2Sessions(clock, connections, options.readTimeoutMs)
@@ -119,7 +123,8 @@ export async function startEdge(
     connections.track(request, response)
     app.routing(request, response)
   }
-  const takeHttp2 = options.http2WithoutTls === true ? http2WithoutTls(headerBytesMax, onRequest, sessions) : undefined
+  const offerToHttp2 =
+    options.http2WithoutTls === true ? http2WithoutTls(headerBytesMax, onRequest, sessions) : undefined
   const lastResponse = (socket: object) => connections.lastResponse(socket)
   const rejectedOptions = { onRequest, clock, headerBytesMax, readTimeoutMs: options.readTimeoutMs, lastResponse }
 
@@ -128,15 +133,14 @@ export async function startEdge(
     const addresses: string[] = []
     // Single IP addresses are bound first. A wildcard or host name may include them, and then skips those that are
     // taken.
-    const order = [...options.listenAddresses.entries()].sort(
-      ([, a], [, b]) => Number(isSingleIp(b)) - Number(isSingleIp(a)),
-    )
-    for (const [index, address] of order) {
-      const server = makeServer(options, file, onRequest, logger, sessions)
+    const rank = (address: string): number => (isSingleIp(address) ? 0 : 1)
+    const bindOrder = [...options.listenAddresses.entries()].sort(([, a], [, b]) => rank(a) - rank(b))
+    for (const [index, address] of bindOrder) {
+      const server = makeServer(options, webConfigFile, onRequest, logger, sessions)
       connections.watch(server)
       const isSecure = 'setSecureContext' in server
-      // The HTTP/1 parser rejects the preface of HTTP/2 without TLS, so `takeHttp2` gets its connections from here
-      handleRejectedRequests(server, { ...rejectedOptions, takeOther: isSecure ? undefined : takeHttp2 })
+      // The HTTP/1 parser rejects the preface of HTTP/2 without TLS, so `offerToHttp2` gets its connections from here
+      handleRejectedRequests(server, { ...rejectedOptions, offerToHttp2: isSecure ? undefined : offerToHttp2 })
       // A client may close its sending side, and still wait for the response
       if (!isSecure) allowHalfClose(server, clock, lastResponse)
       servers.push(server)
@@ -152,7 +156,8 @@ export async function startEdge(
       },
     }
   } catch (thrown) {
-    await closeAll(servers, sessions, connections, clock, 0)
+    const noGraceMs = 0
+    await closeAll(servers, sessions, connections, clock, noGraceMs)
     await app.close()
     throw thrown
   }
@@ -167,20 +172,21 @@ function dropOrigin(request: IncomingMessage): void {
   if (url.startsWith('/')) return
   const [origin, host] = /^https?:\/\/([^/?#]*)/i.exec(url) ?? []
   if (origin === undefined) return
-  const rest = url.slice(origin.length)
-  request.url = rest.startsWith('/') ? rest : `/${rest}`
+  const pathAndQuery = url.slice(origin.length)
+  request.url = pathAndQuery.startsWith('/') ? pathAndQuery : `/${pathAndQuery}`
   request.headers.host = host
 }
 
 function makeServer(
   options: EdgeOptions,
-  file: WebConfigFile | null,
+  webConfigFile: WebConfigFile | null,
   onRequest: OnRequest,
   logger: Logger,
   sessions: Http2Sessions,
 ): Server {
-  const web = file?.current() ?? null
-  const timeouts = {
+  const { webConfig } = options
+  const webOptions = webConfigFile?.current() ?? null
+  const httpOptions = {
     requestTimeout: options.readTimeoutMs,
     headersTimeout: Math.min(options.readTimeoutMs, 60_000),
     keepAliveTimeout: options.readTimeoutMs,
@@ -191,37 +197,39 @@ function makeServer(
     optimizeEmptyRequests: true,
   }
   // Plain HTTP, unless the web configuration has TLS settings
-  if (file === null || web === null || web.tls === null || options.webConfig === null) {
-    return createHttp({ ...timeouts, noDelay: true }, onRequest)
-  }
+  const lacksWebConfig = webConfigFile === null || webOptions === null || webConfig === null
+  if (lacksWebConfig || webOptions.tls === null) return createHttp({ ...httpOptions, noDelay: true }, onRequest)
 
-  const { tls } = web
-  const secure = { ...secureContext(tls, options.webConfig.files), ...clientAuthOf(tls) }
+  const { tls } = webOptions
+  const tlsOptions = { ...secureContext(tls, webConfig.files), ...clientAuthOf(tls) }
   let server: HttpsServer | Http2SecureServer
-  if (web.http2) {
+  if (webOptions.http2) {
     const { createSecureServer } = process.getBuiltinModule('node:http2')
     server = createSecureServer(
-      { ...secure, ...timeouts, ...http2Limits(headerBytesMax), allowHTTP1: true },
+      { ...tlsOptions, ...httpOptions, ...http2Limits(headerBytesMax), allowHTTP1: true },
       onRequest as unknown as Parameters<typeof createSecureServer>[1],
     )
     sessions.watch(server)
-  } else
-    server = process.getBuiltinModule('node:https').createServer({ ...timeouts, ...secure, noDelay: true }, onRequest)
+  } else {
+    const { createServer } = process.getBuiltinModule('node:https')
+    server = createServer({ ...httpOptions, ...tlsOptions, noDelay: true }, onRequest)
+  }
 
   // As in Go, a client's certificate may also be signed by an intermediate authority in `ca`
-  trustAnyOf(secure.ca, server)
-  let version = file.certificates().version
+  trustAnyOf(tlsOptions.ca, server)
+
+  let loadedVersion = webConfigFile.certificates().version
   // runs before every handshake, so that new certificates are used immediately
   server.prependListener('connection', () => {
     try {
-      const now = file.certificates()
-      if (now.version === version) return
-      const context = now.context()
+      const certificates = webConfigFile.certificates()
+      if (certificates.version === loadedVersion) return
+      const context = certificates.context()
       server.setSecureContext(context)
       trustAnyOf(context.ca, server)
       // tls.Server has these properties and reads them for each new connection
-      Object.assign(server, clientAuthOf(file.current().tls ?? tls))
-      version = now.version
+      Object.assign(server, clientAuthOf(webConfigFile.current().tls ?? tls))
+      loadedVersion = certificates.version
     } catch (thrown) {
       logger.error({ err: messageOf(thrown) }, 'Unable to load the web configuration; the TLS settings before it stay')
     }
@@ -231,7 +239,7 @@ function makeServer(
   server.prependListener('secureConnection', (socket: TLSSocket) => {
     let problem: string | null
     try {
-      problem = clientProblem(file.current().tls ?? tls, socket)
+      problem = clientProblem(webConfigFile.current().tls ?? tls, socket)
     } catch (thrown) {
       problem = messageOf(thrown)
     }
@@ -256,12 +264,12 @@ function isSingleIp(address: string): boolean {
  * @param taken the addresses of earlier listeners, which a wildcard or host name skips.
  */
 async function listen(server: Server, address: string, taken: readonly string[]): Promise<string> {
-  const file = /^fd:(\d+)$/.exec(address)
-  const at = file === null ? parseAddress(address) : { fd: Number(file[1]) }
-  if (at === null)
+  const [, descriptor] = /^fd:(\d+)$/.exec(address) ?? []
+  const endpoint = descriptor === undefined ? parseAddress(address) : { fd: Number(descriptor) }
+  if (endpoint === null)
     throw new PromhiveError('CONFIG_INVALID', `cannot listen on ${JSON.stringify(address)}: no port`, { address })
   try {
-    return printAddress(await listenTcp(server, at, taken))
+    return printAddress(await listenTcp(server, endpoint, taken))
   } catch (thrown) {
     throw new PromhiveError('UNAVAILABLE', `cannot listen on ${address}: ${messageOf(thrown)}`, { address }, thrown)
   }
@@ -276,7 +284,7 @@ async function closeAll(
   clock: EdgeClock,
   graceMs: number,
 ): Promise<void> {
-  const closing = servers.map(
+  const serversClosed = servers.map(
     (server) => new Promise<void>((resolve) => (server.listening ? server.close(() => resolve()) : resolve())),
   )
 
@@ -290,7 +298,7 @@ async function closeAll(
 
   sessions.close()
   const deadline = clock.after(graceMs, () => connections.closeAll())
-  await Promise.all(closing)
+  await Promise.all(serversClosed)
   idleTimer?.cancel()
   deadline.cancel()
 }

@@ -17,12 +17,12 @@ const policy =
 export const wellKnownFiles = ['/favicon.svg', '/favicon.ico', '/manifest.json']
 
 /**
- * Null if the application is not built.
+ * The HTML page of the application. Null if the application is not built.
  * @param page `index.html`, or `alertmanager.html` for the pages of an Alertmanager.
  * @param caller is written into the page, which then hides what the caller may not do.
  * @param title the configured title of the pages; '' for the application's own name.
  * @param consoles the path of the index of console templates, relative to the pages; '' if there is none.
- * @param isTrial the server runs on trial beside a Prometheus, which the page is told.
+ * @param isTrial the server runs on trial beside a Prometheus (`promhive try`).
  */
 export async function applicationPage(
   assets: AssetsBackend | null,
@@ -32,20 +32,22 @@ export async function applicationPage(
   consoles = '',
   isTrial = false,
 ): Promise<ApiResponse | null> {
-  const found = (await assets?.find(page)) ?? null
-  if (found === null) return null
-  const text = new TextDecoder().decode(found.bytes)
-  const named = title === '' ? text : text.replace(/<title>[^<]*/, () => `<title>${escapeHtml(title)}`)
-  const data = (name: string, value: string): string => (value === '' ? '' : `data-${name}="${escapeHtml(value)}" `)
-  const attributes =
-    data('consoles', consoles) +
-    data('trial', isTrial ? 'true' : '') +
-    data('caller', caller === null ? '' : JSON.stringify(caller.data()))
-  const body = named.replace('<html ', () => `<html ${attributes}`)
-  // the page contains the names of its scripts, which change with their content, so it must not be cached across an
+  const file = (await assets?.find(page)) ?? null
+  if (file === null) return null
+  const text = new TextDecoder().decode(file.bytes)
+  const withTitle = title === '' ? text : text.replace(/<title>[^<]*/, () => `<title>${escapeHtml(title)}`)
+
+  const dataAttribute = (name: string, value: string): string => `data-${name}="${escapeHtml(value)}" `
+  let attributes = ''
+  if (consoles !== '') attributes += dataAttribute('consoles', consoles)
+  if (isTrial) attributes += dataAttribute('trial', 'true')
+  if (caller !== null) attributes += dataAttribute('caller', JSON.stringify(caller.data()))
+  const body = withTitle.replace('<html ', () => `<html ${attributes}`)
+
+  // The page contains the names of its scripts, which change with their content, so it must not be cached across an
   // update
   const headers = { 'Content-Security-Policy': policy, 'Cache-Control': caller === null ? 'no-cache' : 'no-store' }
-  return { status: 200, contentType: found.contentType, body, headers }
+  return { status: 200, contentType: file.contentType, body, headers }
 }
 
 /** @param encodings the client's Accept-Encoding. With gzip, the file that the build has compressed is sent. */
@@ -54,19 +56,22 @@ export async function applicationFile(
   path: string,
   encodings = '',
 ): Promise<ApiResponse> {
-  const safe = safePath(path)
-  const found = safe === null ? null : ((await assets?.find(safe)) ?? null)
-  if (found === null) return plainError(404, '404 page not found')
+  const cleanPath = safePath(path)
+  if (cleanPath === null) return plainError(404, '404 page not found')
+  const file = (await assets?.find(cleanPath)) ?? null
+  if (file === null) return plainError(404, '404 page not found')
+
   // The names of files in assets/ change with their content, so browsers may keep them
-  const headers: Record<string, string> = safe!.startsWith('assets/')
+  const headers: Record<string, string> = cleanPath.startsWith('assets/')
     ? { 'Cache-Control': 'public, max-age=31536000, immutable', Vary: 'Accept-Encoding' }
     : {}
-  const packed = /\bgzip\b/.test(encodings) ? ((await assets?.find(`${safe}.gz`)) ?? null) : null
-  if (packed !== null) headers['Content-Encoding'] = 'gzip'
-  return { status: 200, contentType: found.contentType, body: [(packed ?? found).bytes], headers }
+  const acceptsGzip = /\bgzip\b/.test(encodings)
+  const gzippedFile = acceptsGzip ? ((await assets?.find(`${cleanPath}.gz`)) ?? null) : null
+  if (gzippedFile !== null) headers['Content-Encoding'] = 'gzip'
+  return { status: 200, contentType: file.contentType, body: [(gzippedFile ?? file).bytes], headers }
 }
 
-/** Null if the path leaves the directory. */
+/** The path without empty segments. Null if it might lead out of the directory. */
 export function safePath(path: string): string | null {
   const parts = path.split('/')
   if (path.includes('\0') || path.includes('\\') || parts.some((part) => part === '..' || part === '.')) return null

@@ -41,8 +41,8 @@ export class WebConfigFile {
     const { tls } = this.current()
     if (tls === null)
       throw new PromhiveError('CONFIG_INVALID', `cannot serve TLS: ${this.path} has no tls_server_config any more`)
-    const named = [tls.certFile, tls.keyFile, tls.clientCaFile].filter((path) => path !== '')
-    const version = [this.#version, ...named.map((path) => this.#files.version(path))].join('\n')
+    const paths = [tls.certFile, tls.keyFile, tls.clientCaFile].filter((path) => path !== '')
+    const version = [this.#version, ...paths.map((path) => this.#files.version(path))].join('\n')
     return { version, context: () => secureContext(tls, this.#files) }
   }
 
@@ -53,14 +53,16 @@ export class WebConfigFile {
   fingerprint(): string {
     try {
       const { version, context } = this.certificates()
-      if (version !== this.#lastCertificate.version)
-        this.#lastCertificate = { version, fingerprint: new X509Certificate(context().cert as string).fingerprint256 }
+      if (version !== this.#lastCertificate.version) {
+        const certificate = new X509Certificate(context().cert as string)
+        this.#lastCertificate = { version, fingerprint: certificate.fingerprint256 }
+      }
     } catch {}
     return this.#lastCertificate.fingerprint
   }
 }
 
-const versions: Readonly<Record<WebTlsVersion, 'TLSv1' | 'TLSv1.1' | 'TLSv1.2' | 'TLSv1.3'>> = {
+const nodeTlsVersions: Readonly<Record<WebTlsVersion, 'TLSv1' | 'TLSv1.1' | 'TLSv1.2' | 'TLSv1.3'>> = {
   TLS10: 'TLSv1',
   TLS11: 'TLSv1.1',
   TLS12: 'TLSv1.2',
@@ -98,30 +100,31 @@ const ciphers: Readonly<Record<string, string>> = {
  * suite or curve.
  */
 export function secureContext(tls: WebTlsOptions, files: WebFiles): SecureContextOptions {
-  const pem = (text: string, path: string): string | Buffer => (path === '' ? text : Buffer.from(files.read(path)))
-  const known = (table: Readonly<Record<string, string>>, name: string, what: string): string => {
-    const found = Object.hasOwn(table, name) ? table[name] : undefined
-    if (found === undefined) throw new PromhiveError('CONFIG_INVALID', `unknown ${what}: ${name}`)
-    return found
+  const readPem = (text: string, path: string): string | Buffer => (path === '' ? text : Buffer.from(files.read(path)))
+  const opensslName = (table: Readonly<Record<string, string>>, name: string, noun: string): string => {
+    const translated = Object.hasOwn(table, name) ? table[name] : undefined
+    if (translated === undefined) throw new PromhiveError('CONFIG_INVALID', `unknown ${noun}: ${name}`)
+    return translated
   }
-  const suites = tls.cipherSuites.map((name) => known(ciphers, name, 'cipher'))
+
+  const suites = tls.cipherSuites.map((name) => opensslName(ciphers, name, 'cipher'))
   // as in Go, a list with only older suites does not affect those of TLS 1.3
   if (suites.length > 0 && !suites.some((suite) => suite.startsWith('TLS_'))) {
     suites.unshift('TLS_AES_128_GCM_SHA256', 'TLS_AES_256_GCM_SHA384', 'TLS_CHACHA20_POLY1305_SHA256')
   }
+
+  const hasClientCa = tls.clientCa !== '' || tls.clientCaFile !== ''
+  const cipherList = suites.length > 0 ? suites.join(':') : process.getBuiltinModule('node:tls').DEFAULT_CIPHERS
   return {
-    cert: pem(tls.cert, tls.certFile),
-    key: pem(tls.key, tls.keyFile),
-    ...((tls.clientCa !== '' || tls.clientCaFile !== '') && { ca: pem(tls.clientCa, tls.clientCaFile) }),
-    minVersion: versions[tls.minVersion],
-    maxVersion: versions[tls.maxVersion],
+    cert: readPem(tls.cert, tls.certFile),
+    key: readPem(tls.key, tls.keyFile),
+    ...(hasClientCa && { ca: readPem(tls.clientCa, tls.clientCaFile) }),
+    minVersion: nodeTlsVersions[tls.minVersion],
+    maxVersion: nodeTlsVersions[tls.maxVersion],
     honorCipherOrder: tls.preferServerCipherSuites,
-    ciphers: ciphersAsInGo(
-      suites.length > 0 ? suites.join(':') : process.getBuiltinModule('node:tls').DEFAULT_CIPHERS,
-      tls.minVersion,
-    ),
+    ciphers: ciphersAsInGo(cipherList, tls.minVersion),
     ...(tls.curvePreferences.length > 0 && {
-      ecdhCurve: tls.curvePreferences.map((name) => known(curves, name, 'curve')).join(':'),
+      ecdhCurve: tls.curvePreferences.map((name) => opensslName(curves, name, 'curve')).join(':'),
     }),
   }
 }
@@ -144,18 +147,16 @@ type ClientSocket = Readonly<{
 export function clientProblem(tls: WebTlsOptions, socket: ClientSocket): string | null {
   if (tls.clientAuth === 'NoClientCert') return null
   const certificate = socket.getPeerCertificate()
-  const given = Object.keys(certificate).length > 0
-  // a list of allowed names requires a certificate with one of them
-  if (!given)
-    return tls.clientAuth.startsWith('Require') || tls.clientAllowedSans !== null
-      ? "client didn't provide a certificate"
-      : null
-  if (
-    (tls.clientAuth === 'VerifyClientCertIfGiven' || tls.clientAuth === 'RequireAndVerifyClientCert') &&
-    !socket.authorized
-  ) {
-    return `client's certificate is not trusted: ${String(socket.authorizationError)}`
+  const hasCertificate = Object.keys(certificate).length > 0
+  if (!hasCertificate) {
+    // A list of allowed names requires a certificate with one of them
+    const isRequired = tls.clientAuth.startsWith('Require') || tls.clientAllowedSans !== null
+    return isRequired ? "client didn't provide a certificate" : null
   }
+
+  const mustVerify = tls.clientAuth === 'VerifyClientCertIfGiven' || tls.clientAuth === 'RequireAndVerifyClientCert'
+  if (mustVerify && !socket.authorized)
+    return `client's certificate is not trusted: ${String(socket.authorizationError)}`
 
   if (tls.clientAllowedSans === null) return null
   const names = subjectNames(certificate.subjectaltname ?? '').map(canonicalName)
@@ -165,16 +166,23 @@ export function clientProblem(tls: WebTlsOptions, socket: ClientSocket): string 
 
 /** Node prints an IPv6 address as `2001:DB8:0:0:0:0:0:1`, but Go and users write `2001:db8::1`. */
 function canonicalName(name: string): string {
-  return /^[\da-f:]+$/i.test(name) ? (URL.parse(`http://[${name}]`)?.hostname.slice(1, -1) ?? name) : name
+  const mayBeIpv6 = /^[\da-f:]+$/i.test(name)
+  if (!mayBeIpv6) return name
+  // The parser of URLs shortens the address, and returns it in brackets
+  const bracketed = URL.parse(`http://[${name}]`)?.hostname
+  return bracketed?.slice(1, -1) ?? name
 }
+
+/** One entry of a list that is separated by commas. Commas within quotes do not separate. */
+const listEntryPattern = /(?:[^,"]|"(?:[^"\\]|\\.)*")+/g
 
 /** Extracts the names from `DNS:a, IP Address:1.2.3.4, URI:"x, y"`. */
 export function subjectNames(text: string): string[] {
   const names: string[] = []
-  for (const part of text.match(/(?:[^,"]|"(?:[^"\\]|\\.)*")+/g) ?? []) {
-    const found = /^\s*(DNS|IP Address|URI|email):(.*)$/.exec(part)
-    if (found === null) continue
-    const value = found[2]!.trim()
+  for (const entry of text.match(listEntryPattern) ?? []) {
+    const [, untrimmedValue] = /^\s*(?:DNS|IP Address|URI|email):(.*)$/.exec(entry) ?? []
+    if (untrimmedValue === undefined) continue
+    const value = untrimmedValue.trim()
     names.push(value.startsWith('"') ? String(JSON.parse(value)) : value)
   }
   return names
@@ -202,7 +210,7 @@ export class WebGuard {
   /** Runs one comparison at a time, because each uses most of a core. */
   readonly #comparisons = new Serial()
   /** The number of comparisons that are queued or running. */
-  #waiting = 0
+  #pendingComparisons = 0
   /** The tokens left in the bucket of the rate limit; null until the first request fills it. */
   #tokens: number | null = null
   #filledAtMs = 0
@@ -231,10 +239,10 @@ export class WebGuard {
     if (!this.#takeToken(options)) return plainError(429, 'Too Many Requests')
     for (const [name, value] of Object.entries(options.headers)) response.setHeader(name, value)
 
-    if (this.#openPaths === 'all' || Object.keys(options.users).length === 0 || this.#openPaths.has(request.url ?? ''))
-      return null
-    const given = basicCredentials(request.headers.authorization ?? '')
-    const verdict = given !== null && this.checkPassword(given.user, given.password)
+    const isOpenPath = this.#openPaths === 'all' || this.#openPaths.has(request.url ?? '')
+    if (isOpenPath || Object.keys(options.users).length === 0) return null
+    const credentials = basicCredentials(request.headers.authorization ?? '')
+    const verdict = credentials !== null && this.checkPassword(credentials.user, credentials.password)
     return typeof verdict === 'boolean' ? rejectionOf(verdict) : verdict.then(rejectionOf)
   }
 
@@ -244,8 +252,8 @@ export class WebGuard {
    */
   async acceptsLogin(authorization: string): Promise<boolean> {
     this.#users = this.#file?.current().users ?? {}
-    const given = basicCredentials(authorization)
-    return given !== null && (await this.checkPassword(given.user, given.password)) === true
+    const credentials = basicCredentials(authorization)
+    return credentials !== null && (await this.checkPassword(credentials.user, credentials.password)) === true
   }
 
   /** The user of a request whose password `check` has accepted; '' if the web configuration has no users. */
@@ -262,32 +270,36 @@ export class WebGuard {
   /** Whether a password is correct; returned synchronously if it is cached. Null if too many checks are waiting. */
   checkPassword(user: string, password: string): boolean | Promise<boolean | null> {
     if (Object.keys(this.#users).length === 0) return false
-    const known = this.hasUser(user)
-    const hash = known ? this.#users[user]! : nobodyHash
-    const cacheKey = createHmac('sha256', (this.#key ??= randomBytes(32)))
+    const userExists = this.hasUser(user)
+    const hash = userExists ? this.#users[user]! : nobodyHash
+    this.#key ??= randomBytes(32)
+    const cacheKey = createHmac('sha256', this.#key)
       .update(JSON.stringify([user, hash, password]))
       .digest('base64')
-    const remembered = this.#cachedVerdict(user, cacheKey)
-    if (remembered !== undefined) return remembered
+    const cachedVerdict = this.#cachedVerdict(user, cacheKey)
+    if (cachedVerdict !== undefined) return cachedVerdict
 
-    if (this.#waiting >= waitingMax) return Promise.resolve(null)
-    this.#waiting++
+    if (this.#pendingComparisons >= waitingMax) return Promise.resolve(null)
+    this.#pendingComparisons++
     return this.#comparisons
       .run(async () => {
         // A request ahead in the queue may have had the same credentials
-        const before = this.#cachedVerdict(user, cacheKey)
-        if (before !== undefined) return before
-        const isCorrect = (await comparePassword(password, hash)) && known
+        const verdictSinceQueued = this.#cachedVerdict(user, cacheKey)
+        if (verdictSinceQueued !== undefined) return verdictSinceQueued
+        const isCorrect = (await comparePassword(password, hash)) && userExists
         if (isCorrect) this.#accepted.set(user, cacheKey)
         else this.#rejected.add(cacheKey)
-        if (this.#rejected.size > rejectedMax) this.#rejected.delete(this.#rejected.keys().next().value!)
+        if (this.#rejected.size > rejectedMax) {
+          const [oldestKey] = this.#rejected
+          this.#rejected.delete(oldestKey!)
+        }
         return isCorrect
       })
       .catch((thrown: unknown) => {
         this.#logger.error({ err: messageOf(thrown) }, 'Unable to check a password')
         return false
       })
-      .finally(() => this.#waiting--)
+      .finally(() => this.#pendingComparisons--)
   }
 
   /** Whether these credentials were correct; undefined if they are not cached. */
@@ -302,7 +314,10 @@ export class WebGuard {
     if (rateLimit === null || rateLimit.intervalMs <= 0) return true
     const nowMs = this.#clock.monotonicMs()
     if (this.#tokens === null) this.#tokens = rateLimit.burst
-    else this.#tokens = Math.min(rateLimit.burst, this.#tokens + (nowMs - this.#filledAtMs) / rateLimit.intervalMs)
+    else {
+      const newTokens = (nowMs - this.#filledAtMs) / rateLimit.intervalMs
+      this.#tokens = Math.min(rateLimit.burst, this.#tokens + newTokens)
+    }
     this.#filledAtMs = nowMs
     if (this.#tokens < 1) return false
     this.#tokens--
@@ -312,11 +327,11 @@ export class WebGuard {
 
 /** Parses an Authorization header. Null if it is not of the scheme Basic, or invalid. */
 export function basicCredentials(header: string): Readonly<{ user: string; password: string }> | null {
-  const given = /^basic +([A-Za-z0-9+/=_-]+) *$/i.exec(header)
-  if (given === null) return null
-  const text = Buffer.from(given[1]!, 'base64').toString('utf8')
-  const at = text.indexOf(':')
-  return at < 0 ? null : { user: text.slice(0, at), password: text.slice(at + 1) }
+  const [, encoded] = /^basic +([A-Za-z0-9+/=_-]+) *$/i.exec(header) ?? []
+  if (encoded === undefined) return null
+  const text = Buffer.from(encoded, 'base64').toString('utf8')
+  const colonIndex = text.indexOf(':')
+  return colonIndex < 0 ? null : { user: text.slice(0, colonIndex), password: text.slice(colonIndex + 1) }
 }
 
 /**

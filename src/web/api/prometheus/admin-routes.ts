@@ -7,7 +7,7 @@ import { noContent, success } from '../edge/envelope.ts'
 import { badRequest } from '../edge/form.ts'
 import { type ApiRoute, json, matchParameter, parameter, timeParameter } from './openapi-operation.ts'
 import { flag, ref } from './openapi-schemas.ts'
-import { booleanOf, invalidParameter, maxTimeMs, minTimeMs, timeOr } from './parameters.ts'
+import { parseBoolean, invalidParameter, maxTimeMs, minTimeMs, optionalTime } from './parameters.ts'
 import type { EdgeOf } from './prometheus-edge.ts'
 import type { QueryLanguage } from './query-routes.ts'
 import type { Verification, VerificationAction } from '../../../../protocols/http/verification-responses.ts'
@@ -34,14 +34,14 @@ type Edge = EdgeOf<Readonly<{ admin: AdminBackend; language: QueryLanguage }>>
 
 export function adminRoutes(edge: Edge): ApiRoute[] {
   const { backend, options } = edge
-  const change = ['POST', 'PUT']
+  const postAndPut = ['POST', 'PUT']
   // Throws unless the server runs with --web.enable-admin-api
   const demandAdminApi = (): void => {
     if (!options.enableAdminApi) throw new PromhiveError('UNAVAILABLE', 'admin APIs disabled')
   }
   return [
     {
-      methods: change,
+      methods: postAndPut,
       path: '/api/v1/admin/tsdb/delete_series',
       right: 'admin',
       openapi: {
@@ -62,9 +62,10 @@ export function adminRoutes(edge: Edge): ApiRoute[] {
         form.demand()
         const texts = form.all('match[]')
         if (texts.length === 0) throw badRequest('no match[] parameter provided')
-        const startMs = timeOr(form, 'start', minTimeMs)
-        const endMs = timeOr(form, 'end', maxTimeMs)
-        const sets = texts.map((text) => {
+        const startMs = optionalTime(form, 'start', minTimeMs)
+        const endMs = optionalTime(form, 'end', maxTimeMs)
+
+        const parsedSelectors = texts.map((text) => {
           try {
             return backend.language.selector(text)
           } catch (thrown) {
@@ -73,13 +74,13 @@ export function adminRoutes(edge: Edge): ApiRoute[] {
           }
         })
         // `{}` selects nothing, as in Prometheus
-        const selectors = sets.filter((matchers) => matchers.length > 0)
+        const selectors = parsedSelectors.filter((matchers) => matchers.length > 0)
         if (selectors.length > 0) await backend.admin.deleteSeries(selectors, startMs, endMs)
         return noContent
       },
     },
     {
-      methods: change,
+      methods: postAndPut,
       path: '/api/v1/admin/tsdb/clean_tombstones',
       right: 'admin',
       openapi: {
@@ -96,21 +97,21 @@ export function adminRoutes(edge: Edge): ApiRoute[] {
       },
     },
     {
-      methods: change,
+      methods: postAndPut,
       path: '/api/v1/admin/tsdb/snapshot',
       right: 'admin',
       openapi: {
         tag: 'admin',
         id: 'snapshot',
         summary: 'Makes a snapshot below snapshots/ in the data directory',
-        parameters: [parameter('skip_head', 'Whether only blocks go in.', flag, false)],
+        parameters: [parameter('skip_head', 'Whether only blocks go in.', flag, { example: false })],
         response: json('SnapshotOutputBody', ref('DataStruct')),
       },
       serverOnly: true,
       handler: async ({ form }) => {
         demandAdminApi()
         const text = form.first('skip_head')
-        const skipHead = text === '' ? false : booleanOf(text)
+        const skipHead = text === '' ? false : parseBoolean(text)
         if (skipHead === null) {
           throw invalidParameter(
             'skip_head',

@@ -11,7 +11,7 @@ import type { ApiRequest, Route } from '../edge/routes.ts'
 import type { Edge } from './backend.ts'
 
 /** The status is 501, because Mimir's clients read 404 as "this tenant has no configuration" and hide the message. */
-const withoutAlertmanager: Route = {
+const noAlertmanagerRoute: Route = {
   methods: ['GET', 'POST', 'DELETE'],
   path: '/mimir/api/v1/alerts',
   right: 'configure',
@@ -27,26 +27,8 @@ const withoutAlertmanager: Route = {
 export function alertmanagerRoutes({ backend: { alertmanager }, options }: Pick<Edge, 'backend' | 'options'>): Route[] {
   // `alertmanager` looks up the embedded Alertmanager's handler for `‹right› ‹method› ‹path›`. It is null if there is
   // no embedded Alertmanager, or if that has a web configuration of its own
-  if (alertmanager === null) return [withoutAlertmanager]
-  const demandEnabled = (right: Route['right'], { caller }: ApiRequest): void => {
-    if (right === 'configure' && !options.enableConfigApi)
-      throw new PromhiveError(
-        'FORBIDDEN',
-        'routes and receivers cannot be saved here: start this server with --web.enable-config-api',
-      )
-    // Permission to read the server does not include permission to silence or send alerts, unless an access file has
-    // granted it.
-    if (right === 'read' || right === 'configure' || options.enableAdminApi || (right !== 'admin' && caller !== null))
-      return
-    if (right === 'silence' && options.enableSilences) return
-    const flag = right === 'silence' ? '--web.enable-silences' : '--web.enable-admin-api'
-    const what =
-      right === 'silence' ? 'silences are set at' : right === 'write' ? 'alerts are sent to' : 'this is done at'
-    throw new PromhiveError(
-      'UNAVAILABLE',
-      `${what} the Alertmanager’s own address; start this server with ${flag} to use this one as well`,
-    )
-  }
+  if (alertmanager === null) return [noAlertmanagerRoute]
+
   // A route at `base + path` that calls the Alertmanager's handler for `path`
   const forward = (base: string, method: string, path: string, right: Route['right']): Route => ({
     methods: [method],
@@ -54,16 +36,17 @@ export function alertmanagerRoutes({ backend: { alertmanager }, options }: Pick<
     label: base + path.replace('*', '*path'),
     right,
     forTenants: right !== 'admin',
-    // These handlers read their bodies themselves. Those for admins take a form, which the server parses
+    // The Alertmanager's handlers read their bodies themselves, except those for admins, which take a form
     ownBody: method === 'POST' && right !== 'admin',
     api: right === 'read',
     handler: (request) => {
-      demandEnabled(right, request)
-      const handler = alertmanager(`${right} ${method} ${path === '/*' ? `/${request.parameters['*'] ?? ''}` : path}`)
+      demandEnabled(options, right, request)
+      const handlerPath = path === '/*' ? `/${request.parameters['*'] ?? ''}` : path
+      const handler = alertmanager(`${right} ${method} ${handlerPath}`)
       return handler?.(request) ?? plainError(404, '404 page not found')
     },
   })
-  const apiAt = (base: string): Route[] => [
+  const apiRoutesBelow = (base: string): Route[] => [
     forward(base, 'POST', '/api/v2/alerts', 'write'),
     forward(base, 'POST', '/api/v2/silences', 'silence'),
     forward(base, 'GET', '/api/v2/silence/:id', 'read'),
@@ -71,8 +54,9 @@ export function alertmanagerRoutes({ backend: { alertmanager }, options }: Pick<
     forward(base, 'GET', '/*', 'read'),
   ]
   const configPath = '/api/v1/alerts'
+
   return [
-    ...apiAt('/alertmanager').map((route) => ({
+    ...apiRoutesBelow('/alertmanager').map((route) => ({
       ...route,
       alsoAtRoot: !options.routePrefix.startsWith('/alertmanager'),
     })),
@@ -86,11 +70,40 @@ export function alertmanagerRoutes({ backend: { alertmanager }, options }: Pick<
     forward('/alertmanager', 'POST', `/${scheduleSkipPath(':id')}`, 'silence'),
     forward('/alertmanager', 'DELETE', `/${schedulePath(':id')}`, 'silence'),
     forward('/alertmanager', 'GET', '/api/promhive/config', 'configure'),
-    ...apiAt('/mimir/alertmanager'),
+    ...apiRoutesBelow('/mimir/alertmanager'),
     ...['GET', 'POST', 'DELETE'].map((method) => ({
       ...forward('/mimir', method, configPath, 'configure'),
       alsoAtRoot: true,
       pathAtRoot: configPath,
     })),
   ]
+}
+
+/** Throws unless the server's flags or its access file allow requests with this right at the server's address. */
+function demandEnabled(options: Edge['options'], right: Route['right'], { caller }: ApiRequest): void {
+  if (right === 'read') return
+  if (right === 'configure') {
+    if (options.enableConfigApi) return
+    throw new PromhiveError(
+      'FORBIDDEN',
+      'routes and receivers cannot be saved here: start this server with --web.enable-config-api',
+    )
+  }
+
+  // Permission to read the server does not include permission to silence or send alerts. But with an access file, the
+  // request has a caller, whose right has already been checked.
+  const isGrantedByAccessFile = right !== 'admin' && caller !== null
+  if (options.enableAdminApi || isGrantedByAccessFile) return
+  if (right === 'silence' && options.enableSilences) return
+
+  const flag = right === 'silence' ? '--web.enable-silences' : '--web.enable-admin-api'
+  throw new PromhiveError(
+    'UNAVAILABLE',
+    `${refusalOpening(right)} the Alertmanager’s own address; start this server with ${flag} to use this one as well`,
+  )
+}
+
+function refusalOpening(right: Route['right']): string {
+  if (right === 'silence') return 'silences are set at'
+  return right === 'write' ? 'alerts are sent to' : 'this is done at'
 }

@@ -1,5 +1,6 @@
 // Endpoints for the web application that Prometheus' API doesn't have: the parts of a query, running queries, counts of
 // alerts and targets, dashboards with data, replicas, and the embedded Alertmanager.
+import type { RuleGroupStatus } from '../../../../protocols/bus/status.ts'
 import { hasLeft } from '../../../../protocols/http/node-states.ts'
 import type { ListedDashboard } from '../../../../protocols/http/dashboards/dashboards.ts'
 import type { AlertCounts } from '../../../../protocols/http/prometheus-responses.ts'
@@ -15,18 +16,22 @@ import { alertmanagerRoutes } from './alertmanager-routes.ts'
 import type { ApiBackend, Edge } from './backend.ts'
 import { discoveredCounts } from './discovered-counts.ts'
 import { queryCostsRoute } from './usage/query-costs-route.ts'
+import { noLimit } from './parameters.ts'
 import type { KnownQuery } from './query-routes.ts'
 import { timeText } from './time-text.ts'
 
 /** The number of severities that are counted separately; alerts with further ones are counted as if they had none. */
 const severitiesMax = 50
+const noSeverity = ''
+/** A filter without conditions. */
+const allTargets = {}
 
 export function applicationRoutes({ backend, options, clock }: Edge): Route[] {
   const { queries, language, cluster, status, rules, targets } = backend
-  const serverApi = { api: true, serverOnly: true }
+  const serverApiDefaults = { api: true, serverOnly: true }
   const routes: Route[] = [
     {
-      ...serverApi,
+      ...serverApiDefaults,
       methods: ['GET', 'POST'],
       readsOnly: true,
       path: '/api/promhive/query_parts',
@@ -42,33 +47,19 @@ export function applicationRoutes({ backend, options, clock }: Edge): Route[] {
       api: true,
       handler: async ({ cancellation }) => {
         // An agent has neither queries nor rules. If the probes cannot be read, the other counts are still returned.
-        const sites = options.agent ? 0 : sitesDown(backend, clock.nowMs(), cancellation).catch(() => null)
+        const sitesDownPromise = options.agent
+          ? 0
+          : countSitesDown(backend, clock.nowMs(), cancellation).catch(() => null)
         const warnings = new Set<string>()
-        const targetCounts = await targets.counts({}, warnings)
-        const targetsDown = targetCounts.reduce((sum, { health, count }) => sum + (health === 'down' ? count : 0), 0)
+        const targetCounts = await targets.counts(allTargets, warnings)
+        const downCounts = targetCounts.filter(({ health }) => health === 'down')
+        const targetsDown = downCounts.reduce((sum, { count }) => sum + count, 0)
         // Members of the hive that no longer send heartbeats. `cluster` is null on a single server
         const nodesSilent = cluster?.status().nodes.filter((node) => !hasLeft(node) && !node.alive).length ?? 0
 
-        const counts = { firing: 0, pending: 0 }
-        const severities = new Map<string, number>()
-        for (const group of options.agent ? [] : await rules.groups(warnings)) {
-          for (const rule of group.rules) {
-            if (rule.kind !== 'alerting') continue
-            for (const { state, labels } of rule.alerts) {
-              if (state === 'inactive') continue
-              counts[state]++
-              if (state === 'pending') continue
-              const severity = labelValue(labels, 'severity')
-              const countedAs = severities.has(severity) || severities.size < severitiesMax ? severity : ''
-              severities.set(countedAs, (severities.get(countedAs) ?? 0) + 1)
-            }
-          }
-        }
-
-        const down = { targetsDown, sitesDown: await sites, nodesSilent }
-        return success({ ...counts, severities: Object.fromEntries(severities), ...down } satisfies AlertCounts, [
-          ...warnings,
-        ])
+        const alertCounts = countAlerts(options.agent ? [] : await rules.groups(warnings))
+        const data: AlertCounts = { ...alertCounts, targetsDown, sitesDown: await sitesDownPromise, nodesSilent }
+        return success(data, [...warnings])
       },
     },
     {
@@ -80,7 +71,7 @@ export function applicationRoutes({ backend, options, clock }: Edge): Route[] {
       handler: async ({ form }) => success(await discoveredCounts(targets, form.first('search'))),
     },
     {
-      ...serverApi,
+      ...serverApiDefaults,
       methods: ['GET'],
       path: '/api/promhive/dashboards_with_data',
       right: 'read',
@@ -95,7 +86,7 @@ export function applicationRoutes({ backend, options, clock }: Edge): Route[] {
       handler: () => success(status.flagDefaults()),
     },
     {
-      ...serverApi,
+      ...serverApiDefaults,
       methods: ['GET'],
       path: '/api/promhive/queries',
       right: 'read',
@@ -109,7 +100,7 @@ export function applicationRoutes({ backend, options, clock }: Edge): Route[] {
     },
     queryCostsRoute(backend.queryCosts),
     {
-      ...serverApi,
+      ...serverApiDefaults,
       methods: ['POST'],
       path: '/api/promhive/queries/stop',
       right: 'admin',
@@ -128,7 +119,7 @@ export function applicationRoutes({ backend, options, clock }: Edge): Route[] {
   ]
   if (cluster !== null)
     routes.push({
-      ...serverApi,
+      ...serverApiDefaults,
       methods: ['GET'],
       path: '/api/promhive/copies',
       right: 'read',
@@ -137,13 +128,36 @@ export function applicationRoutes({ backend, options, clock }: Edge): Route[] {
   return [...routes, ...alertmanagerRoutes({ backend, options })]
 }
 
+/** Counts the firing and the pending alerts, and the firing ones by their label `severity`. */
+function countAlerts(groups: readonly RuleGroupStatus[]): Pick<AlertCounts, 'firing' | 'pending' | 'severities'> {
+  const counts = { firing: 0, pending: 0 }
+  const severities = new Map<string, number>()
+  for (const group of groups) {
+    for (const rule of group.rules) {
+      if (rule.kind !== 'alerting') continue
+      for (const { state, labels } of rule.alerts) {
+        if (state === 'inactive') continue
+        counts[state]++
+        if (state === 'pending') continue
+
+        const severity = labelValue(labels, 'severity')
+        const isCountedSeparately = severities.has(severity) || severities.size < severitiesMax
+        const countedAs = isCountedSeparately ? severity : noSeverity
+        severities.set(countedAs, (severities.get(countedAs) ?? 0) + 1)
+      }
+    }
+  }
+  return { ...counts, severities: Object.fromEntries(severities) }
+}
+
 /**
  * Counts the sites whose blackbox probe fails. Their targets are up, because the exporter itself responds. Reads the
  * series without PromQL, so that open pages do not fill the query log.
  */
-async function sitesDown({ series, queries }: ApiBackend, endMs: number, signal: Cancellation): Promise<number> {
+async function countSitesDown({ series, queries }: ApiBackend, endMs: number, signal: Cancellation): Promise<number> {
   const matchers = [[equals(metricNameLabel, 'probe_success')]]
-  const { values } = await series.latest({ matchers, startMs: endMs - queries.lookbackMs, endMs, limit: 0 }, signal)
+  const query = { matchers, startMs: endMs - queries.lookbackMs, endMs, limit: noLimit }
+  const { values } = await series.latest(query, signal)
   return values.filter((value) => value === 0).length
 }
 
@@ -161,15 +175,19 @@ async function dashboardsWithData(
   nowMs: number,
   signal: Cancellation,
 ): Promise<ListedDashboard[]> {
-  const recent = { matchers: [], startMs: nowMs - recentMs, endMs: nowMs, limit: 0 }
-  const metrics = (await series.labelValues('__name__', recent, signal)).values.filter(
-    (name) => !commonMetrics.test(name),
-  )
+  const recentSeries = { matchers: [], startMs: nowMs - recentMs, endMs: nowMs, limit: noLimit }
+  const { values: metricNames } = await series.labelValues('__name__', recentSeries, signal)
+  const metrics = metricNames.filter((name) => !commonMetrics.test(name))
   if (metrics.length === 0) return []
-  // The generated dashboard of a job has the uid `job:‹name›`. `list([])` returns all dashboards.
-  const jobs = new Set((await series.labelValues('job', recent, signal)).values.map((job) => `job:${job}`))
-  const ofJobs = (await dashboards.list([])).dashboards.filter(({ uid }) => jobs.has(uid))
-  return [...(await dashboards.list(metrics)).dashboards, ...ofJobs]
+
+  const { values: jobs } = await series.labelValues('job', recentSeries, signal)
+  // The generated dashboard of a job has the uid `job:‹name›`
+  const jobUids = new Set(jobs.map((job) => `job:${job}`))
+  const { dashboards: allDashboards } = await dashboards.list([])
+  const jobDashboards = allDashboards.filter(({ uid }) => jobUids.has(uid))
+
+  const { dashboards: metricDashboards } = await dashboards.list(metrics)
+  return [...metricDashboards, ...jobDashboards]
 }
 
 const queryData = ({ id, query, startedMs, tookMs, client }: KnownQuery): QueryOfServer => ({

@@ -7,7 +7,7 @@ import { parsingCosts } from '../../../core/base/memory/text-cost.ts'
 import type { Scope } from '../../../core/model/scope.ts'
 import { success } from '../edge/envelope.ts'
 import type { ApiRequest, Route } from '../edge/routes.ts'
-import { invalidParameter, timeOf, timeOr } from './parameters.ts'
+import { invalidParameter, requiredTime, optionalTime } from './parameters.ts'
 import { type EdgeOf, originOf, type RequestOrigin } from './prometheus-edge.ts'
 import { expansionBytes } from '../../../core/base/memory/regex-size.ts'
 
@@ -39,7 +39,7 @@ export interface BacktestBackend {
 
 export function backtestRoutes(edge: EdgeOf<Readonly<{ backtests: BacktestBackend }>>): Route[] {
   const { backend, clock } = edge
-  const shared = {
+  const routeDefaults = {
     methods: ['GET', 'POST'],
     readsOnly: true,
     right: 'read',
@@ -47,7 +47,8 @@ export function backtestRoutes(edge: EdgeOf<Readonly<{ backtests: BacktestBacken
     api: true,
     serverOnly: true,
   } as const
-  const requestOf = async (request: ApiRequest): Promise<BacktestRequest> => {
+
+  const readBacktestRequest = async (request: ApiRequest): Promise<BacktestRequest> => {
     const rules = request.form.first('rules')
     const { rulesBytesMax } = backtestLimits
     if (Buffer.byteLength(rules) > rulesBytesMax)
@@ -60,23 +61,27 @@ export function backtestRoutes(edge: EdgeOf<Readonly<{ backtests: BacktestBacken
     await request.memory.acquire(expansionBytes(rules))
     return { rules, origin: originOf(edge, request) }
   }
+
   return [
     {
-      ...shared,
+      ...routeDefaults,
       path: '/api/promhive/backtest',
       handler: async (request) => {
-        const startMs = timeOf(request.form, 'start')
-        const endMs = Math.min(timeOr(request.form, 'end', Infinity), clock.nowMs())
+        const startMs = requiredTime(request.form, 'start')
+        const requestedEndMs = optionalTime(request.form, 'end', Infinity)
+        const endMs = Math.min(requestedEndMs, clock.nowMs())
         if (endMs <= startMs) throw invalidParameter('start', 'must be before the end, and in the past')
-        return success(await backend.backtests.run(await requestOf(request), { startMs, endMs }, request.cancellation))
+        const backtest = await readBacktestRequest(request)
+        return success(await backend.backtests.run(backtest, { startMs, endMs }, request.cancellation))
       },
     },
     {
-      ...shared,
+      ...routeDefaults,
       path: '/api/promhive/backtest/unit_test',
       handler: async (request) => {
-        const firing = { atMs: timeOf(request.form, 'time'), alert: request.form.first('alert') }
-        return success(await backend.backtests.unitTest(await requestOf(request), firing, request.cancellation))
+        const firing = { atMs: requiredTime(request.form, 'time'), alert: request.form.first('alert') }
+        const backtest = await readBacktestRequest(request)
+        return success(await backend.backtests.unitTest(backtest, firing, request.cancellation))
       },
     },
   ]

@@ -8,7 +8,7 @@ import type { Edge } from './backend.ts'
 import { invalidParameter } from './parameters.ts'
 import { demanded } from './target-routes.ts'
 
-function isSet(form: Form, name: string): boolean {
+function isParameterTrue(form: Form, name: string): boolean {
   const value = form.first(name)
   if (!['', 'true', 'false'].includes(value)) throw invalidParameter(name, 'it must be true or false')
   return value === 'true'
@@ -24,19 +24,21 @@ export function backupRoutes({ backend, options }: Edge): Route[] {
     serverOnly: true,
     handler(request) {
       if (options.enableAdminApi) return handler(request)
+      const feature = path === 'verification' ? 'verifications' : 'backups'
       throw new PromhiveError(
         'UNAVAILABLE',
-        `${path === 'verification' ? 'verifications' : 'backups'} are part of the admin API: start this server with --web.enable-admin-api`,
+        `${feature} are part of the admin API: start this server with --web.enable-admin-api`,
       )
     },
   })
   return [
     // With `allow_gaps`, an incomplete backup is no error
     route('POST', 'backups/start', async ({ form }) =>
-      success(await backend.admin.startBackup(isSet(form, 'allow_gaps'))),
+      success(await backend.admin.startBackup(isParameterTrue(form, 'allow_gaps'))),
     ),
     route('GET', 'backups/file', async ({ form }) => {
       const position = form.first('position') || '0'
+      // Up to 15 digits are a safe integer
       if (!/^\d{1,15}$/.test(position)) throw invalidParameter('position', 'it must be a number of bytes')
       // Without `node`, the file is on this node. `demanded` throws for a missing parameter
       const piece = await backend.admin.readBackup(
@@ -54,7 +56,8 @@ export function backupRoutes({ backend, options }: Edge): Route[] {
     route('GET', 'verification', async () => success(await backend.admin.verify('status'))),
     route('POST', 'verification', async ({ form }) => {
       // `accept_losses` gives up the samples that cannot be repaired
-      return success(await backend.admin.verify(isSet(form, 'accept_losses') ? 'acceptLosses' : 'start'))
+      const action = isParameterTrue(form, 'accept_losses') ? 'acceptLosses' : 'start'
+      return success(await backend.admin.verify(action))
     }),
   ]
 }

@@ -45,12 +45,17 @@ export interface ClusterBackend {
   reshard(shards: number): Promise<void>
 }
 
-/** The parameters `node`. Without any, this is `['']`, so that the error is the same as for an unknown node. */
-const nodesIn = (form: Form): readonly string[] => (form.all('node').length > 0 ? form.all('node') : [''])
+/** Stands for a missing parameter `node`, so that the request gets the same error as for an unknown node. */
+const emptyNodeName = ''
+
+function requestedNodes(form: Form): readonly string[] {
+  const nodes = form.all('node')
+  return nodes.length > 0 ? nodes : [emptyNodeName]
+}
 
 export function clusterRoutes({ options }: EdgeOf<unknown>, cluster: ClusterBackend): Route[] {
   // A route of the admin API that changes the hive
-  const orderRoute = (path: string, respond: (form: Form) => Promise<ClusterStatus>): Route => ({
+  const adminRoute = (path: string, respond: (form: Form) => Promise<ClusterStatus>): Route => ({
     methods: ['POST', 'PUT'],
     path: `/api/v1/cluster/${path}`,
     right: 'admin',
@@ -65,12 +70,13 @@ export function clusterRoutes({ options }: EdgeOf<unknown>, cluster: ClusterBack
       return success(await respond(form))
     },
   })
-  // Like `orderRoute`, and responds with the status of the hive after the change
-  const commandRoute = (path: string, execute: (form: Form) => Promise<void>): Route =>
-    orderRoute(path, async (form) => {
+  // Like `adminRoute`, and responds with the status of the hive after the change
+  const adminRouteWithStatus = (path: string, execute: (form: Form) => Promise<void>): Route =>
+    adminRoute(path, async (form) => {
       await execute(form)
       return cluster.status()
     })
+
   return [
     {
       methods: ['GET'],
@@ -90,21 +96,21 @@ export function clusterRoutes({ options }: EdgeOf<unknown>, cluster: ClusterBack
       serverOnly: true,
       handler: async ({ form }) => success(await cluster.okToStop(form.first('node'))),
     },
-    commandRoute('drain', (form) => cluster.drain(nodesIn(form))),
-    commandRoute('drain-dead', async (form) => {
+    adminRouteWithStatus('drain', (form) => cluster.drain(requestedNodes(form))),
+    adminRouteWithStatus('drain-dead', async (form) => {
       if (cluster.drainDead === undefined)
         throw new PromhiveError(
           'BAD_REQUEST',
           'cannot use --dead: this hive has external NATS servers. Repair these, and drain without it',
         )
-      await cluster.drainDead(nodesIn(form))
+      await cluster.drainDead(requestedNodes(form))
     }),
-    commandRoute('restore', (form) => cluster.restore(form.first('node'))),
-    orderRoute('assign', async (form): Promise<AssignmentStatus> => {
+    adminRouteWithStatus('restore', (form) => cluster.restore(form.first('node'))),
+    adminRoute('assign', async (form): Promise<AssignmentStatus> => {
       const assigned = await cluster.assign(form.first('node'), form.all('instance'))
       return { ...cluster.status(), assigned }
     }),
-    commandRoute('rebalance', () => cluster.rebalance()),
-    commandRoute('reshard', (form) => cluster.reshard(Number(form.first('shards')))),
+    adminRouteWithStatus('rebalance', () => cluster.rebalance()),
+    adminRouteWithStatus('reshard', (form) => cluster.reshard(Number(form.first('shards')))),
   ]
 }

@@ -11,20 +11,23 @@ export type TimeRange = Readonly<{
 }>
 
 /**
- * @param rangeMs the length of the range if the request has no start; 0 if the feature is off, so that `given` applies.
- * @param given the parsed `start` and `end`, with the route's own defaults in place of missing ones.
+ * @param rangeMs the length of the range if the request has no start; 0 if the feature is off, so that
+ * `requestedRange` applies.
+ * @param requestedRange the parsed `start` and `end`, with the route's own defaults for missing ones.
  */
 export function defaultRange(
   form: Form,
-  given: Readonly<{ startMs: number; endMs: number }>,
+  requestedRange: Readonly<{ startMs: number; endMs: number }>,
   rangeMs: number,
   nowMs: number,
 ): TimeRange {
   const hasStart = form.first('start') !== ''
   const hasEnd = form.first('end') !== ''
-  if (rangeMs === 0 || (hasStart && hasEnd)) return { ...given, warnings: [] }
-  const endMs = hasEnd ? given.endMs : nowMs
-  const startMs = hasStart ? given.startMs : endMs - rangeMs
+  const isFeatureOff = rangeMs === 0
+  if (isFeatureOff || (hasStart && hasEnd)) return { ...requestedRange, warnings: [] }
+
+  const endMs = hasEnd ? requestedRange.endMs : nowMs
+  const startMs = hasStart ? requestedRange.startMs : endMs - rangeMs
   const warning = `start or end not given, applied a default: start=${timeText(startMs)}, end=${timeText(endMs)}`
   return { startMs, endMs, warnings: [warning] }
 }

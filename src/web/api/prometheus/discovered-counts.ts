@@ -4,7 +4,7 @@
 // `kept` counts the targets that relabelling has kept, and `dropped` the others.
 import type { DiscoveredCounts } from '../../../../protocols/http/prometheus-responses.ts'
 import type { TargetsBackend } from './target-routes.ts'
-import { discoveryText, wordsTest } from './target-selection.ts'
+import { discoveryText, wordMatcher } from './target-selection.ts'
 
 /** @param search words that must all be in the pool's name or the labels, which have the form `name=value`. */
 export async function discoveredCounts(
@@ -16,10 +16,14 @@ export async function discoveredCounts(
     if (!pools.has(pool)) pools.set(pool, { kept: 0, dropped: 0 })
     return pools.get(pool)!
   }
-  const hasWords = wordsTest(search)
-  for (const { scrapePool, count } of await source.counts({ search, searchesDiscovery: true }))
-    countsOf(scrapePool).kept += count
-  for (const { scrapePool, discoveredLabels } of await source.dropped())
-    if (hasWords(() => discoveryText(scrapePool, discoveredLabels))) countsOf(scrapePool).dropped++
+
+  const keptCounts = await source.counts({ search, searchesDiscovery: true })
+  for (const { scrapePool, count } of keptCounts) countsOf(scrapePool).kept += count
+
+  const hasWords = wordMatcher(search)
+  for (const { scrapePool, discoveredLabels } of await source.dropped()) {
+    const isMatch = hasWords(() => discoveryText(scrapePool, discoveredLabels))
+    if (isMatch) countsOf(scrapePool).dropped++
+  }
   return Object.fromEntries(pools)
 }

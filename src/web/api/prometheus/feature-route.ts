@@ -8,9 +8,8 @@ import type { ApiOptions } from './options.ts'
 
 export function featureRoute({ backend, options }: Edge): ApiRoute {
   const { status } = backend
-  const get = ['GET']
   return {
-    methods: get,
+    methods: ['GET'],
     path: '/api/v1/features',
     right: 'read',
     forTenants: true,
@@ -25,7 +24,7 @@ export function featureRoute({ backend, options }: Edge): ApiRoute {
 }
 
 /** Merges the features of the API with those of the rest of the program. Names are sorted, as in Go's JSON objects. */
-export function features(options: ApiOptions, rest: FeaturesData): FeaturesData {
+export function features(options: ApiOptions, otherFeatures: FeaturesData): FeaturesData {
   const merged: Record<string, Record<string, boolean>> = {
     api: {
       admin: options.enableAdminApi,
@@ -49,8 +48,12 @@ export function features(options: ApiOptions, rest: FeaturesData): FeaturesData 
     otlp_receiver: { delta_conversion: options.otlpDeltaToCumulative, native_delta_ingestion: options.otlpNativeDelta },
     ui: { ui_v2: false, ui_v3: true },
   }
-  for (const [category, names] of Object.entries(rest)) merged[category] = { ...merged[category], ...names }
-  const sorted = <T>(object: Record<string, T>): Record<string, T> =>
-    Object.fromEntries(Object.entries(object).sort(([a], [b]) => (a < b ? -1 : a > b ? 1 : 0)))
-  return sorted(Object.fromEntries(Object.entries(merged).map(([category, names]) => [category, sorted(names)])))
+  for (const [category, names] of Object.entries(otherFeatures)) merged[category] = { ...merged[category], ...names }
+  for (const [category, names] of Object.entries(merged)) merged[category] = sortedByKey(names)
+  return sortedByKey(merged)
+}
+
+function sortedByKey<T>(object: Record<string, T>): Record<string, T> {
+  const keys = Object.keys(object).sort()
+  return Object.fromEntries(keys.map((key) => [key, object[key]!]))
 }

@@ -6,12 +6,20 @@ import { labelPairs } from '../../../core/model/labels.ts'
 import { type ApiResponse, plainError } from '../edge/envelope.ts'
 import type { Route } from '../edge/routes.ts'
 import type { Edge } from './backend.ts'
+import { noLimit } from './parameters.ts'
 import { reservedResponse } from './reserved-response.ts'
 
 /** A larger response is generated piece by piece while the client reads it. */
-const wholeBytesMax = 1 << 20
+const unstreamedBytesMax = 1 << 20
 
-const isTemporary = ({ code }: PromhiveError): boolean => code === 'UNAVAILABLE' || code === 'QUERY_TIMEOUT'
+/** What the error tells users to do if the response does not fit into the memory for queries. */
+const memoryAdvice = 'narrow match[]'
+
+function errorStatus({ code }: PromhiveError): number {
+  if (code === 'QUERY_LIMIT') return 422
+  const isTemporary = code === 'UNAVAILABLE' || code === 'QUERY_TIMEOUT'
+  return isTemporary ? 503 : 500
+}
 
 /** The metrics of federation. The route is built again for each tenant, and all its instances share them. */
 export function federationCounters({ metrics }: Edge) {
@@ -36,21 +44,23 @@ export function federateRoute(edge: Edge, { errors, warnings }: ReturnType<typeo
     compress: true,
     handler: async ({ form, header, cancellation }): Promise<ApiResponse> => {
       if (form.problem !== null) return plainError(400, `error parsing form values: ${form.problem}`)
-      let matchers
+      let selectors
       try {
-        matchers = form.all('match[]').map((text) => backend.language.selector(text))
+        selectors = form.all('match[]').map((text) => backend.language.selector(text))
       } catch (thrown) {
         if (thrown instanceof PromhiveError) return plainError(400, thrown.message)
         throw thrown
       }
+
       const { kind, escaping, contentType } = negotiate(header('accept'))
-      if (matchers.length === 0) return { status: 200, contentType, body: '' }
+      if (selectors.length === 0) return { status: 200, contentType, body: '' }
+
       const endMs = clock.nowMs()
-      const query = { matchers, startMs: endMs - backend.queries.lookbackMs, endMs, limit: 0 }
+      const query = { matchers: selectors, startMs: endMs - backend.queries.lookbackMs, endMs, limit: noLimit }
       const format = { kind, escaping, external: backend.status.externalLabels() }
       try {
-        // The response counts against the memory for queries. The text is the advice in the error if it does not fit
-        return await reservedResponse(backend.series, cancellation, 'narrow match[]', async (reservation) => {
+        // The response counts against the memory for queries
+        return await reservedResponse(backend.series, cancellation, memoryAdvice, async (reservation) => {
           // `handOver` releases what the storage has reserved for the read, so that the result is not counted twice
           const found = await reservation.handOver(() => backend.series.federate({ ...query, format }, reservation))
           const bytes = federationBytes(found.values)
@@ -60,14 +70,14 @@ export function federateRoute(edge: Edge, { errors, warnings }: ReturnType<typeo
             logger.warn({ metric: [...labelPairs(labels)] }, 'Ignoring nameless metric during federation')
 
           const pieces = federationPieces(found.values, format)
-          return bytes > wholeBytesMax
+          return bytes > unstreamedBytesMax
             ? { status: 200, contentType, body: [], rest: pieces }
             : { status: 200, contentType, body: [...pieces] }
         })
       } catch (thrown) {
         errors.inc()
         if (!(thrown instanceof PromhiveError)) throw thrown
-        return plainError(thrown.code === 'QUERY_LIMIT' ? 422 : isTemporary(thrown) ? 503 : 500, thrown.message)
+        return plainError(errorStatus(thrown), thrown.message)
       }
     },
   }

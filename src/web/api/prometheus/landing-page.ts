@@ -1,7 +1,7 @@
 import { escapeHtml } from '../../../core/base/escapes.ts'
 import type { BuildInfoData } from '../../../../protocols/http/prometheus-responses.ts'
 
-const links: readonly (readonly [path: string, what: string])[] = [
+const links: readonly (readonly [path: string, title: string])[] = [
   ['/metrics', 'Metrics of this server'],
   ['/-/healthy', 'Health'],
   ['/-/ready', 'Readiness'],
@@ -21,7 +21,7 @@ const links: readonly (readonly [path: string, what: string])[] = [
  */
 export function landingPage(title: string, externalPath: string, build: BuildInfoData): string {
   const items = links.map(
-    ([path, what]) => `<li><a href="${escapeHtml(externalPath + path)}">${escapeHtml(what)}</a></li>`,
+    ([path, linkTitle]) => `<li><a href="${escapeHtml(externalPath + path)}">${escapeHtml(linkTitle)}</a></li>`,
   )
   return `<!doctype html>
 <html lang="en"><head><meta charset="utf-8"><title>${escapeHtml(title)}</title>

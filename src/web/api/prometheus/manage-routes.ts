@@ -15,15 +15,20 @@ import { defaultApiOptions } from './options.ts'
 import { originOf } from './prometheus-edge.ts'
 
 /** Prefixes of all pages in Prometheus 2, which had two interfaces. Debian's package still uses one of them. */
-const formerFolders = ['/classic', '/new']
+const prometheus2Folders = ['/classic', '/new']
+/** Prefixes of Grafana's URLs for a dashboard, and for a single panel. */
+const grafanaFolders = [
+  { folder: '/d', isSinglePanel: false },
+  { folder: '/d-solo', isSinglePanel: true },
+]
 const get = ['GET']
 
 export function manageRoutes(edge: Edge): Route[] {
   const { agent } = edge.options
-  const shown = Object.entries(pagesOfPrometheus).filter(([, page]) => !agent || isForAgents(page))
+  const availablePages = Object.entries(pagesOfPrometheus).filter(([, page]) => !agent || isForAgents(page))
   // The paths of the web application's pages. /trial is the report of `promhive try`, a trial beside a Prometheus
   const pages = [
-    ...shown.map(([name]) => `/${name}`),
+    ...availablePages.map(([name]) => `/${name}`),
     ...(agent ? ['/agent'] : []),
     ...(edge.backend.trialRoutes ? ['/trial'] : []),
   ]
@@ -48,9 +53,9 @@ function redirectRoutes({ options }: Edge, pages: readonly string[]): Route[] {
       needsReady: false,
       // Browsers get the start page. Other clients, such as health checks, may expect the redirect of Prometheus
       handler: ({ header }) => {
-        const response = redirect(
-          externalPath + (!options.agent && header('accept').includes('text/html') ? '/overview' : home),
-        )
+        const isBrowser = header('accept').includes('text/html')
+        const startPage = isBrowser && !options.agent ? '/overview' : home
+        const response = redirect(externalPath + startPage)
         return { ...response, headers: { ...response.headers, Vary: 'Accept' } }
       },
     },
@@ -61,21 +66,22 @@ function redirectRoutes({ options }: Edge, pages: readonly string[]): Route[] {
       needsReady: false,
       handler: ({ query }) => redirect(`${externalPath}/query?${escapeQuery(query)}`),
     },
-    // Grafana's URLs of a dashboard and of a single panel, which have a title after the uid that can be ignored
-    ...Object.entries({ '/d': '', '/d-solo': '&solo=1' }).map(([folder, more]): Route => ({
+    ...grafanaFolders.map(({ folder, isSinglePanel }): Route => ({
       methods: get,
       path: `${folder}/*`,
       right: 'login',
       label: `${folder}/*uid`,
       needsReady: false,
       handler: ({ parameters, query }) => {
-        const uid = encodeURIComponent((parameters['*'] ?? '').split('/')[0]!)
-        return redirect(
-          `${externalPath}/dashboard?${escapeQuery(`uid=${uid}${more}${query === '' ? '' : `&${query}`}`)}`,
-        )
+        // The uid may be followed by a title, which is ignored
+        const [uid] = (parameters['*'] ?? '').split('/')
+        let newQuery = `uid=${encodeURIComponent(uid!)}`
+        if (isSinglePanel) newQuery += '&solo=1'
+        if (query !== '') newQuery += `&${query}`
+        return redirect(`${externalPath}/dashboard?${escapeQuery(newQuery)}`)
       },
     })),
-    ...formerFolders.flatMap((folder): Route[] => [
+    ...prometheus2Folders.flatMap((folder): Route[] => [
       { methods: get, path: folder, right: 'login', needsReady: false, handler: () => redirect(externalPath + home) },
       {
         methods: get,
@@ -87,7 +93,8 @@ function redirectRoutes({ options }: Edge, pages: readonly string[]): Route[] {
           const page = `/${parameters['*'] ?? ''}`
           if (page === '/') return redirect(externalPath + home)
           if (![...pages, '/graph'].includes(page)) return plainError(404, '404 page not found')
-          return redirect(`${externalPath}${page === '/graph' ? '/query' : page}?${escapeQuery(query)}`)
+          const currentPage = page === '/graph' ? '/query' : page
+          return redirect(`${externalPath}${currentPage}?${escapeQuery(query)}`)
         },
       },
     ]),
@@ -135,8 +142,8 @@ function processRoutes(edge: Edge): Route[] {
       right: 'none',
       handler: () => {
         // Rolling upgrades wait for this path. In a hive, a node may be ready before the upgrade can safely continue
-        const why = backend.cluster?.whyNotAvailable() ?? null
-        return why === null ? plain(200, `${options.appName} is Available.\n`) : plainError(503, why)
+        const reason = backend.cluster?.whyNotAvailable() ?? null
+        return reason === null ? plain(200, `${options.appName} is Available.\n`) : plainError(503, reason)
       },
     },
     {
@@ -152,7 +159,7 @@ function processRoutes(edge: Edge): Route[] {
 }
 
 function lifecycleRoutes({ backend, options, clock }: Edge): Route[] {
-  let quitting = false
+  let isQuitting = false
   return [
     {
       methods: ['POST', 'PUT'],
@@ -161,9 +168,9 @@ function lifecycleRoutes({ backend, options, clock }: Edge): Route[] {
       needsReady: false,
       handler: () => {
         if (!options.enableLifecycle) return plain(403, 'Lifecycle API is not enabled.')
-        if (quitting) return plain(200, 'Termination already in progress.')
-        quitting = true
-        // after the response has been sent
+        if (isQuitting) return plain(200, 'Termination already in progress.')
+        isQuitting = true
+        // The delay lets the response be sent first
         clock.after(0, () => backend.life.quit())
         return plain(200, 'Requesting termination... Goodbye!')
       },
@@ -206,7 +213,7 @@ function pageRoutes(edge: Edge, pages: readonly string[]): Route[] {
       label: '/consoles/*filepath',
       handler: (request) => consolePage(edge, request),
     },
-    ...manualRoutes(backend.ui, (request) => page(edge, request, externalPath)),
+    ...manualRoutes(backend.ui, (request) => pageResponse(edge, request, externalPath)),
     ...pages
       .filter((path) => path !== '/manual')
       .map((path): Route => ({
@@ -215,7 +222,7 @@ function pageRoutes(edge: Edge, pages: readonly string[]): Route[] {
         right: 'login',
         needsReady: false,
         compress: true,
-        handler: (request) => page(edge, request, externalPath),
+        handler: (request) => pageResponse(edge, request, externalPath),
       })),
     ...wellKnownFiles.map((path): Route => ({
       methods: get,
@@ -245,57 +252,53 @@ function pageRoutes(edge: Edge, pages: readonly string[]): Route[] {
       needsReady: false,
       handler: async ({ parameters }) => {
         const path = safePath(parameters['*'] ?? '')
-        const found = path === null ? null : await userAssets.find(path)
-        return found === null
+        const file = path === null ? null : await userAssets.find(path)
+        return file === null
           ? plainError(404, '404 page not found')
-          : { status: 200, contentType: found.contentType, body: [found.bytes] }
+          : { status: 200, contentType: file.contentType, body: [file.bytes] }
       },
     })
   }
   return routes
 }
 
+/** Quotes, angle brackets, and all characters that are not visible ASCII. */
+const unsafeInQuery = /[^\x21\x23-\x26\x28-\x3b\x3d\x3f-\x7e]/g
+
 /** Escapes a query for use in a header and in HTML: only characters that are valid in URLs remain. */
 function escapeQuery(query: string): string {
-  return query
-    .replace(/[^\x21\x23-\x26\x28-\x3b\x3d\x3f-\x7e]/g, (char) =>
-      encodeURIComponent(char.isWellFormed() ? char : '\ufffd'),
-    )
-    .replaceAll('"', '%22')
+  return query.replace(unsafeInQuery, (char) => encodeURIComponent(char.toWellFormed())).replaceAll('"', '%22')
 }
 
 /**
  * The HTML of the web application, which is the same for all pages; a simple landing page if the application is not
  * built.
  */
-async function page({ backend, options }: Edge, { caller }: ApiRequest, externalPath: string): Promise<ApiResponse> {
+async function pageResponse(
+  { backend, options }: Edge,
+  { caller }: ApiRequest,
+  externalPath: string,
+): Promise<ApiResponse> {
   // '' leaves the application's own name as the title
   const title = options.pageTitle === defaultApiOptions.pageTitle ? '' : options.pageTitle
-  return (
-    (await applicationPage(
-      backend.ui,
-      'index.html',
-      caller,
-      title,
-      backend.consoles?.indexPath.slice(1),
-      backend.trialRoutes !== undefined,
-    )) ?? {
-      status: 200,
-      contentType: 'text/html; charset=utf-8',
-      body: landingPage(options.pageTitle, externalPath, backend.status.buildInfo()),
-    }
-  )
+  const relativeConsolesPath = backend.consoles?.indexPath.slice(1)
+  const isTrial = backend.trialRoutes !== undefined
+  const response = await applicationPage(backend.ui, 'index.html', caller, title, relativeConsolesPath, isTrial)
+  if (response !== null) return response
+
+  const body = landingPage(options.pageTitle, externalPath, backend.status.buildInfo())
+  return { status: 200, contentType: 'text/html; charset=utf-8', body }
 }
 
 async function consolePage(edge: Edge, request: ApiRequest): Promise<ApiResponse> {
   const { parameters, form, signal } = request
   const path = safePath(parameters['*'] ?? '')
+  const notFound = (): ApiResponse => plainError(404, `open ${path ?? ''}: no such file or directory`)
+  if (path === null) return notFound()
+
   try {
-    const html =
-      path === null
-        ? null
-        : ((await edge.backend.consoles?.expand(path, form.entries(), originOf(edge, request), signal)) ?? null)
-    if (html === null) return plainError(404, `open ${path ?? ''}: no such file or directory`)
+    const html = (await edge.backend.consoles?.expand(path, form.entries(), originOf(edge, request), signal)) ?? null
+    if (html === null) return notFound()
     return { status: 200, contentType: 'text/html; charset=utf-8', body: html }
   } catch (thrown) {
     return plainError(500, messageOf(thrown))

@@ -25,20 +25,18 @@ export function notificationRoutes(edge: Edge): ApiRoute[] {
       },
       needsReady: false,
       compress: false,
-      // Tenants see only start and shutdown. Other notifications are for administrators, and may name any tenant's
-      // series.
-      handler: ({ scope, caller }) =>
-        success(
-          notifications
-            .list()
-            .filter(({ text }) => scope === null || text === notices.starting || text === notices.stopping)
-            .map((one) => ({
-              ...notificationData(one),
-              // Only admins see details. Without an access file, `caller` is null, and everybody does
-              ...(one.details.length > 0 && (caller?.may('admin') ?? true) && { details: one.details }),
-              ...(one.manual !== undefined && { manual: one.manual }),
-            })),
-        ),
+      handler: ({ scope, caller }) => {
+        const isRestricted = scope !== null
+        // Without an access file, `caller` is null, and everybody sees the details
+        const seesDetails = caller?.may('admin') ?? true
+        const visible = notifications.list().filter((notification) => !isRestricted || isForTenants(notification))
+        const data = visible.map((notification) => ({
+          ...notificationData(notification),
+          ...(seesDetails && notification.details.length > 0 && { details: notification.details }),
+          ...(notification.manual !== undefined && { manual: notification.manual }),
+        }))
+        return success(data)
+      },
     },
     {
       methods: get,
@@ -49,8 +47,8 @@ export function notificationRoutes(edge: Edge): ApiRoute[] {
         id: 'notifications-live',
         summary: 'Current notifications, then new ones as a stream',
         response: { kind: 'events', description: 'Server-sent events.' },
-        // Only OpenAPI 3.2 can describe a stream of events
-        since32: true,
+        // OpenAPI 3.1 cannot describe a stream of events
+        needsOpenApi32: true,
       },
       needsReady: false,
       compress: false,
@@ -58,6 +56,12 @@ export function notificationRoutes(edge: Edge): ApiRoute[] {
     },
   ]
 }
+
+/** Tenants see only start and shutdown. Other notifications are for administrators, and may name anybody's series. */
+const isForTenants = ({ text }: Notification): boolean => text === notices.starting || text === notices.stopping
+
+const serverSentEvent = (notification: Notification): string =>
+  `data: ${JSON.stringify(notificationData(notification))}\n\n`
 
 function notificationData({ text, dateMs, active }: Notification): NotificationData {
   return { text, date: timeText(dateMs), active }
@@ -73,37 +77,39 @@ function liveNotifications(
 ): ApiResponse | ((response: ServerResponse) => Promise<void>) {
   let response: ServerResponse | null = null
   /** Notifications that arrive before the response is open. */
-  const early: Notification[] = []
+  const earlyNotifications: Notification[] = []
   // The callback returns false for a notification that it drops
   const unsubscribe = edge.notifications.subscribe((notification) => {
     if (response === null) {
-      early.push(notification)
+      earlyNotifications.push(notification)
       return true
     }
     if (response.writableLength > unsentBytesMax) return false
-    response.write(`data: ${JSON.stringify(notificationData(notification))}\n\n`)
+    response.write(serverSentEvent(notification))
     return true
   })
   if (unsubscribe === null)
     return { status: 204, contentType: 'text/event-stream', body: '', headers: { 'Cache-Control': 'no-cache' } }
-  return (opened) =>
+
+  return (openedResponse) =>
     new Promise((resolve) => {
       // nginx would otherwise hold the events back until its buffer is full
-      opened.writeHead(200, {
+      openedResponse.writeHead(200, {
         'Content-Type': 'text/event-stream',
         'Cache-Control': 'no-cache',
         'X-Accel-Buffering': 'no',
       })
-      opened.flushHeaders()
-      for (const notification of early) opened.write(`data: ${JSON.stringify(notificationData(notification))}\n\n`)
-      response = opened
+      openedResponse.flushHeaders()
+      for (const notification of earlyNotifications) openedResponse.write(serverSentEvent(notification))
+      response = openedResponse
+
       const end = (): void => {
         unsubscribe()
-        opened.end()
+        openedResponse.end()
         resolve()
       }
-      const over = AbortSignal.any([signal, edge.closing])
-      if (over.aborted) end()
-      else over.addEventListener('abort', end, { once: true })
+      const streamEnd = AbortSignal.any([signal, edge.closing])
+      if (streamEnd.aborted) end()
+      else streamEnd.addEventListener('abort', end, { once: true })
     })
 }

@@ -3,6 +3,7 @@
 import type { ManualTopic } from '../../../../protocols/http/manual-topics.ts'
 import type { MetricsRegistry, Numbers } from '../../../core/base/metrics.ts'
 
+/** The texts of notifications. A text also identifies its notification. */
 export const notices = {
   reloadFailed: 'Configuration reload has failed.',
   starting: 'Prometheus is starting and replaying the write-ahead log (WAL).',
@@ -31,14 +32,14 @@ export class Notifications {
   readonly #subscribersMax: number
   #list: Notification[] = []
   readonly #subscribers = new Set<(notification: Notification) => boolean>()
-  readonly #active: Numbers
+  readonly #subscriberGauge: Numbers
   readonly #sent: Numbers
   readonly #dropped: Numbers
 
   constructor(nowMs: () => number, subscribersMax: number, metrics: MetricsRegistry) {
     this.#nowMs = nowMs
     this.#subscribersMax = subscribersMax
-    this.#active = metrics.gauge(
+    this.#subscriberGauge = metrics.gauge(
       'prometheus_api_notification_active_subscribers',
       'The current number of active notification subscribers.',
     )
@@ -55,17 +56,17 @@ export class Notifications {
   /** Adds a notification, or updates the date of an existing one. */
   add(text: string, details: readonly string[] = [], manual?: ManualTopic): void {
     const notification = { text, dateMs: this.#nowMs(), active: true, details, manual }
-    const at = this.#list.findIndex((known) => known.text === text)
-    if (at < 0) this.#list.push(notification)
-    else this.#list[at] = notification
+    const index = this.#list.findIndex((listed) => listed.text === text)
+    if (index < 0) this.#list.push(notification)
+    else this.#list[index] = notification
     this.#notify(notification)
   }
 
   /** Removes a notification; subscribers receive it as inactive. */
   remove(text: string): void {
-    const at = this.#list.findIndex((known) => known.text === text)
-    if (at < 0) return
-    const [removed] = this.#list.splice(at, 1)
+    const index = this.#list.findIndex((listed) => listed.text === text)
+    if (index < 0) return
+    const [removed] = this.#list.splice(index, 1)
     this.#notify({ ...removed!, active: false })
   }
 
@@ -74,25 +75,25 @@ export class Notifications {
   }
 
   /**
-   * Calls `take` for all current notifications, then for every change. `take` returns whether it could send the
+   * Calls `send` for all current notifications, then for every change. `send` returns whether it could send the
    * notification.
    * @returns a function that ends the subscription, or null if there are too many subscribers.
    */
-  subscribe(take: (notification: Notification) => boolean): (() => void) | null {
+  subscribe(send: (notification: Notification) => boolean): (() => void) | null {
     if (this.#subscribers.size >= this.#subscribersMax) return null
-    this.#subscribers.add(take)
-    this.#active.set(this.#subscribers.size)
-    for (const notification of this.#list) take(notification)
+    this.#subscribers.add(send)
+    this.#subscriberGauge.set(this.#subscribers.size)
+    for (const notification of this.#list) send(notification)
     return () => {
-      this.#subscribers.delete(take)
-      this.#active.set(this.#subscribers.size)
+      this.#subscribers.delete(send)
+      this.#subscriberGauge.set(this.#subscribers.size)
     }
   }
 
   #notify(notification: Notification): void {
-    for (const take of this.#subscribers) {
+    for (const send of this.#subscribers) {
       this.#sent.inc()
-      if (!take(notification)) this.#dropped.inc()
+      if (!send(notification)) this.#dropped.inc()
     }
   }
 }

@@ -20,45 +20,46 @@ export type Operation = Readonly<{
   description?: string
   /** If the route supports GET and POST, POST accepts them in a form too. Admin routes only accept them in the URL. */
   parameters?: readonly Parameter[]
-  /** The kind of response: status 204 without a body, a stream, or JSON with the common structure. */
+  /**
+   * `json`: JSON in the API's envelope. `nothing`: status 204. `lines`: a stream with one JSON object on each line.
+   * `events`: server-sent events.
+   */
   response:
     | Readonly<{ kind: 'json'; name: string; data: Schema }>
     | Readonly<{ kind: 'nothing' }>
     | Readonly<{ kind: 'lines' | 'protobuf' | 'events'; description: string }>
   /** The media types of the body, unless it is a form. */
-  takes?: readonly string[]
+  bodyTypes?: readonly string[]
   /** Errors are sent as plain text. */
   plainErrors?: boolean
   /** The route requires a feature that OpenAPI 3.1 can't describe. */
-  since32?: boolean
+  needsOpenApi32?: boolean
 }>
 
 /** A route, which the document includes if it has `openapi`. */
 export type ApiRoute = Route & Readonly<{ openapi?: Operation }>
 
 /** The Unix time that examples use. */
-const instant = 1_767_361_020
-export const parameter = (
+const exampleUnixTime = 1_767_361_020
+
+export function parameter(
   name: string,
   description: string,
   schema: Schema,
-  example: unknown,
-  { required = false } = {},
-): Parameter => ({
-  name,
-  description,
-  schema,
-  example,
-  required,
-})
+  { example, required = false }: Readonly<{ example: unknown; required?: boolean }>,
+): Parameter {
+  return { name, description, schema, example, required }
+}
+
 export const timeParameter = (name: string, description: string, { required = false } = {}): Parameter =>
-  parameter(name, description, ref('Timestamp'), instant, { required })
+  parameter(name, description, ref('Timestamp'), { example: exampleUnixTime, required })
 export const matchParameter = (description: string, { required = false } = {}): Parameter =>
-  parameter('match[]', description, listOf(text), ['up{job="node"}'], { required })
-export const limitParameter = (what: string): Parameter =>
-  parameter('limit', `Most ${what} in the response; 0: all.`, integer, 100)
+  parameter('match[]', description, listOf(text), { example: ['up{job="node"}'], required })
+export const limitParameter = (noun: string): Parameter =>
+  parameter('limit', `Most ${noun} in the response; 0: all.`, integer, { example: 100 })
 
 /**
+ * Describes a response of JSON in the API's envelope.
  * @param name the name of the schema of the whole response, as in Prometheus' document.
  * @param data the schema of `data`.
  */

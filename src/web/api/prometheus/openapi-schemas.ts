@@ -16,7 +16,7 @@ export const listOf = (items: Schema): Schema => ({ type: 'array', items })
 export const oneOfTexts = (...values: readonly string[]): Schema => ({ type: 'string', enum: values })
 export const mapOf = (values: Schema): Schema => ({ type: 'object', additionalProperties: values })
 export const described = (schema: Schema, description: string): Schema => ({ ...schema, description })
-/** A list of exactly two items. */
+/** A list of exactly two items, each of which has one of these forms. */
 const pair = (...forms: readonly Schema[]): Schema => ({
   type: 'array',
   items: { oneOf: forms },
@@ -37,23 +37,23 @@ export function record(fields: Readonly<Record<string, Schema>>, { open = false 
 }
 
 /** Fields with the same schema. Their names are separated by spaces. */
-const fields = (schema: Schema, names: string): Readonly<Record<string, Schema>> =>
+const fieldsOfType = (schema: Schema, names: string): Readonly<Record<string, Schema>> =>
   Object.fromEntries(names.split(' ').map((name) => [name, schema]))
 
 const number: Schema = { type: 'number' }
 const floatPoint = described(pair(number, text), 'A time in seconds and a value as text.')
 const histogramPoint = described(pair(number, ref('HistogramValue')), 'A time in seconds and a native histogram.')
 /** The time of a query's step, and its number of samples. */
-const step = pair(number)
+const stepSamples = pair(number)
 const stats: Schema = ref('QueryStats')
 const cost: Schema = ref('QueryCostComparison')
 
 /** The `data` of a query's response with this `resultType`. */
-const result = (kind: string, values: Schema): Schema =>
+const queryResult = (kind: string, values: Schema): Schema =>
   record({ resultType: oneOfTexts(kind), result: values, 'stats?': stats, 'cost?': cost })
 const health = { health: oneOfTexts('up', 'down', 'unknown') }
 const ruleFields = {
-  ...fields(text, 'name query'),
+  ...fieldsOfType(text, 'name query'),
   labels: ref('Labels'),
   health: oneOfTexts('unknown', 'ok', 'err'),
   'lastError?': text,
@@ -61,16 +61,16 @@ const ruleFields = {
   lastEvaluation: dateTime,
   'emptySelectors?': listOf(
     record({
-      ...fields(text, 'selector message'),
+      ...fieldsOfType(text, 'selector message'),
       reason: oneOfTexts('unknown', 'ended', 'labels'),
       'lastSample?': dateTime,
-      'vanished?': record(fields(text, 'metric job instance')),
+      'vanished?': record(fieldsOfType(text, 'metric job instance')),
     }),
   ),
 }
 
 /** Schemas that several responses share, by the name in references. */
-export const parts: Readonly<Record<string, Schema>> = {
+export const sharedSchemas: Readonly<Record<string, Schema>> = {
   Error: described(
     record({ status: oneOfTexts('success', 'error'), errorType: text, error: text }),
     'What every failure answers. errorType is one of bad_data, execution, canceled, timeout, internal, not_found, unavailable, not_acceptable.',
@@ -100,22 +100,25 @@ export const parts: Readonly<Record<string, Schema>> = {
   Labels: described(mapOf(text), 'Label values by name.'),
   QueryData: {
     anyOf: [
-      result('vector', listOf({ anyOf: [ref('FloatSample'), ref('HistogramSample')] })),
-      result('matrix', listOf({ anyOf: [ref('FloatSeries'), ref('HistogramSeries'), ref('MixedSeries')] })),
-      result('scalar', floatPoint),
-      result('string', floatPoint),
+      queryResult('vector', listOf({ anyOf: [ref('FloatSample'), ref('HistogramSample')] })),
+      queryResult('matrix', listOf({ anyOf: [ref('FloatSeries'), ref('HistogramSeries'), ref('MixedSeries')] })),
+      queryResult('scalar', floatPoint),
+      queryResult('string', floatPoint),
     ],
   },
   QueryStats: described(
     record({
       timings: record(
-        fields(seconds, 'evalTotalTime resultSortTime queryPreparationTime innerEvalTime execQueueTime execTotalTime'),
+        fieldsOfType(
+          seconds,
+          'evalTotalTime resultSortTime queryPreparationTime innerEvalTime execQueueTime execTotalTime',
+        ),
       ),
       samples: record({
-        'totalQueryableSamplesPerStep?': listOf(step),
+        'totalQueryableSamplesPerStep?': listOf(stepSamples),
         totalQueryableSamples: integer,
-        'samplesReadPerStep?': listOf(step),
-        ...fields(integer, 'samplesRead seriesTouched peakSamples'),
+        'samplesReadPerStep?': listOf(stepSamples),
+        ...fieldsOfType(integer, 'samplesRead seriesTouched peakSamples'),
       }),
     }),
     'Where the request asked for statistics. Those of every step need --enable-feature=promql-per-step-stats and stats=all.',
@@ -149,12 +152,12 @@ export const parts: Readonly<Record<string, Schema>> = {
   Metadata: record({ type: text, unit: text, help: text }),
   MetricMetadata: record({ target: ref('Labels'), 'metric?': text, type: text, help: text, unit: text }),
   Target: record({
-    ...fields(ref('Labels'), 'discoveredLabels labels'),
-    ...fields(text, 'scrapePool scrapeUrl globalUrl lastError'),
+    ...fieldsOfType(ref('Labels'), 'discoveredLabels labels'),
+    ...fieldsOfType(text, 'scrapePool scrapeUrl globalUrl lastError'),
     lastScrape: dateTime,
     lastScrapeDuration: seconds,
     ...health,
-    ...fields(text, 'scrapeInterval scrapeTimeout'),
+    ...fieldsOfType(text, 'scrapeInterval scrapeTimeout'),
     'pausedUntil?': dateTime,
     'ownerReason?': text,
   }),
@@ -169,7 +172,7 @@ export const parts: Readonly<Record<string, Schema>> = {
   }),
   TargetOverview: record({
     labels: ref('Labels'),
-    ...fields(text, 'scrapeUrl lastError'),
+    ...fieldsOfType(text, 'scrapeUrl lastError'),
     lastScrape: dateTime,
     lastScrapeDuration: seconds,
     ...health,
@@ -189,9 +192,9 @@ export const parts: Readonly<Record<string, Schema>> = {
   Config: described(
     record({
       'source_labels?': listOf(text),
-      ...fields(text, 'separator? regex?'),
+      ...fieldsOfType(text, 'separator? regex?'),
       'modulus?': integer,
-      ...fields(text, 'target_label? replacement? action?'),
+      ...fieldsOfType(text, 'target_label? replacement? action?'),
     }),
     'A relabelling rule.',
   ),
@@ -202,12 +205,12 @@ export const parts: Readonly<Record<string, Schema>> = {
     type: oneOfTexts('alerting'),
     ...ruleFields,
     state: oneOfTexts('inactive', 'pending', 'firing', 'unknown'),
-    ...fields(seconds, 'duration keepFiringFor'),
+    ...fieldsOfType(seconds, 'duration keepFiringFor'),
     annotations: ref('Labels'),
     alerts: described({ type: ['array', 'null'], items: ref('Alert') }, 'Null if the request excluded alerts.'),
   }),
   RuleGroup: record({
-    ...fields(text, 'name file'),
+    ...fieldsOfType(text, 'name file'),
     rules: listOf({ anyOf: [ref('RecordingRule'), ref('AlertingRule')] }),
     interval: seconds,
     limit: integer,
@@ -217,21 +220,23 @@ export const parts: Readonly<Record<string, Schema>> = {
     'ownerReason?': text,
     'warmUpUntil?': dateTime,
     'owner?': ref('Labels'),
-    'saved?': record(fields(text, 'tenant namespace version')),
+    'saved?': record(fieldsOfType(text, 'tenant namespace version')),
   }),
   RuleDiscovery: record({ groups: listOf(ref('RuleGroup')), 'groupNextToken?': text }),
   Alert: record({
-    ...fields(ref('Labels'), 'labels annotations'),
-    ...fields(text, 'state value'),
-    ...fields(dateTime, 'activeAt? keepFiringSince?'),
+    ...fieldsOfType(ref('Labels'), 'labels annotations'),
+    ...fieldsOfType(text, 'state value'),
+    ...fieldsOfType(dateTime, 'activeAt? keepFiringSince?'),
   }),
   AlertDiscovery: record({ alerts: listOf(ref('Alert')) }),
   AlertmanagerTarget: record({ url: text }),
-  AlertmanagerDiscovery: record(fields(listOf(ref('AlertmanagerTarget')), 'activeAlertmanagers droppedAlertmanagers')),
+  AlertmanagerDiscovery: record(
+    fieldsOfType(listOf(ref('AlertmanagerTarget')), 'activeAlertmanagers droppedAlertmanagers'),
+  ),
   StatusConfigData: record({ yaml: text }),
   RuntimeInfo: record({
     startTime: dateTime,
-    ...fields(text, 'CWD hostname'),
+    ...fieldsOfType(text, 'CWD hostname'),
     serverTime: dateTime,
     reloadConfigSuccess: flag,
     lastConfigTime: dateTime,
@@ -239,11 +244,11 @@ export const parts: Readonly<Record<string, Schema>> = {
     goroutineCount: described(integer, 'What the process waits for: there are no goroutines.'),
     GOMAXPROCS: described(integer, 'Number of threads: the main thread and the storage workers.'),
     GOMEMLIMIT: integer,
-    ...fields(text, 'GOGC GODEBUG storageRetention'),
+    ...fieldsOfType(text, 'GOGC GODEBUG storageRetention'),
     'timeZoneData?': described(text, 'Where time zones come from, and the version of that data.'),
   }),
   PrometheusVersion: record({
-    ...fields(text, 'version revision branch buildUser buildDate'),
+    ...fieldsOfType(text, 'version revision branch buildUser buildDate'),
     goVersion: described(text, 'The version of Node.'),
     'features?': record({ ruler_config_api: text }),
   }),
@@ -257,15 +262,15 @@ export const parts: Readonly<Record<string, Schema>> = {
   TSDBStat: record({ name: text, value: integer }),
   TSDBStatus: record({
     headStats: ref('HeadStats'),
-    ...fields(
+    ...fieldsOfType(
       listOf(ref('TSDBStat')),
       'seriesCountByMetricName labelValueCountByLabelName memoryInBytesByLabelName seriesCountByLabelValuePair seriesCountByFocusLabelValue?',
     ),
-    ...fields(integer, 'totalSeries?'),
+    ...fieldsOfType(integer, 'totalSeries?'),
   }),
   BlockDesc: record({ ulid: text, minTime: milliseconds, maxTime: milliseconds }),
   BlockStats: record(
-    fields(integer, 'numSamples? numSeries? numChunks? numTombstones? numFloatSamples? numHistogramSamples?'),
+    fieldsOfType(integer, 'numSamples? numSeries? numChunks? numTombstones? numFloatSamples? numHistogramSamples?'),
     { open: true },
   ),
   BlockMetaCompaction: record(

@@ -8,25 +8,22 @@ import type { OpenApiVersion } from './openapi/document.ts'
 
 /** The route that serves the OpenAPI document. @param routes all other routes, which the document describes. */
 export function openApiRoute({ backend, options }: Edge, routes: readonly ApiRoute[]): ApiRoute {
-  const written = new Map<OpenApiVersion, string>()
+  const yamlByVersion = new Map<OpenApiVersion, string>()
   return {
     methods: ['GET'],
     path: '/api/v1/openapi.yaml',
     right: 'login',
     handler: async ({ form }): Promise<ApiResponse> => {
       const { documentOf } = await import('./openapi/document.ts')
-      const wanted = form.first('openapi_version')
-      const version: OpenApiVersion = wanted === '3.2' || wanted === '3.2.0' ? '3.2.0' : '3.1.0'
-      let body = written.get(version)
+      const requestedVersion = form.first('openapi_version')
+      const version: OpenApiVersion = requestedVersion === '3.2' || requestedVersion === '3.2.0' ? '3.2.0' : '3.1.0'
+      let body = yamlByVersion.get(version)
       if (body === undefined) {
-        const document = documentOf(
-          version,
-          withoutCredentials(options.externalUrl),
-          backend.status.buildInfo().version,
-          routes,
-        )
+        const serverUrl = withoutCredentials(options.externalUrl)
+        const serverVersion = backend.status.buildInfo().version
+        const document = documentOf(version, serverUrl, serverVersion, routes)
         body = stringify(document, { aliasDuplicateObjects: false, lineWidth: 0 })
-        written.set(version, body)
+        yamlByVersion.set(version, body)
       }
       return {
         status: 200,

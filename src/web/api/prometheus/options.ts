@@ -19,8 +19,9 @@ export type ApiOptions = EdgeOptions &
     /** Whether users may save rule groups and alert routes through the API. */
     enableConfigApi: boolean
     enableRemoteWriteReceiver: boolean
+    /** The protobuf messages, and so the versions of remote write, that are accepted. */
     remoteWriteMessages: readonly WriteMessage[]
-    /** Labels that distinguish the servers of HA pairs in remote write. */
+    /** Labels that distinguish two servers that send the same series by remote write (an HA pair). */
     replicaLabels: readonly string[]
     /** Whether the feature type-and-unit-labels applies to remote write. */
     typeAndUnitLabels: boolean
@@ -44,6 +45,7 @@ export type ApiOptions = EdgeOptions &
     remoteReadSamplesMax: number
     remoteReadFrameBytesMax: number
     remoteReadConcurrencyMax: number
+    /** Whether the server runs in agent mode, without queries and rules. */
     agent: boolean
     pageTitle: string
     /** The name in the bodies of /-/healthy and /-/ready: `Prometheus Server`. */

@@ -14,6 +14,9 @@ import { invalidParameter } from './parameters.ts'
 import { groupData } from './rule-routes.ts'
 import { demanded, targetData } from './target-routes.ts'
 
+/** The duration with which a pause is ended. */
+const endPauseMs = 0
+
 export function orderRoutes(edge: Edge): Route[] {
   return Object.entries(actorOrders(edge.backend, edge.options)).map(([path, execute]) => ({
     methods: ['POST'],
@@ -36,48 +39,57 @@ export function demandOrders({ enableAdminApi }: Edge['options']): void {
     )
 }
 
-/** The orders by their paths. Each resolves to the new status of its actors. */
+/** The orders by their paths. Each resolves to the new status of the targets or groups that it has reached. */
 export function actorOrders({ targets, rules }: Pick<Edge['backend'], 'targets' | 'rules'>, options: Edge['options']) {
   // `demanded` throws for a missing parameter. Without `file`, the group may be in any file
-  const groupOf = (form: Form): RuleGroupAddress => ({ name: demanded(form, 'group'), file: form.first('file') })
+  const parseGroupAddress = (form: Form): RuleGroupAddress => ({
+    name: demanded(form, 'group'),
+    file: form.first('file'),
+  })
+
   const orderTargets = async (form: Form, execute: TargetOrder): Promise<Pick<TargetsData, 'activeTargets'>> => {
     const job = form.first('job')
     const scrapeUrl = form.first('scrapeUrl')
     const scrapePool = job || demanded(form, 'scrapePool')
     // `job` names both a pool and a value of the label `job`. Without `scrapeUrl`, all their targets are meant
-    const addresses = [
-      { scrapePool, scrapeUrl },
-      ...(job === '' ? [] : await labelledElsewhere(targets, job, scrapeUrl)),
-    ]
+    const otherAddresses = job === '' ? [] : await jobTargetsInOtherPools(targets, job, scrapeUrl)
+    const addresses = [{ scrapePool, scrapeUrl }, ...otherAddresses]
     const found = (await Promise.all(addresses.map(execute))).flat()
     if (found.length > 0) return { activeTargets: found.map((target) => targetData(target, options)) }
+
     const owner = `${job === '' ? 'pool' : 'job'} ${quote(scrapePool)}`
-    throw new PromhiveError('NOT_FOUND', `no target of ${owner}${scrapeUrl === '' ? '' : ` has the URL ${scrapeUrl}`}`)
+    const urlClause = scrapeUrl === '' ? '' : ` has the URL ${scrapeUrl}`
+    throw new PromhiveError('NOT_FOUND', `no target of ${owner}${urlClause}`)
   }
+
   const groupsData = (found: readonly RuleGroupStatus[], { name, file }: RuleGroupAddress): RulesData => {
     if (found.length > 0)
       return { groups: found.map((group) => groupData(group, group.rules, { excludeAlerts: false })) }
-    throw new PromhiveError(
-      'NOT_FOUND',
-      `there is no rule group ${quote(name)}${file === '' ? '' : ` in a file ${file}`}`,
-    )
+    const fileClause = file === '' ? '' : ` in a file ${file}`
+    throw new PromhiveError('NOT_FOUND', `there is no rule group ${quote(name)}${fileClause}`)
   }
+
   /**
    * Pauses a target or group. If none is found, the pause is withdrawn, so that it does not hit one that appears later.
    */
   const pause = async <T>(form: Form, execute: (forMs: number) => Promise<readonly T[]>): Promise<readonly T[]> => {
-    const forMs = pauseOf(form)
+    const forMs = parsePauseMs(form)
     const found = await execute(forMs)
-    // A duration of 0 ends a pause
-    return found.length === 0 && forMs > 0 ? execute(0) : found
+    return found.length === 0 && forMs > 0 ? execute(endPauseMs) : found
   }
+
   return {
     'targets/scrape': (form: Form) => orderTargets(form, (address) => targets.scrapeNow(address)),
     'targets/pause': (form: Form) =>
       orderTargets(form, (address) => pause(form, (forMs) => targets.pause(address, forMs))),
-    'rules/evaluate': async (form: Form) => groupsData(await rules.evaluateNow(groupOf(form)), groupOf(form)),
-    'rules/pause': async (form: Form) =>
-      groupsData(await pause(form, (forMs) => rules.pause(groupOf(form), forMs)), groupOf(form)),
+    'rules/evaluate': async (form: Form) => {
+      const address = parseGroupAddress(form)
+      return groupsData(await rules.evaluateNow(address), address)
+    },
+    'rules/pause': async (form: Form) => {
+      const groups = await pause(form, (forMs) => rules.pause(parseGroupAddress(form), forMs))
+      return groupsData(groups, parseGroupAddress(form))
+    },
   }
 }
 
@@ -88,25 +100,23 @@ type TargetOrder = (address: TargetAddress) => Promise<readonly ActiveTarget[]>
  * add`.
  * @param url selects the targets with this scrape URL; '' for all.
  */
-async function labelledElsewhere(
+async function jobTargetsInOtherPools(
   targets: Edge['backend']['targets'],
   job: string,
   url: string,
 ): Promise<TargetAddress[]> {
-  const found = (await targets.active({ search: job })).filter(
-    ({ scrapePool, scrapeUrl, labels }) =>
-      scrapePool !== job && labelValue(labels, 'job') === job && (url === '' || url === scrapeUrl),
-  )
   // Targets that differ only in their labels have one address
-  return [
-    ...new Map(
-      found.map(({ scrapePool, scrapeUrl }) => [`${scrapeUrl} ${scrapePool}`, { scrapePool, scrapeUrl }]),
-    ).values(),
-  ]
+  const uniqueAddresses = new Map<string, TargetAddress>()
+  for (const { scrapePool, scrapeUrl, labels } of await targets.active({ search: job })) {
+    if (scrapePool === job || labelValue(labels, 'job') !== job) continue
+    if (url !== '' && url !== scrapeUrl) continue
+    uniqueAddresses.set(`${scrapeUrl} ${scrapePool}`, { scrapePool, scrapeUrl })
+  }
+  return [...uniqueAddresses.values()]
 }
 
 /** The parameter `duration`; 0 ends a pause. */
-function pauseOf(form: Form): number {
+function parsePauseMs(form: Form): number {
   const text = demanded(form, 'duration')
   const { ms, problem } = parseDuration(text)
   if (problem !== null) throw invalidParameter('duration', problem)

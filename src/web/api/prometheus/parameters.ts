@@ -4,7 +4,6 @@ import { parseDuration } from '../../../core/model/duration.ts'
 import { quote } from '../../../core/model/labels.ts'
 import { parseGoFloat } from '../../../core/model/number-text.ts'
 import { badRequest, type Form } from '../edge/form.ts'
-
 import { parseRfc3339 } from './time-text.ts'
 
 /** The default start and end of time ranges, which include all samples. Both are safe integers. */
@@ -12,8 +11,11 @@ export const minTimeMs = Number.MIN_SAFE_INTEGER
 
 export const maxTimeMs = Number.MAX_SAFE_INTEGER
 
-export function invalidParameter(name: string, why: string): PromhiveError {
-  return badRequest(`invalid parameter ${quote(name)}: ${why}`)
+/** The `limit` that allows any number of results, in requests and in the backend. */
+export const noLimit = 0
+
+export function invalidParameter(name: string, reason: string): PromhiveError {
+  return badRequest(`invalid parameter ${quote(name)}: ${reason}`)
 }
 
 /** The earliest and latest time as Prometheus' Go clients print them. Their years do not fit RFC 3339. */
@@ -29,8 +31,8 @@ export function parseTime(text: string): number | null {
   if (seconds !== null) {
     if (Number.isNaN(seconds)) return null
     if (!Number.isFinite(seconds)) return clampTime(seconds)
-    const whole = Math.trunc(seconds)
-    return clampTime(whole * 1000 + Math.round((seconds - whole) * 1000))
+    const wholeSeconds = Math.trunc(seconds)
+    return clampTime(wholeSeconds * 1000 + Math.round((seconds - wholeSeconds) * 1000))
   }
   if (text === minTimeText) return minTimeMs
   if (text === maxTimeText) return maxTimeMs
@@ -41,18 +43,16 @@ function clampTime(ms: number): number {
   return Math.max(minTimeMs, Math.min(maxTimeMs, ms))
 }
 
-/** A required time. */
-export function timeOf(form: Form, name: string): number {
+export function requiredTime(form: Form, name: string): number {
   const text = form.first(name)
   const ms = parseTime(text)
   if (ms === null) throw invalidParameter(name, `cannot parse ${quote(text)} to a valid timestamp`)
   return ms
 }
 
-/** An optional time. */
-export function timeOr(form: Form, name: string, otherwise: number): number {
+export function optionalTime(form: Form, name: string, defaultMs: number): number {
   const text = form.first(name)
-  if (text === '') return otherwise
+  if (text === '') return defaultMs
   const ms = parseTime(text)
   if (ms === null)
     throw invalidParameter(name, `invalid time value for '${name}': cannot parse ${quote(text)} to a valid timestamp`)
@@ -60,16 +60,18 @@ export function timeOr(form: Form, name: string, otherwise: number): number {
 }
 
 /** The limit of a duration in Go, in nanoseconds. */
-const int64Nanos = 2 ** 63
+const durationNanosMax = 2 ** 63
+const int64Max = 2n ** 63n - 1n
+const int64Min = -(2n ** 63n)
 
 /**
  * Parses seconds, with an optional fraction, or a duration such as `1h30m`.
  * @returns ms, not rounded. Throws BAD_REQUEST with Prometheus' message, without the parameter's name.
  */
-export function durationOf(text: string): number {
+export function parseDurationMs(text: string): number {
   const seconds = parseGoFloat(text)
   if (seconds !== null) {
-    if (Math.abs(seconds * 1e9) > int64Nanos)
+    if (Math.abs(seconds * 1e9) > durationNanosMax)
       throw badRequest(`cannot parse ${quote(text)} to a valid duration. It overflows int64`)
     if (!Number.isNaN(seconds)) return seconds * 1000
   } else {
@@ -80,33 +82,33 @@ export function durationOf(text: string): number {
 }
 
 /** A duration parameter; null if missing. */
-export function durationOr(form: Form, name: string): number | null {
+export function optionalDuration(form: Form, name: string): number | null {
   const text = form.first(name)
   if (text === '') return null
   try {
-    return durationOf(text)
+    return parseDurationMs(text)
   } catch (thrown) {
     throw invalidParameter(name, (thrown as Error).message)
   }
 }
 
 /** Parses like Go's strconv.Atoi. Throws BAD_REQUEST with its message. */
-export function integerOf(text: string): number {
+export function parseInteger(text: string): number {
   if (!/^[+-]?\d+$/.test(text)) throw badRequest(`strconv.Atoi: parsing ${quote(text)}: invalid syntax`)
   const value = BigInt(text)
-  if (value > 0x7fffffffffffffffn || value < -0x8000000000000000n) {
+  if (value > int64Max || value < int64Min) {
     throw badRequest(`strconv.Atoi: parsing ${quote(text)}: value out of range`)
   }
   return Number(value)
 }
 
-/** The parameter `limit`; 0 for none. */
-export function limitOf(form: Form): number {
+/** The parameter `limit`; `noLimit` if it is missing. */
+export function parseLimit(form: Form): number {
   const text = form.first('limit')
-  if (text === '') return 0
+  if (text === '') return noLimit
   let limit: number
   try {
-    limit = integerOf(text)
+    limit = parseInteger(text)
   } catch (thrown) {
     throw invalidParameter('limit', (thrown as Error).message)
   }
@@ -115,15 +117,15 @@ export function limitOf(form: Form): number {
 }
 
 /** Parses like Go's strconv.ParseBool; null if the text is not a boolean. */
-export function booleanOf(text: string): boolean | null {
+export function parseBoolean(text: string): boolean | null {
   if (/^(1|t|T|TRUE|true|True)$/.test(text)) return true
   if (/^(0|f|F|FALSE|false|False)$/.test(text)) return false
   return null
 }
 
 /** Thanos' parameter partial_response: whether the response may omit samples that are currently unavailable. */
-export function partialResponseOf(form: Form): boolean {
-  return isOn(form, 'partial_response')
+export function allowsPartialResponse(form: Form): boolean {
+  return isTrueOrMissing(form, 'partial_response')
 }
 
 /**
@@ -136,23 +138,31 @@ export type BucketParameters = Readonly<{ replicaLabels?: readonly string[]; res
  * Thanos' parameters dedup, replicaLabels[] and max_source_resolution. The result is empty if none of them changes
  * anything.
  */
-export function bucketParametersOf(form: Form): Readonly<{ bucket?: BucketParameters }> {
-  const named = form.all('replicaLabels[]')
-  // Null if the request makes no choice, so that the server's setting applies. The same holds for `resolution`
-  const replicaLabels = !isOn(form, 'dedup') ? [] : named.length > 0 ? named : null
-  const resolution = form.first('max_source_resolution') === 'auto' ? 'auto' : durationOr(form, 'max_source_resolution')
+export function parseBucketParameters(form: Form): Readonly<{ bucket?: BucketParameters }> {
+  // Both are null if the request makes no choice, so that the server's setting applies
+  const replicaLabels = requestedReplicaLabels(form)
+  const resolution =
+    form.first('max_source_resolution') === 'auto' ? 'auto' : optionalDuration(form, 'max_source_resolution')
   if (typeof resolution === 'number' && resolution < 0)
     throw invalidParameter('max_source_resolution', 'it must not be negative')
+
   if (replicaLabels === null && resolution === null) return {}
   return { bucket: { ...(replicaLabels !== null && { replicaLabels }), ...(resolution !== null && { resolution }) } }
 }
 
+/** Empty with `dedup=false`, which keeps replicas apart. Null if the request makes no choice. */
+function requestedReplicaLabels(form: Form): readonly string[] | null {
+  if (!isTrueOrMissing(form, 'dedup')) return []
+  const labels = form.all('replicaLabels[]')
+  return labels.length > 0 ? labels : null
+}
+
 /** A boolean parameter that is true by default. */
-function isOn(form: Form, name: string): boolean {
+function isTrueOrMissing(form: Form, name: string): boolean {
   const text = form.first(name)
-  const given = text === '' ? true : booleanOf(text)
-  if (given === null) throw invalidParameter(name, `strconv.ParseBool: parsing ${quote(text)}: invalid syntax`)
-  return given
+  const value = text === '' ? true : parseBoolean(text)
+  if (value === null) throw invalidParameter(name, `strconv.ParseBool: parsing ${quote(text)}: invalid syntax`)
+  return value
 }
 
 /** Rounds towards zero to whole milliseconds, the precision of the storage. */

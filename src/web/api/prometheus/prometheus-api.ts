@@ -51,8 +51,8 @@ export type ApiTools = EdgeTools & Readonly<{ metrics: MetricsRegistry; notifica
  * The running API, with two functions of its remote-write receiver:
  * - `releaseIdle` forgets the series that were not sent for `idleMs`. The server calls it after a deletion, so that
  *   deleted series stop counting against the limits.
- * - `resumePairs` passes the receiver its journal for HA pairs of senders, once the storage is open. An HA pair is two
- *   servers that scrape the same targets, whose samples are stored only once.
+ * - `resumePairs` passes the receiver the journal in which it keeps its state for HA pairs, once the storage is open.
+ *   An HA pair is two senders that scrape the same targets, whose samples are stored only once.
  */
 export type PrometheusApi = Api & Readonly<{ releaseIdle(idleMs: number): void; resumePairs: WriteReceiver['resume'] }>
 
@@ -81,7 +81,8 @@ export async function startApi(options: ApiOptions, backend: ApiBackend, tools: 
           // A sender seems to be one of an HA pair, but its replica label is not configured
           onUnexpected(label) {
             logger.warn({}, notices.replicaLabel(label))
-            tools.notifications.add(notices.replicaLabel(label), [], manualTopics.sendingPair)
+            const details: string[] = []
+            tools.notifications.add(notices.replicaLabel(label), details, manualTopics.sendingPair)
           },
         },
         seed: options.seed,
@@ -136,17 +137,19 @@ function prometheusSurface(edge: Edge): Surface {
     [100, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9],
     ['handler'],
   )
+  const isReady = (): boolean => backend.life.state() === 'ready' && !backend.cluster?.whyNotReady()
   metrics.collect(() => [
     singleMetric(
       'gauge',
       'prometheus_ready',
       'Whether Prometheus startup was fully completed and the server is ready for normal operation.',
-      backend.life.state() === 'ready' && !backend.cluster?.whyNotReady() ? 1 : 0,
+      isReady() ? 1 : 0,
     ),
   ])
 
   const routes = prometheusRoutes(edge)
   routes.push(openApiRoute(edge, routes))
+
   const errorResponse = (thrown: unknown, isApi: boolean): ApiResponse => {
     if (isApi) return failureOf(thrown, logger)
     if (!(thrown instanceof PromhiveError)) logger.error({ err: messageOf(thrown) }, 'Error while serving a request')
@@ -154,6 +157,7 @@ function prometheusSurface(edge: Edge): Surface {
       thrown instanceof PromhiveError && ['BAD_REQUEST', 'PROMQL_PARSE', 'FORBIDDEN'].includes(thrown.code)
     return plainError(isRefusal ? errorCodes[thrown.code].status : 500, messageOf(thrown))
   }
+
   return {
     routes: [...routes, ...mimirReadRoutes(routes)],
     routePrefix: options.routePrefix,
@@ -165,19 +169,18 @@ function prometheusSurface(edge: Edge): Surface {
     parseSelector: (text) => backend.language.selector(text),
     unavailable(route) {
       const state = backend.life.state()
-      if (route.needsReady !== false && state !== 'ready') {
+      const needsReady = route.needsReady !== false
+      const isApi = route.api === true
+      if (needsReady && state !== 'ready') {
         return plain(503, 'Service Unavailable', { 'X-Prometheus-Stopping': String(state === 'stopping') })
       }
 
       // A node of a hive may be unable to serve although it has started
-      const why = route.needsReady === false ? null : backend.cluster?.whyNotReady()
-      if (why) return route.api === true ? failure(503, 'unavailable', why) : plainError(503, why)
+      const reason = needsReady ? backend.cluster?.whyNotReady() : null
+      if (reason) return isApi ? failure(503, 'unavailable', reason) : plainError(503, reason)
 
       if (route.serverOnly !== true || !options.agent) return null
-      return errorResponse(
-        new PromhiveError('PROMQL_EXECUTION', 'unavailable with Prometheus Agent'),
-        route.api === true,
-      )
+      return errorResponse(new PromhiveError('PROMQL_EXECUTION', 'unavailable with Prometheus Agent'), isApi)
     },
     notFound: (path, _method, allowed) =>
       allowed.length > 0
@@ -187,7 +190,10 @@ function prometheusSurface(edge: Edge): Surface {
       const ok = requests.labels(label, '200')
       // Histograms of all routes would be most of a small server's series, so they are created on first use. Those of
       // queries start at zero, so that `rate` counts the first query too.
-      if (/^\/api\/v1\/query(_range)?$/.test(label)) for (const histogram of [durations, sizes]) histogram.labels(label)
+      if (label === '/api/v1/query' || label === '/api/v1/query_range') {
+        durations.labels(label)
+        sizes.labels(label)
+      }
       return (status, seconds, bytes) => {
         if (status === 200) ok.inc()
         else requests.labels(label, String(status)).inc()
@@ -207,20 +213,21 @@ function mimirReadRoutes(routes: readonly ApiRoute[]): ApiRoute[] {
   const paths = ['query', 'query_range', 'labels', 'label/:name/values', 'series', 'read'].map(
     (name) => apiPrefix + name,
   )
-  const reading = routes.filter(({ path }) => paths.includes(path))
+  const readRoutes = routes.filter(({ path }) => paths.includes(path))
   // `mimirtool analyze prometheus` appends /api/v1 to its address. Other clients put Mimir's default prefix in between
   const bases = ['/mimir', '/mimir/prometheus']
   return bases.flatMap((base) =>
-    reading.map((route) => ({ api: true, label: route.path, ...route, path: base + route.path })),
+    readRoutes.map((route) => ({ api: true, label: route.path, ...route, path: base + route.path })),
   )
 }
 
 export function prometheusRoutes(edge: Edge): ApiRoute[] {
   // Builds routes for each scope, such as a tenant's, with a backend that shows only the data of that scope
   const scoped = (build: (edge: Edge) => ApiRoute | readonly ApiRoute[]): ApiRoute[] =>
-    scopedRoutes((scope) =>
-      [build(scope === null ? edge : { ...edge, backend: scopedBackend(edge.backend, scope) })].flat(),
-    )
+    scopedRoutes((scope) => {
+      const scopedEdge = scope === null ? edge : { ...edge, backend: scopedBackend(edge.backend, scope) }
+      return [build(scopedEdge)].flat()
+    })
   // Created outside of `scoped`, so that all scopes share the concurrency limit of remote read and these counters
   const gate = readGate(edge)
   const counters = federationCounters(edge)

@@ -24,18 +24,19 @@ import {
 } from './openapi-operation.ts'
 import { described, flag, integer, listOf, ref, text } from './openapi-schemas.ts'
 import {
-  booleanOf,
-  durationOf,
-  durationOr,
+  parseBoolean,
+  parseDurationMs,
+  optionalDuration,
   invalidParameter,
-  limitOf,
+  parseLimit,
   maxTimeMs,
   minTimeMs,
-  partialResponseOf,
-  bucketParametersOf,
+  noLimit,
+  allowsPartialResponse,
+  parseBucketParameters,
   type BucketParameters,
-  timeOf,
-  timeOr,
+  requiredTime,
+  optionalTime,
   wholeMs,
 } from './parameters.ts'
 import { type EdgeOf, originOf, type RequestOrigin } from './prometheus-edge.ts'
@@ -95,6 +96,9 @@ export type QueryOptions = Readonly<{
   origin: RequestOrigin
 }>
 
+/** The times at which a query is evaluated. `stepMs` is 0 for an instant query. */
+type StepRange = Readonly<{ startMs: number; endMs: number; stepMs: number }>
+
 export type InstantQuery = QueryOptions & Readonly<{ timeMs: number }>
 
 /** `asColumns` returns values without their times, see src/promql/result-json.ts. */
@@ -136,18 +140,18 @@ export type QueryResponse = Readonly<{
 export interface QueryBackend {
   query(query: InstantQuery, signal: Cancellation): Promise<QueryResponse>
   queryRange(query: RangeQuery, signal: Cancellation): Promise<QueryResponse>
-  /** Estimates what a query would read, without evaluating it. stepMs is 0 for an instant query. */
+  /** Estimates what a query would read, without evaluating it. */
   cost(
     query: QueryOptions,
-    range: Readonly<{ startMs: number; endMs: number; stepMs: number }>,
+    range: StepRange,
     signal: Cancellation,
   ): Promise<
     Readonly<{ estimate: Readonly<{ seriesTouched: number; samplesRead: number }>; warnings: readonly string[] }>
   >
-  /** Evaluates a query, and returns where its operations have run. stepMs is 0 for an instant query. */
+  /** Evaluates a query, and returns where its operations have run. */
   explain(
     query: QueryOptions,
-    range: Readonly<{ startMs: number; endMs: number; stepMs: number }>,
+    range: StepRange,
     signal: Cancellation,
   ): Promise<Readonly<{ plan: QueryPlan; warnings: readonly string[] }>>
   /** The data is `Changes` (protocols/http/changes.ts). The text of the query is not used. */
@@ -183,32 +187,33 @@ export type SeriesExemplars = Readonly<{
  */
 export type Found<T> = Readonly<{ values: readonly T[]; warnings: readonly string[]; infos?: readonly string[] }>
 
-const queryParameter = (what: string): Parameter =>
-  parameter('query', what, text, 'sum by (job) (rate(http_requests_total[5m]))', { required: true })
+const queryParameter = (description: string): Parameter =>
+  parameter('query', description, text, { example: 'sum by (job) (rate(http_requests_total[5m]))', required: true })
 
 const optionParameters: readonly Parameter[] = [
-  parameter('timeout', 'Timeout, in addition to --query.timeout.', ref('Duration'), '30s'),
-  parameter('lookback_delta', 'How old a sample may be, instead of --query.lookback-delta.', ref('Duration'), '5m'),
-  parameter('stats', 'true: statistics of the query as a whole; all: of every step too.', text, 'all'),
+  parameter('timeout', 'Timeout, in addition to --query.timeout.', ref('Duration'), { example: '30s' }),
+  parameter('lookback_delta', 'How old a sample may be, instead of --query.lookback-delta.', ref('Duration'), {
+    example: '5m',
+  }),
+  parameter('stats', 'true: statistics of the query as a whole; all: of every step too.', text, { example: 'all' }),
   parameter(
     'cost',
     'Adds the estimated and actual cost to the answer. Like the limits, requires --enable-feature=query-cost.',
     flag,
-    true,
+    { example: true },
   ),
   parameter(
     'max_series',
     'Most series that its selectors may find together; not more than global.query_max_series.',
     integer,
-    10_000,
+    { example: 10_000 },
   ),
-  parameter(
-    'max_samples_read',
-    'Most samples it may read; not more than global.query_max_samples_read.',
-    integer,
-    1_000_000,
-  ),
-  parameter('max_query_duration', 'Maximum duration, at most global.query_max_duration.', ref('Duration'), '10s'),
+  parameter('max_samples_read', 'Most samples it may read; not more than global.query_max_samples_read.', integer, {
+    example: 1_000_000,
+  }),
+  parameter('max_query_duration', 'Maximum duration, at most global.query_max_duration.', ref('Duration'), {
+    example: '10s',
+  }),
 ]
 
 const instantParameters: readonly Parameter[] = [
@@ -222,7 +227,7 @@ const rangeParameters: readonly Parameter[] = [
   limitParameter('series'),
   timeParameter('start', 'First step.', { required: true }),
   timeParameter('end', 'The last possible step.', { required: true }),
-  parameter('step', 'From one step to the next.', ref('Duration'), '15s', { required: true }),
+  parameter('step', 'From one step to the next.', ref('Duration'), { example: '15s', required: true }),
   queryParameter('The expression: a scalar or an instant vector.'),
   ...optionParameters,
 ]
@@ -231,12 +236,12 @@ const nocacheParameter = parameter(
   'nocache',
   'Evaluates all steps, instead of reusing those of an earlier query.',
   flag,
-  true,
+  { example: true },
 )
 
 const estimateDescription = 'Nothing is evaluated. Needs --enable-feature=query-cost.'
 /** The warning for a response that `limit` has cut. */
-export const truncated = 'results truncated due to limit'
+export const truncationWarning = 'results truncated due to limit'
 
 type Edge = EdgeOf<Readonly<{ language: QueryLanguage; queries: QueryBackend }>>
 
@@ -260,8 +265,8 @@ export function queryRoutes(edge: Edge): ApiRoute[] {
       serverOnly: true,
       handler: async (request) => {
         const { form, cancellation } = request
-        const limit = limitOf(form)
-        const timeMs = timeOr(form, 'time', clock.nowMs())
+        const limit = parseLimit(form)
+        const timeMs = optionalTime(form, 'time', clock.nowMs())
         const options = await queryOptions(edge, request, limit)
         const result = await withParameterName('query', () =>
           backend.queries.query({ ...options, timeMs }, cancellation),
@@ -286,15 +291,11 @@ export function queryRoutes(edge: Edge): ApiRoute[] {
       serverOnly: true,
       handler: async (request) => {
         const { form, cancellation } = request
-        const limit = limitOf(form)
-        const { startMs, endMs, stepMs } = rangeOf(form)
+        const limit = parseLimit(form)
+        const { startMs, endMs, stepMs } = parseStepRange(form)
         const options = await queryOptions(edge, request, limit)
-        const result = await withParameterName('query', () =>
-          backend.queries.queryRange(
-            { ...options, startMs, endMs, stepMs, asColumns: form.first('columns') === '1' },
-            cancellation,
-          ),
-        )
+        const query = { ...options, startMs, endMs, stepMs, asColumns: form.first('columns') === '1' }
+        const result = await withParameterName('query', () => backend.queries.queryRange(query, cancellation))
         return queryResponse(result, form.first('stats'))
       },
     },
@@ -318,28 +319,29 @@ export function queryRoutes(edge: Edge): ApiRoute[] {
       },
       serverOnly: true,
       handler: async ({ form, signal }) => {
-        const startMs = timeOr(form, 'start', minTimeMs)
-        const endMs = timeOr(form, 'end', maxTimeMs)
+        const startMs = optionalTime(form, 'start', minTimeMs)
+        const endMs = optionalTime(form, 'end', maxTimeMs)
         if (endMs < startMs) throw badRequest('end timestamp must not be before start timestamp')
         const selectors = backend.language.selectorsOf(form.first('query'))
         if (selectors.length === 0) return noContent
-        const query = { selectors, startMs, endMs, partialResponse: partialResponseOf(form) }
+        const query = { selectors, startMs, endMs, partialResponse: allowsPartialResponse(form) }
         const { values, warnings } = await backend.queries.exemplars(query, signal)
-        return success(
-          values.map(({ seriesLabels, exemplars }) => ({
-            seriesLabels: labelsToObject(seriesLabels),
-            exemplars: exemplars.map((e) => ({
-              labels: labelsToObject(e.labels),
-              value: formatSampleValue(e.value),
-              timestamp: e.timeMs / 1000,
-            })),
-          })),
-          warnings,
-        )
+        return success(values.map(exemplarsData), warnings)
       },
     },
     ...languageRoutes(edge),
   ]
+}
+
+function exemplarsData({ seriesLabels, exemplars }: SeriesExemplars): object {
+  return {
+    seriesLabels: labelsToObject(seriesLabels),
+    exemplars: exemplars.map(({ labels, value, timeMs }) => ({
+      labels: labelsToObject(labels),
+      value: formatSampleValue(value),
+      timestamp: timeMs / 1000,
+    })),
+  }
 }
 
 /** Routes that only parse a query. */
@@ -398,11 +400,7 @@ async function withParameterName<T>(parameter: string, run: () => T | Promise<T>
 /** Routes that estimate the cost of a query. They have the same parameters as the query. */
 function costRoutes(edge: Edge): ApiRoute[] {
   const { backend, clock } = edge
-  const route = (
-    path: string,
-    openapi: Operation,
-    range: (form: Form) => Readonly<{ startMs: number; endMs: number; stepMs: number }>,
-  ): ApiRoute => ({
+  const route = (path: string, openapi: Operation, parseRange: (form: Form) => StepRange): ApiRoute => ({
     methods: ['GET', 'POST'],
     readsOnly: true,
     path,
@@ -414,11 +412,11 @@ function costRoutes(edge: Edge): ApiRoute[] {
       if (!edge.options.enableQueryCost)
         throw new PromhiveError('NOT_FOUND', 'estimates need --enable-feature=query-cost')
       const { form, cancellation } = request
-      const limit = limitOf(form)
-      const requested = range(form)
+      const limit = parseLimit(form)
+      const range = parseRange(form)
       const options = await queryOptions(edge, request, limit)
       const { estimate, warnings } = await withParameterName('query', () =>
-        backend.queries.cost(options, requested, cancellation),
+        backend.queries.cost(options, range, cancellation),
       )
       return success({ estimate }, [...warnings, ...statsWarnings(form.first('stats'))])
     },
@@ -434,10 +432,7 @@ function costRoutes(edge: Edge): ApiRoute[] {
         parameters: instantParameters,
         response: json('QueryCostOutputBody', ref('QueryCostData')),
       },
-      (form) => {
-        const timeMs = timeOr(form, 'time', clock.nowMs())
-        return { startMs: timeMs, endMs: timeMs, stepMs: 0 }
-      },
+      (form) => instantRange(optionalTime(form, 'time', clock.nowMs())),
     ),
     route(
       '/api/v1/query_range_cost',
@@ -449,7 +444,7 @@ function costRoutes(edge: Edge): ApiRoute[] {
         parameters: rangeParameters,
         response: json('QueryCostOutputBody', ref('QueryCostData')),
       },
-      rangeOf,
+      parseStepRange,
     ),
   ]
 }
@@ -466,9 +461,9 @@ export function queryPlanRoute(edge: Edge): Route {
     serverOnly: true,
     handler: async (request) => {
       const { form, cancellation } = request
-      const timeMs = timeOr(form, 'time', edge.clock.nowMs())
-      const range = form.first('step') === '' ? { startMs: timeMs, endMs: timeMs, stepMs: 0 } : rangeOf(form)
-      const options = await queryOptions(edge, request, 0)
+      const timeMs = optionalTime(form, 'time', edge.clock.nowMs())
+      const range = form.first('step') === '' ? instantRange(timeMs) : parseStepRange(form)
+      const options = await queryOptions(edge, request, noLimit)
       const { plan, warnings } = await withParameterName('query', () =>
         edge.backend.queries.explain(options, range, cancellation),
       )
@@ -477,11 +472,13 @@ export function queryPlanRoute(edge: Edge): Route {
   }
 }
 
-function rangeOf(form: Form): { startMs: number; endMs: number; stepMs: number } {
-  const startMs = timeOf(form, 'start')
-  const endMs = timeOf(form, 'end')
+const instantRange = (timeMs: number): StepRange => ({ startMs: timeMs, endMs: timeMs, stepMs: 0 })
+
+function parseStepRange(form: Form): StepRange {
+  const startMs = requiredTime(form, 'start')
+  const endMs = requiredTime(form, 'end')
   if (endMs < startMs) throw invalidParameter('end', 'end timestamp must not be before start time')
-  const stepMs = wholeMs(stepOf(form))
+  const stepMs = wholeMs(parseStepMs(form))
   if (stepMs <= 0) {
     throw invalidParameter(
       'step',
@@ -496,9 +493,9 @@ function rangeOf(form: Form): { startMs: number; endMs: number; stepMs: number }
   return { startMs, endMs, stepMs }
 }
 
-function stepOf(form: Form): number {
+function parseStepMs(form: Form): number {
   try {
-    return durationOf(form.first('step'))
+    return parseDurationMs(form.first('step'))
   } catch (thrown) {
     throw invalidParameter('step', (thrown as Error).message)
   }
@@ -510,16 +507,16 @@ function stepOf(form: Form): number {
  */
 export async function queryOptions(edge: Edge, request: ApiRequest, limit: number): Promise<QueryOptions> {
   const { form } = request
-  const timeoutMs = durationOr(form, 'timeout')
+  const timeoutMs = optionalDuration(form, 'timeout')
   if (timeoutMs !== null && timeoutMs <= 0) {
     throw invalidParameter('timeout', `timeout must be positive, got ${printGoDuration(timeoutMs)}`)
   }
 
-  const lookback = form.first('lookback_delta')
+  const lookbackText = form.first('lookback_delta')
   let lookbackMs: number | null = null
-  if (lookback !== '') {
+  if (lookbackText !== '') {
     try {
-      lookbackMs = wholeMs(durationOf(lookback))
+      lookbackMs = wholeMs(parseDurationMs(lookbackText))
     } catch (thrown) {
       throw badRequest(`error parsing lookback delta duration: ${(thrown as Error).message}`)
     }
@@ -529,51 +526,55 @@ export async function queryOptions(edge: Edge, request: ApiRequest, limit: numbe
 
   // Reserves memory for planning the query
   await request.memory.acquire(planBytes(form.first('query')))
-  const stats = form.first('stats')
   return {
     query: form.first('query'),
     timeoutMs,
     limit,
     lookbackMs,
-    stats: stats === '' ? 'none' : stats === 'all' ? 'all' : 'basic',
-    useStartTimestamps: useStartTimestamps(request),
-    cost: edge.options.enableQueryCost ? costOf(form) : null,
-    partialResponse: partialResponseOf(form),
+    stats: statsLevel(form.first('stats')),
+    useStartTimestamps: parseStartTimestampsHeader(request),
+    cost: edge.options.enableQueryCost ? parseCostOptions(form) : null,
+    partialResponse: allowsPartialResponse(form),
     isStreamed: true,
-    mayReuse: booleanOf(form.first('nocache')) !== true,
-    ...bucketParametersOf(form),
+    mayReuse: parseBoolean(form.first('nocache')) !== true,
+    ...parseBucketParameters(form),
     origin: originOf(edge, request),
   }
 }
 
+function statsLevel(text: string): QueryOptions['stats'] {
+  if (text === '') return 'none'
+  return text === 'all' ? 'all' : 'basic'
+}
+
 const startTimestampsHeader = 'X-Prometheus-Use-Start-Timestamps'
 
-function useStartTimestamps({ header }: ApiRequest): boolean | null {
-  const given = header(startTimestampsHeader.toLowerCase())
-  if (given === '') return null
-  const value = booleanOf(given)
+function parseStartTimestampsHeader({ header }: ApiRequest): boolean | null {
+  const givenText = header(startTimestampsHeader.toLowerCase())
+  if (givenText === '') return null
+  const value = parseBoolean(givenText)
   if (value !== null) return value
   throw badRequest(
-    `error parsing ${startTimestampsHeader} header: strconv.ParseBool: parsing ${quote(given)}: invalid syntax`,
+    `error parsing ${startTimestampsHeader} header: strconv.ParseBool: parsing ${quote(givenText)}: invalid syntax`,
   )
 }
 
-function costOf(form: Form): NonNullable<QueryOptions['cost']> {
-  const count = (name: string): number => {
-    const given = form.first(name)
-    if (given === '') return 0
-    if (!/^\d+$/.test(given))
-      throw badRequest(`error parsing ${name}: strconv.ParseUint: parsing ${quote(given)}: invalid syntax`)
-    return Number(given)
+function parseCostOptions(form: Form): NonNullable<QueryOptions['cost']> {
+  const parseCount = (name: string): number => {
+    const givenText = form.first(name)
+    if (givenText === '') return noLimit
+    if (!/^\d+$/.test(givenText))
+      throw badRequest(`error parsing ${name}: strconv.ParseUint: parsing ${quote(givenText)}: invalid syntax`)
+    return Number(givenText)
   }
-  const seriesMax = count('max_series')
-  const samplesReadMax = count('max_samples_read')
+  const seriesMax = parseCount('max_series')
+  const samplesReadMax = parseCount('max_samples_read')
 
-  const longest = form.first('max_query_duration')
-  let durationMaxMs = 0
-  if (longest !== '') {
+  const durationText = form.first('max_query_duration')
+  let durationMaxMs = noLimit
+  if (durationText !== '') {
     try {
-      durationMaxMs = durationOf(longest)
+      durationMaxMs = parseDurationMs(durationText)
     } catch (thrown) {
       throw badRequest(`error parsing max_query_duration: ${(thrown as Error).message}`)
     }
@@ -581,19 +582,17 @@ function costOf(form: Form): NonNullable<QueryOptions['cost']> {
       throw badRequest(`error parsing max_query_duration: must not be negative, got ${printGoDuration(durationMaxMs)}`)
   }
 
-  const shown = form.first('cost')
-  const isShown = shown === '' ? false : booleanOf(shown)
+  const showCostText = form.first('cost')
+  const isShown = showCostText === '' ? false : parseBoolean(showCostText)
   if (isShown === null) throw invalidParameter('cost', 'must be a boolean')
   return { seriesMax, samplesReadMax, durationMaxMs, isShown }
 }
 
 function queryResponse(result: QueryResponse, stats: string): ApiResponse {
-  const warnings = [...result.warnings, ...(result.truncated ? [truncated] : []), ...statsWarnings(stats)]
-  const { data, rest, hold, infos } = result
-  return {
-    ...(rest === undefined ? successBytes(data, warnings, infos) : successStream(data, rest, warnings, infos)),
-    hold,
-  }
+  const { data, rest, hold, infos, truncated } = result
+  const warnings = [...result.warnings, ...(truncated ? [truncationWarning] : []), ...statsWarnings(stats)]
+  const response = rest === undefined ? successBytes(data, warnings, infos) : successStream(data, rest, warnings, infos)
+  return { ...response, hold }
 }
 
 function statsWarnings(stats: string): readonly string[] {

@@ -35,23 +35,23 @@ import { checkPatterns } from '../../../core/model/matching.ts'
 type Edge = EdgeOf<Readonly<{ series: SeriesBackend; status: StatusBackend }>>
 
 /**
- * The limit for concurrent reads (`places`) and its metrics. The route is built again for each tenant, and all its
+ * The semaphore that limits concurrent reads, and its metrics. The route is built again for each tenant, and all its
  * instances share them.
  */
 export function readGate({ options, metrics }: Edge) {
-  const queries = metrics.gauge(
+  const currentReads = metrics.gauge(
     'prometheus_remote_read_handler_queries',
     'The current number of remote read queries that are either in execution or queued on the handler.',
   )
-  const waits = metrics.histogram(
+  const waitSeconds = metrics.histogram(
     'prometheus_remote_read_handler_gate_wait_duration_seconds',
     'How long a remote read request spent waiting for the concurrency gate, including requests canceled while waiting.',
     [0.001, 0.01, 0.1, 1, 10, 60],
   )
-  return { queries, waits, places: new Semaphore(options.remoteReadConcurrencyMax) }
+  return { currentReads, waitSeconds, semaphore: new Semaphore(options.remoteReadConcurrencyMax) }
 }
 
-export function readRoute(edge: Edge, { queries, waits, places }: ReturnType<typeof readGate>): ApiRoute {
+export function readRoute(edge: Edge, { currentReads, waitSeconds, semaphore }: ReturnType<typeof readGate>): ApiRoute {
   const { clock } = edge
   return {
     methods: ['POST'],
@@ -63,17 +63,18 @@ export function readRoute(edge: Edge, { queries, waits, places }: ReturnType<typ
       tag: 'remote',
       id: 'remote-read',
       summary: 'Remote read',
-      takes: ['application/x-protobuf'],
+      bodyTypes: ['application/x-protobuf'],
       response: { kind: 'protobuf', description: 'A prometheus.ReadResponse of samples, compressed with snappy.' },
       plainErrors: true,
     },
     ownBody: true,
     compress: false,
     handler: async ({ raw, memory, header, signal }) => {
-      queries.inc()
+      currentReads.inc()
       try {
         const startMs = clock.monotonicMs()
-        const leaveGate = await places.take(signal).finally(() => waits.observe((clock.monotonicMs() - startMs) / 1000))
+        const observeWait = (): void => waitSeconds.observe((clock.monotonicMs() - startMs) / 1000)
+        const leaveGate = await semaphore.take(signal).finally(observeWait)
         try {
           return await respond(edge, { raw, memory }, header('user-agent'), signal)
         } catch (thrown) {
@@ -82,7 +83,7 @@ export function readRoute(edge: Edge, { queries, waits, places }: ReturnType<typ
           leaveGate()
         }
       } finally {
-        queries.inc(-1)
+        currentReads.inc(-1)
       }
     },
   }
@@ -110,7 +111,8 @@ async function respond(
 
   let request: ReadRequest
   try {
-    await memory.acquire(snappyLength(body.bytes, readRequestBytesMax).length * memoryPerByte)
+    const decompressedBytes = snappyLength(body.bytes, readRequestBytesMax).length
+    await memory.acquire(decompressedBytes * memoryPerByte)
     request = decodeReadRequest(body.bytes)
     // Throws if the regular expressions would take too much memory
     checkPatterns(request.queries.flatMap(({ matchers }) => matchers))
@@ -121,33 +123,29 @@ async function respond(
     body.release()
   }
 
-  const type =
+  const responseType =
     request.accepted.length === 0
       ? samplesType
-      : request.accepted.find((one) => one === samplesType || one === chunksType)
-  if (type === undefined) {
+      : request.accepted.find((accepted) => accepted === samplesType || accepted === chunksType)
+  if (responseType === undefined) {
     return plainError(
       400,
       `server does not support any of the requested response types: ${request.accepted.join(', ')}; supported: SAMPLES, STREAMED_XOR_CHUNKS`,
     )
   }
 
-  const external = backend.status.externalLabels()
+  const externalLabels = backend.status.externalLabels()
   const queries = request.queries.map((query) => ({
     ...query,
-    matchers: withoutExternal(query.matchers, external),
+    matchers: withoutExternal(query.matchers, externalLabels),
     skipsBucket: isThanosSidecar(userAgent),
   }))
-  // The text is the advice in the error if the response does not fit into memory
-  return reservedResponse(backend.series, signal, 'select fewer series, shorten the range', async (reservation) =>
-    type === chunksType
-      ? {
-          status: 200,
-          contentType: chunkedContentType,
-          body: await chunkFrames(edge, queries, external, reservation),
-        }
-      : samplesResponse(edge, queries, external, reservation),
-  )
+  const adviceIfTooLarge = 'select fewer series, shorten the range'
+  return reservedResponse(backend.series, signal, adviceIfTooLarge, async (reservation) => {
+    if (responseType !== chunksType) return samplesResponse(edge, queries, externalLabels, reservation)
+    const frames = await chunkFrames(edge, queries, externalLabels, reservation)
+    return { status: 200, contentType: chunkedContentType, body: frames }
+  })
 }
 
 /** Converts an expected failure to plain text, and throws all others. */
@@ -156,16 +154,16 @@ function errorResponse({ options }: Edge, thrown: unknown): ApiResponse {
   if (thrown instanceof MemoryRefusal) return thrown.response()
   // Chunks are limited by `bytesMax`. Samples are limited by their number, for which Prometheus has this message.
   if (thrown.code === 'TOO_LARGE') {
-    return plainError(
-      400,
-      'bytesMax' in thrown.detail ? thrown.message : `exceeded sample limit (${options.remoteReadSamplesMax})`,
-    )
+    const isAboutChunks = 'bytesMax' in thrown.detail
+    return plainError(400, isAboutChunks ? thrown.message : `exceeded sample limit (${options.remoteReadSamplesMax})`)
   }
   return plainError(thrown.code === 'BAD_REQUEST' || thrown.code === 'QUERY_LIMIT' ? 400 : 500, thrown.message)
 }
 
 /** The bytes of memory for decoding one byte of a decompressed request that consists of short matchers. */
 const memoryPerByte = 20
+
+const frameBufferInitialBytes = 1 << 16
 
 /** Values of ReadRequest.ResponseType. */
 const samplesType = 0
@@ -174,46 +172,46 @@ const chunksType = 1
 async function samplesResponse(
   { backend, options }: Edge,
   queries: readonly RawQuery[],
-  external: Labels,
+  externalLabels: Labels,
   reservation: Reservation,
 ): Promise<ApiResponse> {
   const results: (readonly ReadSeries[])[] = []
-  for (const wanted of queries) {
-    const query = { ...wanted, samplesMax: options.remoteReadSamplesMax }
+  for (const requestedQuery of queries) {
+    const query = { ...requestedQuery, samplesMax: options.remoteReadSamplesMax }
     const found = await reservation.handOver(() => backend.series.samples(query, reservation))
     // Room for four copies: the samples, their message (twice, since it is copied as it grows), and the compressed one
     reservation.reserve(4 * copiedBytes(found))
     results.push(found)
   }
-  const body = [encodeReadResponse(results, external)]
+  const body = [encodeReadResponse(results, externalLabels)]
   return { status: 200, contentType: 'application/x-protobuf', body, headers: { 'Content-Encoding': 'snappy' } }
 }
 
-/** Encodes series, sorted by their labels including the external ones. */
+/** Encodes the chunks of series, which are sorted by their labels including the external ones. */
 async function chunkFrames(
   { backend, options }: Edge,
   queries: readonly RawQuery[],
-  external: Labels,
+  externalLabels: Labels,
   reservation: Reservation,
 ): Promise<Uint8Array[]> {
-  const out: Uint8Array[] = []
-  for (const [i, wanted] of queries.entries()) {
-    const query = { ...wanted, bytesMax: options.responseBytesMax }
+  const bodyParts: Uint8Array[] = []
+  for (const [queryIndex, requestedQuery] of queries.entries()) {
+    const query = { ...requestedQuery, bytesMax: options.responseBytesMax }
     const stored = await reservation.handOver(() => backend.series.chunks(query, reservation))
     // For the chunks and their frames
     reservation.reserve(2 * copiedBytes(stored))
 
-    const found = stored.map((one) => ({ ...one, labels: withExternal(one.labels, external) }))
+    const found = stored.map((series) => ({ ...series, labels: withExternal(series.labels, externalLabels) }))
     found.sort((a, b) => compareLabels(a.labels, b.labels))
 
-    const frames = new ByteWriter(1 << 16)
-    for (const one of found) {
-      encodeFrames(i, one, options.remoteReadFrameBytesMax, frames)
+    const frames = new ByteWriter(frameBufferInitialBytes)
+    for (const series of found) {
+      encodeFrames(queryIndex, series, options.remoteReadFrameBytesMax, frames)
       if (frames.length < options.remoteReadFrameBytesMax) continue
-      out.push(frames.written().slice())
+      bodyParts.push(frames.written().slice())
       frames.length = 0
     }
-    out.push(frames.written())
+    bodyParts.push(frames.written())
   }
-  return out
+  return bodyParts
 }

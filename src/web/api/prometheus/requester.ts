@@ -21,13 +21,13 @@ function callerOf({ caller, webUser, remoteAddress }: Request): Requester['calle
 function dashboardOf({ header }: Request): Requester['dashboard'] {
   if (header(panelHeaders.dashboard) === '') return null
   // `boundedName` shortens a text to one short line
-  const text = (name: string): string => boundedName(decoded(header(name)))
+  const headerText = (name: string): string => boundedName(decodeHeader(header(name)))
   return {
     kind: header(panelHeaders.source) === 'promhive' ? 'promhive' : 'grafana',
-    uid: text(panelHeaders.dashboard),
-    title: text(panelHeaders.dashboardTitle),
-    panel: text(panelHeaders.panel),
-    panelTitle: text(panelHeaders.panelTitle),
+    uid: headerText(panelHeaders.dashboard),
+    title: headerText(panelHeaders.dashboardTitle),
+    panel: headerText(panelHeaders.panel),
+    panelTitle: headerText(panelHeaders.panelTitle),
   }
 }
 
@@ -35,8 +35,11 @@ function dashboardOf({ header }: Request): Requester['dashboard'] {
  * Depending on its version, Grafana sends UTF-8 or percent-encodes what is not ASCII. It never encodes a percent sign,
  * so a title such as `CPU %` must stay as it is.
  */
-function decoded(value: string): string {
-  if (!/[%\x80-\xff]/.test(value)) return value
+function decodeHeader(value: string): string {
+  const mayBeEncoded = /[%\x80-\xff]/.test(value)
+  if (!mayBeEncoded) return value
+
+  // Node reads headers as Latin-1, so each character is one byte
   const unescaped = value.replace(/%([0-9A-F]{2})/g, (_, hex: string) => String.fromCharCode(parseInt(hex, 16)))
   const bytes = Buffer.from(unescaped, 'latin1')
   const text = bytes.toString()

@@ -18,10 +18,10 @@ import { success, successInPieces } from '../edge/envelope.ts'
 import type { Form } from '../edge/form.ts'
 import { type ApiRoute, json, matchParameter, parameter } from './openapi-operation.ts'
 import { flag, integer, listOf, oneOfTexts, ref, text } from './openapi-schemas.ts'
-import { booleanOf, invalidParameter } from './parameters.ts'
+import { parseBoolean, invalidParameter, noLimit } from './parameters.ts'
 import type { EdgeOf } from './prometheus-edge.ts'
 import type { QueryLanguage } from './query-routes.ts'
-import { matcherSets } from './series-routes.ts'
+import { parseSelectors } from './series-routes.ts'
 import { type TargetsBackend, urlForm } from './target-routes.ts'
 import { timeText } from './time-text.ts'
 
@@ -36,6 +36,10 @@ export interface RulesBackend {
 
 type Edge = EdgeOf<Readonly<{ language: QueryLanguage; rules: RulesBackend; targets: TargetsBackend }>>
 
+/** The `group_next_token` of a request that has none. */
+const firstPageToken = ''
+const int32Max = 0x7fffffff
+
 export function ruleRoutes(edge: Edge): ApiRoute[] {
   const { rules, language, targets } = edge.backend
   return [
@@ -49,24 +53,21 @@ export function ruleRoutes(edge: Edge): ApiRoute[] {
         id: 'rules',
         summary: 'Rule groups with their rules and alerts',
         parameters: [
-          parameter('type', 'Only rules of this type.', oneOfTexts('alert', 'record'), 'alert'),
-          parameter('rule_name[]', 'Only rules of these names.', listOf(text), ['InstanceDown']),
-          parameter('rule_group[]', 'Only these groups.', listOf(text), ['node']),
-          parameter('file[]', 'Only groups of these files.', listOf(text), ['/etc/prometheus/rules.yml']),
+          parameter('type', 'Only rules of this type.', oneOfTexts('alert', 'record'), { example: 'alert' }),
+          parameter('rule_name[]', 'Only rules of these names.', listOf(text), { example: ['InstanceDown'] }),
+          parameter('rule_group[]', 'Only these groups.', listOf(text), { example: ['node'] }),
+          parameter('file[]', 'Only groups of these files.', listOf(text), { example: ['/etc/prometheus/rules.yml'] }),
           matchParameter('Only rules whose labels fit one of these selectors.'),
-          parameter('exclude_alerts', 'Whether alerts are left out.', flag, true),
+          parameter('exclude_alerts', 'Whether alerts are left out.', flag, { example: true }),
           parameter(
             'group_limit',
             'Maximum number of groups in the answer, whose groupNextToken then selects the next page.',
             integer,
-            100,
+            { example: 100 },
           ),
-          parameter(
-            'group_next_token',
-            'The groupNextToken of the previous page; only with group_limit.',
-            text,
-            '3a5b…',
-          ),
+          parameter('group_next_token', 'The groupNextToken of the previous page; only with group_limit.', text, {
+            example: '3a5b…',
+          }),
         ],
         response: json('RulesOutputBody', ref('RuleDiscovery')),
       },
@@ -74,29 +75,31 @@ export function ruleRoutes(edge: Edge): ApiRoute[] {
       handler: async ({ form, query }) => {
         // Throws if a parameter is malformed
         form.demand()
-        const names = new Set(form.all('rule_name[]'))
+        const ruleNames = new Set(form.all('rule_name[]'))
         const groupNames = new Set(form.all('rule_group[]'))
         const files = new Set(form.all('file[]'))
-        const selectors = matcherSets(language, form.all('match[]')).map(compileMatchers)
+        const selectors = parseSelectors(language, form.all('match[]')).map(compileMatchers)
         // The remaining parameters are read only from the URL
-        const url = urlForm(query)
-        const type = url.first('type').toLowerCase()
+        const urlParameters = urlForm(query)
+        const type = urlParameters.first('type').toLowerCase()
         if (type !== '' && type !== 'alert' && type !== 'record')
           throw invalidParameter('type', `not supported value ${quote(type)}`)
-        const excludeAlerts = excludeAlertsOf(url)
-        const { limit, token } = pageOf(url)
+        const excludeAlerts = parseExcludeAlerts(urlParameters)
+        const { limit, token } = parsePage(urlParameters)
 
-        const matches = (labels: Labels): boolean =>
+        const matchesSelectors = (labels: Labels): boolean =>
           selectors.length === 0 ||
-          selectors.some((set) => set.every((matcher) => matcher.matches(labelValue(labels, matcher.name))))
-        const isSelected = (rule: RuleStatus): boolean =>
-          (names.size === 0 || names.has(rule.name)) &&
-          (type === '' || (type === 'alert') === (rule.kind === 'alerting')) &&
-          matches(rule.labels)
+          selectors.some((matchers) => matchers.every((matcher) => matcher.matches(labelValue(labels, matcher.name))))
+        const isSelected = (rule: RuleStatus): boolean => {
+          if (ruleNames.size > 0 && !ruleNames.has(rule.name)) return false
+          const ruleType = rule.kind === 'alerting' ? 'alert' : 'record'
+          if (type !== '' && type !== ruleType) return false
+          return matchesSelectors(rule.labels)
+        }
 
         const groups: RulesData['groups'][number][] = []
-        let nextToken = ''
-        let hasReachedPage = token === ''
+        let nextToken: string | null = null
+        let hasReachedPage = token === firstPageToken
         const warnings = new Set<string>()
         for (const group of await rules.groups(warnings)) {
           if (!hasReachedPage) {
@@ -105,22 +108,21 @@ export function ruleRoutes(edge: Edge): ApiRoute[] {
           }
           if (groupNames.size > 0 && !groupNames.has(group.name)) continue
           if (files.size > 0 && !files.has(group.file)) continue
-          const list = group.rules.filter(isSelected)
-          if (list.length === 0) continue
-          if (limit > 0 && groups.length === limit) {
+          const selectedRules = group.rules.filter(isSelected)
+          if (selectedRules.length === 0) continue
+          if (limit !== noLimit && groups.length === limit) {
             nextToken = groupToken(group.file, group.name)
             break
           }
-          groups.push(groupData(group, list, { excludeAlerts }))
+          groups.push(groupData(group, selectedRules, { excludeAlerts }))
         }
         if (!hasReachedPage)
           throw invalidParameter('group_next_token', `invalid group_next_token '${token}'. were rule groups changed?`)
 
-        const data: RulesData = nextToken === '' ? { groups } : { groups, groupNextToken: nextToken }
-        const alerts = groups.flatMap((group) =>
-          group.rules.flatMap((rule) => (rule.type === 'alerting' ? (rule.alerts ?? []) : [])),
-        )
-        return successInPieces(data, bytesOf(alerts), [...warnings])
+        const data: RulesData = nextToken === null ? { groups } : { groups, groupNextToken: nextToken }
+        const listedRules = groups.flatMap((group) => group.rules)
+        const alerts = listedRules.flatMap((rule) => (rule.type === 'alerting' ? (rule.alerts ?? []) : []))
+        return successInPieces(data, estimatedJsonBytes(alerts), [...warnings])
       },
     },
     {
@@ -141,7 +143,7 @@ export function ruleRoutes(edge: Edge): ApiRoute[] {
         for (const group of await rules.groups(warnings)) {
           for (const rule of group.rules) if (rule.kind === 'alerting') appendAll(alerts, rule.alerts.map(alertData))
         }
-        return successInPieces({ alerts }, bytesOf(alerts), [...warnings])
+        return successInPieces({ alerts }, estimatedJsonBytes(alerts), [...warnings])
       },
     },
     {
@@ -182,13 +184,16 @@ export function groupData(
     limit: group.limit,
     evaluationTime: group.evaluationMs / 1000,
     lastEvaluation: timeText(group.lastEvaluationMs),
-    // The rest are extensions of Promhive. After a downtime, queries lack recent samples until `warmUpUntil`, so
-    // earlier alerts are kept until then. `ownerReason` says which node of a hive evaluates the group and why, if that
-    // is unusual. `owner` has the labels of the group's tenant, and `saved` is set if it was saved through the API
+
+    // The remaining fields are extensions of Promhive.
+    // After a downtime, queries lack recent samples until this time, so earlier alerts are kept until then
     ...(group.warmUpUntilMs !== undefined && { warmUpUntil: timeText(group.warmUpUntilMs) }),
     ...(group.pausedUntilMs !== undefined && { pausedUntil: timeText(group.pausedUntilMs) }),
+    // Which node of a hive evaluates the group and why, if that is unusual
     ...(group.ownerReason !== undefined && { ownerReason: group.ownerReason }),
+    // The labels of the group's tenant
     ...(group.owner !== undefined && { owner: labelsToObject(group.owner) }),
+    // Set if the group was saved through the API
     ...(group.saved !== undefined && { saved: group.saved }),
   }
 }
@@ -198,10 +203,10 @@ export function groupToken(file: string, name: string): string {
   return createHash('sha256').update(`${file};${name}`).digest('hex')
 }
 
-function excludeAlertsOf(form: Form): boolean {
+function parseExcludeAlerts(form: Form): boolean {
   const text = form.first('exclude_alerts').toLowerCase()
   if (text === '') return false
-  const value = booleanOf(text)
+  const value = parseBoolean(text)
   if (value === null) {
     throw invalidParameter(
       'exclude_alerts',
@@ -211,20 +216,21 @@ function excludeAlertsOf(form: Form): boolean {
   return value
 }
 
-/** `limit` is 0 for all groups, and `token` is '' for the first page. */
-function pageOf(form: Form): { limit: number; token: string } {
+function parsePage(form: Form): { limit: number; token: string } {
   const text = form.first('group_limit')
   const token = form.first('group_next_token')
-  if (token !== '' && text === '') {
+  if (token !== firstPageToken && text === '') {
     throw invalidParameter('group_next_token', 'group_limit needs to be present in order to paginate over the groups')
   }
-  if (text === '') return { limit: 0, token: '' }
+  if (text === '') return { limit: noLimit, token: firstPageToken }
+
   const limit = Number(text)
-  if (!/^[+-]?\d+$/.test(text) || Math.abs(limit) > 0x7fffffff) {
-    const why = /^[+-]?\d+$/.test(text) ? 'value out of range' : 'invalid syntax'
+  const isInteger = /^[+-]?\d+$/.test(text)
+  if (!isInteger || Math.abs(limit) > int32Max) {
+    const reason = isInteger ? 'value out of range' : 'invalid syntax'
     throw invalidParameter(
       'group_limit',
-      `group_limit needs to be a valid number: strconv.ParseInt: parsing ${quote(text)}: ${why}`,
+      `group_limit needs to be a valid number: strconv.ParseInt: parsing ${quote(text)}: ${reason}`,
     )
   }
   if (limit <= 0) throw invalidParameter('group_limit', 'group_limit needs to be greater than 0')
@@ -232,7 +238,7 @@ function pageOf(form: Form): { limit: number; token: string } {
 }
 
 function ruleData(rule: RuleStatus, excludeAlerts: boolean): RecordingRuleData | AlertingRuleData {
-  const common = {
+  const commonFields = {
     name: rule.name,
     query: rule.query,
     labels: labelsToObject(rule.labels),
@@ -242,9 +248,9 @@ function ruleData(rule: RuleStatus, excludeAlerts: boolean): RecordingRuleData |
     lastEvaluation: timeText(rule.lastEvaluationMs),
     ...(rule.emptySelectors !== undefined && { emptySelectors: rule.emptySelectors.map(emptySelectorData) }),
   }
-  if (rule.kind === 'recording') return { ...common, type: 'recording' }
+  if (rule.kind === 'recording') return { ...commonFields, type: 'recording' }
   return {
-    ...common,
+    ...commonFields,
     type: 'alerting',
     state: rule.state,
     duration: rule.holdMs / 1000,
@@ -255,17 +261,18 @@ function ruleData(rule: RuleStatus, excludeAlerts: boolean): RecordingRuleData |
 }
 
 /** An extension of Promhive: a selector of a rule that finds no series. */
-function emptySelectorData({ lastSampleMs, ...empty }: EmptySelector): EmptySelectorData {
-  return { ...empty, ...(lastSampleMs !== undefined && { lastSample: timeText(lastSampleMs) }) }
+function emptySelectorData({ lastSampleMs, ...selector }: EmptySelector): EmptySelectorData {
+  return { ...selector, ...(lastSampleMs !== undefined && { lastSample: timeText(lastSampleMs) }) }
 }
 
 /** Estimates the size of the alerts' JSON, which decides whether the response is streamed. */
-function bytesOf(alerts: readonly AlertData[]): number {
+function estimatedJsonBytes(alerts: readonly AlertData[]): number {
   const texts = alerts
     .values()
     .flatMap(({ labels, annotations }) => [...Object.values(labels), ...Object.values(annotations)])
-  // 32 bytes stand for the name and the punctuation around each value
-  return texts.reduce((bytes, { length }) => bytes + 32 + length, 0)
+  // Stands for the name and the punctuation around each value
+  const overheadBytes = 32
+  return texts.reduce((bytes, { length }) => bytes + overheadBytes + length, 0)
 }
 
 function alertData(alert: AlertStatus): AlertData {

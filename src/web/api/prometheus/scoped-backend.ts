@@ -16,7 +16,7 @@ import type { BucketParameters } from './parameters.ts'
 import type { QueryBackend } from './query-routes.ts'
 import type { RulesBackend } from './rule-routes.ts'
 import type { SeriesBackend, SeriesQuery } from './series-routes.ts'
-import type { TargetsBackend } from './target-routes.ts'
+import { allMetrics, type TargetsBackend } from './target-routes.ts'
 import { mergePairs } from '../../../core/model/label-changes.ts'
 import { withoutSharedSource } from '../../../core/model/series-limits.ts'
 
@@ -27,7 +27,8 @@ import { withoutSharedSource } from '../../../core/model/series-limits.ts'
 export function scopedBackend(backend: ApiBackend, scope: Scope): ApiBackend {
   const series = scopedSeries(backend.series, scope)
   const lookups = labelLookups(series)
-  const targets = scopedTargets(backend.targets, scope, () => lookups.labelValues(metricNameLabel, []))
+  const metricNames = () => lookups.labelValues(metricNameLabel, [])
+  const targets = scopedTargets(backend.targets, scope, metricNames)
   const rules = scopedRules(backend.rules, scope)
   return {
     ...backend,
@@ -39,7 +40,7 @@ export function scopedBackend(backend: ApiBackend, scope: Scope): ApiBackend {
     backtests: scopedBacktests(backend.backtests, scope),
     // `over` gives the dashboards that the scope may see, and generates the built-in ones from its own data
     dashboards: backend.dashboards.over(
-      { ...lookups, ruleGroups: () => rules.groups(), metadata: () => targets.metadata('') },
+      { ...lookups, ruleGroups: () => rules.groups(), metadata: () => targets.metadata(allMetrics) },
       scope,
     ),
     ...scopedCardinality(backend, scope),
@@ -72,21 +73,26 @@ function forbidden(): never {
 }
 
 /**
- * Removes the scope's labels from the replica labels that a request names. Otherwise another tenant's blocks would be
- * merged as if they came from this server's HA partner.
+ * Removes the scope's labels from the replica labels that a request names. Blocks in the bucket that differ only in
+ * replica labels are merged, so another tenant's blocks would otherwise be merged into the result.
  */
-function keepingApart<Q extends Readonly<{ bucket?: BucketParameters }>>(query: Q, scope: readonly Matcher[]): Q {
-  const replicaLabels = query.bucket?.replicaLabels?.filter((label) => !scope.some(({ name }) => name === label))
+function withSafeReplicaLabels<Q extends Readonly<{ bucket?: BucketParameters }>>(
+  query: Q,
+  scope: readonly Matcher[],
+): Q {
+  const isScopeLabel = (label: string): boolean => scope.some(({ name }) => name === label)
+  const replicaLabels = query.bucket?.replicaLabels?.filter((label) => !isScopeLabel(label))
   return replicaLabels === undefined ? query : { ...query, bucket: { ...query.bucket, replicaLabels } }
 }
 
 function scopedQueries(queries: QueryBackend, { matchers: scope }: Scope): QueryBackend {
   return {
-    query: (query, signal) => queries.query({ ...keepingApart(query, scope), scope }, signal),
-    queryRange: (query, signal) => queries.queryRange({ ...keepingApart(query, scope), scope }, signal),
-    cost: (query, range, signal) => queries.cost({ ...keepingApart(query, scope), scope }, range, signal),
-    explain: (query, range, signal) => queries.explain({ ...keepingApart(query, scope), scope }, range, signal),
-    changes: (query, signal) => queries.changes({ ...keepingApart(query, scope), scope }, signal),
+    query: (query, signal) => queries.query({ ...withSafeReplicaLabels(query, scope), scope }, signal),
+    queryRange: (query, signal) => queries.queryRange({ ...withSafeReplicaLabels(query, scope), scope }, signal),
+    cost: (query, range, signal) => queries.cost({ ...withSafeReplicaLabels(query, scope), scope }, range, signal),
+    explain: (query, range, signal) =>
+      queries.explain({ ...withSafeReplicaLabels(query, scope), scope }, range, signal),
+    changes: (query, signal) => queries.changes({ ...withSafeReplicaLabels(query, scope), scope }, signal),
     exemplars: (query, signal) => queries.exemplars({ ...query, scope }, signal),
     known: forbidden,
     stop: forbidden,
@@ -102,14 +108,14 @@ function scopedBacktests(backtests: BacktestBackend, scope: Scope): BacktestBack
 }
 
 function scopedSeries(series: SeriesBackend, { matchers: scope }: Scope): SeriesBackend {
-  const list = <Q extends SeriesQuery>(query: Q): Q => ({ ...keepingApart(query, scope), scope })
+  const restrict = <Q extends SeriesQuery>(query: Q): Q => ({ ...withSafeReplicaLabels(query, scope), scope })
   return {
     reserving: (signal, advice, work) => series.reserving(signal, advice, work),
-    labelNames: (query, signal) => series.labelNames(list(query), signal),
-    labelValues: (name, query, signal) => series.labelValues(name, list(query), signal),
-    listed: (query, signal) => series.listed(list(query), signal),
-    latest: (query, signal) => series.latest(list(query), signal),
-    federate: (query, signal) => series.federate(list(query), signal),
+    labelNames: (query, signal) => series.labelNames(restrict(query), signal),
+    labelValues: (name, query, signal) => series.labelValues(name, restrict(query), signal),
+    listed: (query, signal) => series.listed(restrict(query), signal),
+    latest: (query, signal) => series.latest(restrict(query), signal),
+    federate: (query, signal) => series.federate(restrict(query), signal),
     samples: (query, signal) => series.samples({ ...query, scope }, signal),
     chunks: (query, signal) => series.chunks({ ...query, scope }, signal),
   }
@@ -122,29 +128,41 @@ function scopedTargets(
 ): TargetsBackend {
   const counts: TargetsBackend['counts'] = (filter, warnings) =>
     targets.counts({ ...filter, scope: scope.matchers }, warnings)
+
   const metadata = async (metric: string) => {
     // A target that exposes `push_time_seconds` is a Pushgateway
-    const [all, pushTimes] = await Promise.all([targets.metadata(metric), targets.metadata('push_time_seconds')])
-    // Any tenant may have written the types and help texts of a shared Pushgateway.
+    const [allMetadata, pushTimes] = await Promise.all([
+      targets.metadata(metric),
+      targets.metadata('push_time_seconds'),
+    ])
+    // A Pushgateway outside the scope is left out, because any tenant may have written its types and help texts.
     const pushgateways = new Set(
       pushTimes.filter(({ entries }) => entries.length > 0).map(({ target }) => labelsKey(target)),
     )
-    const trusted = all.filter(({ target }) => scope.includes(target) || !pushgateways.has(labelsKey(target)))
+    const trusted = allMetadata.filter(({ target }) => scope.includes(target) || !pushgateways.has(labelsKey(target)))
     return scopedMetadata(trusted, scope, metricNames)
   }
+
   return {
     async active(selection, warnings) {
-      // Hides the source of series that a shared limit has refused, because they may belong to other tenants
-      const labels = scope.matchers.map(({ name }) => name)
-      const found = await targets.active({ ...selection, scope: scope.matchers }, warnings)
-      return found.map((target) => ({ ...target, lastError: withoutSharedSource(target.lastError, labels) }))
+      // If a limit that tenants share has refused series, a target's error describes many of them. That part is
+      // hidden, because it may name another tenant's series
+      const scopeLabels = scope.matchers.map(({ name }) => name)
+      const activeTargets = await targets.active({ ...selection, scope: scope.matchers }, warnings)
+      return activeTargets.map((target) => ({
+        ...target,
+        lastError: withoutSharedSource(target.lastError, scopeLabels),
+      }))
     },
     counts,
     // Dropped targets and failures of discovery have no final labels that would tell whose they are.
     dropped: async () => [],
     droppedCounts: async () => ({}),
     discoveryTroubles: async () => [],
-    scrapePools: async () => [...new Set((await counts({})).map(({ scrapePool }) => scrapePool))],
+    async scrapePools() {
+      const targetCounts = await counts({})
+      return [...new Set(targetCounts.map(({ scrapePool }) => scrapePool))]
+    },
     metadata,
     jobMetadata: metadata,
     writtenMetadata: async (metric) => scopedMetadata(await targets.writtenMetadata(metric), scope, metricNames),
@@ -165,43 +183,51 @@ const suffixes = ['', '_total', '_info', '_bucket', '_count', '_sum', '_gcount',
  * and without the target's labels.
  */
 async function scopedMetadata(
-  all: readonly TargetMetadata[],
+  allMetadata: readonly TargetMetadata[],
   scope: Scope,
   metricNames: () => Promise<readonly string[]>,
 ): Promise<TargetMetadata[]> {
-  const own = all.filter(({ target }) => scope.includes(target))
+  const metadataInScope = allMetadata.filter(({ target }) => scope.includes(target))
   const matchers = compileMatchers(scope.matchers)
+  // A shared target is outside the scope only because it lacks labels, and not because it has other values
   const isShared = ({ target }: TargetMetadata): boolean =>
     !scope.includes(target) &&
-    matchers.every((one) => labelValue(target, one.name) === '' || one.matches(labelValue(target, one.name)))
-  const shared = all.filter(isShared)
-  if (shared.length === 0) return own
-  const names = new Set(await metricNames())
-  const families = new Map(shared.flatMap(({ entries }) => entries.map((entry) => [entry.metric, entry] as const)))
-  const entries = [...families.values()].filter(({ metric }) => suffixes.some((suffix) => names.has(metric + suffix)))
-  return [...own, { target: emptyLabels, entries }]
+    matchers.every((matcher) => {
+      const value = labelValue(target, matcher.name)
+      return value === '' || matcher.matches(value)
+    })
+  const shared = allMetadata.filter(isShared)
+  if (shared.length === 0) return metadataInScope
+
+  const namesInScope = new Set(await metricNames())
+  const existsInScope = (family: string): boolean => suffixes.some((suffix) => namesInScope.has(family + suffix))
+  const sharedEntries = shared.flatMap(({ entries }) => entries)
+  const entryByFamily = new Map(sharedEntries.map((entry) => [entry.metric, entry]))
+  const entries = [...entryByFamily.values()].filter(({ metric }) => existsInScope(metric))
+  return [...metadataInScope, { target: emptyLabels, entries }]
 }
 
 function scopedRules(rules: RulesBackend, scope: Scope): RulesBackend {
   return {
-    groups: async (warnings) =>
-      (await rules.groups(warnings))
-        .map((group) => scopedGroup(group, scope))
-        .filter((group) => group.rules.length > 0),
+    async groups(warnings) {
+      const groups = await rules.groups(warnings)
+      return groups.map((group) => scopedGroup(group, scope)).filter((group) => group.rules.length > 0)
+    },
     evaluateNow: forbidden,
     pause: forbidden,
   }
 }
 
 function scopedGroup(group: RuleGroupStatus, scope: Scope): RuleGroupStatus {
-  // `owner` has the labels of the group's tenant, whose series are all that the group reads. `saved` is set if the
-  // group was saved through the API. A group that reads only within the scope is shown whole
+  // `owner` has the labels of the group's tenant, and the group reads only series with these labels
   const { owner = emptyLabels, saved, file } = group
-  const isWithin = scope.includes(owner) && scope.matchers.every(({ name }) => labelValue(owner, name) !== '')
-  // Grafana expects the namespace of a saved group as its file. The namespaces of several tenants could collide.
-  if (isWithin)
-    return { ...group, file: scope.matchers.some(({ kind }) => kind === '=') ? (saved?.namespace ?? file) : file }
-  return { ...group, rules: group.rules.flatMap((rule) => scopedRule(rule, owner, scope) ?? []) }
+  const readsOnlyInScope = scope.includes(owner) && scope.matchers.every(({ name }) => labelValue(owner, name) !== '')
+  if (!readsOnlyInScope) return { ...group, rules: group.rules.flatMap((rule) => scopedRule(rule, owner, scope) ?? []) }
+
+  // The whole group is shown. If it was saved through the API, Grafana expects its namespace as its file. That is only
+  // done for a single tenant, because the namespaces of several could collide.
+  const isSingleTenant = scope.matchers.some(({ kind }) => kind === '=')
+  return { ...group, file: isSingleTenant ? (saved?.namespace ?? file) : file }
 }
 
 const hiddenError = 'the error is hidden, because it may quote series of other tenants'
@@ -212,11 +238,14 @@ const hiddenError = 'the error is hidden, because it may quote series of other t
  * name metrics, label values and targets of other tenants.
  */
 function scopedRule({ emptySelectors: _hidden, ...rule }: RuleStatus, owner: Labels, scope: Scope): RuleStatus | null {
-  const isOwn = scope.includes(owner.length === 0 ? rule.labels : mergePairs(rule.labels, owner))
+  const resultLabels = owner.length === 0 ? rule.labels : mergePairs(rule.labels, owner)
+  const isInScope = scope.includes(resultLabels)
   const lastError = rule.lastError === '' ? '' : hiddenError
-  if (rule.kind === 'recording') return isOwn ? { ...rule, lastError } : null
+  if (rule.kind === 'recording') return isInScope ? { ...rule, lastError } : null
+
   const alerts = rule.alerts.filter(({ labels }) => scope.includes(labels))
-  if (!isOwn && alerts.length === 0) return null
-  const worst = (['firing', 'pending'] as const).find((state) => alerts.some((alert) => alert.state === state))
-  return { ...rule, alerts, state: worst ?? (rule.state === 'unknown' ? 'unknown' : 'inactive'), lastError }
+  if (!isInScope && alerts.length === 0) return null
+  const worstState = (['firing', 'pending'] as const).find((state) => alerts.some((alert) => alert.state === state))
+  const stateWithoutAlerts = rule.state === 'unknown' ? 'unknown' : 'inactive'
+  return { ...rule, alerts, state: worstState ?? stateWithoutAlerts, lastError }
 }

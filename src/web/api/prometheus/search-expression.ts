@@ -9,7 +9,10 @@ const bytesMax = 4096
 const termsMax = 32
 const nestingMax = 16
 
-/** NOT applies only to single words: `NOT (a AND b)` is converted to `NOT a OR NOT b`. */
+/**
+ * `all` stands for AND, and `any` for OR. NOT applies only to single words: `NOT (a AND b)` is converted to
+ * `NOT a OR NOT b`.
+ */
 export type SearchExpression =
   | Readonly<{ kind: 'term'; text: string; isNegated: boolean }>
   | Readonly<{ kind: 'all' | 'any'; left: SearchExpression; right: SearchExpression }>
@@ -18,7 +21,7 @@ export type SearchExpression =
 export function parseSearchExpression(text: string): SearchExpression {
   try {
     const expression = new SearchParser(text).parse()
-    if (!isAnchored(expression)) throw badRequest('every accepting path must require a positive term')
+    if (!requiresAWord(expression)) throw badRequest('every accepting path must require a positive term')
     return expression
   } catch (thrown) {
     throw badRequest(`invalid search_expr: search expression: ${(thrown as Error).message}`)
@@ -26,19 +29,21 @@ export function parseSearchExpression(text: string): SearchExpression {
 }
 
 /** Whether every match contains at least one word of the expression. */
-function isAnchored(node: SearchExpression): boolean {
+function requiresAWord(node: SearchExpression): boolean {
   if (node.kind === 'term') return !node.isNegated
-  const left = isAnchored(node.left)
-  const right = isAnchored(node.right)
+  const left = requiresAWord(node.left)
+  const right = requiresAWord(node.right)
   return node.kind === 'all' ? left || right : left && right
 }
 
-type Token = Readonly<{ kind: 'end' | 'term' | 'NOT' | 'AND' | 'OR' | '(' | ')'; text: string; at: number }>
+type Token = Readonly<{ kind: 'end' | 'term' | 'NOT' | 'AND' | 'OR' | '(' | ')'; text: string; start: number }>
+
+const whitespace: ReadonlySet<string | undefined> = new Set(' \t\n\r')
 
 class SearchParser {
   readonly #text: string
-  #at = 0
-  #terms = 0
+  #offset = 0
+  #termCount = 0
   #depth = 0
   #token: Token
 
@@ -46,136 +51,148 @@ class SearchParser {
     const bytes = utf8Length(text)
     if (bytes > bytesMax) throw badRequest(`length ${bytes} exceeds maximum of ${bytesMax} bytes`)
     this.#text = text
-    this.#token = this.#next()
+    this.#token = this.#readToken()
   }
 
   parse(): SearchExpression {
-    const expression = this.#either({ isNegated: false })
-    if (this.#token.kind !== 'end') throw this.#problem(`unexpected ${described(this.#token)}`)
+    const expression = this.#parseOr({ isNegated: false })
+    if (this.#token.kind !== 'end') throw this.#syntaxError(`unexpected ${describeToken(this.#token)}`)
     return expression
   }
 
   /** Parses operands that are joined by OR. `isNegated`: an odd number of NOTs applies to them. */
-  #either({ isNegated }: Readonly<{ isNegated: boolean }>): SearchExpression {
-    let left = this.#both(isNegated)
+  #parseOr({ isNegated }: Readonly<{ isNegated: boolean }>): SearchExpression {
+    let left = this.#parseAnd(isNegated)
     while (this.#token.kind === 'OR') {
-      this.#token = this.#next()
-      left = { kind: isNegated ? 'all' : 'any', left, right: this.#both(isNegated) }
+      this.#token = this.#readToken()
+      left = { kind: isNegated ? 'all' : 'any', left, right: this.#parseAnd(isNegated) }
     }
     return left
   }
 
   /** Parses operands that are joined by AND. */
-  #both(isNegated: boolean): SearchExpression {
-    let left = this.#single(isNegated)
+  #parseAnd(isNegated: boolean): SearchExpression {
+    let left = this.#parseOperand(isNegated)
     while (this.#token.kind === 'AND') {
-      this.#token = this.#next()
-      left = { kind: isNegated ? 'any' : 'all', left, right: this.#single(isNegated) }
+      this.#token = this.#readToken()
+      left = { kind: isNegated ? 'any' : 'all', left, right: this.#parseOperand(isNegated) }
     }
     return left
   }
 
   /** Parses a word, a negation, or an expression in parentheses. */
-  #single(isNegated: boolean): SearchExpression {
+  #parseOperand(isNegated: boolean): SearchExpression {
     const { kind, text } = this.#token
-    if (kind === 'NOT') return this.#nested(() => this.#single(!isNegated))
+    if (kind === 'NOT') return this.#parseNested(() => this.#parseOperand(!isNegated))
     if (kind === 'term') {
-      this.#token = this.#next()
+      this.#token = this.#readToken()
       return { kind, text, isNegated }
     }
-    if (kind !== '(') throw this.#problem(`expected term or (, got ${described(this.#token)}`)
-    const inner = this.#nested(() => this.#either({ isNegated }))
+    if (kind !== '(') throw this.#syntaxError(`expected term or (, got ${describeToken(this.#token)}`)
+    const inner = this.#parseNested(() => this.#parseOr({ isNegated }))
     // Read again with the wide type, because the compiler does not know that the call above has changed the token
-    const after: Token = this.#token
-    if (after.kind !== ')') throw this.#problem(`expected ), got ${described(after)}`)
-    this.#token = this.#next()
+    const closingToken: Token = this.#token
+    if (closingToken.kind !== ')') throw this.#syntaxError(`expected ), got ${describeToken(closingToken)}`)
+    this.#token = this.#readToken()
     return inner
   }
 
   /** Skips the current token, NOT or `(`, and parses what follows it one level deeper. */
-  #nested(parse: () => SearchExpression): SearchExpression {
-    if (this.#depth >= nestingMax) throw this.#problem(`nesting depth exceeds maximum of ${nestingMax}`)
+  #parseNested(parse: () => SearchExpression): SearchExpression {
+    if (this.#depth >= nestingMax) throw this.#syntaxError(`nesting depth exceeds maximum of ${nestingMax}`)
     this.#depth++
-    this.#token = this.#next()
+    this.#token = this.#readToken()
     const inner = parse()
     this.#depth--
     return inner
   }
 
-  #next(): Token {
+  #readToken(): Token {
     const text = this.#text
-    // Skips whitespace. 'end' is only a text that is not whitespace, so that the loop stops at the end
-    while (' \t\n\r'.includes(text[this.#at] ?? 'end')) this.#at++
-    const at = this.#at
-    const first = text[at]
-    if (first === undefined) return { kind: 'end', text: '', at }
-    if (first === '(' || first === ')') {
-      this.#at++
-      return { kind: first, text: first, at }
+    while (whitespace.has(text[this.#offset])) this.#offset++
+
+    const start = this.#offset
+    const firstChar = text[start]
+    if (firstChar === undefined) return { kind: 'end', text: '', start }
+    if (firstChar === '(' || firstChar === ')') {
+      this.#offset++
+      return { kind: firstChar, text: firstChar, start }
     }
-    const token = first === '"' ? this.#quoted(at) : this.#bare(at)
-    if (token.kind === 'term' && ++this.#terms > termsMax)
-      throw this.#problem(`term count exceeds maximum of ${termsMax}`, at)
+
+    const token = firstChar === '"' ? this.#readQuoted(start) : this.#readWord(start)
+    if (token.kind === 'term') {
+      this.#termCount++
+      if (this.#termCount > termsMax) throw this.#syntaxError(`term count exceeds maximum of ${termsMax}`, start)
+    }
     return token
   }
 
-  #bare(at: number): Token {
-    const word = /^[^ \t\n\r()]+/.exec(this.#text.slice(at))?.[0] ?? this.#text[at]!
-    const quoteAt = word.indexOf('"')
-    if (quoteAt >= 0) throw this.#problem('unexpected quote', at + quoteAt)
-    this.#at = at + word.length
+  #readWord(start: number): Token {
+    // A word ends at whitespace or a parenthesis
+    const [word = this.#text[start]!] = /^[^ \t\n\r()]+/.exec(this.#text.slice(start)) ?? []
+    const quoteIndex = word.indexOf('"')
+    if (quoteIndex >= 0) throw this.#syntaxError('unexpected quote', start + quoteIndex)
+    this.#offset = start + word.length
     const keyword = word.toUpperCase()
-    return { kind: keyword === 'NOT' || keyword === 'AND' || keyword === 'OR' ? keyword : 'term', text: word, at }
+    const isOperator = keyword === 'NOT' || keyword === 'AND' || keyword === 'OR'
+    return { kind: isOperator ? keyword : 'term', text: word, start }
   }
 
   /** Within quotes, `\` is only valid before another `\` or a quote. */
-  #quoted(at: number): Token {
+  #readQuoted(start: number): Token {
     let value = ''
-    for (let i = at + 1; i < this.#text.length; i++) {
-      const sign = this.#text[i]!
-      if (sign === '"') {
-        if (value === '') throw this.#problem('empty quoted term', at)
-        this.#at = i + 1
-        return { kind: 'term', text: value, at }
+    for (let i = start + 1; i < this.#text.length; i++) {
+      const char = this.#text[i]!
+      if (char === '"') {
+        if (value === '') throw this.#syntaxError('empty quoted term', start)
+        this.#offset = i + 1
+        return { kind: 'term', text: value, start }
       }
-      if (sign !== '\\') value += sign
+      if (char !== '\\') value += char
       else {
-        const escaped = this.#text[++i]
+        i++
+        const escaped = this.#text[i]
         if (escaped === undefined) break
-        if (escaped !== '"' && escaped !== '\\') throw this.#problem('invalid escape', i - 1)
+        if (escaped !== '"' && escaped !== '\\') throw this.#syntaxError('invalid escape', i - 1)
         value += escaped
       }
     }
-    throw this.#problem('unterminated quoted term', at)
+    throw this.#syntaxError('unterminated quoted term', start)
   }
 
-  #problem(what: string, at = this.#token.at): Error {
-    return badRequest(`${what} at position ${utf8Length(this.#text.slice(0, at))}`)
+  #syntaxError(message: string, start = this.#token.start): Error {
+    return badRequest(`${message} at position ${utf8Length(this.#text.slice(0, start))}`)
   }
 }
 
-function described({ kind, text }: Token): string {
+function describeToken({ kind, text }: Token): string {
   if (kind === 'end') return 'end of expression'
   return kind === 'term' ? `term ${quote(text)}` : kind
 }
 
 /**
- * At index n, the best sum of scores among the alternatives that are satisfied with n words, not counting negated ones;
- * -1 if there is no such alternative.
+ * How well a value satisfies an expression. An alternative is one way to satisfy it: `a AND (b OR c)` has the two
+ * alternatives `a AND b` and `a AND c`. Index n has the best sum of scores among the satisfied alternatives with n
+ * words, not counting negated words, or `noAlternative` if there is none.
  */
 type ScoreSums = Float64Array
+
+const noAlternative = -1
+const noMatch: ScoreSums = new Float64Array(0)
 
 /**
  * Scores a value by the alternative of the expression that it satisfies best: the mean score of the alternative's
  * words. Negated words must be absent from the value, and do not contribute to the score.
  */
 export function expressionScorer(expression: SearchExpression, search: Omit<SearchTerms, 'terms'>): Scorer {
-  const match = compile(expression, search)
+  const scoreSums = compile(expression, search)
   return (value) => {
-    const found = match(search.caseSensitive ? value : value.toLowerCase())
+    const sums = scoreSums(search.caseSensitive ? value : value.toLowerCase())
     let best: number | null = null
-    for (let count = 1; count < found.length; count++)
-      if (found[count]! >= 0) best = Math.max(best ?? 0, found[count]! / count)
+    for (let wordCount = 1; wordCount < sums.length; wordCount++) {
+      const sum = sums[wordCount]!
+      if (sum >= 0) best = Math.max(best ?? 0, sum / wordCount)
+    }
     return best
   }
 }
@@ -184,37 +201,44 @@ function compile(node: SearchExpression, search: Omit<SearchTerms, 'terms'>): (v
   if (node.kind === 'term') {
     const word = search.caseSensitive ? node.text : node.text.toLowerCase()
     // A satisfied negation uses no word, and has the sum 0 at index 0. A matching word has its score at index 1
-    const accepted = Float64Array.of(0)
-    if (node.isNegated) return (value) => (value.includes(word) ? noMatch : accepted)
+    const satisfiedNegation = Float64Array.of(0)
+    if (node.isNegated) return (value) => (value.includes(word) ? noMatch : satisfiedNegation)
     const score = termScorer(word, search)
     return (value) => {
-      const given = score(value)
-      return given === null ? noMatch : Float64Array.of(-1, given)
+      const termScore = score(value)
+      return termScore === null ? noMatch : Float64Array.of(noAlternative, termScore)
     }
   }
+
   const left = compile(node.left, search)
   const right = compile(node.right, search)
   if (node.kind === 'any') {
+    // OR: for each number of words, the better side counts
     return (value) => {
       const a = left(value)
       const b = right(value)
       const [short, long] = a.length < b.length ? [a, b] : [b, a]
-      return long.map((sum, count) => Math.max(sum, short[count] ?? -1))
+      return long.map((sum, wordCount) => Math.max(sum, short[wordCount] ?? noAlternative))
     }
   }
+
+  // AND: each alternative on the left joins each one on the right, so their counts of words and their sums add up
   return (value) => {
-    const a = left(value)
-    if (a.length === 0) return noMatch
-    const b = right(value)
-    if (b.length === 0) return noMatch
-    // AND: each alternative on the left joins each one on the right, so their counts of words and their sums add up
-    const out = new Float64Array(a.length + b.length - 1).fill(-1)
-    for (let i = 0; i < a.length; i++) {
-      if (a[i]! < 0) continue
-      for (let j = 0; j < b.length; j++) if (b[j]! >= 0) out[i + j] = Math.max(out[i + j]!, a[i]! + b[j]!)
+    const leftSums = left(value)
+    if (leftSums.length === 0) return noMatch
+    const rightSums = right(value)
+    if (rightSums.length === 0) return noMatch
+
+    const sums = new Float64Array(leftSums.length + rightSums.length - 1).fill(noAlternative)
+    for (let leftWords = 0; leftWords < leftSums.length; leftWords++) {
+      const leftSum = leftSums[leftWords]!
+      if (leftSum < 0) continue
+      for (let rightWords = 0; rightWords < rightSums.length; rightWords++) {
+        const rightSum = rightSums[rightWords]!
+        const words = leftWords + rightWords
+        if (rightSum >= 0) sums[words] = Math.max(sums[words]!, leftSum + rightSum)
+      }
     }
-    return out
+    return sums
   }
 }
-
-const noMatch: ScoreSums = new Float64Array(0)

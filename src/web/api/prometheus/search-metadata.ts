@@ -22,21 +22,25 @@ export class MetadataByName {
   readonly #families = new Map<string, FamilyMetadata[]>()
 
   add(family: string, { type, help, unit }: FamilyMetadata): void {
-    const known = this.#families.get(family)
-    if (known === undefined) this.#families.set(family, [{ type, help, unit }])
-    else if (!known.some((each) => each.type === type)) known.push({ type, help, unit })
+    const variants = this.#families.get(family)
+    if (variants === undefined) this.#families.set(family, [{ type, help, unit }])
+    else if (!variants.some((variant) => variant.type === type)) variants.push({ type, help, unit })
   }
 
-  of(name: string): FamilyMetadata | undefined {
-    const exact = this.#families.get(name)
-    if (exact !== undefined) return exact[0]
-    const at = name.lastIndexOf('_')
-    if (at < 0) return undefined
-    const family = name.slice(0, at)
-    const suffix = name.slice(at)
+  lookUp(name: string): FamilyMetadata | undefined {
+    const exactMatches = this.#families.get(name)
+    if (exactMatches !== undefined) return exactMatches[0]
+
+    const suffixStart = name.lastIndexOf('_')
+    if (suffixStart < 0) return undefined
+    const family = name.slice(0, suffixStart)
+    const suffix = name.slice(suffixStart)
     // in the text format, the family x_total has series of the same name, and none called x_total_total
-    if ((suffix === '_total' || suffix === '_info') && family.endsWith(suffix)) return undefined
+    const isDoubledSuffix = (suffix === '_total' || suffix === '_info') && family.endsWith(suffix)
+    if (isDoubledSuffix) return undefined
+
     const types = typesBySuffix.get(suffix)
-    return types && this.#families.get(family)?.find(({ type }) => types.includes(type))
+    if (types === undefined) return undefined
+    return this.#families.get(family)?.find(({ type }) => types.includes(type))
   }
 }

@@ -8,37 +8,44 @@ import type { Edge } from './backend.ts'
 import { defaultRange } from './default-range.ts'
 import { type ApiRoute, matchParameter, type Parameter, parameter, timeParameter } from './openapi-operation.ts'
 import { flag, integer, listOf, oneOfTexts, text } from './openapi-schemas.ts'
-import { booleanOf, bucketParametersOf, integerOf, partialResponseOf, timeOr } from './parameters.ts'
+import {
+  parseBoolean,
+  parseBucketParameters,
+  parseInteger,
+  noLimit,
+  allowsPartialResponse,
+  optionalTime,
+} from './parameters.ts'
 import type { Found } from './query-routes.ts'
 import { expressionScorer, parseSearchExpression } from './search-expression.ts'
 import { MetadataByName } from './search-metadata.ts'
-import { scorerOf } from './search-score.ts'
-import { matcherSets, type SeriesQuery } from './series-routes.ts'
+import { scorerOf, type SearchTerms } from './search-score.ts'
+import { parseSelectors, type SeriesQuery } from './series-routes.ts'
+import { allMetrics } from './target-routes.ts'
 
 const searchParameters: readonly Parameter[] = [
   matchParameter('Only names and values of series that fit one of these selectors.'),
-  parameter('search[]', 'Words to look for, at most 32: what fits one of them is found.', listOf(text), ['http']),
-  parameter(
-    'search_expr',
-    'Instead of search[]: words with AND, OR, NOT and parentheses.',
-    text,
-    'http AND NOT bucket',
-  ),
-  parameter('fuzz_threshold', 'How well it must fit, 0 to 100.', integer, 50),
-  parameter('fuzz_alg', 'How it is compared.', oneOfTexts('subsequence', 'jarowinkler'), 'subsequence'),
-  parameter('case_sensitive', 'Whether capitals count. Default: true.', flag, false),
-  parameter('sort_by', 'Default: alpha.', oneOfTexts('alpha', 'score'), 'score'),
-  parameter('sort_dir', 'With sort_by=alpha.', oneOfTexts('asc', 'dsc'), 'asc'),
-  parameter('include_score', 'Whether results tell how well they fit.', flag, true),
+  parameter('search[]', 'Words to look for, at most 32: what fits one of them is found.', listOf(text), {
+    example: ['http'],
+  }),
+  parameter('search_expr', 'Instead of search[]: words with AND, OR, NOT and parentheses.', text, {
+    example: 'http AND NOT bucket',
+  }),
+  parameter('fuzz_threshold', 'How well it must fit, 0 to 100.', integer, { example: 50 }),
+  parameter('fuzz_alg', 'How it is compared.', oneOfTexts('subsequence', 'jarowinkler'), { example: 'subsequence' }),
+  parameter('case_sensitive', 'Whether capitals count. Default: true.', flag, { example: false }),
+  parameter('sort_by', 'Default: alpha.', oneOfTexts('alpha', 'score'), { example: 'score' }),
+  parameter('sort_dir', 'With sort_by=alpha.', oneOfTexts('asc', 'dsc'), { example: 'asc' }),
+  parameter('include_score', 'Whether results tell how well they fit.', flag, { example: true }),
   timeParameter('start', 'Default: an hour ago.'),
   timeParameter('end', 'Default: now.'),
-  parameter('limit', 'Most results; not more than --web.search.max-limit.', integer, 100),
-  parameter('batch_size', 'Results in one line of the answer.', integer, 100),
+  parameter('limit', 'Most results; not more than --web.search.max-limit.', integer, { example: 100 }),
+  parameter('batch_size', 'Results in one line of the answer.', integer, { example: 100 }),
 ]
 
-const lines =
+const responseDescription =
   'Lines of JSON: objects with `results`, at last one with `status`, `has_more` and how many were `returned`.'
-const searching = 'Needs --enable-feature=search-api.'
+const featureNote = 'Needs --enable-feature=search-api.'
 const limitDefault = 100
 const batchDefault = 100
 const batchMax = 1000
@@ -48,31 +55,41 @@ const algorithms = ['subsequence', 'jarowinkler'] as const
 /** How long the metadata of all targets is reused, because autocompletion sends a request at every keystroke. */
 const metadataAgeMaxMs = 5_000
 
+const defaultRangeMs = 3_600_000
+/** What the error tells users to do if label values do not fit into the memory for queries. */
+const memoryAdvice = 'narrow match[], shorten the range'
+
 type Result = Readonly<{ value: string; score: number }>
 
 export function searchRoutes(edge: Edge): ApiRoute[] {
   const { backend, clock } = edge
   const methods = ['GET', 'POST']
-  let metadata: { builtMs: number; byName: MetadataByName } | null = null
+
+  let cachedMetadata: { builtMs: number; byName: MetadataByName } | null = null
   const metadataByName = async (): Promise<MetadataByName> => {
     const nowMs = clock.monotonicMs()
-    if (metadata === null || nowMs - metadata.builtMs >= metadataAgeMaxMs) {
-      // Collects the metadata of all metrics (''), from scrapes and from remote write and OTLP
+    if (cachedMetadata === null || nowMs - cachedMetadata.builtMs >= metadataAgeMaxMs) {
+      // `written` is the metadata from remote write and OTLP
+      const { targets } = backend
+      const [scraped, written] = await Promise.all([
+        targets.jobMetadata(allMetrics),
+        targets.writtenMetadata(allMetrics),
+      ])
       const byName = new MetadataByName()
-      for (const { entries } of (
-        await Promise.all([backend.targets.jobMetadata(''), backend.targets.writtenMetadata('')])
-      ).flat()) {
-        for (const each of entries) byName.add(each.metric, each)
+      for (const { entries } of [...scraped, ...written]) {
+        for (const entry of entries) byName.add(entry.metric, entry)
       }
-      metadata = { builtMs: nowMs, byName }
+      cachedMetadata = { builtMs: nowMs, byName }
     }
-    return metadata.byName
+    return cachedMetadata.byName
   }
-  // Reads label values within the memory for queries. The text is the advice in the error if they do not fit
-  const valuesOf: typeof backend.series.labelValues = (name, query, signal) =>
-    backend.series.reserving(signal, 'narrow match[], shorten the range', (reservation) =>
+
+  // Reads label values within the memory for queries
+  const readLabelValues: typeof backend.series.labelValues = (name, query, signal) =>
+    backend.series.reserving(signal, memoryAdvice, (reservation) =>
       backend.series.labelValues(name, query, reservation),
     )
+
   return [
     {
       methods,
@@ -84,23 +101,24 @@ export function searchRoutes(edge: Edge): ApiRoute[] {
         tag: 'metadata',
         id: 'search-metric-names',
         summary: 'Metric names that fit some words',
-        description: searching,
+        description: featureNote,
         parameters: [
           ...searchParameters,
-          parameter('include_metadata', 'Whether results contain type, help and unit.', flag, true),
+          parameter('include_metadata', 'Whether results contain type, help and unit.', flag, { example: true }),
         ],
-        response: { kind: 'lines', description: lines },
+        response: { kind: 'lines', description: responseDescription },
       },
       compress: false,
       handler: async (request) => {
-        const search = searchOf(edge, request.form, 'metric_names')
-        const withMetadata = boolean(request.form, 'include_metadata', false)
-        const found = await valuesOf(metricNameLabel, search.query, request.signal)
+        const search = parseSearch(edge, request.form, 'metric_names')
+        const withMetadata = optionalBoolean(request.form, 'include_metadata') ?? false
+        const found = await readLabelValues(metricNameLabel, search.query, request.signal)
         const byName = withMetadata ? await metadataByName() : null
-        return stream(request, search, found, ({ value }) => {
-          const known = byName?.of(value)
-          if (known === undefined) return { name: value }
-          return Object.fromEntries([['name', value], ...Object.entries(known).filter(([, text]) => text !== '')])
+        return streamResults(request, search, found, ({ value }) => {
+          const family = byName?.lookUp(value)
+          if (family === undefined) return { name: value }
+          const nonEmptyFields = Object.entries(family).filter(([, text]) => text !== '')
+          return { name: value, ...Object.fromEntries(nonEmptyFields) }
         })
       },
     },
@@ -114,16 +132,15 @@ export function searchRoutes(edge: Edge): ApiRoute[] {
         tag: 'labels',
         id: 'search-label-names',
         summary: 'Label names that fit some words',
-        description: searching,
+        description: featureNote,
         parameters: searchParameters,
-        response: { kind: 'lines', description: lines },
+        response: { kind: 'lines', description: responseDescription },
       },
       compress: false,
       handler: async (request) => {
-        const search = searchOf(edge, request.form, 'label_names')
-        return stream(request, search, await backend.series.labelNames(search.query, request.signal), ({ value }) => ({
-          name: value,
-        }))
+        const search = parseSearch(edge, request.form, 'label_names')
+        const found = await backend.series.labelNames(search.query, request.signal)
+        return streamResults(request, search, found, ({ value }) => ({ name: value }))
       },
     },
     {
@@ -136,16 +153,17 @@ export function searchRoutes(edge: Edge): ApiRoute[] {
         tag: 'labels',
         id: 'search-label-values',
         summary: 'Values of a label that fit some words',
-        description: searching,
-        parameters: [parameter('label', 'The label.', text, 'job', { required: true }), ...searchParameters],
-        response: { kind: 'lines', description: lines },
+        description: featureNote,
+        parameters: [parameter('label', 'The label.', text, { example: 'job', required: true }), ...searchParameters],
+        response: { kind: 'lines', description: responseDescription },
       },
       compress: false,
       handler: async (request) => {
-        const search = searchOf(edge, request.form, 'label_values')
+        const search = parseSearch(edge, request.form, 'label_values')
         const label = request.form.first('label')
         if (label === '') throw badRequest('missing required parameter "label"')
-        return stream(request, search, await valuesOf(label, search.query, request.signal), ({ value }) => ({ value }))
+        const found = await readLabelValues(label, search.query, request.signal)
+        return streamResults(request, search, found, ({ value }) => ({ value }))
       },
     },
   ]
@@ -162,35 +180,30 @@ type Search = Readonly<{
   batchSize: number
 }>
 
-function searchOf({ options, backend, clock }: Edge, form: Form, endpoint: string): Search {
+function parseSearch({ options, backend, clock }: Edge, form: Form, endpoint: string): Search {
   if (!options.enableSearch) throw new PromhiveError('UNAVAILABLE', 'search API disabled')
   if (options.agent) throw new PromhiveError('PROMQL_EXECUTION', 'unavailable with Prometheus Agent')
   // Throws if a parameter is malformed
   form.demand()
+
   const nowMs = clock.nowMs()
-  const given = {
-    startMs: bare(() => timeOr(form, 'start', nowMs - 3_600_000)),
-    endMs: bare(() => timeOr(form, 'end', nowMs)),
+  const requestedRange = {
+    startMs: withoutParameterName(() => optionalTime(form, 'start', nowMs - defaultRangeMs)),
+    endMs: withoutParameterName(() => optionalTime(form, 'end', nowMs)),
   }
-  const { startMs, endMs, warnings } = defaultRange(form, given, options.listRangeMsDefault, nowMs)
+  const { startMs, endMs, warnings } = defaultRange(form, requestedRange, options.listRangeMsDefault, nowMs)
   if (endMs < startMs) throw badRequest('end timestamp must not be before start timestamp')
-  const matchers = matcherSets(backend.language, form.all('match[]'))
+  const matchers = parseSelectors(backend.language, form.all('match[]'))
+
   const terms = form.all('search[]')
   if (terms.length > termsMax) throw badRequest(`too many search[] terms: got ${terms.length}, maximum is ${termsMax}`)
   const expressionText = form.first('search_expr')
   if (expressionText !== '' && terms.some((term) => term !== ''))
     throw badRequest('search[] and search_expr are mutually exclusive')
   const expression = expressionText === '' ? null : parseSearchExpression(expressionText)
-  const thresholdText = form.first('fuzz_threshold')
-  const threshold = thresholdText === '' ? 0 : integerOrNaN(thresholdText)
-  if (!(threshold >= 0 && threshold <= 100))
-    throw badRequest(`invalid fuzz_threshold ${quote(thresholdText)}: must be 0-100`)
-  const algorithmText = form.first('fuzz_alg')
-  const algorithm = algorithmText === '' ? 'subsequence' : algorithms.find((name) => name === algorithmText)
-  if (algorithm === undefined)
-    throw badRequest(`unsupported fuzz_alg ${quote(algorithmText)}: must be one of [${algorithms.join(' ')}]`)
-  const caseSensitive = boolean(form, 'case_sensitive', true)
-  const includeScore = boolean(form, 'include_score', false)
+  const scoring = parseScoring(form)
+  const includeScore = optionalBoolean(form, 'include_score') ?? false
+
   const sortBy = form.first('sort_by')
   const sortDir = form.first('sort_dir')
   if (sortDir !== '' && sortBy === '') throw badRequest('sort_dir is only valid when sort_by is set')
@@ -199,45 +212,65 @@ function searchOf({ options, backend, clock }: Edge, form: Form, endpoint: strin
     throw badRequest(`invalid sort_dir ${quote(sortDir)}: must be "asc" or "dsc"`)
   if (sortBy === 'score' && terms.length === 0 && expression === null)
     throw badRequest('sort_by=score requires search[] or search_expr to be set')
-  const limitMax = options.searchLimitMax
-  let limit = limitMax > 0 ? Math.min(limitDefault, limitMax) : limitDefault
-  const limitText = form.first('limit')
-  if (limitText !== '') {
-    limit = integerOrNaN(limitText)
-    if (!(limit > 0)) throw badRequest(`invalid limit ${quote(limitText)}: must be a positive integer`)
-    if (limitMax > 0 && limit > limitMax)
-      throw badRequest(`limit ${limit} exceeds the configured maximum (${limitMax}, see --web.search.max-limit)`)
-  }
-  const batchText = form.first('batch_size')
-  const batchSize = batchText === '' ? batchDefault : integerOrNaN(batchText)
-  if (!(batchSize > 0)) throw badRequest(`invalid batch_size ${quote(batchText)}: must be a positive integer`)
+
+  const limit = parseSearchLimit(form, options.searchLimitMax)
+  const batchSize = optionalPositiveInteger(form, 'batch_size') ?? batchDefault
   if (sortBy !== '' && sortBy !== 'alpha' && sortBy !== 'score') {
     throw badRequest(`invalid sort_by ${quote(sortBy)} for ${endpoint}: must be "alpha" or "score"`)
   }
-  const byValue = (a: Result, b: Result): number => compareText(a.value, b.value)
-  const byScore = (a: Result, b: Result): number => b.score - a.score || byValue(a, b)
-  const how = { algorithm, threshold: threshold / 100, caseSensitive }
+
   return {
     query: {
       matchers,
       startMs,
       endMs,
       // All values are read, because `limit` applies only after scoring and sorting
-      limit: 0,
-      partialResponse: partialResponseOf(form),
-      ...bucketParametersOf(form),
+      limit: noLimit,
+      partialResponse: allowsPartialResponse(form),
+      ...parseBucketParameters(form),
     },
     warnings,
-    score: expression === null ? scorerOf({ terms, ...how }) : expressionScorer(expression, how),
-    compare: sortBy === 'score' ? byScore : sortDir === 'dsc' ? (a, b) => byValue(b, a) : byValue,
+    score: expression === null ? scorerOf({ terms, ...scoring }) : expressionScorer(expression, scoring),
+    compare: resultOrder(sortBy, sortDir),
     includeScore,
     limit,
     batchSize: Math.min(batchSize, batchMax),
   }
 }
 
+function parseScoring(form: Form): Omit<SearchTerms, 'terms'> {
+  const thresholdText = form.first('fuzz_threshold')
+  const thresholdPercent = thresholdText === '' ? 0 : integerOrNull(thresholdText)
+  if (thresholdPercent === null || thresholdPercent < 0 || thresholdPercent > 100)
+    throw badRequest(`invalid fuzz_threshold ${quote(thresholdText)}: must be 0-100`)
+
+  const algorithmText = form.first('fuzz_alg')
+  const algorithm = algorithmText === '' ? 'subsequence' : algorithms.find((name) => name === algorithmText)
+  if (algorithm === undefined)
+    throw badRequest(`unsupported fuzz_alg ${quote(algorithmText)}: must be one of [${algorithms.join(' ')}]`)
+
+  const caseSensitive = optionalBoolean(form, 'case_sensitive') ?? true
+  return { algorithm, threshold: thresholdPercent / 100, caseSensitive }
+}
+
+/** @param limitMax the value of --web.search.max-limit; 0 allows any limit. */
+function parseSearchLimit(form: Form, limitMax: number): number {
+  const hasMaximum = limitMax > 0
+  const limit = optionalPositiveInteger(form, 'limit')
+  if (limit === null) return hasMaximum ? Math.min(limitDefault, limitMax) : limitDefault
+  if (hasMaximum && limit > limitMax)
+    throw badRequest(`limit ${limit} exceeds the configured maximum (${limitMax}, see --web.search.max-limit)`)
+  return limit
+}
+
+function resultOrder(sortBy: string, sortDir: string): Search['compare'] {
+  if (sortBy === 'score') return (a, b) => b.score - a.score || compareText(a.value, b.value)
+  if (sortDir === 'dsc') return (a, b) => compareText(b.value, a.value)
+  return (a, b) => compareText(a.value, b.value)
+}
+
 /** Removes the parameter's name from errors of `run`. Prometheus' search API omits it for invalid times. */
-function bare<T>(run: () => T): T {
+function withoutParameterName<T>(run: () => T): T {
   try {
     return run()
   } catch (thrown) {
@@ -246,28 +279,41 @@ function bare<T>(run: () => T): T {
   }
 }
 
-function integerOrNaN(text: string): number {
+function integerOrNull(text: string): number | null {
   try {
-    return integerOf(text)
+    return parseInteger(text)
   } catch {
-    return NaN
+    return null
   }
 }
 
-function boolean(form: Form, name: string, otherwise: boolean): boolean {
+/** Null if the parameter is missing. */
+function optionalPositiveInteger(form: Form, name: string): number | null {
   const text = form.first(name)
-  if (text === '') return otherwise
-  const value = booleanOf(text)
+  if (text === '') return null
+  const value = integerOrNull(text)
+  if (value === null || value <= 0) throw badRequest(`invalid ${name} ${quote(text)}: must be a positive integer`)
+  return value
+}
+
+/** Null if the parameter is missing. */
+function optionalBoolean(form: Form, name: string): boolean | null {
+  const text = form.first(name)
+  if (text === '') return null
+  const value = parseBoolean(text)
   if (value === null) throw badRequest(`invalid ${name} ${quote(text)}: must be boolean`)
   return value
 }
 
-/** Writes one line per batch, then a line with the final status. Stops if the client disconnects or does not read. */
-function stream(
+/**
+ * Scores and sorts the values. The response has one line per batch, and then a line with the final status. Writing
+ * pauses while the client does not read, and stops if it disconnects.
+ */
+function streamResults(
   { signal }: ApiRequest,
   search: Search,
   found: Found<string>,
-  write: (result: Result) => object,
+  resultData: (result: Result) => object,
 ): Streaming {
   const results: Result[] = []
   for (const value of found.values) {
@@ -276,31 +322,37 @@ function stream(
   }
   results.sort(search.compare)
   const warnings = [...search.warnings, ...found.warnings].sort()
+
   return async (response) => {
     response.writeHead(200, { 'Content-Type': 'application/x-ndjson; charset=utf-8' })
-    const count = Math.min(results.length, search.limit)
-    let at = 0
+    const returnedCount = Math.min(results.length, search.limit)
+    let writtenCount = 0
     do {
-      const batch = results.slice(at, Math.min(count, at + search.batchSize))
-      at += batch.length
+      const isFirstLine = writtenCount === 0
+      const batch = results.slice(writtenCount, Math.min(returnedCount, writtenCount + search.batchSize))
+      writtenCount += batch.length
       const line = {
-        results: batch.map((result) => (search.includeScore ? withScore(write(result), result.score) : write(result))),
-        // Only the first line has the warnings
-        ...(at === batch.length && warnings.length > 0 && { warnings }),
+        results: batch.map((result) =>
+          search.includeScore ? withScore(resultData(result), result.score) : resultData(result),
+        ),
+        ...(isFirstLine && warnings.length > 0 && { warnings }),
       }
-      if (!response.write(JSON.stringify(line) + '\n') && !signal.aborted) {
+      const hasBufferRoom = response.write(JSON.stringify(line) + '\n')
+      if (!hasBufferRoom && !signal.aborted) {
         await new Promise<void>((resolve) => {
           response.once('drain', resolve)
           signal.addEventListener('abort', () => resolve(), { once: true })
         })
       }
-    } while (at < count && !signal.aborted)
-    response.end(JSON.stringify({ status: 'success', has_more: results.length > search.limit, returned: count }) + '\n')
+    } while (writtenCount < returnedCount && !signal.aborted)
+    response.end(
+      JSON.stringify({ status: 'success', has_more: results.length > search.limit, returned: returnedCount }) + '\n',
+    )
   }
 }
 
 /** Adds the score after the name. */
 function withScore(result: object, score: number): object {
-  const [first, ...rest] = Object.entries(result)
-  return Object.fromEntries([first!, ['score', score], ...rest])
+  const [nameEntry, ...otherEntries] = Object.entries(result)
+  return Object.fromEntries([nameEntry!, ['score', score], ...otherEntries])
 }

@@ -1,4 +1,5 @@
-// /api/v1: labels and series.
+// /api/v1/labels, /api/v1/label/‹name›/values and /api/v1/series. The file first declares the backend for all reads of
+// series without PromQL, which federation and remote read use too.
 import type { FederationFormat, FederationPart } from '../../../../protocols/exposition/federation.ts'
 import { unescapeName } from '../../../../protocols/exposition/names.ts'
 import type { ChunkedSeries } from '../../../../protocols/remote/read-chunks.ts'
@@ -23,17 +24,17 @@ import {
 } from './openapi-operation.ts'
 import { listOf, ref, text } from './openapi-schemas.ts'
 import {
-  bucketParametersOf,
+  parseBucketParameters,
   type BucketParameters,
   invalidParameter,
-  limitOf,
+  parseLimit,
   maxTimeMs,
   minTimeMs,
-  partialResponseOf,
-  timeOr,
+  allowsPartialResponse,
+  optionalTime,
 } from './parameters.ts'
 import type { EdgeOf } from './prometheus-edge.ts'
-import { type Found, type QueryResponse, type QueryLanguage, type Scoped, truncated } from './query-routes.ts'
+import { type Found, type QueryResponse, type QueryLanguage, type Scoped, truncationWarning } from './query-routes.ts'
 import { type ReadMemory, reservedResponse } from './reserved-response.ts'
 
 /**
@@ -60,7 +61,7 @@ export type SeriesQuery = Scoped &
     isCheck?: boolean
   }>
 
-/** A request for label names, for values of the label `name`, or for label sets. */
+/** A request for label names, for values of the label `name`, or for label sets. `name` is '' unless it is used. */
 export type ListQuery = SeriesQuery & Readonly<{ kind: 'labelNames' | 'labelValues' | 'series'; name: string }>
 
 export type FederationQuery = SeriesQuery & Readonly<{ format: FederationFormat }>
@@ -110,7 +111,7 @@ export type SeriesSamples = Readonly<{
   histograms: readonly (Histogram | null)[] | null
 }>
 
-const both = ['GET', 'POST']
+const getAndPost = ['GET', 'POST']
 
 const rangeParameters: readonly Parameter[] = [
   timeParameter('start', 'Only series with samples at or after this time.'),
@@ -123,7 +124,7 @@ export function labelRoutes(edge: Edge): ApiRoute[] {
   const { backend } = edge
   return [
     {
-      methods: both,
+      methods: getAndPost,
       readsOnly: true,
       path: '/api/v1/labels',
       right: 'read',
@@ -141,7 +142,7 @@ export function labelRoutes(edge: Edge): ApiRoute[] {
       },
       serverOnly: true,
       handler: async ({ form, cancellation }) => {
-        const { query, warnings } = seriesQuery(edge, form)
+        const { query, warnings } = parseSeriesQuery(edge, form)
         return listResponse(backend.series, { ...query, kind: 'labelNames', name: '' }, warnings, cancellation)
       },
     },
@@ -156,7 +157,8 @@ export function labelRoutes(edge: Edge): ApiRoute[] {
         summary: 'Values of a label',
         parameters: [
           {
-            ...parameter('name', 'The label; names outside the legacy alphabet in the form U__…', text, 'job', {
+            ...parameter('name', 'The label; names outside the legacy alphabet in the form U__…', text, {
+              example: 'job',
               required: true,
             }),
             in: 'path',
@@ -169,12 +171,13 @@ export function labelRoutes(edge: Edge): ApiRoute[] {
       },
       serverOnly: true,
       handler: async ({ form, cancellation, parameters }) => {
-        const given = parameters['name'] ?? ''
+        const escapedName = parameters['name'] ?? ''
         // Decodes a name in the form `U__…`
-        const name = unescapeName(given, 'values')
-        if (name === '' || !name.isWellFormed() || name.includes('\ufffd'))
-          throw badRequest(`invalid label name: ${quote(name)}`)
-        const { query, warnings } = seriesQuery(edge, form)
+        const name = unescapeName(escapedName, 'values')
+        // Invalid UTF-8 has been decoded as the replacement character
+        const isValidUtf8 = name.isWellFormed() && !name.includes('\ufffd')
+        if (name === '' || !isValidUtf8) throw badRequest(`invalid label name: ${quote(name)}`)
+        const { query, warnings } = parseSeriesQuery(edge, form)
         return listResponse(backend.series, { ...query, kind: 'labelValues', name }, warnings, cancellation)
       },
     },
@@ -184,7 +187,7 @@ export function labelRoutes(edge: Edge): ApiRoute[] {
 export function seriesRoute(edge: Edge): ApiRoute {
   const { backend } = edge
   return {
-    methods: both,
+    methods: getAndPost,
     readsOnly: true,
     path: '/api/v1/series',
     right: 'read',
@@ -205,60 +208,61 @@ export function seriesRoute(edge: Edge): ApiRoute {
       // Throws if a parameter is malformed
       form.demand()
       if (form.all('match[]').length === 0) throw badRequest('no match[] parameter provided')
-      const { query, warnings } = seriesQuery(edge, form, { namesParameter: true })
+      const { query, warnings } = parseSeriesQuery(edge, form, { namesParameterInErrors: true })
       return listResponse(backend.series, { ...query, kind: 'series', name: '' }, warnings, cancellation)
     },
   }
 }
 
 /** Parses the selectors in match[]. Each must contain a matcher that does not match the empty text. */
-export function matcherSets(language: QueryLanguage, texts: readonly string[]): (readonly Matcher[])[] {
-  let bytes = 0
-  const sets = texts.map((text) => {
+export function parseSelectors(language: QueryLanguage, texts: readonly string[]): (readonly Matcher[])[] {
+  let patternBytes = 0
+  const selectors = texts.map((text) => {
     const matchers = language.selector(text)
     // Adds up the memory of all regular expressions, and throws if it is too much
-    bytes = checkPatterns(matchers, bytes)
+    patternBytes = checkPatterns(matchers, patternBytes)
     return matchers
   })
-  for (const matchers of sets) {
+  for (const matchers of selectors) {
     if (matchers.every((matcher) => compileMatcher(matcher).isEmptyMatch)) {
       throw badRequest('match[] must contain at least one non-empty matcher')
     }
   }
-  return sets
+  return selectors
 }
 
-/** With `namesParameter`, errors in selectors name the parameter match[]. */
-function seriesQuery(
+/** With `namesParameterInErrors`, errors in selectors name the parameter match[]. */
+function parseSeriesQuery(
   { backend, options, clock }: Edge,
   form: Form,
-  { namesParameter = false } = {},
+  { namesParameterInErrors = false } = {},
 ): Readonly<{ query: SeriesQuery; warnings: readonly string[] }> {
-  const limit = limitOf(form)
-  const given = { startMs: timeOr(form, 'start', minTimeMs), endMs: timeOr(form, 'end', maxTimeMs) }
-  const { startMs, endMs, warnings } = defaultRange(form, given, options.listRangeMsDefault, clock.nowMs())
-  const thanos = { partialResponse: partialResponseOf(form), ...bucketParametersOf(form) }
+  const limit = parseLimit(form)
+  const requestedRange = {
+    startMs: optionalTime(form, 'start', minTimeMs),
+    endMs: optionalTime(form, 'end', maxTimeMs),
+  }
+  const { startMs, endMs, warnings } = defaultRange(form, requestedRange, options.listRangeMsDefault, clock.nowMs())
+  const thanosParameters = { partialResponse: allowsPartialResponse(form), ...parseBucketParameters(form) }
   try {
-    const matchers = matcherSets(backend.language, form.all('match[]'))
-    return { query: { matchers, startMs, endMs, limit, ...thanos }, warnings }
+    const matchers = parseSelectors(backend.language, form.all('match[]'))
+    return { query: { matchers, startMs, endMs, limit, ...thanosParameters }, warnings }
   } catch (thrown) {
-    if (namesParameter && thrown instanceof PromhiveError) throw invalidParameter('match[]', thrown.message)
+    if (namesParameterInErrors && thrown instanceof PromhiveError) throw invalidParameter('match[]', thrown.message)
     throw thrown
   }
 }
 
-/**
- * Responds within the memory for queries.
- * @param more further warnings for the response.
- */
+/** Responds within the memory for queries. */
 function listResponse(
   series: SeriesBackend,
   query: ListQuery,
-  more: readonly string[],
+  extraWarnings: readonly string[],
   signal: Cancellation,
 ): Promise<ApiResponse> {
-  return reservedResponse(series, signal, 'narrow match[], set limit, shorten the range', async (reservation) => {
-    const { data, truncated: cut, warnings, infos } = await series.listed(query, reservation)
-    return successBytes(data, [...warnings, ...(cut ? [truncated] : []), ...more], infos)
+  const adviceIfTooLarge = 'narrow match[], set limit, shorten the range'
+  return reservedResponse(series, signal, adviceIfTooLarge, async (reservation) => {
+    const { data, truncated, warnings, infos } = await series.listed(query, reservation)
+    return successBytes(data, [...warnings, ...(truncated ? [truncationWarning] : []), ...extraWarnings], infos)
   })
 }

@@ -5,7 +5,7 @@ import type { BuildInfoData, RuntimeInfoData, TsdbStatusData } from '../../../..
 import { describeZoneData } from '../../../core/base/time-zone.ts'
 import { PromhiveError } from '../../../core/base/errors.ts'
 import type { MetricFamily } from '../../../core/base/metrics.ts'
-import { labelsKey, type Labels } from '../../../core/model/labels.ts'
+import { labelPairs, labelsKey, type Labels } from '../../../core/model/labels.ts'
 import { compileRegex } from '../../../core/model/regex.ts'
 import { success, successText } from '../edge/envelope.ts'
 import { badRequest } from '../edge/form.ts'
@@ -126,7 +126,7 @@ function processRoutes({ backend: { status }, options }: Edge): ApiRoute[] {
         tag: 'status',
         id: 'get-status-runtimeinfo',
         summary: 'The process',
-        parameters: [parameter('time_zone_data', 'With 1, adds the field timeZoneData.', integer, 1)],
+        parameters: [parameter('time_zone_data', 'With 1, adds the field timeZoneData.', integer, { example: 1 })],
         response: json('StatusRuntimeInfoOutputBody', ref('RuntimeInfo')),
       },
       handler: async ({ form }) => {
@@ -179,12 +179,11 @@ function processRoutes({ backend: { status }, options }: Edge): ApiRoute[] {
         summary: 'Command-line flags',
         response: json('StatusFlagsOutputBody', mapOf(text)),
       },
-      handler: ({ scope }) =>
-        success(
-          Object.fromEntries(
-            Object.entries(status.flags()).filter(([name]) => scope === null || tenantFlags.has(name)),
-          ),
-        ),
+      handler: ({ scope }) => {
+        const isRestricted = scope !== null
+        const visibleFlags = Object.entries(status.flags()).filter(([name]) => !isRestricted || tenantFlags.has(name))
+        return success(Object.fromEntries(visibleFlags))
+      },
     },
   ]
 }
@@ -201,31 +200,35 @@ function storageRoutes({ backend: { status, language } }: Edge): ApiRoute[] {
         id: 'status-tsdb',
         summary: 'Content of the heads, and the names and labels with the most series',
         parameters: [
-          parameter('limit', 'Entries in each list. Default: 10.', integer, 10),
-          parameter('topN', 'The same as limit.', integer, 10),
+          parameter('limit', 'Entries in each list. Default: 10.', integer, { example: 10 }),
+          parameter('topN', 'The same as limit.', integer, { example: 10 }),
           matchParameter('The lists count only series that fit one of these selectors.'),
-          parameter('focusLabel', 'Adds the list of the values of this label with the most series.', text, 'job'),
+          parameter('focusLabel', 'Adds the list of the values of this label with the most series.', text, {
+            example: 'job',
+          }),
         ],
         response: json('StatusTSDBOutputBody', ref('TSDBStatus')),
       },
       serverOnly: true,
       handler: async ({ form, signal }) => {
         const query = cardinalityQuery(form, language)
-        const found = await status.tsdb(query, signal)
-        const { totalSeries, seriesCountByFocusLabelValue } = found
+        const tsdb = await status.tsdb(query, signal)
+        const { totalSeries, seriesCountByFocusLabelValue } = tsdb
+        // Prometheus has neither these parameters nor the two fields above, so the fields are only sent on request
+        const usesExtensions = query.matchers.length > 0 || query.focusLabel !== ''
         const data: TsdbStatusData = {
           headStats: {
-            numSeries: found.numSeries,
-            numLabelPairs: found.numLabelPairs,
-            chunkCount: found.chunkCount,
-            minTime: found.minTimeMs,
-            maxTime: found.maxTimeMs,
+            numSeries: tsdb.numSeries,
+            numLabelPairs: tsdb.numLabelPairs,
+            chunkCount: tsdb.chunkCount,
+            minTime: tsdb.minTimeMs,
+            maxTime: tsdb.maxTimeMs,
           },
-          seriesCountByMetricName: found.seriesCountByMetricName,
-          labelValueCountByLabelName: found.labelValueCountByLabelName,
-          memoryInBytesByLabelName: found.memoryInBytesByLabelName,
-          seriesCountByLabelValuePair: found.seriesCountByLabelValuePair,
-          ...((query.matchers.length > 0 || query.focusLabel !== '') && { totalSeries, seriesCountByFocusLabelValue }),
+          seriesCountByMetricName: tsdb.seriesCountByMetricName,
+          labelValueCountByLabelName: tsdb.labelValueCountByLabelName,
+          memoryInBytesByLabelName: tsdb.memoryInBytesByLabelName,
+          seriesCountByLabelValuePair: tsdb.seriesCountByLabelValuePair,
+          ...(usesExtensions && { totalSeries, seriesCountByFocusLabelValue }),
         }
         return success(data)
       },
@@ -271,12 +274,9 @@ function selfMetricsRoute({ backend: { status } }: Edge): ApiRoute {
       id: 'get-status-self-metrics',
       summary: 'The server’s own metrics as JSON',
       parameters: [
-        parameter(
-          'metric_name_pattern',
-          'Only metrics whose whole name fits this regular expression.',
-          text,
-          'prometheus_tsdb_.*',
-        ),
+        parameter('metric_name_pattern', 'Only metrics whose whole name fits this regular expression.', text, {
+          example: 'prometheus_tsdb_.*',
+        }),
       ],
       response: json(
         'StatusSelfMetricsOutputBody',
@@ -310,13 +310,13 @@ function extensionRoutes({ backend: { status } }: Edge): ApiRoute[] {
       right: 'read',
       serverOnly: true,
       async handler() {
-        const found = await status.monitors()
-        if (found === null)
+        const monitors = await status.monitors()
+        if (monitors === null)
           throw new PromhiveError(
             'NOT_FOUND',
             'this server reads no resources of prometheus-operator: start it with --kubernetes.monitors',
           )
-        return success(found)
+        return success(monitors)
       },
     },
     {
@@ -330,7 +330,8 @@ function extensionRoutes({ backend: { status } }: Edge): ApiRoute[] {
         // A request has a scope if it is restricted. `scopeLabel` is the label whose values are the tenants
         if (scope === null) return success(await status.limits())
         const tenants = tenantsOf(scope.matchers, caller?.scopeLabel ?? '')
-        if (tenants.length > 0 && scope.matchers.length === 1) return success(await status.tenantLimits(tenants))
+        const isForWholeTenants = tenants.length > 0 && scope.matchers.length === 1
+        if (isForWholeTenants) return success(await status.tenantLimits(tenants))
         throw new PromhiveError(
           'FORBIDDEN',
           `limits concern whole tenants, but the request is restricted to ${scope.text}`,
@@ -344,10 +345,10 @@ function extensionRoutes({ backend: { status } }: Edge): ApiRoute[] {
       right: 'read',
       serverOnly: true,
       async handler() {
-        const found = await status.history()
-        if (found === null)
+        const overview = await status.history()
+        if (overview === null)
           throw new PromhiveError('NOT_FOUND', 'this server has no bucket: start it with --objstore.config-file')
-        return success(found)
+        return success(overview)
       },
     },
   ]
@@ -356,39 +357,50 @@ function extensionRoutes({ backend: { status } }: Edge): ApiRoute[] {
 /** Converts a family to the JSON form of io.prometheus.client.MetricFamily. */
 function protoJson(family: MetricFamily): unknown {
   const metrics = new Map<string, Record<string, unknown>>()
-  for (const { suffix, labels, value } of family.samples) {
-    // `labels` alternates names and values. This drops both the name and the value of `le` or `quantile`
-    const own = labels.filter((_, i) => !isExtra(labels[i - (i % 2)]!, suffix, family.kind))
-    const key = labelsKey(own)
+  for (const sample of family.samples) {
+    const { suffix, labels, value } = sample
+    const metricLabels = [...labelPairs(labels)].filter(([name]) => !isBucketOrQuantileLabel(name, suffix, family.kind))
+    const key = labelsKey(metricLabels.flat())
     let metric = metrics.get(key)
     if (metric === undefined) {
-      const label: { name: string; value: string }[] = []
-      for (let i = 0; i < own.length; i += 2) label.push({ name: own[i]!, value: own[i + 1]! })
-      metrics.set(key, (metric = label.length > 0 ? { label } : {}))
+      metric = metricLabels.length > 0 ? { label: metricLabels.map(([name, text]) => ({ name, value: text })) } : {}
+      metrics.set(key, metric)
     }
+
     if (family.kind === 'counter' || family.kind === 'gauge') metric[family.kind] = { value: jsonNumber(value) }
     else {
-      const body = (metric[family.kind] ??= {}) as Record<string, unknown>
-      if (suffix === '_sum') body['sampleSum'] = jsonNumber(value)
-      else if (suffix === '_count') body['sampleCount'] = String(value)
-      else {
-        // The last label is `le` or `quantile`
-        const at = Number(labels[labels.length - 1]!.replace('+Inf', 'Infinity'))
-        if (family.kind === 'summary') {
-          const list = (body['quantile'] ??= []) as unknown[]
-          list.push({ quantile: at, value: jsonNumber(value) })
-        } else if (at !== Infinity) {
-          const list = (body['bucket'] ??= []) as unknown[]
-          list.push({ cumulativeCount: String(value), upperBound: jsonNumber(at) })
-        }
-      }
+      metric[family.kind] ??= {}
+      addToDistribution(metric[family.kind] as DistributionJson, family.kind, sample)
     }
   }
   return { name: family.name, help: family.help, type: family.kind.toUpperCase(), metric: [...metrics.values()] }
 }
 
+/** The JSON form of a histogram or summary. */
+type DistributionJson = { sampleSum?: number | string; sampleCount?: string; quantile?: object[]; bucket?: object[] }
+
+function addToDistribution(
+  distribution: DistributionJson,
+  kind: MetricFamily['kind'],
+  { suffix, labels, value }: MetricFamily['samples'][number],
+): void {
+  if (suffix === '_sum') distribution.sampleSum = jsonNumber(value)
+  else if (suffix === '_count') distribution.sampleCount = String(value)
+  else {
+    // The value of the last label, which is `le` or `quantile`
+    const bound = Number(labels.at(-1)!.replace('+Inf', 'Infinity'))
+    if (kind === 'summary') {
+      distribution.quantile ??= []
+      distribution.quantile.push({ quantile: bound, value: jsonNumber(value) })
+    } else if (bound !== Infinity) {
+      distribution.bucket ??= []
+      distribution.bucket.push({ cumulativeCount: String(value), upperBound: jsonNumber(bound) })
+    }
+  }
+}
+
 /** Whether a label only distinguishes the samples within one histogram or summary. */
-function isExtra(name: string, suffix: string, kind: MetricFamily['kind']): boolean {
+function isBucketOrQuantileLabel(name: string, suffix: string, kind: MetricFamily['kind']): boolean {
   return (
     (kind === 'histogram' && suffix === '_bucket' && name === 'le') ||
     (kind === 'summary' && suffix === '' && name === 'quantile')
@@ -397,6 +409,5 @@ function isExtra(name: string, suffix: string, kind: MetricFamily['kind']): bool
 
 /** Protobuf's JSON represents NaN and infinities as text. */
 function jsonNumber(value: number): number | string {
-  if (Number.isFinite(value)) return value
-  return Number.isNaN(value) ? 'NaN' : value > 0 ? 'Infinity' : '-Infinity'
+  return Number.isFinite(value) ? value : String(value)
 }

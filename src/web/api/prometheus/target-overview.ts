@@ -7,7 +7,7 @@ import { timeText } from './time-text.ts'
 
 /** The maximum number of targets in a response, in total and per pool. Failing targets come first. */
 const targetsMax = 1_000
-const ofPoolMax = 200
+const targetsPerPoolMax = 200
 const reasonsMax = 10
 
 /** Both methods add to `warnings` if targets are missing. */
@@ -20,40 +20,41 @@ export interface TargetSource {
 
 export async function targetsOverview(
   source: TargetSource,
-  { health = [], ...filter }: TargetSelection,
+  { health: selectedHealths = [], ...filter }: TargetSelection,
   warnings?: Set<string>,
 ): Promise<TargetsOverview> {
   const counts = { up: 0, down: 0, unknown: 0 }
-  const reasons = new Map<string, number>()
+  const countByReason = new Map<string, number>()
   const byPool = new Map<string, typeof counts>()
-  for (const { scrapePool, health: state, reason, count } of await source.counts(filter, warnings)) {
-    // The totals cover all states. The filter `health` applies only to the reasons and pools
-    counts[state] += count
-    if (health.length > 0 && !health.includes(state)) continue
-    if (state === 'down') reasons.set(reason, (reasons.get(reason) ?? 0) + count)
+  for (const { scrapePool, health, reason, count } of await source.counts(filter, warnings)) {
+    // The totals cover all targets. The selection by health applies only to the reasons and pools
+    counts[health] += count
+    if (selectedHealths.length > 0 && !selectedHealths.includes(health)) continue
+    if (health === 'down') countByReason.set(reason, (countByReason.get(reason) ?? 0) + count)
     if (!byPool.has(scrapePool)) byPool.set(scrapePool, { up: 0, down: 0, unknown: 0 })
-    byPool.get(scrapePool)![state] += count
+    byPool.get(scrapePool)![health] += count
   }
-  const pools = [...byPool].sort((a, b) => b[1].down - a[1].down || compareText(a[0], b[0]))
+
+  const reasons = Array.from(countByReason, ([reason, count]) => ({ reason, count }))
+  reasons.sort((a, b) => b.count - a.count || compareText(a.reason, b.reason))
+  const pools = Array.from(byPool, ([name, poolCounts]) => ({ name, ...poolCounts }))
+  pools.sort((a, b) => b.down - a.down || compareText(a.name, b.name))
+
   // Divides `targetsMax` among the pools, beginning with those that have the most failing targets
   const limits: [pool: string, limit: number][] = []
-  let left = targetsMax
-  for (const [name, { up, down, unknown }] of pools) {
-    const limit = Math.min(left, ofPoolMax, up + down + unknown)
+  let remaining = targetsMax
+  for (const { name, up, down, unknown } of pools) {
+    const limit = Math.min(remaining, targetsPerPoolMax, up + down + unknown)
     if (limit > 0) limits.push([name, limit])
-    left -= limit
+    remaining -= limit
   }
-  const shown = Map.groupBy(
-    await source.active({ ...filter, health, limits }, warnings),
-    ({ scrapePool }) => scrapePool,
-  )
+
+  const targets = await source.active({ ...filter, health: selectedHealths, limits }, warnings)
+  const targetsByPool = Map.groupBy(targets, ({ scrapePool }) => scrapePool)
   return {
     counts,
-    reasons: [...reasons]
-      .sort((a, b) => b[1] - a[1] || compareText(a[0], b[0]))
-      .slice(0, reasonsMax)
-      .map(([reason, count]) => ({ reason, count })),
-    pools: pools.map(([name, own]) => ({ name, ...own, targets: (shown.get(name) ?? []).map(targetData) })),
+    reasons: reasons.slice(0, reasonsMax),
+    pools: pools.map((pool) => ({ ...pool, targets: (targetsByPool.get(pool.name) ?? []).map(targetData) })),
   }
 }
 

@@ -30,11 +30,14 @@ import { badRequest, Form } from '../edge/form.ts'
 import { globalUrl } from '../edge/global-url.ts'
 import { type ApiRoute, json, parameter } from './openapi-operation.ts'
 import { integer, listOf, mapOf, oneOfTexts, ref, text } from './openapi-schemas.ts'
-import { integerOf, invalidParameter } from './parameters.ts'
+import { parseInteger, invalidParameter } from './parameters.ts'
 import type { EdgeOf } from './prometheus-edge.ts'
 import type { QueryLanguage } from './query-routes.ts'
 import { targetsOverview, type TargetSource } from './target-overview.ts'
 import { timeText } from './time-text.ts'
+
+/** The `metric` for which the backend returns the metadata of all metrics. */
+export const allMetrics = ''
 
 export interface TargetsBackend extends TargetSource {
   /** @param pool '' or undefined for all pools. */
@@ -48,7 +51,7 @@ export interface TargetsBackend extends TargetSource {
   scrapePoolConfig(pool: string): string
   /** The result of each relabel rule of the pool for these labels. Throws NOT_FOUND like scrapePoolConfig. */
   relabelSteps(pool: string, labels: Labels): Promise<readonly RelabelStep[]>
-  /** The metadata of each target, sorted by target. `metric` is '' for all metrics. */
+  /** The metadata of each target, sorted by target. `metric` is a name, or `allMetrics`. */
   metadata(metric: string): Promise<readonly TargetMetadata[]>
   /** Like `metadata`, but with most duplicates within a job removed. `target` may have only the label `job`. */
   jobMetadata(metric: string): Promise<readonly TargetMetadata[]>
@@ -78,33 +81,36 @@ function metadataRoute({ backend: { targets } }: Edge): ApiRoute {
       id: 'get-metadata',
       summary: 'Type, unit and help of metrics, as targets give them',
       parameters: [
-        parameter('limit', 'Most metrics in the answer.', integer, 100),
-        parameter('limit_per_metric', 'Most different entries of one metric.', integer, 10),
-        parameter('metric', 'Only of this metric.', text, 'http_requests_total'),
+        parameter('limit', 'Most metrics in the answer.', integer, { example: 100 }),
+        parameter('limit_per_metric', 'Most different entries of one metric.', integer, { example: 10 }),
+        parameter('metric', 'Only of this metric.', text, { example: 'http_requests_total' }),
       ],
       response: json('MetadataOutputBody', mapOf(listOf(ref('Metadata')))),
     },
     handler: async ({ form }) => {
-      const limit = countOf(form, 'limit')
-      const perMetric = countOf(form, 'limit_per_metric')
+      const limit = parseMetadataLimit(form, 'limit')
+      const limitPerMetric = parseMetadataLimit(form, 'limit_per_metric')
       const metric = form.first('metric')
+      const [scraped, written] = await Promise.all([targets.jobMetadata(metric), targets.writtenMetadata(metric)])
+
+      // For each metric, its different combinations of type, unit and help
       const byMetric = new Map<string, Map<string, MetadataData[string][number]>>()
-      for (const { entries } of (
-        await Promise.all([targets.jobMetadata(metric), targets.writtenMetadata(metric)])
-      ).flat()) {
+      for (const { entries } of [...scraped, ...written]) {
         for (const { metric: name, type, help, unit } of entries) {
-          let known = byMetric.get(name)
-          if (perMetric > 0 && known !== undefined && known.size >= perMetric) continue
-          if (known === undefined) byMetric.set(name, (known = new Map()))
-          known.set(labelsKey([type, unit, help]), { type, help, unit })
+          if (!byMetric.has(name)) byMetric.set(name, new Map())
+          const variants = byMetric.get(name)!
+          // `limit_per_metric=0` allows any number of entries
+          if (limitPerMetric > 0 && variants.size >= limitPerMetric) continue
+          variants.set(labelsKey([type, unit, help]), { type, help, unit })
         }
       }
-      const parts: string[] = []
+
+      const members: string[] = []
       for (const [name, entries] of byMetric) {
-        if (limit >= 0 && parts.length >= limit) break
-        parts.push(`${JSON.stringify(name)}:${JSON.stringify([...entries.values()])}`)
+        if (members.length >= limit) break
+        members.push(`${JSON.stringify(name)}:${JSON.stringify([...entries.values()])}`)
       }
-      return successText(`{${parts.join(',')}}`)
+      return successText(`{${members.join(',')}}`)
     },
   }
 }
@@ -132,12 +138,12 @@ function poolRoutes({ backend: { targets } }: Edge): ApiRoute[] {
         tag: 'targets',
         id: 'get-scrape-pool-config',
         summary: 'The configuration of a scrape pool',
-        parameters: [parameter('scrapePool', 'The pool.', text, 'node', { required: true })],
+        parameters: [parameter('scrapePool', 'The pool.', text, { example: 'node', required: true })],
         response: json('ScrapePoolConfigOutputBody', ref('ScrapePoolConfigData')),
       },
       handler: async ({ form }) => {
         const pool = demanded(form, 'scrapePool')
-        return success({ yaml: await ofPool(() => targets.scrapePoolConfig(pool)) })
+        return success({ yaml: await withScrapeConfigErrors(() => targets.scrapePoolConfig(pool)) })
       },
     },
   ]
@@ -155,8 +161,8 @@ function targetListRoutes({ backend: { targets }, options }: Edge): ApiRoute[] {
         id: 'get-targets',
         summary: 'Targets that are scraped, and those that relabelling dropped',
         parameters: [
-          parameter('scrapePool', 'Only of this pool.', text, 'node'),
-          parameter('state', 'Default: any.', oneOfTexts('active', 'dropped', 'any'), 'active'),
+          parameter('scrapePool', 'Only of this pool.', text, { example: 'node' }),
+          parameter('state', 'Default: any.', oneOfTexts('active', 'dropped', 'any'), { example: 'active' }),
         ],
         response: json('TargetsOutputBody', ref('TargetDiscovery')),
       },
@@ -164,10 +170,13 @@ function targetListRoutes({ backend: { targets }, options }: Edge): ApiRoute[] {
         const form = urlForm(query)
         const pool = form.first('scrapePool')
         const state = form.first('state').toLowerCase()
-        const any = state === '' || state === 'any'
+        const wantsAll = state === '' || state === 'any'
+        const wantsActive = wantsAll || state === 'active'
+        const wantsDropped = wantsAll || state === 'dropped'
+
         const warnings = new Set<string>()
-        const active = any || state === 'active' ? await targets.active({ pool }, warnings) : []
-        const dropped = any || state === 'dropped' ? await targets.dropped(pool) : []
+        const active = wantsActive ? await targets.active({ pool }, warnings) : []
+        const dropped = wantsDropped ? await targets.dropped(pool) : []
         const byPool = (a: { scrapePool: string }, b: { scrapePool: string }): number =>
           compareText(a.scrapePool, b.scrapePool)
         const data: TargetsData = {
@@ -176,7 +185,7 @@ function targetListRoutes({ backend: { targets }, options }: Edge): ApiRoute[] {
             discoveredLabels: labelsToObject(target.discoveredLabels),
             scrapePool: target.scrapePool,
           })),
-          droppedTargetCounts: any || state === 'dropped' ? await targets.droppedCounts() : null,
+          droppedTargetCounts: wantsDropped ? await targets.droppedCounts() : null,
         }
         return success(data, [...warnings])
       },
@@ -191,11 +200,11 @@ function targetListRoutes({ backend: { targets }, options }: Edge): ApiRoute[] {
         id: 'get-targets-overview',
         summary: 'Counts of targets, why scrapes fail, and as many targets as people read',
         parameters: [
-          parameter('scrapePool', 'Only of this pool.', text, 'node'),
-          parameter('health', 'Only of these; counts are those of all.', listOf(oneOfTexts('up', 'down', 'unknown')), [
-            'down',
-          ]),
-          parameter('search', 'Only those that have these words in labels, address or error.', text, 'db'),
+          parameter('scrapePool', 'Only of this pool.', text, { example: 'node' }),
+          parameter('health', 'Only of these; counts are those of all.', listOf(oneOfTexts('up', 'down', 'unknown')), {
+            example: ['down'],
+          }),
+          parameter('search', 'Only those that have these words in labels, address or error.', text, { example: 'db' }),
         ],
         response: json('TargetsOverviewOutputBody', ref('TargetsOverview')),
       },
@@ -217,15 +226,15 @@ function targetListRoutes({ backend: { targets }, options }: Edge): ApiRoute[] {
         response: json('DiscoveryTroublesOutputBody', listOf(ref('DiscoveryTrouble'))),
       },
       handler: async () => {
-        const data: DiscoveryTroublesData = (await targets.discoveryTroubles()).map(
-          ({ of, set, mechanism, reason, sinceMs }) => ({
-            scrapePool: of === 'scrape' ? set : '',
-            alertmanagers: of === 'notify' ? set : '',
-            mechanism,
-            reason,
-            since: timeText(sinceMs),
-          }),
-        )
+        const troubles = await targets.discoveryTroubles()
+        // A discovery finds either the targets of a scrape pool, or Alertmanagers to notify
+        const data: DiscoveryTroublesData = troubles.map(({ of: purpose, set: name, mechanism, reason, sinceMs }) => ({
+          scrapePool: purpose === 'scrape' ? name : '',
+          alertmanagers: purpose === 'notify' ? name : '',
+          mechanism,
+          reason,
+          since: timeText(sinceMs),
+        }))
         return success(data)
       },
     },
@@ -244,26 +253,30 @@ function targetDetailRoutes({ backend: { targets, language } }: Edge): ApiRoute[
         id: 'get-targets-metadata',
         summary: 'Metadata, target by target',
         parameters: [
-          parameter('match_target', 'Only of targets whose labels fit this selector.', text, '{job="node"}'),
-          parameter('metric', 'Only of this metric.', text, 'http_requests_total'),
-          parameter('limit', 'Targets are added until the answer has this number of entries.', integer, 10),
+          parameter('match_target', 'Only of targets whose labels fit this selector.', text, {
+            example: '{job="node"}',
+          }),
+          parameter('metric', 'Only of this metric.', text, { example: 'http_requests_total' }),
+          parameter('limit', 'Targets are added until the answer has this number of entries.', integer, {
+            example: 10,
+          }),
         ],
         response: json('TargetMetadataOutputBody', listOf(ref('MetricMetadata'))),
       },
       handler: async ({ form }) => {
-        const limit = countOf(form, 'limit')
+        const limit = parseMetadataLimit(form, 'limit')
         const matches = targetMatcher(form.first('match_target'), language.selector)
         const metric = form.first('metric')
         const data: TargetMetadataData[number][] = []
         for (const { target, entries } of await targets.metadata(metric)) {
           // the limit is checked between targets, as in Prometheus: a target's metadata is never divided
-          if (limit >= 0 && data.length >= limit) break
+          if (data.length >= limit) break
           if (!matches(target)) continue
           const labels = labelsToObject(target)
           for (const { metric: name, type, help, unit } of entries) {
-            data.push(
-              metric === '' ? { target: labels, metric: name, type, help, unit } : { target: labels, type, help, unit },
-            )
+            // If the request names the metric, the response does not repeat it
+            if (metric === allMetrics) data.push({ target: labels, metric: name, type, help, unit })
+            else data.push({ target: labels, type, help, unit })
           }
         }
         return success(data)
@@ -278,8 +291,9 @@ function targetDetailRoutes({ backend: { targets, language } }: Edge): ApiRoute[
         id: 'get-targets-relabel-steps',
         summary: 'What each relabelling rule of a pool makes of some labels',
         parameters: [
-          parameter('scrapePool', 'The pool.', text, 'node', { required: true }),
-          parameter('labels', 'Discovered labels, as a JSON object.', text, '{"__address__":"localhost:9100"}', {
+          parameter('scrapePool', 'The pool.', text, { example: 'node', required: true }),
+          parameter('labels', 'Discovered labels, as a JSON object.', text, {
+            example: '{"__address__":"localhost:9100"}',
             required: true,
           }),
         ],
@@ -287,8 +301,8 @@ function targetDetailRoutes({ backend: { targets, language } }: Edge): ApiRoute[
       },
       handler: async ({ form }) => {
         const pool = demanded(form, 'scrapePool')
-        const labels = labelsOf(demanded(form, 'labels'))
-        const steps = await ofPool(() => targets.relabelSteps(pool, labels))
+        const labels = parseLabelsJson(demanded(form, 'labels'))
+        const steps = await withScrapeConfigErrors(() => targets.relabelSteps(pool, labels))
         return success({
           steps: steps.map(({ rule, output, keep }) => ({ rule, output: labelsToObject(output), keep })),
         })
@@ -324,7 +338,7 @@ export function demanded(form: Form, name: string): string {
 }
 
 /** Gives errors about a scrape pool, such as an unknown name, the status and wording that Prometheus has. */
-async function ofPool<T>(run: () => T | Promise<T>): Promise<T> {
+async function withScrapeConfigErrors<T>(run: () => T | Promise<T>): Promise<T> {
   try {
     return await run()
   } catch (thrown) {
@@ -340,12 +354,13 @@ export function urlForm(query: string): Form {
   return form
 }
 
-/** −1 for no limit. */
-function countOf(form: Form, name: string): number {
+/** A limit of the routes for metadata. Infinity if it is missing or negative. */
+function parseMetadataLimit(form: Form, name: string): number {
   const text = form.first(name)
-  if (text === '') return -1
+  if (text === '') return Infinity
   try {
-    return integerOf(text)
+    const limit = parseInteger(text)
+    return limit < 0 ? Infinity : limit
   } catch {
     throw badRequest(`${name} must be a number`)
   }
@@ -362,7 +377,7 @@ function targetMatcher(text: string, selector: (text: string) => readonly Matche
   }
 }
 
-function labelsOf(text: string): Labels {
+function parseLabelsJson(text: string): Labels {
   let value: unknown
   try {
     value = JSON.parse(text)

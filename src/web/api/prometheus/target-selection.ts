@@ -25,13 +25,15 @@ export function selectTargets(
   targets: readonly ActiveTarget[],
   { health = [], limits, ...filter }: TargetSelection,
 ): ActiveTarget[] {
-  const passes = targetTest(filter)
-  const found = targets.filter((target) => (health.length === 0 || health.includes(target.health)) && passes(target))
-  if (limits === undefined) return found
-  const byPool = Map.groupBy(found, ({ scrapePool }) => scrapePool)
+  const passes = compileFilter(filter)
+  const hasSelectedHealth = (target: ActiveTarget): boolean => health.length === 0 || health.includes(target.health)
+  const selected = targets.filter((target) => hasSelectedHealth(target) && passes(target))
+  if (limits === undefined) return selected
+
+  const byPool = Map.groupBy(selected, ({ scrapePool }) => scrapePool)
   return limits.flatMap(([pool, limit]) => {
-    const { true: failing = [], false: others = [] } = Object.groupBy(byPool.get(pool) ?? [], (one) =>
-      String(one.health === 'down'),
+    const { failing = [], others = [] } = Object.groupBy(byPool.get(pool) ?? [], (target) =>
+      target.health === 'down' ? 'failing' : 'others',
     )
     return failing.concat(others).slice(0, limit)
   })
@@ -48,16 +50,18 @@ export function countTargets(
 ): TargetCount[] {
   const hashes = new Set(movingHashes)
   const counts = new Map<string, TargetCount>()
-  const moving: TargetCount[] = []
-  for (const target of targets.filter(targetTest(filter))) {
+  const movingCounts: TargetCount[] = []
+  for (const target of targets.filter(compileFilter(filter))) {
     const { scrapePool, health, lastError, lastScrapeMs } = target
-    const kind = { scrapePool, health, reason: health === 'down' ? reasonOf(lastError) : '' }
-    const key = labelsKey([scrapePool, health, kind.reason])
-    const isMoving = target.isMoving === true || (hashes.size > 0 && hashes.has(shortHash(targetKey(target))))
-    if (isMoving) moving.push({ ...kind, count: 1, moving: { key: targetKey(target), lastScrapeMs } })
-    else counts.set(key, { ...kind, count: (counts.get(key)?.count ?? 0) + 1 })
+    const category = { scrapePool, health, reason: health === 'down' ? withoutAddresses(lastError) : '' }
+    const key = labelsKey([scrapePool, health, category.reason])
+    let isMoving = target.isMoving === true
+    if (!isMoving && hashes.size > 0) isMoving = hashes.has(shortHash(targetKey(target)))
+
+    if (isMoving) movingCounts.push({ ...category, count: 1, moving: { key: targetKey(target), lastScrapeMs } })
+    else counts.set(key, { ...category, count: (counts.get(key)?.count ?? 0) + 1 })
   }
-  return [...counts.values(), ...moving]
+  return [...counts.values(), ...movingCounts]
 }
 
 /**
@@ -82,20 +86,26 @@ function shortHash(key: string): number {
   return hashBytes(bytes, 0, bytes.length) & 0xffff
 }
 
+type EntriesByMetric = Map<string, TargetMetadata['entries'][number][]>
+
 /** Removes duplicate metadata within each job. The targets of the result have only the label `job`. */
-export function metadataOfJobs(all: Iterable<TargetMetadata>): TargetMetadata[] {
-  const seen = new Map<string, Map<string, TargetMetadata['entries'][number][]>>()
+export function metadataOfJobs(metadata: Iterable<TargetMetadata>): TargetMetadata[] {
+  const seenByJob = new Map<string, EntriesByMetric>()
   const distinct: TargetMetadata[] = []
-  for (const { target: labels, entries } of all) {
+  for (const { target: labels, entries } of metadata) {
     const target = onlyLabels(labels, jobLabel)
-    const byMetric = seen.get(labelsKey(target)) ?? new Map<string, TargetMetadata['entries'][number][]>()
-    seen.set(labelsKey(target), byMetric)
+    const jobKey = labelsKey(target)
+    const byMetric: EntriesByMetric = seenByJob.get(jobKey) ?? new Map()
+    seenByJob.set(jobKey, byMetric)
+
     for (const entry of entries) {
-      const known = byMetric.get(entry.metric) ?? []
-      if (known.some(({ type, help, unit }) => type === entry.type && help === entry.help && unit === entry.unit))
-        continue
-      known.push(entry)
-      byMetric.set(entry.metric, known)
+      const seenEntries = byMetric.get(entry.metric) ?? []
+      const isDuplicate = seenEntries.some(
+        ({ type, help, unit }) => type === entry.type && help === entry.help && unit === entry.unit,
+      )
+      if (isDuplicate) continue
+      seenEntries.push(entry)
+      byMetric.set(entry.metric, seenEntries)
       distinct.push({ target, entries: [entry] })
     }
   }
@@ -104,22 +114,25 @@ export function metadataOfJobs(all: Iterable<TargetMetadata>): TargetMetadata[] 
 
 const jobLabel: ReadonlySet<string> = new Set(['job'])
 
-/** Returns a test for whether a text has all words of the search, ignoring case. `textOf` is only called if needed. */
-export function wordsTest(search: string): (textOf: () => string) => boolean {
+/** Returns a test for whether a text has all words of the search, ignoring case. `getText` is only called if needed. */
+export function wordMatcher(search: string): (getText: () => string) => boolean {
   const words = search
     .toLowerCase()
     .split(/\s+/)
     .filter((word) => word !== '')
-  return (textOf) => {
-    const text = words.length === 0 ? '' : textOf().toLowerCase()
+  return (getText) => {
+    const text = words.length === 0 ? '' : getText().toLowerCase()
     return words.every((word) => text.includes(word))
   }
 }
 
 /** The pool and the labels as `name=value`. */
-export function discoveryText(pool: string, ...all: readonly Labels[]): string {
+export function discoveryText(pool: string, ...labelSets: readonly Labels[]): string {
   let text = pool
-  for (const labels of all) for (let i = 0; i < labels.length; i += 2) text += ` ${labels[i]!}=${labels[i + 1]!}`
+  for (const labels of labelSets) {
+    // `labels` alternates names and values
+    for (let i = 0; i < labels.length; i += 2) text += ` ${labels[i]!}=${labels[i + 1]!}`
+  }
   return text
 }
 
@@ -127,25 +140,31 @@ export function discoveryText(pool: string, ...all: readonly Labels[]): string {
  * An empty `pool` or `search` selects all targets. `searchesDiscovery` searches the labels from discovery too, instead
  * of the URL and the error. `scope` has the matchers that restrict a tenant's request.
  */
-function targetTest({
+function compileFilter({
   pool = '',
   search = '',
   searchesDiscovery = false,
   scope,
 }: TargetFilter): (target: ActiveTarget) => boolean {
-  const hasWords = wordsTest(search)
-  const tenant = scope === undefined ? null : new Scope(scope)
-  return ({ scrapePool, scrapeUrl, labels, discoveredLabels, lastError }) =>
-    (pool === '' || scrapePool === pool) &&
-    tenant?.includes(labels) !== false &&
-    hasWords(() =>
-      searchesDiscovery
-        ? discoveryText(scrapePool, discoveredLabels, labels)
-        : [scrapePool, scrapeUrl, ...labels.filter((_, i) => i % 2 === 1), lastError].join(' '),
-    )
+  const hasWords = wordMatcher(search)
+  const tenantScope = scope === undefined ? null : new Scope(scope)
+  return ({ scrapePool, scrapeUrl, labels, discoveredLabels, lastError }) => {
+    if (pool !== '' && scrapePool !== pool) return false
+    if (tenantScope !== null && !tenantScope.includes(labels)) return false
+    return hasWords(() => {
+      if (searchesDiscovery) return discoveryText(scrapePool, discoveredLabels, labels)
+      const labelValues = labels.filter((_, i) => i % 2 === 1)
+      return [scrapePool, scrapeUrl, ...labelValues, lastError].join(' ')
+    })
+  }
 }
 
+/** The beginning of a scrape's error, such as `Get "http://host:9100/metrics": `. */
+const requestPrefix = /^Get "[^"]*": /
+/** An IPv4 address, or an IPv6 address in brackets, with or without a port. */
+const ipAddress = /\b(\d{1,3}\.){3}\d{1,3}(:\d+)?\b|\[[0-9a-f:]+\](:\d+)?/g
+
 /** Removes addresses from an error, so that equal failures of different targets have the same text. */
-function reasonOf(error: string): string {
-  return error.replace(/^Get "[^"]*": /, '').replace(/\b(\d{1,3}\.){3}\d{1,3}(:\d+)?\b|\[[0-9a-f:]+\](:\d+)?/g, '…')
+function withoutAddresses(error: string): string {
+  return error.replace(requestPrefix, '').replace(ipAddress, '…')
 }

@@ -3,7 +3,12 @@ import { maxTimeMs, minTimeMs } from '../../../../src/web/api/prometheus/paramet
 import { unescapeName } from '../../../../protocols/exposition/names.ts'
 import { globalUrl } from '../../../../src/web/api/edge/global-url.ts'
 import { Form } from '../../../../src/web/api/edge/form.ts'
-import { booleanOf, durationOf, integerOf, parseTime } from '../../../../src/web/api/prometheus/parameters.ts'
+import {
+  parseBoolean,
+  parseDurationMs,
+  parseInteger,
+  parseTime,
+} from '../../../../src/web/api/prometheus/parameters.ts'
 import { timeText } from '../../../../src/web/api/prometheus/time-text.ts'
 import { JsonObject } from '../../../../src/web/api/alertmanager/json-body.ts'
 
@@ -64,8 +69,8 @@ describe('durations', () => {
   ]
   for (const [text, expected] of rows) {
     it(`${JSON.stringify(text)}`, () => {
-      if (typeof expected === 'number') expect(durationOf(text)).toBeCloseTo(expected, 6)
-      else expect(() => durationOf(text)).toThrow(expected)
+      if (typeof expected === 'number') expect(parseDurationMs(text)).toBeCloseTo(expected, 6)
+      else expect(() => parseDurationMs(text)).toThrow(expected)
     })
   }
 })
@@ -103,17 +108,17 @@ describe('forms', () => {
 })
 
 it('whole numbers as strconv.Atoi reads them', () => {
-  expect(integerOf('10')).toBe(10)
-  expect(integerOf('-3')).toBe(-3)
-  expect(() => integerOf('1.5')).toThrow('strconv.Atoi: parsing "1.5": invalid syntax')
-  expect(() => integerOf('')).toThrow('invalid syntax')
-  expect(() => integerOf('9223372036854775808')).toThrow('value out of range')
+  expect(parseInteger('10')).toBe(10)
+  expect(parseInteger('-3')).toBe(-3)
+  expect(() => parseInteger('1.5')).toThrow('strconv.Atoi: parsing "1.5": invalid syntax')
+  expect(() => parseInteger('')).toThrow('invalid syntax')
+  expect(() => parseInteger('9223372036854775808')).toThrow('value out of range')
 })
 
 it('booleans as strconv.ParseBool reads them', () => {
-  for (const text of ['1', 't', 'T', 'TRUE', 'true', 'True']) expect(booleanOf(text)).toBe(true)
-  for (const text of ['0', 'f', 'F', 'FALSE', 'false', 'False']) expect(booleanOf(text)).toBe(false)
-  for (const text of ['', 'yes', 'tRUE', '2']) expect(booleanOf(text)).toBeNull()
+  for (const text of ['1', 't', 'T', 'TRUE', 'true', 'True']) expect(parseBoolean(text)).toBe(true)
+  for (const text of ['0', 'f', 'F', 'FALSE', 'false', 'False']) expect(parseBoolean(text)).toBe(false)
+  for (const text of ['', 'yes', 'tRUE', '2']) expect(parseBoolean(text)).toBeNull()
 })
 
 describe('escaped names', () => {

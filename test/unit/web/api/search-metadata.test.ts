@@ -31,5 +31,5 @@ it.each([
     metadata.add(family, { type: ofType, help: 'first', unit: '' })
     metadata.add(family, { type: ofType, help: 'second', unit: '' })
   }
-  expect(metadata.of(name)).toEqual(type === undefined ? undefined : { type, help: 'first', unit: '' })
+  expect(metadata.lookUp(name)).toEqual(type === undefined ? undefined : { type, help: 'first', unit: '' })
 })

@@ -1,9 +1,10 @@
-// Limits the number and duration of current calls, and counts them. Unary calls and streams have separate limits.
+// Limits the number and duration of running remote procedure calls, and records their metrics. Unary calls and streams
+// have separate limits.
 // Source: alertmanager api/connect/connect.go.
 import type { MetricsRegistry } from '../../../../core/base/metrics.ts'
 import type { EdgeClock } from '../../edge/routes.ts'
 
-/** Times are in milliseconds and sizes in bytes; 0 for no separate limit. */
+/** A time or size of 0 means that it has no limit of its own. */
 export type RpcLimits = Readonly<{
   /** The number of unary calls that may run at once. */
   unaryMax: number
@@ -22,17 +23,19 @@ export type RpcLimits = Readonly<{
   bodyBytesMax: number
 }>
 
+const noTimeLimit = 0
+
 export type CallName = Readonly<{ service: string; name: string; isStream: boolean }>
 /** The metrics of one procedure. */
 type Metrics = Readonly<{
-  running: Cell
-  refused: Cell
+  running: MetricSeries
+  refused: MetricSeries
   /** Counts the calls that exceed their time limit; null for streams. */
-  late: Cell | null
-  ended: (outcome: string, seconds: number) => void
+  timedOut: MetricSeries | null
+  observeDuration: (outcome: string, seconds: number) => void
 }>
 /** One series of a counter or gauge. */
-type Cell = ReturnType<ReturnType<MetricsRegistry['counter']>['labels']>
+type MetricSeries = ReturnType<ReturnType<MetricsRegistry['counter']>['labels']>
 
 /** Ends a call with an error. */
 export type Abort = (
@@ -58,14 +61,18 @@ export function callLimiter(
   closing: AbortSignal,
 ): (name: CallName) => Admit {
   const metricsOf = callMetrics(metrics)
-  const unary = new Set<Abort>()
+  // Each running call is represented by the function that aborts it
+  const unaryCalls = new Set<Abort>()
   const streams = new Set<Abort>()
   closing.addEventListener('abort', () => {
-    for (const abort of [...unary, ...streams]) abort('Canceled', 'context canceled')
+    for (const abort of [...unaryCalls, ...streams]) abort('Canceled', 'context canceled')
   })
+
   return ({ service, name, isStream }) => {
-    const { running, refused, late, ended } = metricsOf(service, name, isStream)
-    const [calls, callsMax] = isStream ? [streams, limits.streamsMax] : [unary, limits.unaryMax]
+    const { running, refused, timedOut, observeDuration } = metricsOf(service, name, isStream)
+    const calls = isStream ? streams : unaryCalls
+    const callsMax = isStream ? limits.streamsMax : limits.unaryMax
+
     return (abort) => {
       if (closing.aborted) {
         abort('Unavailable', 'connect API is shutting down')
@@ -76,28 +83,30 @@ export function callLimiter(
         abort('ResourceExhausted', `maximum concurrent ${isStream ? 'streams' : 'unary RPCs'} reached`)
         return null
       }
+
       const expire = (): void => {
-        late?.inc()
+        timedOut?.inc()
         abort('DeadlineExceeded', 'context deadline exceeded')
       }
       const expireAfter = (delayMs: number) => (delayMs > 0 ? clock.after(delayMs, expire) : null)
       const startMs = clock.monotonicMs()
-      const idleMs = isStream ? limits.streamIdleMs : 0
-      const lifetime = expireAfter(isStream ? limits.streamLifetimeMs : limits.timeoutMs)
-      let idle = expireAfter(idleMs)
+      const idleMs = isStream ? limits.streamIdleMs : noTimeLimit
+      const lifetimeTimer = expireAfter(isStream ? limits.streamLifetimeMs : limits.timeoutMs)
+      let idleTimer = expireAfter(idleMs)
       calls.add(abort)
       running.inc()
+
       return {
         touch() {
-          idle?.cancel()
-          if (calls.has(abort)) idle = expireAfter(idleMs)
+          idleTimer?.cancel()
+          if (calls.has(abort)) idleTimer = expireAfter(idleMs)
         },
         finish(outcome) {
-          idle?.cancel()
-          lifetime?.cancel()
+          idleTimer?.cancel()
+          lifetimeTimer?.cancel()
           calls.delete(abort)
           running.inc(-1)
-          ended(outcome, (clock.monotonicMs() - startMs) / 1000)
+          observeDuration(outcome, (clock.monotonicMs() - startMs) / 1000)
         },
       }
     }
@@ -106,43 +115,43 @@ export function callLimiter(
 
 function callMetrics(metrics: MetricsRegistry): (service: string, name: string, isStream: boolean) => Metrics {
   const labels = ['service', 'procedure']
-  const start = 'alertmanager_api_connect_'
+  const prefix = 'alertmanager_api_connect_'
   const unary = {
     running: metrics.gauge(
-      `${start}unary_requests_in_flight`,
+      `${prefix}unary_requests_in_flight`,
       'Current number of admitted Connect API unary RPCs.',
       labels,
     ),
     refused: metrics.counter(
-      `${start}unary_concurrency_limit_exceeded_total`,
+      `${prefix}unary_concurrency_limit_exceeded_total`,
       'Total number of Connect API unary RPCs rejected because the concurrency limit was reached.',
       labels,
     ),
     durations: metrics.histogram(
-      `${start}unary_request_duration_seconds`,
+      `${prefix}unary_request_duration_seconds`,
       'Duration of Connect API unary RPCs.',
       [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10],
       [...labels, 'outcome'],
     ),
   }
-  const late = metrics.counter(
-    `${start}unary_deadline_exceeded_total`,
+  const timedOut = metrics.counter(
+    `${prefix}unary_deadline_exceeded_total`,
     'Total number of Connect API unary RPCs whose configured server timeout expired, independent of the final RPC outcome.',
     labels,
   )
   const streams = {
     running: metrics.gauge(
-      `${start}stream_requests_in_flight`,
+      `${prefix}stream_requests_in_flight`,
       'Current number of admitted Connect API streams.',
       labels,
     ),
     refused: metrics.counter(
-      `${start}stream_concurrency_limit_exceeded_total`,
+      `${prefix}stream_concurrency_limit_exceeded_total`,
       'Total number of Connect API streams rejected because the concurrency limit was reached.',
       labels,
     ),
     durations: metrics.histogram(
-      `${start}stream_lifetime_seconds`,
+      `${prefix}stream_lifetime_seconds`,
       'Lifetime of Connect API streams.',
       Array.from({ length: 14 }, (_, i) => 2 ** i),
       [...labels, 'outcome'],
@@ -153,8 +162,8 @@ function callMetrics(metrics: MetricsRegistry): (service: string, name: string, 
     return {
       running: running.labels(service, name),
       refused: refused.labels(service, name),
-      late: isStream ? null : late.labels(service, name),
-      ended: (outcome, seconds) => durations.labels(service, name, outcome).observe(seconds),
+      timedOut: isStream ? null : timedOut.labels(service, name),
+      observeDuration: (outcome, seconds) => durations.labels(service, name, outcome).observe(seconds),
     }
   }
 }

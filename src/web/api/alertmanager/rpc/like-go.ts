@@ -8,11 +8,13 @@ import type { ApiRequest } from '../../edge/routes.ts'
 /** Checks a unary call of the Connect protocol. @throws ConnectError */
 export function checkUnaryRequest({ method, form, header }: ApiRequest): void {
   const invalid = (message: string): ConnectError => new ConnectError(message, Code.InvalidArgument)
-  const [name, expected, version] =
+  // The version of the protocol is optional. GET has it in a parameter, and POST in a header
+  const { name, expected, version } =
     method === 'GET'
-      ? ['connect', 'v1', form.first('connect')]
-      : ['Connect-Protocol-Version', '1', header('connect-protocol-version')]
+      ? { name: 'connect', expected: 'v1', version: form.first('connect') }
+      : { name: 'Connect-Protocol-Version', expected: '1', version: header('connect-protocol-version') }
   if (version !== '' && version !== expected) throw invalid(`${name} must be "${expected}": got ${quote(version)}`)
+
   if (method === 'GET' && form.all('message').length === 0) throw invalid('missing message parameter')
   if (method === 'POST' && header('content-length') === '0' && /json/i.test(header('content-type'))) {
     throw invalid('unmarshal message: zero-length payload is not a valid JSON object')
@@ -33,8 +35,23 @@ const rewordings: readonly (readonly [pattern: RegExp, replacement: string, code
 
 /** Changes the error in place, because the library has no hook for the errors of its own codecs. */
 export function rewordError(error: ConnectError): void {
-  const [pattern, replacement, code] = rewordings.find(([candidate]) => candidate.test(error.rawMessage)) ?? []
-  if (pattern !== undefined) Object.assign(error, { code, rawMessage: error.rawMessage.replace(pattern, replacement!) })
+  const rewording = rewordings.find(([pattern]) => pattern.test(error.rawMessage))
+  if (rewording === undefined) return
+  const [pattern, replacement, code] = rewording
+  Object.assign(error, { code, rawMessage: error.rawMessage.replace(pattern, replacement) })
+}
+
+/** The characters that gRPC requires to be escaped in a message: `%`, and all that are not printable ASCII. */
+const escapedInGrpcMessage = /[^ -$&-~]/gu
+
+/** The value of Accept-Post: the content types of all protocols with all codecs. */
+function acceptedContentTypes(isUnary: boolean): string {
+  // Unary calls of Connect have plain types, such as application/json
+  const connectPrefix = isUnary ? '' : 'connect+'
+  const codecs = ['json', 'json; charset=utf-8', 'proto']
+  const subtypes = [connectPrefix, 'grpc+', 'grpc-web+'].flatMap((prefix) => codecs.map((codec) => prefix + codec))
+  const types = [...subtypes, 'grpc', 'grpc-web'].map((subtype) => `application/${subtype}`)
+  return types.sort().join(', ')
 }
 
 /**
@@ -50,24 +67,15 @@ export function withGoHeaders(
   const header = new Headers(response.header)
   if (response.status === 200 && request.method === 'POST')
     header.set('Content-Type', request.header('content-type').toLowerCase())
-  if (response.status === 415) {
-    const codecs = ['json', 'json; charset=utf-8', 'proto']
-    const types = [isUnary ? '' : 'connect+', 'grpc+', 'grpc-web+'].flatMap((protocol) =>
-      codecs.map((codec) => protocol + codec),
-    )
-    header.set(
-      'Accept-Post',
-      [...types, 'grpc', 'grpc-web']
-        .map((type) => `application/${type}`)
-        .sort()
-        .join(', '),
-    )
-  }
+  if (response.status === 415) header.set('Accept-Post', acceptedContentTypes(isUnary))
   if (error === null) return { ...response, header }
+
   // Escapes only what gRPC requires, because some clients do not decode more
-  const message = error.rawMessage.toWellFormed().replace(/[^ -$&-~]/gu, encodeURIComponent)
+  const message = error.rawMessage.toWellFormed().replace(escapedInGrpcMessage, encodeURIComponent)
   response.trailer?.set('Grpc-Message', message)
-  if (header.get('Content-Type')?.startsWith('application/grpc-web') !== true) return { ...response, header }
+  const isGrpcWeb = header.get('Content-Type')?.startsWith('application/grpc-web') === true
+  if (!isGrpcWeb) return { ...response, header }
+
   // With gRPC-Web, such an error is sent in the headers, and the body is dropped
   header.set('Access-Control-Expose-Headers', 'Grpc-Status, Grpc-Message')
   header.set('Grpc-Status', String(error.code))

@@ -1,4 +1,4 @@
-// The procedures: status of the server and its cluster, health checks, and reflection.
+// Alertmanager's remote procedures: status of the server and its cluster, health checks, and reflection.
 // Source: alertmanager api/connect/status.go, connectrpc.com/grpchealth.
 import { timestampFromMs } from '@bufbuild/protobuf/wkt'
 import { Code, ConnectError, type HandlerContext } from '@connectrpc/connect'
@@ -52,12 +52,12 @@ function health({ service }: Readonly<{ service: string }>): object {
 }
 
 function statusOf({ configYaml, peer, startedMs }: AlertmanagerBackend, versionInfo: VersionInfo): object {
-  const isAlone = peer.status() === 'disabled'
-  const peers = isAlone ? [] : [...peer.members()].sort((a, b) => (a.name < b.name ? -1 : 1))
+  const isClusterDisabled = peer.status() === 'disabled'
+  const peers = isClusterDisabled ? [] : [...peer.members()].sort((a, b) => (a.name < b.name ? -1 : 1))
   return {
     versionInfo,
     config: { original: configYaml },
-    cluster: { name: isAlone ? '' : peer.name, state: clusterStates[peer.status()], peers },
+    cluster: { name: isClusterDisabled ? '' : peer.name, state: clusterStates[peer.status()], peers },
     startTime: timestampFromMs(Math.floor(startedMs)),
   }
 }

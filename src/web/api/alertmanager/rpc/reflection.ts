@@ -16,27 +16,29 @@ const notFound = { case: 'errorResponse', value: { errorCode: Code.NotFound, err
 
 /** Responds to the requests of one stream. Imported files that were already sent are omitted. */
 export function reflector(services: readonly string[]): (request: ReflectionRequest) => object {
-  const sent = new Set<ProtoFile>()
+  const sentFiles = new Set<ProtoFile>()
   const describe = (file: ProtoFile | undefined): object => {
     if (file === undefined) return notFound
-    const files = [file, ...file.imports.filter((imported) => !sent.has(imported))]
-    for (const one of files) sent.add(one)
+    const files = [file, ...file.imports.filter((imported) => !sentFiles.has(imported))]
+    for (const includedFile of files) sentFiles.add(includedFile)
     const fileDescriptorProto = files.map(({ name }) =>
       toBinary(FileDescriptorProtoSchema, registry.getFile(name)!.proto),
     )
     return { case: 'fileDescriptorResponse', value: { fileDescriptorProto } }
   }
+
   const respond = ({ case: kind, value }: ReflectionRequest['messageRequest']): object => {
     if (kind === 'listServices')
       return { case: 'listServicesResponse', value: { service: services.map((name) => ({ name })) } }
     if (kind === 'fileByFilename') return describe(describedFiles.find(({ name }) => name === value))
     if (kind === 'fileContainingSymbol') return describe(fileBySymbol.get(value))
-    // there are no extensions
+    // The described files have no extensions
     if (kind === 'fileContainingExtension') return notFound
     if (kind === undefined) throw new ConnectError('invalid MessageRequest: <nil>', Code.InvalidArgument)
     // The remaining kind asks for the extension numbers of a type, whose list is always empty
     return fileBySymbol.has(value) ? { case: 'allExtensionNumbersResponse', value: { baseTypeName: value } } : notFound
   }
+
   return (request) => ({
     validHost: request.host,
     originalRequest: request,
@@ -51,7 +53,7 @@ function symbolsOf(file: ProtoFile): string[] {
       name,
       ...Object.keys(fields).map((field) => `${name}.${field}`),
     ]),
-    // enum values are in the scope that contains their enum
+    // Enum values are in the scope that contains their enum: READY of `Status.State` is `Status.READY`
     ...Object.entries(file.enums).flatMap(([name, values]) => [
       name,
       ...values.map((value) => name.replace(/[^.]+$/, value)),

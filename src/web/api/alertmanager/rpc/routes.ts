@@ -23,6 +23,7 @@ export function rpcRoutes(
   const services = servedFiles.flatMap((file) =>
     Object.entries(file.services).map(([name, methods]) => [`${file.package}.${name}`, methods] as const),
   )
+
   const web = services.flatMap(([service, methods]) =>
     Object.entries(methods).map(([name, { serverStream = false, readsOnly = false }]): Route => {
       const procedure = {
@@ -37,7 +38,8 @@ export function rpcRoutes(
         methods: readsOnly ? ['GET', 'POST'] : ['POST'],
         readsOnly,
         path: `/api/${service}/${name}`,
-        // GetStatus returns the configuration, and no procedure changes anything.
+        // Health checks are open to everybody. The others need the right to read, because GetStatus returns the
+        // configuration, and no further right, because they change nothing.
         right: service.startsWith('grpc.health.') ? 'none' : 'read',
         label: `/${service}/${name}`,
         handler: async (request) => {
@@ -50,6 +52,7 @@ export function rpcRoutes(
       }
     }),
   )
+
   // A route's `label`, its name in metrics, is the path without /api, which is the path for gRPC
   const grpc = web.map((route): Route => ({ ...route, methods: ['POST'], path: route.label!, api: false }))
   return { web, grpc: [...grpc, unknownProcedure] }

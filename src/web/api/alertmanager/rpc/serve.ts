@@ -32,16 +32,22 @@ const frameBytesMax = 0xffffffff
  */
 const memoryPerByte = 400
 
+/** In all `RpcLimits` for sizes, 0 means no limit. */
+const noLimit = 0
+
 /** Resolves when the response is closed. */
 export async function serve(procedure: Procedure, request: ApiRequest, response: ServerResponse): Promise<void> {
   const { limits, admit } = procedure
-  const method = registry.getService(procedure.service)!.methods.find(({ name }) => name === procedure.name)!
+  const service = registry.getService(procedure.service)!
+  const method = service.methods.find(({ name }) => name === procedure.name)!
   const isUnary = method.methodKind === 'unary'
-  // In all limits, 0 means none. The body of a stream has no limit, only its messages
-  const bodyBytesMax = isUnary ? limits.bodyBytesMax : 0
+  // The body of a stream has no limit, only its messages
+  const bodyBytesMax = isUnary ? limits.bodyBytesMax : noLimit
+
   const closed = new Promise((resolve) => response.once('close', resolve))
-  const ending = new AbortController()
-  const cancel = (): void => ending.abort(new ConnectError('the client has gone', Code.Canceled))
+  // Aborts when the call ends for any reason: it has completed, exceeded a limit, or lost its client
+  const callEnd = new AbortController()
+  const cancel = (): void => callEnd.abort(new ConnectError('the client has gone', Code.Canceled))
   if (request.cancellation.aborted) cancel()
   else request.cancellation.addEventListener('abort', cancel)
 
@@ -51,51 +57,51 @@ export async function serve(procedure: Procedure, request: ApiRequest, response:
     const error = reason instanceof DOMException ? null : ConnectError.from(reason, Code.Internal)
     if (error !== null) rewordError(error)
     call?.finish(error === null ? 'ok' : codeToString(error.code))
-    ending.abort(reason)
+    callEnd.abort(reason)
     // The error would never reach a client that does not read
     if (error !== null && response.writableNeedDrain) response.destroy()
   }
+
   // The largest message that fits into the memory which this request could reserve
   const affordableBytes = Math.floor(request.memory.roomBytes / memoryPerByte)
+  const configuredBytes = limits.readBytesMax || bodyBytesMax || globalLimits.alertsBodyBytesMax
   const router = createConnectRouter({
     acceptCompression: [compressionGzip],
-    readMaxBytes: Math.min(
-      limits.readBytesMax || bodyBytesMax || globalLimits.alertsBodyBytesMax,
-      frameBytesMax,
-      affordableBytes,
-    ),
+    readMaxBytes: Math.min(configuredBytes, frameBytesMax, affordableBytes),
     writeMaxBytes: Math.min(limits.sendBytesMax || Infinity, frameBytesMax),
     requestGate({ signal, protocolName }: HandlerContext) {
-      call = admit((code, message) => ending.abort(new ConnectError(message, Code[code])))
+      call = admit((code, message) => callEnd.abort(new ConnectError(message, Code[code])))
       if (signal.aborted) onEnd(signal)
       else signal.addEventListener('abort', () => onEnd(signal))
       signal.throwIfAborted()
       if (isUnary && protocolName === 'connect') checkUnaryRequest(request)
     },
   })
-  // `touch` restarts the idle timeout of a stream
-  const implementation = procedures(procedure.backend, procedure.versionInfo, () => call?.touch())[method.name]
+  const restartIdleTimeout = (): void => call?.touch()
+  const implementation = procedures(procedure.backend, procedure.versionInfo, restartIdleTimeout)[method.name]
   // The descriptors are built at run time, so the compiler does not know the types of their messages
   const [handle] = router.rpc(method, implementation as never).handlers
 
   const { raw } = request
+  // The library's `Headers` reject the pseudo-headers of HTTP/2, such as `:path`
+  const headerNames = Object.keys(raw.headers).filter((name) => !name.startsWith(':'))
   const result = await handle!({
     httpVersion: raw.httpVersion,
     method: request.method,
     url: `http://localhost/?${request.query}`,
-    header: new Headers(
-      Object.keys(raw.headers).flatMap((name) => (name.startsWith(':') ? [] : [[name, request.header(name)]])),
-    ),
-    body: chunksOf(raw, bodyBytesMax, ending.signal),
-    signal: ending.signal,
+    header: new Headers(headerNames.map((name) => [name, request.header(name)])),
+    body: chunksOf(raw, bodyBytesMax, callEnd.signal),
+    signal: callEnd.signal,
   })
-  const error = ending.signal.reason instanceof ConnectError ? ending.signal.reason : null
-  const adjusted = withGoHeaders(request, result, isUnary, error)
-  // Otherwise the library would wait for the rest of a stalled request before it responds
+
+  const error = callEnd.signal.reason instanceof ConnectError ? callEnd.signal.reason : null
+  const goResponse = withGoHeaders(request, result, isUnary, error)
+  // Without `Connection: close`, the library would wait for the rest of a stalled request before it responds
   const isInterrupted = error?.code === Code.DeadlineExceeded || error?.code === Code.Canceled
-  if (isInterrupted && raw.httpVersionMajor < 2 && !raw.complete) adjusted.header.set('Connection', 'close')
+  const isIncompleteHttp1Request = raw.httpVersionMajor < 2 && !raw.complete
+  if (isInterrupted && isIncompleteHttp1Request) goResponse.header.set('Connection', 'close')
   // Writing fails only if the client has gone
-  universalResponseToNodeResponse(adjusted, response).catch(() => response.destroy())
+  universalResponseToNodeResponse(goResponse, response).catch(() => response.destroy())
   await closed
 }
 
@@ -105,6 +111,7 @@ export async function serve(procedure: Procedure, request: ApiRequest, response:
  */
 async function* chunksOf(raw: IncomingMessage, bytesMax: number, signal: AbortSignal): AsyncGenerator<Uint8Array> {
   const chunks: AsyncIterator<Uint8Array, undefined> = raw.iterator({ destroyOnReturn: false })
+  // Rejects the current wait for a chunk
   let interrupt: (reason: unknown) => void = () => {}
   signal.addEventListener('abort', () => interrupt(signal.reason))
   try {

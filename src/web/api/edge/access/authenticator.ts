@@ -29,6 +29,9 @@ export type AuthenticatorDependencies = Readonly<{
   externalUrl: string
 }>
 
+/** The user name under which failed logins are counted if their credentials name no user. */
+const noUser = ''
+
 /** A caller, or the response to wrong credentials. */
 export type Identified = Caller | ApiResponse
 
@@ -39,8 +42,7 @@ export class Authenticator {
   readonly #deps: AuthenticatorDependencies
   readonly #proxy: TrustedProxy | null
   readonly #anonymous: Caller
-  /** By the hash of the token. */
-  readonly #tokens = new Map<string, Caller>()
+  readonly #callersByTokenHash = new Map<string, Caller>()
 
   constructor(options: AccessOptions, deps: AuthenticatorDependencies) {
     this.options = options
@@ -50,28 +52,32 @@ export class Authenticator {
     this.#proxy = options.proxy === null ? null : new TrustedProxy(options.proxy)
     this.#anonymous = new Caller(options, 'anonymous', { name: '', groups: [] })
     for (const [digest, name] of options.tokens)
-      this.#tokens.set(digest, new Caller(options, 'token', { name, groups: [] }))
+      this.#callersByTokenHash.set(digest, new Caller(options, 'token', { name, groups: [] }))
   }
 
   /** Returns a promise only for a token that is not listed, and while a password is compared for the first time. */
   identify(request: IncomingMessage): Identified | Promise<Identified> {
     const user = this.#proxy?.userOf(request) ?? null
     if (user !== null) return new Caller(this.options, 'proxy', user)
+
     const { authorization = '' } = request.headers
     if (authorization === '') {
       // Null after signing out, and undefined without a session
       const session = this.sessions?.userOf(request)
       return session ? new Caller(this.options, 'session', session) : this.#anonymous
     }
+
     // Tokens are too long to guess, so a valid one also works from an address that is blocked.
-    const bearer = /^bearer +(\S+) *$/i.exec(authorization)
-    if (bearer !== null) return this.#tokens.get(hash('sha256', bearer[1]!)) ?? this.#checkJwt(request, bearer[1]!)
+    const [, bearer] = /^bearer +(\S+) *$/i.exec(authorization) ?? []
+    if (bearer !== undefined)
+      return this.#callersByTokenHash.get(hash('sha256', bearer)) ?? this.#checkJwt(request, bearer)
+
     const basic = basicCredentials(authorization)
-    if (basic === null) return this.#reject(request, '')
+    if (basic === null) return this.#reject(request, noUser)
     // A token is also accepted as the password, with its name as the user.
     // Browsers and some senders only support basic authentication.
-    const token = this.#tokens.get(hash('sha256', basic.password))
-    return token?.name === basic.user ? token : this.#checkPassword(request, basic.user, basic.password)
+    const tokenCaller = this.#callersByTokenHash.get(hash('sha256', basic.password))
+    return tokenCaller?.name === basic.user ? tokenCaller : this.#checkPassword(request, basic.user, basic.password)
   }
 
   /** The address of the client, also behind the trusted proxy. */
@@ -88,57 +94,64 @@ export class Authenticator {
 
   async #checkJwt(request: IncomingMessage, bearer: string): Promise<Identified> {
     const { verifyJwt } = this.options
-    if (verifyJwt === null) return this.#reject(request, '')
+    if (verifyJwt === null) return this.#reject(request, noUser)
+
     // Grafana forwards a user's access token, which may be opaque or meant for another service, and the ID token in a
     // header of its own.
-    // Only a token of three parts can be a JWT.
-    const tokens = [bearer, String(request.headers['x-id-token'] ?? '')].filter(
-      (token) => token.split('.').length === 3,
-    )
-    let why: string | undefined
+    const idToken = String(request.headers['x-id-token'] ?? '')
+    const tokens = [bearer, idToken].filter(looksLikeJwt)
+    let reason: string | undefined
     for (const token of tokens) {
       try {
         return new Caller(this.options, 'jwt', await verifyJwt(token))
       } catch (thrown) {
         if (!(thrown instanceof PromhiveError)) throw thrown
         if (thrown.code === 'UNAVAILABLE') return plainError(503, thrown.message, { 'Retry-After': '10' })
-        why = `the token is refused: ${thrown.message}`
+        reason = `the token is refused: ${thrown.message}`
       }
     }
-    return this.#reject(request, '', why)
+    return this.#reject(request, noUser, reason)
   }
 
   #checkPassword(request: IncomingMessage, user: string, password: string): Identified | Promise<Identified> {
-    const blocked = this.#blocked(this.addressOf(request), user)
+    const blocked = this.#blockedResponse(this.addressOf(request), user)
     if (blocked !== null) return blocked
-    const conclude = (isCorrect: boolean | null): Identified => {
+
+    // `isCorrect` is null if too many checks are waiting
+    const applyVerdict = (isCorrect: boolean | null): Identified => {
       // Senders drop their samples after 401, but retry after 503.
       if (isCorrect === null) return plainError(503, 'cannot check the password now', { 'Retry-After': '5' })
       return isCorrect ? new Caller(this.options, 'password', { name: user, groups: [] }) : this.#reject(request, user)
     }
     const verdict = this.#deps.web.checkPassword(user, password)
-    return verdict instanceof Promise ? verdict.then(conclude) : conclude(verdict)
+    return verdict instanceof Promise ? verdict.then(applyVerdict) : applyVerdict(verdict)
   }
 
-  /** Counts a failed login, and returns the response to it. `user` is '' if the credentials name no user. */
-  #reject(request: IncomingMessage, user: string, why?: string): ApiResponse {
+  /** Counts a failed login, and returns the response to it. */
+  #reject(request: IncomingMessage, user: string, reason?: string): ApiResponse {
     const { failures, logger, web } = this.#deps
     const client = this.addressOf(request)
-    const blocked = this.#blocked(client, user)
+    const blocked = this.#blockedResponse(client, user)
     if (blocked !== null) return blocked
-    // `record` is false for credentials that this address has recently sent, so repetitions are not logged
-    if (failures.record(client, user, hash('sha256', request.headers.authorization ?? '', 'base64'))) {
+
+    const digest = hash('sha256', request.headers.authorization ?? '', 'base64')
+    // Credentials that this address has recently sent are not logged again
+    const isNewFailure = failures.record(client, user, digest)
+    if (isNewFailure) {
       // An unknown name may be a password or a token that was typed into the wrong field.
-      logger.warn({ client, user: web.hasUser(user) ? user : undefined, err: why }, 'Login failed')
+      logger.warn({ client, user: web.hasUser(user) ? user : undefined, err: reason }, 'Login failed')
     }
-    return this.challenge(why ?? 'the token or the password is wrong')
+    return this.challenge(reason ?? 'the token or the password is wrong')
   }
 
   /** The response while this address has too many failed logins; otherwise null. */
-  #blocked(client: string, user: string): ApiResponse | null {
+  #blockedResponse(client: string, user: string): ApiResponse | null {
     const seconds = Math.ceil(this.#deps.failures.blockedForMs(client, user) / 1000)
     return seconds === 0
       ? null
       : plainError(429, `too many failed logins; try again in ${seconds}s`, { 'Retry-After': String(seconds) })
   }
 }
+
+/** A JWT has three parts: header, payload and signature. */
+const looksLikeJwt = (token: string): boolean => token.split('.').length === 3

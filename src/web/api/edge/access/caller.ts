@@ -12,7 +12,7 @@ export class Caller {
   /** The label whose values are the tenants; '' if there are no tenants. */
   readonly scopeLabel: string
   readonly #identity: Identity
-  /** The matching grants, each with the entry that names the caller. */
+  /** The matching grants. `through` describes the entry of a grant that names the caller, such as `group ops`. */
   readonly #grants: readonly (Grant & Readonly<{ through: string }>)[]
 
   constructor({ grants, scopeLabel }: AccessOptions, credential: Credential, identity: Identity) {
@@ -22,21 +22,25 @@ export class Caller {
     this.scopeLabel = scopeLabel
     const groups = groupNames(identity.groups)
     this.#grants = grants.flatMap((grant) => {
-      const through = this.#entryIn(grant, groups) ?? (grant.everyone ? 'everyone' : null)
-      // `tenants` is null for a grant without a restriction. A grant with an empty list allows nothing
-      return through === null || grant.tenants?.length === 0 ? [] : [{ ...grant, through }]
+      const through = this.#matchingEntry(grant, groups) ?? (grant.everyone ? 'everyone' : null)
+      // `tenants` is null for a grant without a restriction
+      const allowsNothing = grant.tenants?.length === 0
+      return through === null || allowsNothing ? [] : [{ ...grant, through }]
     })
   }
 
   /** Describes the entry of the grant that names this caller, such as `group ops`; null if there is none. */
-  #entryIn(grant: Grant, groups: ReadonlySet<string>): string | null {
+  #matchingEntry(grant: Grant, groups: ReadonlySet<string>): string | null {
     const { credential, name } = this
     if (credential === 'anonymous') return null
     // Tokens and users have separate names, so that nobody gains a token's rights by choosing a user name.
     if (credential === 'token') return grant.tokens.includes(name) ? `token ${name}` : null
-    const user = grant.users.find((one) => one === name || (credential !== 'password' && isSameAddress(one, name)))
+
+    // Except for users with a password, the name comes from an identity provider or a proxy
+    const isNameFromProvider = credential !== 'password'
+    const user = grant.users.find((listed) => listed === name || (isNameFromProvider && isSameEmail(listed, name)))
     if (user !== undefined) return `user ${user}`
-    const group = grant.groups.find((one) => groups.has(one))
+    const group = grant.groups.find((listed) => groups.has(listed))
     return group === undefined ? null : `group ${group}`
   }
 
@@ -47,14 +51,14 @@ export class Caller {
   }
 
   may(right: Right): boolean {
-    return this.#grants.some((grant) => includes(grant, right))
+    return this.#grants.some((grant) => givesRight(grant, right))
   }
 
   /** The tenants for which the caller has this right; null if it is not restricted. */
   tenants(right: Right): readonly string[] | null {
     const tenants = new Set<string>()
     for (const grant of this.#grants) {
-      if (!includes(grant, right)) continue
+      if (!givesRight(grant, right)) continue
       if (grant.tenants === null) return null
       for (const tenant of grant.tenants) tenants.add(tenant)
     }
@@ -75,7 +79,8 @@ export class Caller {
 }
 
 /** The right `admin` includes all others. */
-const includes = (grant: Grant, right: Right): boolean => grant.rights.includes(right) || grant.rights.includes('admin')
+const givesRight = (grant: Grant, right: Right): boolean =>
+  grant.rights.includes(right) || grant.rights.includes('admin')
 
 /**
  * The names by which grants can refer to these groups. Keycloak sends paths: `/shop` is also `shop`, but `/bank/shop`
@@ -88,7 +93,7 @@ export const groupNames = (groups: readonly string[]): ReadonlySet<string> =>
  * Compares e-mail addresses regardless of case, because identity providers keep the case in which an address was typed.
  * Only ASCII is folded: `toLowerCase` would turn the Kelvin sign into a `k`.
  */
-function isSameAddress(a: string, b: string): boolean {
+function isSameEmail(a: string, b: string): boolean {
   const folded = (text: string): string => text.replace(/[A-Z]/g, (letter) => letter.toLowerCase())
   return a.length === b.length && a.includes('@') && folded(a) === folded(b)
 }

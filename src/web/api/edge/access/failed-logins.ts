@@ -30,31 +30,34 @@ export class FailedLogins {
   blockedForMs(address: string, user: string): number {
     const window = this.#windows.get(address)
     if (window === undefined) return 0
-    const isBlocked =
-      window.credentials.size >= failuresMax.address ||
-      (window.failuresByUser.get(keyOf(user)) ?? 0) >= failuresMax.user
+    const userFailures = window.failuresByUser.get(shortUserName(user)) ?? 0
+    const isBlocked = window.credentials.size >= failuresMax.address || userFailures >= failuresMax.user
     return isBlocked ? Math.max(0, window.endMs - this.#clock.monotonicMs()) : 0
   }
 
   /**
-   * Returns false if the address has already sent these credentials in this window.
+   * Counts a failed login. Returns false if the address has already sent these credentials in this window.
    * @param digest identifies the credentials.
    */
   record(address: string, user: string, digest: string): boolean {
     const nowMs = this.#clock.monotonicMs()
     // Drops the windows that have ended, and the oldest one if a new address needs its place
-    for (const [other, { endMs }] of this.#windows) {
-      if (endMs > nowMs && (this.#windows.size < addressesMax || this.#windows.has(address))) break
-      this.#windows.delete(other)
+    for (const [oldestAddress, { endMs }] of this.#windows) {
+      const hasRoom = this.#windows.size < addressesMax || this.#windows.has(address)
+      if (endMs > nowMs && hasRoom) break
+      this.#windows.delete(oldestAddress)
     }
+
     let window = this.#windows.get(address)
     if (window === undefined) {
       window = { endMs: nowMs + windowMs, credentials: new Set(), failuresByUser: new Map() }
       this.#windows.set(address, window)
     }
+
     if (window.credentials.has(digest)) return false
     window.credentials.add(digest)
-    window.failuresByUser.set(keyOf(user), (window.failuresByUser.get(keyOf(user)) ?? 0) + 1)
+    const userKey = shortUserName(user)
+    window.failuresByUser.set(userKey, (window.failuresByUser.get(userKey) ?? 0) + 1)
     return true
   }
 }
@@ -63,4 +66,4 @@ export class FailedLogins {
  * A user name may be as long as a header, so only its beginning is kept. The Buffer makes a copy, because a slice would
  * keep the whole string in memory.
  */
-const keyOf = (user: string): string => Buffer.from(user.slice(0, 64)).toString()
+const shortUserName = (user: string): string => Buffer.from(user.slice(0, 64)).toString()

@@ -27,6 +27,9 @@ const auditCharsMax = 2_000
 /** The name under which failed logins at the provider are counted. No user of basic authentication has a colon. */
 const providerUser = ':oidc'
 
+/** The paths of the APIs, below the route prefix. */
+const apiPath = /^\/(mimir\/)?(alertmanager\/)?api\//
+
 export type GuardDependencies = Readonly<{
   source: AccessSource
   /** The program's routes, with its route prefix and external URL. */
@@ -41,8 +44,8 @@ export class AccessGuard {
   readonly #source: AccessSource
   readonly #deps: AuthenticatorDependencies
   readonly #prefix: string
-  readonly #audit: Logger
-  #current: Authenticator | null = null
+  readonly #auditLogger: Logger
+  #cachedAuthenticator: Authenticator | null = null
 
   constructor({ source, surface, web, clock, logger }: GuardDependencies) {
     this.#source = source
@@ -54,14 +57,15 @@ export class AccessGuard {
       externalUrl: withoutCredentials(surface.externalUrl),
       failures: new FailedLogins(clock),
     }
-    this.#audit = logger.child({}, { ignoresLevel: true })
+    this.#auditLogger = logger.child({}, { ignoresLevel: true })
   }
 
   /** The authenticator for the current version of the access file. */
   get #authenticator(): Authenticator {
     const options = this.#source.current()
-    if (this.#current?.options !== options) this.#current = new Authenticator(options, this.#deps)
-    return this.#current
+    if (this.#cachedAuthenticator?.options !== options)
+      this.#cachedAuthenticator = new Authenticator(options, this.#deps)
+    return this.#cachedAuthenticator
   }
 
   /** Null without single sign-on. */
@@ -76,29 +80,28 @@ export class AccessGuard {
     const authenticator = this.#authenticator
     const caller = authenticator.identify(request)
     if (!(caller instanceof Caller) || caller.credential !== 'anonymous') return caller
-    // A route with `none` is open to everybody. `login` admits any known caller, and an anonymous one only if it may
-    // read
+
+    // The caller is anonymous. A route with `none` is open to everybody. A route with `login` admits any known caller,
+    // but an anonymous one only if it may read
     const isOpen = right === 'none' || caller.may(right === 'login' ? 'read' : right)
-    return isOpen ? caller : (this.#towardsLogin(request) ?? this.challenge())
+    return isOpen ? caller : (this.#loginRedirect(request) ?? this.challenge())
   }
 
   /**
    * Leads a browser that opens a page to the single sign-on. Returns null for all other requests, because a script
    * would see the redirect as a network error.
    */
-  #towardsLogin(request: IncomingMessage): ApiResponse | null {
+  #loginRedirect(request: IncomingMessage): ApiResponse | null {
     const { sessions } = this
-    const to = (request.url ?? '').slice(this.#prefix.length)
-    const isPage =
-      request.method === 'GET' &&
-      request.headers.accept?.includes('text/html') === true &&
-      !/^\/(mimir\/)?(alertmanager\/)?api\//.test(to)
+    const returnPath = (request.url ?? '').slice(this.#prefix.length)
+    const acceptsHtml = request.headers.accept?.includes('text/html') === true
+    const isPage = request.method === 'GET' && acceptsHtml && !apiPath.test(returnPath)
     if (sessions === null || !isPage) return null
-    const location = sessions.loginUrl(to)
-    // Null means that the user has signed out on purpose, so no new login begins without a click
-    return sessions.userOf(request) === null
-      ? loginPage(200, 'You are signed out.', location)
-      : redirect({ location, cookies: [] })
+
+    const location = sessions.loginUrl(returnPath)
+    // If the user has signed out on purpose, no new login begins without a click
+    const hasSignedOut = sessions.userOf(request) === null
+    return hasSignedOut ? loginPage(200, 'You are signed out.', location) : redirect({ location, cookies: [] })
   }
 
   /**
@@ -109,8 +112,8 @@ export class AccessGuard {
     const { failures, logger } = this.#deps
     const client = this.#authenticator.addressOf(request)
     if (failures.blockedForMs(client, providerUser) > 0) return
-    if (failures.record(client, providerUser, hash('sha256', message, 'base64')))
-      logger.warn({ client, err: message }, 'Login failed')
+    const isNewFailure = failures.record(client, providerUser, hash('sha256', message, 'base64'))
+    if (isNewFailure) logger.warn({ client, err: message }, 'Login failed')
   }
 
   /** Writes the beginning or end of a session to the audit log. */
@@ -119,7 +122,7 @@ export class AccessGuard {
     { name: user, warning }: Pick<Identity, 'name' | 'warning'>,
     outcome: 'signed in' | 'signed out',
   ): void {
-    this.#audit.info(
+    this.#auditLogger.info(
       { user, credential: 'session', client: this.#authenticator.addressOf(request), outcome, warning },
       'Audit',
     )
@@ -136,7 +139,9 @@ export class AccessGuard {
   async reloadAfter(handled: ReturnType<Handler>): Promise<ApiResponse | Streaming> {
     const response = await handled
     // A function is a response that the handler streams itself, whose status is unknown here
-    const problem = typeof response !== 'function' && response.status === 200 ? this.#source.reload() : null
+    if (typeof response === 'function' || response.status !== 200) return response
+
+    const problem = this.#source.reload()
     return problem === null
       ? response
       : plainError(500, `failed to reload the access file; the last valid one stays in force: ${problem}`)
@@ -147,17 +152,16 @@ export class AccessGuard {
     try {
       const response = await run()
       const status = typeof response === 'function' ? 200 : response.status
-      this.#log(request, status === 403 ? 'refused' : status < 400 ? 'done' : 'failed', { status: String(status) })
+      this.#logChange(request, auditOutcome(status), { status: String(status) })
       return response
     } catch (thrown) {
-      this.#log(request, thrown instanceof PromhiveError && thrown.code === 'FORBIDDEN' ? 'refused' : 'failed', {
-        err: messageOf(thrown),
-      })
+      const isRefused = thrown instanceof PromhiveError && thrown.code === 'FORBIDDEN'
+      this.#logChange(request, isRefused ? 'refused' : 'failed', { err: messageOf(thrown) })
       throw thrown
     }
   }
 
-  #log(
+  #logChange(
     { raw, caller, method, path, form, scope, audited }: ApiRequest,
     outcome: string,
     result: Readonly<Record<string, string>>,
@@ -175,9 +179,12 @@ export class AccessGuard {
       outcome,
       ...result,
     }
-    this.#audit.info(
-      Object.fromEntries(Object.entries(fields).map(([name, text]) => [name, text.slice(0, auditCharsMax)])),
-      'Audit',
-    )
+    const shortenedFields = Object.entries(fields).map(([name, text]) => [name, text.slice(0, auditCharsMax)])
+    this.#auditLogger.info(Object.fromEntries(shortenedFields), 'Audit')
   }
+}
+
+function auditOutcome(status: number): string {
+  if (status === 403) return 'refused'
+  return status < 400 ? 'done' : 'failed'
 }

@@ -12,11 +12,11 @@ import { loginPage, redirect } from './login-page.ts'
 import type { Sessions } from './sessions.ts'
 
 export function loginRoutes(guard: AccessGuard, { externalUrl }: Surface): Route[] {
-  const get = { methods: ['GET'], needsReady: false }
+  const getRoute = { methods: ['GET'], needsReady: false }
   /**
    * Runs one step of the single sign-on. A failure is shown as a page, because a redirect to the provider could loop.
    */
-  const step = async (
+  const runLoginStep = async (
     sessions: Sessions,
     run: () => Promise<ApiResponse>,
     request: ApiRequest,
@@ -29,11 +29,16 @@ export function loginRoutes(guard: AccessGuard, { externalUrl }: Surface): Route
       return loginPage(errorCodes[thrown.code].status, `The login failed: ${thrown.message}`, sessions.loginUrl('/'))
     }
   }
+
   const login = async (request: ApiRequest): Promise<ApiResponse> => {
     const { sessions } = guard
-    if (sessions !== null)
-      return step(sessions, async () => redirect(await sessions.begin(request.raw, request.form.first('to'))), request)
-    // If anonymous callers may read, no other page makes the browser ask for a password.
+    if (sessions !== null) {
+      const begin = async () => redirect(await sessions.begin(request.raw, request.form.first('to')))
+      return runLoginStep(sessions, begin, request)
+    }
+
+    // Without single sign-on, this route makes the browser ask for a password. If anonymous callers may read, no other
+    // page does that.
     const caller = await guard.identify(request.raw, { right: 'login' })
     // Anything but a caller is the response that refuses the request
     if (!(caller instanceof Caller)) return caller
@@ -41,33 +46,36 @@ export function loginRoutes(guard: AccessGuard, { externalUrl }: Surface): Route
       ? guard.challenge()
       : redirect({ location: `${pathOf(externalUrl)}/`, cookies: [] })
   }
+
   const callback = async (request: ApiRequest): Promise<ApiResponse> => {
     const { sessions } = guard
     if (sessions === null) throw new PromhiveError('FORBIDDEN', 'the access file has no section oidc')
     const finish = async (): Promise<ApiResponse> => {
-      const done = await sessions.finish(request.raw, request.query)
+      const result = await sessions.finish(request.raw, request.query)
       // Without a user, the provider has refused a scope, and the redirect starts another attempt
-      if (done.user !== undefined) guard.noteSession(request.raw, done.user, 'signed in')
-      return redirect(done)
+      if (result.user !== undefined) guard.noteSession(request.raw, result.user, 'signed in')
+      return redirect(result)
     }
-    return step(sessions, finish, request)
+    return runLoginStep(sessions, finish, request)
   }
+
   const logout = ({ raw }: ApiRequest): ApiResponse => {
     const user = guard.sessions?.userOf(raw)
     if (guard.sessions === null || !user) return noContent
     guard.noteSession(raw, { name: user.name }, 'signed out')
     return { ...noContent, headers: { 'Set-Cookie': guard.sessions.end() } }
   }
+
   return [
     {
-      ...get,
+      ...getRoute,
       path: '/api/promhive/caller',
       right: 'login',
       api: true,
       handler: ({ caller }) => ({ ...success(caller!.data()), headers: { 'Cache-Control': 'no-store' } }),
     },
-    { ...get, path: '/login', right: 'none', handler: login },
-    { ...get, path: '/login/callback', right: 'none', handler: callback },
+    { ...getRoute, path: '/login', right: 'none', handler: login },
+    { ...getRoute, path: '/login/callback', right: 'none', handler: callback },
     { methods: ['POST'], needsReady: false, path: '/logout', right: 'none', handler: logout },
   ]
 }

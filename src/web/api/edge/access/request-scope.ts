@@ -36,19 +36,27 @@ export class RequestScopes {
    * Null if the request is not restricted. Throws BAD_REQUEST, or FORBIDDEN if the route or a tenant is not open to the
    * request.
    */
-  of(request: Request, { right, forTenants }: Route): Scope | null {
+  resolve(request: Request, { right, forTenants }: Route): Scope | null {
     // These routes reveal no data
     if (right === 'none' || right === 'login') return null
+
     const { caller } = request
-    let tenants = this.#chosenTenants(request, caller?.tenants(right) ?? null)
-    const filters = this.#filters(request)
+    const grantedTenants = caller?.tenants(right) ?? null
+    let tenants = this.#narrowByHeaders(request, grantedTenants)
+    const filters = this.#extraMatchers(request)
+
     // A tenant in the path counts like one in a header. Without a scope label, it becomes VictoriaMetrics' own labels
-    const path = tenantOfPath(request.parameters['account'])
-    if (path !== null && caller !== null && caller.scopeLabel !== '') tenants = chosen(caller, path.name, tenants)
-    else if (path !== null) filters.push(equals('vm_account_id', path.account), equals('vm_project_id', path.project))
+    const pathTenant = tenantOfPath(request.parameters['account'])
+    if (pathTenant !== null) {
+      if (caller !== null && caller.scopeLabel !== '') tenants = parseAllowedTenants(caller, pathTenant.name, tenants)
+      else filters.push(equals('vm_account_id', pathTenant.account), equals('vm_project_id', pathTenant.project))
+    }
+
     // With `multitenant` in the path, the series carry their own tenant labels. Such a request gets a scope without
     // matchers instead of none, so that its backlog of old samples is accepted like that of any tenant
-    if (tenants === null && filters.length === 0 && request.parameters['account'] !== 'multitenant') return null
+    const isRestricted = tenants !== null || filters.length > 0
+    if (!isRestricted && request.parameters['account'] !== 'multitenant') return null
+
     const scope = new Scope(tenants === null ? filters : [matcherOfValues(caller!.scopeLabel, tenants), ...filters])
     if (forTenants === true) return scope
     throw new PromhiveError(
@@ -61,12 +69,12 @@ export class RequestScopes {
    * Narrows the granted tenants to those that the tenant headers name. Null stands for all series, including those of
    * no tenant.
    */
-  #chosenTenants({ raw, caller }: Request, granted: readonly string[] | null): readonly string[] | null {
+  #narrowByHeaders({ raw, caller }: Request, granted: readonly string[] | null): readonly string[] | null {
     let tenants = granted
     for (const header of tenantHeaders) {
       const text = headerText(raw, header)
       if (text === '') continue
-      if (caller !== null && caller.scopeLabel !== '') tenants = chosen(caller, text, tenants)
+      if (caller !== null && caller.scopeLabel !== '') tenants = parseAllowedTenants(caller, text, tenants)
       else if (!this.#hasWarned) {
         this.#hasWarned = true
         this.#logger.warn(
@@ -78,17 +86,22 @@ export class RequestScopes {
     return tenants
   }
 
-  /** Parameters of the URL and of the body all apply, so a client cannot replace those that its gateway adds. */
-  #filters({ form, query }: Request): Matcher[] {
-    // A form drops pairs that are invalid or over its limit. A dropped filter would widen the request, so it fails
-    // instead.
+  /**
+   * The matchers in `extra_label` and `extra_filters[]`. Parameters of the URL and of the body all apply, so a client
+   * cannot replace those that its gateway adds.
+   */
+  #extraMatchers({ form, query }: Request): Matcher[] {
+    // A form drops pairs that are invalid or over its limit. A dropped filter would widen the request, so `demand`
+    // throws the form's problem instead.
     if (form.problem !== null && /extra_(label|filters)/.test(query)) form.demand()
     if (form.isEmpty) return []
-    const labels = nonEmpty(form, 'extra_label')
-    const selectors = [...nonEmpty(form, 'extra_filters[]'), ...nonEmpty(form, 'extra_filters')]
+
+    const labels = nonEmptyFilters(form, 'extra_label')
+    const selectors = [...nonEmptyFilters(form, 'extra_filters[]'), ...nonEmptyFilters(form, 'extra_filters')]
     if ([...labels, ...selectors].join('').length > conditionCharsMax) {
       throw badRequest(`extra_label and extra_filters[] have more than ${conditionCharsMax} characters`)
     }
+
     const matchers = labels.map(labelMatcher)
     if (selectors.length === 0) return matchers
     if (selectors.length > 1)
@@ -99,14 +112,17 @@ export class RequestScopes {
   }
 }
 
+/** Only spaces, or the selector `{}`. */
+const emptyFilter = /^\s*(\{\s*\})?\s*$/
+
 /** Gateways send empty parameters for users without a restriction. */
-const nonEmpty = (form: Form, name: string): readonly string[] =>
-  form.all(name).filter((text) => !/^\s*(\{\s*\})?\s*$/.test(text))
+const nonEmptyFilters = (form: Form, name: string): readonly string[] =>
+  form.all(name).filter((text) => !emptyFilter.test(text))
 
 function labelMatcher(text: string): Matcher {
-  const at = text.indexOf('=')
-  if (at < 1) throw badRequest(`extra_label must have the form name=value, got ${quote(text)}`)
-  return { name: text.slice(0, at), kind: '=', value: text.slice(at + 1) }
+  const equalsIndex = text.indexOf('=')
+  if (equalsIndex < 1) throw badRequest(`extra_label must have the form name=value, got ${quote(text)}`)
+  return { name: text.slice(0, equalsIndex), kind: '=', value: text.slice(equalsIndex + 1) }
 }
 
 /**
@@ -115,6 +131,7 @@ function labelMatcher(text: string): Matcher {
  */
 function tenantOfPath(text: string | undefined): Readonly<{ name: string; account: string; project: string }> | null {
   if (text === undefined || text === 'multitenant') return null
+  // Leading zeros are dropped
   const [, account, project = '0'] = /^0*(\d{1,10})(?::0*(\d{1,10}))?$/.exec(text) ?? []
   if (account === undefined)
     throw badRequest(`the tenant ${quote(text)} in the path is neither a number nor two numbers with a colon`)
@@ -126,7 +143,7 @@ function tenantOfPath(text: string | undefined): Readonly<{ name: string; accoun
  * The tenants that a header names, separated by vertical bars. Throws FORBIDDEN for one that is not in `allowed`, where
  * null allows all.
  */
-function chosen(caller: Caller, header: string, allowed: readonly string[] | null): readonly string[] {
+function parseAllowedTenants(caller: Caller, header: string, allowed: readonly string[] | null): readonly string[] {
   if (header.length > conditionCharsMax)
     throw badRequest(`the tenant header has more than ${conditionCharsMax} characters`)
   const tenants = [...new Set(header.split('|').map((tenant) => tenant.trim()))]

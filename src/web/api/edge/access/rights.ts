@@ -16,6 +16,8 @@ export function demandRight(caller: Caller, { right }: Route): void {
  * often.
  */
 export function isAudited({ right, readsOnly }: Route, method: string): boolean {
+  // Samples, pushes and alerts need the right `write`
   if (right === 'write') return method === 'DELETE'
-  return ['silence', 'edit', 'configure', 'admin'].includes(right) && isUnsafeMethod(method) && readsOnly !== true
+  const isChange = isUnsafeMethod(method) && readsOnly !== true
+  return isChange && ['silence', 'edit', 'configure', 'admin'].includes(right)
 }

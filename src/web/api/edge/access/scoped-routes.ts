@@ -10,20 +10,29 @@ const scopesMax = 200
 
 /** @param build is called once with null for unrestricted requests, and again for each scope. */
 export function scopedRoutes<R extends Route>(build: (scope: Scope | null) => readonly R[]): R[] {
-  const byScope = new Map<string, readonly R[]>()
+  const routesByScope = new Map<string, readonly R[]>()
   const routesOf = (scope: Scope): readonly R[] => {
-    let routes = byScope.get(scope.text)
-    if (routes !== undefined) return routes
-    if (byScope.size >= scopesMax) byScope.delete(byScope.keys().next().value!)
-    byScope.set(scope.text, (routes = build(scope)))
+    const cached = routesByScope.get(scope.text)
+    if (cached !== undefined) return cached
+    if (routesByScope.size >= scopesMax) {
+      const [oldestScope] = routesByScope.keys()
+      routesByScope.delete(oldestScope!)
+    }
+    const routes = build(scope)
+    routesByScope.set(scope.text, routes)
     return routes
   }
+
   return build(null).map((route) => {
     // Recognizes this route among those that were built for a scope
-    const isTwin = ({ path, methods }: Route): boolean => path === route.path && methods[0] === route.methods[0]
+    const isSameRoute = ({ path, methods }: Route): boolean => path === route.path && methods[0] === route.methods[0]
     return {
       ...route,
-      handler: (request) => (request.scope === null ? route : routesOf(request.scope).find(isTwin)!).handler(request),
+      handler: (request) => {
+        if (request.scope === null) return route.handler(request)
+        const scopedRoute = routesOf(request.scope).find(isSameRoute)!
+        return scopedRoute.handler(request)
+      },
     }
   })
 }

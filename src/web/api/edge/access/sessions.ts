@@ -24,7 +24,12 @@ const returnCharsMax = 2_000
  */
 const headerBytesMax = 3_400
 
-/** The content of a session cookie. `hashes` replaces `groups` if their names are too long. */
+/** A path with its query: a slash, and then only visible ASCII. */
+const pathPattern = /^\/[!-~]*$/
+/** The lifetime with which a cookie is deleted. */
+const expiredMs = 0
+
+/** The content of a session cookie. If the groups' names are too long, `hashes` replaces them, separated by spaces. */
 type Session = Identity & Readonly<{ hashes?: string }>
 /** The content of a login cookie: the secrets of the login, and the path to return to. */
 type PendingLogin = LoginChecks & Readonly<{ to: string }>
@@ -46,7 +51,8 @@ export class Sessions {
     clock: Pick<EdgeClock, 'nowMs'>,
   ) {
     this.#options = options
-    this.#grantedGroups = new Map(grants.flatMap(({ groups }) => groups).map((group) => [hashOf(group), group]))
+    const grantedGroups = grants.flatMap(({ groups }) => groups)
+    this.#grantedGroups = new Map(grantedGroups.map((group) => [hashOf(group), group]))
     this.#cookies = new SignedCookies(options.cookieKey, clock)
     this.#externalUrl = externalUrl
     this.#isSecure = externalUrl.startsWith('https:')
@@ -57,7 +63,7 @@ export class Sessions {
     const session = this.#cookies.read(request, 'session') as Session | null | undefined
     if (session?.hashes === undefined) return session
     const { hashes, ...identity } = session
-    return { ...identity, groups: hashes.split(' ').flatMap((one) => this.#grantedGroups.get(one) ?? []) }
+    return { ...identity, groups: hashes.split(' ').flatMap((groupHash) => this.#grantedGroups.get(groupHash) ?? []) }
   }
 
   /**
@@ -69,15 +75,19 @@ export class Sessions {
   }
 
   /**
-   * Redirects to the provider. After signing out (`userOf` is null), the provider must ask the user again.
+   * Redirects to the provider. After signing out, the provider must ask the user again.
    * @param scopes the OAuth scopes to request instead of the usual ones, after the provider has refused one.
    */
   async begin(request: Pick<IncomingMessage, 'headers'>, to: string, scopes?: readonly string[]): Promise<LoginStep> {
-    const { url, checks } = await this.#options.provider.begin(this.#redirectUri, this.userOf(request) === null, scopes)
+    const hasSignedOut = this.userOf(request) === null
+    const { url, checks } = await this.#options.provider.begin(this.#redirectUri, hasSignedOut, scopes)
     // `to` is appended to the external URL, so a leading slash keeps the redirect on this server.
-    const isPath = /^\/[!-~]*$/.test(to) && JSON.stringify(to).length <= returnCharsMax
+    const isPath = pathPattern.test(to) && JSON.stringify(to).length <= returnCharsMax
     const pending: PendingLogin = { ...checks, to: isPath ? to : '/' }
-    return { location: url, cookies: [this.#cookies.write(purposeOf(checks.state), pending, loginMs, this.#isSecure)] }
+    return {
+      location: url,
+      cookies: [this.#cookies.write(loginCookiePurpose(checks.state), pending, loginMs, this.#isSecure)],
+    }
   }
 
   /**
@@ -90,7 +100,7 @@ export class Sessions {
     query: string,
   ): Promise<LoginStep & Readonly<{ user?: Identity }>> {
     const parameters = new URLSearchParams(query)
-    const purpose = purposeOf(parameters.get('state') ?? '')
+    const purpose = loginCookiePurpose(parameters.get('state') ?? '')
     const pending = this.#cookies.read(request, purpose) as PendingLogin | undefined
     if (pending === undefined) {
       throw new PromhiveError(
@@ -98,18 +108,21 @@ export class Sessions {
         `this login has expired, or did not begin at ${this.#externalUrl} in this browser`,
       )
     }
-    // A lifetime of 0 deletes the login cookie
-    const ended = this.#cookies.write(purpose, null, 0, this.#isSecure)
-    // The refusal is not remembered for other logins, because anybody can forge one.
+    const loginCookieDeletion = this.#cookies.write(purpose, null, expiredMs, this.#isSecure)
+
+    // If the provider has refused a scope, the login begins again with fewer. The refusal is not remembered for other
+    // logins, because anybody can forge one.
     if (parameters.get('error') === 'invalid_scope' && pending.fewerScopes !== undefined) {
       const { location, cookies } = await this.begin(request, pending.to, pending.fewerScopes)
-      return { location, cookies: [...cookies, ended] }
+      return { location, cookies: [...cookies, loginCookieDeletion] }
     }
+
     const identity = await this.#options.provider.finish(`${this.#redirectUri}?${query}`, pending)
-    const wanted = this.#externalUrl + pending.to
-    const session = this.#sessionCookie(identity, headerBytesMax - wanted.length)
-    const location = session.length + wanted.length <= headerBytesMax ? wanted : `${this.#externalUrl}/`
-    return { location, cookies: [session, ended], user: identity }
+    const returnUrl = this.#externalUrl + pending.to
+    const session = this.#sessionCookie(identity, headerBytesMax - returnUrl.length)
+    const fitsInHeaders = session.length + returnUrl.length <= headerBytesMax
+    const location = fitsInHeaders ? returnUrl : `${this.#externalUrl}/`
+    return { location, cookies: [session, loginCookieDeletion], user: identity }
   }
 
   /**
@@ -133,21 +146,23 @@ export class Sessions {
     const warning =
       user.warning ??
       `Of ${user.groups.length} groups, this session has only those with grants. New grants need a new login.`
-    const granted = { name: user.name, groups, warning }
-    const hashed = { ...granted, groups: [], hashes: groups.map(hashOf).join(' ') }
+    const withGrantedGroups = { name: user.name, groups, warning }
+    const withHashedGroups = { ...withGrantedGroups, groups: [], hashes: groups.map(hashOf).join(' ') }
+
     // Six candidates in the order of preference: each form with the provider's claims, and then without them
-    const cookies = [user, granted, hashed]
-      .flatMap((session): Session[] => [{ ...session, ...(Object.keys(claims).length > 0 && { claims }) }, session])
+    const claimsField = Object.keys(claims).length > 0 ? { claims } : {}
+    const cookies = [user, withGrantedGroups, withHashedGroups]
+      .flatMap((session): Session[] => [{ ...session, ...claimsField }, session])
       .map((session) => this.#cookies.write('session', session, this.#options.sessionMs, this.#isSecure))
-    const cookie =
-      cookies.find(({ length }) => length <= bytesWanted) ?? cookies.sort((a, b) => a.length - b.length)[0]!
+    const [shortestCookie] = cookies.toSorted((a, b) => a.length - b.length)
+    const cookie = cookies.find(({ length }) => length <= bytesWanted) ?? shortestCookie!
     if (cookie.length <= cookieBytesMax) return cookie
     throw new PromhiveError('FORBIDDEN', 'the user has too many groups with grants to fit into a cookie')
   }
 }
 
-/** Each login has its own cookie, because several tabs may sign in at once. */
-const purposeOf = (state: string): string => `login${state.slice(0, 8)}`
+/** The purpose is part of a cookie's name. Each login has its own cookie, because several tabs may sign in at once. */
+const loginCookiePurpose = (state: string): string => `login${state.slice(0, 8)}`
 
 /** Only groups that the access file names are stored as hashes, so 48 bits are enough to avoid collisions. */
 const hashOf = (group: string): string => hash('sha256', group, 'base64url').slice(0, 8)

@@ -22,25 +22,28 @@ export class SignedCookies {
    * @param isSecure the cookie is only sent over HTTPS.
    */
   write(purpose: string, value: unknown, lifetimeMs: number, isSecure: boolean): string {
-    const text = Buffer.from(JSON.stringify({ value, untilMs: this.#clock.nowMs() + lifetimeMs })).toString('base64url')
-    const name = this.#name(purpose)
+    const json = JSON.stringify({ value, untilMs: this.#clock.nowMs() + lifetimeMs })
+    const unsigned = `${this.#name(purpose)}=${Buffer.from(json).toString('base64url')}`
     // Lax, because the provider's redirect and links in notifications come from other sites.
-    const attributes = `Max-Age=${Math.ceil(lifetimeMs / 1000)}; Path=/; HttpOnly; SameSite=Lax${isSecure ? '; Secure' : ''}`
-    return `${name}=${text}.${this.#sign(`${name}=${text}`)}; ${attributes}`
+    const attributes = `Max-Age=${Math.ceil(lifetimeMs / 1000)}; Path=/; HttpOnly; SameSite=Lax`
+    return `${unsigned}.${this.#sign(unsigned)}; ${attributes}${isSecure ? '; Secure' : ''}`
   }
 
   /** Undefined if the request has no such cookie, or only a forged or expired one. */
   read({ headers: { cookie } }: Pick<IncomingMessage, 'headers'>, purpose: string): unknown {
     if (cookie === undefined) return undefined
-    const start = `${this.#name(purpose)}=`
-    const found = cookie.split(/; */).find((one) => one.startsWith(start)) ?? ''
-    const dot = found.lastIndexOf('.')
-    if (dot < 0) return undefined
-    const given = Buffer.from(found.slice(dot + 1))
-    const wanted = Buffer.from(this.#sign(found.slice(0, dot)))
-    if (given.length !== wanted.length || !timingSafeEqual(given, wanted)) return undefined
-    const text = Buffer.from(found.slice(start.length, dot), 'base64url').toString()
-    const { value, untilMs } = JSON.parse(text) as Readonly<{ value: unknown; untilMs: number }>
+    const prefix = `${this.#name(purpose)}=`
+    const signedPair = cookie.split(/; */).find((pair) => pair.startsWith(prefix)) ?? ''
+    const dotIndex = signedPair.lastIndexOf('.')
+    if (dotIndex < 0) return undefined
+
+    const givenSignature = Buffer.from(signedPair.slice(dotIndex + 1))
+    const expectedSignature = Buffer.from(this.#sign(signedPair.slice(0, dotIndex)))
+    if (givenSignature.length !== expectedSignature.length || !timingSafeEqual(givenSignature, expectedSignature))
+      return undefined
+
+    const json = Buffer.from(signedPair.slice(prefix.length, dotIndex), 'base64url').toString()
+    const { value, untilMs } = JSON.parse(json) as Readonly<{ value: unknown; untilMs: number }>
     return this.#clock.nowMs() < untilMs ? value : undefined
   }
 

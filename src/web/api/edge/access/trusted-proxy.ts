@@ -17,7 +17,7 @@ export class TrustedProxy {
   /** Null if the request names no user, or does not come from the proxy. */
   userOf(request: IncomingMessage): Identity | null {
     const name = headerText(request, this.#options.userHeader)
-    if (name === '' || !this.#isSenderOf(request)) return null
+    if (name === '' || !this.#comesFromProxy(request)) return null
     // oauth2-proxy joins groups with commas, authentik with vertical bars.
     const groups = headerText(request, this.#options.groupsHeader).split(/[,|]/)
     return { name, groups: groups.map((group) => group.trim()) }
@@ -25,14 +25,15 @@ export class TrustedProxy {
 
   /**
    * The address that the proxy has appended to X-Forwarded-For. Earlier entries come from the client, and prove
-   * nothing.
+   * nothing. Null if there is no such address, or the request does not come from the proxy.
    */
   clientOf(request: IncomingMessage): string | null {
-    const last = headerText(request, 'x-forwarded-for').split(',').at(-1)!.trim()
-    return isIP(last) !== 0 && this.#isSenderOf(request) ? last : null
+    const entries = headerText(request, 'x-forwarded-for').split(',')
+    const lastEntry = entries.at(-1)!.trim()
+    return isIP(lastEntry) !== 0 && this.#comesFromProxy(request) ? lastEntry : null
   }
 
-  #isSenderOf({ socket: { remoteAddress = '' } }: IncomingMessage): boolean {
+  #comesFromProxy({ socket: { remoteAddress = '' } }: IncomingMessage): boolean {
     // `unmapped` turns `::ffff:10.0.0.1` into `10.0.0.1`
     const address = unmapped(remoteAddress)
     return this.#addresses.check(address, address.includes(':') ? 'ipv6' : 'ipv4')

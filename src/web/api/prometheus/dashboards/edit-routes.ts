@@ -51,6 +51,7 @@ const draftBytesMax = 4 * limits.dashboardBytesMax
 const editsMax = 100
 /** The maximum number of thresholds, or of value mappings, in one panel. */
 const entriesMax = 1_000
+const decimalsMax = 20
 
 export function dashboardEditRoutes({ backend }: Edge): Route[] {
   const route = (
@@ -72,13 +73,15 @@ export function dashboardEditRoutes({ backend }: Edge): Route[] {
       return handle(await editing(), request)
     },
   })
-  const draft = route('POST', 'draft', async (editing, request) =>
-    success(editing.draft(draftOf(await documentText(request, draftBytesMax, 'draft', parsingCosts.dashboard)))),
-  )
+
+  const draftRoute = route('POST', 'draft', async (editing, request) => {
+    const body = await documentText(request, draftBytesMax, 'draft', parsingCosts.dashboard)
+    return success(editing.draft(parseDraft(body)))
+  })
   return [
-    { ...draft, readsOnly: true },
-    route('PUT', 'source', change),
-    route('DELETE', 'source', change),
+    { ...draftRoute, readsOnly: true },
+    route('PUT', 'source', saveOrDelete),
+    route('DELETE', 'source', saveOrDelete),
     route('GET', 'versions', (editing, request) => {
       const address = addressOf(request)
       const version = request.form.first('version')
@@ -95,19 +98,22 @@ export function dashboardEditRoutes({ backend }: Edge): Route[] {
 function addressOf(request: ApiRequest): Address {
   const { form, scope, caller } = request
   // The label whose values are the tenants; '' if the server has no tenants
-  const label = caller?.scopeLabel ?? ''
+  const scopeLabel = caller?.scopeLabel ?? ''
   const { uid, tenant } = splitTenantUid(form.first('uid'))
-  if (tenant === '' || label === '') return { uid: form.first('uid'), tenant: ownerOf(request) }
+  if (tenant === '' || scopeLabel === '') return { uid: form.first('uid'), tenant: ownerOf(request) }
+
+  const narrowedScope = new Scope([equals(scopeLabel, tenant), ...(scope?.matchers ?? [])])
   // `ownerOf` throws if the request's own scope excludes the named tenant
-  return { uid, tenant: ownerOf({ caller, scope: new Scope([equals(label, tenant), ...(scope?.matchers ?? [])]) }) }
+  return { uid, tenant: ownerOf({ caller, scope: narrowedScope }) }
 }
 
-async function change(editing: DashboardEditing, request: ApiRequest): Promise<ApiResponse> {
+async function saveOrDelete(editing: DashboardEditing, request: ApiRequest): Promise<ApiResponse> {
   const { method, form, header, caller, audited } = request
   // The version to replace: null for a new dashboard, undefined if the request names none. `If-Match: *` does not
   // count, because it could overwrite somebody else's change.
-  const expected = header('if-match') === '*' ? undefined : expectedVersionOf(request)
-  if (expected === undefined || (expected === null && method === 'DELETE'))
+  const expectedVersion = header('if-match') === '*' ? undefined : expectedVersionOf(request)
+  const deletesNewDashboard = expectedVersion === null && method === 'DELETE'
+  if (expectedVersion === undefined || deletesNewDashboard)
     return failure(
       428,
       'bad_data',
@@ -119,11 +125,12 @@ async function change(editing: DashboardEditing, request: ApiRequest): Promise<A
       ? null
       : await documentText(request, limits.dashboardBytesMax, 'dashboard', parsingCosts.dashboard)
   // `audited` has the fields of this request's line in the audit log
-  if (expected !== null) audited['replaces'] = expected
+  if (expectedVersion !== null) audited['replaces'] = expectedVersion
   const { uid, tenant } = addressOf(request)
   // `resolve=1` ends a conflict between versions that two nodes of a hive have saved independently
+  const resolves = form.first('resolve') === '1'
   const version = await editing.change(
-    { uid, text, expected, resolves: form.first('resolve') === '1', author: caller?.name ?? '' },
+    { uid, text, expected: expectedVersion, resolves, author: caller?.name ?? '' },
     tenant,
   )
 
@@ -133,10 +140,11 @@ async function change(editing: DashboardEditing, request: ApiRequest): Promise<A
 }
 
 // The rest of this file validates the JSON of a draft, which is a dashboard's text and the edits to preview. A `Shape`
-// checks a value and returns it, or throws an error that names its position `at`.
+// checks a value and returns it, or throws an error that names its `position`, such as `edits[2].title`.
+// `text`, `count` and `flag` are the shapes of a string, a whole number from 0, and a boolean.
 const optional = <T>(shape: Shape<T>): Shape<T | undefined> => withDefault<T | undefined>(shape, undefined)
-const numberOrNull: Shape<number | null> = (value, at) =>
-  value === null || Number.isFinite(value) ? (value as number | null) : fail(at, 'not a number')
+const numberOrNull: Shape<number | null> = (value, position) =>
+  value === null || Number.isFinite(value) ? (value as number | null) : fail(position, 'not a number')
 const threshold = object({ color: text, value: numberOrNull })
 const oneOf = (names: readonly string[]): Shape<string> =>
   textOf((name) => names.includes(name), `one of ${names.join(', ')}`)
@@ -148,11 +156,15 @@ const mapping = object({
   text,
   color: text,
 })
-const decimals: Shape<number | null> = (value, at) =>
-  value === null || count(value, at) <= 20 ? (value as number | null) : fail(at, 'more than 20')
+const decimals: Shape<number | null> = (value, position) =>
+  value === null || count(value, position) <= decimalsMax
+    ? (value as number | null)
+    : fail(position, `more than ${decimalsMax}`)
 /** A panel's x, y, width and height in the grid. */
-const place: Shape<Place> = (value, at) =>
-  list(count)(value, at).length === 4 ? (value as Place) : fail(at, 'not four numbers')
+const place: Shape<Place> = (value, position) => {
+  const numbers = list(count)(value, position)
+  return numbers.length === 4 ? (value as Place) : fail(position, 'not four numbers')
+}
 
 /** The fields of each kind of edit. `path` locates a panel in the dashboard's JSON, such as `panels/3`. */
 const editShapes: Readonly<Record<DashboardEdit['kind'], Shape<object>>> = {
@@ -167,7 +179,7 @@ const editShapes: Readonly<Record<DashboardEdit['kind'], Shape<object>>> = {
     title: text,
     type: text,
     unit: text,
-    exprs: atMost(editsMax, text),
+    exprs: boundedList(editsMax, text),
     into: optional(object({ row: count, place })),
   }),
   panel: object({
@@ -185,11 +197,11 @@ const editShapes: Readonly<Record<DashboardEdit['kind'], Shape<object>>> = {
     stacking: optional(text),
     legendMode: optional(oneOf(legendModes)),
     legendPlacement: optional(oneOf(['bottom', 'right'])),
-    legendReducers: optional(atMost(editsMax, text)),
+    legendReducers: optional(boundedList(editsMax, text)),
     colorScheme: optional(text),
     coloring: optional(oneOf(colorings)),
-    thresholds: optional(atMost(entriesMax, threshold)),
-    mappings: optional(atMost(entriesMax, mapping)),
+    thresholds: optional(boundedList(entriesMax, threshold)),
+    mappings: optional(boundedList(entriesMax, mapping)),
     queryFormat: optional(oneOf(['table'])),
     isMerged: optional(flag),
   }),
@@ -217,20 +229,28 @@ const editShapes: Readonly<Record<DashboardEdit['kind'], Shape<object>>> = {
   removeVariable: object({ name: text }),
 }
 
-function atMost<T>(most: number, item: Shape<T>): Shape<T[]> {
-  return (value, at) =>
-    Array.isArray(value) && value.length > most ? fail(at, `more than ${most} items`) : list(item)(value, at)
+function boundedList<T>(lengthMax: number, item: Shape<T>): Shape<T[]> {
+  return (value, position) =>
+    Array.isArray(value) && value.length > lengthMax
+      ? fail(position, `more than ${lengthMax} items`)
+      : list(item)(value, position)
 }
 
-const edit: Shape<DashboardEdit> = (value, at) => {
-  const { kind } = object({ kind: text })(value, at)
-  if (!Object.hasOwn(editShapes, kind)) fail(`${at}.kind`, 'unknown')
-  return { ...editShapes[kind as DashboardEdit['kind']](value, at), kind } as DashboardEdit
+const objectWithKind = object({ kind: text })
+
+const edit: Shape<DashboardEdit> = (value, position) => {
+  const { kind } = objectWithKind(value, position)
+  if (!Object.hasOwn(editShapes, kind)) fail(`${position}.kind`, 'unknown')
+  const shape = editShapes[kind as DashboardEdit['kind']]
+  return { ...shape(value, position), kind } as DashboardEdit
 }
 
-function draftOf(body: string): DraftRequest {
+const draftShape = object({ text, edits: boundedList(editsMax, edit), path: withDefault(text, '') })
+const rootPosition = ''
+
+function parseDraft(body: string): DraftRequest {
   try {
-    return object({ text, edits: atMost(editsMax, edit), path: withDefault(text, '') })(JSON.parse(body), '')
+    return draftShape(JSON.parse(body), rootPosition)
   } catch (thrown) {
     throw badRequest(`cannot read the edits: ${messageOf(thrown)}`)
   }

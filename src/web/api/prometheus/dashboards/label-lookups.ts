@@ -1,7 +1,7 @@
 // Looks up the labels from which dashboards are generated, over all time but only in local storage, not in the bucket.
 import { Cancel } from '../../../../core/base/cancel.ts'
 import type { Matcher } from '../../../../core/model/matcher.ts'
-import { maxTimeMs, minTimeMs } from '../parameters.ts'
+import { maxTimeMs, minTimeMs, noLimit } from '../parameters.ts'
 import type { SeriesBackend, SeriesQuery } from '../series-routes.ts'
 
 export type LabelLookups = Readonly<{
@@ -11,7 +11,8 @@ export type LabelLookups = Readonly<{
 }>
 
 export function labelLookups(series: SeriesBackend): LabelLookups {
-  const queryOf = (matchers: readonly Matcher[], limit = 0): SeriesQuery => ({
+  const queryOf = (matchers: readonly Matcher[], limit = noLimit): SeriesQuery => ({
+    // A list of selectors. An empty list selects all series
     matchers: matchers.length === 0 ? [] : [matchers],
     startMs: minTimeMs,
     endMs: maxTimeMs,

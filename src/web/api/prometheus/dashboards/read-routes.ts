@@ -41,19 +41,22 @@ type Edge = EdgeOf<Readonly<{ dashboards: DashboardsBackend }>>
 
 export function dashboardRoutes({ backend }: Edge): Route[] {
   const { dashboards } = backend
-  const own = { methods: ['GET'], api: true, serverOnly: true, forTenants: true }
+  const routeDefaults = { methods: ['GET'], api: true, serverOnly: true, forTenants: true }
   return [
     {
-      ...own,
+      ...routeDefaults,
       path: '/api/promhive/dashboards',
       right: 'read',
       handler: async ({ form, caller }) => {
         const list = await dashboards.list(form.all('metric'))
-        return success({ ...list, dashboards: list.dashboards.map((one) => forCaller(one, caller)) })
+        return success({
+          ...list,
+          dashboards: list.dashboards.map((dashboard) => markReadOnlyForCaller(dashboard, caller)),
+        })
       },
     },
     {
-      ...own,
+      ...routeDefaults,
       path: '/api/promhive/dashboard',
       right: 'read',
       handler: async ({ form, header, caller }) => {
@@ -63,19 +66,17 @@ export function dashboardRoutes({ backend }: Edge): Route[] {
           const headers = { 'Content-Disposition': `attachment; filename="${name}.json"` }
           return { status: 200, contentType: 'application/json', body: await dashboards.file(uid), headers }
         }
-        const response = success(forCaller(await dashboards.open(uid), caller))
-        const tag = `"${createHash('sha256')
-          .update(response.body as string)
-          .digest('base64url')
-          .slice(0, 22)}"`
-        const headers = { ETag: tag, 'Cache-Control': 'no-cache' }
-        return header('if-none-match') === tag
+
+        const response = success(markReadOnlyForCaller(await dashboards.open(uid), caller))
+        const etag = contentEtag(response.body as string)
+        const headers = { ETag: etag, 'Cache-Control': 'no-cache' }
+        return header('if-none-match') === etag
           ? { status: 304, contentType: '', body: '', headers }
           : { ...response, headers }
       },
     },
     {
-      ...own,
+      ...routeDefaults,
       path: '/api/promhive/dashboard/source',
       right: 'read',
       handler: async ({ form }) => {
@@ -91,17 +92,25 @@ export function dashboardRoutes({ backend }: Edge): Route[] {
   ]
 }
 
+/** 22 characters of base64 have 132 bits. */
+const etagChars = 22
+
+function contentEtag(body: string): string {
+  const digest = createHash('sha256').update(body).digest('base64url')
+  return `"${digest.slice(0, etagChars)}"`
+}
+
 /** Marks a dashboard as read-only if the caller may edit only for other tenants. The caller can still save a copy. */
-function forCaller<T extends Pick<DashboardData, 'readOnly' | 'tenant'>>(
+function markReadOnlyForCaller<T extends Pick<DashboardData, 'readOnly' | 'tenant'>>(
   dashboard: T,
   caller: ApiRequest['caller'],
 ): T {
   // Empty if the caller may edit for all tenants or for none, and without an access file
-  const tenants = caller?.tenants('edit') ?? []
-  const isLimitedToTenants = tenants.length > 0
+  const editableTenants = caller?.tenants('edit') ?? []
+  const isLimitedToTenants = editableTenants.length > 0
   // `readOnly` is the reason why a dashboard cannot be edited; '' if it can
   const hasOtherReason = dashboard.readOnly !== ''
-  if (!isLimitedToTenants || hasOtherReason || tenants.includes(dashboard.tenant ?? '')) return dashboard
+  if (!isLimitedToTenants || hasOtherReason || editableTenants.includes(dashboard.tenant ?? '')) return dashboard
 
   return {
     ...dashboard,

@@ -1,6 +1,6 @@
 // The OpenAPI document: Prometheus' paths from the descriptions of their routes, and then Promhive's own.
 import type { ApiRoute, Operation } from '../openapi-operation.ts'
-import { envelope, parts, ref, text, type Schema } from '../openapi-schemas.ts'
+import { envelope, sharedSchemas, ref, text, type Schema } from '../openapi-schemas.ts'
 import { ownPaths, ownTags } from './own-paths.ts'
 import ownSchemas from './own-schemas.json' with { type: 'json' }
 import { formOf, parameterOf } from './parameters.ts'
@@ -41,13 +41,17 @@ export function documentOf(
   const forms: Record<string, Schema> = {}
   const paths: Record<string, Record<string, Schema>> = {}
   for (const { openapi, path, methods } of routes) {
-    // `since32` marks routes that only OpenAPI 3.2 can describe
-    if (openapi === undefined || (openapi.since32 === true && version !== '3.2.0')) continue
+    if (openapi === undefined) continue
+    if (openapi.needsOpenApi32 === true && version !== '3.2.0') continue
+
     if (openapi.response.kind === 'json') bodies[openapi.response.name] = envelope(openapi.response.data)
-    paths[path.slice(prefix.length).replace(/:([a-z]+)/g, '{$1}')] = Object.fromEntries(
+    // `/api/v1/label/:name/values` becomes `/label/{name}/values`
+    const pathTemplate = path.slice(prefix.length).replace(/:([a-z]+)/g, '{$1}')
+    paths[pathTemplate] = Object.fromEntries(
       methods.map((method) => [method.toLowerCase(), operationOf(openapi, methods, method, forms)]),
     )
   }
+
   return {
     openapi: version,
     info: {
@@ -59,7 +63,7 @@ export function documentOf(
     servers: [{ url: serverUrl + prefix }],
     tags: tags.map(([name, summary, description]) => ({ name, ...(version === '3.2.0' && { summary }), description })),
     paths: { ...paths, ...ownPaths(serverUrl) },
-    components: { schemas: { ...parts, ...bodies, ...forms, ...ownSchemas } },
+    components: { schemas: { ...sharedSchemas, ...bodies, ...forms, ...ownSchemas } },
   }
 }
 
@@ -73,29 +77,32 @@ function operationOf(
   method: string,
   forms: Record<string, Schema>,
 ): Schema {
-  const { tag, id, summary, description, parameters = [], takes } = operation
+  const { tag, id, summary, description, parameters = [], bodyTypes } = operation
   const isForm = method === 'POST' && methods.includes('GET')
-  const inUrl = isForm ? parameters.filter((parameter) => parameter.in === 'path') : parameters
+  const urlParameters = isForm ? parameters.filter((parameter) => parameter.in === 'path') : parameters
   let requestBody: Schema | null = null
   if (isForm) {
-    // `query-range` becomes `QueryRangePostInputBody`
-    const name = `${id.replace(/(?:^|-)([a-z])/g, (_, letter: string) => letter.toUpperCase())}PostInputBody`
+    const name = `${pascalCase(id)}PostInputBody`
     forms[name] = formOf(parameters)
     requestBody = { required: true, content: { 'application/x-www-form-urlencoded': { schema: ref(name) } } }
-  } else if (takes !== undefined) {
+  } else if (bodyTypes !== undefined) {
     const schema = { type: 'string', format: 'binary' }
-    requestBody = { required: true, content: Object.fromEntries(takes.map((type) => [type, { schema }])) }
+    requestBody = { required: true, content: Object.fromEntries(bodyTypes.map((type) => [type, { schema }])) }
   }
+
   return {
     tags: [tag],
     summary,
     ...(description !== undefined && { description }),
     operationId: method === methods[0] ? id : `${id}-${method.toLowerCase()}`,
-    ...(inUrl.length > 0 && { parameters: inUrl.map(parameterOf) }),
+    ...(urlParameters.length > 0 && { parameters: urlParameters.map(parameterOf) }),
     ...(requestBody !== null && { requestBody }),
     responses: responsesOf(operation),
   }
 }
+
+/** `query-range` becomes `QueryRange`. */
+const pascalCase = (id: string): string => id.replace(/(?:^|-)([a-z])/g, (_, letter: string) => letter.toUpperCase())
 
 function responsesOf({ response, plainErrors = false }: Operation): Schema {
   const failure = plainErrors

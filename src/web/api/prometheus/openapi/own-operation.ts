@@ -43,10 +43,12 @@ export const number: Schema = { type: 'number' }
 export const nothing: Schema = { type: 'null' }
 export const anyOf = (...schemas: readonly Schema[]): Schema => ({ anyOf: schemas })
 
+/** JSON without an envelope. */
 export const bareJson = (schema: Schema): Content => ({ 'application/json': schema })
 /** JSON in the envelope of /api/v1. */
 export const data = (schema: Schema): Content => bareJson(envelope(schema))
 
+/** An optional parameter in the URL or the form. */
 export function optional(name: string, description: string, schema: Schema = text): Parameter {
   return { name, description, schema }
 }

@@ -45,8 +45,10 @@ export function ownPaths(serverUrl: string): Record<string, Schema> {
   const paths: Record<string, Record<string, unknown>> = {}
   for (const topic of ownTopics) {
     for (const operation of topic.operations) {
-      const item = (paths[templateOf(operation.path)] ??= { servers: [{ url: serverUrl }] })
-      for (const method of operation.methods) item[method.toLowerCase()] = operationOf(topic, operation, method)
+      const template = templateOf(operation.path)
+      paths[template] ??= { servers: [{ url: serverUrl }] }
+      const pathItem = paths[template]
+      for (const method of operation.methods) pathItem[method.toLowerCase()] = operationOf(topic, operation, method)
     }
   }
   return paths

@@ -22,10 +22,10 @@ export interface BlindSpotsBackend {
 }
 
 export function blindSpotRoutes({ blindSpots }: Readonly<{ blindSpots: BlindSpotsBackend }>): Route[] {
-  const common = { forTenants: true, api: true, serverOnly: true } as const
+  const routeDefaults = { forTenants: true, api: true, serverOnly: true } as const
   return [
     {
-      ...common,
+      ...routeDefaults,
       methods: ['GET'],
       path: blindSpotsPath,
       right: 'read',
@@ -35,7 +35,7 @@ export function blindSpotRoutes({ blindSpots }: Readonly<{ blindSpots: BlindSpot
       },
     },
     {
-      ...common,
+      ...routeDefaults,
       methods: ['POST'],
       path: dismissalPath(':id'),
       right: 'silence',

@@ -8,14 +8,14 @@ import { successBytes } from '../../edge/envelope.ts'
 import type { Form } from '../../edge/form.ts'
 import type { Route } from '../../edge/routes.ts'
 import type { Edge } from '../backend.ts'
-import { booleanOf, durationOr, invalidParameter, limitOf, timeOf, wholeMs } from '../parameters.ts'
+import { parseBoolean, optionalDuration, invalidParameter, parseLimit, requiredTime, wholeMs } from '../parameters.ts'
 import { queryOptions, type ChangesQuery, type QueryResponse } from '../query-routes.ts'
-import { matcherSets } from '../series-routes.ts'
+import { parseSelectors } from '../series-routes.ts'
 import { changesContext } from './changes-context.ts'
 
 const limitDefault = 100
 /** The default baseline is this many times as long as the range, but not shorter than `baselineMsMin`. */
-const baselineRanges = 2
+const baselineFactor = 2
 const baselineMsMin = 30 * 60_000
 /**
  * The range and the baseline are divided into steps of the same length. So limiting the ratio of their lengths keeps
@@ -37,15 +37,15 @@ export function changesRoute(edge: Edge): Route {
     serverOnly: true,
     handler: async (request) => {
       const { form, cancellation } = request
-      const times = timesOf(form, edge.clock.nowMs())
-      const selectors = selectorsOf(edge, form)
+      const times = parseRangeAndBaseline(form, edge.clock.nowMs())
+      const selectors = parseMatchParameters(edge, form)
       // Whether similar series share one entry of the result
-      const isGrouped = booleanOf(form.first('group') || 'false')
+      const isGrouped = parseBoolean(form.first('group') || 'false')
       if (isGrouped === null) throw invalidParameter('group', 'must be a boolean')
 
-      const limit = form.first('limit') === '' ? limitDefault : limitOf(form)
+      const limit = form.first('limit') === '' ? limitDefault : parseLimit(form)
       const options = await queryOptions(edge, request, limit)
-      // The limits of query-cost apply, but there is no estimate to show
+      // The limits of --enable-feature=query-cost apply, but this route has no estimate of its cost to show
       const cost = options.cost && { ...options.cost, isShown: false }
       // The declared types of metrics, and the monitoring's own targets, which rank last unless `about_job` names them
       const context = await changesContext(edge.backend.targets, form.first('about_job'))
@@ -66,22 +66,25 @@ async function changesWithinLimits(
   try {
     return await queries.changes({ ...query, comparesBuckets: true }, cancellation)
   } catch (thrown) {
-    if (!(thrown instanceof PromhiveError && ['QUERY_LIMIT', 'QUERY_COST_LIMIT'].includes(thrown.code))) throw thrown
+    const isOverLimit = thrown instanceof PromhiveError && ['QUERY_LIMIT', 'QUERY_COST_LIMIT'].includes(thrown.code)
+    if (!isOverLimit) throw thrown
+
     const response = await queries.changes({ ...query, comparesBuckets: false }, cancellation)
     const warning = 'the buckets of histograms were not compared, because they exceed a limit: select fewer series'
     return { ...response, warnings: [...response.warnings, warning] }
   }
 }
 
-function timesOf(form: Form, nowMs: number): Pick<ChangesQuery, 'startMs' | 'endMs' | 'baselineMs'> {
-  const startMs = timeOf(form, 'start')
+function parseRangeAndBaseline(form: Form, nowMs: number): Pick<ChangesQuery, 'startMs' | 'endMs' | 'baselineMs'> {
+  const startMs = requiredTime(form, 'start')
   // The end is limited to the present, because all series would seem to have ended in the future
-  const endMs = Math.min(timeOf(form, 'end'), Math.floor(nowMs))
+  const endMs = Math.min(requiredTime(form, 'end'), Math.floor(nowMs))
   if (startMs >= nowMs) throw invalidParameter('start', 'must be in the past')
   if (endMs <= startMs) throw invalidParameter('end', 'must be after the start')
 
   const rangeMs = endMs - startMs
-  const baselineMs = wholeMs(durationOr(form, 'baseline') ?? Math.max(baselineRanges * rangeMs, baselineMsMin))
+  const defaultBaselineMs = Math.max(baselineFactor * rangeMs, baselineMsMin)
+  const baselineMs = wholeMs(optionalDuration(form, 'baseline') ?? defaultBaselineMs)
   const { baselineToRange, rangeToBaseline } = lengthRatiosMax
   if (baselineMs <= 0) throw invalidParameter('baseline', 'must be positive')
   if (rangeMs + baselineMs > lengthMsMax) throw invalidParameter('start', 'the range and its baseline exceed 100 years')
@@ -92,11 +95,11 @@ function timesOf(form: Form, nowMs: number): Pick<ChangesQuery, 'startMs' | 'end
   return { startMs, endMs, baselineMs }
 }
 
-function selectorsOf({ backend }: Edge, form: Form): (readonly Matcher[])[] {
+function parseMatchParameters({ backend }: Edge, form: Form): (readonly Matcher[])[] {
   const texts = form.all('match[]')
   if (texts.length > selectorsMax) throw invalidParameter('match[]', `at most ${selectorsMax} selectors are allowed`)
   try {
-    return matcherSets(backend.language, texts)
+    return parseSelectors(backend.language, texts)
   } catch (thrown) {
     throw thrown instanceof PromhiveError ? invalidParameter('match[]', thrown.message) : thrown
   }

@@ -5,7 +5,7 @@ import { expansionBytes } from '../../../../core/base/memory/regex-size.ts'
 import type { Scope } from '../../../../core/model/scope.ts'
 import { success } from '../../edge/envelope.ts'
 import type { Route } from '../../edge/routes.ts'
-import { invalidParameter, timeOr } from '../parameters.ts'
+import { invalidParameter, optionalTime } from '../parameters.ts'
 import { originOf, type EdgeOf, type RequestOrigin } from '../prometheus-edge.ts'
 
 /** The backend must read only the series within `scope`, such as those of a tenant; null allows all. */
@@ -27,13 +27,13 @@ export function diagnosisRoute(edge: EdgeOf<Readonly<{ diagnose: DiagnosisBacken
     async handler(request) {
       const { form, scope, memory, cancellation } = request
       const query = form.first('query')
-      const timeMs = timeOr(form, 'time', edge.clock.nowMs())
+      const timeMs = optionalTime(form, 'time', edge.clock.nowMs())
       if (query.length > queryLengthMax) throw invalidParameter('query', `is longer than ${queryLengthMax} characters`)
+
       // For compiling the query's regular expressions
       memory.reserve(expansionBytes(query))
-      return success(
-        await edge.backend.diagnose({ query, timeMs, scope, origin: originOf(edge, request) }, cancellation),
-      )
+      const origin = originOf(edge, request)
+      return success(await edge.backend.diagnose({ query, timeMs, scope, origin }, cancellation))
     },
   }
 }

@@ -17,15 +17,16 @@ import { checkPatterns } from '../../../../core/model/matching.ts'
 import { success } from '../../edge/envelope.ts'
 import type { Form } from '../../edge/form.ts'
 import type { ApiRequest, Route } from '../../edge/routes.ts'
-import { invalidParameter, limitOf, maxTimeMs, minTimeMs, timeOr } from '../parameters.ts'
+import { invalidParameter, parseLimit, maxTimeMs, minTimeMs, optionalTime } from '../parameters.ts'
 import type { QueryLanguage } from '../query-routes.ts'
 
 /** The address at which a request has arrived: the server's, or that of its embedded Alertmanager. */
 type Port = 'server' | 'alertmanager'
 
 /**
- * The backend restricts the result to `scope`. The two ports may have different users, so it also withholds the data of
- * the other port, unless that port would accept the `authorization` header.
+ * The backend restricts the result to `scope`, such as a tenant's alerts. An incident has data from both the server and
+ * its Alertmanager, whose ports may have different users. So the backend withholds the data of the other port, unless
+ * that port would accept the `authorization` header.
  */
 export type IncidentRequest = Pick<ApiRequest, 'scope' | 'cancellation'> &
   Readonly<{ port: Port; authorization?: string }>
@@ -50,7 +51,7 @@ export interface IncidentsBackend {
   ): Promise<WithWarnings<IncidentList>>
   summary(request: IncidentRequest, filter: Filter, zone: TimeZone): Promise<WithWarnings<IncidentSummary>>
   notifications(request: IncidentRequest, filter: Filter): Promise<WithWarnings<NotificationCount>>
-  /** These two throw NOT_FOUND. */
+  /** Throws NOT_FOUND, like `markdown`. */
   get(request: IncidentRequest, id: string): Promise<WithWarnings<Incident>>
   markdown(request: IncidentRequest, id: string, zone: TimeZone): Promise<WithWarnings<string>>
 }
@@ -64,54 +65,55 @@ export function incidentRoutes(
   port: Port,
 ): Route[] {
   const route = (
-    path: string,
+    subpath: string,
     respond: (request: IncidentRequest & Pick<ApiRequest, 'form' | 'parameters'>) => Promise<WithWarnings<unknown>>,
   ): Route => ({
     methods: ['GET'],
-    path: incidentsPath + path,
+    path: incidentsPath + subpath,
     right: 'read',
     forTenants: true,
     api: true,
     serverOnly: true,
     async handler({ form, parameters, scope, cancellation, header }) {
       const authorization = header('authorization')
-      const { data, warnings } = await respond({
-        form: form.demand(),
-        parameters,
-        scope,
-        cancellation,
-        port,
-        authorization,
-      })
+      // Throws if a parameter is malformed
+      form.demand()
+      const { data, warnings } = await respond({ form, parameters, scope, cancellation, port, authorization })
       return success(data, warnings)
     },
   })
+
   return [
     route('', (request) => {
-      const limit = limitOf(request.form) || limitDefault
+      const limit = parseLimit(request.form) || limitDefault
       if (limit > limitMax)
         throw invalidParameter('limit', `must be at most ${limitMax}; use "after" for further pages`)
       // The list continues after the incident whose id is `after`; '' gives the first page
-      return incidents.list(request, filterOf(request.form, language), { limit, after: request.form.first('after') })
+      return incidents.list(request, parseFilter(request.form, language), { limit, after: request.form.first('after') })
     }),
-    route('/summary', (request) => incidents.summary(request, filterOf(request.form, language), zoneOf(request.form))),
-    route('/notifications', (request) => incidents.notifications(request, filterOf(request.form, language))),
+    route('/summary', (request) =>
+      incidents.summary(request, parseFilter(request.form, language), parseTimeZone(request.form)),
+    ),
+    route('/notifications', (request) => incidents.notifications(request, parseFilter(request.form, language))),
     route('/:id', (request) => incidents.get(request, request.parameters['id']!)),
-    route('/:id/markdown', (request) => incidents.markdown(request, request.parameters['id']!, zoneOf(request.form))),
+    route('/:id/markdown', (request) =>
+      incidents.markdown(request, request.parameters['id']!, parseTimeZone(request.form)),
+    ),
   ]
 }
 
-function filterOf(form: Form, language: QueryLanguage): Filter {
-  const startMs = timeOr(form, 'start', minTimeMs)
-  const endMs = timeOr(form, 'end', maxTimeMs)
+function parseFilter(form: Form, language: QueryLanguage): Filter {
+  const startMs = optionalTime(form, 'start', minTimeMs)
+  const endMs = optionalTime(form, 'end', maxTimeMs)
   if (endMs < startMs) throw invalidParameter('end', 'must not be before the start')
+
   const states = form.all('state').map((text) => {
-    const state = incidentStates.find((one) => one === text)
+    const state = incidentStates.find((candidate) => candidate === text)
     if (state === undefined)
       throw invalidParameter('state', `${quote(text)} is not one of ${incidentStates.join(', ')}`)
     return state
   })
-  const selectors = selectorsOf(form.all('match[]'), language)
+  const selectors = parseIncidentSelectors(form.all('match[]'), language)
   // `cleared` incidents ended while they were pending, and are only listed on request
   const shownStates = states.length > 0 ? [...new Set(states)] : incidentStates.filter((state) => state !== 'cleared')
 
@@ -122,7 +124,7 @@ function filterOf(form: Form, language: QueryLanguage): Filter {
 }
 
 /** Unlike for series, a selector such as `{severity!="info"}` is allowed. */
-function selectorsOf(texts: readonly string[], language: QueryLanguage): Filter['selectors'] {
+function parseIncidentSelectors(texts: readonly string[], language: QueryLanguage): Filter['selectors'] {
   if (texts.length > selectorsMax) throw invalidParameter('match[]', `there are more than ${selectorsMax}`)
   try {
     const selectors = texts.map((text) => language.selector(text))
@@ -134,7 +136,7 @@ function selectorsOf(texts: readonly string[], language: QueryLanguage): Filter[
   }
 }
 
-function zoneOf(form: Form): TimeZone {
+function parseTimeZone(form: Form): TimeZone {
   const zone = timeZone(form.first('timezone'))
   if (zone === null)
     throw invalidParameter('timezone', `${quote(form.first('timezone'))} is not a zone such as Europe/Berlin`)

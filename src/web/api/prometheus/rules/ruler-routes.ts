@@ -20,7 +20,7 @@ export type GroupChange = Readonly<{
   author: string
   expected: string | null | undefined
 }>
-type Saved = Readonly<{ name: string; version: string }>
+type SavedGroup = Readonly<{ name: string; version: string }>
 
 /** Changes reject with BAD_REQUEST, CONFLICT, TOO_LARGE or UNAVAILABLE. */
 export interface RulerBackend {
@@ -33,12 +33,12 @@ export interface RulerBackend {
   versions(address: GroupAddress): readonly VersionData[]
   /** The text of an earlier version. Throws NOT_FOUND. */
   earlier(address: GroupAddress, version: string): string
-  save(change: GroupChange, text: string): Promise<Saved>
+  save(change: GroupChange, text: string): Promise<SavedGroup>
   /**
    * Saves one rule. `text` is a group with only that rule. If the group exists, the rule replaces the one at the
    * position `replaced`, or is appended if `replaced` is null.
    */
-  saveRule(change: GroupChange, text: string, replaced: number | null): Promise<Saved & SavedRuleData>
+  saveRule(change: GroupChange, text: string, replaced: number | null): Promise<SavedGroup & SavedRuleData>
   remove(change: GroupChange, name: string): Promise<void>
 }
 
@@ -51,9 +51,9 @@ type Handle = (ruler: RulerBackend, request: ApiRequest) => ApiResponse | Promis
 const prefixes = ['/config/v1/rules', '/prometheus/config/v1/rules', '/mimir/prometheus/config/v1/rules']
 
 export function rulerRoutes({ backend, options }: EdgeOf<Readonly<{ ruler: RulerBackend }>>): Route[] {
-  const shared = { forTenants: true, api: true, serverOnly: true }
+  const routeDefaults = { forTenants: true, api: true, serverOnly: true }
   const route = (method: string, path: string, handle: Handle): Route => ({
-    ...shared,
+    ...routeDefaults,
     methods: [method],
     path,
     right: 'configure',
@@ -71,7 +71,8 @@ export function rulerRoutes({ backend, options }: EdgeOf<Readonly<{ ruler: Ruler
       }
     },
   })
-  const own = '/api/promhive/saved_rules'
+
+  const savedRulesPath = '/api/promhive/saved_rules'
   return [
     ...prefixes.flatMap((prefix) => [
       route('GET', prefix, listGroups),
@@ -81,20 +82,20 @@ export function rulerRoutes({ backend, options }: EdgeOf<Readonly<{ ruler: Ruler
       route('GET', `${prefix}/:namespace/:group`, getGroup),
       route('DELETE', `${prefix}/:namespace/:group`, deleteGroup),
     ]),
-    route('POST', `${own}/:namespace`, saveRule),
-    route('GET', `${own}/:namespace/:group`, getVersions),
+    route('POST', `${savedRulesPath}/:namespace`, saveRule),
+    route('GET', `${savedRulesPath}/:namespace/:group`, getVersions),
     {
-      ...shared,
+      ...routeDefaults,
       methods: ['GET'],
-      path: own,
+      path: savedRulesPath,
       right: 'read',
-      // A restricted request has a scope, and sees only the groups whose tenant passes it as a value of `scopeLabel`
-      handler: async ({ scope, caller }) =>
-        success(
-          (await backend.ruler.list()).filter(
-            ({ tenant }) => scope?.includes([caller?.scopeLabel ?? '', tenant]) ?? true,
-          ),
-        ),
+      handler: async ({ scope, caller }) => {
+        const groups = await backend.ruler.list()
+        if (scope === null) return success(groups)
+        // The request is restricted to some tenants, which are the values of this label
+        const tenantLabel = caller?.scopeLabel ?? ''
+        return success(groups.filter(({ tenant }) => scope.includes([tenantLabel, tenant])))
+      },
     },
   ]
 }
@@ -104,70 +105,77 @@ function addressOf(request: ApiRequest): GroupAddress {
   return { tenant: ownerOf(request), namespace, name }
 }
 
-const changeOf = (request: ApiRequest): GroupChange => ({
+const requestedChange = (request: ApiRequest): GroupChange => ({
   ...addressOf(request),
   author: request.caller?.name ?? '',
   expected: expectedVersionOf(request),
 })
-const textOf = (request: ApiRequest): Promise<string> => yamlText(request, limits.savedYamlBytesMax, 'rule group')
+const readGroupYaml = (request: ApiRequest): Promise<string> =>
+  yamlText(request, limits.savedYamlBytesMax, 'rule group')
 
-const yaml = (body: string, headers = {}): ApiResponse => ({
+const yamlResponse = (body: string, headers = {}): ApiResponse => ({
   status: 200,
   contentType: 'application/yaml',
   body,
   headers: { 'Cache-Control': 'no-store', ...headers },
 })
-const accepted: ApiResponse = { ...success(null), status: 202 }
+const acceptedResponse: ApiResponse = { ...success(null), status: 202 }
 /** Grafana uses this text to distinguish a missing group from a missing API. */
-const noGroup = plainError(404, 'group does not exist')
+const groupNotFound = plainError(404, 'group does not exist')
 
-const listGroups: Handle = async (ruler, request) =>
-  yaml(await ruler.printed(ownerOf(request), request.parameters['namespace'] || undefined))
+const listGroups: Handle = async (ruler, request) => {
+  const namespace = request.parameters['namespace'] || undefined
+  return yamlResponse(await ruler.printed(ownerOf(request), namespace))
+}
 
 const getGroup: Handle = (ruler, request) => {
-  const found = ruler.source(addressOf(request))
-  return found === null ? noGroup : yaml(found.text, { ETag: `"${found.version}"` })
+  const source = ruler.source(addressOf(request))
+  return source === null ? groupNotFound : yamlResponse(source.text, { ETag: `"${source.version}"` })
 }
 
 const getVersions: Handle = (ruler, request) => {
   const version = request.form.first('version')
-  return version === '' ? success(ruler.versions(addressOf(request))) : yaml(ruler.earlier(addressOf(request), version))
+  const address = addressOf(request)
+  return version === '' ? success(ruler.versions(address)) : yamlResponse(ruler.earlier(address, version))
 }
 
 const saveGroup: Handle = async (ruler, request) => {
-  const { name, version } = await ruler.save(changeOf(request), await textOf(request))
+  const { name, version } = await ruler.save(requestedChange(request), await readGroupYaml(request))
   Object.assign(request.audited, { group: name, version })
-  return { ...accepted, headers: { ETag: `"${version}"` } }
+  return { ...acceptedResponse, headers: { ETag: `"${version}"` } }
 }
 
 const saveRule: Handle = async (ruler, request) => {
-  const change = changeOf(request)
-  const position = request.form.first('index')
+  const change = requestedChange(request)
+  const indexText = request.form.first('index')
+  const replacesRule = indexText !== ''
   // A position is only meaningful in one version of the group, so `If-Match: *` is not enough
-  if (position !== '' && (!/^\d+$/.test(position) || typeof change.expected !== 'string' || change.expected === '*'))
+  const namesVersion = typeof change.expected === 'string' && change.expected !== '*'
+  const isValidIndex = /^\d+$/.test(indexText) && namesVersion
+  if (replacesRule && !isValidIndex)
     throw badRequest('index must be the position of a rule in the version that If-Match names')
-  const { name, version, index } = await ruler.saveRule(
-    change,
-    await textOf(request),
-    position === '' ? null : Number(position),
-  )
+
+  const replacedIndex = replacesRule ? Number(indexText) : null
+  const { name, version, index } = await ruler.saveRule(change, await readGroupYaml(request), replacedIndex)
   Object.assign(request.audited, { group: name, version })
   return success({ version, index } satisfies SavedRuleData)
 }
 
 const deleteGroup: Handle = async (ruler, request) => {
   const address = addressOf(request)
-  if (ruler.source(address) === null) return noGroup
-  await ruler.remove(changeOf(request), address.name)
-  return accepted
+  if (ruler.source(address) === null) return groupNotFound
+  await ruler.remove(requestedChange(request), address.name)
+  return acceptedResponse
 }
 
 const deleteNamespace: Handle = async (ruler, request) => {
-  const change = changeOf(request)
+  const change = requestedChange(request)
   if (change.expected !== undefined && change.expected !== '*')
     throw badRequest('a namespace has no ETag: delete its groups one by one')
-  const groups = (await ruler.list(change.tenant)).filter(({ namespace }) => namespace === change.namespace)
+
+  const tenantGroups = await ruler.list(change.tenant)
+  const groups = tenantGroups.filter(({ namespace }) => namespace === change.namespace)
   if (groups.length === 0) return plainError(404, 'group namespace does not exist')
   for (const { name } of groups) await ruler.remove(change, name)
-  return accepted
+  return acceptedResponse
 }

@@ -21,26 +21,30 @@ export interface DocumentsBackend {
 }
 
 export function savedDocumentRoutes({ backend, options }: EdgeOf<Readonly<{ documents: DocumentsBackend }>>): Route[] {
-  const shared = { path: '/api/promhive/saved_documents', right: 'admin', api: true, serverOnly: true } as const
+  const routeDefaults = { path: '/api/promhive/saved_documents', right: 'admin', api: true, serverOnly: true } as const
   return [
     {
-      ...shared,
+      ...routeDefaults,
       methods: ['GET'],
       handler: ({ form }) => success(backend.documents.list(form.first('tenant') || undefined)),
     },
     {
-      ...shared,
+      ...routeDefaults,
       methods: ['DELETE'],
       async handler({ form, caller, audited }) {
+        // Throws if the parameter is missing
         const tenant = demanded(form, 'tenant')
         if (!options.enableConfigApi && !options.enableAdminApi)
           throw new PromhiveError(
             'FORBIDDEN',
             'cannot remove saved documents: the server needs --web.enable-config-api or --web.enable-admin-api',
           )
+
         const removed = backend.documents.list(tenant)
         if (removed.length === 0)
           throw new PromhiveError('NOT_FOUND', `the tenant ${JSON.stringify(tenant)} has saved nothing`)
+
+        // Adds the tenant to this request's line in the audit log
         audited['tenant'] = tenant
         await backend.documents.removeAll(tenant, caller?.name ?? '')
         return success(removed)

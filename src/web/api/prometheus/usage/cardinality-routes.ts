@@ -9,7 +9,7 @@ import type { Matcher } from '../../../../core/model/matcher.ts'
 import { success } from '../../edge/envelope.ts'
 import { badRequest, type Form } from '../../edge/form.ts'
 import type { Route } from '../../edge/routes.ts'
-import { durationOr, integerOf } from '../parameters.ts'
+import { optionalDuration, parseInteger } from '../parameters.ts'
 import type { EdgeOf } from '../prometheus-edge.ts'
 import type { QueryLanguage, Scoped } from '../query-routes.ts'
 
@@ -34,17 +34,19 @@ export interface CardinalityBackend {
   unused(signal: Cancellation): Promise<WithWarnings<UnusedMetricsData>>
 }
 
+const limitDefault = 10
 const limitMax = 10_000
 const metricsMax = 200
-const hourMs = 3_600_000
+const windowMsDefault = 3_600_000
 
 /** Reads Prometheus' parameter `limit`, and VictoriaMetrics' `topN`, `match[]` and `focusLabel`. */
 export function cardinalityQuery(form: Form, language: QueryLanguage): CardinalityQuery {
   const name = form.first('limit') === '' ? 'topN' : 'limit'
-  // A text that is not an integer becomes 0, which the next line refuses
-  const limit = form.first(name) === '' ? 10 : integerOr(form.first(name), 0)
-  if (limit < 1) throw badRequest(`${name} must be a positive number`)
+  const limitText = form.first(name)
+  const limit = limitText === '' ? limitDefault : integerOrNull(limitText)
+  if (limit === null || limit < 1) throw badRequest(`${name} must be a positive number`)
   if (limit > limitMax) throw badRequest(`${name} must not exceed ${limitMax}`)
+
   const selectors = form.all('match[]').filter((text) => text !== '')
   return { limit, matchers: selectors.map((text) => language.selector(text)), focusLabel: form.first('focusLabel') }
 }
@@ -52,22 +54,21 @@ export function cardinalityQuery(form: Form, language: QueryLanguage): Cardinali
 export function cardinalityRoutes({
   backend,
 }: EdgeOf<Readonly<{ cardinality: CardinalityBackend; language: QueryLanguage }>>): Route[] {
-  const own = { methods: ['GET'], api: true, serverOnly: true, right: 'read' } as const
+  const routeDefaults = { methods: ['GET'], api: true, serverOnly: true, right: 'read' } as const
   return [
     {
-      ...own,
+      ...routeDefaults,
       path: '/api/promhive/cardinality/growth',
       forTenants: true,
       async handler({ form, cancellation }) {
-        const windowMs = durationOr(form, 'window') ?? hourMs
+        const windowMs = optionalDuration(form, 'window') ?? windowMsDefault
         if (windowMs <= 0) throw badRequest('window must be positive')
-        return success(
-          await backend.cardinality.growth(cardinalityQuery(form, backend.language), windowMs, cancellation),
-        )
+        const query = cardinalityQuery(form, backend.language)
+        return success(await backend.cardinality.growth(query, windowMs, cancellation))
       },
     },
     {
-      ...own,
+      ...routeDefaults,
       path: '/api/promhive/cardinality/use',
       async handler({ form, cancellation }) {
         const metrics = [...new Set(form.all('metric'))]
@@ -77,7 +78,7 @@ export function cardinalityRoutes({
       },
     },
     {
-      ...own,
+      ...routeDefaults,
       path: '/api/promhive/cardinality/unused',
       async handler({ cancellation }) {
         const { data, warnings } = await backend.cardinality.unused(cancellation)
@@ -87,10 +88,10 @@ export function cardinalityRoutes({
   ]
 }
 
-function integerOr(text: string, otherwise: number): number {
+function integerOrNull(text: string): number | null {
   try {
-    return integerOf(text)
+    return parseInteger(text)
   } catch {
-    return otherwise
+    return null
   }
 }

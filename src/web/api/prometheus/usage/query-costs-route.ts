@@ -1,4 +1,5 @@
-// The route that lists who loads the server.
+// The route that lists the total costs of finished queries, to find the dashboards, callers and rules that load the
+// server most.
 import {
   costGroupings,
   costRanges,
@@ -11,7 +12,7 @@ import type { Scope } from '../../../../core/model/scope.ts'
 import { success } from '../../edge/envelope.ts'
 import type { Form } from '../../edge/form.ts'
 import type { Route } from '../../edge/routes.ts'
-import { invalidParameter, limitOf } from '../parameters.ts'
+import { invalidParameter, parseLimit } from '../parameters.ts'
 import { timeText } from '../time-text.ts'
 
 /**
@@ -34,9 +35,9 @@ export function queryCostsRoute(queryCosts: QueryCostsBackend): Route {
     serverOnly: true,
     handler: async ({ form }) => {
       const { report, sinceMs, warnings } = await queryCosts({
-        by: choiceOf(form, 'by', costGroupings),
-        range: choiceOf(form, 'range', costRanges),
-        limit: form.first('limit') === '' ? defaultLimit : limitOf(form),
+        by: parseChoice(form, 'by', costGroupings),
+        range: parseChoice(form, 'range', costRanges),
+        limit: form.first('limit') === '' ? defaultLimit : parseLimit(form),
       })
       return success({ since: timeText(Math.round(sinceMs)), ...report } satisfies QueryCostsData, warnings)
     },
@@ -44,9 +45,9 @@ export function queryCostsRoute(queryCosts: QueryCostsBackend): Route {
 }
 
 /** The first choice is the default. */
-function choiceOf<T extends string>(form: Form, name: string, choices: readonly T[]): T {
+function parseChoice<T extends string>(form: Form, name: string, choices: readonly T[]): T {
   const given = form.first(name) || choices[0]
-  const choice = choices.find((one) => one === given)
+  const choice = choices.find((candidate) => candidate === given)
   if (choice === undefined) throw invalidParameter(name, `must be one of ${choices.join(', ')}`)
   return choice
 }

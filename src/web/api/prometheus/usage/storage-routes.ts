@@ -34,22 +34,22 @@ const previewBytesMax = 256 << 10
 const fileNameLengthMax = 200
 
 export function storageRoutes({ backend }: EdgeOf<Readonly<{ storage: StorageBackend }>>): Route[] {
-  const own = { methods: ['GET'], api: true, serverOnly: true, right: 'read' } as const
+  const routeDefaults = { methods: ['GET'], api: true, serverOnly: true, right: 'read' } as const
   return [
     {
-      ...own,
+      ...routeDefaults,
       path: '/api/promhive/storage',
       handler: async ({ cancellation }) => success(await backend.storage.usage(cancellation)),
     },
     {
-      ...own,
+      ...routeDefaults,
       path: '/api/promhive/storage/contents',
       forTenants: true,
       // The query is empty, because a tenant's backend adds the restriction itself
       handler: async ({ cancellation }) => success(await backend.storage.contents({}, cancellation)),
     },
     {
-      ...own,
+      ...routeDefaults,
       methods: ['GET', 'POST'],
       readsOnly: true,
       path: '/api/promhive/storage/preview',
@@ -57,6 +57,7 @@ export function storageRoutes({ backend }: EdgeOf<Readonly<{ storage: StorageBac
         const rules = form.first('rules')
         if (Buffer.byteLength(rules) > previewBytesMax)
           throw new PromhiveError('TOO_LARGE', `cannot preview more than ${previewBytesMax >> 10} KiB of rules`)
+
         // Reserves memory for parsing the YAML, and for compiling its regular expressions
         await memory.acquireParsed(Buffer.from(rules), parsingCosts.yaml)
         await memory.acquire(expansionBytes(rules))

@@ -15,7 +15,7 @@ export class LateSenders {
   readonly #notifications: Notifications
   readonly #clock: EdgeClock
   /** For each line of the notice, which names a sender: the time of that sender's last refusal. */
-  readonly #refusedMs = new Map<string, number>()
+  readonly #lastRefusalMs = new Map<string, number>()
 
   constructor(notifications: Notifications, clock: EdgeClock) {
     this.#notifications = notifications
@@ -29,27 +29,27 @@ export class LateSenders {
   ): void {
     if (reason === undefined) return
     const agent = header('user-agent').slice(0, agentCharsMax) || 'a sender'
-    const line = `${agent} at ${remoteAddress}${scope === null ? '' : ` for ${scope.text}`}: ${reason}`
-    const { size } = this.#refusedMs
-    this.#refusedMs.set(
-      size < sendersMax || this.#refusedMs.has(line) ? line : 'and further senders',
-      this.#clock.monotonicMs(),
-    )
-    if (this.#refusedMs.size > size) this.#show()
+    const tenantClause = scope === null ? '' : ` for ${scope.text}`
+    const line = `${agent} at ${remoteAddress}${tenantClause}: ${reason}`
+
+    const linesBefore = this.#lastRefusalMs.size
+    const hasRoom = linesBefore < sendersMax || this.#lastRefusalMs.has(line)
+    this.#lastRefusalMs.set(hasRoom ? line : 'and further senders', this.#clock.monotonicMs())
+    if (this.#lastRefusalMs.size > linesBefore) this.#updateNotice()
     // The first entry starts the timer, which `#expire` renews while there are entries
-    if (size === 0) this.#clock.after(expireEveryMs, () => this.#expire())
+    if (linesBefore === 0) this.#clock.after(expireEveryMs, () => this.#expire())
   }
 
   #expire(): void {
-    const { size } = this.#refusedMs
-    for (const [line, atMs] of this.#refusedMs)
-      if (this.#clock.monotonicMs() - atMs >= shownForMs) this.#refusedMs.delete(line)
-    if (this.#refusedMs.size < size) this.#show()
-    if (this.#refusedMs.size > 0) this.#clock.after(expireEveryMs, () => this.#expire())
+    const linesBefore = this.#lastRefusalMs.size
+    for (const [line, refusedAtMs] of this.#lastRefusalMs)
+      if (this.#clock.monotonicMs() - refusedAtMs >= shownForMs) this.#lastRefusalMs.delete(line)
+    if (this.#lastRefusalMs.size < linesBefore) this.#updateNotice()
+    if (this.#lastRefusalMs.size > 0) this.#clock.after(expireEveryMs, () => this.#expire())
   }
 
-  #show(): void {
-    if (this.#refusedMs.size === 0) this.#notifications.remove(notices.lateSamples)
-    else this.#notifications.add(notices.lateSamples, [...this.#refusedMs.keys()], manualTopics.lateSamples)
+  #updateNotice(): void {
+    if (this.#lastRefusalMs.size === 0) this.#notifications.remove(notices.lateSamples)
+    else this.#notifications.add(notices.lateSamples, [...this.#lastRefusalMs.keys()], manualTopics.lateSamples)
   }
 }

@@ -54,23 +54,23 @@ const pathAliases: Readonly<Record<string, readonly string[]>> = {
 const memoryPerByte = 5
 
 export function writeRoutes(edge: Edge): ApiRoute[] {
-  const receiving = receivingRoutes(edge)
+  const mainRoutes = receivingRoutes(edge)
   // The aliases are left out of the OpenAPI document
-  const others = receiving.flatMap(({ openapi: _, ...route }) =>
+  const aliasRoutes = mainRoutes.flatMap(({ openapi: _, ...route }) =>
     pathAliases[route.path]!.map((path) => ({ ...route, path })),
   )
   // `alsoAtRoot`: these paths also work without the route prefix
-  return [...receiving, ...others].map((route) => ({ ...route, alsoAtRoot: true }))
+  return [...mainRoutes, ...aliasRoutes].map((route) => ({ ...route, alsoAtRoot: true }))
 }
 
 function receivingRoutes(edge: Edge): ApiRoute[] {
   const { receiver } = edge
   // Shows a notice about senders whose samples are refused as too old or out of order
   const lateSenders = new LateSenders(edge.notifications, edge.clock)
-  const post = ['POST']
+  const isOtlpEnabled = edge.options.enableOtlpReceiver && edge.backend.otlp !== null
   return [
     {
-      methods: post,
+      methods: ['POST'],
       path: '/api/v1/write',
       right: 'write',
       forTenants: true,
@@ -79,7 +79,7 @@ function receivingRoutes(edge: Edge): ApiRoute[] {
         id: 'remote-write',
         summary: 'Remote write, versions 1 and 2',
         description: 'Needs --web.enable-remote-write-receiver.',
-        takes: ['application/x-protobuf'],
+        bodyTypes: ['application/x-protobuf'],
         response: { kind: 'nothing' },
         plainErrors: true,
       },
@@ -89,22 +89,23 @@ function receivingRoutes(edge: Edge): ApiRoute[] {
         const { header, scope, memory } = request
         if (receiver === null)
           return plainError(404, 'remote write receiver needs to be enabled with --web.enable-remote-write-receiver')
-        // The type of the protobuf message, or a refusal of the headers
-        const message = receiver.accept(header('content-type'), header('content-encoding'))
-        if (typeof message !== 'string') return plainError(message.status, message.message)
+        const messageTypeOrRefusal = receiver.accept(header('content-type'), header('content-encoding'))
+        if (typeof messageTypeOrRefusal !== 'string')
+          return plainError(messageTypeOrRefusal.status, messageTypeOrRefusal.message)
+        const messageType = messageTypeOrRefusal
 
         const body = await readBody(request, limits.remoteWriteCompressedBytesMax)
         if (body === null)
           return plainError(413, `request body exceeds the ${limits.remoteWriteCompressedBytesMax} bytes limit`)
-        const length = decompressedLength(body.bytes)
-        await memory.acquire(length * memoryPerByte)
+        const messageBytes = decompressedLength(body.bytes)
+        await memory.acquire(messageBytes * memoryPerByte)
 
-        const outcome = receiver.receive(message, body.bytes, scope)
+        const outcome = receiver.receive(messageType, body.bytes, scope)
         body.release() // `receive` has copied what it needs before it returns its promise
-        // A short message is decoded by now, and its samples wait for the log under a separate limit. A longer one
-        // may stay in memory until its samples are stored.
-        if (length <= wholeBytesMax) memory.release()
-        const { status, message: text, lateRefusal, written, retryAfterSeconds } = await outcome
+        // A message of up to `wholeBytesMax` is decoded by now, and a separate limit covers its samples while they wait
+        // for the log. A longer message may stay in memory until its samples are stored, so it keeps its reservation.
+        if (messageBytes <= wholeBytesMax) memory.release()
+        const { status, message, lateRefusal, written, retryAfterSeconds } = await outcome
         lateSenders.note(request, lateRefusal)
 
         const headers: Record<string, string> = {}
@@ -115,26 +116,25 @@ function receivingRoutes(edge: Edge): ApiRoute[] {
         }
         if (retryAfterSeconds > 0) headers['Retry-After'] = String(retryAfterSeconds)
         if (status === 204) return { status, contentType: '', body: '', headers }
-        return plainError(status, text, headers)
+        return plainError(status, message, headers)
       }),
     },
     {
-      methods: post,
+      methods: ['POST'],
       path: '/api/v1/otlp/v1/metrics',
       right: 'write',
       forTenants: true,
-      ...(edge.options.enableOtlpReceiver &&
-        edge.backend.otlp !== null && {
-          openapi: {
-            tag: 'otlp',
-            id: 'otlp-write',
-            summary: 'Metrics of OpenTelemetry',
-            description: 'Needs --web.enable-otlp-receiver.',
-            takes: ['application/x-protobuf', 'application/json'],
-            response: { kind: 'protobuf', description: 'An ExportMetricsServiceResponse.' },
-            plainErrors: true,
-          } satisfies Operation,
-        }),
+      ...(isOtlpEnabled && {
+        openapi: {
+          tag: 'otlp',
+          id: 'otlp-write',
+          summary: 'Metrics of OpenTelemetry',
+          description: 'Needs --web.enable-otlp-receiver.',
+          bodyTypes: ['application/x-protobuf', 'application/json'],
+          response: { kind: 'protobuf', description: 'An ExportMetricsServiceResponse.' },
+          plainErrors: true,
+        } satisfies Operation,
+      }),
       ownBody: true,
       compress: false,
       handler: async (request) => {
@@ -142,6 +142,7 @@ function receivingRoutes(edge: Edge): ApiRoute[] {
         const contentType = header('content-type').split(';')[0]!.trim().toLowerCase()
         const outcome = await receiveOtlp(edge, request, contentType, header('content-encoding').toLowerCase())
         lateSenders.note(request, outcome.lateRefusal)
+
         const { contentType: responseType, body } = otlpResponse(outcome, contentType)
         const headers: Record<string, string> =
           outcome.retryAfterSeconds > 0 ? { 'Retry-After': String(outcome.retryAfterSeconds) } : {}
@@ -180,23 +181,23 @@ async function receiveOtlp(
   contentType: string,
   encoding: string,
 ): Promise<OtlpOutcome> {
-  const refused = (status: number, message: string): OtlpOutcome => ({
+  const refusal = (status: number, message: string): OtlpOutcome => ({
     status,
     message,
     rejected: 0,
     retryAfterSeconds: 0,
   })
   if (!options.enableOtlpReceiver || backend.otlp === null) {
-    return refused(404, 'otlp write receiver needs to be enabled with --web.enable-otlp-receiver')
+    return refusal(404, 'otlp write receiver needs to be enabled with --web.enable-otlp-receiver')
   }
   if (encoding !== '' && encoding !== 'gzip' && encoding !== 'zstd')
-    return refused(415, `unsupported compression: ${encoding}. Only "gzip", "zstd" or no compression supported`)
+    return refusal(415, `unsupported compression: ${encoding}. Only "gzip", "zstd" or no compression supported`)
 
   let bytes: Uint8Array
   try {
     const body = await readBody({ raw, memory }, limits.remoteWriteCompressedBytesMax)
     if (body === null)
-      return refused(413, `request body exceeds the ${limits.remoteWriteCompressedBytesMax} bytes limit`)
+      return refusal(413, `request body exceeds the ${limits.remoteWriteCompressedBytesMax} bytes limit`)
     bytes =
       encoding === ''
         ? body.bytes
@@ -205,8 +206,8 @@ async function receiveOtlp(
     else await memory.acquire(bytes.length * memoryPerByte)
   } catch (thrown) {
     if (!(thrown instanceof PromhiveError) || thrown.code === 'QUERY_CANCELED') throw thrown
-    if (thrown.code === 'UNAVAILABLE') return { ...refused(503, thrown.message), retryAfterSeconds: 1 }
-    return refused(thrown.code === 'TOO_LARGE' ? 413 : 400, thrown.message)
+    if (thrown.code === 'UNAVAILABLE') return { ...refusal(503, thrown.message), retryAfterSeconds: 1 }
+    return refusal(thrown.code === 'TOO_LARGE' ? 413 : 400, thrown.message)
   }
   // Unlike in remote write, the body's buffer is not released for reuse: `receive` may read it until it resolves
   return backend.otlp.receive(contentType, bytes, scope)
