@@ -18,15 +18,18 @@ function ruleOf({ kind, spec }: Json): ConditionData['rules'] {
  */
 export function conditionOf(panel: Json): Readonly<{ condition: ConditionData | null; remarks: readonly string[] }> {
   const { visibility, condition, items } = recordOf(panel['condition'])
-  const given = recordsOf(items)
+  const writtenRules = recordsOf(items)
   const hides = visibility === 'hide'
-  const rules = given.flatMap(ruleOf)
-  if (rules.length === given.length)
+  const rules = writtenRules.flatMap(ruleOf)
+
+  const areAllSupported = rules.length === writtenRules.length
+  if (areAllSupported)
     return { condition: rules.length === 0 ? null : { hides, needsAll: condition !== 'or', rules }, remarks: [] }
 
   // "Show if there is data" and "hide if there is none" need no remark, because an empty panel says why it is empty
-  const hidesEmpty = given.every(
-    ({ kind, spec }) => kind === 'ConditionalRenderingData' && recordOf(spec)['value'] !== hides,
-  )
-  return { condition: null, remarks: hidesEmpty ? [] : ['the condition that hides it'] }
+  const hidesOnlyIfEmpty = writtenRules.every(({ kind, spec }) => {
+    const matchesIfData = recordOf(spec)['value']
+    return kind === 'ConditionalRenderingData' && matchesIfData !== hides
+  })
+  return { condition: null, remarks: hidesOnlyIfEmpty ? [] : ['the condition that hides it'] }
 }

@@ -4,44 +4,49 @@ import { annotationsOf } from './annotations.ts'
 import { withInputs, withLibraryModel } from './exports.ts'
 import { linkOf } from './fields.ts'
 import { numberOf, recordOf, recordsOf, textOf, textsOf, type Json } from './json.ts'
-import { missingText, panelOf } from './panels.ts'
+import { missingText, panelOf, type PanelContext } from './panels.ts'
 import { queriesOf } from './queries.ts'
 import { variableRemarksOf } from './remarks/variables.ts'
 import { allPanels } from './rows.ts'
-import { distinctSources, sourcesOf } from './sources.ts'
+import { distinctSources, sourceClassifierFor } from './sources.ts'
 import { variablesOf } from './variables.ts'
 
-/**
- * What the server's collection of dashboards knows of this one. `isOwn`: it is built in. `readOnly`: why it cannot be
- * edited, or ''.
- */
-export type Place = Readonly<{ uid: string; folder: string; isOwn: boolean; readOnly: string }>
+/** What the server's collection of dashboards knows about one of them, besides its file. */
+export type DashboardListing = Readonly<{
+  uid: string
+  folder: string
+  /** Whether the dashboard is built in. */
+  isOwn: boolean
+  /** Why the dashboard cannot be edited; '' if it can. */
+  readOnly: string
+}>
 
 export function dashboardOf(
-  given: Json,
-  { uid, folder, isOwn, readOnly }: Place,
+  original: Json,
+  { uid, folder, isOwn, readOnly }: DashboardListing,
 ): Omit<DashboardData, 'scrapeInterval'> {
   // An exported dashboard has its constants (inputs) and library panels in separate sections, which are filled in
-  const file = withInputs(given)
-  const sourceOf = sourcesOf(file)
+  const file = withInputs(original)
+  const classifySource = sourceClassifierFor(file)
   const panels = allPanels(file).map((panel) => withLibraryModel(panel, file))
   // A panel may reuse the queries of another one, which it names by id
-  const byId = new Map(
-    panels.flatMap((panel) => (numberOf(panel['id']) === null ? [] : [[numberOf(panel['id'])!, panel] as const])),
-  )
+  const panelsById = new Map<number, Json>()
+  for (const panel of panels) {
+    const id = numberOf(panel['id'])
+    if (id !== null) panelsById.set(id, panel)
+  }
 
-  // What the conversion of a panel needs from the whole dashboard. `sourceOf` classifies a data source.
   // `distinctSources` and `variableRemarks` serve the remarks, which name the settings that are not applied
-  const context = {
-    sourceOf,
-    byId,
+  const context: PanelContext = {
+    classifySource,
+    panelsById,
     // A file without a version is taken to be current
     schemaVersion: numberOf(file['schemaVersion']) ?? Infinity,
     distinctSources: distinctSources(
-      panels.flatMap((panel) => queriesOf(panel, sourceOf, byId).sources),
+      panels.flatMap((panel) => queriesOf(panel, classifySource, panelsById).sources),
       file,
     ),
-    variableRemarks: variableRemarksOf(file, sourceOf),
+    variableRemarks: variableRemarksOf(file, classifySource),
   }
   const converted = panels.map((panel) => panelOf(panel, context))
 
@@ -60,8 +65,8 @@ export function dashboardOf(
     nowDelay: textOf(recordOf(file['timepicker'])['nowDelay']),
     // A text such as `not shown: the time zone X` that tells users which settings are not applied; '' if all are
     missing: missingText(remarksOf(file, calendar, converted)),
-    variables: variablesOf(file, sourceOf),
-    annotations: annotationsOf(file, sourceOf),
+    variables: variablesOf(file, classifySource),
+    annotations: annotationsOf(file, classifySource),
     panels: converted,
     links: recordsOf(file['links']).map(linkOf),
     isOwn,
@@ -69,9 +74,7 @@ export function dashboardOf(
   }
 }
 
-/**
- * The dashboard's own settings that are not supported. Those of rows are included, because a row cannot show remarks.
- */
+/** The dashboard's settings that are not supported. Those of rows are included, because a row cannot show remarks. */
 function remarksOf(file: Json, calendar: CalendarData, panels: DashboardData['panels']): string[] {
   const remarks: string[] = []
   if (!isZone(calendar.zone)) remarks.push(`the time zone ${calendar.zone}`)
@@ -84,10 +87,12 @@ function remarksOf(file: Json, calendar: CalendarData, panels: DashboardData['pa
   return remarks
 }
 
-/** The first day of the week, numbered as by `Date`. The default is Monday. */
+/** Numbered as by `Date`. */
+const weekdays = { sunday: 0, monday: 1, saturday: 6 } as const
+
 function weekStartOf(name: unknown): CalendarData['weekStart'] {
-  if (name === 'sunday') return 0
-  return name === 'saturday' ? 6 : 1
+  if (name === 'sunday') return weekdays.sunday
+  return name === 'saturday' ? weekdays.saturday : weekdays.monday
 }
 
 function calendarOf({ timezone, weekStart, fiscalYearStartMonth }: Json): CalendarData {
@@ -100,7 +105,7 @@ function calendarOf({ timezone, weekStart, fiscalYearStartMonth }: Json): Calend
 }
 
 function isZone(timeZone: string): boolean {
-  // The usual zones are accepted without `Intl`, whose first use costs memory
+  // UTC and '' (the viewer's zone) are accepted without `Intl`, whose first use costs memory
   if (/^(utc)?$/i.test(timeZone)) return true
   try {
     return new Intl.DateTimeFormat('en', { timeZone }).resolvedOptions().timeZone !== ''

@@ -18,18 +18,18 @@ export type Document = Readonly<{
   /** The JSON as it was written, with a byte order mark if it has one. */
   text: string
 }>
-/** A candidate, whose `dashboard` is null if its JSON is something else. */
-type Found = Omit<Document, 'dashboard'> & Readonly<{ dashboard: Json | null }>
+/** JSON that may be a dashboard. `dashboard` is null if it is something else. */
+type Candidate = Omit<Document, 'dashboard'> & Readonly<{ dashboard: Json | null }>
 
 export const isYaml = (file: string): boolean => /\.ya?ml$/i.test(file)
 export const withoutBom = (text: string): string => text.replace(/^\uFEFF/, '')
 
 /** Names the first line with bytes that could not be decoded; null if there is none. */
 export function encodingProblem(text: string): string | null {
-  const at = text.indexOf('\uFFFD')
-  return at < 0
-    ? null
-    : `line ${text.slice(0, at).split('\n').length} has characters that are shown as \uFFFD: save the file as UTF-8`
+  const offset = text.indexOf('\uFFFD')
+  if (offset < 0) return null
+  const lineNumber = text.slice(0, offset).split('\n').length
+  return `line ${lineNumber} has characters that are shown as \uFFFD: save the file as UTF-8`
 }
 
 /**
@@ -42,22 +42,29 @@ export function documentsOf(text: string, file: string): readonly Document[] {
     throw new PromhiveError('DECODE', `cannot read a dashboard from ${file}: it is in UTF-16; save it as UTF-8`)
   if (isYaml(file) && isProvisioning(withoutBom(text))) return []
 
-  const found: readonly Found[] = isYaml(file)
-    ? ofYaml(withoutBom(text), file)
-    : [{ name: '', folder: '', text, dashboard: dashboardIn(parsed(text, file)) }]
-  const good = found.flatMap(({ dashboard, ...rest }) => (dashboard === null ? [] : [{ ...rest, dashboard }]))
-  if (good.length === 0) throw new PromhiveError('DECODE', `cannot read a dashboard from ${file}: there is none in it`)
-  return good
+  const candidates: readonly Candidate[] = isYaml(file)
+    ? candidatesInYaml(withoutBom(text), file)
+    : [{ name: '', folder: '', text, dashboard: dashboardIn(parseJson(text, file)) }]
+  const documents = candidates.flatMap(({ dashboard, ...fields }) =>
+    dashboard === null ? [] : [{ ...fields, dashboard }],
+  )
+  if (documents.length === 0)
+    throw new PromhiveError('DECODE', `cannot read a dashboard from ${file}: there is none in it`)
+  return documents
 }
 
 /**
  * Whether a YAML file is one of Grafana's provisioning files, which list providers of dashboards or data sources.
  * Before Grafana 5, the list of providers was the whole file.
  */
-const isProvisioning = (yaml: string): boolean =>
-  !/^(kind|panels|rows):/m.test(yaml) && /^(providers:|datasources:|[- ] type: *['"]?file\b)/m.test(yaml)
+function isProvisioning(yaml: string): boolean {
+  const keyOfResourceOrDashboard = /^(kind|panels|rows):/m
+  // The last alternative is `type: file` in a top-level list of providers
+  const keyOfProvisioning = /^(providers:|datasources:|[- ] type: *['"]?file\b)/m
+  return !keyOfResourceOrDashboard.test(yaml) && keyOfProvisioning.test(yaml)
+}
 
-function parsed(text: string, file: string): unknown {
+function parseJson(text: string, file: string): unknown {
   try {
     return JSON.parse(withoutBom(text)) as unknown
   } catch (thrown) {
@@ -70,84 +77,86 @@ function parsed(text: string, file: string): unknown {
  * one. Null for other JSON, such as a list of alert rules.
  */
 function dashboardIn(value: unknown): Json | null {
-  const outer = recordOf(value)
-  if (Object.keys(recordOf(outer['dashboard'])).length > 0) return dashboardIn(outer['dashboard'])
-  if (Object.keys(recordOf(outer['spec'])).length > 0) {
-    const spec = recordOf(outer['spec'])
-    const uid = textOf(recordOf(outer['metadata'])['name'])
-    return dashboardIn({
-      uid,
-      folderTitle: recordOf(recordOf(outer['metadata'])['annotations'])['grafana_folder'],
-      ...spec,
-    })
+  const json = recordOf(value)
+  if (Object.keys(recordOf(json['dashboard'])).length > 0) return dashboardIn(json['dashboard'])
+
+  const spec = recordOf(json['spec'])
+  if (Object.keys(spec).length > 0) {
+    const metadata = recordOf(json['metadata'])
+    const folderTitle = recordOf(metadata['annotations'])['grafana_folder']
+    return dashboardIn({ uid: textOf(metadata['name']), folderTitle, ...spec })
   }
-  if ('elements' in outer && 'layout' in outer) return classicForm(outer)
-  return Array.isArray(outer['panels']) || Array.isArray(outer['rows']) ? outer : null
+
+  if ('elements' in json && 'layout' in json) return classicForm(json)
+  return Array.isArray(json['panels']) || Array.isArray(json['rows']) ? json : null
 }
 
-function ofYaml(text: string, file: string): readonly Found[] {
-  // Each YAML document is a resource, or a list of them in `items`. Documents with only comments are skipped
-  const parts = text.split(/^---[ \t]*$/m).filter((part) => /^[^#\s]/m.test(part))
-  return parts.flatMap((part) => {
-    const { short, blocks } = withoutDashboards(part)
-    const { root, problems } = parseYaml(short, file)
+function candidatesInYaml(text: string, file: string): readonly Candidate[] {
+  const hasContent = (yamlDocument: string): boolean => /^[^#\s]/m.test(yamlDocument)
+  const yamlDocuments = text.split(/^---[ \t]*$/m).filter(hasContent)
+
+  return yamlDocuments.flatMap((yamlDocument) => {
+    const { remainingYaml, blocks } = extractJsonBlocks(yamlDocument)
+    const { root, problems } = parseYaml(remainingYaml, file)
     const problem = problems[0]
     if (problem !== undefined)
       throw new PromhiveError('DECODE', `cannot read dashboards from ${file}: line ${problem.line}: ${problem.message}`)
-    const resource = recordOf(valueOf(root))
-    return (Array.isArray(resource['items']) ? recordsOf(resource['items']) : [resource]).flatMap((item) =>
-      ofResource(item, blocks, file),
-    )
+
+    // A YAML document is a resource, or a list of them in `items`
+    const value = recordOf(valueOf(root))
+    const resources = Array.isArray(value['items']) ? recordsOf(value['items']) : [value]
+    return resources.flatMap((resource) => candidatesInResource(resource, blocks, file))
   })
 }
+
+/** A line such as `  name.json: |`. The groups are its indentation, and the key with its colon. */
+const jsonBlockStart = /^( *)(\S+\.json["']?:) *\|[-+]?\s*$/i
 
 /**
  * Cuts out the text block below each `name.json: |`, and leaves its index in `blocks` as the key's value. These blocks
  * are long dashboards: for those of a typical cluster, the YAML parser would take most of a second.
  */
-function withoutDashboards(text: string): Readonly<{ short: string; blocks: readonly string[] }> {
+function extractJsonBlocks(text: string): Readonly<{ remainingYaml: string; blocks: readonly string[] }> {
   const blocks: string[] = []
-  const short: string[] = []
+  const remainingLines: string[] = []
   const lines = text.split('\n')
-  for (let at = 0; at < lines.length; at++) {
-    const line = lines[at]!
-    const key = /^( *)(\S+\.json["']?:) *\|[-+]?\s*$/i.exec(line)
-    if (key === null) {
-      short.push(line)
+  let next = 0
+  while (next < lines.length) {
+    const line = lines[next++]!
+    const match = jsonBlockStart.exec(line)
+    if (match === null) {
+      remainingLines.push(line)
       continue
     }
+    const [, keyIndent = '', key = ''] = match
+    remainingLines.push(`${keyIndent}${key} ${blocks.length}`)
 
-    // The block has all following lines that are blank, or indented deeper than the key
-    const outer = key[1]!.length
-    const from = at + 1
-    while (at + 1 < lines.length && (lines[at + 1]!.trim() === '' || indentOf(lines[at + 1]!) > outer)) at++
-    short.push(`${key[1]!}${key[2]!} ${blocks.length}`)
+    const isInBlock = (later: string): boolean => later.trim() === '' || indentOf(later) > keyIndent.length
+    const blockStart = next
+    while (next < lines.length && isInBlock(lines[next]!)) next++
 
-    const indent = indentOf(lines[from] ?? '')
-    blocks.push(
-      lines
-        .slice(from, at + 1)
-        .map((one) => one.slice(Math.min(indent, indentOf(one))))
-        .join('\n'),
-    )
+    const blockIndent = indentOf(lines[blockStart] ?? '')
+    const unindent = (blockLine: string): string => blockLine.slice(Math.min(blockIndent, indentOf(blockLine)))
+    blocks.push(lines.slice(blockStart, next).map(unindent).join('\n'))
   }
-  return { short: short.join('\n'), blocks }
+  return { remainingYaml: remainingLines.join('\n'), blocks }
 }
 
 const indentOf = (line: string): number => line.length - line.trimStart().length
 
 /** The JSON files of a ConfigMap. Any other resource may itself be a dashboard. */
-function ofResource(resource: Json, blocks: readonly string[], file: string): readonly Found[] {
+function candidatesInResource(resource: Json, blocks: readonly string[], file: string): readonly Candidate[] {
   const metadata = recordOf(resource['metadata'])
   const folder = textOf(recordOf(metadata['annotations'])['grafana_folder'])
   if (resource['kind'] !== 'ConfigMap')
     return [{ name: '', folder, text: JSON.stringify(resource, null, 2), dashboard: dashboardIn(resource) }]
+
   return Object.entries(recordOf(resource['data']))
     .filter(([name]) => /\.json$/i.test(name))
     .map(([name, value]) => {
-      // A number is the index that `withoutDashboards` has left
+      // A number is the index that `extractJsonBlocks` has left
       const text = typeof value === 'number' ? blocks[value]! : textOf(value)
-      return { name, folder, text, dashboard: dashboardIn(parsed(text, `${file}: ${name}`)) }
+      return { name, folder, text, dashboard: dashboardIn(parseJson(text, `${file}: ${name}`)) }
     })
 }
 
@@ -155,7 +164,7 @@ function ofResource(resource: Json, blocks: readonly string[], file: string): re
 function valueOf(node: YamlNode): unknown {
   if (node.kind === 'list') return node.items.map(valueOf)
   if (node.kind === 'map') return Object.fromEntries(node.pairs.map(({ key, value }) => [key.text, valueOf(value)]))
-  const found = resolveScalar(node)
-  if (found.tag === '!!null') return null
-  return typeof found.value === 'bigint' ? Number(found.value) : found.value
+  const scalar = resolveScalar(node)
+  if (scalar.tag === '!!null') return null
+  return typeof scalar.value === 'bigint' ? Number(scalar.value) : scalar.value
 }

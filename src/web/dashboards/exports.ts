@@ -8,9 +8,9 @@ import { defined, recordOf, recordsOf, textOf, type Json } from './json.ts'
 export function libraryModelOf(panel: Json, dashboard: Json): Json | null {
   const { uid } = recordOf(panel['libraryPanel'])
   if (uid === undefined) return null
-  // Grafana 8 wrote a list
+  // `__elements` is an object by uid, or in Grafana 8 a list. `Object.values` reads both
   const elements = recordsOf(Object.values(dashboard['__elements'] ?? {}))
-  const model = recordOf(elements.find((one) => one['uid'] === uid)?.['model'])
+  const model = recordOf(elements.find((element) => element['uid'] === uid)?.['model'])
   return 'type' in model ? model : null
 }
 
@@ -19,6 +19,7 @@ export function withLibraryModel(panel: Json, dashboard: Json): Json {
   const model = libraryModelOf(panel, dashboard)
   // The panel keeps its own id and position. `defined` drops the undefined members
   if (model !== null) return { ...panel, ...model, ...defined<Json>({ id: panel['id'], gridPos: panel['gridPos'] }) }
+
   const { uid, name } = recordOf(panel['libraryPanel'])
   // In older files, the panel has a full copy of the library panel besides the reference
   const isReference = uid !== undefined && !('targets' in panel) && !('options' in panel)
@@ -29,16 +30,16 @@ export function withLibraryModel(panel: Json, dashboard: Json): Json {
 export function withInputs(dashboard: Json): Json {
   const constants = recordsOf(dashboard['__inputs']).filter(({ type }) => type === 'constant')
   if (constants.length === 0) return dashboard
-  const values = new Map(constants.map(({ name, value }) => [`\${${textOf(name)}}`, value]))
-  const list = recordsOf(recordOf(dashboard['templating'])['list']).map((variable) => {
-    const value = values.get(textOf(variable['query']))
+
+  const valuesByReference = new Map(constants.map(({ name, value }) => [`\${${textOf(name)}}`, value]))
+  const variables = recordsOf(recordOf(dashboard['templating'])['list']).map((variable) => {
+    const value = valuesByReference.get(textOf(variable['query']))
     return value === undefined ? variable : { ...variable, query: value, current: { value } }
   })
 
-  // Some files use the constants directly in queries, so each also becomes a variable
-  const direct = constants.map(({ name, value }) => ({ type: 'constant', name, query: value }))
-  return {
-    ...dashboard,
-    templating: { list: [...list, ...direct.filter(({ name }) => !list.some((one) => one['name'] === name))] },
-  }
+  // Some files use the constants directly in queries, so each also becomes a variable, unless its name is taken
+  const constantVariables = constants
+    .filter(({ name }) => !variables.some((variable) => variable['name'] === name))
+    .map(({ name, value }) => ({ type: 'constant', name, query: value }))
+  return { ...dashboard, templating: { list: [...variables, ...constantVariables] } }
 }

@@ -1,6 +1,17 @@
 // Finds the metric names in an expression that still contains dashboard variables, which no PromQL parser accepts.
 
+const nameMatchers = /__name__\s*=\s*["']([\w:]+)["']/g
+/** Strings in the three kinds of quotes, and comments. */
+const stringsAndComments = /"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|`[^`]*`|#.*/g
+/** `${name}` and `[[name]]`. */
+const enclosedVariables = /\$\{[^}]*\}|\[\[\w+\]\]/g
+const plainVariables = /\$\w+/g
+const labelMatchers = /\{[^{}]*\}/g
+const ranges = /\[[^\]]*\]/g
 const groupings = /\b(?:by|without|on|ignoring|group_left|group_right)\s*\([^()]*\)/gi
+/** Whole identifiers, except for those that are followed by `(`, as functions are. */
+const identifiers = /(?<![\w:])[a-zA-Z_:][\w:]*(?![\w:]*\s*\()/g
+
 const keywords = new Set([
   'and',
   'or',
@@ -26,20 +37,19 @@ const keywords = new Set([
 ])
 
 export function metricsIn(expr: string): ReadonlySet<string> {
-  const found = new Set<string>()
-  for (const [, name] of expr.matchAll(/__name__\s*=\s*["']([\w:]+)["']/g)) found.add(name!)
-  // Removes strings and comments, turns variables into the number 0, and then removes matchers, ranges and groupings
-  const bare = expr
-    .replace(/"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|`[^`]*`|#.*/g, ' ')
-    .replace(/\$\{[^}]*\}|\[\[\w+\]\]/g, '0')
-    .replace(/\$\w+/g, '0')
-    .replace(/\{[^{}]*\}/g, ' ')
-    .replace(/\[[^\]]*\]/g, ' ')
+  const metrics = new Set<string>()
+  for (const [, name] of expr.matchAll(nameMatchers)) metrics.add(name!)
+
+  // Removes all parts with identifiers that are not metrics. Variables become the number 0
+  const stripped = expr
+    .replace(stringsAndComments, ' ')
+    .replace(enclosedVariables, '0')
+    .replace(plainVariables, '0')
+    .replace(labelMatchers, ' ')
+    .replace(ranges, ' ')
     .replace(groupings, ' ')
-  // Each remaining identifier is a metric, unless it is a keyword or is followed by `(`, like a function
-  for (const [name] of bare.matchAll(/(?<![\w:])[a-zA-Z_:][\w:]*(?![\w:]*\s*\()/g))
-    if (!keywords.has(name.toLowerCase())) found.add(name)
-  return found
+  for (const [name] of stripped.matchAll(identifiers)) if (!keywords.has(name.toLowerCase())) metrics.add(name)
+  return metrics
 }
 
 /** The given metrics, the metrics that they are recorded from, and those that are recorded from them. */
@@ -48,13 +58,21 @@ export function relatedMetrics(
   recordings: readonly Readonly<{ name: string; query: string }>[],
 ): ReadonlySet<string> {
   const related = new Set(metrics)
-  const known = recordings.map(({ name, query }) => ({ name, sources: metricsIn(query) }))
-  // a recording rule may read the results of another one
-  for (let before = 0; before < related.size;) {
-    before = related.size
-    for (const { name, sources } of known) if (related.has(name)) for (const source of sources) related.add(source)
+  const rules = recordings.map(({ name, query }) => ({ name, sources: metricsIn(query) }))
+
+  // Adds sources until there are no new ones, because a recording rule may read the results of another one
+  let previousSize = 0
+  while (previousSize < related.size) {
+    previousSize = related.size
+    for (const { name, sources } of rules) {
+      if (!related.has(name)) continue
+      for (const source of sources) related.add(source)
+    }
   }
-  const asked = new Set(related)
-  for (const { name, sources } of known) if ([...sources].some((source) => asked.has(source))) related.add(name)
+
+  // Adds the results of the rules that directly read any of the metrics found so far
+  const metricsAndSources = new Set(related)
+  for (const { name, sources } of rules)
+    if ([...sources].some((source) => metricsAndSources.has(source))) related.add(name)
   return related
 }

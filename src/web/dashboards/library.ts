@@ -3,7 +3,7 @@
 // for lists is kept in memory.
 //
 // A source (`DashboardFiles`) has files, and a file has one or more dashboards, its documents. An `Entry` is what stays
-// in memory of a dashboard. "Own" dashboards are the built-in ones.
+// in memory of a dashboard. `OwnDashboard` and `isOwn` refer to the built-in ones.
 import {
   tenantUid,
   type DashboardData,
@@ -82,7 +82,7 @@ export type Viewer = Jobs & Readonly<{ hasTenant?: ((tenant: string) => boolean)
 
 const checkEveryMs = 5_000
 const { dashboardBytesMax: fileBytesMax, dashboardFilesMax: filesMax } = limits
-const builtIn = 'it is built in'
+const builtInReason = 'it is built in'
 const jobsMax = 200
 
 type Entry = Readonly<{
@@ -90,13 +90,15 @@ type Entry = Readonly<{
   /** The metric names in the dashboard's queries. */
   metrics: ReadonlySet<string>
   /** Index among the documents of its file, or among the built-in dashboards. */
-  at: number
+  index: number
   /** As in `OwnDashboard`. */
   needs: readonly string[]
 }>
 /** A file as of the last check. It is read again when its `stamp` (size and version) changes. */
 type FileEntry = Pick<SourceFile, 'namespace' | 'owned'> &
   Readonly<{ path: string; stamp: string; entries: readonly Entry[]; problem: string | null; source: DashboardFiles }>
+/** Equals the stamp of no file, so that the next check reads the file again. */
+const noStamp = ''
 /** A dashboard that was found by its uid. `file` is null for a built-in one. */
 type Located = Readonly<{ document: Document; listed: ListedDashboard; file: FileEntry | null }>
 
@@ -112,42 +114,47 @@ export class DashboardLibrary {
   #checkedMs = -Infinity
   #isCheckForced = false
   /** Documents of the last opened file, because users often open several dashboards of one file. */
-  #opened: Readonly<{ file: FileEntry; documents: readonly Document[] }> | null = null
+  #lastOpened: Readonly<{ file: FileEntry; documents: readonly Document[] }> | null = null
 
-  constructor(sources: readonly DashboardFiles[], own: readonly OwnDashboard[], jobs: Jobs, clock: Clock) {
+  constructor(sources: readonly DashboardFiles[], builtIns: readonly OwnDashboard[], jobs: Jobs, clock: Clock) {
     this.#unrestrictedViewer = jobs
     this.#sources = sources
-    this.#builtIns = own
+    this.#builtIns = builtIns
     this.#clock = clock
-    this.#builtInEntries = own.map(({ dashboard, needs }, at) => ({
-      // Built-in dashboards have no path, and are in the folder Promhive
-      ...entryOf(builtInDocument(dashboard), '', 'Promhive', builtIn),
-      at,
+    this.#builtInEntries = builtIns.map(({ dashboard, needs }, index) => ({
+      ...entryOf(builtInDocument(dashboard), { path: '', defaultFolder: 'Promhive', readOnly: builtInReason }),
+      index,
       needs,
     }))
   }
 
   /**
    * @param metrics list only dashboards that show one of these, those with the most first; empty: list all.
-   * @param exists is given the metrics that built-in dashboards need, and returns those that exist.
+   * @param findExisting is given the metrics that built-in dashboards need, and returns those that exist.
    * @param viewer as for `open` and `file`. Default: one who sees everything.
    */
   async list(
     metrics: ReadonlySet<string>,
-    exists: (metrics: readonly string[]) => Promise<ReadonlySet<string>>,
+    findExisting: (metrics: readonly string[]) => Promise<ReadonlySet<string>>,
     viewer = this.#unrestrictedViewer,
   ): Promise<DashboardList> {
     await this.refresh()
-    const existingMetrics = await exists([...new Set(this.#builtIns.flatMap(({ needs }) => needs))])
-    const { entries: all, problems } = this.#entries(viewer)
-    const entries = all.filter(({ needs }) => needs.length === 0 || needs.some((name) => existingMetrics.has(name)))
+    const existingMetrics = await findExisting([...new Set(this.#builtIns.flatMap(({ needs }) => needs))])
+    const { entries: allEntries, problems } = this.#visibleEntries(viewer)
+    const entries = allEntries.filter(
+      ({ needs }) => needs.length === 0 || needs.some((name) => existingMetrics.has(name)),
+    )
+
     if (metrics.size === 0) {
-      const ofJobs = (await viewer.list()).slice(0, jobsMax).map(jobEntry)
-      return { dashboards: [...entries.map(({ listed }) => listed), ...ofJobs], problems }
+      const jobDashboards = (await viewer.list()).slice(0, jobsMax).map(jobEntry)
+      return { dashboards: [...entries.map(({ listed }) => listed), ...jobDashboards], problems }
     }
 
     const matching = entries
-      .map(({ listed, metrics: own }) => ({ listed, count: [...metrics].filter((name) => own.has(name)).length }))
+      .map(({ listed, metrics: shownMetrics }) => ({
+        listed,
+        count: [...metrics].filter((name) => shownMetrics.has(name)).length,
+      }))
       .filter(({ count }) => count > 0)
       .sort((a, b) => b.count - a.count)
     return { dashboards: matching.map(({ listed }) => listed), problems: [] }
@@ -156,13 +163,13 @@ export class DashboardLibrary {
   /** For each metric, the titles of the dashboards that show it. */
   async showing(metrics: readonly string[]): Promise<string[][]> {
     await this.refresh()
-    const { entries } = this.#entries(this.#unrestrictedViewer)
+    const { entries } = this.#visibleEntries(this.#unrestrictedViewer)
     return metrics.map((name) => entries.filter((entry) => entry.metrics.has(name)).map(({ listed }) => listed.title))
   }
 
   /** Throws NOT_FOUND. */
   async open(uid: string, viewer = this.#unrestrictedViewer): Promise<Omit<DashboardData, 'scrapeInterval'>> {
-    const { document, listed } = await this.#document(uid, viewer)
+    const { document, listed } = await this.#locate(uid, viewer)
     return {
       ...dashboardOf(document.dashboard, { ...listed, uid }),
       ...(listed.tenant !== undefined && { tenant: listed.tenant }),
@@ -171,50 +178,52 @@ export class DashboardLibrary {
 
   /** The dashboard as a file for Grafana. Throws NOT_FOUND. */
   async file(uid: string, viewer = this.#unrestrictedViewer): Promise<string> {
-    return JSON.stringify((await this.#document(uid, viewer)).document.dashboard, null, 2)
+    return JSON.stringify((await this.#locate(uid, viewer)).document.dashboard, null, 2)
   }
 
   /** Throws NOT_FOUND. */
   async origin(uid: string, viewer = this.#unrestrictedViewer): Promise<DashboardOrigin> {
-    const { document, listed, file } = await this.#document(uid, viewer)
+    const { document, listed, file } = await this.#locate(uid, viewer)
     return { text: document.text, files: file?.source ?? null, path: file?.path ?? '', readOnly: listed.readOnly }
   }
 
   /** Looks for a uid in the files, then among the generated dashboards of jobs, and then among the built-in ones. */
-  async #document(uid: string, viewer: Viewer): Promise<Located> {
+  async #locate(uid: string, viewer: Viewer): Promise<Located> {
     await this.refresh()
     const files = this.#filesFor(viewer)
-    const inFile = this.#find(
+    const inFile = this.#readFirst(
       files,
       ({ listed }, file) => listed.uid === uid || namespacedUid(listed.uid, file) === uid,
     )
     if (inFile !== null) return inFile
 
-    // `jobUid('')` is the prefix that the uids of all jobs' dashboards have
-    if (uid.startsWith(jobUid(''))) return this.#ofJob(uid.slice(jobUid('').length), viewer)
-    const own = this.#builtInEntries.find(({ listed }) => listed.uid === uid)
-    if (own !== undefined)
-      return { document: builtInDocument(this.#builtIns[own.at]!.dashboard), listed: own.listed, file: null }
+    const jobPrefix = jobUid('')
+    if (uid.startsWith(jobPrefix)) return this.#generateForJob(uid.slice(jobPrefix.length), viewer)
+
+    const builtIn = this.#builtInEntries.find(({ listed }) => listed.uid === uid)
+    if (builtIn !== undefined)
+      return { document: builtInDocument(this.#builtIns[builtIn.index]!.dashboard), listed: builtIn.listed, file: null }
 
     // A tenant's dashboard is listed under a uid that includes the tenant. Links in imported dashboards use the plain
     // uid, so a tenant may open its dashboards by that too.
-    const linked = viewer.hasTenant === undefined ? null : this.#find(files, (_, { owned }) => owned?.uid === uid)
-    if (linked === null) throw new PromhiveError('NOT_FOUND', `there is no dashboard ${JSON.stringify(uid)}`)
-    return linked
+    const isTenant = viewer.hasTenant !== undefined
+    const byPlainUid = isTenant ? this.#readFirst(files, (_, { owned }) => owned?.uid === uid) : null
+    if (byPlainUid === null) throw new PromhiveError('NOT_FOUND', `there is no dashboard ${JSON.stringify(uid)}`)
+    return byPlainUid
   }
 
   /** Reads the first dashboard for which `isWanted` holds from its file; null if there is none. */
-  #find(files: readonly FileEntry[], isWanted: (entry: Entry, file: FileEntry) => boolean): Located | null {
+  #readFirst(files: readonly FileEntry[], isWanted: (entry: Entry, file: FileEntry) => boolean): Located | null {
     for (const file of files) {
-      const entry = file.entries.find((one) => isWanted(one, file))
+      const entry = file.entries.find((candidate) => isWanted(candidate, file))
       if (entry === undefined) continue
-      if (this.#opened?.file !== file) {
+      if (this.#lastOpened?.file !== file) {
         const text = file.source.read(file.path)
         // The file was deleted since the last check
         if (text === null) continue
-        this.#opened = { file, documents: documentsOf(text, file.path) }
+        this.#lastOpened = { file, documents: documentsOf(text, file.path) }
       }
-      const document = this.#opened.documents[entry.at]
+      const document = this.#lastOpened.documents[entry.index]
       if (document !== undefined) return { document, listed: entry.listed, file }
     }
     return null
@@ -226,12 +235,11 @@ export class DashboardLibrary {
    */
   #filesFor({ hasTenant = () => true }: Viewer): FileEntry[] {
     const isForeign = ({ namespace }: FileEntry): boolean => namespace !== undefined && !hasTenant(namespace)
-    return [...this.#files.values()]
-      .filter(({ owned }) => owned === undefined || hasTenant(owned.tenant))
-      .sort((a, b) => Number(isForeign(a)) - Number(isForeign(b)))
+    const visible = [...this.#files.values()].filter(({ owned }) => owned === undefined || hasTenant(owned.tenant))
+    return [...visible.filter((file) => !isForeign(file)), ...visible.filter(isForeign)]
   }
 
-  async #ofJob(job: string, jobs: Jobs): Promise<Located> {
+  async #generateForJob(job: string, jobs: Jobs): Promise<Located> {
     const metrics = await jobs.metrics(job)
     if (metrics.names.length === 0)
       throw new PromhiveError('NOT_FOUND', `there are no metrics of a job ${JSON.stringify(job)}`)
@@ -242,30 +250,31 @@ export class DashboardLibrary {
    * All dashboards. Of several with the same uid, the first hides the others. But one from another Kubernetes namespace
    * is listed too, under its `namespacedUid`. A file replaces a built-in dashboard.
    */
-  #entries(viewer: Viewer): Readonly<{ entries: readonly Entry[]; problems: DashboardList['problems'] }> {
-    const shown = new Map<string, Readonly<{ file: string; namespace: string | undefined; entry: Entry }>>()
+  #visibleEntries(viewer: Viewer): Readonly<{ entries: readonly Entry[]; problems: DashboardList['problems'] }> {
+    const byUid = new Map<string, Readonly<{ file: string; namespace: string | undefined; entry: Entry }>>()
     const problems: { file: string; problem: string }[] = []
     for (const { source, path, entries, problem, namespace } of this.#filesFor(viewer)) {
       const file = (source.prefix ?? '') + path
       if (problem !== null) problems.push({ file, problem })
       for (const entry of entries) {
-        const { uid: written, folder } = entry.listed
-        const isTakenByOtherNamespace = (shown.get(written)?.namespace ?? namespace) !== namespace
-        const uid = isTakenByOtherNamespace ? namespacedUid(written, { namespace }) : written
+        const { uid: uidInFile, folder } = entry.listed
+        const namespaceWithUid = byUid.get(uidInFile)?.namespace
+        const isTakenByOtherNamespace = namespaceWithUid !== undefined && namespaceWithUid !== namespace
+        const uid = isTakenByOtherNamespace ? namespacedUid(uidInFile, { namespace }) : uidInFile
 
-        const first = shown.get(uid) ?? { file, namespace, entry }
-        if (first.entry !== entry)
-          problems.push({ file, problem: `its uid ${uid} is that of a dashboard in ${first.file}, which is shown` })
+        const winner = byUid.get(uid) ?? { file, namespace, entry }
+        if (winner.entry !== entry)
+          problems.push({ file, problem: `its uid ${uid} is that of a dashboard in ${winner.file}, which is shown` })
 
         // If the shown dashboard has no folder, it takes the folder of the one that it hides. So an edited and saved
         // version stays in the folder of its original
-        const listed = { ...first.entry.listed, uid, folder: first.entry.listed.folder || folder }
-        shown.set(uid, { ...first, entry: { ...first.entry, listed } })
+        const listed = { ...winner.entry.listed, uid, folder: winner.entry.listed.folder || folder }
+        byUid.set(uid, { ...winner, entry: { ...winner.entry, listed } })
       }
     }
 
-    const entries = Array.from(shown.values(), ({ entry }) => entry)
-    return { entries: [...entries, ...this.#builtInEntries.filter(({ listed }) => !shown.has(listed.uid))], problems }
+    const entries = Array.from(byUid.values(), ({ entry }) => entry)
+    return { entries: [...entries, ...this.#builtInEntries.filter(({ listed }) => !byUid.has(listed.uid))], problems }
   }
 
   /** Makes the next request check the files, even if the last check was a moment ago. */
@@ -286,30 +295,31 @@ export class DashboardLibrary {
   }
 
   async #readChanged(): Promise<void> {
-    const next = new Map<string, FileEntry>()
+    const files = new Map<string, FileEntry>()
     for (const source of this.#sources) {
       // A problem of the whole source is listed like a file without dashboards
-      const report = (path: string, problem: string): void =>
-        void next.set(path, { path, stamp: '', entries: [], problem, source })
-      let found: readonly SourceFile[] = []
+      const report = (path: string, problem: string): void => {
+        files.set(path, { path, stamp: noStamp, entries: [], problem, source })
+      }
+      let listedFiles: readonly SourceFile[] = []
       try {
-        found = source.list()
+        listedFiles = source.list()
       } catch (thrown) {
         report(source.name, messageOf(thrown))
       }
 
       // The files of tenants are exempt from `filesMax`, because their number is limited when they are saved
-      const read = found.filter(({ owned }, i) => owned !== undefined || i < filesMax)
-      for (const file of read) {
+      const filesToRead = listedFiles.filter(({ owned }, i) => owned !== undefined || i < filesMax)
+      for (const file of filesToRead) {
         const key = `${source.name}: ${file.path}`
         const stamp = `${file.sizeBytes} ${file.version}`
-        const before = this.#files.get(key)
-        next.set(key, before?.stamp === stamp ? before : await this.#readFile(source, file, stamp))
+        const previous = this.#files.get(key)
+        files.set(key, previous?.stamp === stamp ? previous : await this.#readFile(source, file, stamp))
       }
-      if (found.length > read.length)
-        report(`${source.name} …`, `there are ${found.length} files, of which the first ${filesMax} are read`)
+      if (listedFiles.length > filesToRead.length)
+        report(`${source.name} …`, `there are ${listedFiles.length} files, of which the first ${filesMax} are read`)
     }
-    this.#files = next
+    this.#files = files
   }
 
   async #readFile(source: DashboardFiles, file: SourceFile, stamp: string): Promise<FileEntry> {
@@ -317,27 +327,30 @@ export class DashboardLibrary {
     const failed = (problem: string): FileEntry => ({ ...file, stamp, entries: [], problem, source })
     if (problem !== undefined) return failed(problem)
     if (sizeBytes > fileBytesMax) return failed(`it has ${sizeBytes} bytes, and the limit is ${fileBytesMax}`)
+
     try {
       const text = source.read(path)
       if (text === null) return failed('it cannot be read, or is a link that leads out of the directory')
       const readOnly = isYaml(path) ? 'it is in a YAML file' : (source.whyReadOnly?.(path) ?? 'it is in a ConfigMap')
+      const directory = path.split('/').slice(0, -1).join('/')
+
       const entries: Entry[] = []
-      for (const [at, document] of documentsOf(text, path).entries()) {
-        // lets other work run while hundreds of dashboards are read for the first time
+      for (const [index, document] of documentsOf(text, path).entries()) {
+        // Lets other work run while hundreds of dashboards are read for the first time
         await this.#clock.sleep(0)
-        const { listed, metrics } = entryOf(document, path, folder ?? path.split('/').slice(0, -1).join('/'), readOnly)
+        const { listed, metrics } = entryOf(document, { path, defaultFolder: folder ?? directory, readOnly })
         // A tenant's folders are below its name, so that its dashboards cannot pass for those of others
-        const address = owned && {
+        const tenantFields = owned && {
           uid: tenantUid(owned.uid, owned.tenant),
           tenant: owned.tenant,
           folder: listed.folder === owned.tenant ? owned.tenant : `${owned.tenant}/${listed.folder}`,
         }
-        entries.push({ listed: { ...listed, ...address }, metrics, at, needs: [] })
+        entries.push({ listed: { ...listed, ...tenantFields }, metrics, index, needs: [] })
       }
       return { ...file, stamp, problem: encodingProblem(text), entries, source }
     } catch (thrown) {
-      // If the file is only inaccessible for now, the empty stamp makes the next check read it again
-      return { ...failed(messageOf(thrown)), ...(isInaccessible(thrown) && { stamp: '' }) }
+      // A file that is only inaccessible for now is read again by the next check
+      return { ...failed(messageOf(thrown)), ...(isInaccessible(thrown) && { stamp: noStamp }) }
     }
   }
 }
@@ -362,41 +375,43 @@ const jobEntry = (job: string): ListedDashboard => ({
   panels: 0,
   drawn: 0,
   isOwn: true,
-  readOnly: builtIn,
+  readOnly: builtInReason,
 })
 
-/**
- * @param path '' for a built-in dashboard.
- * @param pathFolder the folder of a dashboard that names none itself.
- * @param readOnly why it cannot be saved in place; '' if it can.
- */
-function entryOf(
-  document: Document,
-  path: string,
-  pathFolder: string,
-  readOnly: string,
-): Pick<Entry, 'listed' | 'metrics'> {
+type Location = Readonly<{
+  /** '' for a built-in dashboard. */
+  path: string
+  /** The folder of a dashboard that names none itself. */
+  defaultFolder: string
+  /** Why the dashboard cannot be saved in place; '' if it can. */
+  readOnly: string
+}>
+
+/** The uid of a dashboard that has none: the path of its file and its name within the file, without extensions. */
+function uidFromPath(path: string, { name }: Document): string {
+  const parts = [path.replace(/\.[a-z]+$/i, ''), name.replace(/\.json$/i, '')]
+  return parts.filter((part) => part !== '').join('/')
+}
+
+function entryOf(document: Document, { path, defaultFolder, readOnly }: Location): Pick<Entry, 'listed' | 'metrics'> {
   const isOwn = path === ''
-  // a dashboard without a uid gets one from the path of its file
-  const uid =
-    textOf(document.dashboard['uid']) ||
-    [path.replace(/\.[a-z]+$/i, ''), document.name.replace(/\.json$/i, '')].filter((part) => part !== '').join('/')
-  const folder = document.folder || textOf(document.dashboard['folderTitle']) || pathFolder
+  const uid = textOf(document.dashboard['uid']) || uidFromPath(path, document)
+  const folder = document.folder || textOf(document.dashboard['folderTitle']) || defaultFolder
+
   const { title, tags, panels } = dashboardOf(document.dashboard, { uid, folder, isOwn, readOnly })
-  const shown = panels.filter(({ kind }) => kind !== 'row')
+  const panelsWithoutRows = panels.filter(({ kind }) => kind !== 'row')
   const listed = {
     uid,
     title,
     folder,
     tags,
-    panels: shown.length,
+    panels: panelsWithoutRows.length,
     // The kind `none` is a panel that the web application cannot draw
-    drawn: shown.filter(({ kind }) => kind !== 'none').length,
+    drawn: panelsWithoutRows.filter(({ kind }) => kind !== 'none').length,
     isOwn,
     readOnly,
   }
-  return {
-    listed,
-    metrics: new Set(shown.flatMap(({ queries }) => queries.flatMap(({ expr }) => [...metricsIn(expr)]))),
-  }
+
+  const queries = panelsWithoutRows.flatMap((panel) => panel.queries)
+  return { listed, metrics: new Set(queries.flatMap(({ expr }) => [...metricsIn(expr)])) }
 }

@@ -11,7 +11,7 @@ import { withPath } from './panel-paths.ts'
 import { SectionVariables, withRenames, type Renames } from './section-variables.ts'
 
 /** The sort orders of variables. The classic format stores the index. */
-const sorts = [
+const sortOrders = [
   'disabled',
   'alphabeticalAsc',
   'alphabeticalDesc',
@@ -33,50 +33,52 @@ const variableTypes: Readonly<Record<string, string>> = {
   SwitchVariable: 'switch',
   GroupByVariable: 'groupby',
 }
+/** The classic format has numbers for what a variable hides, and 0 for a visible variable. */
+const hideCodes: Readonly<Record<string, number>> = { hideLabel: 1, hideVariable: 2 }
+
 const columns = 24
+/** The height of a grid line with its gap. */
+const linePx = 38
 
 /** What the conversion of a layout needs from its surroundings. `depth` counts the rows and tabs around it. */
 type Context = Readonly<{ elements: Json; variables: SectionVariables; renames: Renames; depth: number }>
 
 /** @param spec with `elements` and `layout`. */
 export function classicForm(spec: Json): Json {
-  const times = recordOf(spec['timeSettings'])
+  const timeSettings = recordOf(spec['timeSettings'])
   const variables = new SectionVariables(spec)
-  const { panels } = fromLayout(
-    recordOf(spec['layout']),
-    { elements: recordOf(spec['elements']), variables, renames: new Map(), depth: 0 },
-    0,
-  )
+  const context: Context = { elements: recordOf(spec['elements']), variables, renames: new Map(), depth: 0 }
+  const top = 0
+  const { panels } = flattenLayout(recordOf(spec['layout']), context, top)
   return {
     ...spec,
-    time: { from: times['from'], to: times['to'] },
-    refresh: times['autoRefresh'],
-    timezone: times['timezone'],
-    weekStart: times['weekStart'],
-    fiscalYearStartMonth: times['fiscalYearStartMonth'],
-    timepicker: { nowDelay: times['nowDelay'] },
-    templating: { list: variables.all.map(variable) },
-    annotations: { list: recordsOf(spec['annotations']).map((one) => annotation(recordOf(one['spec']))) },
+    time: { from: timeSettings['from'], to: timeSettings['to'] },
+    refresh: timeSettings['autoRefresh'],
+    timezone: timeSettings['timezone'],
+    weekStart: timeSettings['weekStart'],
+    fiscalYearStartMonth: timeSettings['fiscalYearStartMonth'],
+    timepicker: { nowDelay: timeSettings['nowDelay'] },
+    templating: { list: variables.all.map(classicVariable) },
+    annotations: {
+      list: recordsOf(spec['annotations']).map((annotation) => classicAnnotation(recordOf(annotation['spec']))),
+    },
     panels,
   }
 }
 
 /** Converts a variable. Like most objects of the new format, it has its type in `kind` and its settings in `spec`. */
-function variable(whole: Json): Json {
-  const { kind, spec: given } = whole
-  const spec = recordOf(given)
-  const query = recordOf(spec['query'])
+function classicVariable(variable: Json): Json {
+  const { kind, spec: rawSpec } = variable
+  const spec = recordOf(rawSpec)
   return {
     ...spec,
     // `SectionVariables` sets this flag on the variables of a row or tab
-    isOfSection: whole['isOfSection'],
+    isOfSection: variable['isOfSection'],
     type: variableTypes[textOf(kind)] ?? '',
     query: variableQuery(kind, spec),
-    // filter variables have no query, and name their data source themselves
-    datasource: kind === 'AdhocVariable' ? (spec['datasource'] ?? sourceOf({ ...whole, kind: '' })) : sourceOf(query),
-    sort: Math.max(0, sorts.indexOf(textOf(spec['sort']))),
-    // The classic format has numbers for these, and 0 for a visible variable
-    hide: { hideLabel: 1, hideVariable: 2 }[textOf(spec['hide'])] ?? 0,
+    datasource: variableDataSource(variable),
+    sort: Math.max(0, sortOrders.indexOf(textOf(spec['sort']))),
+    hide: hideCodes[textOf(spec['hide'])] ?? 0,
     ...(kind === 'SwitchVariable' && {
       current: { value: spec['current'] },
       options: [
@@ -85,6 +87,13 @@ function variable(whole: Json): Json {
       ],
     }),
   }
+}
+
+function variableDataSource(variable: Json): unknown {
+  const spec = recordOf(variable['spec'])
+  if (variable['kind'] !== 'AdhocVariable') return classicDataSource(recordOf(spec['query']))
+  // A filter variable has no query, and names its data source itself. Its `kind` is not the type of that source
+  return spec['datasource'] ?? classicDataSource({ ...variable, kind: '' })
 }
 
 function variableQuery(kind: unknown, spec: Json): unknown {
@@ -100,15 +109,20 @@ const queryText = (spec: Json): unknown => ('query' in spec ? spec['query'] : sp
  * The data source of a query. Its type is in `group`, or in `kind` in the first versions of the format. In later
  * versions, `kind` is always `DataQuery`, which is not a type.
  */
-function sourceOf(query: Json): Json {
+function classicDataSource(query: Json): Json {
   const type = textOf(query['group']) || textOf(query['kind'])
-  const named = recordOf(query['datasource'])
-  return { type: type === 'DataQuery' ? '' : type, uid: named['name'] ?? named['uid'] }
+  const datasource = recordOf(query['datasource'])
+  return { type: type === 'DataQuery' ? '' : type, uid: datasource['name'] ?? datasource['uid'] }
 }
 
-function annotation(spec: Json): Json {
+function classicAnnotation(spec: Json): Json {
   const query = recordOf(spec['query'])
-  return { ...spec, ...recordOf(spec['legacyOptions']), datasource: sourceOf(query), target: recordOf(query['spec']) }
+  return {
+    ...spec,
+    ...recordOf(spec['legacyOptions']),
+    datasource: classicDataSource(query),
+    target: recordOf(query['spec']),
+  }
 }
 
 /** How a row, tab or item of a layout is repeated, and when it is shown. */
@@ -129,7 +143,7 @@ function repeatAndCondition(owner: Json, renames: Renames): Json {
 }
 
 /** Converts the panel that an item of a layout names. The result carries the panel's path in the file, for edits. */
-function panel(item: Json, { elements, renames }: Context, gridPos: Json): Json {
+function placedPanel(item: Json, { elements, renames }: Context, gridPos: Json): Json {
   const name = textOf(recordOf(item['element'])['name'])
   const element = withRenames(recordOf(elements[name]), renames)
   return withPath(
@@ -148,7 +162,7 @@ function classicPanel(element: Json): Json {
   const data = recordOf(recordOf(spec['data'])['spec'])
   const viz = recordOf(spec['vizConfig'])
   const options = recordOf(data['queryOptions'])
-  const queries = recordsOf(data['queries']).map((one) => recordOf(one['spec']))
+  const queries = recordsOf(data['queries']).map((panelQuery) => recordOf(panelQuery['spec']))
   return {
     id: spec['id'],
     title: spec['title'],
@@ -159,18 +173,18 @@ function classicPanel(element: Json): Json {
     ...recordOf(viz['spec']),
     libraryPanel: spec['libraryPanel'],
     ...options,
-    transformations: recordsOf(data['transformations']).map((one) => ({
-      id: textOf(one['group']) || one['kind'],
-      ...recordOf(one['spec']),
+    transformations: recordsOf(data['transformations']).map((step) => ({
+      id: textOf(step['group']) || step['kind'],
+      ...recordOf(step['spec']),
     })),
-    targets: queries.map((one) => {
-      const query = recordOf(one['query'])
+    targets: queries.map((panelQuery) => {
+      const query = recordOf(panelQuery['query'])
       // The version v2alpha1 has the data source beside the query
       return {
         ...recordOf(query['spec']),
-        refId: one['refId'],
-        hide: one['hidden'],
-        datasource: sourceOf({ datasource: one['datasource'], ...query }),
+        refId: panelQuery['refId'],
+        hide: panelQuery['hidden'],
+        datasource: classicDataSource({ datasource: panelQuery['datasource'], ...query }),
       }
     }),
   }
@@ -180,26 +194,29 @@ function classicPanel(element: Json): Json {
 type Flattened = Readonly<{ panels: readonly Json[]; height: number }>
 
 /** Flattens a layout to classic panels and rows. @param top the grid line at which the layout begins. */
-function fromLayout(layout: Json, context: Context, top: number): Flattened {
+function flattenLayout(layout: Json, context: Context, top: number): Flattened {
   const spec = recordOf(layout['spec'])
-  if (layout['kind'] === 'RowsLayout') return fromRows(recordsOf(spec['rows']), context, top)
+  if (layout['kind'] === 'RowsLayout') return flattenRows(recordsOf(spec['rows']), context, top)
   // tabs are shown one below the other
-  if (layout['kind'] === 'TabsLayout') return fromRows(recordsOf(spec['tabs']), context, top)
+  if (layout['kind'] === 'TabsLayout') return flattenRows(recordsOf(spec['tabs']), context, top)
   const items = recordsOf(spec['items'])
-  if (layout['kind'] === 'AutoGridLayout') return fromAutoGrid(items, spec, context, top)
-  if ((layout['kind'] ?? 'GridLayout') === 'GridLayout') return fromGrid(items, context, top)
+  if (layout['kind'] === 'AutoGridLayout') return flattenAutoGrid(items, spec, context, top)
+  if ((layout['kind'] ?? 'GridLayout') === 'GridLayout') return flattenGrid(items, context, top)
+
   // An unknown layout becomes a panel of an unknown type, which the page reports by name
-  return { panels: [{ type: layout['kind'], gridPos: { x: 0, y: top, w: columns, h: 3 } }], height: 3 }
+  const height = 3
+  return { panels: [{ type: layout['kind'], gridPos: { x: 0, y: top, w: columns, h: height } }], height }
 }
 
 /** Converts each row or tab to a classic row, followed by the panels of its own layout. */
-function fromRows(rows: readonly Json[], context: Context, top: number): Flattened {
+function flattenRows(rows: readonly Json[], context: Context, top: number): Flattened {
   let y = top
   const panels: Json[] = []
-  for (const { spec: given } of rows) {
-    const spec = recordOf(given)
+  for (const { spec: rawSpec } of rows) {
+    const spec = recordOf(rawSpec)
     const { depth } = context
     const renames = context.variables.add(spec, context.renames)
+
     // A row without a header becomes a transparent row without a title
     const header =
       spec['hideHeader'] === true
@@ -212,22 +229,23 @@ function fromRows(rows: readonly Json[], context: Context, top: number): Flatten
       ...repeatAndCondition(spec, renames),
       gridPos: { x: 0, y: y++, w: columns, h: 1 },
     })
-    const inside = fromLayout(recordOf(spec['layout']), { ...context, renames, depth: depth + 1 }, y)
-    appendAll(panels, inside.panels)
-    y += inside.height
+
+    const content = flattenLayout(recordOf(spec['layout']), { ...context, renames, depth: depth + 1 }, y)
+    appendAll(panels, content.panels)
+    y += content.height
   }
   return { panels, height: y - top }
 }
 
 /** Converts the items of a grid, which have their own positions. */
-function fromGrid(items: readonly Json[], context: Context, top: number): Flattened {
+function flattenGrid(items: readonly Json[], context: Context, top: number): Flattened {
   let height = 0
-  const panels = items.flatMap(({ kind, spec: given }): readonly Json[] => {
-    const spec = recordOf(given)
+  const panels = items.flatMap(({ kind, spec: rawSpec }): readonly Json[] => {
+    const spec = recordOf(rawSpec)
     const y = numberOf(spec['y']) ?? 0
     if (kind === 'GridLayoutRow') {
-      const inside = fromGrid(recordsOf(spec['elements']), context, top + y + 1)
-      height = Math.max(height, y + 1 + inside.height)
+      const content = flattenGrid(recordsOf(spec['elements']), context, top + y + 1)
+      height = Math.max(height, y + 1 + content.height)
       const gridPos = { x: 0, y: top + y, w: columns, h: 1 }
       return [
         {
@@ -237,28 +255,35 @@ function fromGrid(items: readonly Json[], context: Context, top: number): Flatte
           repeat: recordOf(spec['repeat'])['value'],
           gridPos,
         },
-        ...inside.panels,
+        ...content.panels,
       ]
     }
+
     const gridPos = { x: spec['x'], y: top + y, w: spec['width'], h: spec['height'] }
     height = Math.max(height, y + (numberOf(spec['height']) ?? 0))
-    return [panel(spec, context, gridPos)]
+    return [placedPanel(spec, context, gridPos)]
   })
   return { panels, height }
 }
 
+/** The height of the panels of an automatic layout, in grid lines. */
+function autoGridHeight({ rowHeightMode, rowHeight }: Json): number {
+  const customPx = numberOf(rowHeight) ?? 320
+  const linesByMode: Readonly<Record<string, number>> = { short: 5, tall: 14, custom: Math.ceil(customPx / linePx) }
+  const standardLines = 9
+  return linesByMode[textOf(rowHeightMode)] ?? standardLines
+}
+
 /** Places panels of equal size, as many side by side as the layout allows. */
-function fromAutoGrid(items: readonly Json[], spec: Json, context: Context, top: number): Flattened {
-  const perRow = Math.max(1, Math.min(items.length, numberOf(spec['maxColumnCount']) ?? 3, columns))
-  const w = Math.floor(columns / perRow)
-  // The height in grid lines. A custom height is in pixels, of which a line has 38
-  const h =
-    { short: 5, tall: 14, custom: Math.ceil((numberOf(spec['rowHeight']) ?? 320) / 38) }[
-      textOf(spec['rowHeightMode'])
-    ] ?? 9
+function flattenAutoGrid(items: readonly Json[], spec: Json, context: Context, top: number): Flattened {
+  const perRowMax = numberOf(spec['maxColumnCount']) ?? 3
+  const perRow = Math.max(1, Math.min(items.length, perRowMax, columns))
+  const width = Math.floor(columns / perRow)
+  const height = autoGridHeight(spec)
+
   const panels = items.map(({ spec: item }, i) => {
-    const gridPos = { x: (i % perRow) * w, y: top + Math.floor(i / perRow) * h, w, h }
-    return panel(recordOf(item), context, gridPos)
+    const gridPos = { x: (i % perRow) * width, y: top + Math.floor(i / perRow) * height, w: width, h: height }
+    return placedPanel(recordOf(item), context, gridPos)
   })
-  return { panels, height: Math.ceil(items.length / perRow) * h }
+  return { panels, height: Math.ceil(items.length / perRow) * height }
 }

@@ -8,26 +8,35 @@ import { numberOf, recordOf, recordsOf, textOf, textsOf, type Json } from './jso
 /** Converts a panel of an old kind; returns other panels unchanged. */
 export function migratedPanel(panel: Json): Json {
   const type = textOf(panel['type'])
-  const hasFieldConfig = 'fieldConfig' in panel
-  if (type === 'graph') return graph(panel)
-  if (type === 'singlestat' || type === 'grafana-singlestat-panel') return singleStat(panel)
+  if (type === 'graph') return migrateGraph(panel)
+  if (type === 'singlestat' || type === 'grafana-singlestat-panel') return migrateSingleStat(panel)
+  if (isOldTable(panel)) return migrateTable(panel)
 
   const options = recordOf(panel['options'])
-  // Old and new tables share the type `table`. An old one has `styles`, and neither new options nor overrides. It may
-  // have an empty `fieldConfig`, which Grafana 7 added.
-  const hasOnlyStyles =
-    !hasFieldConfig ||
-    (!('showHeader' in options) && recordsOf(recordOf(panel['fieldConfig'])['overrides']).length === 0)
-  if ((type === 'table' || type === 'table-old') && 'styles' in panel && hasOnlyStyles) return table(panel)
-
   if ('fieldOptions' in options && !('reduceOptions' in options)) return withFieldConfig(panel, options)
-  // Heat maps share their type too: the old one has `dataFormat`, and the new one the option `calculate`
-  if (type === 'heatmap' && (!hasFieldConfig || 'dataFormat' in panel) && !('calculate' in recordOf(panel['options'])))
-    return heatMap(panel)
-  if (type === 'grafana-piechart-panel') return pie(panel)
-  if (type === 'grafana-polystat-panel') return polygons(panel)
-  if (type === 'alertlist' && Object.keys(options).length === 0) return alertList(panel)
+  if (isOldHeatMap(panel)) return migrateHeatMap(panel)
+  if (type === 'grafana-piechart-panel') return migratePie(panel)
+  if (type === 'grafana-polystat-panel') return migratePolystat(panel)
+  if (type === 'alertlist' && Object.keys(options).length === 0) return migrateAlertList(panel)
   return panel
+}
+
+/** Old and new tables share the type `table`. An old one has `styles`, and neither new options nor overrides. */
+function isOldTable(panel: Json): boolean {
+  const isTable = panel['type'] === 'table' || panel['type'] === 'table-old'
+  if (!isTable || !('styles' in panel)) return false
+  if (!('fieldConfig' in panel)) return true
+
+  // Grafana 7 added an empty `fieldConfig` to old tables
+  const hasNewOptions = 'showHeader' in recordOf(panel['options'])
+  const hasOverrides = recordsOf(recordOf(panel['fieldConfig'])['overrides']).length > 0
+  return !hasNewOptions && !hasOverrides
+}
+
+/** Old and new heat maps share their type too: the old one has `dataFormat`, and the new one the option `calculate`. */
+function isOldHeatMap(panel: Json): boolean {
+  if (panel['type'] !== 'heatmap' || 'calculate' in recordOf(panel['options'])) return false
+  return 'dataFormat' in panel || !('fieldConfig' in panel)
 }
 
 /** The old and new names of the functions that reduce a series to one value. */
@@ -43,24 +52,25 @@ const reducers: Readonly<Record<string, string>> = {
   range: 'range',
   name: 'lastNotNull',
 }
-const reducerOf = (name: unknown, otherwise: string): string => reducers[textOf(name)] ?? (textOf(name) || otherwise)
+const reducerOf = (name: unknown, fallback: string): string => reducers[textOf(name)] ?? (textOf(name) || fallback)
 
-const override = (id: string, options: unknown, properties: Json): Json => ({
-  matcher: { id, options },
+/** Properties whose value is undefined are left out. */
+const override = (matcherId: string, options: unknown, properties: Json): Json => ({
+  matcher: { id: matcherId, options },
   properties: Object.entries(properties)
     .filter(([, value]) => value !== undefined)
     .map(([name, value]) => ({ id: name, value })),
 })
 
 /** An override for the series with this name or, if it is written as `/…/`, for those that match it. */
-const byAlias = (alias: string, properties: Json): Json =>
+const aliasOverride = (alias: string, properties: Json): Json =>
   override(/^\/.*\/[a-z]*$/.test(alias) ? 'byRegexp' : 'byName', alias, properties)
 
 /**
  * Converts a polystat panel, which draws a polygon for each series, coloured by its value, to a stat panel with the
  * same colours.
  */
-function polygons(panel: Json): Json {
+function migratePolystat(panel: Json): Json {
   const options = recordOf(panel['options'])
   const config = recordOf(panel['fieldConfig'])
   const steps = recordsOf(options['globalThresholdsConfig']).map(({ color, value }) => ({ color, value }))
@@ -94,21 +104,21 @@ const legendHeadings = new Map(
 function withFieldConfig(panel: Json, options: Json): Json {
   const { calcs, values, limit, defaults, overrides, ...topLevel } = recordOf(options['fieldOptions'])
   // The oldest files have thresholds and mappings beside `defaults`, and thresholds as a plain list of steps
-  const { thresholds, title, ...rest }: Json = {
+  const { thresholds, title, ...otherDefaults }: Json = {
     thresholds: topLevel['thresholds'],
     mappings: topLevel['mappings'],
     ...recordOf(defaults),
   }
   const steps = Array.isArray(thresholds) ? { mode: 'absolute', steps: thresholds } : thresholds
   return {
-    fieldConfig: { defaults: { ...rest, displayName: title, thresholds: steps }, overrides },
+    fieldConfig: { defaults: { ...otherDefaults, displayName: title, thresholds: steps }, overrides },
     ...panel,
     options: { ...options, reduceOptions: { calcs, values, limit } },
   }
 }
 
-/** Converts an old graph's settings for individual series to overrides. @param right the settings of the right axis. */
-function graphOverrides(panel: Json, right: Json): Json[] {
+/** Converts an old graph's settings for individual series to overrides. */
+function graphOverrides(panel: Json, rightAxis: Json): Json[] {
   const legend = recordOf(panel['legend'])
   const overrides: Json[] = []
   for (const [alias, color] of Object.entries(recordOf(panel['aliasColors']))) {
@@ -117,18 +127,12 @@ function graphOverrides(panel: Json, right: Json): Json[] {
   }
 
   for (const series of recordsOf(panel['seriesOverrides']))
-    overrides.push(byAlias(textOf(series['alias']), seriesProperties(series, right)))
+    overrides.push(aliasOverride(textOf(series['alias']), seriesProperties(series, rightAxis)))
 
   // Series that have only zeros or only nulls are left out of the legend and the tooltip, but are still drawn
+  const hideFromLegend = { 'custom.hideFrom': { legend: true, tooltip: true, viz: false } }
   for (const [option, reducer] of Object.entries({ hideZero: 'allIsZero', hideEmpty: 'allIsNull' }))
-    if (legend[option] === true)
-      overrides.push(
-        override(
-          'byValue',
-          { reducer, op: 'gte', value: 0 },
-          { 'custom.hideFrom': { legend: true, tooltip: true, viz: false } },
-        ),
-      )
+    if (legend[option] === true) overrides.push(override('byValue', { reducer, op: 'gte', value: 0 }, hideFromLegend))
   return overrides
 }
 
@@ -143,15 +147,18 @@ function stackingMode({ stack, percentage }: Json): string {
   return percentage === true ? 'percent' : 'normal'
 }
 
-function graph(panel: Json): Json {
-  const [left = {}, right = {}] = recordsOf(panel['yaxes'])
-  const overrides = graphOverrides(panel, right)
-  const mode = textOf(recordOf(panel['xaxis'])['mode'])
-  const thresholds = recordsOf(panel['thresholds']).filter((one) => numberOf(one['value']) !== null)
+function migrateGraph(panel: Json): Json {
+  const [leftAxis = {}, rightAxis = {}] = recordsOf(panel['yaxes'])
+  const overrides = graphOverrides(panel, rightAxis)
+  const xAxis = recordOf(panel['xaxis'])
+  const xAxisMode = textOf(xAxis['mode'])
+  const [xAxisReducer] = textsOf(xAxis['values'])
+  const fieldConfig = recordOf(panel['fieldConfig'])
+  const thresholds = recordsOf(panel['thresholds']).filter((threshold) => numberOf(threshold['value']) !== null)
   const custom = {
     ...lineOptions(panel),
     stacking: { mode: stackingMode(panel) },
-    ...axis(left),
+    ...axisOptions(leftAxis),
     spanNulls: panel['nullPointMode'] === 'connected',
     ...(thresholds.length > 0 && { thresholdsStyle: { mode: thresholdsStyle(thresholds) } }),
   }
@@ -164,19 +171,19 @@ function graph(panel: Json): Json {
 
   return {
     ...panel,
-    type: graphType(mode),
+    type: graphType(xAxisMode),
     fieldConfig: {
       defaults: {
-        unit: panel['percentage'] === true ? 'percent' : (left['format'] ?? 'short'),
-        decimals: panel['decimals'] ?? left['decimals'],
-        min: left['min'],
-        max: left['max'],
+        unit: panel['percentage'] === true ? 'percent' : (leftAxis['format'] ?? 'short'),
+        decimals: panel['decimals'] ?? leftAxis['decimals'],
+        min: leftAxis['min'],
+        max: leftAxis['max'],
         custom,
         ...(panel['nullPointMode'] === 'null as zero' && { nullValueMode: 'null as zero' }),
-        links: recordOf(panel['options'])['dataLinks'] ?? recordOf(recordOf(panel['fieldConfig'])['defaults'])['links'],
+        links: recordOf(panel['options'])['dataLinks'] ?? recordOf(fieldConfig['defaults'])['links'],
         ...(thresholds.length > 0 && { thresholds: { mode: 'absolute', steps: thresholdSteps(thresholds) } }),
       },
-      overrides: [...overrides, ...recordsOf(recordOf(panel['fieldConfig'])['overrides'])],
+      overrides: [...overrides, ...recordsOf(fieldConfig['overrides'])],
     },
     options: {
       legend: {
@@ -187,8 +194,8 @@ function graph(panel: Json): Json {
         ...(sortBy !== undefined && { sortBy, sortDesc: legend['sortDesc'] === true }),
       },
       // Promhive's own option, which panels.ts reads: one bar for each series
-      ...(mode === 'series' && { oldSeriesAxis: true }),
-      reduceOptions: { calcs: [reducerOf(textsOf(recordOf(panel['xaxis'])['values'])[0], 'lastNotNull')] },
+      ...(xAxisMode === 'series' && { oldSeriesAxis: true }),
+      reduceOptions: { calcs: [reducerOf(xAxisReducer, 'lastNotNull')] },
     },
   }
 }
@@ -203,8 +210,10 @@ const thresholdColors: Readonly<Record<string, string>> = { ok: 'green', warning
 /** An old threshold colours the values above it (`gt`) or below it (`lt`); a step colours those up to the next step. */
 function thresholdSteps(thresholds: readonly Json[]): readonly Json[] {
   const sorted = thresholds.toSorted((a, b) => numberOf(a['value'])! - numberOf(b['value'])!)
-  const colorOf = ({ colorMode, fillColor, lineColor }: Json): string =>
-    (colorMode === 'custom' ? textOf(fillColor ?? lineColor) : thresholdColors[textOf(colorMode)]) || 'red'
+  const colorOf = ({ colorMode, fillColor, lineColor }: Json): string => {
+    const color = colorMode === 'custom' ? textOf(fillColor ?? lineColor) : thresholdColors[textOf(colorMode)]
+    return color || 'red'
+  }
   const colorBetween = (below: Json | undefined, above: Json | undefined): string => {
     if (below !== undefined && below['op'] !== 'lt') return colorOf(below)
     return above?.['op'] === 'lt' ? colorOf(above) : 'transparent'
@@ -223,55 +232,63 @@ function drawStyleOf({ bars, lines, points }: Json): string | undefined {
   return lines === false && points === true ? 'points' : undefined
 }
 
-/** Options for drawing lines. `fill` is the opacity in tenths. */
-const lineOptions = (from: Json): Json => ({
-  drawStyle: drawStyleOf(from) ?? 'line',
-  lineWidth: from['lines'] === false && from['bars'] !== true && from['points'] !== true ? 0 : (from['linewidth'] ?? 1),
-  fillOpacity: from['bars'] === true ? 100 : (numberOf(from['fill']) ?? 1) * 10,
-  lineInterpolation: from['steppedLine'] === true ? 'stepAfter' : 'linear',
-  showPoints: from['points'] === true ? 'always' : 'never',
-})
+/** An old `fill` is the opacity in tenths, and a new `fillOpacity` in percent. */
+const percentPerFill = 10
+/** The `yaxis` of a series on the right axis. */
+const rightAxisNumber = 2
 
-const axis = (from: Json): Json => ({
-  axisLabel: from['label'],
-  axisPlacement: from['show'] === false ? 'hidden' : 'auto',
-  scaleDistribution: (numberOf(from['logBase']) ?? 1) > 1 ? { type: 'log', log: from['logBase'] } : { type: 'linear' },
-})
+function lineOptions(panel: Json): Json {
+  const drawsNothing = panel['lines'] === false && panel['bars'] !== true && panel['points'] !== true
+  return {
+    drawStyle: drawStyleOf(panel) ?? 'line',
+    lineWidth: drawsNothing ? 0 : (panel['linewidth'] ?? 1),
+    fillOpacity: panel['bars'] === true ? 100 : (numberOf(panel['fill']) ?? 1) * percentPerFill,
+    lineInterpolation: panel['steppedLine'] === true ? 'stepAfter' : 'linear',
+    showPoints: panel['points'] === true ? 'always' : 'never',
+  }
+}
+
+function axisOptions(axis: Json): Json {
+  const isLogarithmic = (numberOf(axis['logBase']) ?? 1) > 1
+  return {
+    axisLabel: axis['label'],
+    axisPlacement: axis['show'] === false ? 'hidden' : 'auto',
+    scaleDistribution: isLogarithmic ? { type: 'log', log: axis['logBase'] } : { type: 'linear' },
+  }
+}
 
 /**
  * Converts one of a graph's `seriesOverrides`. Undefined keeps the panel's default.
- * @param right the settings of the right axis, which a new panel stores with each series on that axis.
+ * @param rightAxis the settings of the right axis, which a new panel stores with each series on that axis.
  */
-function seriesProperties(series: Json, right: Json): Json {
+function seriesProperties(series: Json, rightAxis: Json): Json {
   const ifGiven = <T>(name: string, value: T): T | undefined => (name in series ? value : undefined)
-  const isRight = numberOf(series['yaxis']) === 2
+  const isRight = numberOf(series['yaxis']) === rightAxisNumber
+  const hasNoLine = series['lines'] === false && series['bars'] !== true
+  const hideFrom = { legend: series['legend'] === false, viz: series['hiddenSeries'] === true }
+
   return {
-    'custom.fillOpacity': ifGiven('fill', (numberOf(series['fill']) ?? 0) * 10),
-    'custom.lineWidth':
-      series['lines'] === false && series['bars'] !== true ? 0 : ifGiven('linewidth', series['linewidth']),
+    'custom.fillOpacity': ifGiven('fill', (numberOf(series['fill']) ?? 0) * percentPerFill),
+    'custom.lineWidth': hasNoLine ? 0 : ifGiven('linewidth', series['linewidth']),
     'custom.drawStyle': drawStyleOf(series),
     'custom.lineStyle': series['dashes'] === true ? { fill: 'dash' } : undefined,
     'custom.lineInterpolation': series['steppedLine'] === true ? 'stepAfter' : undefined,
     'custom.stacking': ifGiven('stack', { mode: series['stack'] === false ? 'none' : 'normal' }),
     'custom.transform': series['transform'],
-    'custom.hideFrom':
-      series['legend'] === false || series['hiddenSeries'] === true
-        ? { legend: series['legend'] === false, viz: series['hiddenSeries'] === true }
-        : undefined,
+    'custom.hideFrom': hideFrom.legend || hideFrom.viz ? hideFrom : undefined,
     'custom.axisPlacement': isRight ? 'right' : undefined,
     color: typeof series['color'] === 'string' ? { mode: 'fixed', fixedColor: series['color'] } : undefined,
-    unit: isRight ? right['format'] : undefined,
-    min: isRight ? right['min'] : undefined,
-    max: isRight ? right['max'] : undefined,
-    'custom.axisLabel': isRight ? right['label'] : undefined,
+    unit: isRight ? rightAxis['format'] : undefined,
+    min: isRight ? rightAxis['min'] : undefined,
+    max: isRight ? rightAxis['max'] : undefined,
+    'custom.axisLabel': isRight ? rightAxis['label'] : undefined,
   }
 }
 
 /** Converts thresholds such as `"50,80"`, with one colour below, between and above them. */
 function oldThresholds(text: unknown, colors: readonly string[]): Json | undefined {
-  const values = (Array.isArray(text) ? textsOf(text) : textOf(text).split(','))
-    .map(numberOf)
-    .filter((value) => value !== null)
+  const valueTexts = Array.isArray(text) ? textsOf(text) : textOf(text).split(',')
+  const values = valueTexts.map(numberOf).filter((value) => value !== null)
   if (colors.length === 0) return undefined
   return {
     mode: 'absolute',
@@ -279,20 +296,23 @@ function oldThresholds(text: unknown, colors: readonly string[]): Json | undefin
   }
 }
 
-/** Converts the texts that replace values. `mappingType` 2 selects those for ranges, and 1 those for single values. */
-function oldMappings(from: Json): readonly Json[] {
-  const values = recordsOf(from['valueMaps']).map((one) =>
-    one['value'] === 'null'
-      ? { type: 'special', options: { match: 'null', result: { text: one['text'] } } }
-      : { type: 'value', options: { [textOf(one['value'])]: { text: one['text'] } } },
+/** The values of `mappingType`, which says whether `valueMaps` or `rangeMaps` are in use. */
+const mappingTypes = { values: 1, ranges: 2 }
+
+/** Converts the texts that replace values, of a singlestat or of a table's column style. */
+function oldMappings(owner: Json): readonly Json[] {
+  const values = recordsOf(owner['valueMaps']).map((valueMap) =>
+    valueMap['value'] === 'null'
+      ? { type: 'special', options: { match: 'null', result: { text: valueMap['text'] } } }
+      : { type: 'value', options: { [textOf(valueMap['value'])]: { text: valueMap['text'] } } },
   )
-  const ranges = recordsOf(from['rangeMaps'])
-    .filter((one) => one['from'] !== 'null')
-    .map((one) => ({
+  const ranges = recordsOf(owner['rangeMaps'])
+    .filter((rangeMap) => rangeMap['from'] !== 'null')
+    .map((rangeMap) => ({
       type: 'range',
-      options: { from: numberOf(one['from']), to: numberOf(one['to']), result: { text: one['text'] } },
+      options: { from: numberOf(rangeMap['from']), to: numberOf(rangeMap['to']), result: { text: rangeMap['text'] } },
     }))
-  return numberOf(from['mappingType']) === 2 ? ranges : values
+  return numberOf(owner['mappingType']) === mappingTypes.ranges ? ranges : values
 }
 
 /** Converts a singlestat's `prefix` or `postfix` to a unit that shows the same text. */
@@ -308,12 +328,11 @@ function colorModeOf({ colorBackground, colorValue }: Json): string {
   return colorValue === true ? 'value' : 'none'
 }
 
-function singleStat(panel: Json): Json {
+function migrateSingleStat(panel: Json): Json {
   const gauge = recordOf(panel['gauge'])
   const isGauge = gauge['show'] === true
-  const column = recordsOf(panel['targets']).some(({ format }) => format === 'table')
-    ? textOf(panel['tableColumn'])
-    : ''
+  const hasTableQuery = recordsOf(panel['targets']).some(({ format }) => format === 'table')
+  const column = hasTableQuery ? textOf(panel['tableColumn']) : ''
   const colorMode = colorModeOf(panel)
   const isColored = colorMode !== 'none'
 
@@ -343,7 +362,7 @@ function singleStat(panel: Json): Json {
   }
 }
 
-function table(panel: Json): Json {
+function migrateTable(panel: Json): Json {
   const transform = textOf(panel['transform'])
   const transformations: Readonly<Record<string, readonly Json[]>> = {
     timeseries_to_columns: [{ id: 'joinByField', options: {} }],
@@ -361,10 +380,10 @@ function table(panel: Json): Json {
   }
 
   const sort = recordOf(panel['sort'])
-  // The style for all columns is a default, so the others must override it
-  const styles = recordsOf(panel['styles']).toSorted(
-    (a, b) => Number(b['pattern'] === '/.*/') - Number(a['pattern'] === '/.*/'),
-  )
+  // The style for all columns is a default. It goes first, so that the others override it
+  const isForAllColumns = ({ pattern }: Json): boolean => pattern === '/.*/'
+  const oldStyles = recordsOf(panel['styles'])
+  const styles = [...oldStyles.filter(isForAllColumns), ...oldStyles.filter((style) => !isForAllColumns(style))]
 
   return {
     ...panel,
@@ -372,38 +391,38 @@ function table(panel: Json): Json {
       ...recordsOf(panel['transformations']),
       ...(transformations[transform] ?? [{ id: 'merge', options: {} }]),
     ],
-    fieldConfig: { defaults: {}, overrides: styles.map(style) },
+    fieldConfig: { defaults: {}, overrides: styles.map(columnOverride) },
     // `oldSort` is Promhive's own option, which panels.ts reads: the sort column by its number
     options: { showHeader: panel['showHeader'] !== false, oldSort: sort },
   }
 }
 
 /** Converts the style of an old table's columns to an override. */
-function style(from: Json): Json {
-  const type = textOf(from['type'])
-  const thresholds = oldThresholds(from['thresholds'], textsOf(from['colors']))
-  const colorMode = textOf(from['colorMode'])
-  const pattern = textOf(from['pattern'])
-  const isLink = from['link'] === true && textOf(from['linkUrl']) !== ''
-  const numberUnit = type === 'number' ? from['unit'] : undefined
+function columnOverride(style: Json): Json {
+  const type = textOf(style['type'])
+  const thresholds = oldThresholds(style['thresholds'], textsOf(style['colors']))
+  const colorMode = textOf(style['colorMode'])
+  const pattern = textOf(style['pattern'])
+  const isLink = style['link'] === true && textOf(style['linkUrl']) !== ''
+  const numberUnit = type === 'number' ? style['unit'] : undefined
+  const cellType = colorMode === 'value' ? 'color-text' : 'color-background'
 
-  return byAlias(pattern, {
-    displayName: textOf(from['alias']) === '' ? undefined : from['alias'],
+  return aliasOverride(pattern, {
+    displayName: textOf(style['alias']) === '' ? undefined : style['alias'],
     unit: type === 'date' ? 'dateTimeAsIso' : numberUnit,
-    decimals: type === 'number' ? from['decimals'] : undefined,
+    decimals: type === 'number' ? style['decimals'] : undefined,
     'custom.hidden': type === 'hidden',
-    'custom.align': textOf(from['align']) === 'auto' ? undefined : from['align'],
+    'custom.align': textOf(style['align']) === 'auto' ? undefined : style['align'],
     thresholds: colorMode === '' ? undefined : thresholds,
-    'custom.cellOptions':
-      colorMode === '' ? undefined : { type: colorMode === 'value' ? 'color-text' : 'color-background' },
-    mappings: type === 'string' ? oldMappings(from) : undefined,
+    'custom.cellOptions': colorMode === '' ? undefined : { type: cellType },
+    mappings: type === 'string' ? oldMappings(style) : undefined,
     links: isLink
-      ? [{ title: from['linkTooltip'], url: from['linkUrl'], targetBlank: from['linkTargetBlank'] }]
+      ? [{ title: style['linkTooltip'], url: style['linkUrl'], targetBlank: style['linkTargetBlank'] }]
       : undefined,
   })
 }
 
-function heatMap(panel: Json): Json {
+function migrateHeatMap(panel: Json): Json {
   const yAxis = recordOf(panel['yAxis'])
   const color = recordOf(panel['color'])
   return {
@@ -424,7 +443,7 @@ function heatMap(panel: Json): Json {
   }
 }
 
-function pie(panel: Json): Json {
+function migratePie(panel: Json): Json {
   return {
     ...panel,
     type: 'piechart',
@@ -441,7 +460,7 @@ function pie(panel: Json): Json {
 }
 
 /** Before Grafana 8, the options were at the top level of the panel. */
-function alertList(panel: Json): Json {
+function migrateAlertList(panel: Json): Json {
   const chosenStates = Object.fromEntries(textsOf(panel['stateFilter']).map((state) => [state, true]))
   return {
     ...panel,

@@ -5,18 +5,20 @@
 import { listOf, recordOf, type Json } from './json.ts'
 
 /** The path is stored under a symbol, which survives copying by `...`, but is never read from or written to JSON. */
-const key = Symbol('path')
-type Marked = Json & Readonly<{ [key]?: string }>
+const pathKey = Symbol('path')
+type Marked = Json & Readonly<{ [pathKey]?: string }>
 
-export const withPath = (panel: Json, path: string): Marked => ({ ...panel, [key]: path })
+export const withPath = (panel: Json, path: string): Marked => ({ ...panel, [pathKey]: path })
 
 /** '' for a panel that is not in the file. */
-export const pathOf = (panel: Marked): string => panel[key] ?? ''
+export const pathOf = (panel: Marked): string => panel[pathKey] ?? ''
 
 /** The objects in the list `owner[name]`, with their paths. Those that already have a path keep it. */
 export function childrenOf(owner: Json, name: string): readonly Json[] {
   const prefix = pathOf(owner) === '' ? name : `${pathOf(owner)}/${name}`
-  return listOf(owner[name]).flatMap((one, i) =>
-    typeof one === 'object' && one !== null ? [withPath(recordOf(one), pathOf(recordOf(one)) || `${prefix}/${i}`)] : [],
-  )
+  return listOf(owner[name]).flatMap((item, i) => {
+    if (typeof item !== 'object' || item === null) return []
+    const child = recordOf(item)
+    return [withPath(child, pathOf(child) || `${prefix}/${i}`)]
+  })
 }

@@ -18,7 +18,7 @@ import { queriesOf } from './queries.ts'
 import { unappliedOptions, unappliedSettings } from './remarks/settings.ts'
 import { checkedTransformation } from './remarks/transformations.ts'
 import type { VariableRemarks } from './remarks/variables.ts'
-import type { SourceOf } from './sources.ts'
+import type { SourceClassifier } from './sources.ts'
 
 /** By Grafana's panel type. */
 const kinds: Readonly<Record<string, PanelKind>> = {
@@ -45,10 +45,10 @@ const withoutQueries: readonly PanelKind[] = ['row', 'text', 'alerts', 'dashboar
 
 /** What a panel needs to know of its dashboard. */
 export type PanelContext = Readonly<{
-  /** Classifies a reference to a data source. The kind `own` is a Prometheus source, for which this server responds. */
-  sourceOf: SourceOf
+  /** Classifies a reference to a data source. This server answers the queries of all Prometheus sources. */
+  classifySource: SourceClassifier
   /** The dashboard's panels, because one may reuse the results of another. */
-  byId: ReadonlyMap<number, Json>
+  panelsById: ReadonlyMap<number, Json>
   /** The version of Grafana's format in which the file was saved. */
   schemaVersion: number
   /** Prometheus data sources that probably mean different servers, although this server is queried for all of them. */
@@ -57,14 +57,22 @@ export type PanelContext = Readonly<{
   variableRemarks: VariableRemarks
 }>
 
+/** The `schemaVersion` of Grafana 8.2. In older files, the transformation `labelsToFields` also merges its results. */
+const separateMergeVersion = 31
+const gridColumns = 24
+const defaultSize = { width: 12, height: 8 }
+const defaultMaxPerRow = 4
+
+const optionalText = (value: unknown): string | undefined => textOf(value) || undefined
+
 export const missingText = (remarks: readonly string[]): string =>
   remarks.length === 0 ? '' : `not shown: ${[...new Set(remarks)].join(' and ')}`
 
 export function panelOf(
-  given: Json,
-  { sourceOf, byId, schemaVersion, distinctSources, variableRemarks }: PanelContext,
+  original: Json,
+  { classifySource, panelsById, schemaVersion, distinctSources, variableRemarks }: PanelContext,
 ): PanelData {
-  const panel = migratedPanel(given)
+  const panel = migratedPanel(original)
   const type = textOf(panel['type'])
   const options = recordOf(panel['options'])
   const config = recordOf(panel['fieldConfig'])
@@ -75,22 +83,23 @@ export function panelOf(
     queries,
     sources,
     others: otherSources,
-    transformations: listed,
-  } = queriesOf(withoutQueries.includes(kind) ? {} : panel, sourceOf, byId)
+    transformations: writtenTransformations,
+  } = queriesOf(withoutQueries.includes(kind) ? {} : panel, classifySource, panelsById)
+
+  const withImpliedMerge = (step: Json): Json[] =>
+    step['id'] === 'labelsToFields' && schemaVersion < separateMergeVersion ? [step, { id: 'merge' }] : [step]
   // Split each enabled transformation into what can be applied, and remarks on the rest
-  const checked = listed
+  const checked = writtenTransformations
     .filter(({ disabled }) => disabled !== true)
-    // Before Grafana 8.2, `labelsToFields` also merged its results
-    .flatMap((one) => (one['id'] === 'labelsToFields' && schemaVersion < 31 ? [one, { id: 'merge' }] : [one]))
+    .flatMap(withImpliedMerge)
     .map(checkedTransformation)
   const transformations = checked.flatMap(({ applied }) => applied)
 
-  const { condition, remarks: ofCondition } = conditionOf(panel)
+  const { condition, remarks: conditionRemarks } = conditionOf(panel)
   const field = fieldOf(recordOf(config['defaults']))
-  const overrides = recordsOf(config['overrides']).flatMap((one) => overrideOf(one) ?? [])
+  const overrides = recordsOf(config['overrides']).flatMap((override) => overrideOf(override) ?? [])
 
-  // The settings in which variables are replaced
-  const texts = [
+  const settingsWithVariables = [
     panel['title'],
     panel['interval'],
     panel['timeFrom'],
@@ -99,39 +108,39 @@ export function panelOf(
     queries.filter(({ isHidden }) => !isHidden),
   ]
 
+  const isRepeatedPerSource = classifySource(`$${textOf(panel['repeat'])}`).kind === 'prometheus'
   // Nothing can be drawn if the type is unknown, or if all visible queries go to other data sources
   const isUnsupported = kind === 'none' || (otherSources.length > 0 && queries.every(({ isHidden }) => isHidden))
   const remarks = isUnsupported
-    ? [notShown(type, kind, otherSources)]
+    ? [undrawableRemark(type, kind, otherSources)]
     : [
         ...(otherSources.length > 0 ? [`what it asks ${otherSources.join(', ')}`] : []),
         ...sources
           .filter((name) => distinctSources.has(name))
           .map((name) => `the data source ${name} (these values are this server's)`),
-        // The panel is repeated over a variable that selects Prometheus data sources
-        ...(sourceOf(`$${textOf(panel['repeat'])}`).kind === 'own' ? ['a copy for each data source'] : []),
-        ...checked.flatMap((one) => one.remarks),
-        ...variableRemarks(JSON.stringify(texts)),
+        ...(isRepeatedPerSource ? ['a copy for each data source'] : []),
+        ...checked.flatMap((transformation) => transformation.remarks),
+        ...variableRemarks(JSON.stringify(settingsWithVariables)),
         ...(queries.length > 0 ? unappliedSettings(kind, panel) : []),
         ...unappliedOptions(kind, options),
-        ...ofCondition,
+        ...conditionRemarks,
         ...unknownMatchers(recordsOf(config['overrides'])).map((id) => `the override ${id}`),
-        ...unsupportedOptions(kind, options, [field, ...overrides.map((one) => one.field)]),
+        ...unsupportedOptions(kind, options, [field, ...overrides.map((override) => override.field)]),
       ]
 
   const place = recordOf(panel['gridPos'])
   return {
     id: numberOf(panel['id']) ?? 0,
     // Where the panel is in the file, for edits
-    path: pathOf(given),
+    path: pathOf(original),
     kind: isUnsupported ? 'none' : kind,
     title: textOf(panel['title']),
     description: textOf(panel['description']),
     place: [
       numberOf(place['x']) ?? 0,
       numberOf(place['y']) ?? 0,
-      numberOf(place['w']) ?? 12,
-      numberOf(place['h']) ?? 8,
+      numberOf(place['w']) ?? defaultSize.width,
+      numberOf(place['h']) ?? defaultSize.height,
     ],
     repeat: textOf(panel['repeat']),
     isRepeatedDown: panel['repeatDirection'] === 'v',
@@ -159,11 +168,11 @@ export function panelOf(
   }
 }
 
-/** How many repetitions of a panel fit into a row. Old files give their minimum width instead, out of 24 columns. */
+/** How many repetitions of a panel fit into a row. Old files give their minimum width in columns instead. */
 function maxPerRowOf(panel: Json): number {
   const minSpan = numberOf(panel['minSpan'])
-  const fitting = minSpan === null ? 4 : Math.max(1, Math.floor(24 / minSpan))
-  return numberOf(panel['maxPerRow']) ?? fitting
+  const fittingCount = minSpan === null ? defaultMaxPerRow : Math.max(1, Math.floor(gridColumns / minSpan))
+  return numberOf(panel['maxPerRow']) ?? fittingCount
 }
 
 /** Kinds of panels that cannot show data links, because they draw no clickable element for each series. */
@@ -201,31 +210,31 @@ function heatColorsOf(color: Json): HeatColors {
   })
 }
 
-/** The remark for a panel that cannot be drawn at all. @param others its data sources other than Prometheus. */
-function notShown(type: string, kind: PanelKind, others: readonly string[]): string {
-  if (type === 'logs') return `log lines from ${others[0] ?? 'another data source'}`
+/** The remark for a panel that cannot be drawn at all. @param otherSources its data sources other than Prometheus. */
+function undrawableRemark(type: string, kind: PanelKind, otherSources: readonly string[]): string {
+  if (type === 'logs') return `log lines from ${otherSources[0] ?? 'another data source'}`
   if (type === 'library-panel') return "a library panel, which lives in Grafana's database"
-  if (others.length > 0) return `it asks ${others.join(', ')}, not this server`
-  return `panels of the kind ${kind === 'none' ? type || 'without a name' : type}`
+  if (otherSources.length > 0) return `it asks ${otherSources.join(', ')}, not this server`
+  const typeName = kind === 'none' && type === '' ? 'without a name' : type
+  return `panels of the kind ${typeName}`
 }
 
 /** Only the options that this kind of panel reads. */
 function optionsOf(kind: PanelKind, options: Json, panel: Json): PanelOptions {
   const reduce = recordOf(options['reduceOptions'])
   const legend = recordOf(options['legend'])
-  const text = (value: unknown): string | undefined => textOf(value) || undefined
   const calcs = textsOf(reduce['calcs'])
 
   return defined<PanelOptions>({
     ...(calcs.length > 0 && { calcs }),
     ...(reduce['values'] === true && { showsRows: true }),
-    fields: text(reduce['fields']),
+    fields: optionalText(reduce['fields']),
     limit: numberOf(reduce['limit']) ?? undefined,
     showsChange: options['showPercentChange'] === true || undefined,
-    orientation: text(options['orientation']),
-    colorMode: text(options['colorMode']),
-    graphMode: text(options['graphMode']),
-    textMode: text(options['textMode']),
+    orientation: optionalText(options['orientation']),
+    colorMode: optionalText(options['colorMode']),
+    graphMode: optionalText(options['graphMode']),
+    textMode: optionalText(options['textMode']),
     ...('legend' in options && legendOptions(legend)),
     ...(kind === 'table' && tableOptions(options)),
     ...(kind === 'text' && {
@@ -233,18 +242,18 @@ function optionsOf(kind: PanelKind, options: Json, panel: Json): PanelOptions {
       content: textOf(options['content']) || textOf(panel['content']),
       mode: textOf(options['mode']) || textOf(panel['mode'], 'markdown'),
     }),
-    ...(kind === 'pie' && { isDonut: options['pieType'] === 'donut', sliceOrder: text(options['sort']) }),
-    ...(kind === 'bars' && { namePlacement: text(options['namePlacement']) }),
+    ...(kind === 'pie' && { isDonut: options['pieType'] === 'donut', sliceOrder: optionalText(options['sort']) }),
+    ...(kind === 'bars' && { namePlacement: optionalText(options['namePlacement']) }),
     ...(kind === 'histogram' && { combinesSeries: options['combine'] === true || undefined }),
     ...(kind === 'heat' && {
       countsItself: options['calculate'] === true,
-      yUnit: text(recordOf(options['yAxis'])['unit']),
-      cellUnit: text(recordOf(options['cellValues'])['unit']),
+      yUnit: optionalText(recordOf(options['yAxis'])['unit']),
+      cellUnit: optionalText(recordOf(options['cellValues'])['unit']),
       cellDecimals: numberOf(recordOf(options['cellValues'])['decimals']) ?? undefined,
       heatColors: heatColorsOf(recordOf(options['color'])),
     }),
     ...(kind === 'dashboards' && {
-      search: text(options['query'] ?? panel['query']),
+      search: optionalText(options['query'] ?? panel['query']),
       tags: textsOf(options['tags'] ?? panel['tags']),
       limit: numberOf(options['maxItems']) ?? undefined,
       keepsTime: options['keepTime'] === true,
@@ -252,14 +261,14 @@ function optionsOf(kind: PanelKind, options: Json, panel: Json): PanelOptions {
     }),
     ...(kind === 'alerts' && { alertList: alertListOf(options) }),
     ...(kind === 'columns' && {
-      stacking: text(options['stacking']),
-      xField: text(options['xField']),
-      showValue: text(options['showValue']),
+      stacking: optionalText(options['stacking']),
+      xField: optionalText(options['xField']),
+      showValue: optionalText(options['showValue']),
       // `oldSeriesAxis` is set when an old graph with a bar for each series is converted
       hasBarPerSeries: options['oldSeriesAxis'] === true || undefined,
     }),
     ...(kind === 'timeline' && {
-      showValue: text(options['showValue']),
+      showValue: optionalText(options['showValue']),
       mergesValues: panel['type'] === 'state-timeline' && options['mergeValues'] !== false,
     }),
   })
@@ -267,6 +276,7 @@ function optionsOf(kind: PanelKind, options: Json, panel: Json): PanelOptions {
 
 function legendOptions(legend: Json) {
   const mode = textOf(legend['displayMode'], 'list')
+  const sortColumn = textOf(legend['sortBy'])
   return {
     legend: {
       isShown: legend['showLegend'] !== false && legend['show'] !== false && mode !== 'hidden',
@@ -274,26 +284,22 @@ function legendOptions(legend: Json) {
       placement: textOf(legend['placement'], 'bottom'),
       calcs: textsOf(legend['calcs']),
     },
-    sortBy:
-      textOf(legend['sortBy']) === ''
-        ? undefined
-        : { name: textOf(legend['sortBy']), isDescending: legend['sortDesc'] === true },
+    sortBy: sortColumn === '' ? undefined : { name: sortColumn, isDescending: legend['sortDesc'] === true },
   }
 }
 
 function tableOptions(options: Json) {
   const footer = recordOf(options['footer'])
   const [footerReducer = 'sum'] = textsOf(footer['reducer'])
+  const countsRows = footerReducer === 'count' && footer['countRows'] === true
+  const reducer = countsRows ? 'countAll' : footerReducer
+  // Which of several tables in the result is shown
+  const tableIndex = Math.floor(numberOf(options['frameIndex']) ?? 0)
+
   return {
     sortBy: tableOrder(options),
-    footer:
-      footer['show'] === true
-        ? {
-            reducer: footerReducer === 'count' && footer['countRows'] === true ? 'countAll' : footerReducer,
-            fields: textsOf(footer['fields']),
-          }
-        : undefined,
-    tableIndex: Math.max(0, Math.floor(numberOf(options['frameIndex']) ?? 0)) || undefined,
+    footer: footer['show'] === true ? { reducer, fields: textsOf(footer['fields']) } : undefined,
+    tableIndex: tableIndex > 0 ? tableIndex : undefined,
     hidesHeader: options['showHeader'] === false ? true : undefined,
   }
 }

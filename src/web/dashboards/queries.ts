@@ -1,10 +1,11 @@
 // The queries of a panel, and the data sources that they name.
 //
-// A data source has a kind (sources.ts): `own` is this server, `other` is not a Prometheus, `mixed` lets each query
-// choose, `panel` reuses another panel's results, and '' is unknown. Grafana calls a query a target.
+// A data source has a kind (sources.ts): `prometheus` stands for this server, `other` is not a Prometheus, `mixed` lets
+// each query choose, `panel` reuses another panel's results, and `unknown` has no type in the file. Grafana calls a
+// query a target.
 import type { QueryData } from '../../../protocols/http/dashboards/dashboards.ts'
 import { numberOf, recordsOf, textOf, type Json } from './json.ts'
-import type { SourceOf } from './sources.ts'
+import type { SourceClassifier } from './sources.ts'
 
 export type PanelQueries = Readonly<{
   queries: readonly QueryData[]
@@ -21,54 +22,62 @@ const reuseDepthMax = 3
 /** Where the queries of SQL databases, InfluxDB, Graphite and others have their text. */
 const foreignQueryKeys = ['query', 'rawSql', 'measurement', 'target']
 
-/** @param byId the dashboard's panels. A query with the source kind `panel` reuses the results of one of them. */
-export function queriesOf(panel: Json, sourceOf: SourceOf, byId: ReadonlyMap<number, Json>, depth = 0): PanelQueries {
-  const source = sourceOf(panel['datasource'])
+/** @param panelsById the dashboard's panels. A query with the source kind `panel` reuses the results of one of them. */
+export function queriesOf(
+  panel: Json,
+  classifySource: SourceClassifier,
+  panelsById: ReadonlyMap<number, Json>,
+  depth = 0,
+): PanelQueries {
+  const panelSource = classifySource(panel['datasource'])
   const sources = new Set<string>()
-  const others = new Set<string>()
+  const otherSources = new Set<string>()
   let transformations = recordsOf(panel['transformations'])
 
   const queries = recordsOf(panel['targets']).flatMap((target, i): readonly QueryData[] => {
-    const given = 'datasource' in target ? sourceOf(target['datasource']) : source
-    // A query whose source is unknown ('') uses that of its panel
-    const inherits = given.kind === '' || (given.kind === 'mixed' && source.kind !== 'mixed')
-    const { kind, name } = inherits ? source : given
+    const querySource = 'datasource' in target ? classifySource(target['datasource']) : panelSource
+    const usesPanelSource =
+      querySource.kind === 'unknown' || (querySource.kind === 'mixed' && panelSource.kind !== 'mixed')
+    const { kind, name } = usesPanelSource ? panelSource : querySource
 
     if (kind === 'panel') {
-      const other = byId.get(numberOf(target['panelId']) ?? -1)
-      if (other === undefined || depth > reuseDepthMax) return []
-      const borrowed = queriesOf(other, sourceOf, byId, depth + 1)
-      for (const one of borrowed.sources) sources.add(one)
-      for (const one of borrowed.others) others.add(one)
-      if (target['withTransforms'] === true) transformations = [...borrowed.transformations, ...transformations]
-      return borrowed.queries
+      const reusedPanel = panelsById.get(numberOf(target['panelId']) ?? -1)
+      if (reusedPanel === undefined || depth > reuseDepthMax) return []
+      const reused = queriesOf(reusedPanel, classifySource, panelsById, depth + 1)
+      for (const source of reused.sources) sources.add(source)
+      for (const source of reused.others) otherSources.add(source)
+      if (target['withTransforms'] === true) transformations = [...reused.transformations, ...transformations]
+      return reused.queries
     }
 
     if (kind === 'other') {
-      if (target['hide'] !== true) others.add(name)
+      if (target['hide'] !== true) otherSources.add(name)
       return []
     }
 
     const expr = textOf(target['expr'])
     if (expr.trim() === '') {
-      // Without PromQL, a query of an unknown source belongs to another one if it has its text under another key
-      if (kind === '' && Object.keys(target).some((key) => foreignQueryKeys.includes(key)))
-        others.add('another data source')
+      // A query without PromQL belongs to another kind of source if it has its text under another key
+      if (kind === 'unknown' && Object.keys(target).some((key) => foreignQueryKeys.includes(key)))
+        otherSources.add('another data source')
       return []
     }
 
     // The panel's data source takes precedence, because its queries may still name an earlier one
-    if (target['hide'] !== true) sources.add((source.kind !== 'other' && source.name) || given.name)
+    const hasPanelSourceName = panelSource.kind !== 'other' && panelSource.name !== ''
+    if (target['hide'] !== true) sources.add(hasPanelSourceName ? panelSource.name : querySource.name)
     return [queryOf(target, expr, i)]
   })
-  return { queries, sources: [...sources], others: [...others], transformations }
+  return { queries, sources: [...sources], others: [...otherSources], transformations }
 }
+
+const refLetters = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ'
 
 /** @param i the position of the query in its panel, which gives it a name if it has none. */
 function queryOf(target: Json, expr: string, i: number): QueryData {
   const isInstant = target['instant'] === true
   return {
-    ref: textOf(target['refId']) || 'ABCDEFGHIJKLMNOPQRSTUVWXYZ'[i % 26]!,
+    ref: textOf(target['refId']) || refLetters[i % refLetters.length]!,
     expr,
     legend: textOf(target['legendFormat']),
     interval: textOf(target['interval']),

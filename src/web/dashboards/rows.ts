@@ -9,48 +9,55 @@ import { childrenOf } from './panel-paths.ts'
  */
 export function allPanels(dashboard: Json): readonly Json[] {
   const panels = childrenOf(dashboard, 'panels')
-  const all = panels.length === 0 ? ofRows(childrenOf(dashboard, 'rows')) : panels
+  const topLevel = panels.length === 0 ? convertOldRows(childrenOf(dashboard, 'rows')) : panels
+
   let followsCollapsedRow = false
-  return all.toSorted(byPlace).flatMap((panel) => {
+  return topLevel.toSorted(byPlace).flatMap((panel) => {
     if (panel['type'] !== 'row') {
-      const isFirst = followsCollapsedRow
+      const needsSeparator = followsCollapsedRow
       followsCollapsedRow = false
-      return isFirst ? [{ type: 'row', transparent: true }, panel] : [panel]
+      return needsSeparator ? [{ type: 'row', transparent: true }, panel] : [panel]
     }
-    const inside = childrenOf(panel, 'panels')
-    followsCollapsedRow = panel['collapsed'] === true && inside.length > 0
-    return [panel, ...inside.toSorted(byPlace)]
+
+    const collapsedPanels = childrenOf(panel, 'panels')
+    followsCollapsedRow = panel['collapsed'] === true && collapsedPanels.length > 0
+    return [panel, ...collapsedPanels.toSorted(byPlace)]
   })
 }
 
 function byPlace(a: Json, b: Json): number {
-  const one = a['gridPos'] as Json | undefined
-  const other = b['gridPos'] as Json | undefined
-  const y = (numberOf(one?.['y']) ?? 0) - (numberOf(other?.['y']) ?? 0)
-  const x = (numberOf(one?.['x']) ?? 0) - (numberOf(other?.['x']) ?? 0)
-  return y === 0 ? x : y
+  const positionA = a['gridPos'] as Json | undefined
+  const positionB = b['gridPos'] as Json | undefined
+  const yDifference = (numberOf(positionA?.['y']) ?? 0) - (numberOf(positionB?.['y']) ?? 0)
+  const xDifference = (numberOf(positionA?.['x']) ?? 0) - (numberOf(positionB?.['x']) ?? 0)
+  return yDifference === 0 ? xDifference : yDifference
 }
 
 const columns = 24
 /** Height of a grid line with its gap. */
 const linePx = 38
+const heightPx = { default: 250, min: 90 }
+/** An old panel has its width in `span`, which counts 12 columns. */
+const columnsPerSpan = 2
+const defaultSpan = 4
 
 /** Converts a height in pixels, such as `250px`, to lines of the grid. */
 function linesOf(height: unknown): number {
-  const px = numberOf(textOf(height).replace('px', '')) ?? 250
-  return Math.ceil(Math.max(90, px) / linePx)
+  const px = numberOf(textOf(height).replace('px', '')) ?? heightPx.default
+  return Math.ceil(Math.max(heightPx.min, px) / linePx)
 }
 
 /** Converts old `rows` to panels and rows with positions in the grid. */
-function ofRows(rows: readonly Json[]): readonly Json[] {
+function convertOldRows(rows: readonly Json[]): readonly Json[] {
   const panels: Json[] = []
   // Rows get headers only if one of them is collapsed, repeated, or shows its title
-  const hasRows = rows.some(
+  const hasHeaders = rows.some(
     (row) => row['collapse'] === true || row['showTitle'] === true || textOf(row['repeat']) !== '',
   )
+
   let top = 0
   for (const row of rows) {
-    if (hasRows)
+    if (hasHeaders)
       panels.push({
         type: 'row',
         title: row['title'],
@@ -58,23 +65,25 @@ function ofRows(rows: readonly Json[]): readonly Json[] {
         repeat: row['repeat'],
         gridPos: { x: 0, y: top++, w: columns, h: 1 },
       })
+
+    // Panels fill the grid from left to right, and wrap below the tallest one
     const height = linesOf(row['height'])
     let x = 0
     let y = top
-    let lowest = top + height
+    let bottom = top + height
     for (const panel of childrenOf(row, 'panels')) {
-      // `span` counts the 12 old columns, each of which is two new ones
-      const w = Math.min(columns, Math.floor(numberOf(panel['span']) || 4) * 2)
+      const span = Math.floor(numberOf(panel['span']) || defaultSpan)
+      const w = Math.min(columns, span * columnsPerSpan)
       const h = 'height' in panel ? linesOf(panel['height']) : height
       if (x + w > columns) {
         x = 0
-        y = lowest
+        y = bottom
       }
       panels.push({ ...panel, gridPos: { x, y, w, h } })
       x += w
-      lowest = Math.max(lowest, y + h)
+      bottom = Math.max(bottom, y + h)
     }
-    top = lowest
+    top = bottom
   }
   return panels
 }

@@ -13,10 +13,15 @@ const nameOf = (variable: Json): string => textOf(recordOf(variable['spec'])['na
 export function withRenames(json: Json, renames: Renames): Json {
   if ([...renames].every(([from, to]) => from === to)) return json
   // The parameters are the groups of `variableReference`: exactly one of the three forms has the name
-  const renamed = (whole: string, plain?: string, bracketed?: string, _format?: string, braced?: string): string =>
-    whole.replace((plain ?? bracketed ?? braced)!, (name) => renames.get(name) ?? name)
+  const renameReference = (
+    whole: string,
+    plain?: string,
+    bracketed?: string,
+    _format?: string,
+    braced?: string,
+  ): string => whole.replace((plain ?? bracketed ?? braced)!, (name) => renames.get(name) ?? name)
   return JSON.parse(JSON.stringify(json), (_, value: unknown) =>
-    typeof value === 'string' ? value.replace(variableReference, renamed) : value,
+    typeof value === 'string' ? value.replace(variableReference, renameReference) : value,
   ) as Json
 }
 
@@ -24,7 +29,7 @@ export class SectionVariables {
   readonly #byName: Map<string, Json>
 
   constructor(dashboard: Json) {
-    this.#byName = new Map(recordsOf(dashboard['variables']).map((one) => [nameOf(one), one]))
+    this.#byName = new Map(recordsOf(dashboard['variables']).map((variable) => [nameOf(variable), variable]))
   }
 
   get all(): readonly Json[] {
@@ -33,16 +38,17 @@ export class SectionVariables {
 
   /**
    * Adds a section's variables, and returns the renames that apply within the section.
-   * @param outer the renames of the enclosing sections.
+   * @param outerRenames the renames of the enclosing sections.
    */
-  add(section: Json, outer: Renames): Renames {
-    const renames = new Map(outer)
-    for (const given of recordsOf(section['variables'])) {
-      const name = nameOf(given)
-      const variable = withRenames({ ...given, isOfSection: true }, renames)
+  add(section: Json, outerRenames: Renames): Renames {
+    const renames = new Map(outerRenames)
+    for (const original of recordsOf(section['variables'])) {
+      const name = nameOf(original)
+      const variable = withRenames({ ...original, isOfSection: true }, renames)
 
-      // The name stays if it is free, or belongs to an identical variable
-      if (JSON.stringify(this.#byName.get(name) ?? variable) === JSON.stringify(variable)) {
+      const existing = this.#byName.get(name)
+      const keepsName = existing === undefined || JSON.stringify(existing) === JSON.stringify(variable)
+      if (keepsName) {
         this.#byName.set(name, variable)
         renames.set(name, name)
         continue
@@ -50,11 +56,11 @@ export class SectionVariables {
 
       let suffix = this.#byName.size + 1
       while (this.#byName.has(`${name}_${suffix}`)) suffix++
-      const unique = `${name}_${suffix}`
+      const uniqueName = `${name}_${suffix}`
       const spec = recordOf(variable['spec'])
       const label = `${textOf(spec['label']) || name} (${textOf(section['title']) || suffix})`
-      this.#byName.set(unique, { ...variable, spec: { ...spec, name: unique, label } })
-      renames.set(name, unique)
+      this.#byName.set(uniqueName, { ...variable, spec: { ...spec, name: uniqueName, label } })
+      renames.set(name, uniqueName)
     }
     return renames
   }

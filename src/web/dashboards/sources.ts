@@ -3,7 +3,7 @@
 import { recordOf, recordsOf, textOf, type Json } from './json.ts'
 
 const prometheusTypes = /prometheus|victoriametrics-(metrics-)?datasource|mimir|thanos|cortex/i
-const names: Readonly<Record<string, string>> = {
+const displayNames: Readonly<Record<string, string>> = {
   loki: 'Loki',
   elasticsearch: 'Elasticsearch',
   influxdb: 'InfluxDB',
@@ -16,21 +16,26 @@ const names: Readonly<Record<string, string>> = {
   __expr__: "Grafana's expressions",
 }
 
-/**
- * Kinds: `own` is this server, `mixed` leaves the choice to each query, `panel` reuses another panel's result, and ''
- * is unknown, so that it is guessed from the query. For `own` and '', `name` is as in the file, or `$variable`.
- */
-export type Source = Readonly<{ kind: '' | 'own' | 'mixed' | 'panel' | 'other'; name: string }>
+export type Source = Readonly<{
+  /**
+   * `prometheus` stands for this server, `mixed` leaves the choice to each query, and `panel` reuses another panel's
+   * result. `unknown` has no type in the file, so that it is guessed from the query.
+   */
+  kind: 'prometheus' | 'mixed' | 'panel' | 'other' | 'unknown'
+  /** For `prometheus` and `unknown`, the name is as in the file, or `$variable`. */
+  name: string
+}>
 
-export type SourceOf = (datasource: unknown) => Source
+export type SourceClassifier = (datasource: unknown) => Source
 
 /** Returns a function that classifies the `datasource` of a panel, query or variable: a name, or `{ type, uid }`. */
-export function sourcesOf(dashboard: Json): SourceOf {
+export function sourceClassifierFor(dashboard: Json): SourceClassifier {
   /** For each variable that selects a data source, the type of that source. */
-  const variables = new Map<string, string>()
-  for (const input of recordsOf(dashboard['__inputs'])) variables.set(textOf(input['name']), textOf(input['pluginId']))
+  const typesByVariable = new Map<string, string>()
+  for (const input of recordsOf(dashboard['__inputs']))
+    typesByVariable.set(textOf(input['name']), textOf(input['pluginId']))
   for (const { type, name, query } of recordsOf(recordOf(dashboard['templating'])['list']))
-    if (type === 'datasource') variables.set(textOf(name), textOf(query))
+    if (type === 'datasource') typesByVariable.set(textOf(name), textOf(query))
 
   return (datasource) => {
     const isText = typeof datasource === 'string'
@@ -41,10 +46,11 @@ export function sourcesOf(dashboard: Json): SourceOf {
 
     // `datasource` is the type of Grafana's built-in sources, and names no plugin
     const declaredType = type === 'datasource' ? '' : type
-    const variable = /^\$\{?(\w+)/.exec(uid)?.[1] ?? /^\[\[(\w+)/.exec(uid)?.[1]
+    // The uid may refer to a variable, as `$name`, `${name}` or `[[name]]`
+    const [, variable] = /^\$\{?(\w+)/.exec(uid) ?? /^\[\[(\w+)/.exec(uid) ?? []
     if (variable !== undefined) {
-      const name = variables.has(variable) ? `$${variable}` : ''
-      return classify(declaredType || (variables.get(variable) ?? ''), uid, name)
+      const name = typesByVariable.has(variable) ? `$${variable}` : ''
+      return classify(declaredType || (typesByVariable.get(variable) ?? ''), uid, name)
     }
 
     const isGrafana = uid === '-- Grafana --' || uid === 'grafana'
@@ -57,16 +63,13 @@ export function sourcesOf(dashboard: Json): SourceOf {
  * @param name the name for a Prometheus source, or one of an unknown kind.
  */
 function classify(type: string, uid: string, name: string): Source {
-  if (prometheusTypes.test(type)) return { kind: 'own', name }
-  if (type !== '')
-    return {
-      kind: 'other',
-      name: Object.hasOwn(names, type) ? names[type]! : type.replace(/^grafana-|-datasource$/g, ''),
-    }
+  if (prometheusTypes.test(type)) return { kind: 'prometheus', name }
+  if (Object.hasOwn(displayNames, type)) return { kind: 'other', name: displayNames[type]! }
+  if (type !== '') return { kind: 'other', name: type.replace(/^grafana-|-datasource$/g, '') }
 
-  // older files have the user's name for the data source
-  const named = Object.keys(names).find((one) => uid.toLowerCase().includes(one))
-  return named === undefined ? { kind: '', name } : { kind: 'other', name: names[named]! }
+  // Older files have only the user's name for the data source, which may reveal its type
+  const guessedType = Object.keys(displayNames).find((otherType) => uid.toLowerCase().includes(otherType))
+  return guessedType === undefined ? { kind: 'unknown', name } : { kind: 'other', name: displayNames[guessedType]! }
 }
 
 /**
@@ -82,12 +85,15 @@ export function distinctSources(used: readonly string[], dashboard: Json): Reado
     return name.startsWith('$') ? 'variable' : 'fixed'
   }
 
-  const forms = Map.groupBy(new Set(used.filter((name) => name !== '' && name !== 'default')), formOf)
-  const ofOneForm = [...forms.values()].filter((all) => new Set(all.map((name) => name.toLowerCase())).size > 1).flat()
+  const explicitNames = new Set(used.filter((name) => name !== '' && name !== 'default'))
+  const namesByForm = Map.groupBy(explicitNames, formOf)
+  const differIgnoringCase = (names: string[]): boolean => new Set(names.map((name) => name.toLowerCase())).size > 1
+  const distinctWithinForm = [...namesByForm.values()].filter(differIgnoringCase).flat()
 
-  const fixed = forms.get('fixed') ?? []
-  const hasOtherForms = used.some((name) => !fixed.includes(name))
-  return new Set([...ofOneForm, ...fixed.filter((name) => hasOtherForms && !isMainSource(name, dashboard))])
+  const fixedNames = namesByForm.get('fixed') ?? []
+  const hasOtherForms = used.some((name) => !fixedNames.includes(name))
+  const distinctFixedNames = hasOtherForms ? fixedNames.filter((name) => !isMainSource(name, dashboard)) : []
+  return new Set([...distinctWithinForm, ...distinctFixedNames])
 }
 
 /** Whether a fixed name is the one that Grafana suggests for the first source, or the saved choice of a variable. */

@@ -35,6 +35,8 @@ export type StoreDependencies = Readonly<{
 }>
 
 const fileNameOf = documentKinds.sharedDashboards.pathOf
+/** The path by which a folder or a source of files means its directory itself. */
+const directoryItself = ''
 /** Grafana's rule. */
 const validUid = /^[\w-]{1,40}$/
 
@@ -54,65 +56,68 @@ export class DashboardStore {
    */
   async change(change: Change): Promise<string> {
     const hasUid = checkUid(change) !== ''
-    return this.#changes.run(change.uid, change.uid, () => this.#change(change, hasUid))
+    return this.#changes.run(change.uid, change.uid, () => this.#applyChange(change, hasUid))
   }
 
   /** The newest first. */
   versions(uid: string): readonly VersionData[] {
-    return this.#folders
-      .map(({ history }) => history.versions(uid))
-      .sort((a, b) => (b[0]?.timeMs ?? 0) - (a[0]?.timeMs ?? 0))
-      .flat()
-      .map(versionData)
+    const newestMs = (versions: readonly Readonly<{ timeMs: number }>[]): number => versions[0]?.timeMs ?? 0
+    const versionsByFolder = this.#folders.map(({ history }) => history.versions(uid))
+    versionsByFolder.sort((a, b) => newestMs(b) - newestMs(a))
+    return versionsByFolder.flat().map(versionData)
   }
 
   /** @throws PromhiveError NOT_FOUND. */
   text(uid: string, version: string): string {
-    const { history } = this.#folders.find((one) => one.history.hasText(uid, version)) ?? this.#deps.saved.folder
+    const { history } = this.#folders.find((folder) => folder.history.hasText(uid, version)) ?? this.#deps.saved.folder
     return utf8Text(history.read(uid, version))
   }
 
   get #folders(): readonly DocumentFolder[] {
-    return [this.#deps.saved, this.#deps.given].flatMap((one) => one?.folder ?? [])
+    return [this.#deps.saved, this.#deps.given].flatMap((directory) => directory?.folder ?? [])
   }
 
-  async #change(change: Change, hasUid: boolean): Promise<string> {
+  async #applyChange(change: Change, hasUid: boolean): Promise<string> {
     const { uid, expected, author } = change
-    const origin = await this.#origin(uid)
-    const current = origin === null ? null : versionOf(origin.text)
+    const origin = await this.#currentOrigin(uid)
+    const currentVersion = origin === null ? null : versionOf(origin.text)
+    const isExpectedVersion = currentVersion === expected
+
     // The client may be repeating a change whose response was lost
-    const isRepeated = origin?.readOnly === '' && origin.text === change.text
-    if (current !== expected && !isRepeated)
-      throw refusal(
-        'CONFLICT',
-        change,
-        expected === null ? 'there is already one with this uid' : whoChanged(this.versions(uid), current),
-      )
+    const isAlreadySaved = origin?.readOnly === '' && origin.text === change.text
+    if (!isExpectedVersion && !isAlreadySaved) {
+      const why =
+        expected === null ? 'there is already one with this uid' : whoChanged(this.versions(uid), currentVersion)
+      throw refusal('CONFLICT', change, why)
+    }
     const conflict = this.#deps.saved.folder.conflictOf(uid)
     if (conflict !== undefined && !change.resolves) throw refusal('CONFLICT', change, conflict)
     if (origin !== null && origin.readOnly !== '')
       throw refusal('FORBIDDEN', change, `${origin.readOnly}. Save a copy with another uid`)
+
     const { files, folder, path } = origin === null ? this.#newFile(change) : this.#fileOf(change, origin)
-    // An unchanged text still resolves a conflict between nodes
-    if (isRepeated && (current !== expected || conflict === undefined)) return current!
+    // An unchanged text is only saved again if that resolves a conflict between nodes
+    const resolvesConflict = isExpectedVersion && conflict !== undefined
+    if (isAlreadySaved && !resolvesConflict) return currentVersion!
+
     // A dashboard without a uid in its text is identified by its path. So it needs a uid if it goes to another source
     const needsUid = !hasUid && files !== origin?.files
-    const text =
-      needsUid && change.text !== null
-        ? edited({ text: change.text, edits: [{ kind: 'dashboard', uid }], path: '' }).text
-        : change.text
+    const text = needsUid && change.text !== null ? withUid(change.text, uid) : change.text
     const bytes = text === null ? null : utf8Bytes(text)
     if (bytes !== null && bytes.length > limits.dashboardBytesMax)
       throw refusal('TOO_LARGE', change, `it has more than ${limits.dashboardBytesMax} bytes`)
-    // Only a new file counts against the limit. `has('')` is false if the directory does not exist yet
-    if (!folder.has(path) && folder.has('') && files.list().length >= limits.dashboardFilesMax)
+
+    // Only a new file counts against the limit. A directory that does not exist yet cannot be listed
+    const addsToDirectory = !folder.has(path) && folder.has(directoryItself)
+    if (addsToDirectory && files.list().length >= limits.dashboardFilesMax)
       throw refusal('TOO_LARGE', change, `there are already ${limits.dashboardFilesMax} files`)
+
     folder.save(uid, path, bytes, author)
     return bytes === null ? '' : hashOf(bytes)
   }
 
   /** The current text and file of a dashboard, checked on disk now; null if there is none. */
-  async #origin(uid: string): Promise<DashboardOrigin | null> {
+  async #currentOrigin(uid: string): Promise<DashboardOrigin | null> {
     const { library } = this.#deps
     library.invalidate()
     try {
@@ -127,12 +132,14 @@ export class DashboardStore {
   #newFile(change: Change): WritableFiles & Readonly<{ path: string }> {
     const { given, saved } = this.#deps
     const name = fileNameOf(change.uid)
-    // A file of this name may hold another dashboard
-    const free = [name, `${nameOf(change.uid)}.${versionOf(change.uid)}.json`].find(
-      (path) => given?.folder.has(path) === false,
-    )
-    // `whyReadOnly('')` returns '' if a file can be added to the directory
-    if (free !== undefined && given?.files.whyReadOnly?.('') === '') return { ...given, path: free }
+    // A file of the usual name may hold another dashboard. The second name includes a hash of the uid
+    const names = [name, `${nameOf(change.uid)}.${versionOf(change.uid)}.json`]
+    const freeName = names.find((path) => given?.folder.has(path) === false)
+    if (given !== null && freeName !== undefined) {
+      const isWritable = given.files.whyReadOnly?.(directoryItself) === ''
+      if (isWritable) return { ...given, path: freeName }
+    }
+
     if (saved.folder.has(name))
       throw refusal('CONFLICT', change, `${saved.folder.directory}/${name} exists, and has something else in it`)
     return { ...saved, path: name }
@@ -142,24 +149,31 @@ export class DashboardStore {
   #fileOf(change: Change, { files, path }: DashboardOrigin): WritableFiles & Readonly<{ path: string }> {
     const { given, saved, sharing } = this.#deps
     if (files === given?.files) return { ...given, path }
-    if (files === saved.files && (sharing === null || path === fileNameOf(change.uid))) return { ...saved, path }
-    if (files === saved.files)
+
+    if (files === saved.files) {
+      if (sharing === null || path === fileNameOf(change.uid)) return { ...saved, path }
       throw refusal('FORBIDDEN', change, `in a hive, its file must be named ${fileNameOf(change.uid)}`)
+    }
+
+    // The file is in --web.dashboards of a hive's node
     if (change.text === null)
       throw refusal('FORBIDDEN', change, `each node has its own ${path} in --web.dashboards. Delete it there`)
     return this.#newFile(change)
   }
 }
 
+const withUid = (text: string, uid: string): string =>
+  edited({ text, edits: [{ kind: 'dashboard', uid }], path: '' }).text
+
 /** Returns the uid in the text of a change; '' if it has none. @throws PromhiveError BAD_REQUEST or DECODE. */
 export function checkUid(change: Change): string {
   const { uid, text, expected } = change
   if (expected === null && !validUid.test(uid))
     throw refusal('BAD_REQUEST', change, 'a uid has 1 to 40 letters, digits, "-" and "_"')
-  const named = text === null ? uid : textOf(dashboardIn(text)['uid'])
-  if (named !== '' && named !== uid)
-    throw refusal('BAD_REQUEST', change, `its text has the uid ${JSON.stringify(named)}`)
-  return named
+  const uidInText = text === null ? uid : textOf(dashboardIn(text)['uid'])
+  if (uidInText !== '' && uidInText !== uid)
+    throw refusal('BAD_REQUEST', change, `its text has the uid ${JSON.stringify(uidInText)}`)
+  return uidInText
 }
 
 export const refusal = (code: PromhiveError['code'], { uid, text }: Change, why: string): PromhiveError =>

@@ -26,7 +26,10 @@ export function tenantFiles(store: DocumentStore): DashboardFiles {
           owned: { tenant, uid },
         }
       }),
-    read: (path) => store.get(documentKeyOf(splitTenantUid(path.slice(0, -extension.length))))?.text ?? null,
+    read(path) {
+      const key = documentKeyOf(splitTenantUid(path.slice(0, -extension.length)))
+      return store.get(key)?.text ?? null
+    },
     // No reason: these dashboards can always be saved
     whyReadOnly: () => '',
   }

@@ -1,7 +1,7 @@
 // Converts the template variables of a Grafana dashboard for the web application, in the order of the file.
 import type { OptionData, VariableData } from '../../../protocols/http/dashboards/dashboards.ts'
 import { listOf, numberOf, recordOf, recordsOf, textOf, textsOf, type Json } from './json.ts'
-import type { SourceOf } from './sources.ts'
+import type { SourceClassifier } from './sources.ts'
 
 const kinds: Readonly<Record<string, VariableData['kind']>> = {
   query: 'query',
@@ -23,49 +23,53 @@ const queryOf = ({ query }: Json): string => textOf(typeof query === 'object' ? 
  * A variable that queries another data source keeps its saved values. `label_values` is the exception, because it means
  * the same in PromQL.
  */
-export const keepsSavedValues = (from: Json, sourceOf: SourceOf): boolean =>
-  from['type'] === 'query' && sourceOf(from['datasource']).kind === 'other' && !/^\s*label_values\(/.test(queryOf(from))
+export const keepsSavedValues = (variable: Json, classifySource: SourceClassifier): boolean =>
+  variable['type'] === 'query' &&
+  classifySource(variable['datasource']).kind === 'other' &&
+  !/^\s*label_values\(/.test(queryOf(variable))
 
 /** Null for an unknown kind of variable, and for filters of other data sources. */
-export function variableOf(from: Json, sourceOf: SourceOf): VariableData | null {
+export function variableOf(variable: Json, classifySource: SourceClassifier): VariableData | null {
   // The kind `other` is a data source that is not a Prometheus
-  const isElsewhere = sourceOf(from['datasource']).kind === 'other'
-  const typeName = textOf(from['type'])
-  const found = Object.hasOwn(kinds, typeName) ? kinds[typeName] : undefined
-  const isSaved = keepsSavedValues(from, sourceOf)
-  const kind = isSaved ? 'custom' : found
-  const name = textOf(from['name'])
+  const hasOtherSource = classifySource(variable['datasource']).kind === 'other'
+  const typeName = textOf(variable['type'])
+  const declaredKind = Object.hasOwn(kinds, typeName) ? kinds[typeName] : undefined
+  const usesSavedValues = keepsSavedValues(variable, classifySource)
+  const kind = usesSavedValues ? 'custom' : declaredKind
+  const name = textOf(variable['name'])
   if (kind === undefined || name === '') return null
-  if (kind === 'filters' && isElsewhere) return null
+  if (kind === 'filters' && hasOtherSource) return null
 
-  const order = from['staticOptionsOrder']
-  const value = recordOf(from['current'])['value']
-  const text = isSaved ? '' : queryOf(from)
-  const current = selectedValues(value).filter((one) => one !== '' || kind === 'text')
-  const savedOptions = isSaved ? current.map((one) => ({ text: one, value: one })) : recordsOf(from['options'])
+  const order = variable['staticOptionsOrder']
+  const value = recordOf(variable['current'])['value']
+  const query = usesSavedValues ? '' : queryOf(variable)
+  const current = selectedValues(value).filter((selected) => selected !== '' || kind === 'text')
+  const savedOptions = usesSavedValues
+    ? current.map((selected) => ({ text: selected, value: selected }))
+    : recordsOf(variable['options'])
 
   return {
     name,
-    label: textOf(from['label']),
+    label: textOf(variable['label']),
     kind,
-    query: text || fallbackQuery(from, kind, current),
-    pattern: textOf(from['regex']),
-    sort: numberOf(from['sort']) ?? 0,
-    isMulti: from['multi'] === true,
-    hasAll: from['includeAll'] === true,
-    allValue: textOf(from['allValue']),
-    current: kind === 'filters' ? filtersOf(from['filters']) : current,
+    query: query || fallbackQuery(variable, kind, current),
+    pattern: textOf(variable['regex']),
+    sort: numberOf(variable['sort']) ?? 0,
+    isMulti: variable['multi'] === true,
+    hasAll: variable['includeAll'] === true,
+    allValue: textOf(variable['allValue']),
+    current: kind === 'filters' ? filtersOf(variable['filters']) : current,
     // `fixed` has the filters that narrow the suggested labels and values
-    ...(kind === 'filters' && { fixed: filtersOf(from['baseFilters']) }),
+    ...(kind === 'filters' && { fixed: filtersOf(variable['baseFilters']) }),
     // The variable belongs to a row or tab in Grafana's new format
-    ...(from['isOfSection'] === true && { isOfSection: true }),
-    options: offeredOptions(from, kind, text, savedOptions),
+    ...(variable['isOfSection'] === true && { isOfSection: true }),
+    options: offeredOptions(variable, kind, query, savedOptions),
     ...((order === 'after' || order === 'sorted') && { optionsOrder: order }),
     auto:
-      from['auto'] === true
-        ? { count: numberOf(from['auto_count']) ?? 30, min: textOf(from['auto_min'], '10s') }
+      variable['auto'] === true
+        ? { count: numberOf(variable['auto_count']) ?? 30, min: textOf(variable['auto_min'], '10s') }
         : null,
-    isHidden: numberOf(from['hide']) === hidesVariable || kind === 'constant',
+    isHidden: numberOf(variable['hide']) === hidesVariable || kind === 'constant',
   }
 }
 
@@ -74,57 +78,59 @@ function selectedValues(value: unknown): readonly string[] {
   return value === undefined || value === null ? [] : [textOf(value)]
 }
 
-function fallbackQuery(from: Json, kind: VariableData['kind'], current: readonly string[]): string {
+function fallbackQuery(variable: Json, kind: VariableData['kind'], current: readonly string[]): string {
   // exported files also have the query in `definition`
-  if (kind === 'query') return textOf(from['definition'])
+  if (kind === 'query') return textOf(variable['definition'])
   return kind === 'constant' ? (current[0] ?? '') : ''
 }
 
 /** The options that are known without running a query. */
 function offeredOptions(
-  from: Json,
+  variable: Json,
   kind: VariableData['kind'],
   query: string,
   saved: readonly Json[],
 ): readonly OptionData[] {
-  if (kind === 'filters') return namedOptions(recordsOf(from['defaultKeys']))
-  if (from['valuesFormat'] === 'json') return jsonOptions(query)
-  if (kind === 'custom' || kind === 'interval') return optionsOf(query, saved)
-  return namedOptions(recordsOf(from['staticOptions']))
+  if (kind === 'filters') return optionsFromJson(recordsOf(variable['defaultKeys']))
+  if (variable['valuesFormat'] === 'json') return parseJsonOptions(query)
+  if (kind === 'custom' || kind === 'interval') return parseOptions(query, saved)
+  return optionsFromJson(recordsOf(variable['staticOptions']))
 }
 
 /** Parses options such as `1m,5m` or `Name : value, …`; a backslash escapes a comma within an option. */
-function optionsOf(query: string, saved: readonly Json[]): readonly OptionData[] {
+function parseOptions(query: string, saved: readonly Json[]): readonly OptionData[] {
   const parts = query.match(/(?:\\,|[^,])+/g) ?? []
-  const found = parts.map((part) => {
-    const text = part.replaceAll('\\,', ',').trim()
-    const named = /^(.+)\s:\s(.+)$/.exec(text)
-    return named === null ? { text, value: text } : { text: named[1]!.trim(), value: named[2]!.trim() }
+  const options = parts.map((part) => {
+    const option = part.replaceAll('\\,', ',').trim()
+    const [, text = option, value = option] = /^(.+)\s:\s(.+)$/.exec(option) ?? []
+    return { text: text.trim(), value: value.trim() }
   })
-  if (found.length > 0) return found
+  if (options.length > 0) return options
+
   // Leaves out Grafana's entries for "All" and for the automatic interval
-  return namedOptions(saved).filter(({ value }) => value !== '$__all' && !value.startsWith('$__auto'))
+  return optionsFromJson(saved).filter(({ value }) => value !== '$__all' && !value.startsWith('$__auto'))
 }
 
 /** Invalid JSON gives no options, as in Grafana. */
-function jsonOptions(query: string): readonly OptionData[] {
+function parseJsonOptions(query: string): readonly OptionData[] {
   try {
-    return namedOptions(recordsOf(JSON.parse(query)))
+    return optionsFromJson(recordsOf(JSON.parse(query)))
   } catch {
     return []
   }
 }
 
-const namedOptions = (saved: readonly Json[]): readonly OptionData[] =>
-  saved.map((one) => ({ text: textOf(one['text'] ?? one['value']), value: textOf(one['value']) }))
+const optionsFromJson = (saved: readonly Json[]): readonly OptionData[] =>
+  saved.map((option) => ({ text: textOf(option['text'] ?? option['value']), value: textOf(option['value']) }))
 
 /** Ad hoc filters as in Grafana's URLs: `label|operator|value`, with its escapes for `|` and `,`. */
-const filtersOf = (saved: unknown): readonly string[] =>
-  recordsOf(saved).map(({ key, operator, value, values }) =>
-    [key, operator, ...(textsOf(values).length > 0 ? textsOf(values) : [value])]
-      .map((part) => textOf(part).replaceAll('|', '__gfp__').replaceAll(',', '__gfc__'))
-      .join('|'),
-  )
+function filtersOf(saved: unknown): readonly string[] {
+  const escape = (part: unknown): string => textOf(part).replaceAll('|', '__gfp__').replaceAll(',', '__gfc__')
+  return recordsOf(saved).map(({ key, operator, value, values }) => {
+    const operands = textsOf(values).length > 0 ? textsOf(values) : [value]
+    return [key, operator, ...operands].map(escape).join('|')
+  })
+}
 
-export const variablesOf = (dashboard: Json, sourceOf: SourceOf): readonly VariableData[] =>
-  listOf(recordOf(dashboard['templating'])['list']).flatMap((one) => variableOf(recordOf(one), sourceOf) ?? [])
+export const variablesOf = (dashboard: Json, classifySource: SourceClassifier): readonly VariableData[] =>
+  listOf(recordOf(dashboard['templating'])['list']).flatMap((item) => variableOf(recordOf(item), classifySource) ?? [])

@@ -43,7 +43,7 @@ export class AccessFile implements AccessSource {
    * The error if the last reload failed because a file was inaccessible; otherwise null. A file's version does not
    * change when it becomes accessible again, so each check reloads while this is set.
    */
-  #inaccessible: string | null = null
+  #inaccessibleError: string | null = null
   /** The issuers keep their keys while the section `jwt` is unchanged. */
   #jwt: Readonly<{ section: string; issuers: () => Promise<JwtIssuers> }> | null = null
 
@@ -68,17 +68,21 @@ export class AccessFile implements AccessSource {
     const nowMs = this.#deps.clock.monotonicMs()
     if (nowMs - this.#checkedMs >= checkEveryMs) {
       this.#checkedMs = nowMs
-      if (this.#inaccessible !== null || [...this.#versions].some(([path, version]) => versionOf(path) !== version))
-        this.reload()
+      if (this.#inaccessibleError !== null || this.#hasChangedFiles()) this.reload()
     }
     return this.#options
   }
 
+  #hasChangedFiles(): boolean {
+    return [...this.#versions].some(([path, version]) => versionOf(path) !== version)
+  }
+
   #read(): AccessOptions {
     this.#versions = new Map([[this.#path, versionOf(this.#path)]])
-    const { oidc, jwt, ...rest } = readConfig(this.#path, this.#deps.replicaLabels)
-    const options = { ...rest, verifyJwt: jwt.length === 0 ? null : this.#verifierOf(jwt) }
+    const { oidc, jwt, ...otherSections } = readConfig(this.#path, this.#deps.replicaLabels)
+    const options = { ...otherSections, verifyJwt: jwt.length === 0 ? null : this.#verifierOf(jwt) }
     if (oidc === null) return { ...options, singleSignOn: null }
+
     for (const path of [oidc.client_secret_file, oidc.cookie_secret_file])
       if (path !== '') this.#versions.set(path, versionOf(path))
     return { ...options, singleSignOn: openSingleSignOn(oidc, this.#ownSecret) }
@@ -88,11 +92,13 @@ export class AccessFile implements AccessSource {
     // The configurations hide their secrets in JSON. The HTTP client options reveal them, so a new secret is noticed.
     const section = JSON.stringify([configs, configs.map(toHttpClientOptions)])
     return async (token) => {
-      if (this.#jwt?.section !== section)
-        this.#jwt = {
-          section,
-          issuers: onFirstUse(async () => new (await import('./jwt-issuers.ts')).JwtIssuers(configs, this.#deps)),
-        }
+      if (this.#jwt?.section !== section) {
+        const issuers = onFirstUse(async () => {
+          const { JwtIssuers } = await import('./jwt-issuers.ts')
+          return new JwtIssuers(configs, this.#deps)
+        })
+        this.#jwt = { section, issuers }
+      }
       return (await this.#jwt.issuers()).verify(token)
     }
   }
@@ -103,15 +109,18 @@ export class AccessFile implements AccessSource {
     try {
       this.#options = this.#read()
       this.#isValid = true
-      this.#inaccessible = null
+      this.#inaccessibleError = null
       logger.info({ file: this.#path }, 'Loaded the access file')
       return null
     } catch (thrown) {
       this.#isValid = false
       const err = messageOf(thrown)
-      if (err !== this.#inaccessible)
-        logger.error({ err }, 'The access file is invalid; the last valid one stays in force')
-      this.#inaccessible = thrown instanceof PromhiveError && isInaccessible(thrown.cause) ? err : null
+      // A file that stays inaccessible is read again at each check, but reported only once
+      const isReported = err === this.#inaccessibleError
+      if (!isReported) logger.error({ err }, 'The access file is invalid; the last valid one stays in force')
+
+      const isFileInaccessible = thrown instanceof PromhiveError && isInaccessible(thrown.cause)
+      this.#inaccessibleError = isFileInaccessible ? err : null
       return err
     }
   }

@@ -24,45 +24,56 @@ export const needsVerification = (config: ClaimsConfig): boolean =>
  * @param sources the claims of the ID token, of userinfo and so on. The first one that has a claim decides.
  */
 export function identityOf(sources: readonly Claims[], config: ClaimsConfig): Identity {
-  const first = (claim: string): unknown =>
-    sources.map((one) => claimOf(one, claim)).find((value) => value !== undefined)
-  const all: Claims = Object.fromEntries(sources.toReversed().flatMap((one) => Object.entries(one)))
-  const name = first(config.user_claim)
+  const firstValue = (claim: string): unknown =>
+    sources.map((source) => claimOf(source, claim)).find((value) => value !== undefined)
+  const mergedClaims: Claims = Object.fromEntries(sources.toReversed().flatMap((source) => Object.entries(source)))
+
+  const name = firstValue(config.user_claim)
   if (typeof name !== 'string' || name === '') {
-    const known = Object.keys(all).join(', ')
+    const claimNames = Object.keys(mergedClaims).join(', ')
     throw new PromhiveError(
       'FORBIDDEN',
-      `the provider sent no claim "${config.user_claim}"; user_claim can name one of: ${known}`,
+      `the provider sent no claim "${config.user_claim}"; user_claim can name one of: ${claimNames}`,
     )
   }
-  // Some providers let users enter any address. Cognito and Entra may send the flag as text.
-  const denial = verificationClaims.find((claim) =>
-    sources.some((one) => /^"?(false|0)"?$/i.test(JSON.stringify(one[claim] ?? null))),
-  )
-  if (denial !== undefined && needsVerification(config)) {
+
+  // Some providers let users enter any address, and say in a claim whether they have verified it
+  const falseClaim = verificationClaims.find((claim) => sources.some((source) => isFalse(source[claim])))
+  if (falseClaim !== undefined && needsVerification(config)) {
     const remedy = 'If its users cannot choose their addresses, an administrator can set allow_unverified_email'
     throw new PromhiveError(
       'FORBIDDEN',
-      `the provider has not verified the address ${name} (${denial} is false). ${remedy}`,
+      `the provider has not verified the address ${name} (${falseClaim} is false). ${remedy}`,
     )
   }
-  const groups = first(config.groups_claim)
-  const shown = Object.entries(all).filter(([claim]) => !protocolClaims.test(claim))
+
+  const groups = firstValue(config.groups_claim)
+  const shownClaims = Object.entries(mergedClaims).filter(([claim]) => !protocolClaims.test(claim))
   return {
     name,
     groups: [groups].flat().filter((group) => typeof group === 'string'),
     claims: Object.fromEntries(
-      shown.map(([claim, value]) => [claim, shortened(typeof value === 'string' ? value : JSON.stringify(value))]),
+      shownClaims.map(([claim, value]) => [
+        claim,
+        shortened(typeof value === 'string' ? value : JSON.stringify(value)),
+      ]),
     ),
-    ...(groups === undefined && { warning: whyNoGroups(all, config.groups_claim) }),
+    ...(groups === undefined && { warning: whyNoGroups(mergedClaims, config.groups_claim) }),
   }
 }
 
+/** Accepts `false` and 0, also as text, which Cognito and Entra may send. */
+const isFalse = (value: unknown): boolean => /^"?(false|0)"?$/i.test(JSON.stringify(value ?? null))
+
 function whyNoGroups(claims: Claims, claim: string): string {
   // Microsoft Entra sends `_claim_names` or `hasgroups` in place of too many groups
-  return claimOf(claims, `_claim_names.${claim}`) === undefined && claims['hasgroups'] === undefined
-    ? `The provider sent no claim "${claim}", so grants for groups do not apply. groups_claim can name another one.`
-    : 'The provider left out the groups because there are too many. Have it send only those assigned to this application, or use roles.'
+  const hasTooMany = claimOf(claims, `_claim_names.${claim}`) !== undefined || claims['hasgroups'] !== undefined
+  if (hasTooMany)
+    return (
+      'The provider left out the groups because there are too many. ' +
+      'Have it send only those assigned to this application, or use roles.'
+    )
+  return `The provider sent no claim "${claim}", so grants for groups do not apply. groups_claim can name another one.`
 }
 
 const shortened = (text: string): string =>

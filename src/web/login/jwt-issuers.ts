@@ -16,6 +16,8 @@ const refreshEveryMs = 10 * 60_000
 /** Anybody can send a token with an unknown key, so the issuer is asked at most this often. */
 const fetchEveryMsMin = 10_000
 const clockToleranceSeconds = 60
+/** Limits how much of an unverified token an error repeats. */
+const quotedCharsMax = 300
 
 export type IssuerDependencies = Readonly<{ clock: Pick<Clock, 'nowMs' | 'monotonicMs'>; logger: Logger }>
 
@@ -31,13 +33,18 @@ export class JwtIssuers {
   /** Rejects with FORBIDDEN if the token is invalid, and with UNAVAILABLE if its key cannot be read now. */
   async verify(token: string): Promise<Identity> {
     try {
+      // The signature is not checked yet. These claims only select the issuer whose keys will check it
       const { iss, aud } = decodeJwt(token)
-      const found = this.#issuers.find(
-        ({ config }) => config.issuer === iss && config.audiences.some((one) => [aud].flat().includes(one)),
+      const tokenAudiences = [aud].flat()
+      const issuer = this.#issuers.find(
+        ({ config }) => config.issuer === iss && config.audiences.some((audience) => tokenAudiences.includes(audience)),
       )
-      if (found === undefined)
-        throw new Error(`jwt has no entry for ${JSON.stringify({ issuer: iss, audience: aud }).slice(0, 300)}`)
-      const { config, keys } = found
+      if (issuer === undefined) {
+        const claims = JSON.stringify({ issuer: iss, audience: aud }).slice(0, quotedCharsMax)
+        throw new Error(`jwt has no entry for ${claims}`)
+      }
+
+      const { config, keys } = issuer
       // A key set has only public keys, so the library refuses unsigned tokens and those with a shared secret.
       const { payload } = await jwtVerify(token, keys.find, {
         issuer: config.issuer,
@@ -46,6 +53,7 @@ export class JwtIssuers {
         clockTolerance: clockToleranceSeconds,
         currentDate: new Date(this.#clock.nowMs()),
       })
+
       const identity = identityOf([payload], config)
       return {
         ...identity,
@@ -54,10 +62,8 @@ export class JwtIssuers {
       }
     } catch (thrown) {
       if (thrown instanceof PromhiveError) throw thrown
-      throw new PromhiveError(
-        'FORBIDDEN',
-        thrown instanceof JOSEError && thrown.code === 'ERR_JWT_EXPIRED' ? 'it has expired' : messageOf(thrown),
-      )
+      const isExpired = thrown instanceof JOSEError && thrown.code === 'ERR_JWT_EXPIRED'
+      throw new PromhiveError('FORBIDDEN', isExpired ? 'it has expired' : messageOf(thrown))
     }
   }
 }
@@ -68,9 +74,9 @@ class IssuerKeys {
   readonly #deps: IssuerDependencies
   readonly #fetch: ProviderFetch
   #keys: JWTVerifyGetKey = createLocalJWKSet({ keys: [] })
-  #askedMs = -Infinity
+  #fetchedMs = -Infinity
   /** Whether the last request for the keys has succeeded. */
-  #isRead = Promise.resolve(false)
+  #lastFetchSucceeded = Promise.resolve(false)
 
   constructor(config: JwtConfig, deps: IssuerDependencies) {
     this.#config = config
@@ -88,32 +94,34 @@ class IssuerKeys {
         throw thrown
       }
     }
-    const known = await lookUp()
+
+    const cachedKey = await lookUp()
     const nowMs = this.#deps.clock.monotonicMs()
-    const asksNow = nowMs - this.#askedMs >= (known === null ? fetchEveryMsMin : refreshEveryMs)
-    if (asksNow) {
-      this.#askedMs = nowMs
-      this.#isRead = this.#read()
+    const intervalMs = cachedKey === null ? fetchEveryMsMin : refreshEveryMs
+    const fetchesNow = nowMs - this.#fetchedMs >= intervalMs
+    if (fetchesNow) {
+      this.#fetchedMs = nowMs
+      this.#lastFetchSucceeded = this.#fetchKeys()
     }
-    if (known !== null) return known
-    const isRead = await this.#isRead
+    if (cachedKey !== null) return cachedKey
+
+    const hasSucceeded = await this.#lastFetchSucceeded
     const key = await lookUp()
     if (key !== null) return key
-    if (asksNow && isRead) throw new PromhiveError('FORBIDDEN', 'its issuer does not list its key')
-    // The key may be newer than the list.
+    if (fetchesNow && hasSucceeded) throw new PromhiveError('FORBIDDEN', 'its issuer does not list its key')
+    // The request has failed, or was made before this token arrived. So the key may be newer than the list.
     throw new PromhiveError('UNAVAILABLE', `cannot get the key of this token from ${this.#config.issuer} now`)
   }
 
-  async #read(): Promise<boolean> {
-    const { issuer, jwks_url: given } = this.#config
+  /** Returns whether it has succeeded, and never rejects. */
+  async #fetchKeys(): Promise<boolean> {
+    const { issuer, jwks_url: configuredUrl } = this.#config
     try {
-      const url =
-        given ||
-        (await this.#json<{ jwks_uri: string }>(`${issuer.replace(/\/$/, '')}/.well-known/openid-configuration`))
-          .jwks_uri
+      const discoveryUrl = `${issuer.replace(/\/$/, '')}/.well-known/openid-configuration`
+      const url = configuredUrl || (await this.#fetchJson<{ jwks_uri: string }>(discoveryUrl)).jwks_uri
       const problem = providerUrlProblem(url)
       if (problem !== null) throw new Error(`jwks_uri: ${problem}`)
-      this.#keys = createLocalJWKSet(await this.#json(url))
+      this.#keys = createLocalJWKSet(await this.#fetchJson(url))
       return true
     } catch (thrown) {
       this.#deps.logger.warn(
@@ -124,7 +132,7 @@ class IssuerKeys {
     }
   }
 
-  async #json<T>(url: string): Promise<T> {
+  async #fetchJson<T>(url: string): Promise<T> {
     const response = await this.#fetch(url)
     const text = await response.text()
     if (response.status !== 200) throw new Error(`${url} responds with status ${response.status}`)

@@ -44,24 +44,23 @@ export class OidcProvider implements IdentityProvider {
 
   /**
    * Returns the URL of the provider's page for signing in, and the secrets that `finish` checks.
-   * @param asksAgain the user must sign in even if the provider still has a session.
-   * @param fewer the scopes to request instead of the defaults, after the provider has refused those.
+   * @param forcesLogin the user must sign in even if the provider still has a session.
+   * @param reducedScopes the scopes to request instead of the defaults, after the provider has refused those.
    */
   async begin(
     redirectUri: string,
-    asksAgain: boolean,
-    fewer?: readonly string[],
+    forcesLogin: boolean,
+    reducedScopes?: readonly string[],
   ): ReturnType<IdentityProvider['begin']> {
     const client = await this.#client()
     const checks = { state: randomState(), nonce: randomNonce(), verifier: randomPKCECodeVerifier() }
+
     // Some providers send groups only with the scope of that name, and others refuse scopes that they do not know.
-    const defaults = [
-      'email',
-      'profile',
-      ...(client.serverMetadata().scopes_supported?.includes('groups') === true ? ['groups'] : []),
-    ]
+    const hasGroupsScope = client.serverMetadata().scopes_supported?.includes('groups') === true
+    const defaults = hasGroupsScope ? ['email', 'profile', 'groups'] : ['email', 'profile']
     const isConfigured = this.#config.scopes.length > 0
-    const scopes = isConfigured ? this.#config.scopes : (fewer ?? defaults)
+    const scopes = isConfigured ? this.#config.scopes : (reducedScopes ?? defaults)
+
     const url = buildAuthorizationUrl(client, {
       redirect_uri: redirectUri,
       scope: [...new Set(['openid', ...scopes])].join(' '),
@@ -69,31 +68,29 @@ export class OidcProvider implements IdentityProvider {
       nonce: checks.nonce,
       code_challenge: await calculatePKCECodeChallenge(checks.verifier),
       code_challenge_method: 'S256',
-      ...(asksAgain && { prompt: 'login' }),
+      ...(forcesLogin && { prompt: 'login' }),
     })
+
     // Keycloak advertises the scopes of all clients in its realm, and refuses those that this client lacks, without
     // saying which. So after a refusal, the login is retried without the last scope.
-    return {
-      url: url.href,
-      checks: { ...checks, ...(!isConfigured && scopes.length > 0 && { fewerScopes: scopes.slice(0, -1) }) },
-    }
+    const canRetry = !isConfigured && scopes.length > 0
+    return { url: url.href, checks: { ...checks, ...(canRetry && { fewerScopes: scopes.slice(0, -1) }) } }
   }
 
   /** @param url the redirect URI with the provider's parameters. */
   async finish(url: string, checks: LoginChecks): Promise<Identity> {
     const config = this.#config
     const tokens = await this.#redeem(url, checks)
-    const own = tokens.claims()!
-    const sources: Claims[] = [own]
-    const lacks = (claim: string): boolean => sources.every((one) => claimOf(one, claim) === undefined)
+    const idClaims = tokens.claims()!
+    const sources: Claims[] = [idClaims]
+    const lacks = (claim: string): boolean => sources.every((source) => claimOf(source, claim) === undefined)
+
     // A provider may leave claims out of the ID token, and return them only from its userinfo endpoint.
     const isIncomplete = lacks(config.user_claim) || lacks(config.groups_claim)
+    const lacksVerification = needsVerification(config) && verificationClaims.every(lacks)
     const client = await this.#client()
-    if (
-      (isIncomplete || (needsVerification(config) && verificationClaims.every(lacks))) &&
-      client.serverMetadata().userinfo_endpoint
-    ) {
-      const info = await fetchUserInfo(client, tokens.access_token, own.sub).catch((thrown: unknown) => {
+    if ((isIncomplete || lacksVerification) && client.serverMetadata().userinfo_endpoint) {
+      const userInfo = await fetchUserInfo(client, tokens.access_token, idClaims.sub).catch((thrown: unknown) => {
         const purpose = isIncomplete
           ? 'claims that the ID token lacks'
           : 'email_verified (allow_unverified_email skips this)'
@@ -102,10 +99,11 @@ export class OidcProvider implements IdentityProvider {
           `cannot ask the provider's userinfo endpoint for ${purpose}: ${reasonOf(thrown)}`,
         )
       })
-      sources.push(info)
+      sources.push(userInfo)
     }
+
     if (!lacks(config.user_claim) && lacks(config.groups_claim))
-      sources.push(accessClaims(tokens.access_token, own.iss))
+      sources.push(accessClaims(tokens.access_token, idClaims.iss))
     return identityOf(sources, config)
   }
 
@@ -115,12 +113,15 @@ export class OidcProvider implements IdentityProvider {
    */
   async #redeem(url: string, { state, nonce, verifier }: LoginChecks): ReturnType<typeof authorizationCodeGrant> {
     const checks = { expectedState: state, expectedNonce: nonce, pkceCodeVerifier: verifier }
-    const offered = (await this.#client()).serverMetadata().token_endpoint_auth_methods_supported ?? [
-      'client_secret_basic',
-    ]
+    const metadata = (await this.#client()).serverMetadata()
+    const offered = metadata.token_endpoint_auth_methods_supported ?? ['client_secret_basic']
+    // The method that was accepted last comes first
     const usable = [...new Set([this.#method, ...clientAuthMethods])].filter((method) => offered.includes(method))
+    const isConfigured = this.#config.client_auth_method !== ''
+    const methodsToTry = isConfigured || usable.length === 0 ? [this.#method] : usable
+
     let failure: unknown
-    for (const method of this.#config.client_auth_method === '' && usable.length > 0 ? usable : [this.#method]) {
+    for (const method of methodsToTry) {
       try {
         const tokens = await authorizationCodeGrant(await this.#client(method), new URL(url), checks)
         this.#method = method
@@ -138,11 +139,14 @@ export class OidcProvider implements IdentityProvider {
    * after a failure, so the provider may be down when the server starts.
    */
   #client(method = this.#method): Promise<Configuration> {
-    const known = this.#clients.get(method)
-    if (known !== undefined) return known
+    const cached = this.#clients.get(method)
+    if (cached !== undefined) return cached
+
     const { issuer, client_id: clientId } = this.#config
-    const authenticate = (method === 'client_secret_post' ? ClientSecretPost : ClientSecretBasic)(this.#secret.reveal())
-    const client = discovery(new URL(issuer), clientId, undefined, authenticate, {
+    const secret = this.#secret.reveal()
+    const authenticate = method === 'client_secret_post' ? ClientSecretPost(secret) : ClientSecretBasic(secret)
+    const noClientMetadata = undefined
+    const client = discovery(new URL(issuer), clientId, noClientMetadata, authenticate, {
       // The access file allows http only on loopback.
       execute: new URL(issuer).protocol === 'http:' ? [allowInsecureRequests] : [],
       timeout: providerTimeoutMs / 1000,
@@ -175,10 +179,14 @@ function accessClaims(token: string, issuer: string): Claims {
   }
 }
 
-const isClientRefused = (thrown: unknown): boolean =>
-  thrown instanceof WWWAuthenticateChallengeError ||
-  (thrown instanceof ResponseBodyError &&
-    (thrown.status === 401 || ['invalid_client', 'unauthorized_client'].includes(thrown.error)))
+/** Whether the provider has refused the credentials of this server, as opposed to those of the user. */
+function isClientRefused(thrown: unknown): boolean {
+  if (thrown instanceof WWWAuthenticateChallengeError) return true
+  if (!(thrown instanceof ResponseBodyError)) return false
+  return thrown.status === 401 || ['invalid_client', 'unauthorized_client'].includes(thrown.error)
+}
+
+const refusalCharsMax = 500
 
 /** Errors of the library carry tokens in their causes, so only their texts are passed on. */
 function failureOf(thrown: unknown): PromhiveError {
@@ -187,7 +195,8 @@ function failureOf(thrown: unknown): PromhiveError {
     return new PromhiveError('FORBIDDEN', `the provider refused the credentials of this server: check ${keys}`)
   }
   if (thrown instanceof AuthorizationResponseError || (thrown instanceof ResponseBodyError && thrown.status < 500)) {
-    const why = `the provider refused it: ${thrown.error} ${thrown.error_description ?? ''}`.trim().slice(0, 500)
+    const message = `the provider refused it: ${thrown.error} ${thrown.error_description ?? ''}`
+    const why = message.trim().slice(0, refusalCharsMax)
     return new PromhiveError('FORBIDDEN', thrown.error === 'invalid_scope' ? `${why}; check oidc.scopes` : why)
   }
   return new PromhiveError('UNAVAILABLE', `cannot use the response of the provider: ${reasonOf(thrown)}`)

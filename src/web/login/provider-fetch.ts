@@ -10,14 +10,21 @@ const responseBytesMax = 1 << 20
 
 export type ProviderFetch = (url: string, options?: RequestInit) => Promise<Response>
 
+/** Whether Node was started with --use-env-proxy, or its environment variable. */
+const usesEnvironmentProxy = (): boolean =>
+  process.env['NODE_USE_ENV_PROXY'] === '1' ||
+  [process.env['NODE_OPTIONS'], ...process.execArgv].join(' ').includes('--use-env-proxy')
+
+/** Unlike other HTTP clients, that of a provider follows no redirects by default. */
+const hasDefaultSettings = (section: HttpClientValue): boolean =>
+  !section.follow_redirects && isDefaultHttpClient({ ...section, follow_redirects: true })
+
 export function providerFetch(section: HttpClientValue): ProviderFetch {
   // A section without HTTP settings may rely on Node's --use-env-proxy, which only Node's own `fetch` obeys.
-  const hasNodeProxy =
-    process.env['NODE_USE_ENV_PROXY'] === '1' ||
-    [process.env['NODE_OPTIONS'], ...process.execArgv].join(' ').includes('--use-env-proxy')
-  if (hasNodeProxy && !section.follow_redirects && isDefaultHttpClient({ ...section, follow_redirects: true }))
+  if (usesEnvironmentProxy() && hasDefaultSettings(section))
     return (url, options) =>
       fetch(url, { redirect: 'manual', signal: AbortSignal.timeout(providerTimeoutMs), ...options })
+
   const http = nodeHttp({ environment: process.env, userAgent: 'Promhive' })
   return async (url, options) => {
     const request = new Request(url, options)
@@ -34,8 +41,8 @@ export function providerFetch(section: HttpClientValue): ProviderFetch {
         bodyBytesMax: responseBytesMax,
       })
       // `Response` rejects the pseudo-headers of HTTP/2, such as `:status`
-      const named = Object.entries(headers).filter(([name]) => !name.startsWith(':'))
-      return new Response(body.length === 0 ? null : new Uint8Array(body), { status, headers: named })
+      const plainHeaders = Object.entries(headers).filter(([name]) => !name.startsWith(':'))
+      return new Response(body.length === 0 ? null : new Uint8Array(body), { status, headers: plainHeaders })
     } finally {
       await client.close()
     }

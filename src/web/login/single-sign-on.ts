@@ -13,6 +13,8 @@ import { makeDirectory } from '../../core/ports/node/make-directory.ts'
 
 /** Every user holds a signed cookie, from which a short secret could be found by brute force. */
 const cookieSecretCharsMin = 32
+/** The provider chooses the client secret, so only an empty one is refused. */
+const clientSecretCharsMin = 1
 
 /** Where the secret for cookies comes from if the access file names none. */
 export type OwnSecret = Readonly<{
@@ -24,12 +26,16 @@ export type OwnSecret = Readonly<{
 
 /** Throws CONFIG_INVALID if a secret cannot be read. */
 export function openSingleSignOn(config: OidcConfig, ownSecret: () => string): SingleSignOn {
-  const clientSecret = readSecret('client_secret_file', config.client_secret_file, 1)
-  const given =
+  const clientSecret = readSecret('client_secret_file', config.client_secret_file, clientSecretCharsMin)
+  const cookieSecret =
     config.cookie_secret_file === ''
       ? null
       : readSecret('cookie_secret_file', config.cookie_secret_file, cookieSecretCharsMin)
-  const provider = onFirstUse(async () => new (await import('./oidc-provider.ts')).OidcProvider(config, clientSecret))
+  const provider = onFirstUse(async () => {
+    const { OidcProvider } = await import('./oidc-provider.ts')
+    return new OidcProvider(config, clientSecret)
+  })
+
   // The key depends on these settings, so a change of the provider, client secret or claims ends all sessions.
   const context = JSON.stringify([
     'cookies',
@@ -40,8 +46,9 @@ export function openSingleSignOn(config: OidcConfig, ownSecret: () => string): S
     config.groups_claim,
     ...(config.allow_unverified_email ? ['unverified'] : []),
   ])
+
   // The key is cached with the secret that it came from, and is derived again if that changes
-  let derived = { from: '', key: new Uint8Array() }
+  let derived = { secret: '', key: new Uint8Array() }
   return {
     sessionMs: config.session_duration,
     provider: {
@@ -49,8 +56,8 @@ export function openSingleSignOn(config: OidcConfig, ownSecret: () => string): S
       finish: async (url, checks) => (await provider()).finish(url, checks),
     },
     cookieKey() {
-      const from = given?.reveal() ?? ownSecret()
-      if (from !== derived.from) derived = { from, key: createHmac('sha256', from).update(context).digest() }
+      const secret = cookieSecret?.reveal() ?? ownSecret()
+      if (secret !== derived.secret) derived = { secret, key: createHmac('sha256', secret).update(context).digest() }
       return derived.key
     },
   }
@@ -68,22 +75,24 @@ function readSecret(key: string, path: string, charsMin: number): Secret {
 }
 
 /**
- * Returns a function that gives the secret. The file is read or created on first use, when the program has locked its
- * directory. If the write fails for lack of a resource such as disk space, each later use tries again.
+ * Returns a function that gives the hive's secret, or else a random one from the file. The file is read or created on
+ * first use, when the program has locked its directory. If the write fails for lack of a resource such as disk space,
+ * each later use tries again.
  * @param onUnstored is told why the first attempt to write the file has failed.
  */
 export function ownSecretOf({ shared, path }: OwnSecret, onUnstored: (why: string) => void): () => string {
   let secret: string | null = null
   let needsWrite = false
-  const own = (): string => {
+  const localSecret = (): string => {
     const isFirstUse = secret === null
     if (secret === null) {
-      const found = path === undefined ? '' : (ifUsable(() => readFileSync(path, 'utf8')) ?? '')
+      const storedSecret = path === undefined ? '' : (ifUsable(() => readFileSync(path, 'utf8')) ?? '')
       // An invalid file is simply replaced, because a new secret only makes users sign in again.
-      needsWrite = !/^[0-9a-f]{64}$/.test(found)
-      secret = needsWrite ? randomBytes(32).toString('hex') : found
+      needsWrite = !/^[0-9a-f]{64}$/.test(storedSecret)
+      secret = needsWrite ? randomBytes(32).toString('hex') : storedSecret
     }
     if (!needsWrite || path === undefined) return secret
+
     try {
       makeDirectory(dirname(path))
       writeFileSync(`${path}.tmp`, secret, { mode: 0o600 })
@@ -95,5 +104,5 @@ export function ownSecretOf({ shared, path }: OwnSecret, onUnstored: (why: strin
     }
     return secret
   }
-  return () => shared?.() ?? own()
+  return () => shared?.() ?? localSecret()
 }

@@ -42,10 +42,10 @@ function App() {
   // An unknown address shows the status page
   const name = page in pages ? page : 'status'
   /** The page whose code was loaded last. It lags behind `name` while the next one loads. */
-  const [shown, setShown] = useState<Readonly<{ name: string; Body: ComponentType }> | null>(null)
+  const [loadedPage, setLoadedPage] = useState<Readonly<{ name: string; Body: ComponentType }> | null>(null)
   const [problem, setProblem] = useState('')
   const [dialog, setDialog] = useState<Dialog | null>(null)
-  const fail = (): void => setProblem('This page cannot be loaded: the server may have been updated.')
+  const reportLoadFailure = (): void => setProblem('This page cannot be loaded: the server may have been updated.')
 
   useEffect(() => {
     document.title = `${pages[name]!.title} – ${serverTitle}`
@@ -53,8 +53,12 @@ function App() {
     // The user may go to another page before this one has been loaded
     let hasLeft = false
     loadPage(name).then(
-      (Body) => hasLeft || setShown({ name, Body }),
-      () => hasLeft || fail(),
+      (Body) => {
+        if (!hasLeft) setLoadedPage({ name, Body })
+      },
+      () => {
+        if (!hasLeft) reportLoadFailure()
+      },
     )
 
     return () => {
@@ -75,14 +79,14 @@ function App() {
   const offer = useLoadState(isOffered ? 'offer' : null, () => import('./changes/changes-offer.tsx')).answer
 
   const openPreferences = (): void =>
-    void import('./shell/preferences.tsx').then(({ Preferences: Body }) => setDialog({ Body }), fail)
+    void import('./shell/preferences.tsx').then(({ Preferences: Body }) => setDialog({ Body }), reportLoadFailure)
   const openPalette = (): void =>
     void import('./shell/palette.tsx').then(({ Palette }) => {
       const commands = allowedPages
         .filter(([, { group }]) => group !== undefined)
         .map(([link, { title: text }]) => ({ kind: 'Page', text, link }))
       setDialog({ Body: ({ close }) => <Palette pages={commands} close={close} /> })
-    }, fail)
+    }, reportLoadFailure)
   useKeyboard({ palette: openPalette, help: openPreferences })
 
   // A link with `?preferences` opens that dialog once
@@ -90,11 +94,13 @@ function App() {
   useEffect(() => {
     if (!wantsPreferences) return
     openPreferences()
-    go(page, new URLSearchParams([...parameters].filter(([one]) => one !== 'preferences')), { replace: true })
+    go(page, new URLSearchParams([...parameters].filter(([parameter]) => parameter !== 'preferences')), {
+      replace: true,
+    })
   }, [wantsPreferences])
 
   /** The features of this server. The navigation leaves out pages that need a missing one. */
-  const has: Readonly<Record<NonNullable<Page['needs']>, boolean>> = {
+  const hasFeature: Readonly<Record<NonNullable<Page['needs']>, boolean>> = {
     samples: flags?.['agent'] !== 'true',
     alertmanager: hasAlertmanager(flags),
     history: hasHistory(flags),
@@ -102,9 +108,35 @@ function App() {
     'saved routes': editsRoutes(flags),
     monitors: flags?.['kubernetes.monitors'] === 'true',
   }
-  const links = allowedPages.filter(([path, { needs }]) => needs === undefined || has[needs] || name === path)
+  const links = allowedPages.filter(([path, { needs }]) => needs === undefined || hasFeature[needs] || name === path)
   /** The page needs the embedded Alertmanager, which has its own users and so cannot be reached through this server. */
-  const needsOtherLogin = pages[name]!.needs === 'alertmanager' && has.alertmanager && !showsAlertmanager(flags)
+  const needsOtherLogin = pages[name]!.needs === 'alertmanager' && hasFeature.alertmanager && !showsAlertmanager(flags)
+
+  const renderContent = () => {
+    if (problem !== '')
+      return (
+        <Notice kind="bad">
+          {problem}{' '}
+          <Button kind="link" onClick={() => location.reload()}>
+            Reload
+          </Button>
+        </Notice>
+      )
+    if (needsOtherLogin)
+      return (
+        <Notice kind="info">
+          The embedded Alertmanager has its own users.{' '}
+          <a href={`${ownAlertmanager(flags!)}/${name}${location.search}`}>Open {pages[name]!.title} there</a>.
+        </Notice>
+      )
+    if (loadedPage?.name !== name) return <p class="hint late">Loading …</p>
+    return (
+      <LoadBoundary key={name} of={[loadedFlags, account]}>
+        <loadedPage.Body />
+      </LoadBoundary>
+    )
+  }
+
   return (
     <FlagsContext.Provider value={flags}>
       <a class={styles.skip} href="#content">
@@ -126,25 +158,7 @@ function App() {
           </Notice>
         )}
         <main id="content" tabIndex={-1}>
-          {problem !== '' ? (
-            <Notice kind="bad">
-              {problem}{' '}
-              <Button kind="link" onClick={() => location.reload()}>
-                Reload
-              </Button>
-            </Notice>
-          ) : needsOtherLogin ? (
-            <Notice kind="info">
-              The embedded Alertmanager has its own users.{' '}
-              <a href={`${ownAlertmanager(flags!)}/${name}${location.search}`}>Open {pages[name]!.title} there</a>.
-            </Notice>
-          ) : shown?.name === name ? (
-            <LoadBoundary key={name} of={[loadedFlags, account]}>
-              <shown.Body />
-            </LoadBoundary>
-          ) : (
-            <p class="hint late">Loading …</p>
-          )}
+          {renderContent()}
         </main>
         {isOffered && offer !== null && <offer.ChangesOffer range={dragged} />}
       </div>
@@ -156,12 +170,15 @@ function App() {
 const minuteMs = 60_000
 
 function WrongClock() {
-  const offset = useClockOffset()
-  return offset === 0 ? null : (
+  const offsetMs = useClockOffset()
+  if (offsetMs === 0) return null
+
+  // Rounded to minutes, unless that gives 0
+  const distanceMs = Math.round(Math.abs(offsetMs) / minuteMs) * minuteMs || Math.abs(offsetMs)
+  return (
     <Notice>
-      The clock of this computer is{' '}
-      {durationText(Math.round(Math.abs(offset) / minuteMs) * minuteMs || Math.abs(offset))}{' '}
-      {offset > 0 ? 'behind' : 'ahead of'} the server's. Times are shown as the server has them.
+      The clock of this computer is {durationText(distanceMs)} {offsetMs > 0 ? 'behind' : 'ahead of'} the server's.
+      Times are shown as the server has them.
     </Notice>
   )
 }

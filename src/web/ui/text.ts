@@ -8,16 +8,16 @@ export type LabelSet = Readonly<Record<string, string>>
 
 /**
  * `name{label="value", …}`.
- * @param first the order of the labels, by name. Labels that it lacks precede those that it lists.
+ * @param order label names in the order in which they are written. Labels that it lacks precede those that it lists.
  */
 export function seriesText(
   labels: LabelSet,
   without: ReadonlySet<string> = new Set(),
-  first: readonly string[] = [],
+  order: readonly string[] = [],
 ): string {
   const name = labels['__name__'] ?? ''
   const pairs = Object.entries(labels).filter(([label]) => label !== '__name__' && !without.has(label))
-  if (first.length > 0) pairs.sort(([a], [b]) => first.indexOf(a) - first.indexOf(b))
+  if (order.length > 0) pairs.sort(([a], [b]) => order.indexOf(a) - order.indexOf(b))
   if (pairs.length === 0) return name === '' ? '{}' : name
   return `${name}{${pairs.map(([label, value]) => `${label}=${quoted(value)}`).join(', ')}}`
 }
@@ -29,26 +29,28 @@ export function seriesText(
 export const quoted = (value: string): string =>
   JSON.stringify(value).replace(
     /[\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069]/g,
-    (sign) => `\\u${sign.charCodeAt(0).toString(16).padStart(4, '0')}`,
+    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
   )
 
 /** The number of values of each label, those with the most values first. */
-export function valueCounts(all: readonly LabelSet[]): readonly (readonly [name: string, count: number])[] {
+export function valueCounts(labelSets: readonly LabelSet[]): readonly (readonly [name: string, count: number])[] {
   const values = new Map<string, Set<string>>()
-  for (const labels of all)
+  for (const labels of labelSets)
     for (const [name, value] of Object.entries(labels)) values.set(name, (values.get(name) ?? new Set()).add(value))
-  return Array.from(values, ([name, some]) => [name, some.size] as const).sort((a, b) => b[1] - a[1])
+  const counts = Array.from(values, ([name, distinctValues]) => [name, distinctValues.size] as const)
+  return counts.sort(([, a], [, b]) => b - a)
 }
 
 /** Label names, those with the most values first. So even if a text is cut off, rows can be distinguished. */
-export const tellingLabels = (all: readonly LabelSet[]): readonly string[] => valueCounts(all).map(([name]) => name)
+export const tellingLabels = (labelSets: readonly LabelSet[]): readonly string[] =>
+  valueCounts(labelSets).map(([name]) => name)
 
 /** Labels that have the same value in all label sets. Empty for fewer than two sets. */
-export function commonLabels(all: readonly LabelSet[]): Record<string, string> {
-  const [first, ...rest] = all
-  if (first === undefined || rest.length === 0) return {}
+export function commonLabels(labelSets: readonly LabelSet[]): Record<string, string> {
+  const [firstSet, ...others] = labelSets
+  if (firstSet === undefined || others.length === 0) return {}
   return Object.fromEntries(
-    Object.entries(first).filter(([label, value]) => rest.every((labels) => labels[label] === value)),
+    Object.entries(firstSet).filter(([label, value]) => others.every((labels) => labels[label] === value)),
   )
 }
 
@@ -64,12 +66,14 @@ export function durationText(exactMs: number): string {
   const ms = exactMs < 10 ? Math.round(exactMs * 10) / 10 : Math.round(exactMs)
   if (ms < 1_000) return `${ms} ms`
 
-  const at = durationUnits.findIndex(([step]) => ms >= step)
-  const [step, unit] = durationUnits[at]!
-  const whole = Math.floor(ms / step)
-  const next = durationUnits[at + 1]
-  const rest = next === undefined ? 0 : Math.floor((ms - whole * step) / next[0])
-  return rest > 0 && next !== undefined ? `${whole} ${unit} ${rest} ${next[1]}` : `${whole} ${unit}`
+  const index = durationUnits.findIndex(([lengthMs]) => ms >= lengthMs)
+  const [largeMs, largeUnit] = durationUnits[index]!
+  const largeText = `${Math.floor(ms / largeMs)} ${largeUnit}`
+  if (index === durationUnits.length - 1) return largeText
+
+  const [smallMs, smallUnit] = durationUnits[index + 1]!
+  const smallCount = Math.floor((ms % largeMs) / smallMs)
+  return smallCount > 0 ? `${largeText} ${smallCount} ${smallUnit}` : largeText
 }
 
 /** A duration without seconds if it is longer than a minute. */
@@ -87,17 +91,20 @@ export function webLink(text: string | undefined): string | null {
   return text !== undefined && /^https?:\/\//i.test(text) ? text : null
 }
 
-const prefixes = ['', 'k', 'M', 'G', 'T', 'P', 'E']
+const siPrefixes = ['', 'k', 'M', 'G', 'T', 'P', 'E']
 
 /** A short form for axes and lists: 1.5M, 0.25, 3e-7. */
 export function shortNumber(value: number, digits = 4): string {
-  const size = Math.abs(value)
-  if (!Number.isFinite(value)) return Number.isNaN(value) ? 'NaN' : value > 0 ? '+Inf' : '-Inf'
-  if (size === 0) return '0'
-  if (size < 0.001) return value.toExponential(digits - 3)
-  if (size < 1000) return String(Number(value.toPrecision(digits)))
-  const power = Math.min(Math.floor(Math.log10(size) / 3), prefixes.length - 1)
-  return `${Number((value / 1000 ** power).toPrecision(digits))}${prefixes[power]!}`
+  const magnitude = Math.abs(value)
+  if (Number.isNaN(value)) return 'NaN'
+  if (!Number.isFinite(value)) return value > 0 ? '+Inf' : '-Inf'
+  if (magnitude === 0) return '0'
+  // The exponent takes room, so this form has fewer digits
+  if (magnitude < 0.001) return value.toExponential(digits - 3)
+  if (magnitude < 1000) return String(Number(value.toPrecision(digits)))
+
+  const power = Math.min(Math.floor(Math.log10(magnitude) / 3), siPrefixes.length - 1)
+  return `${Number((value / 1000 ** power).toPrecision(digits))}${siPrefixes[power]!}`
 }
 
 /** Labels of an axis, with as many digits as are needed to distinguish them. */
@@ -122,20 +129,21 @@ export function readDuration(text: string): number | null {
 }
 
 /**
- * The time zone in the URL, or else that of the open dashboard, or the one that the user has chosen; null: that of the
- * browser.
+ * The name of the time zone in the URL, or else that of the open dashboard, or else the one that the user has chosen.
+ * Null stands for the browser's zone.
  */
 export function chosenZone(): string | null {
   const { zone } = pageCalendar()
-  return zone === 'browser' ? null : zone || remembered('zone')
+  if (zone === 'browser') return null
+  return zone || remembered('zone')
 }
 export const chooseZone = (name: string): void => remember('zone', name === '' ? null : name)
 
 /** `search` is the query string of the URL for which the calendar was determined. */
 type PageCalendar = CalendarData & Readonly<{ search: string; isOfDashboard: boolean }>
 
-const usualCalendar: CalendarData = { zone: '', weekStart: 1, fiscalMonth: 0 }
-let ofDashboard = { uid: '', calendar: usualCalendar }
+const defaultCalendar: CalendarData = { zone: '', weekStart: 1, fiscalMonth: 0 }
+let dashboardCalendar = { uid: '', calendar: defaultCalendar }
 /** Cached, because every formatted time needs it. */
 let cachedCalendar: PageCalendar | null = null
 
@@ -144,7 +152,7 @@ let cachedCalendar: PageCalendar | null = null
  * zone ('' for the user's), the first day of the week (0 is Sunday), and the first fiscal month (0 is January).
  */
 export function setDashboardCalendar(uid: string, calendar: CalendarData): void {
-  ofDashboard = { uid, calendar }
+  dashboardCalendar = { uid, calendar }
   cachedCalendar = null
 }
 
@@ -153,8 +161,8 @@ export function pageCalendar(): PageCalendar {
   const search = globalThis.location?.search ?? ''
   if (cachedCalendar?.search !== search) {
     const parameters = new URLSearchParams(search)
-    const isOfDashboard = parameters.get('uid') === ofDashboard.uid
-    const calendar = isOfDashboard ? ofDashboard.calendar : usualCalendar
+    const isOfDashboard = parameters.get('uid') === dashboardCalendar.uid
+    const calendar = isOfDashboard ? dashboardCalendar.calendar : defaultCalendar
     cachedCalendar = {
       ...calendar,
       search,
@@ -167,7 +175,8 @@ export function pageCalendar(): PageCalendar {
 
 /** The canonical name of a time zone, or Grafana's `browser` for the local one. Null if there is no such zone. */
 export function zoneNamed(name: string): string | null {
-  if (name === '' || name === 'browser') return name || null
+  if (name === '') return null
+  if (name === 'browser') return name
   try {
     return new Intl.DateTimeFormat('en', { timeZone: name }).resolvedOptions().timeZone
   } catch {
@@ -179,16 +188,20 @@ export function zoneNamed(name: string): string | null {
  * Created only if a time zone was chosen, because the first use of `Intl` takes a browser as long as loading a small
  * page.
  */
-let zoneFormat: Readonly<{ timeZone: string; of: Intl.DateTimeFormat }> | null = null
+let zoneFormat: Readonly<{ timeZone: string; formatter: Intl.DateTimeFormat }> | null = null
 
 /** `UTC+1` for the browser's time zone, otherwise a name such as `Berlin`. */
 export function zoneText(): string {
   const zone = chosenZone()
   if (zone !== null) return zone.split('/').at(-1)!.replaceAll('_', ' ')
-  const minutes = -new Date(nowMs()).getTimezoneOffset()
-  const hours = Math.floor(Math.abs(minutes) / 60)
-  const rest = Math.abs(minutes) % 60
-  return minutes === 0 ? 'UTC' : `UTC${minutes < 0 ? '-' : '+'}${hours}${rest === 0 ? '' : `:${pad(rest)}`}`
+
+  const offsetMinutes = -new Date(nowMs()).getTimezoneOffset()
+  if (offsetMinutes === 0) return 'UTC'
+
+  const sign = offsetMinutes < 0 ? '-' : '+'
+  const hours = Math.floor(Math.abs(offsetMinutes) / 60)
+  const minutes = Math.abs(offsetMinutes) % 60
+  return minutes === 0 ? `UTC${sign}${hours}` : `UTC${sign}${hours}:${pad(minutes)}`
 }
 
 const pad = (value: number): string => String(value).padStart(2, '0')
@@ -197,17 +210,18 @@ const pad = (value: number): string => String(value).padStart(2, '0')
 export function timeText(ms: number): string {
   const timeZone = chosenZone()
   if (timeZone === null) {
-    const at = new Date(ms)
-    return `${at.getFullYear()}-${pad(at.getMonth() + 1)}-${pad(at.getDate())} ${pad(at.getHours())}:${pad(at.getMinutes())}:${pad(at.getSeconds())}`
+    const date = new Date(ms)
+    const day = `${date.getFullYear()}-${pad(date.getMonth() + 1)}-${pad(date.getDate())}`
+    return `${day} ${pad(date.getHours())}:${pad(date.getMinutes())}:${pad(date.getSeconds())}`
   }
 
   // The Swedish locale writes dates in this form
   if (zoneFormat?.timeZone !== timeZone)
     zoneFormat = {
       timeZone,
-      of: new Intl.DateTimeFormat('sv-SE', { dateStyle: 'short', timeStyle: 'medium', timeZone }),
+      formatter: new Intl.DateTimeFormat('sv-SE', { dateStyle: 'short', timeStyle: 'medium', timeZone }),
     }
-  return zoneFormat.of.format(ms)
+  return zoneFormat.formatter.format(ms)
 }
 
 /** `12,345`. */
@@ -216,11 +230,16 @@ export const countText = (count: number): string => String(count).replace(/\B(?=
 /** `03:02`, with the date if it is not today. */
 export function clockText(time: string | number, now = nowMs()): string {
   const [day, clock] = timeText(typeof time === 'number' ? time : Date.parse(time)).split(' ') as [string, string]
-  return timeText(now).startsWith(day) ? clock.slice(0, 5) : `${day.slice(5)} ${clock.slice(0, 5)}`
+  const hoursAndMinutes = clock.slice(0, 'hh:mm'.length)
+  const isToday = timeText(now).startsWith(day)
+  return isToday ? hoursAndMinutes : `${day.slice('YYYY-'.length)} ${hoursAndMinutes}`
 }
 
-export const queryLink = (expr: string | readonly string[], tab: 'graph' | 'table' = 'graph'): string =>
-  `query?${new URLSearchParams([...[expr].flat().map((one) => ['g0.expr', one]), ['g0.tab', tab]]).toString()}`
+/** The query page with one or several expressions. */
+export function queryLink(expr: string | readonly string[], tab: 'graph' | 'table' = 'graph'): string {
+  const expressions = [expr].flat().map((text) => ['g0.expr', text])
+  return `query?${new URLSearchParams([...expressions, ['g0.tab', tab]]).toString()}`
+}
 
 /** The page of an alert, which has the alert's labels in its address. */
 export const alertLink = (labels: LabelSet): string => `alert?${new URLSearchParams(labels).toString()}`

@@ -19,22 +19,23 @@ export type GroupView = Readonly<{
 }>
 
 export function groupJson({ labels, isLastPushGood, families }: GroupView): Record<string, unknown> {
-  const out: Record<string, unknown> = { labels, last_push_successful: isLastPushGood }
+  const json: Record<string, unknown> = { labels, last_push_successful: isLastPushGood }
   for (const { family, timeMs } of families) {
     const { name, type, help, metrics } = family
-    out[name] = {
+    json[name] = {
       time_stamp: new Date(timeMs).toISOString(),
       type,
       ...(help !== '' && { help }),
       metrics: metrics.map((metric) => metricJson(type, metric)),
     }
   }
-  return Object.fromEntries(Object.entries(out).sort(([a], [b]) => (a < b ? -1 : 1)))
+  return Object.fromEntries(Object.entries(json).sort(([a], [b]) => (a < b ? -1 : 1)))
 }
 
 export function metricJson(type: FamilyType, metric: PushedMetric): Record<string, unknown> {
   const { values, summary, histogram } = valuesOf(metric)
   const labels = labelsToObject(metric.labels)
+
   if (summary !== null) {
     // `summary.quantiles` alternates quantiles and their values
     const quantiles: Record<string, string> = {}
@@ -42,32 +43,43 @@ export function metricJson(type: FamilyType, metric: PushedMetric): Record<strin
       quantiles[formatFloatG(summary.quantiles[i]!)] = formatFloatG(summary.quantiles[i + 1]!)
     return { count: String(summary.count), labels, quantiles, sum: formatFloatG(summary.sum) }
   }
+
   if (histogram !== null) {
     const classic = histogram.buckets.map(({ upperBound, count }) => [formatFloatG(upperBound), String(count)] as const)
     const native = classic.length === 0 ? nativeBuckets(histogram) : []
     const buckets = native.length > 0 ? native : Object.fromEntries(classic)
     return { buckets, count: String(histogram.countFloat || histogram.count), labels, sum: formatFloatG(histogram.sum) }
   }
-  return {
-    labels,
-    value: formatFloatG(type === 'COUNTER' ? values.counter : type === 'GAUGE' ? values.gauge : values.untyped),
-  }
+
+  return { labels, value: formatFloatG(plainValue(type, values)) }
 }
+
+/** The value of a metric that is neither a summary nor a histogram. */
+function plainValue(type: FamilyType, values: ReturnType<typeof valuesOf>['values']): number {
+  if (type === 'COUNTER') return values.counter
+  return type === 'GAUGE' ? values.gauge : values.untyped
+}
+
+/** Only the schemas in this range have exponential buckets. */
+const exponentialSchemas = { min: -4, max: 8 }
 
 /**
  * The native buckets that have observations. A malformed histogram gives none, so that the other metrics can still be
  * listed.
  */
 function nativeBuckets(message: HistogramMessage): WireBucket[] {
-  // Only these schemas have exponential buckets
-  if (message.schema < -4 || message.schema > 8) return []
+  if (message.schema < exponentialSchemas.min || message.schema > exponentialSchemas.max) return []
+
   const list = new BucketList()
   try {
-    list.fill(toHistogram(message, 'histogram', ''))
+    // The metric's name would only appear in the error, which is dropped
+    const noName = ''
+    list.fill(toHistogram(message, 'histogram', noName))
   } catch (thrown) {
     if (thrown instanceof RangeError) return []
     throw thrown
   }
+
   const buckets: WireBucket[] = []
   // Each bucket is: a code for the bounds that belong to it, the lower bound, the upper bound, and the count
   for (let i = 0; i < list.length; i++) {

@@ -16,7 +16,7 @@ export type PushBody = Readonly<{
 
 const bytesMax = 64 << 20
 const unpackedBytesMax = 256 << 20
-/** A body that names one of these is still parsed as it is. The list only gives a better error if that fails. */
+/** A body with one of these encodings is parsed as uncompressed. The list only gives a better error if that fails. */
 const unsupportedCompressions = ['br', 'deflate', 'zstd']
 
 /**
@@ -28,7 +28,7 @@ export async function readPush({ raw, memory }: BodySource, utf8Names: boolean):
   if (body === null) throw new PromhiveError('TOO_LARGE', `cannot accept a push of more than ${bytesMax} bytes`)
   try {
     const encoding = String(raw.headers['content-encoding'] ?? '').toLowerCase()
-    const bytes = await unpacked(body.bytes, encoding, memory)
+    const bytes = await decompressedCopy(body.bytes, encoding, memory)
 
     const type = String(raw.headers['content-type'] ?? '')
     const isProtobuf =
@@ -59,41 +59,58 @@ export async function readPush({ raw, memory }: BodySource, utf8Names: boolean):
 }
 
 /** Always returns a copy, because the body's memory is reused. */
-async function unpacked(bytes: Uint8Array, encoding: string, memory: RequestMemory): Promise<Uint8Array> {
+async function decompressedCopy(bytes: Uint8Array, encoding: string, memory: RequestMemory): Promise<Uint8Array> {
   if (encoding === 'gzip') return decompress(encoding, Uint8Array.from(bytes), unpackedBytesMax, memory)
-  if (encoding === 'snappy') return unframed(bytes, memory)
+  if (encoding === 'snappy') return decompressSnappyFrames(bytes, memory)
   // Pushgateway ignores all other values, and some clients send their charset here
   return Uint8Array.from(bytes)
 }
 
+/** Kinds of frames in snappy's framing format. The kinds between `uncompressed` and `firstSkipped` are invalid. */
+const frameKinds = { compressed: 0, uncompressed: 1, firstSkipped: 128 }
+const frameHeaderBytes = 4
+const crcBytes = 4
+/** The memory of the object that holds a decompressed part. */
+const partObjectBytes = 200
+/** Each part is in memory three times at the end: itself, concatenated with the others, and copied from there. */
+const copiesPerPart = 3
+
 /**
  * Decompresses snappy's framing format. Source: google/snappy framing_format.txt.
  *
- * A frame is: kind <1b> | length of the rest <3b> | CRC <4b> | data.
- * Kinds: 0 is compressed data, 1 is uncompressed data, 2 to 127 are invalid, and 128 to 255 are skipped.
+ * A frame is: kind <1b> | length of the rest <3b> | CRC <4b> | data. Numbers are little-endian.
  */
-function unframed(bytes: Uint8Array, memory: RequestMemory): Uint8Array {
+function decompressSnappyFrames(bytes: Uint8Array, memory: RequestMemory): Uint8Array {
   const parts: Uint8Array[] = []
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
-  let total = 0
-  for (let at = 0; at < bytes.length;) {
-    const kind = bytes[at]!
-    const end = at + 4 + (bytes[at + 1]! | (bytes[at + 2]! << 8) | (bytes[at + 3]! << 16))
-    if (!(end <= bytes.length) || (kind >= 2 && kind < 128))
-      throw new PromhiveError('DECODE', 'snappy: the frame is broken')
+  let totalBytes = 0
+  for (let offset = 0; offset < bytes.length;) {
+    const kind = bytes[offset]!
+    const length = bytes[offset + 1]! | (bytes[offset + 2]! << 8) | (bytes[offset + 3]! << 16)
+    const crcOffset = offset + frameHeaderBytes
+    const dataOffset = crcOffset + crcBytes
+    const end = crcOffset + length
 
-    if (kind < 2) {
-      const data = bytes.subarray(at + 8, end)
-      // The part and its two copies at the end, plus 200 bytes for its object
-      memory.reserve(200 + 3 * (kind === 1 ? data.length : snappyLength(data, unpackedBytesMax - total).length))
-      const part = kind === 1 ? Uint8Array.from(data) : unsnappy(data, unpackedBytesMax - total)
-      total += part.length
-      if (total > unpackedBytesMax) throw new PromhiveError('TOO_LARGE', `snappy: more than ${unpackedBytesMax} bytes`)
-      if (end < at + 8 || view.getUint32(at + 4, true) !== maskedCrc(part))
+    const hasData = kind === frameKinds.compressed || kind === frameKinds.uncompressed
+    const isValidKind = hasData || kind >= frameKinds.firstSkipped
+    if (end > bytes.length || !isValidKind) throw new PromhiveError('DECODE', 'snappy: the frame is broken')
+
+    if (hasData) {
+      const data = bytes.subarray(dataOffset, end)
+      const isCompressed = kind === frameKinds.compressed
+      const allowedBytes = unpackedBytesMax - totalBytes
+      const partBytes = isCompressed ? snappyLength(data, allowedBytes).length : data.length
+      memory.reserve(partObjectBytes + copiesPerPart * partBytes)
+
+      const part = isCompressed ? unsnappy(data, allowedBytes) : Uint8Array.from(data)
+      totalBytes += part.length
+      if (totalBytes > unpackedBytesMax)
+        throw new PromhiveError('TOO_LARGE', `snappy: more than ${unpackedBytesMax} bytes`)
+      if (end < dataOffset || view.getUint32(crcOffset, true) !== maskedCrc(part))
         throw new PromhiveError('DECODE', 'snappy: wrong checksum')
       parts.push(part)
     }
-    at = end
+    offset = end
   }
   return Uint8Array.from(Buffer.concat(parts))
 }

@@ -7,8 +7,12 @@ import { weights } from '../../../core/base/memory/text-cost.ts'
 const familyBytes = 600
 /** The memory of one parsed series, without its labels. */
 const seriesBytes = 400
-/** 6 bytes for each byte of the text, plus the cost of a series for each line, and of a label for each `=`. */
-const linesCost = weights(6, { '\n': seriesBytes, '=': 80 })
+/** The memory of one parsed label, without its text. */
+const labelBytes = 80
+const bytesPerTextByte = 6
+/** Estimates the memory of a text from its length, its lines (series) and its `=` signs (labels). */
+const linesCost = weights(bytesPerTextByte, { '\n': seriesBytes, '=': labelBytes })
+
 const lineFeed = 0x0a
 const space = 0x20
 const openBrace = 0x7b
@@ -16,17 +20,26 @@ const openBrace = 0x7b
 /** Counts a new metric family for each line, unless it starts with the same `name{` as the previous line. */
 export function pushedTextCost(text: Uint8Array): number {
   let bytes = linesCost(text)
-  // `previous` and `line` are the offsets of two consecutive lines, and `i` is the common length of their names
-  for (let previous = 0, line; (line = text.indexOf(lineFeed, previous) + 1) > 0; previous = line) {
+  // The offsets of two consecutive lines. `line` becomes 0 when there is no further line feed
+  let previous = 0
+  let line = text.indexOf(lineFeed) + 1
+  while (line > 0) {
+    // Skips what the names of both lines have in common. A name ends at whitespace or `{`
     let i = 0
     while (text[line + i] === text[previous + i] && text[line + i]! > space && text[line + i] !== openBrace) i++
-    if (i === 0 || text[line + i] !== openBrace || text[previous + i] !== openBrace) bytes += familyBytes
+    const isSameFamily = i > 0 && text[line + i] === openBrace && text[previous + i] === openBrace
+    if (!isSameFamily) bytes += familyBytes
+
+    previous = line
+    line = text.indexOf(lineFeed, previous) + 1
   }
   return bytes
 }
 
 /** The protobuf tag of the field `metric` in a MetricFamily. */
 const metricTag = 0x22
+/** The lowest three bits of a tag are the wire type. */
+const wireTypeMask = 0b111
 /** Memory for each byte of protobuf. All metrics are kept, as labels and bytes, but only one is decoded at a time. */
 const perByte = { kept: 10, decoded: 50 }
 
@@ -35,18 +48,21 @@ export function pushedProtobufCost(body: Uint8Array): number {
   let bytes = perByte.kept * body.length
   let longestFieldBytes = 0
   try {
-    for (const reader = protobuf.Reader.create(body); reader.pos < body.length; bytes += familyBytes) {
-      for (const end = reader.uint32() + reader.pos; reader.pos < end;) {
-        const start = reader.pos
+    const reader = protobuf.Reader.create(body)
+    while (reader.pos < body.length) {
+      const familyLength = reader.uint32()
+      const familyEnd = reader.pos + familyLength
+      while (reader.pos < familyEnd) {
+        const fieldStart = reader.pos
         const tag = reader.uint32()
-        // The lowest three bits of a tag are the wire type
-        reader.skipType(tag & 7)
+        reader.skipType(tag & wireTypeMask)
         if (tag === metricTag) bytes += seriesBytes
-        longestFieldBytes = Math.max(longestFieldBytes, reader.pos - start)
+        longestFieldBytes = Math.max(longestFieldBytes, reader.pos - fieldStart)
       }
+      bytes += familyBytes
     }
   } catch {
-    // The parser stops at the same place, and says why
+    // The body is malformed. The parser will stop at the same place, and report the error
   }
   return bytes + perByte.decoded * longestFieldBytes
 }

@@ -78,6 +78,19 @@ export type PushgatewayTools = Readonly<{
   gather: () => Promise<readonly MetricFamily[]>
 }>
 
+/** The `label` of routes whose requests are not counted: scrapes and preflight requests. */
+const uncounted = ''
+
+const emptyResponse = (status: number): ApiResponse => ({ status, contentType: '', body: '' })
+const pageNotFound = (): ApiResponse => plainError(404, '404 page not found')
+const methodNotAllowed = (): ApiResponse => plainError(405, 'Method Not Allowed')
+
+/**
+ * Completes a route with the Pushgateway's defaults. `right` is what a caller needs if there is an access file. `label`
+ * is the label `handler` of the request metrics.
+ */
+const route = (settings: Route): Route => ({ needsReady: false, api: false, ...settings })
+
 /** Returns all that the HTTP server needs to serve a Pushgateway: routes, error responses and request metrics. */
 export function pushgatewaySurface(
   options: PushgatewayOptions,
@@ -85,24 +98,7 @@ export function pushgatewaySurface(
   tools: PushgatewayTools,
 ): Surface {
   const { metrics, logger, monotonicMs } = tools
-  const requests = metrics.counter(
-    'pushgateway_http_requests_total',
-    'Total HTTP requests processed by the Pushgateway, excluding scrapes.',
-    ['code', 'handler', 'method'],
-  )
-  const quantiles = [0.1, 0.5, 0.9]
-  const sizes = metrics.summary(
-    'pushgateway_http_push_size_bytes',
-    'HTTP request size for pushes to the Pushgateway.',
-    quantiles,
-    ['method'],
-  )
-  const durations = metrics.summary(
-    'pushgateway_http_push_duration_seconds',
-    'HTTP request duration for pushes to the Pushgateway.',
-    quantiles,
-    ['method'],
-  )
+  const { requests, sizes, durations } = registerMetrics(metrics)
 
   const push = async (request: ApiRequest): Promise<ApiResponse> => {
     const startMs = monotonicMs()
@@ -110,73 +106,70 @@ export function pushgatewaySurface(
     const body = await readPush(request, options.utf8Names)
     sizes.labels(method).observe(body.bytesReceived)
     try {
-      const done = await backend.push(partsOf(request), body.families(), request.method === 'PUT', request.scope)
-      if (done === null) return plainError(404, '404 page not found')
-      return { status: backend.isUnchecked ? 202 : 200, contentType: '', body: '' }
+      const isReplacing = request.method === 'PUT'
+      const outcome = await backend.push(pathSegments(request), body.families(), isReplacing, request.scope)
+      if (outcome === null) return pageNotFound()
+      return emptyResponse(backend.isUnchecked ? 202 : 200)
     } finally {
       durations.labels(method).observe((monotonicMs() - startMs) / 1000)
     }
   }
 
-  const remove = async (request: ApiRequest): Promise<ApiResponse> =>
-    (await backend.delete(partsOf(request), request.scope)) === null
-      ? plainError(404, '404 page not found')
-      : { status: 202, contentType: '', body: '' }
-
-  const scrape = async ({ header, scope }: ApiRequest): Promise<ApiResponse> => {
-    const { kind, contentType, escaping } = negotiate(header('accept'))
-    const ownFamilies = scope !== null ? [] : await tools.gather()
-    const pushed = backend.gather(scope).map((family) => escapeFamily(family, escaping))
-
-    // Client libraries push process metrics that the Pushgateway has too, and strict parsers refuse a family that
-    // occurs twice
-    const names = new Set(pushed.map(({ name }) => name))
-    const shared = ownFamilies.filter(({ name }) => names.has(name))
-    const others = ownFamilies.filter(({ name }) => !names.has(name))
-    // The Pushgateway's own metrics are converted to `PushedFamily` by writing them as text and parsing that
-    const merged = mergeFamilies([...pushed, ...readPushedText(writeFamilies(shared, 'text'))])
-    const othersText = writeFamilies(others, 'text')
-    if (kind === 'text') return { status: 200, contentType, body: [writePushedText(merged), othersText] }
-    return { status: 200, contentType, body: [writePushedProtobuf([...merged, ...readPushedText(othersText)])] }
+  const remove = async (request: ApiRequest): Promise<ApiResponse> => {
+    const outcome = await backend.delete(pathSegments(request), request.scope)
+    return outcome === null ? pageNotFound() : emptyResponse(202)
   }
-
-  const routeDefaults = { needsReady: false, api: false }
-  // `right` is what a caller needs if there is an access file. `label` is the label `handler` of the request metrics
-  const route = (
-    methods: readonly string[],
-    path: string,
-    right: Route['right'],
-    label: string,
-    handler: Route['handler'],
-    more: Partial<Route> = {},
-  ): Route => ({
-    ...routeDefaults,
-    methods,
-    path,
-    right,
-    label,
-    handler,
-    ...more,
-  })
-
-  const externalPath = new URL(options.externalUrl).pathname.replace(/\/$/, '')
-  const groups = ({ scope }: ApiRequest) =>
-    backend.groups().filter(({ labels }) => scope?.includes(labelsFromObject(labels)) ?? true)
-  // Tenants do not see the flags
-  const status = ({ scope }: ApiRequest) => (scope === null ? backend.status() : { ...backend.status(), flags: {} })
-  const page = (request: ApiRequest): ApiResponse => groupsPage(groups(request), status(request), externalPath)
+  const wipe = async (): Promise<ApiResponse> => {
+    await backend.wipe()
+    return emptyResponse(202)
+  }
   const quit = (): ApiResponse => {
     if (!options.enableLifecycle) return plain(403, 'Lifecycle API is not enabled.')
     backend.quit()
     return plain(200, 'Requesting termination... Goodbye!')
   }
 
+  const externalPath = new URL(options.externalUrl).pathname.replace(/\/$/, '')
+  const groups = ({ scope }: ApiRequest) =>
+    backend.groups().filter(({ labels }) => scope?.includes(labelsFromObject(labels)) ?? true)
+  // Tenants do not see the flags
+  const status = ({ scope }: ApiRequest) => (scope === null ? backend.status() : { ...backend.status(), flags: {} })
+
+  const page = (request: ApiRequest): ApiResponse => groupsPage(groups(request), status(request), externalPath)
+  const apiStatus = (request: ApiRequest): ApiResponse => success(status(request))
+  const apiMetrics = (request: ApiRequest): ApiResponse => success(groups(request).map(groupJson))
+  const scrape = (request: ApiRequest): Promise<ApiResponse> => scrapeResponse(request, backend, tools)
+  const ok = (): ApiResponse => plain(200, 'OK')
+  const quitByGet = (): ApiResponse => plain(405, 'Only POST or PUT requests allowed.')
+
   // /metrics/ needs a route of its own. Otherwise it would match /metrics/*, and a scrape would get status 405.
   const scrapePaths = options.telemetryPath === '/metrics' ? ['/metrics', '/metrics/'] : [options.telemetryPath]
   const corsWrites = options.corsOrigin !== ''
-  // The options of routes that write. `api` gives them CORS headers, and would also turn on compression by default.
-  const cors = { api: corsWrites, compress: false }
-  const preflights = corsWrites ? ['/metrics/*', '/api/v1/*'] : []
+
+  // Settings that several routes share. `api` gives a route CORS headers, and by default also compression
+  const writing = { api: corsWrites, compress: false }
+  const groupWrite = { path: '/metrics/*', right: 'write', ...writing, forTenants: true } as const
+  const pageRead = { methods: ['GET'], right: 'read', compress: true, forTenants: true } as const
+  const apiRead = { methods: ['GET'], right: 'read', api: true, forTenants: true } as const
+
+  const wipeRoute = route({
+    methods: ['PUT'],
+    path: '/api/v1/admin/wipe',
+    right: 'admin',
+    label: 'wipe',
+    handler: wipe,
+    ...writing,
+  })
+  const readPreflight = route({
+    methods: ['OPTIONS'],
+    path: '/api/v1/*',
+    right: 'none',
+    label: uncounted,
+    handler: () => plain(200, ''),
+    api: true,
+  })
+  const writePreflight = (path: string) => ({ ...preflightRoute(path, 'GET, POST, PUT, DELETE'), label: uncounted })
+
   return {
     routePrefix: options.routePrefix,
     externalUrl: options.externalUrl,
@@ -190,55 +183,74 @@ export function pushgatewaySurface(
       logger.error({ err: messageOf(thrown) }, 'Error while serving a request')
       return plainError(500, messageOf(thrown))
     },
-    notFound: (_path, _method, allowed) =>
-      allowed.length > 0 ? plainError(405, 'Method Not Allowed') : plainError(404, '404 page not found'),
+    notFound: (_path, _method, allowed) => (allowed.length > 0 ? methodNotAllowed() : pageNotFound()),
     observer: (label, method) => {
-      // Scrapes and preflight requests have no label, and are not counted
-      if (label === '') return () => {}
+      if (label === uncounted) return () => {}
       return (status) => requests.labels(String(status), label, method.toLowerCase()).inc()
     },
     routes: [
-      route(['PUT', 'POST'], '/metrics/*', 'write', 'push', push, { ...cors, ownBody: true, forTenants: true }),
-      route(['DELETE'], '/metrics/*', 'write', 'delete', remove, { ...cors, forTenants: true }),
-      route(['GET', 'HEAD'], '/metrics/*', 'login', 'push', () => plainError(405, 'Method Not Allowed')),
-      ...scrapePaths.map((path) => route(['GET'], path, 'read', '', scrape, { compress: true, forTenants: true })),
-      route(['GET'], '/', 'read', 'status', page, { compress: true, forTenants: true }),
-      route(['GET'], '/status', 'read', 'status', page, { compress: true, forTenants: true }),
-      route(['GET', 'HEAD'], '/-/healthy', 'none', 'healthy', () => plain(200, 'OK')),
-      route(['GET', 'HEAD'], '/-/ready', 'none', 'ready', () => plain(200, 'OK')),
-      route(['PUT', 'POST'], '/-/quit', 'admin', 'quit', quit),
-      route(['GET'], '/-/quit', 'login', 'quit', () => plain(405, 'Only POST or PUT requests allowed.')),
-      route(['GET'], '/api/v1/status', 'read', 'api/v1/status', (request) => success(status(request)), {
-        api: true,
-        forTenants: true,
-      }),
-      route(
-        ['GET'],
-        '/api/v1/metrics',
-        'read',
-        'api/v1/metrics',
-        (request) => success(groups(request).map(groupJson)),
-        {
-          api: true,
-          forTenants: true,
-        },
-      ),
-      ...(options.enableAdminApi
-        ? [
-            route(
-              ['PUT'],
-              '/api/v1/admin/wipe',
-              'admin',
-              'wipe',
-              async () => (await backend.wipe(), { status: 202, contentType: '', body: '' }),
-              cors,
-            ),
-          ]
-        : []),
-      ...(corsWrites ? [] : [route(['OPTIONS'], '/api/v1/*', 'none', '', () => plain(200, ''), { api: true })]),
-      ...preflights.map((path) => ({ ...preflightRoute(path, 'GET, POST, PUT, DELETE'), label: '' })),
+      route({ ...groupWrite, methods: ['PUT', 'POST'], label: 'push', handler: push, ownBody: true }),
+      route({ ...groupWrite, methods: ['DELETE'], label: 'delete', handler: remove }),
+      route({ methods: ['GET', 'HEAD'], path: '/metrics/*', right: 'login', label: 'push', handler: methodNotAllowed }),
+      ...scrapePaths.map((path) => route({ ...pageRead, path, label: uncounted, handler: scrape })),
+      route({ ...pageRead, path: '/', label: 'status', handler: page }),
+      route({ ...pageRead, path: '/status', label: 'status', handler: page }),
+      route({ methods: ['GET', 'HEAD'], path: '/-/healthy', right: 'none', label: 'healthy', handler: ok }),
+      route({ methods: ['GET', 'HEAD'], path: '/-/ready', right: 'none', label: 'ready', handler: ok }),
+      route({ methods: ['PUT', 'POST'], path: '/-/quit', right: 'admin', label: 'quit', handler: quit }),
+      route({ methods: ['GET'], path: '/-/quit', right: 'login', label: 'quit', handler: quitByGet }),
+      route({ ...apiRead, path: '/api/v1/status', label: 'api/v1/status', handler: apiStatus }),
+      route({ ...apiRead, path: '/api/v1/metrics', label: 'api/v1/metrics', handler: apiMetrics }),
+      ...(options.enableAdminApi ? [wipeRoute] : []),
+      ...(corsWrites ? [writePreflight('/metrics/*'), writePreflight('/api/v1/*')] : [readPreflight]),
     ],
   }
+}
+
+function registerMetrics(metrics: MetricsRegistry) {
+  const quantiles = [0.1, 0.5, 0.9]
+  return {
+    requests: metrics.counter(
+      'pushgateway_http_requests_total',
+      'Total HTTP requests processed by the Pushgateway, excluding scrapes.',
+      ['code', 'handler', 'method'],
+    ),
+    sizes: metrics.summary(
+      'pushgateway_http_push_size_bytes',
+      'HTTP request size for pushes to the Pushgateway.',
+      quantiles,
+      ['method'],
+    ),
+    durations: metrics.summary(
+      'pushgateway_http_push_duration_seconds',
+      'HTTP request duration for pushes to the Pushgateway.',
+      quantiles,
+      ['method'],
+    ),
+  }
+}
+
+/** The pushed metrics together with those of the Pushgateway itself, in the format that the scraper accepts. */
+async function scrapeResponse(
+  { header, scope }: ApiRequest,
+  backend: PushgatewayBackend,
+  tools: PushgatewayTools,
+): Promise<ApiResponse> {
+  const { kind, contentType, escaping } = negotiate(header('accept'))
+  const gatewayFamilies = scope !== null ? [] : await tools.gather()
+  const pushed = backend.gather(scope).map((family) => escapeFamily(family, escaping))
+
+  // Client libraries push process metrics that the Pushgateway has too, and strict parsers refuse a family that occurs
+  // twice
+  const pushedNames = new Set(pushed.map(({ name }) => name))
+  const alsoPushed = gatewayFamilies.filter(({ name }) => pushedNames.has(name))
+  const notPushed = gatewayFamilies.filter(({ name }) => !pushedNames.has(name))
+
+  // The Pushgateway's own metrics are converted to `PushedFamily` by writing them as text and parsing that
+  const merged = mergeFamilies([...pushed, ...readPushedText(writeFamilies(alsoPushed, 'text'))])
+  const notPushedText = writeFamilies(notPushed, 'text')
+  if (kind === 'text') return { status: 200, contentType, body: [writePushedText(merged), notPushedText] }
+  return { status: 200, contentType, body: [writePushedProtobuf([...merged, ...readPushedText(notPushedText)])] }
 }
 
 /** Joins families of the same name and type. The last help text wins. */
@@ -262,8 +274,9 @@ function statusOf({ code }: PromhiveError): number {
  * Splits the path into segments. A value can't contain a slash, because even an escaped one separates segments.
  * The trailing slash of `job/‹name›/` is ignored.
  */
-function partsOf({ parameters }: ApiRequest): string[] {
-  const parts = (parameters['*'] ?? '').split('/')
-  if (parts.length === 3 && parts[2] === '') parts.pop()
-  return parts
+function pathSegments({ parameters }: ApiRequest): string[] {
+  const segments = (parameters['*'] ?? '').split('/')
+  const isJobWithTrailingSlash = segments.length === 3 && segments.at(-1) === ''
+  if (isJobWithTrailingSlash) segments.pop()
+  return segments
 }

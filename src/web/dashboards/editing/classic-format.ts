@@ -16,6 +16,7 @@ import {
   bottomOf,
   compacted,
   freePlace,
+  gridColumns,
   inserted,
   rearranged,
   type Place,
@@ -24,7 +25,7 @@ import { listOf, numberOf, recordOf, recordsOf, textOf, type Json } from '../jso
 import { pathOf } from '../panel-paths.ts'
 import { allPanels } from '../rows.ts'
 import { libraryModelOf } from '../exports.ts'
-import { sourcesOf } from '../sources.ts'
+import { sourceClassifierFor } from '../sources.ts'
 import { ClassicPanel } from './classic-panel.ts'
 import {
   listAt,
@@ -39,20 +40,40 @@ import {
   type Mutable,
 } from './format.ts'
 
+/** The size of a panel without a `gridPos`, in columns and lines of the grid. */
+const defaultSize = { width: 12, height: 8 }
+const rowHeight = 1
+/** Grafana's numbers for a new query variable: it is refreshed when the time range changes, and sorted by alphabet. */
+const queryVariableDefaults = { refresh: 2, sort: 1 }
+
+const isRow = (panel: Json): boolean => panel['type'] === 'row'
+
 function placeOf(panel: Json): Place {
   const { x, y, w, h } = recordOf(panel['gridPos'])
-  return [numberOf(x) ?? 0, numberOf(y) ?? 0, numberOf(w) ?? 12, numberOf(h) ?? (isRow(panel) ? 1 : 8)]
+  const defaultHeight = isRow(panel) ? rowHeight : defaultSize.height
+  return [numberOf(x) ?? 0, numberOf(y) ?? 0, numberOf(w) ?? defaultSize.width, numberOf(h) ?? defaultHeight]
 }
-const topOf = (panel: Json): number => placeOf(panel)[1]
+
+function topOf(panel: Json): number {
+  const [, y] = placeOf(panel)
+  return y
+}
 
 function setPlace(panel: Mutable, [x, y, w, h]: Place): void {
   Object.assign(objectAt(panel, 'gridPos'), { h, w, x, y })
 }
-const isRow = (panel: Json): boolean => panel['type'] === 'row'
 
-/** Moves panels up or down together, so that the highest begins at this line. */
+const movedDown = ([x, y, width, height]: Place, lines: number): Place => [x, lines + y, width, height]
+
+/** The index in a path such as `panels/3`; null if the path does not lead to an entry of the top-level list. */
+function topLevelIndex(path: string): number | null {
+  const [, index] = /^panels\/(\d+)$/.exec(path) ?? []
+  return index === undefined ? null : Number(index)
+}
+
+/** Moves panels up or down together, so that the highest begins at the line `top`. */
 function shiftTo(top: number, panels: readonly Mutable[]): void {
-  const shift = top - panels.reduce((highest, one) => Math.min(highest, topOf(one)), Infinity)
+  const shift = top - panels.reduce((highest, panel) => Math.min(highest, topOf(panel)), Infinity)
   if (shift !== 0) for (const panel of panels) objectAt(panel, 'gridPos')['y'] = topOf(panel) + shift
 }
 
@@ -72,11 +93,16 @@ type Section = { readonly row: Mutable | null; list: unknown[] | null; panels: r
 function layOutAfterMove(sections: readonly Section[], target: Section, topLevel: readonly unknown[]): void {
   let top = 0
   for (const section of sections) {
-    if (section.row !== null) objectAt(section.row, 'gridPos')['y'] = top++
-    if (section.list !== topLevel && section !== target) continue
+    if (section.row !== null) {
+      objectAt(section.row, 'gridPos')['y'] = top
+      top += rowHeight
+    }
+    const takesRoom = section.list === topLevel
+    if (!takesRoom && section !== target) continue
+
     const panels = compacted(section.panels)
-    for (const one of panels) setPlace(one.panel, [one.place[0], top + one.place[1], one.place[2], one.place[3]])
-    if (section.list === topLevel) top += bottomOf(panels.map((one) => one.place))
+    for (const { panel, place } of panels) setPlace(panel, movedDown(place, top))
+    if (takesRoom) top += bottomOf(panels.map(({ place }) => place))
   }
 }
 
@@ -107,19 +133,23 @@ export class ClassicFormat implements Format {
     this.#convertOldRows()
     const panel = { id: nextId(allPanels(this.#root)), type: 'timeseries', title: '', datasource: this.#datasource() }
     const list = listAt(this.#root, 'panels')
+
     // A row takes the full width, whatever its `gridPos` says
-    setPlace(panel, freePlace(recordsOf(list).map((one) => (isRow(one) ? [0, topOf(one), 24, 1] : placeOf(one)))))
-    return `panels/${list.push(panel) - 1}`
+    const occupiedBy = (entry: Json): Place =>
+      isRow(entry) ? [0, topOf(entry), gridColumns, rowHeight] : placeOf(entry)
+    setPlace(panel, freePlace(recordsOf(list).map(occupiedBy)))
+    list.push(panel)
+    return `panels/${list.length - 1}`
   }
 
   duplicate(givenPath: string): string {
     const { path, list, panel } = this.#locate(this.#convertOldRows(givenPath))
-    const at = list.indexOf(panel) + 1
+    const copyIndex = list.indexOf(panel) + 1
     const copy = { ...structuredClone(panel), id: nextId(allPanels(this.#root)) }
-    list.splice(at, 0, copy)
+    list.splice(copyIndex, 0, copy)
     // The copy has the place of the original, so resolve the overlap
     this.#arrangeRowOf(path, compacted)
-    return path.replace(/\d+$/, String(at))
+    return path.replace(/\d+$/, String(copyIndex))
   }
 
   remove(path: string): void {
@@ -129,7 +159,7 @@ export class ClassicFormat implements Format {
 
   place(givenPath: string, place: Place): string {
     const { path, panel } = this.#locate(this.#convertOldRows(givenPath))
-    this.#arrangeRowOf(path, (panels) => rearranged(panels, (one) => one.panel === panel, place))
+    this.#arrangeRowOf(path, (panels) => rearranged(panels, (entry) => entry.panel === panel, place))
     return path
   }
 
@@ -141,23 +171,26 @@ export class ClassicFormat implements Format {
     if (target === undefined) throw noRow(row)
 
     list.splice(list.indexOf(panel), 1)
-    for (const section of sections) section.panels = section.panels.filter((one) => one.panel !== panel)
+    for (const section of sections) section.panels = section.panels.filter((entry) => entry.panel !== panel)
 
     // In the JSON, the panel goes after the target's last panel, or else directly after its row
     target.list ??= target.row?.['collapsed'] === true ? listAt(target.row, 'panels') : topLevel
-    const at = target.list.indexOf(target.panels.at(-1)?.panel ?? target.row) + 1
-    target.list.splice(at, 0, panel)
+    const predecessor = target.panels.at(-1)?.panel ?? target.row
+    const index = target.list.indexOf(predecessor) + 1
+    target.list.splice(index, 0, panel)
     target.panels = inserted(target.panels, { panel, place })
 
     layOutAfterMove(sections, target, topLevel)
-    return target.list === topLevel ? `panels/${at}` : `panels/${topLevel.indexOf(target.row)}/panels/${at}`
+    return target.list === topLevel ? `panels/${index}` : `panels/${topLevel.indexOf(target.row)}/panels/${index}`
   }
 
   /** Repeats a panel for each value of a variable; '' ends that. Undefined settings stay as they are. */
   repeat(path: string, { variable, direction, maxPerRow }: RepeatChange): void {
     const { panel } = this.#locate(path)
-    if (variable === '')
-      return void Object.assign(panel, { repeat: undefined, repeatDirection: undefined, maxPerRow: undefined })
+    if (variable === '') {
+      Object.assign(panel, { repeat: undefined, repeatDirection: undefined, maxPerRow: undefined })
+      return
+    }
     panel['repeat'] = variable ?? panel['repeat']
     panel['repeatDirection'] = direction ?? panel['repeatDirection'] ?? 'h'
     panel['maxPerRow'] = maxPerRow ?? panel['maxPerRow']
@@ -166,7 +199,7 @@ export class ClassicFormat implements Format {
   addRow(title: string): void {
     this.#convertOldRows()
     const list = listAt(this.#root, 'panels')
-    const gridPos = { h: 1, w: 24, x: 0, y: bottomOf(recordsOf(list).map(placeOf)) }
+    const gridPos = { h: rowHeight, w: gridColumns, x: 0, y: bottomOf(recordsOf(list).map(placeOf)) }
     list.push({ id: nextId(allPanels(this.#root)), type: 'row', title, collapsed: false, gridPos, panels: [] })
   }
 
@@ -176,10 +209,14 @@ export class ClassicFormat implements Format {
   }
 
   collapseRow(row: number, isCollapsed: boolean): void {
-    const old = this.#oldRow(row)
-    // The oldest variant shows titles only if a row is collapsed or has `showTitle`. Set that, or opening the row could
-    // hide its title
-    if (old !== null) return void Object.assign(old, { collapse: isCollapsed, showTitle: true })
+    const oldRow = this.#oldRow(row)
+    if (oldRow !== null) {
+      // The oldest variant shows titles only if a row is collapsed or has `showTitle`. Without `showTitle`, opening the
+      // row could hide its title
+      Object.assign(oldRow, { collapse: isCollapsed, showTitle: true })
+      return
+    }
+
     const { sections, section, json } = this.#requireRow(row)
     json['collapsed'] = isCollapsed
     json['panels'] = isCollapsed ? section.panels.map(({ panel }) => panel) : []
@@ -191,10 +228,10 @@ export class ClassicFormat implements Format {
     json['repeat'] = variable || undefined
   }
 
-  moveRow(row: number, to: number): void {
-    this.#requireRow(to)
+  moveRow(row: number, newRow: number): void {
+    this.#requireRow(newRow)
     const { sections, section } = this.#requireRow(row)
-    this.#stackSections(sections.toSpliced(row, 1).toSpliced(to, 0, section))
+    this.#stackSections(sections.toSpliced(row, 1).toSpliced(newRow, 0, section))
   }
 
   removeRow(row: number, keepsPanels: boolean): void {
@@ -202,10 +239,10 @@ export class ClassicFormat implements Format {
     const above = sections[row - 1]!
     if (keepsPanels) {
       // Append the panels to the section above
-      const top =
-        above.panels.length === 0 ? topOf(above.row ?? {}) + 1 : bottomOf(above.panels.map(({ place }) => place))
-      const kept = section.panels.map(({ panel }) => panel)
-      shiftTo(top, kept)
+      const belowTitle = topOf(above.row ?? {}) + rowHeight
+      const top = above.panels.length === 0 ? belowTitle : bottomOf(above.panels.map(({ place }) => place))
+      const movedPanels = section.panels.map(({ panel }) => panel)
+      shiftTo(top, movedPanels)
       above.panels = [...above.panels, ...section.panels]
       if (above.row?.['collapsed'] === true) above.row['panels'] = above.panels.map(({ panel }) => panel)
     }
@@ -214,10 +251,12 @@ export class ClassicFormat implements Format {
 
   setVariable(name: string, type: VariableType, query: string): Mutable {
     const list = listAt(objectAt(this.#root, 'templating'), 'list')
-    let variable = list.map(mutable).find((one) => one['name'] === name)
-    // In Grafana's numbers: refresh when the time range changes, and sort alphabetically
-    const ofQuery = type === 'query' && { datasource: this.#datasource(), refresh: 2, sort: 1 }
-    if (variable === undefined) list.push((variable = { name, type, ...ofQuery }))
+    let variable = list.map(mutable).find((existing) => existing['name'] === name)
+    if (variable === undefined) {
+      const querySettings = type === 'query' ? { datasource: this.#datasource(), ...queryVariableDefaults } : {}
+      variable = { name, type, ...querySettings }
+      list.push(variable)
+    }
 
     variable['type'] = type === 'text' ? 'textbox' : type
     // Depending on Grafana's version, the query is a string or an object, and is repeated in `definition`
@@ -228,15 +267,18 @@ export class ClassicFormat implements Format {
   }
 
   removeVariable(name: string): void {
-    removeWhere(listAt(objectAt(this.#root, 'templating'), 'list'), (one) => one['name'] === name)
+    removeWhere(listAt(objectAt(this.#root, 'templating'), 'list'), (variable) => variable['name'] === name)
   }
 
   #locate(path: string): Located {
-    if (!/^((panels|rows)\/\d+\/)?panels\/\d+$/.test(path)) throw noPanel(path)
-    const steps = path.split('/')
-    const owner = steps.length === 2 ? this.#root : mutable(listOf(this.#root[steps[0]!])[Number(steps[1])])
+    // `panels/3`, or within a row `panels/3/panels/0` or `rows/3/panels/0`
+    const match = /^(?:(panels|rows)\/(\d+)\/)?panels\/(\d+)$/.exec(path)
+    if (match === null) throw noPanel(path)
+    const [, rowListKey, rowIndex, panelIndex] = match
+
+    const owner = rowListKey === undefined ? this.#root : mutable(listOf(this.#root[rowListKey])[Number(rowIndex)])
     const list = listOf(owner['panels']) as unknown[]
-    const panel = mutable(list[Number(steps.at(-1))])
+    const panel = mutable(list[Number(panelIndex)])
     if (!list.includes(panel) || isRow(panel)) throw noPanel(path)
     return { path, list, panel }
   }
@@ -262,19 +304,22 @@ export class ClassicFormat implements Format {
    * `layOutAfterMove`, it only shifts a section's panels together. Panels in a collapsed row's own list take no room.
    */
   #stackSections(sections: readonly Section[]): void {
-    const before = listOf(this.#root['panels'])
+    const oldOrder = listOf(this.#root['panels'])
     let top = 0
     this.#root['panels'] = sections.flatMap(({ row, panels }) => {
-      const inside = new Set(listOf(row?.['panels']))
-      const open = panels.flatMap(({ panel }) => (inside.has(panel) ? [] : [panel]))
-      if (row !== null) shiftTo(top++, [row])
-      shiftTo(top, open)
-      top = Math.max(top, bottomOf(open.map(placeOf)))
+      const collapsedPanels = new Set(listOf(row?.['panels']))
+      const openPanels = panels.flatMap(({ panel }) => (collapsedPanels.has(panel) ? [] : [panel]))
+      if (row !== null) {
+        shiftTo(top, [row])
+        top += rowHeight
+      }
+      shiftTo(top, openPanels)
+      top = Math.max(top, bottomOf(openPanels.map(placeOf)))
 
       // Keep the order of the file, for a small diff, unless panels have just come out of a collapsed row
-      const ordered = open.every((one) => before.includes(one))
-        ? open.toSorted((a, b) => before.indexOf(a) - before.indexOf(b))
-        : open
+      const ordered = openPanels.every((panel) => oldOrder.includes(panel))
+        ? openPanels.toSorted((a, b) => oldOrder.indexOf(a) - oldOrder.indexOf(b))
+        : openPanels
       return row === null ? ordered : [row, ...ordered]
     })
   }
@@ -283,11 +328,12 @@ export class ClassicFormat implements Format {
   #sections(): readonly Section[] {
     const topLevel = listOf(this.#root['panels'])
     const groups: { row: Mutable | null; members: Located[] }[] = [{ row: null, members: [] }]
-    for (const one of allPanels(this.#root)) {
-      // `allPanels` invents a row without a path for top-level panels that follow a collapsed row. Its `row` is null
-      const index = /^panels\/(\d+)$/.exec(pathOf(one))?.[1]
-      if (isRow(one)) groups.push({ row: index === undefined ? null : mutable(topLevel[Number(index)]), members: [] })
-      else groups.at(-1)!.members.push(this.#locate(pathOf(one)))
+    for (const entry of allPanels(this.#root)) {
+      if (isRow(entry)) {
+        // `allPanels` invents a row without a path for top-level panels that follow a collapsed row. Its `row` is null
+        const index = topLevelIndex(pathOf(entry))
+        groups.push({ row: index === null ? null : mutable(topLevel[index]), members: [] })
+      } else groups.at(-1)!.members.push(this.#locate(pathOf(entry)))
     }
     return groups.map(({ row, members }) => ({
       row,
@@ -301,29 +347,26 @@ export class ClassicFormat implements Format {
     path: string,
     arrange: <T extends Located & Readonly<{ place: Place }>>(panels: readonly T[]) => readonly T[],
   ): void {
-    // `all` is in the order of the page, so the row's panels lie between the nearest rows before and after this panel
-    const all = allPanels(this.#root)
-    const at = all.findIndex((one) => pathOf(one) === path)
-    const start = all.findLastIndex((one, i) => i < at && isRow(one)) + 1
-    const next = all.findIndex((one, i) => i > at && isRow(one))
-    const end = next < 0 ? all.length : next
-    const panels = all.slice(start, end).map((one) => ({ ...this.#locate(pathOf(one)), place: placeOf(one) }))
+    // The entries are in the order of the page, so the row's panels lie between the nearest rows around this panel
+    const entries = allPanels(this.#root)
+    const index = entries.findIndex((entry) => pathOf(entry) === path)
+    const start = entries.findLastIndex((entry, i) => i < index && isRow(entry)) + 1
+    const nextRowIndex = entries.findIndex((entry, i) => i > index && isRow(entry))
+    const end = nextRowIndex < 0 ? entries.length : nextRowIndex
+    const panels = entries.slice(start, end).map((entry) => ({ ...this.#locate(pathOf(entry)), place: placeOf(entry) }))
 
     // `arrange` returns places that begin at y = 0, which are moved down to where the row's panels begin
-    const highest = panels.reduce((top, { place }) => Math.min(top, place[1]), Infinity)
-    const top = Math.max(highest, start === 0 ? 0 : topOf(all[start - 1]!) + 1)
+    const highestPanelTop = panels.reduce((highest, { place: [, y] }) => Math.min(highest, y), Infinity)
+    const belowTitle = start === 0 ? 0 : topOf(entries[start - 1]!) + rowHeight
+    const top = Math.max(highestPanelTop, belowTitle)
     const arranged = arrange(panels)
-    for (const {
-      panel,
-      place: [x, y, width, height],
-    } of arranged)
-      setPlace(panel, [x, top + y, width, height])
+    for (const { panel, place } of arranged) setPlace(panel, movedDown(place, top))
 
     // The panels in a collapsed row take no room, so nothing has to move for them
     const topLevel = listOf(this.#root['panels'])
     if (!panels.some(({ list }) => list === topLevel)) return
 
-    this.#pushDown(all.slice(end), top + bottomOf(arranged.map(({ place }) => place)))
+    this.#pushDown(entries.slice(end), top + bottomOf(arranged.map(({ place }) => place)))
   }
 
   /**
@@ -331,12 +374,13 @@ export class ClassicFormat implements Format {
    */
   #pushDown(following: readonly Json[], top: number): void {
     const topLevel = listOf(this.#root['panels'])
-    const later = following.flatMap((one) =>
-      /^panels\/\d+$/.test(pathOf(one)) ? [mutable(topLevel[Number(pathOf(one).split('/')[1])])] : [],
-    )
+    const toMove = following.flatMap((entry) => {
+      const index = topLevelIndex(pathOf(entry))
+      return index === null ? [] : [mutable(topLevel[index])]
+    })
 
-    const shift = later.length === 0 ? 0 : top - topOf(later[0]!)
-    if (shift > 0) for (const panel of later) objectAt(panel, 'gridPos')['y'] = topOf(panel) + shift
+    const shift = toMove.length === 0 ? 0 : top - topOf(toMove[0]!)
+    if (shift > 0) for (const panel of toMove) objectAt(panel, 'gridPos')['y'] = topOf(panel) + shift
   }
 
   /**
@@ -347,14 +391,16 @@ export class ClassicFormat implements Format {
     const root = this.#root
     if (recordsOf(root['panels']).length > 0 || !('rows' in root)) return path
 
-    const all = allPanels(root)
+    const entries = allPanels(root)
     const panels: Mutable[] = []
-    let id = nextId(all)
-    let moved = path
-    for (const one of all) {
+    let newRowId = nextId(entries)
+    let convertedPath = path
+    for (const entry of entries) {
+      const withRowFields = isRow(entry) ? { id: newRowId++, ...entry, panels: [] } : entry
       // Copying through JSON drops the path that `allPanels` has attached
-      const panel = JSON.parse(JSON.stringify(isRow(one) ? { id: id++, ...one, panels: [] } : one)) as Mutable
-      const row = isRow(one) ? undefined : panels.findLast(isRow)
+      const panel = JSON.parse(JSON.stringify(withRowFields)) as Mutable
+      const row = isRow(entry) ? undefined : panels.findLast(isRow)
+
       let newPath: string
       if (row?.['collapsed'] === true) {
         const inRow = listAt(row, 'panels')
@@ -364,12 +410,12 @@ export class ClassicFormat implements Format {
         panels.push(panel)
         newPath = `panels/${panels.length - 1}`
       }
-      if (pathOf(one) === path) moved = newPath
+      if (pathOf(entry) === path) convertedPath = newPath
     }
 
     delete root['rows']
     root['panels'] = panels
-    return moved
+    return convertedPath
   }
 
   /**
@@ -377,22 +423,21 @@ export class ClassicFormat implements Format {
    * panel, or else undefined for Grafana's default.
    */
   #datasource(): unknown {
-    const sourceOf = sourcesOf(this.#root)
+    const classifySource = sourceClassifierFor(this.#root)
     const variables = recordsOf(recordOf(this.#root['templating'])['list'])
     const variable = variables.find(({ type, query }) => type === 'datasource' && query === 'prometheus')
     if (variable !== undefined) return { type: 'prometheus', uid: `\${${textOf(variable['name'])}}` }
 
     // The data sources of panels that have PromQL queries (`expr`) or name a Prometheus, and of those queries
-    const named = allPanels(this.#root).flatMap(({ datasource, targets }) => {
+    const isPrometheus = (source: unknown): boolean => classifySource(source).kind === 'prometheus'
+    const candidates = allPanels(this.#root).flatMap(({ datasource, targets }) => {
       const queries = recordsOf(targets).filter((target) => 'expr' in target)
-      return queries.length > 0 || sourceOf(datasource).kind === 'own'
-        ? [datasource, ...queries.map((one) => one['datasource'])]
-        : []
+      if (queries.length === 0 && !isPrometheus(datasource)) return []
+      return [datasource, ...queries.map((query) => query['datasource'])]
     })
-    // Prefer a Prometheus source (`own`) to one of an unknown kind (''): older files have only a name, without a type
-    return structuredClone(
-      named.find((one) => sourceOf(one).kind === 'own') ??
-        named.find((one) => Boolean(one) && sourceOf(one).kind === ''),
-    )
+
+    // Older files have only the name of a source, without its type. Such a source is the second choice
+    const isOnlyNamed = (source: unknown): boolean => Boolean(source) && classifySource(source).kind === 'unknown'
+    return structuredClone(candidates.find(isPrometheus) ?? candidates.find(isOnlyNamed))
   }
 }

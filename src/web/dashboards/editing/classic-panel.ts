@@ -18,7 +18,7 @@ export class ClassicPanel implements EditablePanel {
   }
 
   set type(type: string) {
-    this.#convertKind()
+    this.#migrateObsoleteType()
     this.json['type'] = type
   }
 
@@ -28,7 +28,8 @@ export class ClassicPanel implements EditablePanel {
   }
 
   get queries(): EditablePanel['queries'] {
-    return listOf(this.json['targets']).map((one) => ({ ref: textOf(mutable(one)['refId']), spec: mutable(one) }))
+    const targets = listOf(this.json['targets']).map(mutable)
+    return targets.map((spec) => ({ ref: textOf(spec['refId']), spec }))
   }
 
   /** The object with the panel's `title` and `description`. */
@@ -40,20 +41,21 @@ export class ClassicPanel implements EditablePanel {
   setUnit(unit: string): void {
     const { json } = this
     if (json['type'] === 'singlestat') json['format'] = unit || 'none'
-    else if (json['type'] === 'graph' && recordsOf(json['yaxes']).length > 0)
-      mutable(listOf(json['yaxes'])[0])['format'] = unit || 'none'
-    else defaultsOf(this)['unit'] = unit || undefined
+    else if (json['type'] === 'graph' && recordsOf(json['yaxes']).length > 0) {
+      const [leftAxis] = listOf(json['yaxes'])
+      mutable(leftAxis)['format'] = unit || 'none'
+    } else defaultsOf(this)['unit'] = unit || undefined
   }
 
   /** Sets the text of a text panel. Before Grafana 7, `content` was a key of the panel itself, and not of `options`. */
   setContent(content: string): void {
-    const isOld = 'content' in this.json
-    if (!isOld || 'content' in recordOf(this.json['options'])) this.options()['content'] = content
-    if (isOld) this.json['content'] = content
+    const hasTopLevelContent = 'content' in this.json
+    if (!hasTopLevelContent || 'content' in recordOf(this.json['options'])) this.options()['content'] = content
+    if (hasTopLevelContent) this.json['content'] = content
   }
 
   fieldConfig(): Mutable {
-    this.#convertKind()
+    this.#migrateObsoleteType()
     const config = objectAt(this.json, 'fieldConfig')
     objectAt(config, 'defaults')
     listAt(config, 'overrides')
@@ -61,13 +63,14 @@ export class ClassicPanel implements EditablePanel {
   }
 
   options(): Mutable {
-    this.#convertKind()
+    this.#migrateObsoleteType()
     return objectAt(this.json, 'options')
   }
 
   transformations(): ReturnType<EditablePanel['transformations']> {
-    this.#convertKind()
-    return listOf(this.json['transformations']).map((one) => ({ id: textOf(mutable(one)['id']), spec: mutable(one) }))
+    this.#migrateObsoleteType()
+    const transformations = listOf(this.json['transformations']).map(mutable)
+    return transformations.map((spec) => ({ id: textOf(spec['id']), spec }))
   }
 
   addTransformation(index: number, id: string, options: Json): void {
@@ -89,14 +92,16 @@ export class ClassicPanel implements EditablePanel {
   }
 
   /** Converts a panel of an obsolete type, such as `graph`, to its successor. The old options stay, and are ignored. */
-  #convertKind(): void {
+  #migrateObsoleteType(): void {
     const { json } = this
     const migrated = migratedPanel(json)
     if (migrated === json) return
-    // The conversion is made for drawing, so it has some options that Grafana does not write
+
+    // `migratedPanel` serves the drawing of panels, and adds options that Grafana does not write. They are removed
     const options: Mutable = { ...recordOf(json['options']), ...recordOf(migrated['options']), oldSort: undefined }
     if (migrated['type'] === 'timeseries') delete options['reduceOptions']
     Object.assign(json, migrated, { options })
+
     const defaults = objectAt(json, 'fieldConfig', 'defaults')
     // Old files have null or text in place of these numbers
     for (const key of ['min', 'max', 'decimals']) defaults[key] = numberOf(defaults[key]) ?? undefined

@@ -21,12 +21,15 @@ import { queryFormats, setExpression } from './panel-kinds.ts'
 import { changePanel } from './panel-settings.ts'
 import { ResourceFormat } from './resource-format.ts'
 
+/** The path that stands for no panel. */
+const noPath = ''
+
 const emptyDashboard = {
   uid: '',
   title: 'New dashboard',
   tags: [],
   schemaVersion: 39,
-  graphTooltip: 1,
+  graphTooltip: 1, // shared crosshair
   refresh: '1m',
   time: { from: 'now-1h', to: 'now' },
   templating: { list: [{ name: 'datasource', label: 'Data source', type: 'datasource', query: 'prometheus' }] },
@@ -49,30 +52,37 @@ export function dashboardIn(text: string): Json {
  */
 export function edited(request: DraftRequest): Readonly<{ text: string; panel: EditedPanel | null }> {
   const text = request.text || `${JSON.stringify(emptyDashboard, null, 2)}\n`
-  // Throws if the text is too large or no dashboard
+  // Throws if the text is too large, or is not a dashboard
   dashboardIn(text)
 
   const json = mutable(JSON.parse(withoutBom(text)))
-  const file = fileOf(json)
+  const file = unwrapFile(json)
   let { path } = request
-  for (const edit of request.edits) path = apply(file, edit) ?? path
+  for (const edit of request.edits) {
+    const newPath = applyEdit(file, edit)
+    if (newPath !== undefined) path = newPath
+  }
+
   return {
     text: request.edits.length === 0 ? text : patched(text, json),
-    panel: path === '' ? null : described(file.format, path),
+    panel: path === noPath ? null : describePanel(file.format, path),
   }
 }
 
-/**
- * `root` is the dashboard itself. `metadata` belongs to the resource that wraps it, and has the uid; null without one.
- */
-type File = Readonly<{ root: Mutable; format: Format; metadata: Mutable | null }>
+type File = Readonly<{
+  /** The dashboard itself, without what wraps it. */
+  root: Mutable
+  format: Format
+  /** The metadata of the resource that wraps the dashboard, which has the uid; null if there is no such resource. */
+  metadata: Mutable | null
+}>
 
 /**
  * Unwraps a response of Grafana's API (`dashboard`) or a resource (`spec`), like documents.ts, and detects the format.
  */
-function fileOf(json: Mutable, resource: Mutable = {}): File {
-  if (Object.keys(recordOf(json['dashboard'])).length > 0) return fileOf(mutable(json['dashboard']))
-  if (Object.keys(recordOf(json['spec'])).length > 0) return fileOf(mutable(json['spec']), json)
+function unwrapFile(json: Mutable, resource: Mutable = {}): File {
+  if (Object.keys(recordOf(json['dashboard'])).length > 0) return unwrapFile(mutable(json['dashboard']))
+  if (Object.keys(recordOf(json['spec'])).length > 0) return unwrapFile(mutable(json['spec']), json)
   const format =
     'elements' in json && 'layout' in json
       ? new ResourceFormat(json, textOf(resource['apiVersion']))
@@ -81,10 +91,10 @@ function fileOf(json: Mutable, resource: Mutable = {}): File {
 }
 
 /**
- * Returns the path of the panel that the edit has added or moved, '' if earlier paths may no longer be valid, and
+ * Returns the path of the panel that the edit has added or moved, `noPath` if earlier paths may no longer be valid, and
  * undefined if they still are.
  */
-function apply(file: File, edit: DashboardEdit): string | undefined {
+function applyEdit(file: File, edit: DashboardEdit): string | undefined {
   const { format } = file
   switch (edit.kind) {
     case 'dashboard':
@@ -93,7 +103,7 @@ function apply(file: File, edit: DashboardEdit): string | undefined {
     case 'add': {
       const path = format.add()
       const panel = format.panel(path)
-      for (const [index, expr] of edit.exprs.entries()) queryAt(panel, index)['expr'] = expr
+      for (const [index, expr] of edit.exprs.entries()) ensureQuery(panel, index)['expr'] = expr
       changePanel(panel, { title: edit.title, type: edit.type, unit: edit.unit || undefined })
       return edit.into === undefined ? path : format.move(path, edit.into.row, edit.into.place)
     }
@@ -114,7 +124,7 @@ function apply(file: File, edit: DashboardEdit): string | undefined {
       return undefined
     case 'query': {
       const panel = format.panel(edit.path)
-      const query = queryAt(panel, edit.index)
+      const query = ensureQuery(panel, edit.index)
       if (edit.expr !== undefined) setExpression(panel, query, edit.expr)
       if (edit.legend !== undefined) query['legendFormat'] = edit.legend
       return undefined
@@ -136,21 +146,21 @@ function apply(file: File, edit: DashboardEdit): string | undefined {
       return format.duplicate(edit.path)
     case 'remove':
       format.remove(edit.path)
-      return ''
+      return noPath
     case 'addRow':
       format.addRow(edit.title)
-      return ''
+      return noPath
     case 'row':
       if (edit.title !== undefined) format.renameRow(edit.row, edit.title)
       if (edit.repeat !== undefined) format.repeatRow(edit.row, edit.repeat)
       if (edit.isCollapsed !== undefined) format.collapseRow(edit.row, edit.isCollapsed)
-      return ''
+      return noPath
     case 'moveRow':
       format.moveRow(edit.row, edit.to)
-      return ''
+      return noPath
     case 'removeRow':
       format.removeRow(edit.row, edit.keepsPanels)
-      return ''
+      return noPath
     case 'variable':
       setVariable(format, edit)
       return undefined
@@ -166,10 +176,13 @@ function changeDashboard(
 ): void {
   if (title !== undefined) root['title'] = title
   if (tags !== undefined) root['tags'] = tags
-  // A resource has the uid as its name. If its dashboard repeats the uid, both are set
-  if (uid !== undefined && metadata !== null) metadata['name'] = uid
-  if (uid !== undefined && (metadata === null || 'uid' in root)) format.setUid(uid)
+  if (uid !== undefined) {
+    // A resource has the uid as its name. If its dashboard repeats the uid, both are set
+    if (metadata !== null) metadata['name'] = uid
+    if (metadata === null || 'uid' in root) format.setUid(uid)
+  }
   if (time !== undefined) Object.assign(format.time(), time)
+
   if (folder === undefined) return
   // The folder is a value in the JSON, and the file is not moved. So undo, restore and the exchange between nodes treat
   // it like any other setting
@@ -183,29 +196,35 @@ function setVariable(
 ): void {
   if (!/^[a-zA-Z]\w*$/.test(name))
     throw cannotEdit('the name of a variable must begin with a letter, and have only letters, digits and "_"')
+
   const variable = format.setVariable(name, type, query)
   // `includeAll` follows `multi`, but keeps its value while `multi` is unchanged
-  if ((variable['multi'] === true) !== isMulti) Object.assign(variable, { multi: isMulti, includeAll: isMulti })
+  const wasMulti = variable['multi'] === true
+  if (wasMulti !== isMulti) Object.assign(variable, { multi: isMulti, includeAll: isMulti })
   if (type === 'query') return
 
-  // Grafana derives `options` from the query again. But it keeps the `current` value of a text or interval variable, so
-  // reset that value if the query no longer offers it. `$__auto…` is the automatic interval
+  // Grafana derives `options` from the query again
   if ('options' in variable) variable['options'] = []
-  const values = type === 'text' ? [query] : query.split(',').map((one) => one.trim())
+
+  // Grafana keeps the `current` value of a text or interval variable, so reset it if the query no longer offers it
+  const values = type === 'text' ? [query] : query.split(',').map((value) => value.trim())
   const current = textOf(recordOf(variable['current'])['value'])
-  if (type !== 'custom' && !values.includes(current) && !current.startsWith('$__auto'))
-    variable['current'] = { text: values[0], value: values[0] }
+  const isAutomaticInterval = current.startsWith('$__auto')
+  const isStillOffered = values.includes(current) || isAutomaticInterval
+  if (type !== 'custom' && !isStillOffered) variable['current'] = { text: values[0], value: values[0] }
 }
 
 /**
  * The query at this index. Past the end, adds one with an unused ref (Grafana's letter for a query) and the result
  * format that the panel's type needs.
  */
-function queryAt(panel: EditablePanel, index: number): Mutable {
+function ensureQuery(panel: EditablePanel, index: number): Mutable {
   const { queries } = panel
   if (index < queries.length) return queries[index]!.spec
-  const refs = new Set(queries.map(({ ref }) => ref))
-  panel.addQuery('ABCDEFGHIJKLMNOPQRSTUVWXYZ'.split('').find((letter) => !refs.has(letter)) ?? `Q${index}`)
+
+  const usedRefs = new Set(queries.map(({ ref }) => ref))
+  const unusedLetter = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ'.split('').find((letter) => !usedRefs.has(letter))
+  panel.addQuery(unusedLetter ?? `Q${index}`)
   return Object.assign(panel.queries.at(-1)!.spec, queryFormats.get(panel.type))
 }
 
@@ -217,14 +236,16 @@ function replaceJson(panel: Mutable, text: string): void {
   } catch (thrown) {
     throw cannotEdit(`the panel's JSON is invalid: ${messageOf(thrown)}`)
   }
+  // `recordOf` returns the value itself only if it is an object
   if (value !== recordOf(value)) throw cannotEdit("the panel's JSON must be an object")
+
   for (const key of Object.keys(panel)) delete panel[key]
   // Unlike `Object.assign`, this treats `__proto__` as an ordinary key
   Object.defineProperties(panel, Object.getOwnPropertyDescriptors(value))
 }
 
 /** Null if there is no such panel, for example after the edit that added it was undone. */
-function described(format: Format, path: string): EditedPanel | null {
+function describePanel(format: Format, path: string): EditedPanel | null {
   try {
     const { type, oldType, queries, json } = format.panel(path)
     const texts = queries.map(({ ref, spec }) => ({

@@ -77,22 +77,30 @@ export const mutable = (value: unknown): Mutable => recordOf(value) as Mutable
 
 /** The object below these keys, which is created if it is missing. */
 export function objectAt(owner: Mutable, ...keys: readonly string[]): Mutable {
-  return keys.reduce((outer, key) => (outer[key] = mutable(outer[key])), owner)
+  let object = owner
+  for (const key of keys) {
+    const inner = mutable(object[key])
+    object[key] = inner
+    object = inner
+  }
+  return object
 }
 
+/** The settings that apply to all series of a panel, unless an override changes them. */
 export const defaultsOf = (panel: EditablePanel): Mutable => objectAt(panel.fieldConfig(), 'defaults')
 
 /** The list below a key, which is created if it is missing. */
 export function listAt(owner: Mutable, key: string): unknown[] {
-  const list = owner[key]
-  return Array.isArray(list) ? list : (owner[key] = [])
+  if (!Array.isArray(owner[key])) owner[key] = []
+  return owner[key] as unknown[]
 }
 
 /** Removes only the first such item. */
 export function removeWhere(list: unknown[], isRemoved: (item: Mutable) => boolean): void {
-  const at = list.findIndex((item) => isRemoved(mutable(item)))
-  if (at >= 0) list.splice(at, 1)
+  const index = list.findIndex((item) => isRemoved(mutable(item)))
+  if (index >= 0) list.splice(index, 1)
 }
 
+/** An id that is higher than those of all these panels. */
 export const nextId = (panels: readonly Json[]): number =>
-  1 + panels.reduce((most, { id }) => Math.max(most, numberOf(id) ?? 0), 0)
+  1 + panels.reduce((highestId, { id }) => Math.max(highestId, numberOf(id) ?? 0), 0)

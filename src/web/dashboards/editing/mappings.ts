@@ -7,65 +7,72 @@ import { mappingsOf } from '../fields.ts'
 import { numberOf, recordOf, type Json } from '../json.ts'
 import type { Mutable } from './format.ts'
 
-/**
- * A mapping of the file. `result` has its text, its colour, and keys that the editor does not know, such as an icon.
- */
-type Stored = Readonly<{ mapping: MappingData; entry: Json; result: Json }>
+/** A mapping as the file has it. */
+type Stored = Readonly<{
+  mapping: MappingData
+  /** The entry of the file that contains the mapping. */
+  entry: Json
+  /** The text and colour to show, and keys that the editor does not know, such as an icon. */
+  result: Json
+}>
 
 const keyOf = ({ kind, match, from, to, text, color }: MappingData): string =>
   JSON.stringify([kind, match, from, to, text, color])
 
+function storedMappings(entry: Json): readonly Stored[] {
+  return mappingsOf(entry).map((mapping) => {
+    // An entry of the type `value` has a result for each value, and the other types have only one
+    const resultKey = entry['type'] === 'value' ? mapping.match : 'result'
+    return { mapping, entry, result: recordOf(recordOf(entry['options'])[resultKey]) }
+  })
+}
+
 /** Builds the file's entries for the wanted mappings, and preserves as much of the existing entries as possible. */
 export function withMappings(entries: readonly Json[], wanted: readonly MappingData[]): readonly Json[] {
-  const stored = entries.flatMap((entry) =>
-    mappingsOf(entry).map((mapping): Stored => {
-      const result = recordOf(entry['options'])[entry['type'] === 'value' ? mapping.match : 'result']
-      return { mapping, entry, result: recordOf(result) }
-    }),
-  )
-  const unused = Map.groupBy(stored, ({ mapping }) => keyOf(mapping))
+  const stored = entries.flatMap(storedMappings)
+
   // For each wanted mapping, the stored one that equals it, if any. Each stored one is used only once
-  const equal = wanted.map((mapping) => unused.get(keyOf(mapping))?.shift())
-  // Wanted mappings without an equal stored one are paired with the remaining stored ones in order, or else are new
-  const taken = new Set(equal)
-  const changed = stored.filter((one) => !taken.has(one))
+  const unusedByKey = Map.groupBy(stored, ({ mapping }) => keyOf(mapping))
+  const equalStored = wanted.map((mapping) => unusedByKey.get(keyOf(mapping))?.shift())
+  // The other wanted mappings count as edits of the remaining stored ones, in order. Any further ones are new
+  const paired = new Set(equalStored)
+  const remainingStored = stored.filter((candidate) => !paired.has(candidate))
+
   // Grafana numbers the mappings in `result.index`. New ones get numbers after all existing ones
-  let nextIndex = stored.reduce(
-    (next, { result }) => Math.max(next, (numberOf(result['index']) ?? 0) + 1),
-    stored.length,
-  )
+  let nextIndex = stored.length
+  for (const { result } of stored) nextIndex = Math.max(nextIndex, (numberOf(result['index']) ?? 0) + 1)
+
   const written: Json[] = []
   // The entry of the type `value` that is being filled. Consecutive value mappings share one entry
-  let values: Readonly<{ options: Mutable; origin: Json | undefined }> | null = null
-  for (const [i, mapping] of wanted.entries()) {
-    const before = equal[i] ?? changed.shift()
-    const { kind, match, from, to, text, color } = mapping
-    // Before Grafana 8, an entry was a flat object with one mapping
-    const origin = before !== undefined && 'options' in before.entry ? before.entry : undefined
-    const result = equal[i]?.result ?? {
-      ...(before?.result ?? { index: nextIndex++ }),
+  let valueEntry: Readonly<{ options: Mutable; oldEntry: Json | undefined }> | null = null
+  for (const [i, { kind, match, from, to, text, color }] of wanted.entries()) {
+    const unchanged = equalStored[i]
+    const previous = unchanged ?? remainingStored.shift()
+    // The entry whose other keys are preserved. An entry from before Grafana 8 has no `options`, and is not reused
+    const oldEntry = previous !== undefined && 'options' in previous.entry ? previous.entry : undefined
+    const result = unchanged?.result ?? {
+      ...(previous?.result ?? { index: nextIndex++ }),
       text: text || undefined,
       color: color || undefined,
     }
-    if (equal[i] !== undefined && equal[i].entry['type'] !== 'value') {
-      values = null
-      written.push(equal[i].entry)
+
+    if (unchanged !== undefined && unchanged.entry['type'] !== 'value') {
+      valueEntry = null
+      written.push(unchanged.entry)
     } else if (kind !== 'value') {
-      values = null
-      const condition = { range: { from, to }, regex: { pattern: match }, special: { match } }[kind]
-      written.push({
-        ...origin,
-        type: kind,
-        options: { ...(origin?.['type'] === kind && recordOf(origin['options'])), ...condition, result },
-      })
+      valueEntry = null
+      const conditionByKind = { range: { from, to }, regex: { pattern: match }, special: { match } }
+      const oldOptions = oldEntry?.['type'] === kind ? recordOf(oldEntry['options']) : {}
+      written.push({ ...oldEntry, type: kind, options: { ...oldOptions, ...conditionByKind[kind], result } })
     } else {
       // A new entry begins if the current one already maps this value, or if the mapping came from another entry
-      if (values === null || match in values.options || (origin?.['type'] === 'value' && origin !== values.origin)) {
+      const isFromOtherEntry: boolean = oldEntry?.['type'] === 'value' && oldEntry !== valueEntry?.oldEntry
+      if (valueEntry === null || match in valueEntry.options || isFromOtherEntry) {
         // Without a prototype, any value can be a key
-        values = { options: Object.create(null) as Mutable, origin }
-        written.push({ ...origin, type: kind, options: values.options })
+        valueEntry = { options: Object.create(null) as Mutable, oldEntry }
+        written.push({ ...oldEntry, type: kind, options: valueEntry.options })
       }
-      values.options[match] = result
+      valueEntry.options[match] = result
     }
   }
   return written

@@ -7,24 +7,24 @@ import { listOf, recordOf, textOf } from '../json.ts'
 import { listAt, mutable, objectAt, removeWhere, type EditablePanel, type Mutable } from './format.ts'
 
 function overridesFor(panel: EditablePanel, name: string, matcherId = 'byName'): readonly Mutable[] {
-  const isMeant = ({ id, options }: Mutable): boolean => id === matcherId && options === name
+  const isWanted = ({ id, options }: Mutable): boolean => id === matcherId && options === name
   return listOf(panel.fieldConfig()['overrides'])
     .map(mutable)
-    .filter(({ matcher }) => isMeant(mutable(matcher)))
+    .filter(({ matcher }) => isWanted(mutable(matcher)))
 }
 
 /** Removes a property from the matching overrides, and an override itself if that was its only property. */
 function removeProperty(panel: EditablePanel, name: string, id: string, matcherId = 'byName'): void {
   for (const override of overridesFor(panel, name, matcherId)) {
     const properties = listAt(override, 'properties')
-    const count = properties.length
-    removeWhere(properties, (one) => one['id'] === id)
-    if (count === 1 && properties.length === 0)
-      removeWhere(listAt(panel.fieldConfig(), 'overrides'), (one) => one === override)
+    const countBefore = properties.length
+    removeWhere(properties, (property) => property['id'] === id)
+    if (countBefore === 1 && properties.length === 0)
+      removeWhere(listAt(panel.fieldConfig(), 'overrides'), (candidate) => candidate === override)
   }
 }
 
-const colorIn = (override: unknown): Mutable | undefined =>
+const colorProperty = (override: unknown): Mutable | undefined =>
   listOf(mutable(override)['properties'])
     .map(mutable)
     .findLast(({ id }) => id === 'color')
@@ -32,32 +32,36 @@ const colorIn = (override: unknown): Mutable | undefined =>
 /** The colour '' removes the setting. */
 export function setSeriesColor(panel: EditablePanel, name: string, color: string): void {
   if (color === '') return removeProperty(panel, name, 'color')
-  const all = listAt(panel.fieldConfig(), 'overrides')
+  const overrides = listAt(panel.fieldConfig(), 'overrides')
   const value = { fixedColor: color, mode: 'fixed' }
   const existing = overridesFor(panel, name).at(-1)
 
   // The last override wins. If a later one with a pattern may colour this series too, move the colour to the end
-  const mayWin = (one: unknown): boolean =>
-    colorIn(one) !== undefined && recordOf(mutable(one)['matcher'])['id'] !== 'byName'
-  if (existing === undefined || all.slice(all.indexOf(existing)).some(mayWin)) {
+  const colorsByPattern = (override: unknown): boolean =>
+    colorProperty(override) !== undefined && recordOf(mutable(override)['matcher'])['id'] !== 'byName'
+  if (existing === undefined || overrides.slice(overrides.indexOf(existing)).some(colorsByPattern)) {
     removeProperty(panel, name, 'color')
-    all.push({ matcher: { id: 'byName', options: name }, properties: [{ id: 'color', value }] })
-  } else if (colorIn(existing) === undefined) listAt(existing, 'properties').push({ id: 'color', value })
-  else Object.assign(objectAt(colorIn(existing)!, 'value'), value)
+    overrides.push({ matcher: { id: 'byName', options: name }, properties: [{ id: 'color', value }] })
+    return
+  }
+
+  const property = colorProperty(existing)
+  if (property === undefined) listAt(existing, 'properties').push({ id: 'color', value })
+  else Object.assign(objectAt(property, 'value'), value)
 }
 
 /** Grafana's matcher for all series of one query, which it names by its ref, such as A. */
-const byQuery = 'byFrameRefID'
+const queryMatcherId = 'byFrameRefID'
 
-/** The value '' removes the property. */
+/** Sets the property `id` for all series of a query. The value '' removes the property. */
 function setForQuery(panel: EditablePanel, ref: string, id: string, value: string): void {
-  removeProperty(panel, ref, id, byQuery)
+  removeProperty(panel, ref, id, queryMatcherId)
   if (value === '') return
-  const existing = overridesFor(panel, ref, byQuery).at(-1)
+  const existing = overridesFor(panel, ref, queryMatcherId).at(-1)
   if (existing !== undefined) listAt(existing, 'properties').push({ id, value })
   else
     listAt(panel.fieldConfig(), 'overrides').push({
-      matcher: { id: byQuery, options: ref },
+      matcher: { id: queryMatcherId, options: ref },
       properties: [{ id, value }],
     })
 }
@@ -68,18 +72,18 @@ type AxisChange = Readonly<{ name: string; isOn: boolean; unit?: string | undefi
 export function setRightAxis(panel: EditablePanel, { name, isOn, unit }: AxisChange): void {
   setForQuery(panel, name, 'custom.axisPlacement', isOn ? 'right' : '')
   // Leaving the right axis also removes the query's unit, which would keep it on a second axis
-  const ownUnit = isOn ? unit : ''
-  if (ownUnit !== undefined) setForQuery(panel, name, 'unit', ownUnit)
+  const queryUnit = isOn ? unit : ''
+  if (queryUnit !== undefined) setForQuery(panel, name, 'unit', queryUnit)
 }
 
 /** The options of the `organize` at the end of the panel's transformations, which is added if there is none. */
 function organizeOptions(panel: EditablePanel): Mutable {
-  const all = panel.transformations()
-  const last = all.findLast(({ spec }) => spec['disabled'] !== true)
+  const transformations = panel.transformations()
+  const last = transformations.findLast(({ spec }) => spec['disabled'] !== true)
   // One with a `filter` applies only to some queries, so it cannot be reused
   if (last?.id === 'organize' && !('filter' in last.spec)) return objectAt(last.spec, 'options')
   const options = { excludeByName: {}, includeByName: {}, indexByName: {}, renameByName: {} }
-  panel.addTransformation(all.length, 'organize', options)
+  panel.addTransformation(transformations.length, 'organize', options)
   return options
 }
 
@@ -87,19 +91,21 @@ type ColumnChange = Readonly<{ name: string; title?: string | undefined; isHidde
 
 export function setColumn(panel: EditablePanel, { name, title, isHidden }: ColumnChange): void {
   const options = organizeOptions(panel)
-  // A computed key is an own property, also for the label `__proto__`
-  const set = (key: string, value: unknown): void => void (options[key] = { ...recordOf(options[key]), [name]: value })
+  const setForColumn = (option: string, value: unknown): void => {
+    // Unlike an assignment, a computed key in a literal also works for a column that is named `__proto__`
+    options[option] = { ...recordOf(options[option]), [name]: value }
+  }
   const shownName = textOf(recordOf(options['renameByName'])[name]) || name
 
-  if (isHidden !== undefined) set('excludeByName', isHidden)
+  if (isHidden !== undefined) setForColumn('excludeByName', isHidden)
   if (isHidden === false) {
     // A column can also be hidden by its absence from a non-empty `includeByName`, or by an override
-    if (Object.keys(recordOf(options['includeByName'])).length > 0) set('includeByName', true)
+    if (Object.keys(recordOf(options['includeByName'])).length > 0) setForColumn('includeByName', true)
     removeProperty(panel, shownName, 'custom.hidden')
   }
 
   if (title === undefined) return
-  set('renameByName', title)
+  setForColumn('renameByName', title)
   removeProperty(panel, shownName, 'displayName')
   // Overrides and sorting refer to a column by its shown name, so they must follow the rename
   for (const override of overridesFor(panel, shownName)) objectAt(override, 'matcher')['options'] = title || name

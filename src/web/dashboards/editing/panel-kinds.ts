@@ -15,7 +15,7 @@ export const queryFormats: ReadonlyMap<string, Json> = new Map([
  * Thresholds with one neutral colour: green would suggest that every value is good. `text` is Grafana's name for the
  * colour of ordinary text.
  */
-const neutral = (color: 'text' | 'blue'): Json => ({ mode: 'absolute', steps: [{ color, value: null }] })
+const neutralThresholds = (color: 'text' | 'blue'): Json => ({ mode: 'absolute', steps: [{ color, value: null }] })
 const redBelowOne = {
   mode: 'absolute',
   steps: [
@@ -28,33 +28,37 @@ const redBelowOne = {
  * red, and the states 0 and 1 would both be green.
  */
 const defaultThresholds: ReadonlyMap<string, Json> = new Map<string, Json>([
-  ['stat', neutral('text')],
-  ['gauge', neutral('blue')],
-  ['bargauge', neutral('blue')],
+  ['stat', neutralThresholds('text')],
+  ['gauge', neutralThresholds('blue')],
+  ['bargauge', neutralThresholds('blue')],
   ['state-timeline', redBelowOne],
 ])
 
 export function changeType(panel: EditablePanel, type: string): void {
-  const previous = panel.type
-  const needsSeries = queryFormats.has(previous) || type === 'timeseries' || type === 'state-timeline'
-  const wanted =
-    queryFormats.get(type) ?? (needsSeries ? { format: undefined, instant: undefined, range: undefined } : {})
-  for (const { spec } of panel.queries) Object.assign(spec, wanted)
-  // Must be set before the type. A heat map without options is read as one of Grafana 8, which would treat the counts
-  // of buckets as observations
+  const previousType = panel.type
+  // Queries in the format of a table or heat map go back to plain series. So do those of panels with a time axis
+  const needsSeries = queryFormats.has(previousType) || type === 'timeseries' || type === 'state-timeline'
+  const seriesFormat = { format: undefined, instant: undefined, range: undefined }
+  const queryFormat = queryFormats.get(type) ?? (needsSeries ? seriesFormat : {})
+  for (const { spec } of panel.queries) Object.assign(spec, queryFormat)
+
+  // The option must be set before the type. A heat map without it is read as one of Grafana 8, which would treat the
+  // counts of buckets as observations
   if (type === 'heatmap') panel.options()['calculate'] = false
   panel.type = type
+
   if (type === 'heatmap') inferBucketUnit(panel)
   else if (type === 'text') panel.options()['mode'] ??= 'markdown'
-  else changeColors(panel, previous)
+  else changeColors(panel, previousType)
 }
 
-function changeColors(panel: EditablePanel, previous: string): void {
+function changeColors(panel: EditablePanel, previousType: string): void {
   const defaults = defaultsOf(panel)
   const thresholds = defaultThresholds.get(panel.type)
   // Thresholds are only replaced if they are missing, or still the default of the previous type
-  const isUnchanged = JSON.stringify(defaults['thresholds']) === JSON.stringify(defaultThresholds.get(previous))
+  const isUnchanged = JSON.stringify(defaults['thresholds']) === JSON.stringify(defaultThresholds.get(previousType))
   if (defaults['thresholds'] === undefined || isUnchanged) defaults['thresholds'] = structuredClone(thresholds)
+
   // Switch the colour mode too. Otherwise a number would ignore its thresholds, or all lines would have one colour
   const color = mutable(defaults['color'])
   if (thresholds !== undefined && color['mode'] === 'palette-classic') color['mode'] = 'thresholds'
@@ -65,13 +69,18 @@ function changeColors(panel: EditablePanel, previous: string): void {
 const bucketUnits: Readonly<Record<string, string>> = { seconds: 's', milliseconds: 'ms', bytes: 'bytes' }
 
 /** Grafana's unit for the suffix of the metric in the first query; '' if there is no such suffix. */
-const bucketUnitOf = ({ queries }: EditablePanel): string =>
-  bucketUnits[/_(seconds|milliseconds|bytes)(_bucket)?\b/.exec(textOf(queries[0]?.spec['expr']))?.[1] ?? ''] ?? ''
+function bucketUnitOf({ queries }: EditablePanel): string {
+  const expr = textOf(queries[0]?.spec['expr'])
+  const [, suffix = ''] = /_(seconds|milliseconds|bytes)(_bucket)?\b/.exec(expr) ?? []
+  return bucketUnits[suffix] ?? ''
+}
 
 /** Gives the axis of a heat map the unit in its histogram's name, unless it has a unit. */
 function inferBucketUnit(panel: EditablePanel): void {
   const unit = bucketUnitOf(panel)
-  if (unit !== '' && textOf(recordOf(panel.options()['yAxis'])['unit']) === '') setUnit(panel, unit)
+  if (unit === '') return
+  const axisUnit = textOf(recordOf(panel.options()['yAxis'])['unit'])
+  if (axisUnit === '') setUnit(panel, unit)
 }
 
 /**
@@ -85,7 +94,8 @@ export function setExpression(panel: EditablePanel, query: Mutable, expr: string
 
 /** A heat map's unit is that of the bounds of its buckets, not that of their counts. */
 export function setUnit(panel: EditablePanel, unit: string): void {
-  if (panel.type === 'heatmap') objectAt(panel.options(), 'yAxis')['unit'] = unit || undefined
-  // An axis without a unit falls back on that of the values
-  if (panel.type !== 'heatmap' || unit === '') panel.setUnit(unit)
+  if (panel.type !== 'heatmap') return panel.setUnit(unit)
+  objectAt(panel.options(), 'yAxis')['unit'] = unit || undefined
+  // An axis without a unit falls back on the unit of the values, so that one must be removed too
+  if (unit === '') panel.setUnit(unit)
 }

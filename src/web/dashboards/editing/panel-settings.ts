@@ -25,23 +25,28 @@ export function changePanel(panel: EditablePanel, change: PanelChange): void {
     mappings,
     isMerged,
   } = change
+
   if (title !== undefined) panel.heading()['title'] = title
   if (description !== undefined) panel.heading()['description'] = description
   if (type !== undefined && type !== panel.type) changeType(panel, type)
   if (content !== undefined) panel.setContent(content)
+
   if (unit !== undefined) setUnit(panel, unit)
   // Null removes the setting
   for (const key of ['decimals', 'min', 'max'] as const)
     if (change[key] !== undefined) defaultsOf(panel)[key] = change[key] ?? undefined
+
   if (reducer !== undefined) objectAt(panel.options(), 'reduceOptions')['calcs'] = [reducer]
   if (style !== undefined) setStyle(panel, style)
   if (stacking !== undefined) objectAt(defaultsOf(panel), 'custom', 'stacking')['mode'] = stacking
   changeLegend(panel, change)
+
   if (colorScheme !== undefined) objectAt(defaultsOf(panel), 'color')['mode'] = colorScheme
   if (coloring !== undefined) setColoring(panel, coloring)
   if (thresholds !== undefined) setThresholds(panel, thresholds)
   if (mappings !== undefined)
     defaultsOf(panel)['mappings'] = withMappings(recordsOf(defaultsOf(panel)['mappings']), mappings)
+
   if (change.queryFormat !== undefined)
     for (const { spec } of panel.queries) Object.assign(spec, queryFormats.get(change.queryFormat))
   if (isMerged !== undefined) setMerged(panel, isMerged)
@@ -61,14 +66,22 @@ function setStyle(panel: EditablePanel, style: keyof typeof drawings): void {
 }
 
 function changeLegend(panel: EditablePanel, { legendMode, legendPlacement, legendReducers }: PanelChange): void {
-  if ((legendMode ?? legendPlacement ?? legendReducers) === undefined) return
+  const isUnchanged = legendMode === undefined && legendPlacement === undefined && legendReducers === undefined
+  if (isUnchanged) return
+
   const legend = objectAt(panel.options(), 'legend')
-  if (panel.type === 'heatmap') return void (legend['show'] = legendMode !== 'hidden')
-  // Grafana's schema requires all four keys
+  const isHidden = legendMode === 'hidden'
+  if (panel.type === 'heatmap') {
+    legend['show'] = !isHidden
+    return
+  }
+
+  // Grafana's schema requires all four keys. A hidden legend keeps its display mode
+  const displayMode = isHidden ? undefined : legendMode
   legend['calcs'] = legendReducers ?? legend['calcs'] ?? []
-  legend['displayMode'] = (legendMode === 'hidden' ? undefined : legendMode) ?? legend['displayMode'] ?? 'list'
+  legend['displayMode'] = displayMode ?? legend['displayMode'] ?? 'list'
   legend['placement'] = legendPlacement ?? legend['placement'] ?? 'bottom'
-  legend['showLegend'] = legendMode === undefined ? (legend['showLegend'] ?? true) : legendMode !== 'hidden'
+  legend['showLegend'] = legendMode === undefined ? (legend['showLegend'] ?? true) : !isHidden
   // `show` is the key that heat maps use, and may remain from when the panel was one
   delete legend['show']
 }
@@ -81,12 +94,13 @@ function setColoring(panel: EditablePanel, coloring: NonNullable<PanelChange['co
 function setThresholds(panel: EditablePanel, steps: readonly ThresholdData[]): void {
   const defaults = defaultsOf(panel)
   const thresholds = objectAt(defaults, 'thresholds')
-  const before = recordsOf(thresholds['steps'])
+  const oldSteps = recordsOf(thresholds['steps'])
   thresholds['mode'] ??= 'absolute'
   // The step with the value null is the base colour, and comes first. Unknown keys of the old steps are kept
   thresholds['steps'] = steps
     .toSorted((a, b) => (a.value ?? -Number.MAX_VALUE) - (b.value ?? -Number.MAX_VALUE))
-    .map((step, i) => ({ ...before[i], ...step }))
+    .map((step, i) => ({ ...oldSteps[i], ...step }))
+
   // Without a style, a graph does not show its thresholds
   if (panel.type !== 'timeseries' || steps.length < 2) return
   const style = objectAt(defaults, 'custom', 'thresholdsStyle')
@@ -95,7 +109,7 @@ function setThresholds(panel: EditablePanel, steps: readonly ThresholdData[]): v
 
 /** Adds or removes the transformation that merges the results of all queries into one table. */
 function setMerged(panel: EditablePanel, isMerged: boolean): void {
-  const at = panel.transformations().findIndex(({ id, spec }) => id === 'merge' && spec['disabled'] !== true)
-  if (isMerged && at < 0) panel.addTransformation(0, 'merge', {})
-  if (!isMerged && at >= 0) panel.removeTransformation(at)
+  const mergeIndex = panel.transformations().findIndex(({ id, spec }) => id === 'merge' && spec['disabled'] !== true)
+  if (isMerged && mergeIndex < 0) panel.addTransformation(0, 'merge', {})
+  if (!isMerged && mergeIndex >= 0) panel.removeTransformation(mergeIndex)
 }

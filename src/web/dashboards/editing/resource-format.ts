@@ -46,13 +46,36 @@ const variableKinds = {
 }
 
 /** The name of the panel to which an item refers; '' for other items, such as rows. */
-const nameIn = (item: unknown): string => textOf(recordOf(specOf(item)['element'])['name'])
+const panelNameOf = (item: unknown): string => textOf(recordOf(specOf(item)['element'])['name'])
+
+/** The size of an item that states none, in columns and lines of the grid. */
+const defaultSize = { width: 12, height: 8 }
 
 function placeOf(item: unknown): Place {
   const { x, y, width, height } = specOf(item)
-  return [numberOf(x) ?? 0, numberOf(y) ?? 0, numberOf(width) ?? 12, numberOf(height) ?? 8]
+  return [
+    numberOf(x) ?? 0,
+    numberOf(y) ?? 0,
+    numberOf(width) ?? defaultSize.width,
+    numberOf(height) ?? defaultSize.height,
+  ]
 }
+
+function topOf(item: unknown): number {
+  const [, y] = placeOf(item)
+  return y
+}
+
+/** A place as the keys that an item has for it. */
 const positionOf = ([x, y, width, height]: Place): Json => ({ x, y, width, height })
+
+type Placed = Readonly<{ item: unknown; place: Place }>
+
+/** The items that refer to panels, with their places. */
+const panelsAmong = (items: unknown): readonly Placed[] =>
+  listOf(items)
+    .filter((item) => panelNameOf(item) !== '')
+    .map((item) => ({ item, place: placeOf(item) }))
 
 /**
  * The list of items in the JSON of a layout. `hasPlaces` is false for an AutoGridLayout, whose items get equal sizes.
@@ -63,7 +86,7 @@ type Grid = Readonly<{ items: unknown[]; hasPlaces: boolean }>
 const gridRowsAmong = (items: unknown): readonly Json[] =>
   recordsOf(items)
     .filter(({ kind }) => kind === 'GridLayoutRow')
-    .toSorted((a, b) => placeOf(a)[1] - placeOf(b)[1])
+    .toSorted((a, b) => topOf(a) - topOf(b))
 
 /** A row or tab that has a title. `layout` is the one that lists it. */
 type Title = Readonly<{ row: Mutable; layout: Json }>
@@ -82,10 +105,10 @@ const childrenOf = (layout: Json): unknown[] => listAt(specOf(layout), childrenK
 function partsOf(layout: Json): readonly (Grid | Title)[] {
   const children = specOf(layout)[childrenKeyOf(layout)]
   if (childrenKeyOf(layout) !== 'items')
-    return recordsOf(children).flatMap((row) => [
-      ...(specOf(row)['hideHeader'] === true ? [] : [{ row, layout }]),
-      ...partsOf(recordOf(specOf(row)['layout'])),
-    ])
+    return recordsOf(children).flatMap((row) => {
+      const innerParts = partsOf(recordOf(specOf(row)['layout']))
+      return specOf(row)['hideHeader'] === true ? innerParts : [{ row, layout }, ...innerParts]
+    })
 
   // A grid: first its own items, then the title and items of each GridLayoutRow
   const grid = (items: unknown): readonly Grid[] =>
@@ -155,14 +178,14 @@ export class ResourceFormat implements Format {
 
   remove(path: string): void {
     const { grid, item } = this.#locate(path)
-    removeWhere(grid.items, (one) => one === item)
-    delete objectAt(this.#root, 'elements')[nameIn(item)]
+    removeWhere(grid.items, (candidate) => candidate === item)
+    delete objectAt(this.#root, 'elements')[panelNameOf(item)]
   }
 
   place(path: string, place: Place): string {
     const { grid, item } = this.#locate(path)
     if (!grid.hasPlaces) throw cannotEdit('this panel is in an automatic layout, which decides its place and size')
-    this.#arrange(grid, (items) => rearranged(items, (one) => one.item === item, place))
+    this.#arrange(grid, (items) => rearranged(items, (placed) => placed.item === item, place))
     return path
   }
 
@@ -170,13 +193,13 @@ export class ResourceFormat implements Format {
     const { grid, item } = this.#locate(path)
     const target = this.#gridOfRow(row)
     if (target === null) throw cannotEdit(`it has no row ${row} that can hold panels`)
-    removeWhere(grid.items, (one) => one === item)
+    removeWhere(grid.items, (candidate) => candidate === item)
     if (grid.hasPlaces) this.#arrange(grid, compacted)
 
     // The item takes the form of its new grid: it gets a place, or loses it in an automatic layout
     item['kind'] = target.hasPlaces ? 'GridLayoutItem' : 'AutoGridLayoutItem'
     target.items.push(item)
-    const isOther = (one: Placed): boolean => one.item !== item
+    const isOther = (placed: Placed): boolean => placed.item !== item
     if (target.hasPlaces) this.#arrange(target, (items) => inserted(items.filter(isOther), { item, place }))
     else for (const key of Object.keys(positionOf(place))) delete specOf(item)[key]
     return path
@@ -185,8 +208,12 @@ export class ResourceFormat implements Format {
   /** Repeats a panel for each value of a variable; '' ends that. Undefined settings stay as they are. */
   repeat(path: string, { variable, direction, maxPerRow }: RepeatChange): void {
     const { grid, item } = this.#locate(path)
-    if (variable === '') return void delete specOf(item)['repeat']
-    if (!grid.hasPlaces && (direction ?? maxPerRow) !== undefined)
+    if (variable === '') {
+      delete specOf(item)['repeat']
+      return
+    }
+    const arrangesCopies = direction !== undefined || maxPerRow !== undefined
+    if (!grid.hasPlaces && arrangesCopies)
       throw cannotEdit('this panel is in an automatic layout, which decides the places of its copies')
 
     const repeat = objectAt(item, 'spec', 'repeat')
@@ -202,6 +229,7 @@ export class ResourceFormat implements Format {
     const children = childrenOf(layout)
     const spec = { title, layout: { kind: 'GridLayout', spec: { items: [] } } }
     const row = { kind: 'RowsLayoutRow', spec: { ...spec, collapse: false } }
+
     if (layout['kind'] === 'TabsLayout') children.push({ kind: 'TabsLayoutTab', spec })
     else if (layout['kind'] === 'RowsLayout') children.push(row)
     else if (gridRowsAmong(children).length > 0) {
@@ -218,68 +246,75 @@ export class ResourceFormat implements Format {
   }
 
   renameRow(row: number, title: string): void {
-    specOf(this.#title(row).row)['title'] = title
+    specOf(this.#requireTitle(row).row)['title'] = title
   }
 
-  collapseRow(index: number, isCollapsed: boolean): void {
-    const { row, layout } = this.#title(index)
+  collapseRow(rowNumber: number, isCollapsed: boolean): void {
+    const { row, layout } = this.#requireTitle(rowNumber)
     if (layout['kind'] === 'TabsLayout') throw cannotEdit('this row is a tab in Grafana, which cannot be collapsed')
     // The key is spelled differently in a GridLayoutRow
     specOf(row)[layout['kind'] === 'RowsLayout' ? 'collapse' : 'collapsed'] = isCollapsed
   }
 
   repeatRow(row: number, variable: string): void {
-    specOf(this.#title(row).row)['repeat'] = variable === '' ? undefined : { mode: 'variable', value: variable }
+    specOf(this.#requireTitle(row).row)['repeat'] = variable === '' ? undefined : { mode: 'variable', value: variable }
   }
 
-  moveRow(index: number, to: number): void {
-    const { row, layout } = this.#title(index)
-    const other = this.#title(to)
-    if (other.layout !== layout) throw cannotEdit('rows within other rows or tabs can only move among each other')
+  moveRow(rowNumber: number, targetNumber: number): void {
+    const { row, layout } = this.#requireTitle(rowNumber)
+    const target = this.#requireTitle(targetNumber)
+    if (target.layout !== layout) throw cannotEdit('rows within other rows or tabs can only move among each other')
+
     const children = childrenOf(layout)
-    const at = children.indexOf(other.row)
+    const newIndex = children.indexOf(target.row)
     const gridRows = gridRowsAmong(children)
     children.splice(children.indexOf(row), 1)
-    children.splice(at, 0, row)
+    children.splice(newIndex, 0, row)
     if (gridRows.length === 0) return
 
     // GridLayoutRows are ordered by y, not by the list. Number them in the new order, and then space them out
-    const reordered = gridRows.toSpliced(gridRows.indexOf(row), 1).toSpliced(gridRows.indexOf(other.row), 0, row)
-    for (const [y, one] of reordered.entries()) specOf(one)['y'] = y
+    const reordered = gridRows.toSpliced(gridRows.indexOf(row), 1).toSpliced(gridRows.indexOf(target.row), 0, row)
+    for (const [y, gridRow] of reordered.entries()) specOf(gridRow)['y'] = y
     this.#stackGridRows()
   }
 
-  removeRow(index: number, keepsPanels: boolean): void {
-    const { row, layout } = this.#title(index)
+  removeRow(rowNumber: number, keepsPanels: boolean): void {
+    const { row, layout } = this.#requireTitle(rowNumber)
     if (partsOf(recordOf(specOf(row)['layout'])).some(isTitle))
       throw cannotEdit('this row contains other rows or tabs. Delete those first')
 
-    const panels = compacted(panelsAmong(this.#gridOfRow(index)?.items))
-    const above = this.#gridOfRow(index - 1)
+    const panels = compacted(panelsAmong(this.#gridOfRow(rowNumber)?.items))
+    const above = this.#gridOfRow(rowNumber - 1)
     if (keepsPanels && panels.length > 0 && above === null) {
       if (layout['kind'] === 'TabsLayout')
         throw cannotEdit('this row is a tab in Grafana, and there is no row above it for its panels')
       // No grid above can take the panels, so the row stays and only loses its title
-      return void Object.assign(specOf(row), { hideHeader: true, collapse: false })
+      Object.assign(specOf(row), { hideHeader: true, collapse: false })
+      return
     }
 
     // Move the panels below those of the row above, or delete them
     const top = bottomOf(panelsAmong(above?.items).map(({ place }) => place))
     for (const { item, place } of panels) {
-      if (keepsPanels) this.move(`elements/${nameIn(item)}`, index - 1, [place[0], top + place[1], place[2], place[3]])
-      else this.remove(`elements/${nameIn(item)}`)
+      const path = `elements/${panelNameOf(item)}`
+      const [x, y, width, height] = place
+      if (keepsPanels) this.move(path, rowNumber - 1, [x, top + y, width, height])
+      else this.remove(path)
     }
 
-    removeWhere(childrenOf(layout), (one) => one === row)
+    removeWhere(childrenOf(layout), (child) => child === row)
     // A layout without rows could not take a new panel
     if (childrenOf(layout).length === 0) Object.assign(layout, { kind: 'GridLayout', spec: { items: [] } })
   }
 
   setVariable(name: string, type: VariableType, text: string): Mutable {
     const list = listAt(this.#root, 'variables')
-    let variable = list.map(mutable).find((one) => specOf(one)['name'] === name)
-    const ofQuery = type === 'query' && { refresh: 'onTimeRangeChanged', sort: 'alphabeticalAsc' }
-    if (variable === undefined) list.push((variable = { kind: '', spec: { name, ...ofQuery } }))
+    let variable = list.map(mutable).find((existing) => specOf(existing)['name'] === name)
+    if (variable === undefined) {
+      const querySettings = type === 'query' ? { refresh: 'onTimeRangeChanged', sort: 'alphabeticalAsc' } : {}
+      variable = { kind: variableKinds[type], spec: { name, ...querySettings } }
+      list.push(variable)
+    }
     variable['kind'] = variableKinds[type]
 
     const spec = specOf(variable)
@@ -290,10 +325,10 @@ export class ResourceFormat implements Format {
   }
 
   removeVariable(name: string): void {
-    removeWhere(listAt(this.#root, 'variables'), (one) => specOf(one)['name'] === name)
+    removeWhere(listAt(this.#root, 'variables'), (variable) => specOf(variable)['name'] === name)
   }
 
-  #title(row: number): Title {
+  #requireTitle(row: number): Title {
     const title = partsOf(recordOf(this.#root['layout'])).filter(isTitle)[row - 1]
     if (title === undefined) throw noRow(row)
     return title
@@ -302,9 +337,12 @@ export class ResourceFormat implements Format {
   /** The grid directly below a row's title; null if there is none, as in a row that contains other rows. */
   #gridOfRow(row: number): Grid | null {
     const parts = partsOf(recordOf(this.#root['layout']))
-    // By row number, the index of the part that follows its title
-    const starts = [0, ...parts.flatMap((part, i) => (isTitle(part) ? [i + 1] : []))]
-    const part = parts[starts[row] ?? -1]
+    // By row number, the index of the part that follows the row's title. Row 0 has no title, and begins the page
+    const startIndexes = [0, ...parts.flatMap((part, i) => (isTitle(part) ? [i + 1] : []))]
+    const startIndex = startIndexes[row]
+    if (startIndex === undefined) return null
+
+    const part = parts[startIndex]
     return part !== undefined && isGrid(part) ? part : null
   }
 
@@ -312,16 +350,16 @@ export class ResourceFormat implements Format {
   #locate(path: string): Readonly<{ element: Mutable; grid: Grid; item: Mutable }> {
     const elements = mutable(this.#root['elements'])
     for (const grid of gridsOf(recordOf(this.#root['layout']))) {
-      const item = grid.items.find((one) => `elements/${nameIn(one)}` === path)
-      if (item !== undefined && Object.hasOwn(elements, nameIn(item)))
-        return { element: mutable(elements[nameIn(item)]), grid, item: mutable(item) }
+      const item = grid.items.find((candidate) => `elements/${panelNameOf(candidate)}` === path)
+      if (item !== undefined && Object.hasOwn(elements, panelNameOf(item)))
+        return { element: mutable(elements[panelNameOf(item)]), grid, item: mutable(item) }
     }
     throw noPanel(path)
   }
 
   /** Gives new places to the panels of a grid. */
-  #arrange(grid: Grid, arranged: (panels: readonly Placed[]) => readonly Placed[]): void {
-    for (const { item, place } of arranged(panelsAmong(grid.items))) Object.assign(specOf(item), positionOf(place))
+  #arrange(grid: Grid, arrangePanels: (panels: readonly Placed[]) => readonly Placed[]): void {
+    for (const { item, place } of arrangePanels(panelsAmong(grid.items))) Object.assign(specOf(item), positionOf(place))
     this.#stackGridRows()
   }
 
@@ -331,7 +369,7 @@ export class ResourceFormat implements Format {
     for (const { items } of gridsOf(recordOf(this.#root['layout']))) {
       let top = heightOf(items)
       for (const row of gridRowsAmong(items)) {
-        top = Math.max(top, placeOf(row)[1])
+        top = Math.max(top, topOf(row))
         specOf(row)['y'] = top
         top += 1 + heightOf(specOf(row)['elements'])
       }
@@ -349,9 +387,3 @@ export class ResourceFormat implements Format {
     return { kind: 'ElementReference', name }
   }
 }
-
-type Placed = Readonly<{ item: unknown; place: Place }>
-const panelsAmong = (items: unknown): readonly Placed[] =>
-  listOf(items)
-    .filter((item) => nameIn(item) !== '')
-    .map((item) => ({ item, place: placeOf(item) }))

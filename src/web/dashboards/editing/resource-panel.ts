@@ -10,10 +10,16 @@ export const specOf = (owner: unknown): Mutable => mutable(mutable(owner)['spec'
 /** A new, empty Prometheus query. */
 export const dataQuery = (): Mutable => ({ kind: 'DataQuery', group: 'prometheus', version: 'v0', spec: {} })
 
+/** A panel's queries, as the JSON has them. */
+const queryListOf = (panel: unknown): readonly unknown[] => listOf(specOf(specOf(panel)['data'])['queries'])
+
 /** The first Prometheus query of any panel in the dashboard. */
 function prometheusQueryIn(elements: Json): unknown {
-  const queries = Object.values(elements).flatMap((element) => listOf(specOf(specOf(element)['data'])['queries']))
-  return queries.find((one) => ['group', 'kind'].some((key) => recordOf(specOf(one)['query'])[key] === 'prometheus'))
+  const queries = Object.values(elements).flatMap(queryListOf)
+  return queries.find((panelQuery) => {
+    const { group, kind } = recordOf(specOf(panelQuery)['query'])
+    return group === 'prometheus' || kind === 'prometheus'
+  })
 }
 
 export class ResourcePanel implements EditablePanel {
@@ -24,7 +30,7 @@ export class ResourcePanel implements EditablePanel {
   readonly #elements: Json
 
   /**
-   * @param apiVersion that of the resource; '' if the file has only its `spec`.
+   * @param apiVersion the resource's version; '' if the file has only its `spec`.
    * @param elements all panels of the dashboard, by name.
    */
   constructor(json: Mutable, apiVersion: string, elements: Json) {
@@ -45,7 +51,7 @@ export class ResourcePanel implements EditablePanel {
   }
 
   get queries(): EditablePanel['queries'] {
-    const queries = listOf(specOf(specOf(this.json)['data'])['queries']).map(specOf)
+    const queries = queryListOf(this.json).map(specOf)
     return queries.map(({ refId, query }) => ({ ref: textOf(refId), spec: specOf(query) }))
   }
 
@@ -73,17 +79,16 @@ export class ResourcePanel implements EditablePanel {
   transformations(): ReturnType<EditablePanel['transformations']> {
     return this.#transformations
       .map(mutable)
-      .map((one) => ({ id: textOf(one['group'] ?? one['kind']), spec: specOf(one) }))
+      .map((step) => ({ id: textOf(step['group'] ?? step['kind']), spec: specOf(step) }))
   }
 
   /** The alpha and beta versions of the format have the id in `kind`. */
   addTransformation(index: number, id: string, options: Json): void {
-    const isEarly = /alpha|beta/.test(this.#apiVersion)
-    this.#transformations.splice(
-      index,
-      0,
-      isEarly ? { kind: id, spec: { id, options } } : { kind: 'Transformation', group: id, spec: { options } },
-    )
+    const isEarlyVersion = /alpha|beta/.test(this.#apiVersion)
+    const transformation = isEarlyVersion
+      ? { kind: id, spec: { id, options } }
+      : { kind: 'Transformation', group: id, spec: { options } }
+    this.#transformations.splice(index, 0, transformation)
   }
 
   removeTransformation(index: number): void {

@@ -13,9 +13,10 @@ export type FetchedDashboard = Readonly<{ uid: string; title: string; json: Json
 
 const pageSize = 1_000
 const attemptsMax = 3
+const retryDelaySecondsMax = 30
 const folderDepthMax = 8
 /** The path of Grafana's newer API, which serves dashboards in its new format (schema v2). */
-const resourcePath = /\/apis\/dashboard\.grafana\.app\/\w+\/namespaces\/[\w-]+\/dashboards\//
+const resourceApiPath = /\/apis\/dashboard\.grafana\.app\/\w+\/namespaces\/[\w-]+\/dashboards\//
 
 export class GrafanaApi {
   /** The dashboards that could not be read, with the reasons. */
@@ -37,13 +38,13 @@ export class GrafanaApi {
    * added to `problems`.
    */
   async *dashboards(onProgress: (text: string) => void): AsyncGenerator<FetchedDashboard> {
-    const hits = await this.#search('dash-db')
+    const searchResults = await this.#search('dash-db')
     const folders = await this.#search('dash-folder')
-    for (const [i, [uid, hit]] of [...hits].entries()) {
-      onProgress(`Reading dashboard ${i + 1} of ${hits.size} from Grafana`)
-      const title = textOf(hit['title'], uid)
+    for (const [i, [uid, searchResult]] of [...searchResults].entries()) {
+      onProgress(`Reading dashboard ${i + 1} of ${searchResults.size} from Grafana`)
+      const title = textOf(searchResult['title'], uid)
       try {
-        const dashboard = await this.#dashboard(uid)
+        const dashboard = await this.#fetchDashboard(uid)
         if (Object.keys(dashboard).length === 0)
           throw new PromhiveError('DECODE', 'the response of Grafana has no dashboard')
 
@@ -56,8 +57,8 @@ export class GrafanaApi {
             ...dashboard,
             ...panels,
             uid,
-            folderTitle: folderPath(hit, folders),
-            __elements: await this.#elementsOf(dashboard),
+            folderTitle: folderPath(searchResult, folders),
+            __elements: await this.#fetchLibraryPanels(dashboard),
           },
         }
       } catch (thrown) {
@@ -72,7 +73,8 @@ export class GrafanaApi {
    */
   async alertRules(): Promise<string[]> {
     const names: string[] = []
-    // Each page adds the token of the next one. The loop ends at a token that is empty or was seen before.
+    // The loop also visits the tokens that are added to the set: each page adds that of the next one. The first page
+    // has the empty token, so the loop ends at a token that is empty or was seen before.
     const tokens = new Set([''])
     for (const token of tokens) {
       const page = token === '' ? '' : `?group_next_token=${encodeURIComponent(token)}`
@@ -88,13 +90,13 @@ export class GrafanaApi {
    * Fetches one dashboard. Grafana 12 refuses one of schema v2 with status 406, and names the path of its newer API in
    * the message. That path is then used.
    */
-  async #dashboard(uid: string): Promise<Json> {
+  async #fetchDashboard(uid: string): Promise<Json> {
     const name = encodeURIComponent(uid)
     try {
       return recordOf(recordOf(await this.#get(`/api/dashboards/uid/${name}`))['dashboard'])
     } catch (thrown) {
-      const isNewer = thrown instanceof PromhiveError && thrown.detail['status'] === 406
-      const path = isNewer ? resourcePath.exec(textOf(thrown.detail['why']))?.[0] : undefined
+      const needsNewerApi = thrown instanceof PromhiveError && thrown.detail['status'] === 406
+      const path = needsNewerApi ? resourceApiPath.exec(textOf(thrown.detail['why']))?.[0] : undefined
       if (path === undefined) throw thrown
       return recordOf(recordOf(await this.#get(path + name))['spec'])
     }
@@ -105,25 +107,29 @@ export class GrafanaApi {
    * because permissions filter it, and old versions ignore `page`.
    */
   async #search(type: string): Promise<Map<string, Json>> {
-    const hits = new Map<string, Json>()
-    for (let page = 1, known = -1; hits.size > known; page++) {
-      known = hits.size
-      const found = await this.#get(`/api/search?type=${type}&limit=${pageSize}&page=${page}`)
-      if (!Array.isArray(found))
+    const searchResults = new Map<string, Json>()
+    let previousSize: number
+    let page = 1
+    do {
+      previousSize = searchResults.size
+      const results = await this.#get(`/api/search?type=${type}&limit=${pageSize}&page=${page}`)
+      if (!Array.isArray(results))
         throw new PromhiveError('DECODE', 'the search of Grafana has returned no list: check its URL')
-      for (const hit of recordsOf(found)) hits.set(textOf(hit['uid']), hit)
-    }
-    return hits
+      for (const searchResult of recordsOf(results)) searchResults.set(textOf(searchResult['uid']), searchResult)
+      page++
+    } while (searchResults.size > previousSize)
+    return searchResults
   }
 
   /** The library panels that a dashboard uses, by uid, as in `__elements` of Grafana's exports. */
-  async #elementsOf(dashboard: Json): Promise<Json> {
-    const ofSchema2 = Object.values(recordOf(dashboard['elements'])).map((element) =>
+  async #fetchLibraryPanels(dashboard: Json): Promise<Json> {
+    const newFormatPanels = Object.values(recordOf(dashboard['elements'])).map((element) =>
       recordOf(recordOf(element)['spec']),
     )
-    const outer = [...recordsOf(dashboard['panels']), ...recordsOf(dashboard['rows']), ...ofSchema2]
-    const panels = outer.flatMap((panel) => [panel, ...recordsOf(panel['panels'])])
+    const topLevel = [...recordsOf(dashboard['panels']), ...recordsOf(dashboard['rows']), ...newFormatPanels]
+    const panels = topLevel.flatMap((panel) => [panel, ...recordsOf(panel['panels'])])
     const uids = panels.map((panel) => textOf(recordOf(panel['libraryPanel'])['uid'])).filter((uid) => uid !== '')
+
     for (const uid of uids) {
       if (this.#libraryPanels.has(uid)) continue
       const response = await this.#get(`/api/library-elements/${encodeURIComponent(uid)}`).catch((thrown: unknown) => {
@@ -134,6 +140,7 @@ export class GrafanaApi {
       const { name, kind, model } = recordOf(recordOf(response)['result'])
       this.#libraryPanels.set(uid, model === undefined ? null : { uid, name, kind, model })
     }
+
     return Object.fromEntries(
       uids.map((uid) => [uid, this.#libraryPanels.get(uid)] as const).filter(([, element]) => element !== null),
     )
@@ -154,7 +161,9 @@ export class GrafanaApi {
       })
       const json = jsonOrNull(body)
       if (status === 200 && json !== null) return json
-      if ((status !== 429 && status < 500) || attempt === attemptsMax) {
+
+      const isRetriable = status === 429 || status >= 500
+      if (!isRetriable || attempt === attemptsMax) {
         const why =
           status === 401
             ? 'it needs a valid token of a service account, from GRAFANA_TOKEN or a file'
@@ -165,14 +174,16 @@ export class GrafanaApi {
           { status, why },
         )
       }
-      await this.#sleep(1000 * Math.min(30, Number(headers['retry-after']) || attempt))
+
+      const delaySeconds = Math.min(retryDelaySecondsMax, Number(headers['retry-after']) || attempt)
+      await this.#sleep(1000 * delaySeconds)
     }
   }
 }
 
 /** The titles of the nested folders around a search result, joined by slashes. */
-function folderPath(hit: Json, folders: ReadonlyMap<string, Json>, depth = 0): string {
-  const folder = folders.get(textOf(hit['folderUid']))
-  if (folder === undefined || depth === folderDepthMax) return textOf(hit['folderTitle'])
+function folderPath(searchResult: Json, folders: ReadonlyMap<string, Json>, depth = 0): string {
+  const folder = folders.get(textOf(searchResult['folderUid']))
+  if (folder === undefined || depth === folderDepthMax) return textOf(searchResult['folderTitle'])
   return [folderPath(folder, folders, depth + 1), textOf(folder['title'])].filter((title) => title !== '').join('/')
 }

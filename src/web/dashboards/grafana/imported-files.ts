@@ -30,16 +30,18 @@ export class ImportedFiles {
     const path = `${this.#directory}/${name}`
     const bytes = utf8Bytes(`${JSON.stringify(json, null, 2)}\n`)
 
-    const wanted = checksumOf(bytes)
-    const found = disk.exists(path) ? checksumOf(disk.read(path)) : null
-    if (found !== null && found !== wanted && found !== this.#checksums[name]) return { path, result: 'kept' }
+    const newChecksum = checksumOf(bytes)
+    const fileChecksum = disk.exists(path) ? checksumOf(disk.read(path)) : null
+    const isUpToDate = fileChecksum === newChecksum
+    const differsFromLastImport = fileChecksum !== null && fileChecksum !== this.#checksums[name]
+    if (differsFromLastImport && !isUpToDate) return { path, result: 'kept' }
 
     disk.makeDirectory(this.#directory)
-    if (found !== wanted) replaceFile(disk, path, bytes)
-    if (this.#checksums[name] !== wanted) {
-      this.#checksums[name] = wanted
+    if (!isUpToDate) replaceFile(disk, path, bytes)
+    if (this.#checksums[name] !== newChecksum) {
+      this.#checksums[name] = newChecksum
       replaceFile(disk, this.#recordPath, utf8Bytes(`${JSON.stringify(this.#checksums, null, 2)}\n`))
     }
-    return { path, result: found === wanted ? 'unchanged' : 'saved' }
+    return { path, result: isUpToDate ? 'unchanged' : 'saved' }
   }
 }

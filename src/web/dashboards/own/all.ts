@@ -5,14 +5,14 @@ import { machine } from './machine.ts'
 import { promhive } from './promhive.ts'
 import { sites } from './sites.ts'
 
-const ofKubernetes = ['kube_pod_info', 'container_cpu_usage_seconds_total']
+const kubernetesMetrics = ['kube_pod_info', 'container_cpu_usage_seconds_total']
 
 /** A dashboard is listed only if one of the metrics in `needs` exists, or if `needs` is empty. */
 export const ownDashboards: readonly OwnDashboard[] = [
   { dashboard: machine, needs: ['node_uname_info'] },
   { dashboard: sites, needs: ['probe_http_status_code'] },
-  { dashboard: cluster, needs: ofKubernetes },
-  { dashboard: namespace, needs: ofKubernetes },
-  { dashboard: pod, needs: ofKubernetes },
+  { dashboard: cluster, needs: kubernetesMetrics },
+  { dashboard: namespace, needs: kubernetesMetrics },
+  { dashboard: pod, needs: kubernetesMetrics },
   { dashboard: promhive, needs: [] },
 ]

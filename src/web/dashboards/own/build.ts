@@ -3,6 +3,9 @@
 import { appendAll } from '../../../core/base/append-all.ts'
 import type { Json } from '../json.ts'
 
+/** The values from which a panel turns orange and red. Below them it is green. */
+type Thresholds = Readonly<{ orange: number; red: number }>
+
 type Panel = Readonly<{
   title: string
   description?: string
@@ -15,21 +18,20 @@ type Panel = Readonly<{
   queries: Readonly<Record<string, string>>
   isStacked?: boolean
   /** A stat shows its legend even if there is only one series. */
-  isNamed?: boolean
+  showsName?: boolean
   /** Pattern for the legends of series that are drawn below zero. */
-  negative?: string
+  belowZeroPattern?: string
   /** Colours of series by their legend. */
   colors?: Readonly<Record<string, string>>
   min?: number
   max?: number
-  /** The values at which the panel turns orange and red. */
-  worse?: readonly [number, number]
-  /** In place of `worse`: colours, and the values from which they apply. The first has the value null. */
+  thresholds?: Thresholds
+  /** In place of `thresholds`: colours, and the values from which they apply. The first has the value null. */
   steps?: readonly Readonly<{ color: string; value: number | null }>[]
   /** Text for an empty result, which is good news in this panel. */
-  nothing?: string
+  noDataText?: string
   /** Texts that are shown instead of these values. */
-  texts?: Readonly<Record<string, string>>
+  valueTexts?: Readonly<Record<string, string>>
 }>
 export type Row = Readonly<{ title: string; isCollapsed?: boolean; panels: readonly Panel[] }>
 
@@ -58,34 +60,31 @@ export const stack = (title: string, unit: string, queries: Queries): Panel => (
   isStacked: true,
 })
 /**
- * A graph of two directions, such as received and sent. @param negative a pattern for the legends of the lines that are
- * drawn below zero.
+ * A graph of two directions, such as received and sent.
+ * @param belowZeroPattern matches the legends of the lines that are drawn below zero.
  */
-export const opposite = (title: string, unit: string, negative: string, queries: Queries): Panel => ({
+export const mirroredGraph = (title: string, unit: string, belowZeroPattern: string, queries: Queries): Panel => ({
   title,
   unit,
-  negative,
+  belowZeroPattern,
   queries,
 })
 /** The newest value as a number. */
-export const stat = (title: string, queries: Queries, more: PanelSettings = {}): Panel => ({
+export const stat = (title: string, queries: Queries, settings: PanelSettings = {}): Panel => ({
   title,
   kind: 'stat',
   width: 4,
   height: 4,
   queries,
-  ...more,
+  ...settings,
 })
-/** A gauge for the used share of a limited resource. @param worse the shares at which it turns orange and red. */
-export const gauge = (
-  title: string,
-  queries: Queries,
-  worse: readonly [number, number],
-  more: PanelSettings = {},
-): Panel => stat(title, queries, { kind: 'gauge', unit: 'percentunit', min: 0, max: 1, worse, ...more })
+/** A gauge for the used share of a limited resource, from 0 to 1. */
+export const gauge = (title: string, queries: Queries, thresholds: Thresholds, settings: PanelSettings = {}): Panel =>
+  stat(title, queries, { kind: 'gauge', unit: 'percentunit', min: 0, max: 1, thresholds, ...settings })
 
-const source = { type: 'prometheus', uid: '${datasource}' }
+const dataSource = { type: 'prometheus', uid: '${datasource}' }
 const columns = 24
+const defaultSize = { width: 12, height: 8 }
 
 /** Returns Grafana's JSON for a description, and lays out its panels. */
 export function dashboard({
@@ -115,8 +114,8 @@ export function dashboard({
     let x = 0
     let bottom = top
     for (const panel of row.panels) {
-      const w = panel.width ?? 12
-      const h = panel.height ?? 8
+      const w = panel.width ?? defaultSize.width
+      const h = panel.height ?? defaultSize.height
       if (x + w > columns) {
         x = 0
         top = bottom
@@ -126,12 +125,14 @@ export function dashboard({
       bottom = Math.max(bottom, top + h)
     }
     top = bottom
+
     // In Grafana's format, a collapsed row contains its panels, while an open row is followed by them
     appendAll(
       panels,
       row.isCollapsed === true ? [{ ...header, panels: rowPanels }] : [{ ...header, panels: [] }, ...rowPanels],
     )
   }
+
   return {
     uid,
     title,
@@ -146,7 +147,9 @@ export function dashboard({
       list: [
         { name: 'datasource', label: 'Data source', type: 'datasource', query: 'prometheus', current: {}, hide: 0 },
         ...variables.map(variableOf),
-        ...(hasFilters ? [{ name: 'filters', label: 'Filters', type: 'adhoc', datasource: source, filters: [] }] : []),
+        ...(hasFilters
+          ? [{ name: 'filters', label: 'Filters', type: 'adhoc', datasource: dataSource, filters: [] }]
+          : []),
       ],
     },
     annotations: { list: [] },
@@ -159,7 +162,7 @@ const variableOf = ({ name, label, query, isMulti = false }: Variable): Json => 
   name,
   label,
   type: 'query',
-  datasource: source,
+  datasource: dataSource,
   query: { query, refId: 'options' },
   definition: query,
   refresh: 2, // when the time range changes
@@ -174,6 +177,24 @@ const override = (matcher: string, options: string, property: string, value: unk
   properties: [{ id: property, value }],
 })
 
+function thresholdSteps({ steps, thresholds }: Panel, isGraph: boolean): NonNullable<Panel['steps']> {
+  if (steps !== undefined) return steps
+  if (thresholds === undefined) return [{ color: isGraph ? 'green' : 'blue', value: null }]
+  return [
+    { color: 'green', value: null },
+    { color: 'orange', value: thresholds.orange },
+    { color: 'red', value: thresholds.red },
+  ]
+}
+
+function overridesOf({ belowZeroPattern, colors = {} }: Panel): Json[] {
+  const colorOverrides = Object.entries(colors).map(([name, fixedColor]) =>
+    override('byName', name, 'color', { mode: 'fixed', fixedColor }),
+  )
+  if (belowZeroPattern === undefined) return colorOverrides
+  return [override('byRegexp', belowZeroPattern, 'custom.transform', 'negative-Y'), ...colorOverrides]
+}
+
 function panelOf(panel: Panel): Json {
   const {
     title,
@@ -182,24 +203,15 @@ function panelOf(panel: Panel): Json {
     unit = 'short',
     queries,
     isStacked = false,
-    negative,
     min,
     max,
-    worse,
-    texts = {},
-    nothing,
+    valueTexts = {},
+    noDataText,
   } = panel
 
   const isGraph = kind === 'timeseries'
-  const steps =
-    panel.steps ??
-    (worse === undefined
-      ? [{ color: isGraph ? 'green' : 'blue', value: null }]
-      : [
-          { color: 'green', value: null },
-          { color: 'orange', value: worse[0] },
-          { color: 'red', value: worse[1] },
-        ])
+  const steps = thresholdSteps(panel, isGraph)
+  const hasOneColor = steps.length === 1
 
   const custom = {
     fillOpacity: isStacked ? 35 : 10,
@@ -212,13 +224,13 @@ function panelOf(panel: Panel): Json {
     type: kind,
     title,
     description,
-    datasource: source,
+    datasource: dataSource,
     // $__rate_interval grows with the time range divided by this number. A huge number keeps the interval short, so
     // that the panel shows the current rate.
     ...(!isGraph && { maxDataPoints: 1_000_000 }),
     targets: Object.entries(queries).map(([legend, expr], i) => ({
       refId: 'ABCDEFGHIJ'[i],
-      datasource: source,
+      datasource: dataSource,
       expr,
       legendFormat: legend,
       // A range query would show the last value of a series that has ended
@@ -228,22 +240,20 @@ function panelOf(panel: Panel): Json {
     fieldConfig: {
       defaults: {
         unit,
-        ...(nothing !== undefined && { noValue: nothing }),
+        ...(noDataText !== undefined && { noValue: noDataText }),
         ...(min !== undefined && { min }),
         ...(max !== undefined && { max }),
-        mappings: Object.entries(texts).map(([value, text]) => ({ type: 'value', options: { [value]: { text } } })),
+        mappings: Object.entries(valueTexts).map(([value, text]) => ({
+          type: 'value',
+          options: { [value]: { text } },
+        })),
         thresholds: { mode: 'absolute', steps },
         color: { mode: isGraph ? 'palette-classic' : 'thresholds' },
         ...(isGraph && { custom: { ...custom, axisSoftMin: 0 } }),
       },
-      overrides: [
-        ...(negative === undefined ? [] : [override('byRegexp', negative, 'custom.transform', 'negative-Y')]),
-        ...Object.entries(panel.colors ?? {}).map(([name, fixedColor]) =>
-          override('byName', name, 'color', { mode: 'fixed', fixedColor }),
-        ),
-      ],
+      overrides: overridesOf(panel),
     },
-    options: optionsOf(panel, steps.length === 1),
+    options: optionsOf(panel, hasOneColor),
     ...(kind === 'table' && {
       transformations: [
         { id: 'merge', options: {} },
@@ -253,7 +263,7 @@ function panelOf(panel: Panel): Json {
   }
 }
 
-function optionsOf({ kind = 'timeseries', isNamed }: Panel, hasOneColor: boolean): Json {
+function optionsOf({ kind = 'timeseries', showsName }: Panel, hasOneColor: boolean): Json {
   if (kind === 'table') return { showHeader: true }
   if (kind === 'timeseries')
     return {
@@ -264,7 +274,7 @@ function optionsOf({ kind = 'timeseries', isNamed }: Panel, hasOneColor: boolean
   return {
     reduceOptions: { calcs: ['lastNotNull'], fields: '', values: false },
     ...(kind === 'stat' && { graphMode: 'none', colorMode: hasOneColor ? 'none' : 'value' }),
-    ...(isNamed === true && { textMode: 'value_and_name' }),
+    ...(showsName === true && { textMode: 'value_and_name' }),
     ...(kind === 'bargauge' && { orientation: 'horizontal' }),
   }
 }

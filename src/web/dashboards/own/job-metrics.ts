@@ -33,11 +33,13 @@ export const withLabels = async (metric: Metric, { labelsOf }: JobMetrics): Prom
 })
 
 /** The series of a job on the chosen instances. */
-export function selectorOf(job: string, name: string, ...more: readonly string[]): string {
-  const matchers = [`job=${JSON.stringify(job)}`, 'instance=~"$instance"', ...more].join(', ')
-  return /^[a-zA-Z_:][\w:]*$/.test(name) ? `${name}{${matchers}}` : `{${JSON.stringify(name)}, ${matchers}}`
+export function selectorOf(job: string, name: string, ...moreMatchers: readonly string[]): string {
+  const matchers = [`job=${JSON.stringify(job)}`, 'instance=~"$instance"', ...moreMatchers].join(', ')
+  const isLegacyName = /^[a-zA-Z_:][\w:]*$/.test(name)
+  return isLegacyName ? `${name}{${matchers}}` : `{${JSON.stringify(name)}, ${matchers}}`
 }
 
+/** Takes the parameters of `selectorOf`: the job, the metric's name, and further matchers. */
 export const rateOf = (...selector: Parameters<typeof selectorOf>): string =>
   `rate(${selectorOf(...selector)}[$__rate_interval])`
 
@@ -55,5 +57,8 @@ export function quantileOf(job: string, { name, hasBuckets }: Metric, quantile: 
 }
 
 /** The mean of a summary's observations. */
-export const meanOf = (job: string, { name }: Metric, by: readonly string[]): string =>
-  ['_sum', '_count'].map((suffix) => aggregated('sum', by, rateOf(job, name + suffix))).join(' / ')
+export function meanOf(job: string, { name }: Metric, by: readonly string[]): string {
+  const sum = aggregated('sum', by, rateOf(job, `${name}_sum`))
+  const count = aggregated('sum', by, rateOf(job, `${name}_count`))
+  return `${sum} / ${count}`
+}

@@ -14,9 +14,19 @@ import type { JobMetrics, LabelledMetric } from './job-metrics.ts'
 
 const errorSuffix = /[_.](requests?_)?(errors|failures|failed)_total$/
 
-/** Label values that reveal a label to be a request's status, even if no request has failed yet. */
-const knownStatus = /^([1-5](\d\d|xx)|OK)$/
-const knownWord = /^(ok|success(ful)?|succeeded)$|error|fail/i
+/**
+ * Recognizes the label with a request's status by its values, even if no request has failed yet. The first kind that
+ * fits is taken. `failurePattern` is the PromQL pattern for the values of failed requests.
+ */
+const statusKinds = [
+  // Status codes of HTTP and gRPC
+  { typicalValue: /^([1-5](\d\d|xx)|OK)$/, failurePattern: `${failures}|${failureWords}` },
+  { typicalValue: /^(ok|success(ful)?|succeeded)$|error|fail/i, failurePattern: failureWords },
+]
+
+/** Labels to aggregate by, for a result with a single series. */
+const noLabels: readonly string[] = []
+const gridColumns = 24
 
 /** Fixed colours for statuses. The palette assigns colours by position, and could draw failures in green. */
 const statusColors = {
@@ -36,39 +46,43 @@ export async function requestsRow(job: string, metrics: readonly Metric[], sourc
     (type === 'histogram' || type === 'summary') && durationSuffix.test(name)
   const prefixOf = (metric: Metric): string =>
     metric.name.replace(isDuration(metric) ? durationSuffix : countSuffix, '')
+
   // The requests that a program serves come first, and those that it sends last
   const candidates = metrics
-    .filter((one) => isCount(one) || isDuration(one))
+    .filter((metric) => isCount(metric) || isDuration(metric))
     .sort((a, b) => requestRank(a.name) - requestRank(b.name))
-  for (const [prefix, own] of [...Map.groupBy(candidates, prefixOf)].slice(0, candidatesMax)) {
+  const byPrefix = [...Map.groupBy(candidates, prefixOf)].slice(0, candidatesMax)
+
+  for (const [prefix, withPrefix] of byPrefix) {
     // A histogram counts its observations too, and may be the only metric with the status
-    const ordered = [...own.filter(isCount), ...own.filter(isDuration)]
-    const labelled = await Promise.all(ordered.map((one) => withLabels(one, source)))
-    const count = labelled.find((one) => statusOf(one) !== null) ?? labelled[0]!
-    const errors = metrics.find(
+    const ordered = [...withPrefix.filter(isCount), ...withPrefix.filter(isDuration)]
+    const labelled = await Promise.all(ordered.map((metric) => withLabels(metric, source)))
+    const countMetric = labelled.find((metric) => statusLabelOf(metric) !== null) ?? labelled[0]!
+    const errorMetric = metrics.find(
       ({ name, type }) => type === 'counter' && errorSuffix.test(name) && name.replace(errorSuffix, '') === prefix,
     )
+
     const panels = [
-      ratePanel(job, count),
-      ...errorPanels(job, count, errors),
-      ...durationPanels(job, own.find(isDuration)),
+      ratePanel(job, countMetric),
+      ...errorPanels(job, countMetric, errorMetric),
+      ...durationPanels(job, withPrefix.find(isDuration)),
     ]
+
     // A counter without errors or durations, such as node_nfs_requests_total, is rarely the main work of a job
-    if (panels.length > 1 || prefix.includes('http'))
-      return { title: 'Requests', panels: panels.map((panel) => ({ ...panel, width: 24 / panels.length, height: 7 })) }
+    if (panels.length === 1 && !prefix.includes('http')) continue
+    const size = { width: gridColumns / panels.length, height: 7 }
+    return { title: 'Requests', panels: panels.map((panel) => ({ ...panel, ...size })) }
   }
   return null
 }
 
 /** The label that says whether a request has failed, and the matcher for failures. */
-function statusOf({ labels }: LabelledMetric): Readonly<{ label: string; failed: string }> | null {
-  // `failures` is a pattern for the status codes of failed requests, and `failureWords` one for words such as "error"
-  for (const [known, pattern] of [
-    [knownStatus, `${failures}|${failureWords}`],
-    [knownWord, failureWords],
-  ] as const) {
-    const label = [...labels].find(([name, values]) => isStatus(name) && values.some((value) => known.test(value)))?.[0]
-    if (label !== undefined) return { label, failed: `${labelText(label)}=~"${pattern}"` }
+function statusLabelOf({ labels }: LabelledMetric): Readonly<{ label: string; failureMatcher: string }> | null {
+  for (const { typicalValue, failurePattern } of statusKinds) {
+    for (const [label, values] of labels) {
+      if (isStatus(label) && values.some((value) => typicalValue.test(value)))
+        return { label, failureMatcher: `${labelText(label)}=~"${failurePattern}"` }
+    }
   }
   return null
 }
@@ -82,21 +96,18 @@ function countRate(job: string, { name, type, hasBuckets }: Metric, ...matchers:
   return rateOf(job, type === 'counter' ? name : `${name}_count`, ...matchers)
 }
 
-function ratePanel(job: string, count: LabelledMetric): Row['panels'][number] {
-  const label = statusOf(count)?.label
-  const expr = aggregated('sum', label === undefined ? [] : [label], countRate(job, count))
-  const description = `Requests per second of all chosen instances, from ${count.name}.`
-  return {
-    ...graph('Rate', 'reqps', { [label === undefined ? 'requests' : `{{${label}}}`]: expr }),
-    description,
-    colors: statusColors,
-  }
+function ratePanel(job: string, countMetric: LabelledMetric): Row['panels'][number] {
+  const label = statusLabelOf(countMetric)?.label
+  const expr = aggregated('sum', label === undefined ? noLabels : [label], countRate(job, countMetric))
+  const legend = label === undefined ? 'requests' : `{{${label}}}`
+  const description = `Requests per second of all chosen instances, from ${countMetric.name}.`
+  return { ...graph('Rate', 'reqps', { [legend]: expr }), description, colors: statusColors }
 }
 
-function errorPanels(job: string, count: LabelledMetric, errors: Metric | undefined): Row['panels'] {
-  const panelOf = (failed: string, description: string): Row['panels'] => {
+function errorPanels(job: string, countMetric: LabelledMetric, errorMetric: Metric | undefined): Row['panels'] {
+  const panelOf = (failureRate: string, description: string): Row['panels'] => {
     // The series of failures usually do not exist before the first failure
-    const share = `(sum(${failed}) or vector(0)) / sum(${countRate(job, count)})`
+    const share = `(sum(${failureRate}) or vector(0)) / sum(${countRate(job, countMetric)})`
     return [
       {
         ...graph('Errors', 'percentunit', { 'failed requests': share }),
@@ -105,18 +116,23 @@ function errorPanels(job: string, count: LabelledMetric, errors: Metric | undefi
       },
     ]
   }
-  const status = statusOf(count)
-  if (status !== null)
-    return panelOf(countRate(job, count, status.failed), `The share of ${count.name} with ${status.failed}.`)
-  return errors === undefined ? [] : panelOf(rateOf(job, errors.name), `${errors.name} as a share of ${count.name}.`)
+
+  const status = statusLabelOf(countMetric)
+  if (status !== null) {
+    const { failureMatcher } = status
+    const description = `The share of ${countMetric.name} with ${failureMatcher}.`
+    return panelOf(countRate(job, countMetric, failureMatcher), description)
+  }
+  if (errorMetric === undefined) return []
+  return panelOf(rateOf(job, errorMetric.name), `${errorMetric.name} as a share of ${countMetric.name}.`)
 }
 
 function durationPanels(job: string, duration: Metric | undefined): Row['panels'] {
   if (duration === undefined) return []
-  const quantile = (share: number): string => quantileOf(job, duration, share, [])
+  const quantile = (fraction: number): string => quantileOf(job, duration, fraction, noLabels)
   const queries =
     duration.type === 'summary'
-      ? { mean: meanOf(job, duration, []) }
+      ? { mean: meanOf(job, duration, noLabels) }
       : { median: quantile(0.5), '90th percentile': quantile(0.9), '99th percentile': quantile(0.99) }
   const description = `Over all chosen instances, from ${duration.name}.`
   return [{ ...graph('Duration', duration.name.endsWith('_milliseconds') ? 'ms' : 's', queries), description }]

@@ -18,14 +18,20 @@ import type { JobMetrics, LabelledMetric } from './job-metrics.ts'
 import { requestsRow } from './job-requests.ts'
 
 const panelsMax = 60
+const panelSize = { width: 8, height: 7 }
+/** Fewer panels with the same prefix go into the row "General", because a row of their own would be mostly empty. */
+const panelsPerRowMin = 3
+/** Grafana allows at most this many letters, digits, "-" and "_" in a uid. */
+const uidCharsMax = 40
+
 /** Metrics that most programs have, which come last. */
-const usual = /^(go|process|promhttp|python|jvm|nodejs|scrape|net_conntrack|up$)/
+const commonMetrics = /^(go|process|promhttp|python|jvm|nodejs|scrape|net_conntrack|up$)/
 
 /** Series that rules write. They have the label `job` of their alerts, but the job does not expose them. */
-const ofAlerts = /^ALERTS(_FOR_STATE)?$/
+const alertSeries = /^ALERTS(_FOR_STATE)?$/
 
 /** For a panel's description: how each type of metric is shown. */
-const readings: Readonly<Record<Metric['type'], string>> = {
+const descriptionsByType: Readonly<Record<Metric['type'], string>> = {
   counter: 'Shown: the rate per second.',
   gauge: '',
   unknown: 'Its type is unknown.',
@@ -50,27 +56,26 @@ export const jobUid = (job: string): string => `job:${job}`
 
 export async function jobDashboard(job: string, source: JobMetrics): Promise<Json> {
   // Joins the series of each histogram or summary into one metric, and gives each metric its type
-  const metrics = metricsOf(
-    source.names,
-    Object.fromEntries(Array.from(source.types, ([name, about]) => [name, [about]])),
-  )
-  const sorted = metrics
-    .filter(({ name }) => !/_(created|info)$/.test(name) && !ofAlerts.test(name))
-    .sort((a, b) => Number(usual.test(a.name)) - Number(usual.test(b.name)) || a.name.localeCompare(b.name))
+  const metadata = Object.fromEntries(Array.from(source.types, ([name, typeAndHelp]) => [name, [typeAndHelp]]))
+  const metrics = metricsOf(source.names, metadata)
+    .filter(({ name }) => !/_(created|info)$/.test(name) && !alertSeries.test(name))
+    .sort((a, b) => a.name.localeCompare(b.name))
+  const specificMetrics = metrics.filter(({ name }) => !commonMetrics.test(name))
+  const ordered = [...specificMetrics, ...metrics.filter(({ name }) => commonMetrics.test(name))]
+
   const shown: LabelledMetric[] = []
   // One after the other, so that a dashboard does not occupy the storage with sixty lookups at once
-  for (const metric of sorted.slice(0, panelsMax)) shown.push(await withLabels(metric, source))
-  const sizes = Map.groupBy(shown, ({ name }) => groupOf(name))
-  // groups of one or two panels share a row, because their own would be mostly empty
-  const groups = Map.groupBy(shown, ({ name }) => (sizes.get(groupOf(name))!.length > 2 ? groupOf(name) : 'General'))
-  const rows = [...groups].map(([title, some]): Row => ({ title, panels: some.map((metric) => panelOf(job, metric)) }))
-  const own = sorted.filter(({ name }) => !usual.test(name))
-  const requests = await requestsRow(job, own, source)
+  for (const metric of ordered.slice(0, panelsMax)) shown.push(await withLabels(metric, source))
+  const rows = rowsOf(job, shown)
+  const requests = await requestsRow(job, specificMetrics, source)
+
+  const isTruncated = metrics.length > panelsMax
+  const selection = isTruncated ? `the first ${panelsMax} of ${metrics.length}` : 'all of them'
   return dashboard({
-    // This uid is for Grafana, which allows at most 40 letters, digits, "-" and "_"
-    uid: `promhive-job-${job.replace(/[^\w-]+/g, '-')}`.slice(0, 40),
-    title: `Job ${job}${sorted.length > panelsMax ? ` (${panelsMax} of ${sorted.length} metrics)` : ''}`,
-    description: `Metrics of the job ${job}, ${sorted.length > panelsMax ? `the first ${panelsMax} of ${sorted.length}` : 'all of them'}.`,
+    // This uid is only for Grafana, when the dashboard is exported
+    uid: `promhive-job-${job.replace(/[^\w-]+/g, '-')}`.slice(0, uidCharsMax),
+    title: isTruncated ? `Job ${job} (${panelsMax} of ${metrics.length} metrics)` : `Job ${job}`,
+    description: `Metrics of the job ${job}, ${selection}.`,
     tags: ['job'],
     variables: [
       {
@@ -84,29 +89,49 @@ export async function jobDashboard(job: string, source: JobMetrics): Promise<Jso
   })
 }
 
+/** A row for each prefix of the metrics' names. */
+function rowsOf(job: string, metrics: readonly LabelledMetric[]): Row[] {
+  const byPrefix = Map.groupBy(metrics, ({ name }) => namePrefix(name))
+  const byTitle = Map.groupBy(metrics, ({ name }) => {
+    const prefix = namePrefix(name)
+    return byPrefix.get(prefix)!.length >= panelsPerRowMin ? prefix : 'General'
+  })
+  return Array.from(byTitle, ([title, inRow]) => ({ title, panels: inRow.map((metric) => panelOf(job, metric)) }))
+}
+
 /** Whether a label's values are numbers, such as those of CPUs or shards. */
-const isIndex = (label: string, values: readonly string[]): boolean =>
+const isNumericLabel = (label: string, values: readonly string[]): boolean =>
   !isStatus(label) && values.every((value) => !Number.isNaN(Number(value)))
-const rankOf = (label: string, values: readonly string[]): number =>
-  isStatus(label) ? 0 : isIndex(label, values) ? 2 : 1
+
+const labelRanks = { status: 0, ordinary: 1, numeric: 2 }
+
+function rankOf(label: string, values: readonly string[]): number {
+  if (isStatus(label)) return labelRanks.status
+  return isNumericLabel(label, values) ? labelRanks.numeric : labelRanks.ordinary
+}
+
+function hasFewValues(label: string, values: readonly string[]): boolean {
+  // A status label counts even with one value, because the first failure adds a second one
+  if (isStatus(label)) return values.length <= statusValuesMax
+  return values.length > 1 && values.length <= labelValuesMax
+}
 
 /**
  * Chooses the labels whose values get their own lines. Status labels are preferred, then those with the fewest values.
  * Labels with numeric values come last.
  */
 function splitLabels({ type, labels }: LabelledMetric): string[] {
-  const small = [...labels]
-    // A status label counts even with one value, because the first failure adds a second one
-    .filter(([name, { length }]) =>
-      isStatus(name) ? length <= statusValuesMax : length > 1 && length <= labelValuesMax,
-    )
-    .sort(([a, ofA], [b, ofB]) => rankOf(a, ofA) - rankOf(b, ofB) || ofA.length - ofB.length)
+  const candidates = [...labels]
+    .filter(([label, values]) => hasFewValues(label, values))
+    .map(([label, values]) => ({ label, rank: rankOf(label, values), valueCount: values.length }))
+    .sort((a, b) => a.rank - b.rank || a.valueCount - b.valueCount)
+
   const chosen: string[] = []
   let combinations = 1
-  for (const [name, { length }] of small) {
-    if (combinations * length > combinationsMax[type]) continue
-    combinations *= length
-    chosen.push(name)
+  for (const { label, valueCount } of candidates) {
+    if (combinations * valueCount > combinationsMax[type]) continue
+    combinations *= valueCount
+    chosen.push(label)
   }
   return chosen
 }
@@ -114,14 +139,13 @@ function splitLabels({ type, labels }: LabelledMetric): string[] {
 function panelOf(job: string, metric: LabelledMetric): Row['panels'][number] {
   const { name, type, help, labels } = metric
   const split = splitLabels(metric)
-  const merged = [...labels].flatMap(([label, { length }]) => (length > 1 && !split.includes(label) ? [label] : []))
-  const isMean = type === 'gauge' || type === 'unknown'
-  const remark = merged.length === 0 ? '' : `${isMean ? 'Averaged' : 'Summed'} over ${merged.join(', ')}.`
+  const aggregatedLabels = [...labels.keys()].filter((label) => labels.get(label)!.length > 1 && !split.includes(label))
+  const verb = type === 'gauge' || type === 'unknown' ? 'Averaged' : 'Summed'
+  const remark = aggregatedLabels.length === 0 ? '' : `${verb} over ${aggregatedLabels.join(', ')}.`
   return {
     title: name,
-    description: [help, readings[type], remark].filter((part) => part !== '').join(' '),
-    width: 8,
-    height: 7,
+    description: [help, descriptionsByType[type], remark].filter((part) => part !== '').join(' '),
+    ...panelSize,
     unit: unitOf(name, type),
     queries: queriesOf(job, metric, split),
   }
@@ -130,17 +154,21 @@ function panelOf(job: string, metric: LabelledMetric): Row['panels'][number] {
 /** The expressions of a panel by their legends. `split` has the labels whose values get their own lines. */
 function queriesOf(job: string, metric: LabelledMetric, split: readonly string[]): Readonly<Record<string, string>> {
   const { name, type, labels } = metric
-  // The legend's part for the split labels. A number alone would say nothing, so it gets the label's name: `cpu=0`
-  const values = split.map((label) => `${isIndex(label, labels.get(label)!) ? `${label}=` : ''}{{${label}}} `).join('')
-  const legend = `${values}{{instance}}`
+  // A number alone would say nothing in a legend, so it gets the label's name: `cpu=0`
+  const legendPart = (label: string): string =>
+    isNumericLabel(label, labels.get(label)!) ? `${label}={{${label}}} ` : `{{${label}}} `
+  const splitLegend = split.map(legendPart).join('')
+  const legend = `${splitLegend}{{instance}}`
   const by = ['instance', ...split]
+
   if (type === 'counter') return { [legend]: aggregated('sum', by, rateOf(job, name)) }
   if (type === 'summary') return { [legend]: meanOf(job, metric, by) }
   if (type === 'histogram')
     return {
-      [`${values}median`]: quantileOf(job, metric, 0.5, split),
-      [`${values}99th percentile`]: quantileOf(job, metric, 0.99, split),
+      [`${splitLegend}median`]: quantileOf(job, metric, 0.5, split),
+      [`${splitLegend}99th percentile`]: quantileOf(job, metric, 0.99, split),
     }
+
   const mean = aggregated('avg', by, selectorOf(job, name))
   if (!mayBeTimestamp(name)) return { [legend]: mean }
   // A value of a billion seconds or more cannot be a duration, so it is shown as a timestamp
@@ -152,15 +180,16 @@ function queriesOf(job: string, metric: LabelledMetric, split: readonly string[]
 }
 
 /** The first two words of the name, which usually are the program and its component. */
-const groupOf = (name: string): string => /^[a-zA-Z]+_[a-zA-Z]+/.exec(name)?.[0] ?? name
+const namePrefix = (name: string): string => /^[a-zA-Z]+_[a-zA-Z]+/.exec(name)?.[0] ?? name
 
+/** Grafana's unit for a metric's panel, guessed from the suffix of its name. */
 function unitOf(name: string, type: Metric['type']): string {
-  const bare = name.replace(/_total$/, '')
+  const baseName = name.replace(/_total$/, '')
   const isRate = type === 'counter'
-  if (bare.endsWith('_bytes')) return isRate ? 'Bps' : 'bytes'
+  if (baseName.endsWith('_bytes')) return isRate ? 'Bps' : 'bytes'
   // the rate of a counter of seconds is a share of the time
-  if (bare.endsWith('_seconds') || mayBeTimestamp(name)) return isRate ? 'percentunit' : 's'
-  if (bare.endsWith('_ratio')) return 'percentunit'
-  if (bare.endsWith('_celsius')) return 'celsius'
+  if (baseName.endsWith('_seconds') || mayBeTimestamp(name)) return isRate ? 'percentunit' : 's'
+  if (baseName.endsWith('_ratio')) return 'percentunit'
+  if (baseName.endsWith('_celsius')) return 'celsius'
   return isRate ? 'count:/s' : 'short'
 }

@@ -1,41 +1,43 @@
 // Dashboards for a cluster, a namespace and a pod, from the metrics of kubelets and kube-state-metrics. No recording
 // rules are needed.
 //
-// `graph`, `stack` and `opposite` take a title and a unit of Grafana. `opposite` draws the series that match its
-// pattern below zero. Queries are keyed by their legends. `worse`, like the pair of a `gauge`, has the values at which
-// a panel turns orange and red. `nothing` is the text for an empty result.
-import { dashboard, gauge, graph, opposite, stack, stat, type Row } from './build.ts'
+// `graph`, `stack` and `mirroredGraph` take a title and a unit of Grafana. `mirroredGraph` draws the series that match
+// its pattern below zero. Queries are keyed by their legends. `orange` and `red` are the values from which a panel has
+// that colour.
+import { dashboard, gauge, graph, mirroredGraph, stack, stat, type Row } from './build.ts'
 
 /** Selects real containers, because the kubelet also has series for each pod and its pause container. */
-const real = 'container!="", container!="POD"'
+const realContainers = 'container!="", container!="POD"'
 const rate = (metric: string, matchers: string): string => `rate(${metric}{${matchers}}[$__rate_interval])`
 const cpu = (matchers: string, by: string): string =>
-  `sum by (${by}) (${rate('container_cpu_usage_seconds_total', `${matchers}, ${real}`)})`
+  `sum by (${by}) (${rate('container_cpu_usage_seconds_total', `${matchers}, ${realContainers}`)})`
 const memory = (matchers: string, by: string): string =>
-  `sum by (${by}) (container_memory_working_set_bytes{${matchers}, ${real}})`
+  `sum by (${by}) (container_memory_working_set_bytes{${matchers}, ${realContainers}})`
 /** The expression `used` as a share of what all nodes can allocate of this resource. */
-const share = (used: string, resource: string): string =>
+const allocatableShare = (used: string, resource: string): string =>
   `${used} / sum(kube_node_status_allocatable{resource="${resource}"})`
 
+const allNamespaces = ''
+
 /** @param matchers is inserted before further matchers, so it must be empty or end with a comma. */
-const trouble = (matchers: string): Row => ({
+const problemsRow = (matchers: string): Row => ({
   title: 'Problems',
   panels: [
     {
       ...graph('Pods not running', 'short', {
         '{{namespace}} {{phase}}': `sum by (namespace, phase) (kube_pod_status_phase{${matchers}phase=~"Pending|Failed|Unknown"}) > 0`,
       }),
-      nothing: 'All pods are running',
+      noDataText: 'All pods are running',
     },
     {
       ...graph('Restarts in an hour', 'short', {
         '{{namespace}}/{{pod}}': `topk(15, sum by (namespace, pod) (increase(kube_pod_container_status_restarts_total{${matchers}container!=""}[1h])) > 0)`,
       }),
-      nothing: 'No restarts',
+      noDataText: 'No restarts',
     },
     {
       title: 'Waiting containers',
-      nothing: 'No container is waiting',
+      noDataText: 'No container is waiting',
       kind: 'table',
       height: 7,
       queries: {
@@ -44,7 +46,7 @@ const trouble = (matchers: string): Row => ({
     },
     {
       title: 'Unavailable replicas',
-      nothing: 'All replicas are available',
+      noDataText: 'All replicas are available',
       kind: 'table',
       height: 7,
       queries: {
@@ -53,6 +55,10 @@ const trouble = (matchers: string): Row => ({
     },
   ],
 })
+
+const clusterCpu = `sum(${rate('container_cpu_usage_seconds_total', realContainers)})`
+const clusterMemory = `sum(container_memory_working_set_bytes{${realContainers}})`
+const requestedMemory = 'sum(kube_pod_container_resource_requests{resource="memory"})'
 
 export const cluster = dashboard({
   uid: 'promhive-kubernetes-cluster',
@@ -68,16 +74,12 @@ export const cluster = dashboard({
         stat(
           'Nodes not ready',
           { trouble: 'sum(kube_node_status_condition{condition="Ready", status!="true"}) or vector(0)' },
-          { worse: [1, 1] },
+          { thresholds: { orange: 1, red: 1 } },
         ),
         stat('Pods', { pods: 'sum(kube_pod_status_phase{phase="Running"})' }),
-        gauge('CPU', { used: share(`sum(${rate('container_cpu_usage_seconds_total', real)})`, 'cpu') }, [0.75, 0.9]),
-        gauge('Memory', { used: share(`sum(container_memory_working_set_bytes{${real}})`, 'memory') }, [0.75, 0.9]),
-        gauge(
-          'Memory requested',
-          { requested: share('sum(kube_pod_container_resource_requests{resource="memory"})', 'memory') },
-          [0.85, 1],
-        ),
+        gauge('CPU', { used: allocatableShare(clusterCpu, 'cpu') }, { orange: 0.75, red: 0.9 }),
+        gauge('Memory', { used: allocatableShare(clusterMemory, 'memory') }, { orange: 0.75, red: 0.9 }),
+        gauge('Memory requested', { requested: allocatableShare(requestedMemory, 'memory') }, { orange: 0.85, red: 1 }),
       ],
     },
     {
@@ -102,7 +104,7 @@ export const cluster = dashboard({
           unit: 'percentunit',
           min: 0,
           max: 1,
-          worse: [0.8, 0.9],
+          thresholds: { orange: 0.8, red: 0.9 },
           width: 24,
           queries: {
             '{{namespace}}/{{persistentvolumeclaim}}':
@@ -111,7 +113,7 @@ export const cluster = dashboard({
         },
       ],
     },
-    trouble(''),
+    problemsRow(allNamespaces),
   ],
 })
 
@@ -140,12 +142,12 @@ export const namespace = dashboard({
         },
       ],
     },
-    trouble(`${inNamespace}, `),
+    problemsRow(`${inNamespace}, `),
   ],
 })
 
 /** The matchers for the chosen pod. */
-const of = `${inNamespace}, pod=~"$pod"`
+const inPod = `${inNamespace}, pod=~"$pod"`
 
 export const pod = dashboard({
   uid: 'promhive-kubernetes-pod',
@@ -161,23 +163,23 @@ export const pod = dashboard({
       title: 'By container',
       panels: [
         graph('CPU', 'short', {
-          '{{container}}': cpu(of, 'container'),
-          '{{container}} limit': `sum by (container) (kube_pod_container_resource_limits{${of}, resource="cpu"})`,
+          '{{container}}': cpu(inPod, 'container'),
+          '{{container}} limit': `sum by (container) (kube_pod_container_resource_limits{${inPod}, resource="cpu"})`,
         }),
         graph('Memory', 'bytes', {
-          '{{container}}': memory(of, 'container'),
-          '{{container}} limit': `sum by (container) (kube_pod_container_resource_limits{${of}, resource="memory"})`,
+          '{{container}}': memory(inPod, 'container'),
+          '{{container}} limit': `sum by (container) (kube_pod_container_resource_limits{${inPod}, resource="memory"})`,
         }),
-        opposite('Network', 'Bps', '/sent/', {
-          received: `sum(${rate('container_network_receive_bytes_total', of)})`,
-          sent: `sum(${rate('container_network_transmit_bytes_total', of)})`,
+        mirroredGraph('Network', 'Bps', '/sent/', {
+          received: `sum(${rate('container_network_receive_bytes_total', inPod)})`,
+          sent: `sum(${rate('container_network_transmit_bytes_total', inPod)})`,
         }),
-        opposite('Disk', 'Bps', '/read/', {
-          written: `sum(${rate('container_fs_writes_bytes_total', of)})`,
-          read: `sum(${rate('container_fs_reads_bytes_total', of)})`,
+        mirroredGraph('Disk', 'Bps', '/read/', {
+          written: `sum(${rate('container_fs_writes_bytes_total', inPod)})`,
+          read: `sum(${rate('container_fs_reads_bytes_total', inPod)})`,
         }),
         graph('Restarts', 'short', {
-          '{{container}}': `sum by (container) (kube_pod_container_status_restarts_total{${of}})`,
+          '{{container}}': `sum by (container) (kube_pod_container_status_restarts_total{${inPod}})`,
         }),
       ],
     },

@@ -1,29 +1,38 @@
 // A dashboard for a machine, from the metrics of node_exporter.
 //
-// `graph`, `stack` and `opposite` take a title and a unit of Grafana. `opposite` draws the series that match its
-// pattern below zero. Queries are keyed by their legends. `worse`, like the pair of a `gauge`, has the values at which
-// a panel turns orange and red.
+// `graph`, `stack` and `mirroredGraph` take a title and a unit of Grafana. `mirroredGraph` draws the series that match
+// its pattern below zero. Queries are keyed by their legends. `orange` and `red` are the values from which a panel has
+// that colour.
 import { diskFullness } from '../../../../protocols/http/disk-fullness.ts'
-import { dashboard, gauge, graph, opposite, stack, stat } from './build.ts'
+import { dashboard, gauge, graph, mirroredGraph, stack, stat } from './build.ts'
 
-/** The matcher for the chosen machine. */
-const of = 'instance="$instance"'
-const disks = `${of}, device!~"loop.*|ram.*|dm-.*|sr.*"`
-const systems = `${of}, fstype!~"tmpfs|ramfs|overlay|squashfs|nsfs|iso9660", mountpoint!~"/(run|sys|proc)($|/.*)"`
-const networks = `${of}, device!~"lo|veth.*|br-.*|docker.*|cali.*"`
-const available = `node_filesystem_avail_bytes{${systems}}`
-/** The expression for the used share of each file system. */
-const used = diskFullness(`{${systems}}`)
-const idle = `node_cpu_seconds_total{${of}, mode="idle"}`
+// Label matchers for the chosen machine, and for its real disks, file systems and network devices
+const onMachine = 'instance="$instance"'
+const disks = `${onMachine}, device!~"loop.*|ram.*|dm-.*|sr.*"`
+const realFileSystemTypes = 'fstype!~"tmpfs|ramfs|overlay|squashfs|nsfs|iso9660"'
+const fileSystems = `${onMachine}, ${realFileSystemTypes}, mountpoint!~"/(run|sys|proc)($|/.*)"`
+const networks = `${onMachine}, device!~"lo|veth.*|br-.*|docker.*|cali.*"`
+
+const availableBytes = `node_filesystem_avail_bytes{${fileSystems}}`
+const usedDiskShare = diskFullness(`{${fileSystems}}`)
+const idleSeconds = `node_cpu_seconds_total{${onMachine}, mode="idle"}`
 // With `rate`, time without samples would count as busy. Without `and`, a machine that is down would keep showing its
 // last value for the whole rate interval
-const busy = `1 - avg(irate(${idle}[$__rate_interval]) and ${idle})`
-const memory = `1 - node_memory_MemAvailable_bytes{${of}} / node_memory_MemTotal_bytes{${of}}`
+const busyCpuShare = `1 - avg(irate(${idleSeconds}[$__rate_interval]) and ${idleSeconds})`
+const usedInodeShare = `1 - node_filesystem_files_free{${fileSystems}} / (node_filesystem_files{${fileSystems}} > 0)`
+const memory = (part: string): string => `node_memory_${part}_bytes{${onMachine}}`
+const usedMemoryShare = `1 - ${memory('MemAvailable')} / ${memory('MemTotal')}`
 
-const cpus = `scalar(count(count by (cpu) (node_cpu_seconds_total{${of}})))`
-const rate = (metric: string, matchers = of): string => `rate(${metric}{${matchers}}[$__rate_interval])`
+const cpuCount = `scalar(count(count by (cpu) (node_cpu_seconds_total{${onMachine}})))`
+const rate = (metric: string, matchers = onMachine): string => `rate(${metric}{${matchers}}[$__rate_interval])`
 const cpuShare = (modes: string): string =>
-  `sum by (mode) (${rate('node_cpu_seconds_total', `${of}, ${modes}`)}) / ${cpus}`
+  `sum by (mode) (${rate('node_cpu_seconds_total', `${onMachine}, ${modes}`)}) / ${cpuCount}`
+/**
+ * The seconds until the first disk is full, at its trend of six hours. If no disk fills up, `-group(…)` gives -1. Only
+ * a machine that is down has no result.
+ */
+const secondsUntilFull = `min(${availableBytes} / (deriv(${availableBytes}[6h]) < 0) * -1) or -group(${availableBytes})`
+
 const daySeconds = 86_400
 const tall = { height: 5 }
 
@@ -39,19 +48,20 @@ export const machine = dashboard({
     {
       title: 'Now',
       panels: [
-        gauge('CPU', { busy }, [0.8, 0.95], tall),
-        gauge('Memory', { used: memory }, [0.8, 0.92], tall),
-        gauge('Fullest disk', { full: `max(${used})` }, [0.8, 0.9], tall),
-        stat('Load per CPU', { load: `node_load5{${of}} / ${cpus}` }, { ...tall, worse: [1, 3] }),
-        stat('Uptime', { uptime: `time() - node_boot_time_seconds{${of}}` }, { ...tall, unit: 's' }),
+        gauge('CPU', { busy: busyCpuShare }, { orange: 0.8, red: 0.95 }, tall),
+        gauge('Memory', { used: usedMemoryShare }, { orange: 0.8, red: 0.92 }, tall),
+        gauge('Fullest disk', { full: `max(${usedDiskShare})` }, { orange: 0.8, red: 0.9 }, tall),
+        stat(
+          'Load per CPU',
+          { load: `node_load5{${onMachine}} / ${cpuCount}` },
+          { ...tall, thresholds: { orange: 1, red: 3 } },
+        ),
+        stat('Uptime', { uptime: `time() - node_boot_time_seconds{${onMachine}}` }, { ...tall, unit: 's' }),
         {
-          ...stat('Disk full in', {
-            // -1 distinguishes disks that do not fill up from a machine that is down
-            left: `min(${available} / (deriv(${available}[6h]) < 0) * -1) or -group(${available})`,
-          }),
+          ...stat('Disk full in', { left: secondsUntilFull }),
           ...tall,
           unit: 's',
-          texts: { '-1': 'never' },
+          valueTexts: { '-1': 'never' },
           steps: [
             { color: 'green', value: null },
             { color: 'red', value: 0 },
@@ -74,14 +84,14 @@ export const machine = dashboard({
           colors: { user: 'blue', iowait: 'orange', irq: 'yellow' },
         },
         stack('Memory usage', 'bytes', {
-          used: `node_memory_MemTotal_bytes{${of}} - node_memory_MemFree_bytes{${of}} - node_memory_Buffers_bytes{${of}} - node_memory_Cached_bytes{${of}}`,
-          'cache and buffers': `node_memory_Buffers_bytes{${of}} + node_memory_Cached_bytes{${of}}`,
-          free: `node_memory_MemFree_bytes{${of}}`,
+          used: `${memory('MemTotal')} - ${memory('MemFree')} - ${memory('Buffers')} - ${memory('Cached')}`,
+          'cache and buffers': `${memory('Buffers')} + ${memory('Cached')}`,
+          free: memory('MemFree'),
         }),
         graph('Load', 'short', {
-          '1 min': `node_load1{${of}}`,
-          '5 min': `node_load5{${of}}`,
-          '15 min': `node_load15{${of}}`,
+          '1 min': `node_load1{${onMachine}}`,
+          '5 min': `node_load5{${onMachine}}`,
+          '15 min': `node_load15{${onMachine}}`,
         }),
         {
           ...graph('Pressure', 'percentunit', {
@@ -96,24 +106,19 @@ export const machine = dashboard({
     {
       title: 'Disks',
       panels: [
-        { ...graph('Used space', 'percentunit', { '{{mountpoint}}': used }), max: 1 },
+        { ...graph('Used space', 'percentunit', { '{{mountpoint}}': usedDiskShare }), max: 1 },
         graph('Busy time', 'percentunit', { '{{device}}': rate('node_disk_io_time_seconds_total', disks) }),
-        opposite('Read and written', 'Bps', '/ read$/', {
+        mirroredGraph('Read and written', 'Bps', '/ read$/', {
           '{{device}} written': rate('node_disk_written_bytes_total', disks),
           '{{device}} read': rate('node_disk_read_bytes_total', disks),
         }),
-        {
-          ...graph('Used inodes', 'percentunit', {
-            '{{mountpoint}}': `1 - node_filesystem_files_free{${systems}} / (node_filesystem_files{${systems}} > 0)`,
-          }),
-          max: 1,
-        },
+        { ...graph('Used inodes', 'percentunit', { '{{mountpoint}}': usedInodeShare }), max: 1 },
       ],
     },
     {
       title: 'Network',
       panels: [
-        opposite('Received and sent', 'bps', '/ sent$/', {
+        mirroredGraph('Received and sent', 'bps', '/ sent$/', {
           '{{device}} received': `8 * ${rate('node_network_receive_bytes_total', networks)}`,
           '{{device}} sent': `8 * ${rate('node_network_transmit_bytes_total', networks)}`,
         }),
@@ -122,10 +127,10 @@ export const machine = dashboard({
           '{{device}} dropped': `${rate('node_network_receive_drop_total', networks)} + ${rate('node_network_transmit_drop_total', networks)}`,
         }),
         graph('TCP connections', 'short', {
-          open: `node_netstat_Tcp_CurrEstab{${of}}`,
-          closing: `node_sockstat_TCP_tw{${of}}`,
+          open: `node_netstat_Tcp_CurrEstab{${onMachine}}`,
+          closing: `node_sockstat_TCP_tw{${onMachine}}`,
         }),
-        graph('Open files', 'short', { open: `node_filefd_allocated{${of}}` }),
+        graph('Open files', 'short', { open: `node_filefd_allocated{${onMachine}}` }),
       ],
     },
   ],

@@ -1,14 +1,14 @@
 // Dashboard for Promhive from its own metrics: scraping, storage, queries and notifications.
 //
-// `graph` and `stack` take a title and a unit of Grafana. Queries are keyed by their legends. `worse` has the values at
-// which a panel turns orange and red, and `nothing` is the text for an empty result.
+// `graph` and `stack` take a title and a unit of Grafana. Queries are keyed by their legends. `orange` and `red` are
+// the values from which a panel has that colour.
 import { dashboard, graph, stack, stat } from './build.ts'
 
 /** The matcher for the chosen servers. */
-const of = 'instance=~"$instance"'
-const rate = (metric: string, more = ''): string => `rate(${metric}{${of}${more}}[$__rate_interval])`
-const quantile = (share: number, metric: string, by = ''): string =>
-  `histogram_quantile(${share}, sum by (le${by}) (${rate(`${metric}_bucket`)}))`
+const onServers = 'instance=~"$instance"'
+const rate = (metric: string): string => `rate(${metric}{${onServers}}[$__rate_interval])`
+const quantile = (fraction: number, metric: string): string =>
+  `histogram_quantile(${fraction}, sum by (le) (${rate(`${metric}_bucket`)}))`
 
 const medianAndTail = (metric: string): Readonly<Record<string, string>> => ({
   median: quantile(0.5, metric),
@@ -27,11 +27,15 @@ export const promhive = dashboard({
     {
       title: 'Now',
       panels: [
-        stat('Series', { series: `sum(prometheus_tsdb_head_series{${of}})` }),
+        stat('Series', { series: `sum(prometheus_tsdb_head_series{${onServers}})` }),
         stat('Samples per second', { samples: `sum(${rate('prometheus_tsdb_head_samples_appended_total')})` }),
-        stat('Targets down', { down: 'count(up == 0) or vector(0)' }, { worse: [1, 5] }),
-        stat('Firing alerts', { alerts: 'count(ALERTS{alertstate="firing"}) or vector(0)' }, { worse: [1, 10] }),
-        stat('Memory', { memory: `sum(process_resident_memory_bytes{${of}})` }, { unit: 'bytes' }),
+        stat('Targets down', { down: 'count(up == 0) or vector(0)' }, { thresholds: { orange: 1, red: 5 } }),
+        stat(
+          'Firing alerts',
+          { alerts: 'count(ALERTS{alertstate="firing"}) or vector(0)' },
+          { thresholds: { orange: 1, red: 10 } },
+        ),
+        stat('Memory', { memory: `sum(process_resident_memory_bytes{${onServers}})` }, { unit: 'bytes' }),
         stat('CPU cores used', { used: `sum(${rate('process_cpu_seconds_total')})` }),
       ],
     },
@@ -47,7 +51,7 @@ export const promhive = dashboard({
           slowest: 'max(scrape_duration_seconds)',
         }),
         stack('Targets by pool', 'short', {
-          '{{scrape_job}}': `sum by (scrape_job) (prometheus_target_scrape_pool_targets{${of}})`,
+          '{{scrape_job}}': `sum by (scrape_job) (prometheus_target_scrape_pool_targets{${onServers}})`,
         }),
         graph('Rejected samples per second', 'short', {
           'out of order': `sum(${rate('prometheus_target_scrapes_sample_out_of_order_total')})`,
@@ -59,16 +63,16 @@ export const promhive = dashboard({
     {
       title: 'Storage',
       panels: [
-        graph('Active series', 'short', { '{{instance}}': `prometheus_tsdb_head_series{${of}}` }),
+        graph('Active series', 'short', { '{{instance}}': `prometheus_tsdb_head_series{${onServers}}` }),
         graph('New series', 'short', { '{{instance}}': rate('prometheus_tsdb_head_series_created_total') }),
         stack('Size on disk', 'bytes', {
-          blocks: `sum(prometheus_tsdb_storage_blocks_bytes{${of}})`,
-          'write-ahead log': `sum(prometheus_tsdb_wal_storage_size_bytes{${of}})`,
+          blocks: `sum(prometheus_tsdb_storage_blocks_bytes{${onServers}})`,
+          'write-ahead log': `sum(prometheus_tsdb_wal_storage_size_bytes{${onServers}})`,
         }),
         graph('Damage and failed writes', 'short', {
-          'lost records': `sum(promhive_log_records_lost_total{${of}})`,
-          'damaged files': `sum(promhive_storage_files_damaged_total{${of}})`,
-          'failed compactions': `sum(prometheus_tsdb_compactions_failed_total{${of}})`,
+          'lost records': `sum(promhive_log_records_lost_total{${onServers}})`,
+          'damaged files': `sum(promhive_storage_files_damaged_total{${onServers}})`,
+          'failed compactions': `sum(prometheus_tsdb_compactions_failed_total{${onServers}})`,
         }),
       ],
     },
@@ -83,10 +87,10 @@ export const promhive = dashboard({
           ...graph('Failed rule evaluations', 'short', {
             '{{rule_group}}': `sum by (rule_group) (${rate('prometheus_rule_evaluation_failures_total')}) > 0`,
           }),
-          nothing: 'No rule failed',
+          noDataText: 'No rule failed',
         },
         graph('Duration of rule groups', 's', {
-          '{{rule_group}}': `topk(10, max by (rule_group) (prometheus_rule_group_last_duration_seconds{${of}}))`,
+          '{{rule_group}}': `topk(10, max by (rule_group) (prometheus_rule_group_last_duration_seconds{${onServers}}))`,
         }),
       ],
     },
@@ -98,14 +102,14 @@ export const promhive = dashboard({
           '{{alertmanager}} failed': `sum by (alertmanager) (${rate('prometheus_notifications_errors_total')})`,
         }),
         graph('Notification queue', 'short', {
-          '{{instance}}': `sum by (instance) (prometheus_notifications_queue_length{${of}})`,
+          '{{instance}}': `sum by (instance) (prometheus_notifications_queue_length{${onServers}})`,
         }),
       ],
     },
     {
       title: 'Process',
       panels: [
-        graph('Memory', 'bytes', { '{{instance}}': `process_resident_memory_bytes{${of}}` }),
+        graph('Memory', 'bytes', { '{{instance}}': `process_resident_memory_bytes{${onServers}}` }),
         graph('CPU cores used', 'short', { '{{instance}}': rate('process_cpu_seconds_total') }),
       ],
     },
@@ -114,11 +118,13 @@ export const promhive = dashboard({
       isCollapsed: true,
       panels: [
         {
-          ...graph('Connected to NATS', 'bool_yes_no', { '{{instance}}': `promhive_cluster_nats_connected{${of}}` }),
+          ...graph('Connected to NATS', 'bool_yes_no', {
+            '{{instance}}': `promhive_cluster_nats_connected{${onServers}}`,
+          }),
           max: 1,
         },
         // Records that a node keeps on its own disk until NATS accepts them
-        graph('Spooled records', 'short', { '{{instance}}': `promhive_cluster_records_kept{${of}}` }),
+        graph('Spooled records', 'short', { '{{instance}}': `promhive_cluster_records_kept{${onServers}}` }),
         graph('Appended to the log', 'short', { '{{instance}}': rate('promhive_cluster_log_appends_total') }),
       ],
     },

@@ -24,10 +24,14 @@ export const dateFormat: Rule = (value) => isDateFormat(textOf(value))
 /** Rules for options of which every value is supported. */
 export const any = (...names: readonly string[]): Rules => Object.fromEntries(names.map((name) => [name, anything]))
 
-/**
- * `text` is the option as a remark names it. `isKnown`: there is a rule for the option, but its value is not supported.
- */
-export type Finding = Readonly<{ text: string; isKnown: boolean }>
+export type Finding = Readonly<{
+  /** The option as a remark names it, such as `legend.calcs=median`. */
+  text: string
+  /** True if the option has a rule, which its value fails. False if the whole option is unknown. */
+  hasRule: boolean
+}>
+
+const findingCharsMax = 100
 
 const isUnset = (value: unknown): boolean =>
   value === undefined ||
@@ -36,25 +40,26 @@ const isUnset = (value: unknown): boolean =>
   (typeof value === 'object' && Object.keys(value).length === 0)
 
 /**
- * Walks `given` and `rule` together, and returns a finding for each value that is set but not supported.
+ * Walks `option` and `rule` together, and returns a finding for each value that is set but not supported.
  * @param rule undefined for an unknown option.
- * @param path the keys that lead to `given`, such as `legend.calcs`.
+ * @param path the keys that lead to `option`, such as `legend.calcs`.
  */
-export function unsupported(given: unknown, rule: Rule | undefined, path = ''): readonly Finding[] {
-  return [given].flat().flatMap((value: unknown): readonly Finding[] => {
+export function unsupported(option: unknown, rule: Rule | undefined, path = ''): readonly Finding[] {
+  const values: unknown[] = [option].flat()
+  return values.flatMap((value): readonly Finding[] => {
     if (isUnset(value)) return []
+
     if (typeof rule === 'object')
-      return Object.entries(recordOf(value)).flatMap(([key, one]) =>
-        unsupported(one, Object.hasOwn(rule, key) ? rule[key] : rule['*'], path === '' ? key : `${path}.${key}`),
-      )
+      return Object.entries(recordOf(value)).flatMap(([key, member]) => {
+        const memberRule = Object.hasOwn(rule, key) ? rule[key] : rule['*']
+        return unsupported(member, memberRule, path === '' ? key : `${path}.${key}`)
+      })
 
     // An unknown option is harmless while it is off
-    if (rule?.(value) ?? value === false) return []
-    return [
-      {
-        text: (typeof value === 'object' ? path : `${path}=${textOf(value)}`).slice(0, 100),
-        isKnown: rule !== undefined,
-      },
-    ]
+    const isSupported = rule === undefined ? value === false : rule(value)
+    if (isSupported) return []
+
+    const text = typeof value === 'object' ? path : `${path}=${textOf(value)}`
+    return [{ text: text.slice(0, findingCharsMax), hasRule: rule !== undefined }]
   })
 }

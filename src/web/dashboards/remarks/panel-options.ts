@@ -1,13 +1,15 @@
 // The options of each kind of panel, from Grafana's schema. Each one is applied, only cosmetic, or has a rule for its
-// supported values (`off`: only false). For any other option or value, the panel shows a remark that it is not applied,
-// so a new option of Grafana cannot go unnoticed.
+// supported values: `off` accepts only false, and `reducer` the known functions that reduce a series to one value. For
+// any other option or value, the panel shows a remark that it is not applied, so a new option of Grafana cannot go
+// unnoticed.
 import type { PanelKind } from '../../../../protocols/http/dashboards/dashboards.ts'
 import { numberOf } from '../json.ts'
 import { any, anything, off, oneOf, reducer, type Rules } from './options.ts'
 
-/** Accepts all values, like `cosmetic`. The two names only document why. */
+// `any(...names)` makes rules that accept all values of these options. Its two aliases document why they are accepted.
+/** Promhive applies these options. */
 const applied = any
-/** Without these, a panel still shows the same values. */
+/** Promhive ignores these options, but the panel still shows the same values. */
 const cosmetic = any
 
 const legend: Rules = {
@@ -24,49 +26,49 @@ const legend: Rules = {
   ),
   calcs: reducer,
 }
-const ofCharts: Rules = { legend, ...cosmetic('tooltip') }
-const ofTimeAxes: Rules = { ...ofCharts, ...cosmetic('annotations'), timezone: oneOf('browser') }
-const ofSingleValues: Rules = {
+const chartRules: Rules = { legend, ...cosmetic('tooltip') }
+const timeChartRules: Rules = { ...chartRules, ...cosmetic('annotations'), timezone: oneOf('browser') }
+const singleValueRules: Rules = {
   reduceOptions: { ...applied('fields', 'limit', 'values'), calcs: reducer },
   ...cosmetic('orientation', 'text'),
 }
-const sizes = cosmetic('sizing', 'minVizWidth', 'minVizHeight', 'maxVizHeight')
+const sizeRules = cosmetic('sizing', 'minVizWidth', 'minVizHeight', 'maxVizHeight')
 const linearScale: Rules = { type: oneOf('linear'), ...cosmetic('log', 'linearThreshold') }
 
 export const panelOptions: Readonly<Partial<Record<PanelKind, Rules>>> = {
   graph: {
-    ...ofTimeAxes,
+    ...timeChartRules,
     ...cosmetic('orientation', 'disableKeyboardEvents'),
     xField: oneOf('Time'),
     timeCompare: off,
   },
   columns: {
-    ...ofCharts,
+    ...chartRules,
     ...applied('orientation', 'showValue', 'stacking', 'xField', 'oldSeriesAxis'),
     ...cosmetic('barRadius', 'barWidth', 'groupWidth', 'fullHighlight', 'text'),
     ...cosmetic('xTickLabelMaxLength', 'xTickLabelRotation', 'xTickLabelSpacing'),
     colorByField: off,
   },
   stat: {
-    ...ofSingleValues,
+    ...singleValueRules,
     ...applied('colorMode', 'graphMode', 'textMode', 'showPercentChange'),
     ...cosmetic('justifyMode', 'percentChangeColorMode', 'wideLayout'),
   },
   gauge: {
-    ...ofSingleValues,
-    ...sizes,
+    ...singleValueRules,
+    ...sizeRules,
     ...cosmetic('shape', 'barShape', 'barWidthFactor', 'effects', 'endpointMarker', 'segmentCount', 'segmentSpacing'),
     ...cosmetic('showThresholdLabels', 'showThresholdMarkers', 'neutral', 'sparkline'),
     ...applied('textMode'),
   },
   bars: {
-    ...ofSingleValues,
-    ...sizes,
+    ...singleValueRules,
+    ...sizeRules,
     ...applied('namePlacement'),
     ...cosmetic('displayMode', 'showUnfilled', 'valueMode', 'legend'),
   },
   // The list beside a pie always has names, values and percentages
-  pie: { ...ofSingleValues, ...applied('pieType', 'sort'), ...cosmetic('displayLabels', 'legend', 'tooltip') },
+  pie: { ...singleValueRules, ...applied('pieType', 'sort'), ...cosmetic('displayLabels', 'legend', 'tooltip') },
   table: {
     ...applied('frameIndex', 'showHeader', 'sortBy', 'oldSort'),
     ...cosmetic(
@@ -81,9 +83,9 @@ export const panelOptions: Readonly<Partial<Record<PanelKind, Rules>>> = {
     footer: { ...applied('show', 'fields', 'countRows'), ...cosmetic('enablePagination'), reducer },
   },
   // If `combine` is off and several series are counted together anyway, the panel shows its own note about that
-  histogram: { ...ofCharts, ...applied('combine'), bucketSize: oneOf(0), bucketCount: off, bucketOffset: oneOf(0) },
+  histogram: { ...chartRules, ...applied('combine'), bucketSize: oneOf(0), bucketCount: off, bucketOffset: oneOf(0) },
   timeline: {
-    ...ofTimeAxes,
+    ...timeChartRules,
     ...applied('mergeValues', 'showValue'),
     ...cosmetic('alignValue', 'rowHeight', 'colWidth', 'perPage'),
   },
@@ -139,10 +141,10 @@ export const panelOptions: Readonly<Partial<Record<PanelKind, Rules>>> = {
   },
 }
 
+const optionsOfAllKinds = Object.values(panelOptions).flatMap((rules) => Object.keys(rules))
+
 /** Options that are ignored, as in Grafana: files keep those of a panel's previous kind, and of older versions. */
 export const leftOverOptions: Rules = {
-  ...Object.fromEntries(
-    Object.values(panelOptions).flatMap((rules) => Object.keys(rules).map((name) => [name, anything])),
-  ),
+  ...Object.fromEntries(optionsOfAllKinds.map((name) => [name, anything])),
   ...any('alertThreshold', 'dataLinks', 'fieldOptions', 'tooltipOptions', 'graph', 'showRowNums'),
 }

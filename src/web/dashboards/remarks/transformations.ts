@@ -9,13 +9,13 @@ import type { TransformationData } from '../../../../protocols/http/dashboards/d
 import { recordOf, textOf, type Json } from '../json.ts'
 import { any, anything, dateFormat, off, oneOf, reducer, unsupported, type Rules } from './options.ts'
 
-const join = { byField: anything, mode: oneOf('outer', 'outerTabular', 'inner') }
-const order = {
+const joinRules = { byField: anything, mode: oneOf('outer', 'outerTabular', 'inner') }
+const orderRules = {
   indexByName: anything,
   orderByMode: oneOf('manual', 'auto'),
   orderBy: { type: oneOf('name', 'label'), ...any('name', 'desc') },
 }
-const names = any('names', 'pattern', 'variable')
+const nameFilterRules = any('names', 'pattern', 'variable')
 const emptyValue = oneOf('empty', 'null', 'zero', 'true', 'false')
 const operand = (...matchers: readonly string[]): Rules => ({
   fixed: anything,
@@ -35,7 +35,9 @@ const conditions = [
   'substring',
   'notSubstring',
 ]
-const cases = ['Upper', 'Lower', 'Sentence', 'Title', 'Pascal', 'Camel', 'Snake', 'Kebab'].map((name) => `${name} Case`)
+const letterCases = ['Upper', 'Lower', 'Sentence', 'Title', 'Pascal', 'Camel', 'Snake', 'Kebab'].map(
+  (name) => `${name} Case`,
+)
 
 /** Grafana also writes options that it never reads, such as `reducers` for `merge` and `fields` for `sortBy`. */
 export const supportedTransformations: Readonly<Record<string, Rules>> = {
@@ -76,22 +78,22 @@ export const supportedTransformations: Readonly<Record<string, Rules>> = {
     match: oneOf('any', 'all'),
     filters: { fieldName: anything, config: { id: oneOf(...conditions), options: anything } },
   },
-  filterFieldsByName: { include: names, exclude: names, byVariable: anything },
+  filterFieldsByName: { include: nameFilterRules, exclude: nameFilterRules, byVariable: anything },
   formatString: {
     ...any('stringField', 'substringStart', 'substringEnd'),
-    outputFormat: oneOf(...cases, 'Trim', 'Substring'),
+    outputFormat: oneOf(...letterCases, 'Trim', 'Substring'),
   },
   formatTime: { ...any('timeField', 'useTimezone'), outputFormat: dateFormat },
   groupBy: { fields: { '*': { operation: oneOf('groupby', 'aggregate'), aggregations: reducer } } },
   groupingToMatrix: { ...any('columnField', 'rowField', 'valueField'), emptyValue },
-  joinByField: join,
+  joinByField: joinRules,
   joinByLabels: any('value', 'join'),
   labelsToFields: { ...any('keepLabels', 'valueLabel'), mode: oneOf('columns', 'rows') },
   limit: any('limitField'),
   merge: any('reducers'),
   noop: {},
-  order,
-  organize: { ...order, ...any('excludeByName', 'includeByName', 'renameByName') },
+  order: orderRules,
+  organize: { ...orderRules, ...any('excludeByName', 'includeByName', 'renameByName') },
   partitionByValues: { ...any('fields', 'keepFields'), naming: any('asLabels') },
   prepareTimeSeries: { format: oneOf('wide', 'multi', 'many') },
   reduce: {
@@ -105,7 +107,7 @@ export const supportedTransformations: Readonly<Record<string, Rules>> = {
   rowsToFields: {
     mappings: { fieldName: anything, handlerKey: oneOf('field.name', 'field.value', 'field.label', '__ignore') },
   },
-  seriesToColumns: { ...join, reducers: anything },
+  seriesToColumns: { ...joinRules, reducers: anything },
   seriesToRows: any('reducers'),
   sortBy: { fields: anything, sort: any('field', 'desc', 'index') },
   timeSeriesTable: { '*': { stat: reducer, timeField: anything } },
@@ -114,24 +116,23 @@ export const supportedTransformations: Readonly<Record<string, Rules>> = {
 
 /** A transformation with an unsupported mode is left out. One with an unknown option runs without it. */
 export function checkedTransformation(
-  from: Json,
+  transformation: Json,
 ): Readonly<{ applied: readonly TransformationData[]; remarks: readonly string[] }> {
-  const id = textOf(from['id'])
-  const options = recordOf(from['options'])
-  const filter = recordOf(from['filter'])
+  const id = textOf(transformation['id'])
+  const options = recordOf(transformation['options'])
+  const filter = recordOf(transformation['filter'])
   if (!Object.hasOwn(supportedTransformations, id)) return { applied: [], remarks: [`the transformation ${id}`] }
 
   const findings = [
     ...unsupported(options, supportedTransformations[id]),
-    ...unsupported(from, {
+    ...unsupported(transformation, {
       '*': anything,
       topic: oneOf('series'),
       filter: { id: oneOf('byRefId'), options: anything },
     }),
   ]
 
-  // `isKnown`: the option has a rule, which its value fails
-  const unsupportedModes = findings.filter(({ isKnown }) => isKnown).map(({ text }) => text)
+  const unsupportedModes = findings.filter(({ hasRule }) => hasRule).map(({ text }) => text)
   if (unsupportedModes.length > 0)
     return { applied: [], remarks: [`the transformation ${id} with ${unsupportedModes.join(', ')}`] }
   return {

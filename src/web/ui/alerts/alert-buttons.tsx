@@ -9,23 +9,35 @@ import { webLink, type LabelSet } from '../text.ts'
 type Props = Readonly<{
   labels: LabelSet
   isSmall?: boolean
-  /** Called when the dialog is closed. */ changed: () => void
+  /** Called when the dialog is closed. */
+  changed: () => void
 }>
 
 export function SilenceButton({ labels, isSmall, changed }: Props) {
   // The dialog keeps the labels for which it was opened, even if those of a group change meanwhile
-  const [chosen, setChosen] = useState<LabelSet | null>(null)
+  const [dialogLabels, setDialogLabels] = useState<LabelSet | null>(null)
   // Loads the dialog's code when it is first opened. `Dialog` is null until that has arrived
   const Dialog = useLaterIf(
-    chosen !== null,
+    dialogLabels !== null,
     async () => (await import('../pages/silences/silence-dialog.tsx')).SilenceDialog,
   )
+  const close = (): void => {
+    setDialogLabels(null)
+    changed()
+  }
+
   return (
     <>
-      <Button icon={BellOff} label="Silence" data-action="silence" isSmall={isSmall} onClick={() => setChosen(labels)}>
+      <Button
+        icon={BellOff}
+        label="Silence"
+        data-action="silence"
+        isSmall={isSmall}
+        onClick={() => setDialogLabels(labels)}
+      >
         <span>Silence</span>
       </Button>
-      {chosen !== null && Dialog !== null && <Dialog labels={chosen} close={() => (setChosen(null), changed())} />}
+      {dialogLabels !== null && Dialog !== null && <Dialog labels={dialogLabels} close={close} />}
     </>
   )
 }

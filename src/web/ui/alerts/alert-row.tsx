@@ -32,23 +32,32 @@ export const AlertList = ({
 type Status = Readonly<{ state: string; fate: Fate | 'acknowledged'; labels: LabelSet }>
 
 /** The colour depends on the severity; alerts without notifications are grey. */
-const kindOf = ({ state, fate, labels }: Status): StateKind =>
-  fate !== 'active' ? 'off' : state === 'pending' ? 'waiting' : levelOf(labels)
+function kindOf({ state, fate, labels }: Status): StateKind {
+  if (fate !== 'active') return 'off'
+  return state === 'pending' ? 'waiting' : levelOf(labels)
+}
+
+/** Undefined leaves the badge its usual icon. */
+function iconOf({ fate }: Status) {
+  if (fate === 'active') return undefined
+  return fate === 'acknowledged' ? UserCheck : BellOff
+}
+
+const shownAgeMsMin = 1_000
 
 /** The state as a badge. For a firing alert with a well-known severity, the badge shows the severity instead. */
 function AlertState(status: Status) {
   const { state, fate, labels } = status
   const { severity = '' } = labels
-  const icon = fate === 'active' ? undefined : fate === 'acknowledged' ? UserCheck : BellOff
   // An acknowledged alert still needs work, so it keeps its state. The row says elsewhere who acknowledged it
-  const word = fate === 'active' || fate === 'acknowledged' ? state : fate
-  const isInBadge = word === 'firing' && severity !== 'none' && isUsualSeverity(severity)
+  const stateText = fate === 'active' || fate === 'acknowledged' ? state : fate
+  const isSeverityInBadge = stateText === 'firing' && severity !== 'none' && isUsualSeverity(severity)
   return (
     <div class={styles.state}>
-      <State of={kindOf(status)} icon={icon} isBadge>
-        {isInBadge ? severity : word}
+      <State of={kindOf(status)} icon={iconOf(status)} isBadge>
+        {isSeverityInBadge ? severity : stateText}
       </State>
-      {!isInBadge && <span>{severity}</span>}
+      {!isSeverityInBadge && <span>{severity}</span>}
     </div>
   )
 }
@@ -98,7 +107,7 @@ export const AlertRow = ({
         dateTime={new Date(sinceMs).toISOString()}
         title={`${capitalized(status.state)} since ${timeText(sinceMs)}`}
       >
-        {status.state} for {roughly(Math.max(1_000, nowMs() - sinceMs))}
+        {status.state} for {roughly(Math.max(shownAgeMsMin, nowMs() - sinceMs))}
       </time>
       {value !== undefined && <span>value {value}</span>}
     </div>
@@ -124,15 +133,15 @@ export const Receivers = ({ names, note }: Readonly<{ names: string; note?: stri
  */
 export function Suppression({ alert, known }: Readonly<{ alert: SentAlert; known: Known }>) {
   const text = quietText(alert, known)
-  const [id] = alert.status.silencedBy
+  const [silenceId] = alert.status.silencedBy
   if (text === '') return null
   return (
     <span class={styles.note}>
       <Icon of={acknowledgementOfAlert(alert, known.silences) === null ? BellOff : UserCheck} />
-      {id === undefined ? (
+      {silenceId === undefined ? (
         <span>{text}</span>
       ) : (
-        <a href={`silences?${new URLSearchParams({ id }).toString()}`}>{text}</a>
+        <a href={`silences?${new URLSearchParams({ id: silenceId }).toString()}`}>{text}</a>
       )}
     </span>
   )

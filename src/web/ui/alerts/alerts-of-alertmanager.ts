@@ -42,23 +42,24 @@ export type SentGroup = Readonly<{
 }>
 
 /**
- * All alerts without duplicates. Time intervals mute groups, so an alert counts as muted if all of its groups are. So a
- * copy that is not muted replaces any other.
+ * All alerts without duplicates. An alert may be in several groups, and time intervals mute whole groups. It counts as
+ * muted only if all of its groups are, so a copy that is not muted replaces any other.
  */
 export function alertsOf(groups: readonly SentGroup[]): readonly SentAlert[] {
-  const all = new Map<string, SentAlert>()
+  const byFingerprint = new Map<string, SentAlert>()
   for (const alert of groups.flatMap((group) => group.alerts))
-    if (!all.has(alert.fingerprint) || alert.status.mutedBy.length === 0) all.set(alert.fingerprint, alert)
-  return [...all.values()]
+    if (!byFingerprint.has(alert.fingerprint) || alert.status.mutedBy.length === 0)
+      byFingerprint.set(alert.fingerprint, alert)
+  return [...byFingerprint.values()]
 }
 
 /** Groups the same alerts by the values of these labels. */
 export function regrouped(groups: readonly SentGroup[], names: readonly string[]): readonly SentGroup[] {
-  const byLabels = Map.groupBy(alertsOf(groups), ({ labels }) =>
-    JSON.stringify(
-      Object.fromEntries(names.flatMap((name) => (labels[name] === undefined ? [] : [[name, labels[name]]]))),
-    ),
-  )
+  const groupKey = ({ labels }: SentAlert): string => {
+    const presentNames = names.filter((name) => labels[name] !== undefined)
+    return JSON.stringify(Object.fromEntries(presentNames.map((name) => [name, labels[name]])))
+  }
+  const byLabels = Map.groupBy(alertsOf(groups), groupKey)
   return Array.from(byLabels, ([labels, alerts]) => ({
     alerts,
     labels: JSON.parse(labels) as LabelSet,
@@ -85,18 +86,22 @@ export type DeadReceiver = Readonly<{
 /** Receivers whose newest notifications failed for several groups, or repeatedly for one group. */
 export function deadReceivers(history: HistoryResponse | undefined): readonly DeadReceiver[] {
   const byReceiver = Map.groupBy(history?.decisions ?? [], ({ receiver }) => receiver ?? '')
-  return Array.from(byReceiver, ([receiver, all]) => {
+  return Array.from(byReceiver, ([receiver, decisions]) => {
     // The newest decisions come first
-    const lastSuccessIndex = all.findIndex(({ decision }) => decision === 'sent')
-    const failed = lastSuccessIndex < 0 ? all : all.slice(0, lastSuccessIndex)
+    const lastSuccessIndex = decisions.findIndex(({ decision }) => decision === 'sent')
+    const failed = lastSuccessIndex < 0 ? decisions : decisions.slice(0, lastSuccessIndex)
     // One decision may stand for several equal ones: `times` counts them
-    const tries = failed.reduce((sum, { times = 1 }) => sum + times, 0)
-    if (tries < 2) return null
+    const attempts = failed.reduce((sum, { times = 1 }) => sum + times, 0)
+    if (attempts < 2) return null
 
-    const since = failed.reduce((first, { at }) => (Date.parse(at) < Date.parse(first) ? at : first), failed[0]!.at)
-    const alerts = new Set(failed.flatMap((one) => one.alerts.map(({ fingerprint }) => fingerprint))).size
-    return { receiver, why: failed[0]!.why ?? '', since, alerts, isMore: (history?.decisionsLeftOut ?? 0) > 0 }
-  }).filter((one) => one !== null)
+    const newest = failed[0]!
+    let since = newest.at
+    for (const { at } of failed) if (Date.parse(at) < Date.parse(since)) since = at
+
+    const fingerprints = new Set(failed.flatMap(({ alerts }) => alerts.map(({ fingerprint }) => fingerprint)))
+    const isMore = (history?.decisionsLeftOut ?? 0) > 0
+    return { receiver, why: newest.why ?? '', since, alerts: fingerprints.size, isMore }
+  }).filter((receiver) => receiver !== null)
 }
 
 /**
@@ -104,14 +109,15 @@ export function deadReceivers(history: HistoryResponse | undefined): readonly De
  * because they are reported once for all alerts.
  */
 export function lostMessages(history: HistoryResponse | undefined): ReadonlyMap<string, DecisionResponse> {
-  const dead = new Set(deadReceivers(history).map(({ receiver }) => receiver))
+  const deadNames = new Set(deadReceivers(history).map(({ receiver }) => receiver))
   const seen = new Set<string>()
   const lost = new Map<string, DecisionResponse>()
-  for (const one of history?.decisions ?? []) {
-    const groupAndReceiver = `${one.group} ${one.receiver}`
-    if (one.decision === 'failed' && !seen.has(groupAndReceiver) && !dead.has(one.receiver ?? ''))
-      for (const { fingerprint } of one.alerts) lost.set(fingerprint, one)
+  for (const entry of history?.decisions ?? []) {
+    const groupAndReceiver = `${entry.group} ${entry.receiver}`
+    const isNewest = !seen.has(groupAndReceiver)
     seen.add(groupAndReceiver)
+    if (!isNewest || entry.decision !== 'failed' || deadNames.has(entry.receiver ?? '')) continue
+    for (const { fingerprint } of entry.alerts) lost.set(fingerprint, entry)
   }
   return lost
 }
@@ -142,12 +148,14 @@ export function finderOf<T extends Readonly<{ labels: LabelSet }>>(
 
   return (labels) => {
     const names = Object.keys(labels).sort()
-    const keyOf = (all: LabelSet): string => JSON.stringify(names.map((name) => all[name] ?? null))
+    const keyOf = (alertLabels: LabelSet): string => JSON.stringify(names.map((name) => alertLabels[name] ?? null))
 
     const namesKey = names.join('\0')
     let index = indexes.get(namesKey)
-    if (index === undefined)
-      indexes.set(namesKey, (index = new Map(sorted.map((alert) => [keyOf(alert.labels), alert]))))
+    if (index === undefined) {
+      index = new Map(sorted.map((alert) => [keyOf(alert.labels), alert]))
+      indexes.set(namesKey, index)
+    }
     return index.get(keyOf(labels))
   }
 }

@@ -14,33 +14,38 @@ import { capitalized, clockText, seriesText, timeText } from '../text.ts'
 import styles from './decision-list.module.css'
 import { levelOf, rankOf } from './severity.ts'
 
+type Badge = Readonly<{ word: string; state: StateKind; icon?: IconNode }>
+
 /** The badge for each kind of decision. `joined` means that an alert was added to its group. */
-const kinds: Readonly<Record<string, readonly [word: string, state: StateKind, icon?: IconNode]>> = {
-  sent: ['Notified', 'good', Send],
-  failed: ['Failed', 'bad', MailX],
-  silenced: ['Silenced', 'off', BellOff],
-  inhibited: ['Inhibited', 'off', BellOff],
-  muted: ['Muted', 'off', BellOff],
-  deduplicated: ['Already notified', 'off', CheckCheck],
-  waiting: ['Waiting', 'waiting'],
-  held: ['Held back', 'waiting'],
-  joined: ['Received', 'off', Inbox],
+const badgesByKind: Readonly<Record<string, Badge>> = {
+  sent: { word: 'Notified', state: 'good', icon: Send },
+  failed: { word: 'Failed', state: 'bad', icon: MailX },
+  silenced: { word: 'Silenced', state: 'off', icon: BellOff },
+  inhibited: { word: 'Inhibited', state: 'off', icon: BellOff },
+  muted: { word: 'Muted', state: 'off', icon: BellOff },
+  deduplicated: { word: 'Already notified', state: 'off', icon: CheckCheck },
+  waiting: { word: 'Waiting', state: 'waiting' },
+  held: { word: 'Held back', state: 'waiting' },
+  joined: { word: 'Received', state: 'off', icon: Inbox },
 }
-const kindOf = (decision: string) => kinds[decision] ?? ([capitalized(decision), 'off', undefined] as const)
+const badgeOfKind = (kind: string): Badge => badgesByKind[kind] ?? { word: capitalized(kind), state: 'off' }
+
+const shownIdChars = 8
+const shownNamesMax = 3
 
 /** The reasons for a notification in which some alerts are still firing. */
 const firingReasons = ['first notification', 'new alerts added', 'some alerts resolved', 'repeat interval elapsed']
 
 /** The badge of a decision. For a sent notification, it also says whether the alerts were firing or resolved. */
-function badgeOf({ decision, why = '', alerts }: DecisionResponse): ReturnType<typeof kindOf> {
-  if (decision !== 'sent') return kindOf(decision)
-  if (why === 'all alerts resolved') return ['Notified: resolved', 'good']
-  if (!firingReasons.includes(why)) return kindOf(decision)
-  const [worst] = alerts.toSorted((a, b) => rankOf(a.labels) - rankOf(b.labels))
-  return ['Notified: firing', levelOf(worst?.labels ?? {}), Send]
+function badgeOf({ decision, why = '', alerts }: DecisionResponse): Badge {
+  if (decision !== 'sent') return badgeOfKind(decision)
+  if (why === 'all alerts resolved') return { word: 'Notified: resolved', state: 'good' }
+  if (!firingReasons.includes(why)) return badgeOfKind(decision)
+  const [mostSevere] = alerts.toSorted((a, b) => rankOf(a.labels) - rankOf(b.labels))
+  return { word: 'Notified: firing', state: levelOf(mostSevere?.labels ?? {}), icon: Send }
 }
 
-export const wordOf = (decision: string): string => kindOf(decision)[0]
+export const wordOf = (decision: string): string => badgeOfKind(decision).word
 
 const lastMsOf = ({ at, lastAt = at }: DecisionResponse): number => Date.parse(lastAt)
 
@@ -55,15 +60,15 @@ export const newestFirst = (decisions: readonly DecisionResponse[]) =>
 export function DecisionList({
   decisions,
   known,
-  names,
+  names: showsAlertNames,
 }: {
   decisions: readonly DecisionResponse[]
   known: Known
   names: boolean
 }) {
   return (
-    <div class={styles.container} data-names={names || undefined}>
-      {names && decisions.length > 0 && (
+    <div class={styles.container} data-names={showsAlertNames || undefined}>
+      {showsAlertNames && decisions.length > 0 && (
         <div class={styles.head} aria-hidden>
           {['Time', 'Alert', 'Outcome', 'Receiver', 'Reason'].map((title) => (
             <span key={title}>{title}</span>
@@ -71,23 +76,23 @@ export function DecisionList({
         </div>
       )}
       <List>
-        {decisions.map((one, i) => {
-          const [word, state, icon] = badgeOf(one)
-          const at = one.lastAt ?? one.at
+        {decisions.map((entry, i) => {
+          const { word, state, icon } = badgeOf(entry)
+          const shownTime = entry.lastAt ?? entry.at
           return (
             <li key={i} class={styles.row}>
-              <time class="quiet" dateTime={at} title={timeText(Date.parse(at))}>
-                {clockText(at)}
+              <time class="quiet" dateTime={shownTime} title={timeText(Date.parse(shownTime))}>
+                {clockText(shownTime)}
               </time>
-              {names && <AlertNames decision={one} />}
+              {showsAlertNames && <AlertNames decision={entry} />}
               <span>
                 <State of={state} icon={icon} isBadge children={word} />
               </span>
-              <b>{integrationText(one.receiver ?? '')}</b>
+              <b>{integrationText(entry.receiver ?? '')}</b>
               <span>
-                <Reason decision={one} known={known} />
-                {one.times !== undefined && one.decision !== 'joined' && (
-                  <span class="quiet">{` (${one.times} times since ${clockText(one.at)})`}</span>
+                <Reason decision={entry} known={known} />
+                {entry.times !== undefined && entry.decision !== 'joined' && (
+                  <span class="quiet">{` (${entry.times} times since ${clockText(entry.at)})`}</span>
                 )}
               </span>
             </li>
@@ -99,17 +104,16 @@ export function DecisionList({
 }
 
 /**
- * By the kind of decision, `why` has the ids of silences, the fingerprint of the inhibiting alert, the name of a time
- * interval, or a text.
+ * What `why` holds depends on the kind of decision: the ids of silences, the fingerprint of the inhibiting alert, the
+ * name of a time interval, or a text.
  */
 function Reason({ decision: { decision, why = '' }, known }: { decision: DecisionResponse; known: Known }) {
   if (decision === 'silenced') {
     return why.split(', ').map((id, i) => {
-      const silence = known.silences.find((one) => one.id === id)
-      return [
-        i > 0 && ', ',
-        <a href={`silences?id=${id}`}>{silence === undefined ? `silence ${id.slice(0, 8)}` : silenceText(silence)}</a>,
-      ]
+      const silence = known.silences.find((candidate) => candidate.id === id)
+      const text = silence === undefined ? `silence ${id.slice(0, shownIdChars)}` : silenceText(silence)
+      const separator = i > 0 && ', '
+      return [separator, <a href={`silences?id=${id}`}>{text}</a>]
     })
   }
   if (decision === 'inhibited') {
@@ -132,8 +136,8 @@ function AlertNames({ decision: { alerts, alertsLeftOut = 0 } }: { decision: Dec
   return (
     <span class={styles.alerts} title={alerts.map(({ labels }) => seriesText(labels)).join('\n')}>
       <b>
-        {names.slice(0, 3).join(', ')}
-        {names.length > 3 && ' …'}
+        {names.slice(0, shownNamesMax).join(', ')}
+        {names.length > shownNamesMax && ' …'}
       </b>{' '}
       {count === 1 && alerts[0] ? (
         <Labels labels={alerts[0].labels} without={['alertname']} />

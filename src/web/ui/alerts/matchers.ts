@@ -3,21 +3,27 @@
 
 export type Matcher = Readonly<{ name: string; value: string; isRegex: boolean; isEqual: boolean }>
 
+const quotedText = /"(?:[^"\\]|\\.)*"/.source
+const bareName = /[^\s=!~,"{}]+/.source
+const bareValue = /[^\s,"{}]*/.source
+const separatorOrEnd = /(?:[,\n]\s*|$)/.source
+/** The matcher at the start of a text. The groups are its name, operator and value. */
+const leadingMatcher = new RegExp(
+  `^(${quotedText}|${bareName})\\s*(=~|!~|!=|=)\\s*(${quotedText}|${bareValue})\\s*${separatorOrEnd}`,
+  's',
+)
+
 /** Null if the text is not a list of matchers. */
 export function readMatchers(text: string): readonly Matcher[] | null {
-  let rest = text
-    .trim()
-    .replace(/^\{(.*)\}$/s, '$1')
-    .trim()
+  const withoutBraces = text.trim().replace(/^\{(.*)\}$/s, '$1')
+  let unparsed = withoutBraces.trim()
 
   const matchers: Matcher[] = []
-  while (rest !== '') {
-    // Name, operator and value, then a separator or the end. Name and value may be quoted
-    const found =
-      /^("(?:[^"\\]|\\.)*"|[^\s=!~,"{}]+)\s*(=~|!~|!=|=)\s*("(?:[^"\\]|\\.)*"|[^\s,"{}]*)\s*(?:[,\n]\s*|$)/s.exec(rest)
-    if (found === null) return null
+  while (unparsed !== '') {
+    const match = leadingMatcher.exec(unparsed)
+    if (match === null) return null
 
-    const [whole, name, operator, value] = found as unknown as readonly [string, string, string, string]
+    const [whole, name, operator, value] = match as unknown as readonly [string, string, string, string]
     const plainName = unquoted(name)
     const plainValue = unquoted(value)
     if (plainName === null || plainValue === null) return null
@@ -28,7 +34,7 @@ export function readMatchers(text: string): readonly Matcher[] | null {
       isRegex: operator.endsWith('~'),
       isEqual: operator.startsWith('='),
     })
-    rest = rest.slice(whole.length)
+    unparsed = unparsed.slice(whole.length)
   }
   return matchers
 }
@@ -37,8 +43,8 @@ export function readMatchers(text: string): readonly Matcher[] | null {
 function unquoted(text: string): string | null {
   if (!text.startsWith('"')) return text
   // As in Alertmanager, a backslash that begins no escape sequence stands for itself: `"10\.0\..*"`
-  const escaped = text.replace(/\\(["\\/bfnrt]|u[\da-fA-F]{4})?/g, (whole, known?: string) =>
-    known === undefined ? '\\\\' : whole,
+  const escaped = text.replace(/\\(["\\/bfnrt]|u[\da-fA-F]{4})?/g, (whole, escapeSequence?: string) =>
+    escapeSequence === undefined ? '\\\\' : whole,
   )
   try {
     return JSON.parse(escaped.replaceAll('\n', '\\n')) as string
@@ -47,22 +53,23 @@ function unquoted(text: string): string | null {
   }
 }
 
-/** `=`, `!=`, `=~` or `!~`. */
-export const operatorOf = ({ isRegex, isEqual }: Matcher): string =>
-  `${isEqual ? '=' : '!'}${isRegex ? '~' : isEqual ? '' : '='}`
-
-/** @param plainName matches the label names that need no quotes. */
-function printed(matcher: Matcher, plainName: RegExp): string {
-  const { name, value } = matcher
-  const shown = plainName.test(name) ? name : JSON.stringify(name)
-  return `${shown}${operatorOf(matcher)}${JSON.stringify(value)}`
+export function operatorOf({ isRegex, isEqual }: Matcher): string {
+  if (isRegex) return isEqual ? '=~' : '!~'
+  return isEqual ? '=' : '!='
 }
 
-export const matcherText = (matcher: Matcher): string => printed(matcher, /^[a-zA-Z_][\w.:]*$/)
+/** @param plainName matches the label names that need no quotes. */
+function printMatcher(matcher: Matcher, plainName: RegExp): string {
+  const { name, value } = matcher
+  const shownName = plainName.test(name) ? name : JSON.stringify(name)
+  return `${shownName}${operatorOf(matcher)}${JSON.stringify(value)}`
+}
+
+export const matcherText = (matcher: Matcher): string => printMatcher(matcher, /^[a-zA-Z_][\w.:]*$/)
 
 /** Unlike Alertmanager, PromQL needs quotes around a name with dots. */
 export const selectorText = (matchers: readonly Matcher[]): string =>
-  `{${matchers.map((one) => printed(one, /^[a-zA-Z_]\w*$/)).join(', ')}}`
+  `{${matchers.map((matcher) => printMatcher(matcher, /^[a-zA-Z_]\w*$/)).join(', ')}}`
 
 export const matchersText = (matchers: readonly Matcher[]): string => matchers.map(matcherText).join(', ')
 

@@ -1,28 +1,29 @@
 // Ranks alerts by the usual names for severities.
 import type { LabelSet } from '../text.ts'
 
-/** Names of severities, the most severe first. Unknown names rank between the last of these and `harmless`. */
-const severities = [
-  /^(critical|page|disaster|emergency|fatal)$/i,
-  /^(error|high|major)$/i,
-  /^(warning|warn|medium|minor)$/i,
+/** Lower ranks are more severe. */
+const ranks = { critical: 0, error: 1, warning: 2, unknown: 2.5, informational: 5 }
+
+const informationalNames = /^(info|low|none|debug)$/i
+const usualSeverities = [
+  { rank: ranks.critical, names: /^(critical|page|disaster|emergency|fatal)$/i },
+  { rank: ranks.error, names: /^(error|high|major)$/i },
+  { rank: ranks.warning, names: /^(warning|warn|medium|minor)$/i },
+  { rank: ranks.informational, names: informationalNames },
 ]
-const harmless = /^(info|low|none|debug)$/i
 
-export const isUsualSeverity = (severity: string): boolean =>
-  [...severities, harmless].some((pattern) => pattern.test(severity))
+export const isUsualSeverity = (severity: string): boolean => usualSeverities.some(({ names }) => names.test(severity))
 
-/** A key for sorting: 0 critical, 1 error, 2 warning, 2.5 unknown or missing severity, 5 informational. */
+/** A key for sorting alerts, the most severe first. A missing severity ranks like an unknown one. */
 export function rankOf(labels: LabelSet): number {
   const severity = labels['severity'] ?? ''
-  const known = severities.findIndex((pattern) => pattern.test(severity))
-  return harmless.test(severity) ? 5 : known < 0 ? 2.5 : known
+  return usualSeverities.find(({ names }) => names.test(severity))?.rank ?? ranks.unknown
 }
 
-export const isInformational = (labels: LabelSet): boolean => harmless.test(labels['severity'] ?? '')
+export const isInformational = (labels: LabelSet): boolean => informationalNames.test(labels['severity'] ?? '')
 
 /** How a firing alert is shown: as bad, as a warning, or neutral. An alert without a severity counts as bad. */
 export function levelOf(labels: LabelSet): 'bad' | 'warning' | 'off' {
   if (isInformational(labels)) return 'off'
-  return rankOf(labels) === 2 ? 'warning' : 'bad'
+  return rankOf(labels) === ranks.warning ? 'warning' : 'bad'
 }

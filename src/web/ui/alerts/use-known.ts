@@ -7,28 +7,34 @@ import { useApi } from '../server/load.ts'
 import { alertsOf, type SentAlert, type SentGroup } from './alerts-of-alertmanager.ts'
 
 /**
- * `hasAlerts` says whether the alerts have been loaded, even if there are none. `sources` are the states of both
- * requests.
- * @param useLoaded `useApiState` if the caller passes `sources` to a `LoadBoundary` itself.
+ * In the result, `hasAlerts` says whether the alerts have been loaded, even if there are none. `sources` are the states
+ * of both requests.
+ * @param useRequest the hook that loads them. The default reports loading and errors to the enclosing `LoadBoundary`.
+ * A caller that passes `sources` to a `LoadBoundary` itself uses `useApiState`.
+ * @param isWanted false loads nothing.
  */
-export function useKnown(useLoaded = useApi, isWanted = true) {
-  const isShown = showsAlertmanager(useFlags()) && isWanted
-  const groups = useLoaded<readonly SentGroup[]>('alertmanager/api/v2/alerts/groups', {
+export function useKnown(useRequest = useApi, isWanted = true) {
+  const isEnabled = showsAlertmanager(useFlags()) && isWanted
+  const groups = useRequest<readonly SentGroup[]>('alertmanager/api/v2/alerts/groups', {
     everyMs: 10_000,
-    isEnabled: isShown,
+    isEnabled,
   })
-  const silences = useLoaded<readonly NamedSilence[]>('alertmanager/api/v2/silences', {
+  const silences = useRequest<readonly NamedSilence[]>('alertmanager/api/v2/silences', {
     everyMs: 30_000,
-    isEnabled: isShown,
+    isEnabled,
   })
   const known = useMemo(
     (): Known => ({ silences: silences.answer?.data ?? [], alerts: alertsOf(groups.answer?.data ?? []) }),
     [groups.answer, silences.answer],
   )
+
   // Reloads the silences as soon as alerts refer to other ones. Silences are polled less often than alerts, and only
   // the silence itself shows whether it is an acknowledgement
   const silenceIds = [...new Set(known.alerts.flatMap(({ status }) => status.silencedBy))].join()
-  useEffect(() => void (silenceIds !== '' && silences.state === 'current' && silences.again()), [silenceIds])
+  useEffect(() => {
+    if (silenceIds !== '' && silences.state === 'current') silences.again()
+  }, [silenceIds])
+
   return {
     known,
     hasAlerts: groups.answer !== null,

@@ -11,12 +11,15 @@ export async function copyText(text: string): Promise<boolean> {
     const field = document.createElement('textarea')
     field.value = text
     field.style.position = 'fixed'
+
     // The field goes into the open dialog or popover, if there is one. Moving the focus out of a popover would close
     // it, and text outside of a modal dialog cannot be selected
-    ;(focused?.closest('dialog, [popover]') ?? document.body).append(field)
+    const container = focused?.closest('dialog, [popover]') ?? document.body
+    container.append(field)
     field.select()
     // The only function that works without TLS
     const isCopied = document.execCommand('copy')
+
     if (focused instanceof HTMLElement) focused.focus({ preventScroll: true })
     field.remove()
     return isCopied

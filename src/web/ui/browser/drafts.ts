@@ -27,16 +27,19 @@ export function keepDraft(key: string, text: string | null): void {
 export function useForm<T extends object>(
   key: string,
   initial: T,
-): readonly [fields: T, change: (some: Partial<T>) => void, discard: () => void] {
+): readonly [fields: T, change: (changedFields: Partial<T>) => void, discard: () => void] {
   // A mutable object, so that several changes between two renderings build on each other
-  const kept = useMemo(() => ({ changes: JSON.parse(draft(key) ?? 'null') as Partial<T> | null }), [key])
+  const form = useMemo(() => ({ changes: JSON.parse(draft(key) ?? 'null') as Partial<T> | null }), [key])
   const [, redraw] = useState({})
-  const keep = (changes: Partial<T> | null): void => {
-    kept.changes = changes
-    keepDraft(key, changes && JSON.stringify(changes))
+  const setChanges = (changes: Partial<T> | null): void => {
+    form.changes = changes
+    keepDraft(key, changes === null ? null : JSON.stringify(changes))
     redraw({})
   }
-  return [{ ...initial, ...kept.changes }, (some) => keep({ ...kept.changes, ...some }), () => keep(null)]
+
+  const change = (changedFields: Partial<T>): void => setChanges({ ...form.changes, ...changedFields })
+  const discard = (): void => setChanges(null)
+  return [{ ...initial, ...form.changes }, change, discard]
 }
 
 /** For signing out, because drafts may contain the secrets of receivers. */
@@ -44,6 +47,6 @@ export function discardDrafts(): void {
   try {
     sessionStorage.clear()
   } catch {
-    // The browser has not allowed keeping any
+    // The browser allows no storage, so there are no drafts
   }
 }

@@ -9,20 +9,19 @@ import { remember, remembered } from './remembered.ts'
  */
 export type Setting = 'letters' | 'history' | 'completion' | 'linter' | 'warnings' | 'annotations'
 
-const initial = (name: Setting): 'on' | 'off' => (name === 'annotations' ? 'off' : 'on')
+const defaultState = (name: Setting): 'on' | 'off' => (name === 'annotations' ? 'off' : 'on')
 
-export const isOn = (name: Setting): boolean => (remembered(name) ?? initial(name)) === 'on'
+export const isOn = (name: Setting): boolean => (remembered(name) ?? defaultState(name)) === 'on'
 
-export function switchTo(name: Setting, wanted: boolean): void {
-  const next = wanted ? 'on' : 'off'
+export function switchTo(name: Setting, isWantedOn: boolean): void {
+  const state = isWantedOn ? 'on' : 'off'
   // A default value is not stored
-  remember(name, next === initial(name) ? null : next)
+  remember(name, state === defaultState(name) ? null : state)
 }
 
 export const pageSizes = [20, 50, 200, 1000] as const
-/** The default. */
-const pageSize = 200
+const defaultPageSize = 200
 
 /** How many alerts or rule groups a page lists before it asks to filter. */
-export const shownMax = (): number => pageSizes.find((size) => String(size) === remembered('shown')) ?? pageSize
-export const showAtMost = (size: number): void => remember('shown', size === pageSize ? null : String(size))
+export const shownMax = (): number => pageSizes.find((size) => String(size) === remembered('shown')) ?? defaultPageSize
+export const showAtMost = (size: number): void => remember('shown', size === defaultPageSize ? null : String(size))

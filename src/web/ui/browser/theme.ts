@@ -6,16 +6,17 @@ export type Theme = '' | 'light' | 'dark'
 
 /** Grafana's parameter `theme` in the URL takes precedence over the preferences. */
 export const chosenTheme = (): Theme => {
-  const found = new URLSearchParams(location.search).get('theme') ?? remembered('theme')
-  return found === 'light' || found === 'dark' ? found : ''
+  const name = new URLSearchParams(location.search).get('theme') ?? remembered('theme')
+  return name === 'light' || name === 'dark' ? name : ''
 }
 
-const changed = new EventTarget()
+const themeChanges = new EventTarget()
 
 export function applyTheme(theme: Theme = chosenTheme()): void {
   document.documentElement.dataset['theme'] = theme
-  changed.dispatchEvent(new Event('change'))
+  themeChanges.dispatchEvent(new Event('change'))
 }
+
 export function chooseTheme(theme: Theme): void {
   remember('theme', theme === '' ? null : theme)
   applyTheme(theme)
@@ -25,10 +26,10 @@ export function chooseTheme(theme: Theme): void {
 export function onThemeChange(listener: () => void): () => void {
   const system = matchMedia('(prefers-color-scheme: dark)')
   system.addEventListener('change', listener)
-  changed.addEventListener('change', listener)
+  themeChanges.addEventListener('change', listener)
   return () => {
     system.removeEventListener('change', listener)
-    changed.removeEventListener('change', listener)
+    themeChanges.removeEventListener('change', listener)
   }
 }
 

@@ -25,7 +25,7 @@ type Props = Readonly<{
 }>
 
 export function ChangeList({ selector, range, aboutJob, shownMax, choose }: Props) {
-  const [isWhole, setWhole] = useState(false)
+  const [showsAll, setShowsAll] = useState(false)
   const { start, end } = inSeconds(range)
   // An empty list omits its parameter. `group` makes the server combine similar series
   const parameters = {
@@ -41,22 +41,22 @@ export function ChangeList({ selector, range, aboutJob, shownMax, choose }: Prop
 
   const changes = loaded.answer.data
   const { result, total, startMs, endMs, baselineMs } = changes
-  const isCut = !isWhole && result.length > shownMax
+  const isTruncated = !showsAll && result.length > shownMax
   return (
     <>
       {result.length === 0 && isReliable(loaded) && <p>{nothingChangedText(changes, countText)}</p>}
       <ol class={styles.rows}>
-        {(isCut ? result.slice(0, shownMax) : result).map((change) => (
+        {(isTruncated ? result.slice(0, shownMax) : result).map((change) => (
           <ChangeRow key={JSON.stringify(change.metric)} {...{ change, changes, choose }} />
         ))}
       </ol>
-      {isCut && (
-        <Button kind="link" onClick={() => setWhole(true)}>
+      {isTruncated && (
+        <Button kind="link" onClick={() => setShowsAll(true)}>
           Show {result.length - shownMax} more
         </Button>
       )}
       <p class="hint small">
-        {!isCut && total > result.length && `These are the first ${result.length} of ${countText(total)} rows. `}
+        {!isTruncated && total > result.length && `These are the first ${result.length} of ${countText(total)} rows. `}
         Compares {clockText(startMs)} to {clockText(endMs)} with the {lengthText(baselineMs)} before.
       </p>
     </>

@@ -16,25 +16,33 @@ import { unitOfMetric } from '../graphs/unit-of.ts'
 import { capitalized, clockText, countText, queryLink, shortNumber } from '../text.ts'
 import styles from './changes.module.css'
 
+const shownDigits = 3
+
 /** `choose` is called when the user drags over the graph. */
 type Props = Readonly<{ change: SeriesChange; changes: Changes; choose: (startMs: number, endMs: number) => void }>
 
 export function ChangeRow({ change, changes, choose }: Props) {
   const { metric, group } = change
-  const text = formatOf(change)
+  const formatValue = formatterFor(change)
   // A bucket's bound has the unit of the observations, as their mean does
-  const bound = formatOf({ ...change, quantity: 'mean' })
-  const sentence = capitalized(changeSentence(change, changes, { value: text, bound, time: clockText }))
+  const formatBound = formatterFor({ ...change, quantity: 'mean' })
+  const sentence = capitalized(
+    changeSentence(change, changes, { value: formatValue, bound: formatBound, time: clockText }),
+  )
 
   const { timesMs, startMs } = changes
   const firstMs = timesMs[0]!
   const lastMs = timesMs.at(-1)!
   const range = { startMs: firstMs, endMs: lastMs, stepMs: (lastMs - firstMs) / (timesMs.length - 1), zoom: choose }
   const points = pointsOf(change, timesMs)
+  const axisMin = Math.min(0, smallest(points.map(([, value]) => Number(value))))
+  // The share of the graph's width that shows the baseline
+  const baselinePercent = (100 * (startMs - firstMs)) / (lastMs - firstMs)
+
   return (
     <li>
       <div>
-        <a class={styles.name} href={linkOf(change, changes)}>
+        <a class={styles.name} href={queryLinkFor(change, changes)}>
           <MetricName name={metric['__name__'] ?? 'Without a name'} />
         </a>
         <p>
@@ -44,19 +52,21 @@ export function ChangeRow({ change, changes, choose }: Props) {
         </p>
         <Labels labels={metric} without={['__name__']} />
       </div>
-      <div class={styles.graph} style={{ '--baseline': `${(100 * (startMs - firstMs)) / (lastMs - firstMs)}%` }}>
-        <Sparkline {...{ points, range, text }} low={Math.min(0, smallest(points.map(([, value]) => Number(value))))} />
+      <div class={styles.graph} style={{ '--baseline': `${baselinePercent}%` }}>
+        <Sparkline points={points} range={range} text={formatValue} low={axisMin} />
       </div>
     </li>
   )
 }
 
-function formatOf({ metric, quantity }: SeriesChange): (value: number) => string {
+function formatterFor({ metric, quantity }: SeriesChange): (value: number) => string {
   if (quantity === 'tail') return (value) => withUnit(value, 'percentunit')
+
+  // A number of observations does not have the unit in the metric's name
   const name = quantity === 'observations' ? '' : (metric['__name__'] ?? '')
   const unit = unitOfMetric(name, { isRate: quantity === 'rate' || quantity === 'observations' })
-  if (unit === 'count:/s') return (value) => `${shortNumber(value, 3)}/s`
-  return (value) => (unit === '' ? shortNumber(value, 3) : withUnit(value, unit))
+  if (unit === 'count:/s') return (value) => `${shortNumber(value, shownDigits)}/s`
+  return (value) => (unit === '' ? shortNumber(value, shownDigits) : withUnit(value, unit))
 }
 
 /**
@@ -64,18 +74,20 @@ function formatOf({ metric, quantity }: SeriesChange): (value: number) => string
  * repeat the previous value, so that the line is continuous. Gaps that are longer than usual stay gaps.
  */
 function pointsOf({ values }: SeriesChange, timesMs: readonly number[]): Point[] {
-  // The indexes of the steps that have a value
-  const filled = values.flatMap((value, step) => (value === null ? [] : step))
-  const usualDistance = smallest(filled.slice(1).map((step, i) => step - filled[i]!))
-  return filled.flatMap((step, i) => {
-    const distance = (filled[i + 1] ?? step + 1) - step
-    const length = distance <= usualDistance + 1 ? distance : 1
-    return Array.from({ length }, (_, k): Point => [timesMs[step + k]! / 1000, String(values[step])])
+  const stepsWithValue = values.flatMap((value, step) => (value === null ? [] : step))
+  const usualDistance = smallest(stepsWithValue.slice(1).map((step, i) => step - stepsWithValue[i]!))
+
+  return stepsWithValue.flatMap((step, i) => {
+    const nextStep = stepsWithValue[i + 1] ?? step + 1
+    const distance = nextStep - step
+    const isGap = distance > usualDistance + 1
+    const pointCount = isGap ? 1 : distance
+    return Array.from({ length: pointCount }, (_, k): Point => [timesMs[step + k]! / 1000, String(values[step])])
   })
 }
 
 /** A link to the query page for this series or, if the row is a group, for the group's series of the same metric. */
-function linkOf({ metric, group, quantity }: SeriesChange, { startMs, endMs, baselineMs }: Changes): string {
+function queryLinkFor({ metric, group, quantity }: SeriesChange, { startMs, endMs, baselineMs }: Changes): string {
   const selector = (suffix = ''): string =>
     selectorText(equalMatchers({ ...(group?.labels ?? metric), __name__: `${metric['__name__'] ?? ''}${suffix}` }))
   const rate = (suffix = ''): string => `rate(${selector(suffix)}[5m])`
@@ -88,9 +100,8 @@ function linkOf({ metric, group, quantity }: SeriesChange, { startMs, endMs, bas
     tail: `histogram_quantile(0.99, ${rate('_bucket')}) or histogram_quantile(0.99, ${rate()})`,
   }[quantity]
 
-  const times = new URLSearchParams({
-    'g0.range_input': `${Math.ceil((endMs - startMs + baselineMs) / 60_000)}m`,
-    'g0.end_input': new Date(endMs).toISOString().slice(0, 19).replace('T', ' '),
-  })
+  const rangeMinutes = Math.ceil((endMs - startMs + baselineMs) / 60_000)
+  const end = new Date(endMs).toISOString().slice(0, 'YYYY-MM-DDThh:mm:ss'.length)
+  const times = new URLSearchParams({ 'g0.range_input': `${rangeMinutes}m`, 'g0.end_input': end.replace('T', ' ') })
   return `${queryLink(expr)}&${times.toString()}`
 }

@@ -22,11 +22,11 @@ export function IncidentChanges({ incident, now }: { incident: ListedIncident; n
   const [selector, setSelector] = useState(scopes[0]!.selector)
 
   /** The range that the user has dragged over. Null for the default range. */
-  const [chosen, setChosen] = useState<Range | null>(null)
+  const [chosenRange, setChosenRange] = useState<Range | null>(null)
   const dragged = useDraggedRange()
-  useEffect(() => setChosen(dragged), [dragged])
+  useEffect(() => setChosenRange(dragged), [dragged])
   const { startMs, endMs } = incident
-  const range = chosen ?? { startMs: startMs - beforeMs, endMs: Math.min(startMs + afterMs, endMs ?? now) }
+  const range = chosenRange ?? { startMs: startMs - beforeMs, endMs: Math.min(startMs + afterMs, endMs ?? now) }
 
   return (
     <section class="box" aria-label="What changed">
@@ -46,11 +46,11 @@ export function IncidentChanges({ incident, now }: { incident: ListedIncident; n
           {...{ selector, range }}
           aboutJob={incident.labels['job']}
           shownMax={5}
-          choose={(startMs, endMs) => setChosen({ startMs, endMs })}
+          choose={(startMs, endMs) => setChosenRange({ startMs, endMs })}
         />
       </LoadBoundary>
-      {chosen !== null && (
-        <Button kind="link" onClick={() => setChosen(null)}>
+      {chosenRange !== null && (
+        <Button kind="link" onClick={() => setChosenRange(null)}>
           Back to the start of the incident
         </Button>
       )}

@@ -9,20 +9,20 @@ export type Scope = Readonly<{ name: string; selector: string }>
 
 export function scopesOf(labels: LabelSet): Scope[] {
   const scopes: Scope[] = []
-  const addLabel = (name: string, label: string): void => {
+  const addScope = (name: string, label: string): void => {
     if (!(label in labels)) return
     // Names of pods and services are unique only within their namespace
-    const own = Object.entries(labels).filter(([one]) => one === label || one === 'namespace')
-    scopes.push({ name, selector: selectorText(equalMatchers(Object.fromEntries(own))) })
+    const scopeLabels = Object.entries(labels).filter(([candidate]) => candidate === label || candidate === 'namespace')
+    scopes.push({ name, selector: selectorText(equalMatchers(Object.fromEntries(scopeLabels))) })
   }
 
   // The `instance` of an alert about a pod is often that of kube-state-metrics
-  if ('pod' in labels) addLabel('Pod', 'pod')
+  if ('pod' in labels) addScope('Pod', 'pod')
   else if (machineOf(labels) !== '') scopes.push({ name: 'Machine', selector: machineSelector(machineOf(labels)) })
 
-  if ('service' in labels) addLabel('Service', 'service')
-  else addLabel('Job', 'job')
-  addLabel('Namespace', 'namespace')
+  if ('service' in labels) addScope('Service', 'service')
+  else addScope('Job', 'job')
+  addScope('Namespace', 'namespace')
   return [...scopes, { name: 'Everything', selector: '' }]
 }
 

@@ -16,8 +16,10 @@ import { useLoad } from '../server/load.ts'
 
 /** Limit of marks, because more would cover the graph. */
 const marksMax = 300
-/** Number of steps in the query. */
-const points = 250
+/** The number of steps that a query asks for. */
+const pointCount = 250
+/** The last argument of `legendOf` only matters for automatic legends, which annotations do not have. */
+const noSingleLabel = ''
 
 /**
  * Consecutive samples above zero become one mark. With `hasTimeAsValue`, each distinct value is instead the time of a
@@ -29,20 +31,24 @@ export function marksOf(
   stepMs: number,
 ): readonly Mark[] {
   // Fills the labels into a template such as `{{job}}`
-  const written = (format: string, metric: WireSeries['metric']): string =>
-    format === '' ? '' : legendOf({ expr: '', legend: format }, metric, '')
+  const fillLabels = (format: string, metric: WireSeries['metric']): string =>
+    format === '' ? '' : legendOf({ expr: '', legend: format }, metric, noSingleLabel)
+
   return series.flatMap(({ metric, values = [] }) => {
-    const times = hasTimeAsValue
+    const timesMs = hasTimeAsValue
       ? [...new Set(values.map(([, value]) => Number(value)))].filter(Number.isFinite)
       : values.flatMap(([seconds, value]) => (Number(value) > 0 ? [Math.round(seconds * 1000)] : []))
+
     const spans: { fromMs: number; toMs: number }[] = []
-    for (const ms of times) {
-      const last = spans.at(-1)
-      if (last !== undefined && !hasTimeAsValue && ms - last.toMs <= stepMs) last.toMs = ms
+    for (const ms of timesMs) {
+      const lastSpan = spans.at(-1)
+      const continuesSpan = lastSpan !== undefined && !hasTimeAsValue && ms - lastSpan.toMs <= stepMs
+      if (continuesSpan) lastSpan.toMs = ms
       else spans.push({ fromMs: ms, toMs: ms })
     }
-    const words = [written(title, metric) || name, written(text, metric)].filter((part) => part !== '')
-    return spans.map((span): Mark => ({ ...span, kind: 'file', color, text: [...new Set(words)].join(': ') }))
+
+    const textParts = [fillLabels(title, metric) || name, fillLabels(text, metric)].filter((part) => part !== '')
+    return spans.map((span): Mark => ({ ...span, kind: 'file', color, text: [...new Set(textParts)].join(': ') }))
   })
 }
 
@@ -61,35 +67,36 @@ export function useAnnotations(
   const rangeMs = shown.endMs - shown.startMs
   const requests = annotations.filter(isOn).map((annotation) => {
     const queryInterval = inExpression(annotation.interval, scope) || '1m'
-    const steps = stepsOf({ rangeMs, points, panelInterval: '', queryInterval, factor: 1, scrapeMs })
+    const steps = stepsOf({ rangeMs, points: pointCount, panelInterval: '', queryInterval, factor: 1, scrapeMs })
     const expr = filtered(inExpression(annotation.expr, { ...scope, ...stepVariables(steps, rangeMs) }), scope)
-    const start = Math.floor(shown.startMs / steps.stepMs) * steps.stepMs
-    const end = Math.floor(shown.endMs / steps.stepMs) * steps.stepMs
+    const startMs = Math.floor(shown.startMs / steps.stepMs) * steps.stepMs
+    const endMs = Math.floor(shown.endMs / steps.stepMs) * steps.stepMs
     return {
       annotation,
       stepMs: steps.stepMs,
       parameters: {
         query: expr,
-        start: String(start / 1000),
-        end: String(end / 1000),
+        start: String(startMs / 1000),
+        end: String(endMs / 1000),
         step: String(steps.stepMs / 1000),
         limit: String(marksMax),
       },
     }
   })
+
   const load = (signal: AbortSignal) =>
     Promise.all(
       requests.map(async ({ annotation, stepMs, parameters }): Promise<AnnotationMarks> => {
         try {
           const { data, warnings } = await callApi<SeriesData>('api/v1/query_range', parameters, signal, headers)
-          const words = {
+          const withVariables = {
             ...annotation,
             title: readable(annotation.title, scope),
             text: readable(annotation.text, scope),
           }
           return {
             annotation,
-            marks: marksOf(words, data.result, stepMs).slice(0, marksMax),
+            marks: marksOf(withVariables, data.result, stepMs).slice(0, marksMax),
             problem: gapsIn(warnings).join(' '),
           }
         } catch (thrown) {
@@ -97,29 +104,35 @@ export function useAnnotations(
         }
       }),
     )
+
   // Other expressions discard the previous marks. A new time range only changes `tick`, so they stay during the load
   const key = requests.length === 0 ? null : JSON.stringify(requests.map(({ parameters }) => parameters.query))
-  return (
-    useLoad(key, load, { tick: JSON.stringify(requests.map(({ parameters }) => parameters)) }).answer ?? noAnnotations
-  )
+  const tick = JSON.stringify(requests.map(({ parameters }) => parameters))
+  return useLoad(key, load, { tick }).answer ?? noAnnotations
 }
 
 const noAnnotations: readonly AnnotationMarks[] = []
-const none: readonly Mark[] = []
+const noMarks: readonly Mark[] = []
+
+/** An annotation applies to all panels (null), to the listed ones, or with `isExcluded` to all others. */
+function appliesTo({ panels }: AnnotationData, panelId: number): boolean {
+  if (panels === null) return true
+  const isListed = panels.ids.includes(panelId)
+  return panels.isExcluded ? !isListed : isListed
+}
 
 /**
  * The marks of the panel with this `id`. Returns the same list as long as nothing changes.
- * @param happened the built-in marks (restarts, new versions and alerts), to which those of annotations are added.
+ * @param builtInMarks restarts, new versions and alerts, to which the marks of annotations are added.
  */
 export const useMarksOfPanel = (
-  all: readonly AnnotationMarks[],
+  annotationMarks: readonly AnnotationMarks[],
   id: number,
-  happened: readonly Mark[],
+  builtInMarks: readonly Mark[],
 ): readonly Mark[] =>
   useMemo(() => {
-    // An annotation applies to all panels (null), to the listed ones, or with `isExcluded` to all others
-    const own = all.flatMap(({ annotation: { panels }, marks }) =>
-      panels === null || panels.ids.includes(id) !== panels.isExcluded ? marks : none,
+    const marksOfPanel = annotationMarks.flatMap(({ annotation, marks }) =>
+      appliesTo(annotation, id) ? marks : noMarks,
     )
-    return own.length === 0 ? happened : [...happened, ...own]
-  }, [all, id, happened])
+    return marksOfPanel.length === 0 ? builtInMarks : [...builtInMarks, ...marksOfPanel]
+  }, [annotationMarks, id, builtInMarks])

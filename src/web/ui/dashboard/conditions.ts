@@ -18,13 +18,17 @@ function isMet({ kind, variable, value, isNegated }: ConditionData['rules'][numb
   if (typeof selection !== 'object') return null
   const values = selection.chosen.length === 0 ? [''] : valuesOf(selection)
 
-  // A rule may also name the choice "All", as `All` or `$__all`
-  if (kind === 'equals')
-    return (values.includes(value) || (selection.chosen[0] === allValue && /^(\$__)?all$/i.test(value))) !== isNegated
+  if (kind === 'equals') {
+    // A rule may also name the choice "All", as `All` or `$__all`
+    const matchesAll = selection.chosen[0] === allValue && /^(\$__)?all$/i.test(value)
+    const isEqual = values.includes(value) || matchesAll
+    return isNegated ? !isEqual : isEqual
+  }
 
   const pattern = compile(`/${value}/`)
   if (pattern === null || !values.every(({ length }) => isQuick(pattern.source, length))) return null
-  return values.some((one) => pattern.test(one)) !== isNegated
+  const hasMatch = values.some((chosenValue) => pattern.test(chosenValue))
+  return isNegated ? !hasMatch : hasMatch
 }
 
 /**
@@ -34,8 +38,8 @@ function isMet({ kind, variable, value, isNegated }: ConditionData['rules'][numb
 export function isShown(condition: ConditionData | undefined, scope: Scope): boolean {
   if (condition === undefined) return true
   const results = condition.rules.map((rule) => isMet(rule, scope))
-  return (
-    results.includes(null) ||
-    (condition.needsAll ? !results.includes(false) : results.includes(true)) !== condition.hides
-  )
+  if (results.includes(null)) return true
+
+  const isConditionMet = condition.needsAll ? !results.includes(false) : results.includes(true)
+  return condition.hides ? !isConditionMet : isConditionMet
 }

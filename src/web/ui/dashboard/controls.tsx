@@ -11,6 +11,10 @@ import type { ActionsProps } from './menus.tsx'
 const Intervals = later(async () => (await import('./menus.tsx')).Intervals)
 const Actions = later(async () => (await import('./menus.tsx')).Actions)
 
+// These texts come from the URL or the dashboard's file, and may have any length
+const intervalCharsMax = 8
+const nameCharsMax = 200
+
 /** `refresh` is the interval, such as `30s`; '' for none. `choose` sets it, and `again` refreshes at once. */
 type RefreshProps = Readonly<{ refresh: string; choose: (every: string) => void; again: () => void }>
 
@@ -21,9 +25,17 @@ export const RefreshControl = ({ refresh, choose, again }: RefreshProps) => (
       label="Auto refresh"
       align="end"
       button={{ class: styles.interval, title: 'Auto refresh', 'aria-label': `Auto refresh: ${refresh || 'off'}` }}
-      text={[refresh !== '' && <span>{refresh.slice(0, 8)}</span>, <Icon of={ChevronDown} />]}
+      text={[refresh !== '' && <span>{refresh.slice(0, intervalCharsMax)}</span>, <Icon of={ChevronDown} />]}
     >
-      {(close) => <Intervals refresh={refresh} choose={(every) => (choose(every), close())} />}
+      {(close) => (
+        <Intervals
+          refresh={refresh}
+          choose={(interval) => {
+            choose(interval)
+            close()
+          }}
+        />
+      )}
     </Dropdown>
   </Joined>
 )
@@ -45,6 +57,6 @@ export const MarksControl = ({
 }: Readonly<{ name: string; isOn: boolean; set: (isOn: boolean) => void }>) => (
   <label class={styles.marks}>
     <input type="checkbox" checked={isOn} onChange={() => set(!isOn)} />
-    <span>{name.slice(0, 200) || 'Annotations'}</span>
+    <span>{name.slice(0, nameCharsMax) || 'Annotations'}</span>
   </label>
 )

@@ -4,7 +4,7 @@
 // settings.
 import { csvText } from '../browser/download.ts'
 import type { Item } from './fields.ts'
-import { isTimeSeries, joined, type Field } from './frames.ts'
+import { isTimeSeries, joined, type Field, type Frame } from './frames.ts'
 import type { Cell } from './reduce.ts'
 
 const cellText = (value: Cell | undefined, kind: Field['kind']): string =>
@@ -13,25 +13,31 @@ const cellText = (value: Cell | undefined, kind: Field['kind']): string =>
 /** Time series share one column of times. Tables follow each other, separated by an empty line. */
 export function csvOf(items: readonly Item[]): string {
   const shown = items.filter(({ display }) => display.isHidden !== true)
-  const tables = Map.groupBy(shown, ({ frame }) => frame)
-  const frames = [...tables.keys()]
-  if (frames.every(isTimeSeries) && frames.length > 1) {
-    const names = new Map(shown.map(({ field, name }) => [field, name]))
-    // Aligns the series on common times. `columns[i]` has the values of `fields[i]`
-    const { times, columns, fields } = joined(frames)
-    const series = fields.flatMap(({ field }, i) =>
-      names.has(field) ? [{ name: names.get(field)!, values: columns[i]! }] : [],
-    )
-    const rows = times.map((ms, at) => [
-      cellText(ms, 'time'),
-      ...series.map(({ values }) => cellText(values[at], 'number')),
-    ])
-    return csvText([['Time', ...series.map(({ name }) => name)], ...rows])
-  }
-  return Array.from(tables.values(), (columns) => {
-    const rows = columns[0]!.field.values.map((_, at) =>
-      columns.map(({ field }) => cellText(field.values[at], field.kind)),
-    )
-    return csvText([columns.map(({ name }) => name), ...rows])
-  }).join('\r\n')
+  const itemsByFrame = Map.groupBy(shown, ({ frame }) => frame)
+  const frames = [...itemsByFrame.keys()]
+  if (frames.every(isTimeSeries) && frames.length > 1) return seriesCsv(frames, shown)
+  return Array.from(itemsByFrame.values(), (columns) => tableCsv(columns)).join('\r\n')
+}
+
+function seriesCsv(frames: readonly Frame[], shown: readonly Item[]): string {
+  const names = new Map(shown.map(({ field, name }) => [field, name]))
+  // Aligns the series on common times. `columns[i]` has the values of `fields[i]`
+  const { times, columns, fields } = joined(frames)
+  const series = fields.flatMap(({ field }, i) =>
+    names.has(field) ? [{ name: names.get(field)!, values: columns[i]! }] : [],
+  )
+
+  const header = ['Time', ...series.map(({ name }) => name)]
+  const rows = times.map((ms, row) => [
+    cellText(ms, 'time'),
+    ...series.map(({ values }) => cellText(values[row], 'number')),
+  ])
+  return csvText([header, ...rows])
+}
+
+function tableCsv(columns: readonly Item[]): string {
+  const header = columns.map(({ name }) => name)
+  const firstColumn = columns[0]!.field.values
+  const rows = firstColumn.map((_, row) => columns.map(({ field }) => cellText(field.values[row], field.kind)))
+  return csvText([header, ...rows])
 }

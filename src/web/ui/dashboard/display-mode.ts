@@ -20,14 +20,19 @@ export function useDisplayMode(parameters: URLSearchParams, leave: () => void): 
   const mode = modeOf(parameters)
   useEffect(() => {
     if (mode === '') return
-    const own = new AbortController()
     document.documentElement.dataset['display'] = mode
-    if (mode !== 'solo') addEventListener('keydown', ({ key }) => key === 'Escape' && leave(), own)
+
+    const listening = new AbortController()
+    const leaveOnEscape = ({ key }: KeyboardEvent): void => {
+      if (key === 'Escape') leave()
+    }
+    if (mode !== 'solo') addEventListener('keydown', leaveOnEscape, { signal: listening.signal })
     return () => {
-      own.abort()
+      listening.abort()
       delete document.documentElement.dataset['display']
     }
   }, [mode])
+
   const theme = parameters.get('theme')
   useEffect(() => {
     // `applyTheme` reads the parameter from the URL, and without it restores the user's preference

@@ -26,5 +26,7 @@ export const RowToolsSlot = ({ row }: Readonly<{ row: number }>): ComponentChild
 export function useReportedAnswer(path: string, result: PanelResult | null): void {
   const slots = useContext(EditorSlots)
   const isSelected = slots !== null && slots.selectedPath === path
-  useEffect(() => void (isSelected && slots.report(result)), [isSelected, result])
+  useEffect(() => {
+    if (isSelected) slots.report(result)
+  }, [isSelected, result])
 }

@@ -22,7 +22,7 @@ import { shortNamesOf } from './short-names.ts'
 import { withUnit } from './units.ts'
 
 function overrideApplies({ matcher, match, value }: OverrideData, field: Field, frame: Frame): boolean {
-  const [first = ''] = match
+  const [matchText = ''] = match
   switch (matcher) {
     case 'byName':
     case 'byNames':
@@ -30,11 +30,11 @@ function overrideApplies({ matcher, match, value }: OverrideData, field: Field, 
     case 'byOtherNames':
       return !isNamed(match, field, frame)
     case 'byRegexp':
-      return tests(first, nameOf(field, frame))
+      return tests(matchText, nameOf(field, frame))
     case 'byType':
-      return first === field.kind
+      return matchText === field.kind
     case 'byFrameRefID':
-      return first === frame.ref
+      return matchText === frame.ref
     case 'byValue':
       return value !== null && meetsComparison(reduced(field.values, value.reducer), value.op, value.value)
   }
@@ -46,36 +46,31 @@ function meetsComparison(value: Cell, op: string, other: number): boolean {
   if (typeof value !== 'number') return op === 'neq'
 
   // The operator is a word or a symbol
-  const found = {
+  const resultByOperator: Readonly<Record<string, boolean>> = {
     gt: value > other,
+    '>': value > other,
     gte: value >= other,
+    '>=': value >= other,
     lt: value < other,
+    '<': value < other,
     lte: value <= other,
+    '<=': value <= other,
     eq: value === other,
+    '=': value === other,
+    '==': value === other,
     neq: value !== other,
-  }[op]
-  return (
-    found ??
-    {
-      '>': value > other,
-      '>=': value >= other,
-      '<': value < other,
-      '<=': value <= other,
-      '=': value === other,
-      '==': value === other,
-      '!=': value !== other,
-    }[op] ??
-    false
-  )
+    '!=': value !== other,
+  }
+  return resultByOperator[op] ?? false
 }
 
 /** The settings of a field: those of the panel, then those from transformations, then each matching override. */
 export function displayOf(
-  { kind, field: ofPanel, overrides }: Pick<PanelData, 'kind' | 'field' | 'overrides'>,
+  { kind, field: panelDefaults, overrides }: Pick<PanelData, 'kind' | 'field' | 'overrides'>,
   field: Field,
   frame: Frame,
 ): FieldData {
-  const display = { ...ofPanel, ...field.display }
+  const display = { ...panelDefaults, ...field.display }
   // Columns of labels do not inherit the unit. Otherwise a status code beside a rate would read "200 req/s"
   if (kind === 'table' && field.kind === 'string') delete display.unit
   // A name from a transformation takes precedence over the panel's
@@ -108,19 +103,19 @@ export function thresholdColor(
   { min, max }: Range,
 ): string {
   const compared = thresholds.isPercentage ? (100 * (value - min)) / (max - min || 1) : value
-  let found = thresholds.steps[0]?.color ?? ''
-  for (const { value: from, color } of thresholds.steps) if (from === null || compared >= from) found = color
-  return found
+  let reachedColor = thresholds.steps[0]?.color ?? ''
+  for (const { value: from, color } of thresholds.steps) if (from === null || compared >= from) reachedColor = color
+  return reachedColor
 }
 
 /** The first mapping that applies to the value. */
 function mappingFor(value: Cell, mappings: readonly MappingData[]): MappingData | undefined {
   return mappings.find(({ kind, match, from, to }) => {
-    if (kind === 'value')
-      return (
-        value !== null &&
-        (String(value) === match || (typeof value === 'number' && match !== '' && Number(match) === value))
-      )
+    if (kind === 'value') {
+      if (value === null) return false
+      const isEqualNumber = typeof value === 'number' && match !== '' && Number(match) === value
+      return isEqualNumber || String(value) === match
+    }
     if (kind === 'regex') return typeof value === 'string' && tests(match, value)
     const amount = Number.parseFloat(String(value))
     if (kind === 'range') return amount >= (from ?? -Infinity) && amount <= (to ?? Infinity)
@@ -142,17 +137,21 @@ function mappingFor(value: Cell, mappings: readonly MappingData[]): MappingData 
 }
 
 /** A label that holds a number is formatted and coloured as one, if its field has a unit. */
-const amountOf = (value: Cell, { unit = 'string' }: FieldData): Cell =>
-  typeof value === 'string' && value !== '' && unit !== 'string' && !Number.isNaN(Number(value)) ? Number(value) : value
+function numericIfUnit(value: Cell, { unit = 'string' }: FieldData): Cell {
+  if (typeof value !== 'string' || value === '' || unit === 'string') return value
+  return Number.isNaN(Number(value)) ? value : Number(value)
+}
 
 /** The text of a value: mapped, or with its unit. */
 export function valueText(value: Cell, display: FieldData, kind: Field['kind'] = 'number'): string {
   const mapping = mappingFor(value, display.mappings ?? [])
   if (mapping?.text)
     return mapping.kind === 'regex' ? replacedBy(mapping.match, String(value), mapping.text) : mapping.text
-  const amount = amountOf(value, display)
+
+  const amount = numericIfUnit(value, display)
   if (amount === null) return display.noValue ?? 'No data'
   if (typeof amount === 'string') return amount || (display.noValue ?? '')
+
   // The unit of a panel's numbers does not apply to its times
   const isPlainTime = kind === 'time' && !/^(dateTime|time:)/.test(display.unit ?? '')
   return withUnit(amount, isPlainTime ? 'dateTimeAsIso' : display.unit, display.decimals)
@@ -177,12 +176,9 @@ export function shownValue(
   { range, index, theme, ratio = 1, kind = 'number' }: ValueContext,
 ): ShownValue {
   const mapping = mappingFor(value, display.mappings ?? [])
-  const color = visible(
-    mapping?.color || colorFor(amountOf(value, display), display, range, index, theme),
-    theme,
-    ratio,
-  )
-  return { text: valueText(value, display, kind), color }
+  const color = mapping?.color || colorFor(numericIfUnit(value, display), display, range, index, theme)
+  const readableColor = visible(color, theme, ratio)
+  return { text: valueText(value, display, kind), color: readableColor }
 }
 
 type ValueContext = Readonly<{
@@ -195,11 +191,16 @@ type ValueContext = Readonly<{
   kind?: Field['kind']
 }>
 
+/** The word, or a colour with the opacity 0. */
+const transparentColor = /^(transparent|#[\da-f]{6}00|rgba\(.*,\s*0\))$/i
+
 /** Whether the file hides this value by its colour, as timelines do with the state "off". */
 export function isTransparent(value: Cell, display: FieldData, range: Range): boolean {
-  const color =
-    mappingFor(value, display.mappings ?? [])?.color || colorFor(amountOf(value, display), display, range, 0, 'light')
-  return /^(transparent|#[\da-f]{6}00|rgba\(.*,\s*0\))$/i.test(color)
+  // No colour of a palette is transparent, so the position of the series and the theme do not matter
+  const anyIndex = 0
+  const mapping = mappingFor(value, display.mappings ?? [])
+  const color = mapping?.color || colorFor(numericIfUnit(value, display), display, range, anyIndex, 'light')
+  return transparentColor.test(color)
 }
 
 /** The colour by the field's colour mode, without mappings. '' if the mode needs a number and the value is none. */
@@ -212,6 +213,8 @@ export function colorFor(value: Cell, display: FieldData, range: Range, index: n
     return continuous(colorMode, (value - range.min) / (range.max - range.min || 1), theme)
   return thresholdColor(value, display.thresholds, range)
 }
+
+const rangeWithoutValues: Range = { min: 0, max: 100 }
 
 /** The range of a panel. If the file does not define it, it follows from the values. */
 export function rangeOf(display: FieldData, fields: readonly Field[]): Range {
@@ -226,7 +229,8 @@ export function rangeOf(display: FieldData, fields: readonly Field[]): Range {
       max = Math.max(max, value)
     }
   }
-  return { min: display.min ?? (min === Infinity ? 0 : min), max: display.max ?? (max === -Infinity ? 100 : max) }
+  const ofValues = min === Infinity ? rangeWithoutValues : { min, max }
+  return { min: display.min ?? ofValues.min, max: display.max ?? ofValues.max }
 }
 
 /**
@@ -234,11 +238,10 @@ export function rangeOf(display: FieldData, fields: readonly Field[]): Range {
  * in Grafana, or with `hasOwnRange` from the item's own.
  */
 export function rangesOf(items: readonly Item[]): (item: Item) => Range {
-  const all = rangeOf(
-    {},
-    items.map(({ field }) => field),
-  )
-  return ({ display, field }) => rangeOf(display.hasOwnRange === true ? display : { ...all, ...display }, [field])
+  const fields = items.map(({ field }) => field)
+  const sharedRange = rangeOf({}, fields)
+  return ({ display, field }) =>
+    rangeOf(display.hasOwnRange === true ? display : { ...sharedRange, ...display }, [field])
 }
 
 /**
@@ -255,19 +258,19 @@ export type Item = Readonly<{
   index: number
 }>
 
+/** A configured name is a template, with references such as `${__field.labels.pod}`. */
+const filledName = (template: string, plainName: string, { labels }: Field): string =>
+  ofRow(template, { value: '', name: plainName, cells: [], labels }, String)
+
 export function itemsOf(panel: PanelData, frames: readonly Frame[]): readonly Item[] {
   let index = 0
   const shortNames = shortNamesOf(frames.flatMap(({ fields }) => fields))
   return frames.flatMap((frame) =>
     frame.fields.flatMap((field): readonly Item[] => {
       const display = displayOf(panel, field, frame)
-      // A configured name is a template, in which `ofRow` replaces references such as `${__field.labels.pod}`
-      const own = nameOf(field, frame)
-      const name =
-        display.displayName === undefined
-          ? own
-          : ofRow(display.displayName, { value: '', name: own, cells: [], labels: field.labels }, String)
-      const shortName = name === own ? (shortNames.get(field) ?? name) : name
+      const plainName = nameOf(field, frame)
+      const name = display.displayName === undefined ? plainName : filledName(display.displayName, plainName, field)
+      const shortName = name === plainName ? (shortNames.get(field) ?? name) : name
       return [{ field, frame, display, name, shortName, index: field.kind === 'number' ? index++ : 0 }]
     }),
   )
@@ -282,11 +285,10 @@ export function hasOwnName({ frame, display }: Item, { queries }: PanelData): bo
 }
 
 /** A statistic in a legend, such as the mean of a series. With `isNullZero`, steps without a sample count as 0. */
-export const figureOf = ({ field: { values }, display }: Item, reducer: string): Cell =>
-  reduced(
-    display.isNullZero === true && !/^(first|last)/.test(reducer) ? values.map((value) => value ?? 0) : values,
-    reducer,
-  )
+export function figureOf({ field: { values }, display }: Item, reducer: string): Cell {
+  const countsNullAsZero = display.isNullZero === true && !/^(first|last)/.test(reducer)
+  return reduced(countsNullAsZero ? values.map((value) => value ?? 0) : values, reducer)
+}
 
 /** A single value for a stat, gauge, bar or slice: one for each series, or for each row of a table. */
 export type Single = Readonly<{ name: string; shortName: string; value: Cell; item: Item }>
@@ -312,19 +314,19 @@ function rowName(item: Item, columns: readonly Item[], row: number, ownName: str
   const cellOf = ({ field, display }: Item): string =>
     valueText(field.values[row] ?? '', { mappings: display.mappings ?? [] }, field.kind)
   if (item.display.displayName !== undefined) {
-    const cells = columns.map((one) => ({ name: nameOf(one.field, one.frame), text: cellOf(one) }))
-    return ofRow(
-      item.display.displayName,
-      { value: cellOf(item), name: nameOf(item.field, item.frame), cells, labels: item.field.labels },
-      String,
-    )
+    const cells = columns.map((column) => ({ name: nameOf(column.field, column.frame), text: cellOf(column) }))
+    const reference = { value: cellOf(item), name: nameOf(item.field, item.frame), cells, labels: item.field.labels }
+    return ofRow(item.display.displayName, reference, String)
   }
 
-  const others = columns.filter((one) => one !== item)
-  const texts = others.flatMap((one) => (one.field.kind === 'string' && cellOf(one)) || [])
-  return (texts.length === 0 || others.some(({ field }) => field.kind === 'number') ? [...texts, ownName] : texts).join(
-    ' ',
-  )
+  const others = columns.filter((column) => column !== item)
+  const texts = others
+    .filter(({ field }) => field.kind === 'string')
+    .map(cellOf)
+    .filter((text) => text !== '')
+  const hasOtherNumbers = others.some(({ field }) => field.kind === 'number')
+  const parts = texts.length === 0 || hasOtherNumbers ? [...texts, ownName] : texts
+  return parts.join(' ')
 }
 
 /**
@@ -337,18 +339,23 @@ export function singlesOf(
 ): Readonly<{ singles: readonly Single[]; count: number; total: number }> {
   const { calcs = ['lastNotNull'], showsRows = false, fields, limit } = panel.options
   const items = itemsOf(panel, frames.map(withoutPadding))
-  const columnsOf = Map.groupBy(items, ({ frame }) => frame)
+  const itemsByFrame = Map.groupBy(items, ({ frame }) => frame)
   const countMax = Math.min(singlesMax, showsRows ? limit || rowsMax : Infinity)
+
   const singles: Single[] = []
   let count = 0
   let total = 0
-  for (const item of items.filter((one) => one.display.isHidden !== true && isSelected(fields, one))) {
+  for (const item of items.filter(
+    (candidate) => candidate.display.isHidden !== true && isSelected(fields, candidate),
+  )) {
     const values = showsRows ? item.field.values : calcs.map((calc) => reduced(item.field.values, calc))
     for (const [row, value] of values.entries()) {
       if (typeof value === 'number' && value > 0) total += value
-      if (++count > countMax) continue
-      const named = (own: string): string => (showsRows ? rowName(item, columnsOf.get(item.frame)!, row, own) : own)
-      singles.push({ name: named(item.name), shortName: named(item.shortName), value, item })
+      count++
+      if (count > countMax) continue
+      const nameOfValue = (itemName: string): string =>
+        showsRows ? rowName(item, itemsByFrame.get(item.frame)!, row, itemName) : itemName
+      singles.push({ name: nameOfValue(item.name), shortName: nameOfValue(item.shortName), value, item })
     }
   }
   if (count > 0) return { singles, count, total }

@@ -31,13 +31,19 @@ export type Field = Readonly<{
   /** For a bucket of native histograms: its upper bound. Unlike a classic bucket, it excludes the lower ones. */
   nativeBound?: number
 }>
-export type Frame = Readonly<{ /** Letter of its query. */ ref: string; fields: readonly Field[] }>
+export type Frame = Readonly<{
+  /** The letter of its query. */
+  ref: string
+  fields: readonly Field[]
+}>
 
 export const isTimeSeries = ({ fields }: Frame): boolean =>
   fields[0]?.kind === 'time' && fields.slice(1).every(({ kind }) => kind === 'number')
 
-const numberOf = (text: number | string | null): number | null =>
-  text === null ? null : typeof text === 'number' ? text : Number(text.replace('Inf', 'Infinity'))
+/** Reads a sample's value or a bucket's bound, which may be `+Inf`. */
+function parseValue(text: number | string | null): number | null {
+  return typeof text === 'string' ? Number(text.replace('Inf', 'Infinity')) : text
+}
 
 const histogramsOf = ({ histogram, histograms = [] }: WireSeries) => (histogram ? [histogram] : histograms)
 
@@ -54,10 +60,10 @@ export function framesOf(
   panelKind: PanelKind = 'table',
 ): readonly Frame[] {
   // A scalar result is a bare `[time, value]`, and becomes one series without labels
-  const series =
-    Array.isArray(answer.result[0]) || typeof answer.result[0] !== 'number'
-      ? (answer.result as readonly WireSeries[])
-      : [{ metric: {}, value: answer.result as WireSample }]
+  const isScalar = typeof answer.result[0] === 'number'
+  const series: readonly WireSeries[] = isScalar
+    ? [{ metric: {}, value: answer.result as WireSample }]
+    : (answer.result as readonly WireSeries[])
   const { query } = request
   const times =
     request.kind === 'range'
@@ -68,40 +74,42 @@ export function framesOf(
     return [tableOf(request, series, times, hasSeveralTables ? `Value #${query.ref}` : 'Value', panelKind)]
 
   const onlyLabel = singleLabel(series)
-  const frameOf = (one: WireSeries): Frame => {
-    const legend = legendOf(request, one.metric, onlyLabel)
-    const [sampleTimes, values] = pointsOf(one, times)
+  const frameOf = (oneSeries: WireSeries): Frame => {
+    const legend = legendOf(request, oneSeries.metric, onlyLabel)
+    const [sampleTimes, values] = pointsOf(oneSeries, times)
     return {
       ref: query.ref,
       fields: [
         { name: 'Time', kind: 'time', values: sampleTimes, labels: {}, legend: '', steps: times },
-        { name: one.metric['__name__'] ?? 'Value', kind: 'number', values, labels: one.metric, legend },
+        { name: oneSeries.metric['__name__'] ?? 'Value', kind: 'number', values, labels: oneSeries.metric, legend },
       ],
     }
   }
 
   // A heat map subtracts classic buckets itself, because it also adds up the histograms of several queries
   const subtractsBuckets = query.format === 'heatmap' && panelKind !== 'heat'
-  if (!series.some((one) => histogramsOf(one).length > 0)) {
+  if (!series.some((oneSeries) => histogramsOf(oneSeries).length > 0)) {
     const frames = series.map(frameOf)
     return subtractsBuckets && frames.every(isClassicBucket) ? nonCumulative(frames) : frames
   }
 
-  const floats = series.filter((one) => one.column ?? one.values ?? one.value).map(frameOf)
+  const floats = series.filter((oneSeries) => oneSeries.column ?? oneSeries.values ?? oneSeries.value).map(frameOf)
   const classic = floats.filter(isClassicBucket)
-  const native = bucketsOf(series, request, times)
+  const native = nativeBucketFrames(series, request, times)
   if (panelKind === 'heat') return [...classic, ...native]
   if (!subtractsBuckets) return [...floats, ...native]
 
-  const others = floats.filter((frame) => !isClassicBucket(frame))
-  return [...others, ...summedByBound([...nonCumulative(classic), ...native])]
+  const nonBuckets = floats.filter((frame) => !isClassicBucket(frame))
+  return [...nonBuckets, ...summedByBound([...nonCumulative(classic), ...native])]
 }
 
 /** Removes the steps at which a series has no sample. Grafana's transformations and single values never see them. */
 export function withoutPadding(frame: Frame): Frame {
   const [time, series] = frame.fields
   // Only a padded series with gaps is changed. It is padded if its times are the very same array as its steps
-  if (time?.steps !== time?.values || frame.fields.length !== 2 || !series!.values.includes(null)) return frame
+  const isPaddedSeries = time?.steps === time?.values && frame.fields.length === 2
+  if (!isPaddedSeries || !series!.values.includes(null)) return frame
+
   return {
     ...frame,
     fields: frame.fields.map((field) => ({
@@ -117,9 +125,11 @@ export function withPadding(frame: Frame): Frame {
   if (time?.steps === undefined || time.steps === time.values) return frame
 
   const { steps } = time
-  const rowOf = new Map(time.values.map((ms, i) => [ms, i]))
-  const rows = steps.map((ms) => rowOf.get(ms) ?? -1)
-  if (rows.filter((row) => row >= 0).length < time.values.length) return frame
+  const rowByTime = new Map(time.values.map((ms, i) => [ms, i]))
+  const noRow = -1
+  const rows = steps.map((ms) => rowByTime.get(ms) ?? noRow)
+  const rowsOnSteps = rows.filter((row) => row !== noRow)
+  if (rowsOnSteps.length < time.values.length) return frame
 
   const padded = (field: Field): Field => ({
     ...field,
@@ -128,27 +138,30 @@ export function withPadding(frame: Frame): Frame {
   return { ...frame, fields: frame.fields.map(padded) }
 }
 
-const labelsOf = ({ fields }: Frame): LabelSet => fields[1]!.labels
+/** The second field of a series' frame. The first has the times. */
+const valueFieldOf = ({ fields }: Frame): Field => fields[1]!
+const labelsOf = (frame: Frame): LabelSet => valueFieldOf(frame).labels
 const isClassicBucket = (frame: Frame): boolean => 'le' in labelsOf(frame)
-const boundOf = (frame: Frame): number => frame.fields[1]!.nativeBound ?? numberOf(labelsOf(frame)['le']!)!
+const boundOf = (frame: Frame): number => valueFieldOf(frame).nativeBound ?? parseValue(labelsOf(frame)['le']!)!
 
 /** Adds up the buckets that have the same upper bound, and orders them by it. */
 function summedByBound(buckets: readonly Frame[]): readonly Frame[] {
   const ordered = buckets.toSorted((a, b) => boundOf(a) - boundOf(b))
 
-  return Array.from(Map.groupBy(ordered, boundOf).values(), (same) => {
-    const { times, columns } = joined(same)
+  return Array.from(Map.groupBy(ordered, boundOf).values(), (sameBound) => {
+    const { times, columns } = joined(sameBound)
     const values = times.map((_, i) => {
       const counts = columns.map((column) => column[i]).filter((count) => typeof count === 'number')
       return counts.length === 0 ? null : counts.reduce((sum, count) => sum + count)
     })
 
-    const { ref, fields } = same[0]!
+    const { ref, fields } = sameBound[0]!
+    const [timeField, valueField] = fields
     return {
       ref,
       fields: [
-        { ...fields[0]!, values: times },
-        { ...fields[1]!, values },
+        { ...timeField!, values: times },
+        { ...valueField!, values },
       ],
     }
   })
@@ -156,21 +169,21 @@ function summedByBound(buckets: readonly Frame[]): readonly Frame[] {
 
 /** Converts the cumulative buckets of classic histograms to counts per bucket, ordered and named by their `le`. */
 function nonCumulative(frames: readonly Frame[]): readonly Frame[] {
-  return [...Map.groupBy(frames, (frame) => seriesText(labelsOf(frame), new Set(['le']))).values()].flatMap((buckets) =>
-    buckets
-      .sort((a, b) => boundOf(a) - boundOf(b))
-      .map(({ ref, fields: [time, bucket] }, at) => {
-        const below = buckets[at - 1]?.fields[1]!.values ?? []
-        const values = bucket!.values.map((count, i) =>
-          count === null ? null : Math.max(0, Number(count) - Number(below[i] ?? 0)),
-        )
-        return { ref, fields: [time!, { ...bucket!, values, legend: bucket!.labels['le']! }] }
-      }),
-  )
+  const histograms = Map.groupBy(frames, (frame) => seriesText(labelsOf(frame), new Set(['le'])))
+  return [...histograms.values()].flatMap((buckets) => {
+    buckets.sort((a, b) => boundOf(a) - boundOf(b))
+    return buckets.map(({ ref, fields: [time, bucket] }, index) => {
+      const lowerCounts = index === 0 ? [] : valueFieldOf(buckets[index - 1]!).values
+      const values = bucket!.values.map((count, row) =>
+        count === null ? null : Math.max(0, Number(count) - Number(lowerCounts[row] ?? 0)),
+      )
+      return { ref, fields: [time!, { ...bucket!, values, legend: bucket!.labels['le']! }] }
+    })
+  })
 }
 
 /** Converts native histograms of all series to a frame for each bucket, with the upper bound as its name. */
-function bucketsOf(
+function nativeBucketFrames(
   series: readonly WireSeries[],
   { query, kind, endMs }: PanelRequest,
   steps: readonly number[],
@@ -178,25 +191,26 @@ function bucketsOf(
   const times = kind === 'range' ? steps : [endMs]
   const rowByTime = new Map(times.map((time, i) => [time, i]))
   const columns = new Map<string, number[]>()
-  for (const one of series) {
-    for (const [seconds, { buckets = [] }] of histogramsOf(one)) {
-      const at = kind === 'instant' ? 0 : rowByTime.get(Math.round(seconds * 1000))
-      for (const [, , upper, count] of at === undefined ? [] : buckets) {
+  for (const oneSeries of series) {
+    for (const [seconds, { buckets = [] }] of histogramsOf(oneSeries)) {
+      const row = kind === 'instant' ? 0 : rowByTime.get(Math.round(seconds * 1000))
+      if (row === undefined) continue
+      for (const [, , upper, count] of buckets) {
         const column = columns.get(upper) ?? new Array<number>(times.length).fill(0)
         columns.set(upper, column)
-        column[at!]! += Number(count)
+        column[row]! += Number(count)
       }
     }
   }
 
   const time: Field = { name: 'Time', kind: 'time', values: times, labels: {}, legend: '' }
   return [...columns]
-    .sort(([a], [b]) => Number(a.replace('Inf', 'Infinity')) - Number(b.replace('Inf', 'Infinity')))
+    .sort(([a], [b]) => parseValue(a)! - parseValue(b)!)
     .map(([upper, values]) => ({
       ref: query.ref,
       fields: [
         time,
-        { name: 'Value', kind: 'number', values, labels: {}, legend: upper, nativeBound: numberOf(upper)! },
+        { name: 'Value', kind: 'number', values, labels: {}, legend: upper, nativeBound: parseValue(upper)! },
       ],
     }))
 }
@@ -207,9 +221,9 @@ function pointsOf(
   times: readonly number[],
 ): readonly [times: readonly number[], values: readonly Cell[]] {
   if (column !== undefined)
-    return [times, column.some((one) => typeof one === 'string') ? column.map(numberOf) : column]
+    return [times, column.some((cell) => typeof cell === 'string') ? column.map(parseValue) : column]
   const points = values ?? (value === undefined ? [] : [value])
-  return [points.map(([seconds]) => Math.round(seconds * 1000)), points.map(([, text]) => numberOf(text))]
+  return [points.map(([seconds]) => Math.round(seconds * 1000)), points.map(([, text]) => parseValue(text))]
 }
 
 /** A table with a row for each sample in the order of time, and a column for each label. */
@@ -224,27 +238,27 @@ function tableOf(
   const sampleTimes: Cell[] = []
   const values: Cell[] = []
   const columns = labels.map((): Cell[] => [])
-  for (const one of series) {
+  for (const oneSeries of series) {
     const addRow = (timeMs: number, value: Cell): void => {
       sampleTimes.push(timeMs)
       values.push(value)
-      for (const [at, label] of labels.entries()) columns[at]!.push(one.metric[label] ?? '')
+      for (const [column, label] of labels.entries()) columns[column]!.push(oneSeries.metric[label] ?? '')
     }
 
-    const [ownTimes, ownValues] = pointsOf(one, times)
-    for (const [i, value] of ownValues.entries()) if (value !== null) addRow(ownTimes[i]!, value)
+    const [seriesTimes, seriesValues] = pointsOf(oneSeries, times)
+    for (const [i, value] of seriesValues.entries()) if (value !== null) addRow(seriesTimes[i]!, value)
 
     // In other panels, this text would take the place of a number
     if (panelKind !== 'table') continue
-    for (const [seconds, { count, sum }] of histogramsOf(one))
+    for (const [seconds, { count, sum }] of histogramsOf(oneSeries))
       addRow(Math.round(seconds * 1000), `count ${count}, sum ${sum}`)
   }
 
-  const order = sampleTimes.map((_, i) => i).sort((a, b) => Number(sampleTimes[a]) - Number(sampleTimes[b]))
-  const field = (name: string, kind: Field['kind'], found: readonly Cell[]): Field => ({
+  const rowsByTime = sampleTimes.map((_, i) => i).sort((a, b) => Number(sampleTimes[a]) - Number(sampleTimes[b]))
+  const field = (name: string, kind: Field['kind'], cells: readonly Cell[]): Field => ({
     name,
     kind,
-    values: order.map((i) => found[i]!),
+    values: rowsByTime.map((i) => cells[i]!),
     labels: {},
     legend: '',
   })
@@ -252,7 +266,7 @@ function tableOf(
     ref: query.ref,
     fields: [
       field('Time', 'time', sampleTimes),
-      ...labels.map((label, at) => field(label, 'string', columns[at]!)),
+      ...labels.map((label, column) => field(label, 'string', columns[column]!)),
       field(valueName, 'number', values),
     ],
   }
@@ -287,13 +301,14 @@ export function nameOf(field: Field, frame: Frame): string {
   const labels = Object.entries(field.labels).sort(([a], [b]) => (a < b ? -1 : 1))
   if (labels.length > 0) {
     // If the whole frame uses a single label name, the value alone identifies the field
-    const hasOneLabel = frame.fields.every((one) => Object.keys(one.labels).every((name) => name === labels[0]![0]))
-    const text = hasOneLabel ? labels[0]![1] : `{${labels.map(([name, value]) => `${name}="${value}"`).join(', ')}}`
+    const [firstName, firstValue] = labels[0]!
+    const hasOneLabel = frame.fields.every((other) => Object.keys(other.labels).every((name) => name === firstName))
+    const text = hasOneLabel ? firstValue : `{${labels.map(([name, value]) => `${name}="${value}"`).join(', ')}}`
     if (text !== '') return field.name === 'Value' ? text : `${field.name} ${text}`
   }
 
-  const same = frame.fields.filter(({ name }) => name === field.name)
-  return same.length > 1 ? `${field.name} ${same.indexOf(field) + 1}` : field.name
+  const sameName = frame.fields.filter(({ name }) => name === field.name)
+  return sameName.length > 1 ? `${field.name} ${sameName.indexOf(field) + 1}` : field.name
 }
 
 /**
@@ -316,25 +331,24 @@ export function joined(frames: readonly Frame[]): Readonly<{
 }> {
   const parts = frames.flatMap((frame) => {
     const time = frame.fields.find(({ kind }) => kind === 'time')
-    return time === undefined
-      ? []
-      : frame.fields
-          .filter(({ kind }) => kind === 'number')
-          .map((field) => ({ field, frame, times: time.values as readonly number[] }))
+    if (time === undefined) return []
+    return frame.fields
+      .filter(({ kind }) => kind === 'number')
+      .map((field) => ({ field, frame, times: time.values as readonly number[] }))
   })
 
-  const first = parts[0]?.times ?? []
+  const firstTimes = parts[0]?.times ?? []
   const fields = parts.map(({ field, frame }) => ({ field, frame }))
-  const isSame = (times: readonly number[]): boolean =>
-    times === first || (times.length === first.length && times.every((time, i) => time === first[i]))
-  if (parts.every(({ times }) => isSame(times)))
-    return { times: first, columns: parts.map(({ field }) => field.values), fields }
+  const equalsFirstTimes = (times: readonly number[]): boolean =>
+    times === firstTimes || (times.length === firstTimes.length && times.every((time, i) => time === firstTimes[i]))
+  if (parts.every(({ times }) => equalsFirstTimes(times)))
+    return { times: firstTimes, columns: parts.map(({ field }) => field.values), fields }
 
   const times = [...new Set(parts.flatMap((part) => part.times))].sort((a, b) => a - b)
   const rowByTime = new Map(times.map((time, i) => [time, i]))
-  const columns = parts.map(({ field, times: own }) => {
+  const columns = parts.map(({ field, times: fieldTimes }) => {
     const column = new Array<Cell | undefined>(times.length).fill(undefined)
-    for (const [i, value] of field.values.entries()) column[rowByTime.get(own[i]!)!] = value
+    for (const [i, value] of field.values.entries()) column[rowByTime.get(fieldTimes[i]!)!] = value
     return column
   })
   return { times, columns, fields }

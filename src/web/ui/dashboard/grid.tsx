@@ -51,6 +51,36 @@ type PanelsProps = Readonly<{
   view: (key: string) => void
 }>
 
+/** Smaller changes of the width are ignored, because the width determines the steps of the panels' queries. */
+const widthTolerancePx = 40
+const defaultScrapeMs = 15_000
+
+/** The width of an element; 0 until it has been measured. The caller must put `container` as the `ref` on it. */
+function useWidth() {
+  const container = useRef<HTMLDivElement>(null)
+  const [widthPx, setWidth] = useState(0)
+  useEffect(() => {
+    const element = container.current
+    if (element === null) return
+
+    const nextWidth = (oldPx: number): number => {
+      const isSmallChange = oldPx !== 0 && Math.abs(oldPx - element.clientWidth) <= widthTolerancePx
+      return isSmallChange ? oldPx : element.clientWidth
+    }
+    const observer = new ResizeObserver(() => setWidth(nextWidth))
+    setWidth(element.clientWidth)
+    observer.observe(element)
+    return () => observer.disconnect()
+  }, [])
+  return { container, widthPx }
+}
+
+/** @param keyOrId the key of a copy, or Grafana's id (`4` or `panel-4`). */
+function findPanel(panels: readonly Placed[], keyOrId: string): Placed | undefined {
+  const id = keyOrId.replace(/^panel-/, '')
+  return panels.find(({ key }) => key === keyOrId) ?? panels.find(({ panel }) => String(panel.id) === id)
+}
+
 export function Panels(props: PanelsProps) {
   const {
     dashboard,
@@ -68,19 +98,7 @@ export function Panels(props: PanelsProps) {
     view,
   } = props
 
-  const container = useRef<HTMLDivElement>(null)
-  const [widthPx, setWidth] = useState(0)
-  useEffect(() => {
-    const box = container.current
-    if (box === null) return
-    // Small changes are ignored, because the width determines the steps of the panels' queries
-    const watch = new ResizeObserver(() =>
-      setWidth((before) => (Math.abs(before - box.clientWidth) > 40 || before === 0 ? box.clientWidth : before)),
-    )
-    setWidth(box.clientWidth)
-    watch.observe(box)
-    return () => watch.disconnect()
-  }, [])
+  const { container, widthPx } = useWidth()
 
   // The editor shows repeated panels once, because only the first has a place in the file
   const isEdited = toolsOf !== null
@@ -89,19 +107,15 @@ export function Panels(props: PanelsProps) {
     [dashboard, scope, isEdited],
   )
   const { marks, gaps } = usePageMarks(shown, hasMarks)
-  const scrapeMs = durationMs(dashboard.scrapeInterval) ?? 15_000
+  const scrapeMs = durationMs(dashboard.scrapeInterval) ?? defaultScrapeMs
   // These HTTP headers let the server attribute the cost of queries to the dashboard
   const headers = headersOfDashboard(dashboard)
   const annotations = useAnnotations(dashboard.annotations, isMarked, shown, scope, scrapeMs, headers)
 
-  const viewedId = viewed.replace(/^panel-/, '')
-  const all = sections.flatMap((section) => section.panels)
-  const maximized =
-    viewed === ''
-      ? undefined
-      : (all.find(({ key }) => key === viewed) ?? all.find(({ panel }) => String(panel.id) === viewedId))
+  const allPanels = sections.flatMap((section) => section.panels)
+  const maximized = viewed === '' ? undefined : findPanel(allPanels, viewed)
 
-  const shared = {
+  const panelProps = {
     shown,
     scope,
     scrapeMs,
@@ -115,6 +129,30 @@ export function Panels(props: PanelsProps) {
     zoom: (startMs: number, endMs: number) => setRange(rangeBetween(startMs, endMs)),
     view: isSolo || toolsOf !== null ? null : view,
   }
+
+  const renderPanels = (): ComponentChildren => {
+    if (maximized !== undefined)
+      return <Panel key={`alone ${maximized.key}`} placed={maximized} {...panelProps} isAlone />
+    if (isSolo) return <Problem text={`This dashboard has no panel "${viewed}". The parameter panelId chooses one.`} />
+
+    return sections.map((section) => (
+      <Row key={`${section.key} ${section.row?.title}`} section={section} scope={scope} isEdited={isEdited}>
+        {(isOpen) =>
+          isOpen &&
+          section.panels.map((placed) => (
+            <Panel
+              key={`${placed.panel.path} ${placed.key}`}
+              placed={placed}
+              {...panelProps}
+              isAlone={false}
+              tools={toolsOf?.(placed, section)}
+            />
+          ))
+        }
+      </Row>
+    ))
+  }
+
   return (
     <div ref={container} data-rows>
       {gaps.length > 0 && <Notice>Warning: graphs may lack alerts and restarts: {gaps[0]}</Notice>}
@@ -122,30 +160,8 @@ export function Panels(props: PanelsProps) {
         ({ annotation: { name }, problem }) =>
           problem !== '' && <Problem key={name} text={`Annotation ${name}: ${problem}`} />,
       )}
-      {widthPx > 0 &&
-        (maximized !== undefined ? (
-          <Panel key={`alone ${maximized.key}`} placed={maximized} {...shared} isAlone />
-        ) : isSolo ? (
-          <Problem text={`This dashboard has no panel "${viewed}". The parameter panelId chooses one.`} />
-        ) : (
-          sections.map((section) => (
-            <Row key={`${section.key} ${section.row?.title}`} section={section} scope={scope} isEdited={isEdited}>
-              {(isOpen) =>
-                isOpen &&
-                section.panels.map((placed) => (
-                  <Panel
-                    key={`${placed.panel.path} ${placed.key}`}
-                    placed={placed}
-                    {...shared}
-                    isAlone={false}
-                    tools={toolsOf?.(placed, section)}
-                  />
-                ))
-              }
-            </Row>
-          ))
-        ))}
-      {all.length === 0 && <LaterEmpty icon={LayoutDashboard} title="This dashboard has no panels yet." />}
+      {widthPx > 0 && renderPanels()}
+      {allPanels.length === 0 && <LaterEmpty icon={LayoutDashboard} title="This dashboard has no panels yet." />}
       {isCut && <Notice>There are more panels than can be shown: choose fewer values above.</Notice>}
     </div>
   )
@@ -153,7 +169,7 @@ export function Panels(props: PanelsProps) {
 
 /** A title with panels below it. The panels of a collapsed row load no data. */
 function Row({
-  section: { index, row, scope: own, panels },
+  section: { index, row, scope: rowScope, panels },
   scope,
   isEdited,
   children,
@@ -166,7 +182,7 @@ function Row({
   const [isOpen, setOpen] = useState(row?.isCollapsed !== true)
   // The panels before the first row have no title, and neither has a transparent row
   const hasTitle = row !== null && !row.isTransparent
-  const title = hasTitle ? readable(row.title, { ...scope, ...own }) || 'Row' : ''
+  const title = hasTitle ? readable(row.title, { ...scope, ...rowScope }) || 'Row' : ''
 
   // A panel that the editor puts into a collapsed row must stay visible
   const previousCount = useRef(panels.length)
@@ -174,6 +190,7 @@ function Row({
     if (isEdited && panels.length > previousCount.current) setOpen(true)
     previousCount.current = panels.length
   }, [panels.length])
+
   return (
     <div class={styles.row} data-row={index} data-title={title}>
       {hasTitle && (

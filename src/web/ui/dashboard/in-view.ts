@@ -4,7 +4,7 @@ import { useEffect, useRef, useState } from 'preact/hooks'
 const listeners = new WeakMap<Element, (isInView: boolean) => void>()
 let observer: IntersectionObserver | null = null
 
-function observe(): IntersectionObserver {
+function sharedObserver(): IntersectionObserver {
   observer ??= new IntersectionObserver(
     (entries) => {
       for (const { target, isIntersecting } of entries) listeners.get(target)?.(isIntersecting)
@@ -22,8 +22,8 @@ export function useInView() {
     const element = place.current
     if (element === null) return
     listeners.set(element, setInView)
-    observe().observe(element)
-    return () => observe().unobserve(element)
+    sharedObserver().observe(element)
+    return () => sharedObserver().unobserve(element)
   }, [])
   return { place, isInView }
 }

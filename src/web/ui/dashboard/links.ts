@@ -29,32 +29,35 @@ const references = {
   value: /\$\{?__cell(?::\w+)?\}?|\$\{__value\.(?:raw|text|numeric)(?::\w+)?\}/g,
 }
 
-/** Replaces references such as `${__field.labels.pod}`. */
+/**
+ * Replaces the references to a row in a template, such as `${__field.labels.pod}`.
+ * @param escape is applied to each inserted text. `String` leaves it as it is.
+ */
 export function ofRow(
   template: string,
   { value, name, timeMs, cells, labels }: Row,
   escape: (text: string) => string,
 ): string {
-  const text = (found: string | undefined): string => escape(found ?? '')
+  const escaped = (value: string | undefined): string => escape(value ?? '')
   const cellOf = (key: string) =>
     cells.find((cell) => cell.name === key || cell.originalName === key) ?? cells[Number(key)]
 
   return template
-    .replace(references.name, () => text(name))
+    .replace(references.name, () => escaped(name))
     .replace(references.time, () => String(timeMs ?? ''))
-    .replace(references.field, (_, dotted?: string, indexed?: string) => text(cellOf(dotted ?? indexed ?? '')?.text))
-    .replace(references.label, (_, dotted?: string, indexed?: string) => text(labels[dotted ?? indexed ?? '']))
-    .replace(references.numberedCell, (_, at: string) => text(cells[Number(at)]?.text))
-    .replace(references.value, () => text(value))
+    .replace(references.field, (_, dotted?: string, indexed?: string) => escaped(cellOf(dotted ?? indexed ?? '')?.text))
+    .replace(references.label, (_, dotted?: string, indexed?: string) => escaped(labels[dotted ?? indexed ?? '']))
+    .replace(references.numberedCell, (_, index: string) => escaped(cells[Number(index)]?.text))
+    .replace(references.value, () => escaped(value))
 }
 
 /**
  * The chosen values as URL parameters: `var-job=a&var-job=b`. Leaves out built-in variables, which are plain strings,
  * and those that choose a data source.
  */
-const variablesOf = (scope: Scope): string =>
+const variableParameters = (scope: Scope): string =>
   Object.values(scope)
-    .filter((held): held is Held => typeof held !== 'string')
+    .filter((selection): selection is Held => typeof selection !== 'string')
     .flatMap(({ variable, chosen }) =>
       variable.kind === 'source'
         ? []
@@ -62,26 +65,28 @@ const variablesOf = (scope: Scope): string =>
     )
     .join('&')
 
+/** Grafana's address of a dashboard, `d/<uid>/<slug>?<query>`. The groups are the uid and the query. */
+const grafanaDashboardUrl = /^(?:\.?\/)?(?:grafana\/)?d\/([^/?#]+)[^?]*(?:\?(.*))?$/
+
 /**
- * Null if the link must not be opened. @param time `from=…&to=…` of the page. Fills the variables and the clicked value
- * (`row`) into a link.
+ * Fills the variables and the clicked value (`row`) into a link. Null if the link must not be opened.
+ * @param time `from=…&to=…` of the page.
  */
 export function followed(link: LinkData, scope: Scope, time: string, row?: Row): Followed | null {
   // Adds Grafana's two built-in variables for links
-  const all = { ...scope, __url_time_range: time, __all_variables: variablesOf(scope) }
-  const own = row === undefined ? link.url : ofRow(link.url, row, encodeURIComponent)
-  let url = inAddress(own, all).trim()
+  const scopeWithBuiltIns = { ...scope, __url_time_range: time, __all_variables: variableParameters(scope) }
+  const urlWithRow = row === undefined ? link.url : ofRow(link.url, row, encodeURIComponent)
+  let url = inAddress(urlWithRow, scopeWithBuiltIns).trim()
 
-  const added = [...(link.keepsTime ? [time] : []), ...(link.keepsVariables ? [variablesOf(scope)] : [])]
-    .filter((part) => part !== '')
-    .join('&')
-  if (added !== '') url += `${url.includes('?') ? '&' : '?'}${added}`
+  const timeParameters = link.keepsTime ? time : ''
+  const chosenParameters = link.keepsVariables ? variableParameters(scope) : ''
+  const addedParameters = [timeParameters, chosenParameters].filter((part) => part !== '').join('&')
+  if (addedParameters !== '') url += `${url.includes('?') ? '&' : '?'}${addedParameters}`
 
   const title = (row === undefined ? link.title : ofRow(link.title, row, String)) || 'Open'
-  // Grafana's address of a dashboard is `d/<uid>/<slug>?<query>`
-  const dashboard = /^(?:\.?\/)?(?:grafana\/)?d\/([^/?#]+)[^?]*(?:\?(.*))?$/.exec(url)
-  if (dashboard !== null) {
-    const [, uid, query] = dashboard
+  const dashboardMatch = grafanaDashboardUrl.exec(url)
+  if (dashboardMatch !== null) {
+    const [, uid, query] = dashboardMatch
     const parameters = query === undefined ? '' : `&${query}`
     return { title, href: `dashboard?uid=${uid!}${parameters}`, isElsewhere: false }
   }

@@ -5,7 +5,7 @@ const attribute = (text: string): string => `"${text.replaceAll('"', '&quot;')}"
 
 const marked = new Marked({
   renderer: {
-    // The default percent-encodes the address, and with it variables such as `${__url_time_range}`
+    // The default renderer would percent-encode the address, and so break variables such as `${__url_time_range}`
     link({ href, tokens }) {
       return `<a href=${attribute(href)}>${this.parser.parseInline(tokens)}</a>`
     },

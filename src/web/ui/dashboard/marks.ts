@@ -17,39 +17,56 @@ export type Mark = Readonly<{
 
 /** The height of the strip of a firing alert, and its least width. */
 const stripPx = 4
+/** The distance between that strip and the graph below it. */
+const stripGapPx = 2
 const iconPx = 12
+/** The paths of an icon are on a square grid of this size. */
+const iconGridSize = 24
+
+/** The least contrast ratio of a mark's colour to the background. `visible` adjusts a colour until it has that. */
+const contrastMin = 3
+
+function colorOf({ kind, color = '', level = 'bad' }: Mark, colors: PageColors): string {
+  if (kind === 'restart') return colors.quiet
+  if (kind === 'version') return colors.main
+  if (kind === 'file') return visible(color, colors.theme, contrastMin) || colors.main
+  if (level === 'off') return colors.quiet
+  return visible(level === 'bad' ? 'red' : 'orange', colors.theme, contrastMin)
+}
+
+/** A range is faint, because it lies behind the graph's lines. */
+function opacityOf({ kind, fromMs, toMs }: Mark): number {
+  if (kind === 'firing') return 1
+  const isRange = toMs > fromMs
+  return isRange ? 0.12 : 0.8
+}
 
 export function drawMarks(plot: uPlot, marks: readonly Mark[], colors: PageColors): void {
   const { ctx, bbox } = plot
+  const inCanvasPixels = true
+  const xOf = (ms: number): number => plot.valToPos(ms / 1000, 'x', inCanvasPixels)
+
   ctx.save()
-  for (const { kind, fromMs, toMs, color = '', level = 'bad' } of marks) {
-    const left = Math.max(bbox.left, plot.valToPos(fromMs / 1000, 'x', true))
-    const right = Math.min(bbox.left + bbox.width, plot.valToPos(toMs / 1000, 'x', true))
+  for (const mark of marks) {
+    const { kind, fromMs, toMs } = mark
+    const left = Math.max(bbox.left, xOf(fromMs))
+    const right = Math.min(bbox.left + bbox.width, xOf(toMs))
     if (right < left) continue
 
-    // A range is faint, because it lies behind the graph's lines
-    ctx.globalAlpha = kind === 'firing' ? 1 : toMs > fromMs ? 0.12 : 0.8
-    // `visible` adjusts a colour to the given contrast ratio against the theme's background
-    ctx.fillStyle = {
-      restart: colors.quiet,
-      version: colors.main,
-      firing: { bad: visible('red', colors.theme, 3), warning: visible('orange', colors.theme, 3), off: colors.quiet }[
-        level
-      ],
-      file: visible(color, colors.theme, 3) || colors.main,
-    }[kind]
+    ctx.globalAlpha = opacityOf(mark)
+    ctx.fillStyle = colorOf(mark, colors)
 
     const width = Math.max((kind === 'firing' ? stripPx : 1) * devicePixelRatio, right - left)
     // The strip lies in the padding above the graph, where it covers no line
     if (kind === 'firing')
-      ctx.fillRect(left, bbox.top - (stripPx + 2) * devicePixelRatio, width, stripPx * devicePixelRatio)
+      ctx.fillRect(left, bbox.top - (stripPx + stripGapPx) * devicePixelRatio, width, stripPx * devicePixelRatio)
     else if (kind === 'file') ctx.fillRect(left, bbox.top, width, bbox.height)
     else drawEvent(plot, left, kind === 'restart' ? RotateCw : ArrowUp)
   }
   ctx.restore()
 }
 
-/** Draws a dashed vertical line below an icon. @param icon consists of paths only, on a grid of 24 by 24. */
+/** Draws a dashed vertical line below an icon. @param icon must consist of paths only. */
 function drawEvent({ ctx, bbox }: uPlot, x: number, icon: IconNode): void {
   const size = iconPx * devicePixelRatio
   const dash = 3 * devicePixelRatio
@@ -58,9 +75,9 @@ function drawEvent({ ctx, bbox }: uPlot, x: number, icon: IconNode): void {
 
   ctx.save()
   ctx.translate(x - size / 2, bbox.top - size / 6)
-  ctx.scale(size / 24, size / 24)
+  ctx.scale(size / iconGridSize, size / iconGridSize)
   ctx.setLineDash([])
   Object.assign(ctx, { strokeStyle: ctx.fillStyle, lineWidth: 3, globalAlpha: 1 })
-  for (const [, { d }] of icon) ctx.stroke(new Path2D(String(d)))
+  for (const [, { d: pathData }] of icon) ctx.stroke(new Path2D(String(pathData)))
   ctx.restore()
 }

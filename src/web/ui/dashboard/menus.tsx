@@ -5,13 +5,16 @@ import type { DashboardData } from '../../../../protocols/http/dashboards/dashbo
 import { copyText } from '../browser/copy.ts'
 import { MenuItem, MenuItems } from '../design/menu.tsx'
 
-const intervals = ['', '5s', '10s', '30s', '1m', '5m', '15m', '30m', '1h']
+const noRefresh = ''
+const intervals = [noRefresh, '5s', '10s', '30s', '1m', '5m', '15m', '30m', '1h']
+const confirmationMs = 1_000
 
-export const Intervals = ({ refresh, choose }: Readonly<{ refresh: string; choose: (every: string) => void }>) => (
+/** The intervals of the automatic refresh. `refresh` is the current one, which is listed even if it is unusual. */
+export const Intervals = ({ refresh, choose }: Readonly<{ refresh: string; choose: (interval: string) => void }>) => (
   <MenuItems>
-    {[...new Set([...intervals, refresh])].map((every) => (
-      <MenuItem key={every} isChosen={every === refresh} onClick={() => choose(every)}>
-        {every === '' ? 'Off' : `Every ${every}`}
+    {[...new Set([...intervals, refresh])].map((interval) => (
+      <MenuItem key={interval} isChosen={interval === refresh} onClick={() => choose(interval)}>
+        {interval === noRefresh ? 'Off' : `Every ${interval}`}
       </MenuItem>
     ))}
   </MenuItems>
@@ -34,7 +37,13 @@ export const Actions = ({ dashboard: { uid }, link, hasMarks, setMarks, enterKio
     <MenuItem icon={Monitor} onClick={enterKiosk}>
       Kiosk mode
     </MenuItem>
-    <MenuItem icon={hasMarks ? EyeOff : Eye} onClick={() => (setMarks(!hasMarks), close())}>
+    <MenuItem
+      icon={hasMarks ? EyeOff : Eye}
+      onClick={() => {
+        setMarks(!hasMarks)
+        close()
+      }}
+    >
       {hasMarks ? 'Hide' : 'Show'} alerts and restarts
     </MenuItem>
     <MenuItem
@@ -53,7 +62,7 @@ export function CopyLink({ link, close }: Pick<ActionsProps, 'link' | 'close'>) 
   const [isCopied, setCopied] = useState(false)
   useEffect(() => {
     if (!isCopied) return
-    const timer = window.setTimeout(close, 1_000)
+    const timer = window.setTimeout(close, confirmationMs)
     return () => window.clearTimeout(timer)
   }, [isCopied])
   return (

@@ -11,57 +11,73 @@ import type { PanelRequest, Shown } from './queries.ts'
 /** With more marks than this, a panel shows only their number. */
 const marksMax = 20
 
-/**
- * Waits a second, so that the queries of the panels go first. `shown` is the page's time range. The result's `gaps` are
- * the server's warnings that data is missing.
- */
-export function usePageMarks(shown: Shown, isOn: boolean): FoundMarks {
-  const [isDue, setDue] = useState(false)
-  useEffect(() => void setTimeout(() => setDue(true), 1_000), [])
+/** Marks are loaded this much later, so that the queries of the panels go first. */
+const loadDelayMs = 1_000
+const stepCount = 250
+const stepMsMin = 15_000
+/** Marks are loaded again when the end of the range has moved by this part of a step, but at least by `stepMsMin`. */
+const reloadsPerStep = 20
+const cachedPanelsMax = 1000
 
-  // About 250 steps, in whole seconds
-  const stepMs = Math.max(15_000, Math.ceil((shown.endMs - shown.startMs) / 250 / 1000) * 1000)
+/** `shown` is the page's time range. The result's `gaps` are the server's warnings that data is missing. */
+export function usePageMarks(shown: Shown, isOn: boolean): FoundMarks {
+  const [isDelayOver, setDelayOver] = useState(false)
+  useEffect(() => void setTimeout(() => setDelayOver(true), loadDelayMs), [])
+
   const { startMs, endMs } = shown
-  // Marks are loaded again when this text changes: when the start has moved by a step, or the end by a twentieth of a
-  // step but at least 15 s. So a long range does not load them at every refresh
-  const tick = `${stepMs} ${Math.floor(startMs / stepMs)} ${Math.floor(endMs / Math.max(15_000, stepMs / 20))}`
+  const stepSeconds = Math.ceil((endMs - startMs) / stepCount / 1000)
+  const stepMs = Math.max(stepMsMin, stepSeconds * 1000)
+
+  // Marks are loaded again when `tick` changes: when the start has moved by a step, or the end by `reloadEveryMs`. So a
+  // long range does not load them at every refresh
+  const reloadEveryMs = Math.max(stepMsMin, stepMs / reloadsPerStep)
+  const tick = `${stepMs} ${Math.floor(startMs / stepMs)} ${Math.floor(endMs / reloadEveryMs)}`
+
   const load = async (signal: AbortSignal) =>
     (await import('./find-marks.ts')).findMarks(startMs, endMs, stepMs, signal)
-  return useLoad(isOn && isDue ? 'marks' : null, load, { tick }).answer ?? { marks: [], gaps: [] }
+  // The key null loads nothing
+  const key = isOn && isDelayOver ? 'marks' : null
+  return useLoad(key, load, { tick }).answer ?? { marks: [], gaps: [] }
 }
 
 const targetLabels = ['job', 'instance', 'namespace', 'cluster'] as const
 
 export type PanelMarks = Readonly<{
   marks: readonly Mark[]
-  /** Set if there are too many marks to distinguish: then only their number is shown. */
+  /** The number of marks if there are too many to distinguish, in which case `marks` is empty. Otherwise 0. */
   count: number
 }>
 
+const noMarks: PanelMarks = { marks: [], count: 0 }
+/** Results of `marksFor` by a panel's expressions. A graph is redrawn for each new list, so lists must be reused. */
+const cache = new Map<string, Readonly<{ pageMarks: PageMarks; panelMarks: PanelMarks }>>()
+
 /** The marks for the jobs, instances, namespaces and clusters in the expressions of a panel. */
 export function marksFor(marks: PageMarks, requests: readonly PanelRequest[], kind: PanelKind): PanelMarks {
-  if (kind !== 'graph' || marks.length === 0) return none
+  if (kind !== 'graph' || marks.length === 0) return noMarks
 
   const key = requests.map(({ expr }) => expr).join('\0')
-  const before = cache.get(key)
-  if (before?.of === marks) return before.own
+  const cached = cache.get(key)
+  if (cached?.pageMarks === marks) return cached.panelMarks
 
-  const own = matchingMarks(marks, key)
-  if (cache.size > 1000) cache.clear()
-  cache.set(key, { of: marks, own })
-  return own
+  const panelMarks = matchingMarks(marks, key)
+  if (cache.size > cachedPanelsMax) cache.clear()
+  cache.set(key, { pageMarks: marks, panelMarks })
+  return panelMarks
 }
 
 /** A panel whose expressions restrict none of the target labels gets no marks. */
 function matchingMarks(marks: PageMarks, expressions: string): PanelMarks {
-  const wanted = targetLabels
+  const restrictions = targetLabels
     .map((label) => ({ label, values: selectedValues(label, expressions, marks) }))
     .filter(({ values }) => values !== null)
-  if (wanted.length === 0) return none
+  if (restrictions.length === 0) return noMarks
 
-  const found = marks.filter(({ labels }) => wanted.every(({ label, values }) => values!.has(labels[label] ?? '')))
-  if (found.length === 0) return none
-  return found.length > marksMax ? { marks: none.marks, count: found.length } : { marks: found, count: 0 }
+  const matching = marks.filter(({ labels }) =>
+    restrictions.every(({ label, values }) => values!.has(labels[label] ?? '')),
+  )
+  if (matching.length === 0) return noMarks
+  return matching.length > marksMax ? { marks: noMarks.marks, count: matching.length } : { marks: matching, count: 0 }
 }
 
 /** The values that matchers such as `job="a"` and `job=~"a|b.*"` select. Null if the label is not restricted. */
@@ -70,7 +86,7 @@ function selectedValues(label: string, expressions: string, marks: PageMarks): R
   if (matchers.length === 0 || matchers.some(([, , text]) => text === '.*' || text === '.+')) return null
 
   const values = marks.map(({ labels }) => labels[label] ?? '')
-  const lengthMax = values.reduce((most, { length }) => Math.max(most, length), 0)
+  const lengthMax = values.reduce((longest, { length }) => Math.max(longest, length), 0)
   const selected = matchers.flatMap(([, operator, escaped]) => {
     const text = escaped!.replaceAll('\\\\', '\\')
     if (operator === '=') return [text]
@@ -82,7 +98,3 @@ function selectedValues(label: string, expressions: string, marks: PageMarks): R
   })
   return new Set(selected)
 }
-
-const none: PanelMarks = { marks: [], count: 0 }
-/** Results of `marksFor` by a panel's expressions. A graph is redrawn for each new list, so lists must be reused. */
-const cache = new Map<string, Readonly<{ of: PageMarks; own: PanelMarks }>>()

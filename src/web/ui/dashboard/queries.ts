@@ -8,11 +8,15 @@ import { stepsOf, stepVariables } from './steps.ts'
 import { durationMs, timeOf, zoneOffsetMs, type RangeEdge } from '../time/times.ts'
 import { inExpression, inSettings, readable, type Scope } from './variables/variables.ts'
 
-/**
- * The time range that is shown. `isRelative`: the range moves with the time. `nowMs`: when it was resolved, if that is
- * not its end.
- */
-export type Shown = Readonly<{ startMs: number; endMs: number; isRelative: boolean; nowMs?: number }>
+/** The time range that is shown. */
+export type Shown = Readonly<{
+  startMs: number
+  endMs: number
+  /** Whether the range moves with the time, as `now-1h` does. */
+  isRelative: boolean
+  /** The time for which `now` stood when the range was resolved. Default: `endMs`. */
+  nowMs?: number
+}>
 export type PanelRequest = Readonly<{
   query: QueryData
   expr: string
@@ -33,22 +37,24 @@ export function timeOfPanel(
   page: Shown,
   scope: Scope,
 ): Shown {
-  const own = inSettings(timeFrom, scope).trim()
+  const panelRange = inSettings(timeFrom, scope).trim()
   const shift = inSettings(timeShift, scope).trim()
   const { nowMs = page.endMs, isRelative } = page
 
   // `timeFrom` replaces the page's range by one that ends now. `timeShift` then moves either range into the past
-  const ownStartMs = own === '' || !isRelative ? nowMs : before(nowMs, own, 'start')
-  const [startMs, endMs] = ownStartMs < nowMs ? [ownStartMs, nowMs] : [page.startMs, page.endMs]
-  return { startMs: before(startMs, shift, 'start'), endMs: before(endMs, shift, 'end'), isRelative }
+  const panelStartMs = panelRange === '' || !isRelative ? nowMs : timeBefore(nowMs, panelRange, 'start')
+  const { startMs, endMs } = panelStartMs < nowMs ? { startMs: panelStartMs, endMs: nowMs } : page
+  return { startMs: timeBefore(startMs, shift, 'start'), endMs: timeBefore(endMs, shift, 'end'), isRelative }
 }
 
 /**
  * The time that lies `distance` before `ms`, such as `1d/d`, `1h30m` or `now/w`. As an `end`, `/d` rounds to the end
  * of the day.
  */
-function before(ms: number, distance: string, edge: RangeEdge): number {
-  return timeOf(distance.startsWith('now') ? distance : `now-${distance}`, ms, edge) ?? ms - (durationMs(distance) ?? 0)
+function timeBefore(ms: number, distance: string, edge: RangeEdge): number {
+  const dateMath = distance.startsWith('now') ? distance : `now-${distance}`
+  // A distance that is not date math may still be a duration with several units
+  return timeOf(dateMath, ms, edge) ?? ms - (durationMs(distance) ?? 0)
 }
 
 /**
@@ -87,12 +93,12 @@ export function requestsOf(
       // Steps of a day begin at midnight in the page's time zone
       const offsetMs = zoneOffsetMs(endMs)
       const aligned = (ms: number): number => Math.floor((ms + offsetMs) / stepMs) * stepMs - offsetMs
-      return [
-        ...(query.isRange
-          ? [{ ...request, kind: 'range' as const, startMs: aligned(startMs), endMs: aligned(endMs), stepMs }]
-          : []),
-        ...(query.isInstant ? [{ ...request, kind: 'instant' as const, startMs: endMs, endMs, stepMs }] : []),
-      ]
+
+      const requests: PanelRequest[] = []
+      if (query.isRange)
+        requests.push({ ...request, kind: 'range', startMs: aligned(startMs), endMs: aligned(endMs), stepMs })
+      if (query.isInstant) requests.push({ ...request, kind: 'instant', startMs: endMs, endMs, stepMs })
+      return requests
     })
 }
 

@@ -17,16 +17,18 @@ function median(values: readonly number[]): number {
   return (sorted[Math.floor(middle)]! + sorted[Math.ceil(middle)]!) / 2
 }
 
-const least = (values: readonly number[]): number | null =>
+const minimum = (values: readonly number[]): number | null =>
   values.length === 0 ? null : values.reduce((a, b) => Math.min(a, b))
-const most = (values: readonly number[]): number | null =>
+const maximum = (values: readonly number[]): number | null =>
   values.length === 0 ? null : values.reduce((a, b) => Math.max(a, b))
 
 /** The increase of a counter. As in Grafana, neither a reset nor the step after it counts. */
-function growth(values: readonly number[]): number {
+function counterIncrease(values: readonly number[]): number {
   let sum = 0
-  for (let i = 1; i < values.length; i++)
-    if (i === 1 || values[i - 1]! >= values[i - 2]!) sum += Math.max(0, values[i]! - values[i - 1]!)
+  for (let i = 1; i < values.length; i++) {
+    const followsReset = i > 1 && values[i - 1]! < values[i - 2]!
+    if (!followsReset) sum += Math.max(0, values[i]! - values[i - 1]!)
+  }
   return sum
 }
 
@@ -36,15 +38,15 @@ function variance(values: readonly number[]): number {
 }
 
 type Reduce = (values: readonly Cell[]) => Cell
-/** Applies to the numbers among the values; `otherwise` is the result if there are none. */
-const ofNumbers =
-  (reduce: (numbers: readonly number[]) => Cell, otherwise: Cell = null): Reduce =>
+/** Makes a reducer that reads only the numbers among the values. `ifEmpty` is the result if there are none. */
+const overNumbers =
+  (reduce: (numbers: readonly number[]) => Cell, { ifEmpty = null }: Readonly<{ ifEmpty?: Cell }> = {}): Reduce =>
   (values) => {
     const numbers = numbersOf(values)
-    return numbers.length === 0 ? otherwise : reduce(numbers)
+    return numbers.length === 0 ? ifEmpty : reduce(numbers)
   }
-/** Leaves out the nulls with which a series is padded at steps without a sample. */
-const ofSamples =
+/** Makes a reducer that ignores the nulls with which a series is padded at steps without a sample. */
+const overSamples =
   (reduce: Reduce): Reduce =>
   (values) =>
     reduce(values.filter((value) => value !== null))
@@ -57,26 +59,26 @@ const reducers: Readonly<Record<ReducerId, Reduce>> = {
   lastNotNull: (values) => values.findLast(isPresent) ?? null,
   firstNotNull: (values) => values.find(isPresent) ?? null,
   countAll: (values) => values.length,
-  count: ofSamples((values) => values.length),
-  distinctCount: ofSamples((values) => new Set(values).size),
-  changeCount: ofSamples((values) => values.filter((value, i) => i > 0 && !Object.is(value, values[i - 1])).length),
-  uniqueValues: ofSamples((values) => [...new Set(values)].join(', ')),
-  allValues: ofSamples((values) => values.join(', ')),
-  allIsNull: ofNumbers(() => 'false', 'true'),
-  allIsZero: ofNumbers((numbers) => String(numbers.every((value) => value === 0)), 'false'),
-  min: ofNumbers(least),
-  max: ofNumbers(most),
-  logmin: ofNumbers((numbers) => least(numbers.filter((value) => value > 0))),
-  sum: ofNumbers(sumOf, 0),
-  mean: ofNumbers((numbers) => sumOf(numbers) / numbers.length),
-  median: ofNumbers(median),
-  range: ofNumbers((numbers) => most(numbers)! - least(numbers)!),
-  delta: ofNumbers(growth, 0),
-  step: ofNumbers((numbers) => least(numbers.slice(1).map((value, i) => value - numbers[i]!))),
-  diff: ofNumbers(difference),
-  diffperc: ofNumbers((numbers) => (difference(numbers) / numbers[0]!) * 100, 0),
-  variance: ofNumbers(variance, 0),
-  stdDev: ofNumbers((numbers) => Math.sqrt(variance(numbers)), 0),
+  count: overSamples((values) => values.length),
+  distinctCount: overSamples((values) => new Set(values).size),
+  changeCount: overSamples((values) => values.filter((value, i) => i > 0 && !Object.is(value, values[i - 1])).length),
+  uniqueValues: overSamples((values) => [...new Set(values)].join(', ')),
+  allValues: overSamples((values) => values.join(', ')),
+  allIsNull: overNumbers(() => 'false', { ifEmpty: 'true' }),
+  allIsZero: overNumbers((numbers) => String(numbers.every((value) => value === 0)), { ifEmpty: 'false' }),
+  min: overNumbers(minimum),
+  max: overNumbers(maximum),
+  logmin: overNumbers((numbers) => minimum(numbers.filter((value) => value > 0))),
+  sum: overNumbers(sumOf, { ifEmpty: 0 }),
+  mean: overNumbers((numbers) => sumOf(numbers) / numbers.length),
+  median: overNumbers(median),
+  range: overNumbers((numbers) => maximum(numbers)! - minimum(numbers)!),
+  delta: overNumbers(counterIncrease, { ifEmpty: 0 }),
+  step: overNumbers((numbers) => minimum(numbers.slice(1).map((value, i) => value - numbers[i]!))),
+  diff: overNumbers(difference),
+  diffperc: overNumbers((numbers) => (difference(numbers) / numbers[0]!) * 100, { ifEmpty: 0 }),
+  variance: overNumbers(variance, { ifEmpty: 0 }),
+  stdDev: overNumbers((numbers) => Math.sqrt(variance(numbers)), { ifEmpty: 0 }),
 }
 
 /**
@@ -84,9 +86,11 @@ const reducers: Readonly<Record<ReducerId, Reduce>> = {
  * without interpolation.
  */
 export function reduced(values: readonly Cell[], reducer: string): Cell {
-  // A number stands for that percentile
   const id = reducerNamed(reducer)
-  if (typeof id !== 'number') return id === null ? null : reducers[id](values)
+  if (id === null) return null
+  if (typeof id !== 'number') return reducers[id](values)
+
+  // A number stands for that percentile
   const sorted = ascending(numbersOf(values))
   return sorted[Math.round((sorted.length - 1) * (id / 100))] ?? null
 }

@@ -11,9 +11,9 @@ type Request = {
   path: string
   parameters: Parameters
   /** The number of callers that share the request and have not cancelled. */
-  users: number
+  callerCount: number
   /** Aborts the HTTP request once all callers have cancelled. */
-  own: AbortController
+  controller: AbortController
   answer: Promise<QueryResponse<unknown>>
   /** Sends the request. Called when it is its turn. */
   start: () => void
@@ -23,11 +23,11 @@ const runningMax = 6
 /**
  * Answers are kept this long, for panels that send the same query a little later, for example when their row is opened.
  */
-const keptMs = 5_000
+const answerLifetimeMs = 5_000
 
 const requests = new Map<string, Request>()
 const waiting: Request[] = []
-let running = 0
+let runningCount = 0
 
 /**
  * Limit of series in an answer, because a panel cannot show more in a readable way. `linesMax` applies to range
@@ -44,22 +44,19 @@ export function responseOf(
   headers: RequestHeaders,
 ): Promise<QueryResponse> {
   const { kind, expr, startMs, endMs, stepMs } = request
-  return kind === 'range'
-    ? sharedRequest(
-        'api/v1/query_range',
-        {
-          query: expr,
-          start: seconds(startMs),
-          end: seconds(endMs),
-          step: seconds(stepMs),
-          limit: linesMax,
-          // Promhive's compact format: one value for each step, without timestamps
-          columns: '1',
-        },
-        signal,
-        headers,
-      )
-    : sharedRequest('api/v1/query', { query: expr, time: seconds(endMs), limit: rowsMax }, signal, headers)
+  if (kind === 'instant')
+    return sharedRequest('api/v1/query', { query: expr, time: seconds(endMs), limit: rowsMax }, signal, headers)
+
+  const parameters = {
+    query: expr,
+    start: seconds(startMs),
+    end: seconds(endMs),
+    step: seconds(stepMs),
+    limit: linesMax,
+    // Promhive's compact format: one value for each step, without timestamps
+    columns: '1',
+  }
+  return sharedRequest('api/v1/query_range', parameters, signal, headers)
 }
 
 /**
@@ -85,48 +82,52 @@ function sharedRequest<T>(
 ): Promise<QueryResponse<T>> {
   const key = `${path} ${JSON.stringify(parameters)}`
   const request = requests.get(key) ?? enqueue(key, path, parameters, headers)
-  request.users++
+  request.callerCount++
 
   return new Promise((resolve, reject) => {
-    const leave = (): void => {
-      request.users--
-      if (request.users === 0) cancel(request)
+    const onAbort = (): void => {
+      request.callerCount--
+      if (request.callerCount === 0) cancel(request)
       reject(new DOMException('aborted', 'AbortError'))
     }
-    if (signal.aborted) return leave()
-    signal.addEventListener('abort', leave, { once: true })
+    if (signal.aborted) return onAbort()
+    signal.addEventListener('abort', onAbort, { once: true })
     const answer = request.answer as Promise<QueryResponse<T>>
-    answer.then(resolve, reject).finally(() => signal.removeEventListener('abort', leave))
+    answer.then(resolve, reject).finally(() => signal.removeEventListener('abort', onAbort))
   })
 }
 
 function cancel(request: Request): void {
-  request.own.abort()
+  request.controller.abort()
   requests.delete(request.key)
-  const at = waiting.indexOf(request)
-  if (at >= 0) waiting.splice(at, 1)
+  const index = waiting.indexOf(request)
+  if (index >= 0) waiting.splice(index, 1)
 }
 
 function enqueue(key: string, path: string, parameters: Parameters, headers: RequestHeaders): Request {
-  const own = new AbortController()
+  const controller = new AbortController()
   const { promise, resolve, reject } = Promise.withResolvers<QueryResponse<unknown>>()
   // Prevents an unhandled rejection. Each waiting panel still gets the error
   promise.catch(() => {})
 
+  const forgetAnswer = (): void => {
+    // A newer request may have the same key by now
+    if (requests.get(key)?.answer === promise) requests.delete(key)
+  }
   const start = (): void => {
-    running++
-    callApi<unknown>(path, parameters, own.signal, headers)
+    runningCount++
+    callApi<unknown>(path, parameters, controller.signal, headers)
       .then(({ data, warnings }) => resolve({ data, warnings }), reject)
       .finally(() => {
-        running--
+        runningCount--
         waiting.shift()?.start()
-        window.setTimeout(() => requests.get(key)?.answer === promise && requests.delete(key), keptMs)
+        window.setTimeout(forgetAnswer, answerLifetimeMs)
       })
   }
 
-  const request: Request = { key, path, parameters, users: 0, own, answer: promise, start }
+  const request: Request = { key, path, parameters, callerCount: 0, controller, answer: promise, start }
   requests.set(key, request)
-  if (running < runningMax) start()
+  if (runningCount < runningMax) start()
   else waiting.push(request)
   return request
 }

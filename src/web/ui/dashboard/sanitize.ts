@@ -2,7 +2,7 @@
 import purify from 'dompurify'
 import type { Followed } from './links.ts'
 
-const kept = [
+const allowedTags = [
   'a',
   'img',
   'div',
@@ -41,7 +41,7 @@ const kept = [
   'dd',
 ]
 /** Elements whose content is not text, and is removed as well. */
-const dropped = [
+const tagsRemovedWithContent = [
   'script',
   'style',
   'template',
@@ -63,50 +63,60 @@ const elementsMax = 5_000
  * Event handlers and `style` attributes. They are stripped from the text first, because the browser would report them
  * as violations of the content security policy while DOMPurify parses the HTML.
  */
-const reported = /\s(?:on\w+|style)\s*=\s*(?:"[^"]*"|'[^']*'|[^\s>]+)/gi
+const handlersAndStyles = /\s(?:on\w+|style)\s*=\s*(?:"[^"]*"|'[^']*'|[^\s>]+)/gi
 
 /** The nodes to show, and descriptions of what was left out. */
 export type Sanitized = Readonly<{ nodes: DocumentFragment; missing: readonly string[] }>
 
-/** @param linkOf resolves an address; null if it must not be followed. */
-export function sanitize(html: string, linkOf: (url: string) => Followed | null): Sanitized {
-  const nodes = purify.sanitize(
-    html.replace(/<[a-z][^<>]*>/gi, (tag) => tag.replace(reported, ' ')),
-    {
-      ALLOWED_TAGS: kept,
-      ALLOWED_ATTR: ['href', 'alt', 'start'],
-      ALLOW_ARIA_ATTR: false,
-      ALLOW_DATA_ATTR: false,
-      FORBID_CONTENTS: dropped,
-      RETURN_DOM_FRAGMENT: true,
-    },
-  )
+/** @param resolveLink resolves an address; null if it must not be followed. */
+export function sanitize(html: string, resolveLink: (url: string) => Followed | null): Sanitized {
+  const stripped = html.replace(/<[a-z][^<>]*>/gi, (tag) => tag.replace(handlersAndStyles, ' '))
+  const nodes = purify.sanitize(stripped, {
+    ALLOWED_TAGS: allowedTags,
+    ALLOWED_ATTR: ['href', 'alt', 'start'],
+    ALLOW_ARIA_ATTR: false,
+    ALLOW_DATA_ATTR: false,
+    FORBID_CONTENTS: tagsRemovedWithContent,
+    RETURN_DOM_FRAGMENT: true,
+  })
   if (nodes === null) return { nodes: new DocumentFragment(), missing: ['the text'] }
-  const removed = purify.removed.map((entry) => ('element' in entry ? entry.element.nodeName.toLowerCase() : ''))
-  const missing = new Set(removed.filter((name) => dropped.includes(name)).map((name) => `the content of <${name}>`))
+
+  const removedTags = purify.removed.flatMap((entry) =>
+    'element' in entry ? entry.element.nodeName.toLowerCase() : [],
+  )
+  const missing = new Set(
+    removedTags.filter((tag) => tagsRemovedWithContent.includes(tag)).map((tag) => `the content of <${tag}>`),
+  )
   for (const element of [...nodes.querySelectorAll('*')].slice(elementsMax)) element.remove()
+
   // Images are never loaded: their alternative text takes their place
   for (const image of nodes.querySelectorAll('img')) {
     if (image.alt === '') missing.add('images')
     image.replaceWith(image.alt)
   }
+
   // A link that must not be followed becomes plain content. `isElsewhere`: it leads out of this application
   for (const anchor of nodes.querySelectorAll('a')) {
-    const link = linkOf(anchor.getAttribute('href') ?? '')
-    if (link === null || anchor.textContent === '') anchor.replaceWith(childrenOf(anchor))
-    else
-      Object.assign(anchor, { href: link.href }, link.isElsewhere && { target: '_blank', rel: 'noopener noreferrer' })
+    const link = resolveLink(anchor.getAttribute('href') ?? '')
+    if (link === null || anchor.textContent === '') {
+      anchor.replaceWith(takeChildren(anchor))
+      continue
+    }
+    anchor.href = link.href
+    if (link.isElsewhere) Object.assign(anchor, { target: '_blank', rel: 'noopener noreferrer' })
   }
+
   // The page has its own headings of higher levels
   for (const heading of nodes.querySelectorAll('h1, h2, h3, h5, h6')) {
-    const lower = document.createElement('h4')
-    lower.append(childrenOf(heading))
-    heading.replaceWith(lower)
+    const replacement = document.createElement('h4')
+    replacement.append(takeChildren(heading))
+    heading.replaceWith(replacement)
   }
   return { nodes, missing: [...missing] }
 }
 
-function childrenOf(element: Element): DocumentFragment {
+/** Removes all child nodes from an element, and returns them. */
+function takeChildren(element: Element): DocumentFragment {
   const range = element.ownerDocument.createRange()
   range.selectNodeContents(element)
   return range.extractContents()

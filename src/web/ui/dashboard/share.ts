@@ -14,10 +14,12 @@ export function sharedLink({ startMs, endMs }: Shown, variables: readonly Held[]
   searchParams.set('from', String(Math.round(startMs)))
   searchParams.set('to', String(Math.round(endMs)))
   if (panel !== undefined) searchParams.set('viewPanel', panel)
+
   for (const { variable, chosen } of variables) {
     const name = `var-${variable.name}`
-    // Users cannot choose a data source or a constant, and a value in the URL is kept
-    if (variable.kind === 'source' || variable.kind === 'constant' || searchParams.has(name)) continue
+    // Users cannot choose a data source or a constant
+    const isFixed = variable.kind === 'source' || variable.kind === 'constant'
+    if (isFixed || searchParams.has(name)) continue
     for (const value of chosen) searchParams.append(name, value)
   }
   return url.href

@@ -7,26 +7,32 @@ import type { Field } from './frames.ts'
 export function shortNamesOf(fields: readonly Field[]): ReadonlyMap<Field, string> {
   // A field is a column of a result. Without a legend of its own, its `legend` is the text of all its labels
   const unnamed = fields.filter(({ kind, legend, labels }) => kind === 'number' && legend === seriesText(labels))
+
   /** The number of different names that these labels would give. */
-  const countBy = (names: readonly string[]): number =>
+  const distinctNameCount = (names: readonly string[]): number =>
     new Set(unnamed.map(({ labels }) => JSON.stringify(names.map((name) => labels[name])))).size
+
   // Adds each label that distinguishes more series, until all have different names
-  const chosen: string[] = []
+  const chosenLabels: string[] = []
   let count = 1
-  for (const name of tellingLabels(unnamed.map(({ labels }) => labels))) {
+  const labelsByValueCount = tellingLabels(unnamed.map(({ labels }) => labels))
+  for (const name of labelsByValueCount) {
     if (count === unnamed.length) break
-    const next = countBy([...chosen, name])
-    if (next > count) chosen.push(name)
-    count = next
+    const countWithLabel = distinctNameCount([...chosenLabels, name])
+    if (countWithLabel > count) chosenLabels.push(name)
+    count = countWithLabel
   }
-  return new Map(
-    unnamed.flatMap((field) => {
-      const parts = chosen.flatMap((name) => partOf(name, field.labels[name]))
-      return parts.length === 0 ? [] : [[field, parts.join(' ')] as const]
-    }),
-  )
+
+  const shortNames = new Map<Field, string>()
+  for (const field of unnamed) {
+    const parts = chosenLabels.map((name) => namePart(name, field.labels[name])).filter((part) => part !== '')
+    if (parts.length > 0) shortNames.set(field, parts.join(' '))
+  }
+  return shortNames
 }
 
 /** A numeric label value is written as `name=value`, because alone it would be mistaken for the series' value. */
-const partOf = (name: string, value = ''): string[] =>
-  value === '' ? [] : [Number.isNaN(Number(value)) ? value : `${name}=${value}`]
+function namePart(name: string, value = ''): string {
+  const isNumeric = value !== '' && !Number.isNaN(Number(value))
+  return isNumeric ? `${name}=${value}` : value
+}

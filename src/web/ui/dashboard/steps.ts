@@ -2,20 +2,32 @@
 // The formulas are those of Grafana, so a dashboard shows the same curves in both.
 import { durationMs, durationOf, oneUnit } from '../time/times.ts'
 
-/** Pairs in ms: a step of at most `most` is rounded to `rounded`. */
-const rounds: readonly (readonly [most: number, rounded: number])[] = [
-  [10, 1], [15, 10], [35, 20], [75, 50], [150, 100], [350, 200], [750, 500], [1500, 1000], [3500, 2000], [7500, 5000],
-  [12500, 10000], [17500, 15000], [25000, 20000], [45000, 30000], [90000, 60000], [210000, 120000], [450000, 300000],
-  [750000, 600000], [1050000, 900000], [1500000, 1200000], [2700000, 1800000], [5400000, 3600000], [9000000, 7200000],
-  [16200000, 10800000], [32400000, 21600000], [86400000, 43200000], [604800000, 86400000], [1814400000, 604800000],
-  [3628800000, 2592000000],
+const second = 1000
+const minute = 60 * second
+const hour = 60 * minute
+const day = 24 * hour
+const year = 365 * day
+
+/** A step of at most `upToMs` is rounded to `roundedMs`. */
+const roundings: readonly (readonly [upToMs: number, roundedMs: number])[] = [
+  [10, 1], [15, 10], [35, 20], [75, 50], [150, 100], [350, 200], [750, 500],
+  [1.5 * second, second], [3.5 * second, 2 * second], [7.5 * second, 5 * second], [12.5 * second, 10 * second],
+  [17.5 * second, 15 * second], [25 * second, 20 * second], [45 * second, 30 * second],
+  [1.5 * minute, minute], [3.5 * minute, 2 * minute], [7.5 * minute, 5 * minute], [12.5 * minute, 10 * minute],
+  [17.5 * minute, 15 * minute], [25 * minute, 20 * minute], [45 * minute, 30 * minute],
+  [1.5 * hour, hour], [2.5 * hour, 2 * hour], [4.5 * hour, 3 * hour], [9 * hour, 6 * hour], [day, 12 * hour],
+  [7 * day, day], [21 * day, 7 * day], [42 * day, 30 * day],
 ] // prettier-ignore
 
-/** Beyond the table, the step is a year. */
-export const roundStep = (ms: number): number => rounds.find(([most]) => ms <= most)?.[1] ?? 31_536_000_000
+export function roundStep(ms: number): number {
+  for (const [upToMs, roundedMs] of roundings) if (ms <= upToMs) return roundedMs
+  return year
+}
 
 /** The server refuses queries with more points. */
 const pointsMax = 11_000
+/** `$__rate_interval` spans at least this many scrapes. */
+const scrapesPerRateMin = 4
 
 export type StepInput = Readonly<{
   rangeMs: number
@@ -32,15 +44,20 @@ export type StepInput = Readonly<{
 export type Intervals = Readonly<{ stepMs: number; interval: string; rateMs: number }>
 
 export function stepsOf({ rangeMs, points, panelInterval, queryInterval, factor, scrapeMs }: StepInput): Intervals {
-  const fitting = roundStep(rangeMs / Math.max(1, points))
-  const intervalMs = Math.max(fitting, durationMs(panelInterval) || scrapeMs)
-  const queryMs = durationMs(queryInterval) || null
-  const wantedMs = Math.max(Math.max(fitting, queryMs ?? intervalMs) * factor, roundStep(rangeMs / pointsMax))
-  // Rounding may have made the step too short for the limit
-  const stepMs = wantedMs * Math.max(1, Math.ceil(rangeMs / pointsMax / wantedMs))
+  const msPerPoint = roundStep(rangeMs / Math.max(1, points))
+  const panelStepMs = Math.max(msPerPoint, durationMs(panelInterval) || scrapeMs)
+  const queryIntervalMs = durationMs(queryInterval) || null
+  const queryStepMs = Math.max(msPerPoint, queryIntervalMs ?? panelStepMs) * factor
+
+  // The server's limit of points may demand a longer step. If rounding has left that too short, a multiple is used
+  const stepMsMin = rangeMs / pointsMax
+  const roundedStepMs = Math.max(queryStepMs, roundStep(stepMsMin))
+  const stepMs = roundedStepMs * Math.max(1, Math.ceil(stepMsMin / roundedStepMs))
+
   // As in Grafana, the query's minimum interval stands for the scrape interval
-  const sampleMs = queryMs ?? scrapeMs
-  return { stepMs, interval: oneUnit(stepMs), rateMs: Math.max(intervalMs + sampleMs, 4 * sampleMs) }
+  const sampleMs = queryIntervalMs ?? scrapeMs
+  const rateMs = Math.max(panelStepMs + sampleMs, scrapesPerRateMin * sampleMs)
+  return { stepMs, interval: oneUnit(stepMs), rateMs }
 }
 
 /** The values of the built-in variables, such as `$__interval` and `$__range`. */

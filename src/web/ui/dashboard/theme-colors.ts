@@ -18,36 +18,39 @@ export type PageColors = Readonly<{
   waiting: string
 }>
 
-function read(): PageColors {
-  const names = ['ink', 'quiet', 'rule', 'main', 'bad', 'waiting'] as const
-  const colors = Object.fromEntries(names.map((name) => [name, colorNamed(name)])) as Record<
-    (typeof names)[number],
-    string
-  >
+const colorNames = ['ink', 'quiet', 'rule', 'main', 'bad', 'waiting'] as const
+/** A background with less red than this, of at most 255, is dark. */
+const lightRedMin = 128
+
+function readColors(): PageColors {
+  const colors = Object.fromEntries(colorNames.map((name) => [name, colorNamed(name)])) as Omit<PageColors, 'theme'>
   // The theme is recognized by the brightness of `raised`, the background of cards
-  const [red = 255] = readColor(colorNamed('raised')) ?? []
-  return { ...colors, theme: red < 128 ? 'dark' : 'light' }
+  const [red] = readColor(colorNamed('raised')) ?? []
+  const isDark = red !== undefined && red < lightRedMin
+  return { ...colors, theme: isDark ? 'dark' : 'light' }
 }
 
-let known: PageColors | null = null
-const changed = new EventTarget()
+let cachedColors: PageColors | null = null
+const colorChanges = new EventTarget()
 
 /** The current colours. The first call reads them, and subscribes to changes of the theme. */
-function first(): PageColors {
-  if (known === null)
-    onThemeChange(() => {
-      known = read()
-      changed.dispatchEvent(new Event('change'))
-    })
-  return (known ??= read())
+function currentColors(): PageColors {
+  if (cachedColors !== null) return cachedColors
+
+  onThemeChange(() => {
+    cachedColors = readColors()
+    colorChanges.dispatchEvent(new Event('change'))
+  })
+  cachedColors = readColors()
+  return cachedColors
 }
 
 export function usePageColors(): PageColors {
-  const [colors, setColors] = useState(first)
+  const [colors, setColors] = useState(currentColors)
   useEffect(() => {
-    const update = (): void => setColors(first())
-    changed.addEventListener('change', update)
-    return () => changed.removeEventListener('change', update)
+    const update = (): void => setColors(currentColors())
+    colorChanges.addEventListener('change', update)
+    return () => colorChanges.removeEventListener('change', update)
   }, [])
   return colors
 }

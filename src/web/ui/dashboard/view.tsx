@@ -6,7 +6,7 @@
 import { ExternalLink, LayoutDashboard, Minimize, SlidersHorizontal } from 'lucide'
 import type { ComponentChildren } from 'preact'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
-import type { AnnotationData, DashboardData } from '../../../../protocols/http/dashboards/dashboards.ts'
+import type { AnnotationData, DashboardData, LinkData } from '../../../../protocols/http/dashboards/dashboards.ts'
 import { Button, LinkButton } from '../design/button.tsx'
 import { Notice, Problem } from '../design/notice.tsx'
 import { PageHeader } from '../design/page-header.tsx'
@@ -23,9 +23,9 @@ import { TimePicker } from '../time/time-picker.tsx'
 import { durationMs } from '../time/times.ts'
 import { DashboardMenu, MarksControl, RefreshControl } from './controls.tsx'
 import styles from './dashboard-view.module.css'
-import { useDisplayMode } from './display-mode.ts'
+import { useDisplayMode, type DisplayMode } from './display-mode.ts'
 import { Panels, type ToolsOf } from './grid.tsx'
-import { followed } from './links.ts'
+import { followed, type Followed } from './links.ts'
 import { loadFirstBodies } from './panels/body.tsx'
 import { linkAttributes } from './panels/data-links.tsx'
 import { sharedLink } from './share.ts'
@@ -41,14 +41,47 @@ type Props = Readonly<{
   editor?: Readonly<{ bar: ComponentChildren; toolsOf: ToolsOf }>
 }>
 
+const summaryCharsMax = 200
+const zoneCharsMax = 100
+const refreshMsMin = 1_000
+const minuteMs = 60_000
+
 /** Sets parameters of the address. With null, the value of the file applies again. */
 function setParameters(values: Readonly<Record<string, string | readonly string[] | null>>): void {
   const next = new URLSearchParams(location.search)
   for (const [name, value] of Object.entries(values)) {
     next.delete(name)
-    if (value !== null) for (const one of [value].flat()) next.append(name, one)
+    if (value !== null) for (const item of [value].flat()) next.append(name, item)
   }
   go('dashboard', next)
+}
+
+/** Puts the dashboard's title in place of the page's name in the title of the browser's tab. */
+function useTabTitle(title: string): void {
+  useEffect(() => {
+    const previousTitle = document.title
+    const serverTitle = previousTitle.split(' – ').at(-1)!
+    document.title = `${title} – ${serverTitle}`
+    return () => {
+      document.title = previousTitle
+    }
+  }, [title])
+}
+
+/** The panel that the address shows alone; '' for all panels. */
+function viewedPanel(parameters: URLSearchParams, mode: DisplayMode): string {
+  const embeddedPanel = mode === 'solo' ? parameters.get('panelId') : null
+  return embeddedPanel ?? parameters.get('viewPanel') ?? ''
+}
+
+/**
+ * The variables' values if their controls are hidden, and the file's time zone, without which viewers would take the
+ * times for local ones.
+ */
+function textBesideTitle({ calendar }: DashboardData, mode: DisplayMode, choicesText: string): string {
+  const choices = mode === 'kiosk' ? choicesText : ''
+  const zone = calendar.zone ? `Times are in ${zoneText()}` : ''
+  return [choices, zone].filter((part) => part !== '').join(', ')
 }
 
 export function Dashboard({ dashboard, parameters, action, editor }: Props) {
@@ -56,41 +89,42 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
   useMemo(() => setDashboardCalendar(parameters.get('uid') ?? '', dashboard.calendar), [dashboard])
   const leaveKiosk = (): void => setParameters({ kiosk: null })
   const mode = useDisplayMode(parameters, leaveKiosk)
+  const isNormal = mode === ''
 
   // The default range. That of a built-in dashboard (`isOwn`) is shortened while the server has only a few minutes of
   // samples
   const firstRange = useFirstRange(dashboard, dashboard.isOwn)
   // Only the normal page takes over the time range from the previous page. Other modes follow their URL
-  const [range, setRange] = useTimeRange(firstRange, mode === '')
+  const [range, setRange] = useTimeRange(firstRange, isNormal)
   const { from, to } = range
   const refresh = parameters.get('refresh') ?? dashboard.refresh
+  const setRefresh = (interval: string): void => setParameters({ refresh: interval })
   const { shown, loadedAtMs, again } = useShownTime(range, refresh, dashboard)
 
   useEffect(() => loadFirstBodies(dashboard.panels), [dashboard])
-  useEffect(() => {
-    const before = document.title
-    document.title = `${dashboard.title} – ${before.split(' – ').at(-1)!}`
-    return () => void (document.title = before)
-  }, [dashboard.title])
+  useTabTitle(dashboard.title)
 
   /** The variables that depend on the one that the user changed last. */
-  const changed = useRef<ReadonlySet<string>>(new Set())
+  const dependentVariables = useRef<ReadonlySet<string>>(new Set())
   /** Null while loading. `held` lists the variables with their chosen values, and `scope` has them by name. */
-  const state = useVariables(dashboard, parameters, shown, `${from} ${to}`, changed)
+  const variables = useVariables(dashboard, parameters, shown, `${from} ${to}`, dependentVariables)
   // The code of the variables' controls loads while their options are requested. Null until then
   const Control = useLaterIf(
     dashboard.variables.length > 0,
     async () => (await import('./variables/control.tsx')).VariableControl,
   )
-  const choose = (name: string, values: readonly string[]): void => {
-    changed.current = dependentsOf(name, dashboard.variables)
-    setParameters({ [`var-${name}`]: values.length === 0 ? '' : values })
-  }
+  const chooserFor =
+    ({ variable: { name } }: Held) =>
+    (values: readonly string[]) => {
+      dependentVariables.current = dependentsOf(name, dashboard.variables)
+      setParameters({ [`var-${name}`]: values.length === 0 ? '' : values })
+    }
 
   /** The range as URL parameters, for links. Unlike `shown`, which is in ms, it stays relative. */
   const time = new URLSearchParams({ from, to }).toString()
-  const visibleVariables = state?.held.filter(({ variable }) => !variable.isHidden && variable.kind !== 'source') ?? []
-  const { choices, values } = summaryOf(visibleVariables)
+  const visibleVariables =
+    variables?.held.filter(({ variable }) => !variable.isHidden && variable.kind !== 'source') ?? []
+  const { choices: choicesText, values: valuesText } = summarizeChoices(visibleVariables)
 
   /** Whether one of the file's annotations is switched on. The URL takes precedence over the file. */
   const isMarked = ({ name, isOn }: AnnotationData): boolean =>
@@ -101,26 +135,22 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
 
   // Narrow screens fold the variables away behind a button
   const [showsVariables, setShowsVariables] = useState(false)
-  const hasControls = mode === '' || mode === 'tv'
-  const hasVariables = visibleVariables.length + annotations.length + dashboard.links.length > 0
+  const hasControls = isNormal || mode === 'tv'
+  const hasVariables = visibleVariables.length > 0 || annotations.length > 0 || dashboard.links.length > 0
+
   /** Why the server cannot be reached; '' if it can. */
   const outage = useOutage()
-  const link = (panel?: string): string => sharedLink(shown, state?.held ?? [], panel)
+  const link = (panel?: string): string => sharedLink(shown, variables?.held ?? [], panel)
   const menu = {
     dashboard,
     link,
     hasMarks,
     setMarks: (isOn: boolean) => setParameters({ marks: isOn ? null : 'false' }),
   }
-  /** The panel that is shown alone; '' for all. */
-  const viewed = (mode === 'solo' ? parameters.get('panelId') : null) ?? parameters.get('viewPanel') ?? ''
 
   const zone = parameters.get('timezone') ?? ''
-  // Beside the title: the variables' values if their controls are hidden, and the file's time zone, without which
-  // viewers would take the times for local ones
-  const aside = [mode === 'kiosk' && choices, dashboard.calendar.zone && `Times are in ${zoneText()}`]
-    .filter(Boolean)
-    .join(', ')
+  const aside = textBesideTitle(dashboard, mode, choicesText)
+
   return (
     <>
       <div
@@ -134,7 +164,7 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
           <div class={styles.heading}>
             <PageHeader
               title={<span title={dashboard.description || dashboard.title}>{dashboard.title}</span>}
-              parent={mode === '' ? { link: 'dashboards', name: 'All dashboards' } : undefined}
+              parent={isNormal ? { link: 'dashboards', name: 'All dashboards' } : undefined}
               aside={aside !== '' && <span class={styles.choices}>{aside}</span>}
             />
             {hasControls && (
@@ -143,23 +173,23 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
                   <Button
                     class={styles.unfold}
                     icon={SlidersHorizontal}
-                    aria-label={`Variables and links: ${values}`}
+                    aria-label={`Variables and links: ${valuesText}`}
                     aria-expanded={showsVariables}
                     onClick={() => setShowsVariables(!showsVariables)}
                   >
-                    <span>{values}</span>
+                    <span>{valuesText}</span>
                   </Button>
                 )}
                 <TimePicker range={range} set={setRange} isDefault={range === firstRange} />
-                <RefreshControl refresh={refresh} choose={(every) => setParameters({ refresh: every })} again={again} />
+                <RefreshControl refresh={refresh} choose={setRefresh} again={again} />
               </div>
             )}
             <div class={styles.actions}>
-              {mode === '' && action}
-              {mode === '' && editor === undefined && (
+              {isNormal && action}
+              {isNormal && editor === undefined && (
                 <DashboardMenu {...menu} enterKiosk={() => setParameters({ kiosk: 'true' })} />
               )}
-              {mode !== '' && <Button kind="plain" icon={Minimize} label="Exit kiosk mode" onClick={leaveKiosk} />}
+              {!isNormal && <Button kind="plain" icon={Minimize} label="Exit kiosk mode" onClick={leaveKiosk} />}
             </div>
           </div>
         )}
@@ -173,42 +203,41 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
       {hasControls && hasVariables && (
         <div class={styles.variables} role="group" aria-label="Variables" data-open={showsVariables || undefined}>
           {visibleVariables.map(
-            (one) =>
-              Control && <Control key={one.variable.name} held={one} choose={(to) => choose(one.variable.name, to)} />,
+            (held) => Control && <Control key={held.variable.name} held={held} choose={chooserFor(held)} />,
           )}
           <div class={styles.options}>
-            {state !== null && <Links dashboard={dashboard} scope={state.scope} time={time} />}
-            {annotations.map((one) => (
+            {variables !== null && <Links dashboard={dashboard} scope={variables.scope} time={time} />}
+            {annotations.map((annotation) => (
               <MarksControl
-                key={one.name}
-                name={one.name}
-                isOn={isMarked(one)}
-                set={(isOn) => setParameters({ [`mark-${one.name}`]: String(isOn) })}
+                key={annotation.name}
+                name={annotation.name}
+                isOn={isMarked(annotation)}
+                set={(isOn) => setParameters({ [`mark-${annotation.name}`]: String(isOn) })}
               />
             ))}
           </div>
         </div>
       )}
-      {shown.isRelative && !durationMs(refresh) && <Age sinceMs={loadedAtMs} />}
+      {shown.isRelative && !durationMs(refresh) && <OldDataWarning sinceMs={loadedAtMs} />}
       {zone !== '' && zoneNamed(zone) === null && (
-        <Notice>There is no time zone "{zone.slice(0, 100)}", so your own is used.</Notice>
+        <Notice>There is no time zone "{zone.slice(0, zoneCharsMax)}", so your own is used.</Notice>
       )}
       {dashboard.missing && <Notice>{dashboard.missing}</Notice>}
-      {state?.problems.map((text) => (
+      {variables?.problems.map((text) => (
         <Problem key={text} text={text} />
       ))}
-      {state?.isPrevious === true && <Previous what="choice of variables" />}
-      {state === null ? (
+      {variables?.isPrevious === true && <Previous what="choice of variables" />}
+      {variables === null ? (
         <Problem text="" waits />
       ) : (
         <Panels
           dashboard={dashboard}
-          scope={state.scope}
+          scope={variables.scope}
           isMarked={isMarked}
           hasMarks={hasMarks}
           shown={shown}
           time={time}
-          viewed={editor === undefined ? viewed : ''}
+          viewed={editor === undefined ? viewedPanel(parameters, mode) : ''}
           toolsOf={editor?.toolsOf ?? null}
           isSolo={mode === 'solo'}
           isOffline={outage !== ''}
@@ -217,17 +246,19 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
           view={(key) => setParameters({ viewPanel: key === '' ? null : key })}
         />
       )}
-      {mode === '' && <SwitchedOff feature="Editing dashboards" />}
+      {isNormal && <SwitchedOff feature="Editing dashboards" />}
     </>
   )
 }
 
 /** The chosen values of the variables as one line, with and without their names. */
-function summaryOf(held: readonly Held[]) {
-  const chosen = held.filter((one) => one.chosen.length > 0)
-  const line = (parts: readonly string[]): string => parts.join(', ').slice(0, 200)
+function summarizeChoices(selections: readonly Held[]) {
+  const chosen = selections.filter((selection) => selection.chosen.length > 0)
+  const line = (parts: readonly string[]): string => parts.join(', ').slice(0, summaryCharsMax)
   return {
-    choices: line(chosen.map((one) => `${one.variable.label || one.variable.name}: ${shownText(one)}`)),
+    choices: line(
+      chosen.map((selection) => `${selection.variable.label || selection.variable.name}: ${shownText(selection)}`),
+    ),
     values: line(chosen.map(shownText)) || 'Options',
   }
 }
@@ -242,8 +273,9 @@ function useShownTime({ from, to }: TimeRange, refresh: string, { nowDelay, cale
   useEffect(again, [from, to])
   useEffect(() => {
     const everyMs = durationMs(refresh) ?? 0
-    return everyMs > 0 ? whileVisible(Math.max(1_000, everyMs), again) : undefined
+    return everyMs > 0 ? whileVisible(Math.max(refreshMsMin, everyMs), again) : undefined
   }, [refresh])
+
   const end = to === 'now' && nowDelay ? `now-${nowDelay}` : to
   const shown = useMemo(
     () => ({ ...resolveRange({ from, to: end }, loadedAtMs), nowMs: loadedAtMs }),
@@ -253,33 +285,31 @@ function useShownTime({ from, to }: TimeRange, refresh: string, { nowDelay, cale
 }
 
 /** Warns of old data after five minutes, because a dashboard that does not refresh still says "now" in its range. */
-function Age({ sinceMs }: { sinceMs: number }) {
-  return (
-    useNow(60_000) - sinceMs > 5 * 60_000 && <Notice>Data of {clockText(sinceMs)}: automatic refresh is off.</Notice>
-  )
+function OldDataWarning({ sinceMs }: { sinceMs: number }) {
+  // `useNow` renders again at this interval
+  const ageMs = useNow(minuteMs) - sinceMs
+  return ageMs > 5 * minuteMs && <Notice>Data of {clockText(sinceMs)}: automatic refresh is off.</Notice>
+}
+
+/** A link with tags instead of a URL leads to the list of dashboards with these tags. */
+function linkToTags({ title, tags }: LinkData): Followed {
+  const query = new URLSearchParams(tags.map((tag) => ['tag', tag])).toString()
+  return { title: title || tags.join(', '), href: `dashboards?${query}`, isElsewhere: false }
 }
 
 function Links({ dashboard, scope, time }: { dashboard: DashboardData; scope: Scope; time: string }) {
   return (
     <>
       {dashboard.links.map((link, i) => {
-        // A link with tags instead of a URL leads to the list of dashboards with these tags
-        const found =
-          link.url === '' && link.tags.length > 0
-            ? {
-                title: link.title || link.tags.join(', '),
-                href: `dashboards?${new URLSearchParams(link.tags.map((tag) => ['tag', tag])).toString()}`,
-                isElsewhere: false,
-              }
-            : followed(link, scope, time)
-        return found === null ? null : (
+        const target = link.url === '' && link.tags.length > 0 ? linkToTags(link) : followed(link, scope, time)
+        return target === null ? null : (
           <LinkButton
             key={i}
             kind="plain"
-            icon={found.isElsewhere ? ExternalLink : LayoutDashboard}
-            {...linkAttributes(found)}
+            icon={target.isElsewhere ? ExternalLink : LayoutDashboard}
+            {...linkAttributes(target)}
           >
-            <span>{readable(found.title, scope)}</span>
+            <span>{readable(target.title, scope)}</span>
           </LinkButton>
         )
       })}

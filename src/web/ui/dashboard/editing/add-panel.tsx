@@ -11,14 +11,19 @@ import { useUnit } from '../../graphs/use-unit.ts'
 import { FormDialog, TitleInput } from './form-dialog.tsx'
 import { newDashboardTitle } from './titles.ts'
 import { KindChoice } from './kind-choice.tsx'
-import { dashboardLink, drafted, save, saveAsNew, sourceOf } from './requests.ts'
+import { dashboardLink, requestDraft, emptyDashboard, save, saveAsNew, fetchSource } from './requests.ts'
 import { firstTenant, TenantChoice } from '../../parts/tenant-choice.tsx'
 import { useForm } from '../../browser/drafts.ts'
 
-/** Loads the dashboard's JSON, has the server apply the edit to it (`drafted`), and saves the result. */
+/** In place of a uid: the choice to create a dashboard. */
+const newDashboard = ''
+const suggestedTitleCharsMax = 80
+
+/** Loads the dashboard's JSON, has the server apply the edit to it, and saves the result. */
 async function addTo(uid: string, edit: DashboardEdit): Promise<string> {
-  const { text, version } = await drafted(await sourceOf(uid))
-  await save(uid, (await drafted(text, [edit])).text, version)
+  const original = await requestDraft(await fetchSource(uid))
+  const edited = await requestDraft(original.text, [edit])
+  await save(uid, edited.text, original.version)
   return uid
 }
 
@@ -28,17 +33,21 @@ export function AddPanel({ exprs, close }: Readonly<{ exprs: readonly string[]; 
   const editable = (answer?.data.dashboards ?? [])
     .filter(({ readOnly }) => readOnly === '')
     .sort((a, b) => a.title.localeCompare(b.title))
+
+  // `useForm` keeps the input across reloads until `discard` is called. `chosen` is the uid of a dashboard
   const [{ chosen, tenant, dashboardTitle, title, type }, change, discard] = useForm(`add panel ${exprs.join()}`, {
     chosen: remembered('dashboard'),
     tenant: firstTenant('edit'),
     dashboardTitle: newDashboardTitle,
-    title: exprs[0]!.trim().replace(/\s+/g, ' ').slice(0, 80),
+    title: exprs[0]!.trim().replace(/\s+/g, ' ').slice(0, suggestedTitleCharsMax),
     type: 'timeseries',
   })
-  /** The chosen dashboard; '' for a new one. */
-  const uid = editable.find((one) => one.uid === chosen)?.uid ?? ''
+  const uid = editable.find((dashboard) => dashboard.uid === chosen)?.uid ?? newDashboard
+  const isNew = uid === newDashboard
   const unit = useUnit(exprs)
-  const [savedUid, setSavedUid] = useState('')
+  /** Null until the panel has been saved. */
+  const [savedUid, setSavedUid] = useState<string | null>(null)
+
   const add = async (): Promise<void> => {
     // No unit is set in two cases: Grafana has none for seconds since 1970 (`time`), and for a heat map the server
     // derives the unit from the buckets
@@ -49,13 +58,14 @@ export function AddPanel({ exprs, close }: Readonly<{ exprs: readonly string[]; 
       unit: unit === 'time' || type === 'heatmap' ? '' : unit,
       exprs,
     } as const
-    // A new dashboard begins with an empty text
-    const saved = await (uid === '' ? saveAsNew(tenant, '', dashboardTitle.trim(), [edit]) : addTo(uid, edit))
-    remember('dashboard', saved)
-    setSavedUid(saved)
+    const targetUid = await (isNew
+      ? saveAsNew(tenant, emptyDashboard, dashboardTitle.trim(), [edit])
+      : addTo(uid, edit))
+    remember('dashboard', targetUid)
+    setSavedUid(targetUid)
   }
-  // `savedUid` is set once the panel has been saved
-  if (savedUid !== '')
+
+  if (savedUid !== null)
     return (
       <FormDialog
         title="Add to dashboard"
@@ -67,9 +77,11 @@ export function AddPanel({ exprs, close }: Readonly<{ exprs: readonly string[]; 
         <p role="status">The panel is saved.</p>
       </FormDialog>
     )
+
   if (answer === null) return null
   const options = editable.map(
-    (one) => [one.uid, one.folder === '' ? one.title : `${one.title} (${one.folder})`] as const,
+    (dashboard) =>
+      [dashboard.uid, dashboard.folder === '' ? dashboard.title : `${dashboard.title} (${dashboard.folder})`] as const,
   )
   return (
     <FormDialog title="Add to dashboard" action="Add" act={add} close={close} discard={discard}>
@@ -78,17 +90,17 @@ export function AddPanel({ exprs, close }: Readonly<{ exprs: readonly string[]; 
         <Choice
           value={uid}
           choose={(next) => change({ chosen: next })}
-          options={[['', 'A new dashboard'], ...options]}
+          options={[[newDashboard, 'A new dashboard'], ...options]}
         />
       </label>
-      {uid === '' && (
+      {isNew && (
         <TitleInput
           label="Title of the dashboard"
           value={dashboardTitle}
           set={(next) => change({ dashboardTitle: next })}
         />
       )}
-      {uid === '' && <TenantChoice right="edit" value={tenant} choose={(next) => change({ tenant: next })} />}
+      {isNew && <TenantChoice right="edit" value={tenant} choose={(next) => change({ tenant: next })} />}
       <TitleInput label="Title of the panel" value={title} set={(next) => change({ title: next })} />
       <KindChoice needsQueries type={type} set={(next) => change({ type: next })} />
     </FormDialog>

@@ -1,8 +1,7 @@
 // Dialogs that create a dashboard: an empty one, a copy, or one from a file or pasted JSON.
 //
-// `saveAsNew(tenant, json, title)` saves a dashboard under a new uid, and begins an empty one if `json` is ''. The
-// tenant is '' for users who are not restricted to tenants. `useForm` keeps a form's input across reloads until
-// `discard` is called.
+// `saveAsNew(tenant, json, title)` saves a dashboard under a new uid. The tenant is '' for users who are not restricted
+// to tenants. `useForm` keeps a form's input across reloads until `discard` is called.
 import { useState } from 'preact/hooks'
 import { tenantUid, type DashboardData } from '../../../../../protocols/http/dashboards/dashboards.ts'
 import { goTo } from '../../navigation/address.ts'
@@ -11,20 +10,34 @@ import { DropZone } from './drop-zone.tsx'
 import { FormDialog, TitleInput } from './form-dialog.tsx'
 import { newDashboardTitle } from './titles.ts'
 import { fileText } from './file-text.ts'
-import { dashboardLink, drafted, failureKind, messageOf, save, saveAsNew, sourceOf } from './requests.ts'
+import {
+  dashboardLink,
+  requestDraft,
+  emptyDashboard,
+  failureKind,
+  messageOf,
+  save,
+  saveAsNew,
+  fetchSource,
+} from './requests.ts'
 import { firstTenant, TenantChoice } from '../../parts/tenant-choice.tsx'
 import { useForm } from '../../browser/drafts.ts'
 
 type Closable = Readonly<{ close: () => void }>
+
+/** Grafana's rule, which the server applies too. */
+const validUid = /^[\w-]{1,40}$/
+
+const openEditor = (uid: string): void => goTo(`${dashboardLink(uid)}&edit=1`)
 
 export function NewDashboard({ close }: Closable) {
   const [{ title, tenant }, change, discard] = useForm('new dashboard', {
     title: newDashboardTitle,
     tenant: firstTenant('edit'),
   })
-  const act = async (): Promise<void> => goTo(`${dashboardLink(await saveAsNew(tenant, '', title.trim()))}&edit=1`)
+  const create = async (): Promise<void> => openEditor(await saveAsNew(tenant, emptyDashboard, title.trim()))
   return (
-    <FormDialog title="New dashboard" action="Create" act={act} close={close} discard={discard}>
+    <FormDialog title="New dashboard" action="Create" act={create} close={close} discard={discard}>
       <TitleInput label="Title" value={title} set={(next) => change({ title: next })} />
       <TenantChoice right="edit" value={tenant} choose={(next) => change({ tenant: next })} />
     </FormDialog>
@@ -36,10 +49,12 @@ export function CopyDashboard({ dashboard, close }: Closable & Readonly<{ dashbo
     title: `${dashboard.title} (copy)`,
     tenant: firstTenant('edit'),
   })
-  const act = async (): Promise<void> =>
-    goTo(`${dashboardLink(await saveAsNew(tenant, await sourceOf(dashboard.uid), title.trim()))}&edit=1`)
+  const saveCopy = async (): Promise<void> => {
+    const text = await fetchSource(dashboard.uid)
+    openEditor(await saveAsNew(tenant, text, title.trim()))
+  }
   return (
-    <FormDialog title="Save a copy" action="Save" act={act} close={close} discard={discard}>
+    <FormDialog title="Save a copy" action="Save" act={saveCopy} close={close} discard={discard}>
       <p>This dashboard cannot be changed, because {dashboard.readOnly}. A copy can.</p>
       <TitleInput label="Title" value={title} set={(next) => change({ title: next })} />
       <TenantChoice right="edit" value={tenant} choose={(next) => change({ tenant: next })} />
@@ -51,43 +66,49 @@ export function CopyDashboard({ dashboard, close }: Closable & Readonly<{ dashbo
 export function ImportDashboard({ close }: Closable) {
   const [{ text, tenant }, change, discard] = useForm('import', { text: '', tenant: firstTenant('edit') })
   /** True after the server has refused the uid, because it exists. The next attempt then imports a copy. */
-  const [isTaken, setTaken] = useState(false)
+  const [isUidTaken, setUidTaken] = useState(false)
   const [fileProblem, setFileProblem] = useState('')
-  const show = (next: string, problem = ''): void => {
+
+  const setText = (next: string, problem = ''): void => {
     change({ text: next })
-    setTaken(false)
+    setUidTaken(false)
     setFileProblem(problem)
   }
-  const load = (file: File | undefined): void => {
-    if (file !== undefined) fileText(file).then(show, (thrown: unknown) => show('', messageOf(thrown)))
+  const loadFile = (file: File | undefined): void => {
+    if (file !== undefined) fileText(file).then(setText, (thrown: unknown) => setText('', messageOf(thrown)))
   }
-  const act = async (): Promise<void> => {
+
+  const importDashboard = async (): Promise<void> => {
     // The server parses the text, without saving it
-    const { uid, title } = (await drafted(text)).dashboard
-    if (isTaken || !/^[\w-]{1,40}$/.test(uid))
-      return goTo(dashboardLink(await saveAsNew(tenant, text, isTaken ? `${title} (copy)` : title || 'Imported')))
+    const { uid, title } = (await requestDraft(text)).dashboard
+    if (isUidTaken || !validUid.test(uid)) {
+      const newTitle = isUidTaken ? `${title} (copy)` : title || 'Imported'
+      return goTo(dashboardLink(await saveAsNew(tenant, text, newTitle)))
+    }
+
     try {
-      // Null: there must be no earlier version
-      await save(tenantUid(uid, tenant), text, null)
+      const noEarlierVersion = null
+      await save(tenantUid(uid, tenant), text, noEarlierVersion)
     } catch (thrown) {
-      setTaken(failureKind(thrown) === 'conflict')
+      setUidTaken(failureKind(thrown) === 'conflict')
       throw thrown
     }
     goTo(dashboardLink(tenantUid(uid, tenant)))
   }
+
   return (
     <FormDialog
       title="Import a dashboard"
-      action={isTaken ? 'Import as a copy' : 'Import'}
-      act={act}
+      action={isUidTaken ? 'Import as a copy' : 'Import'}
+      act={importDashboard}
       close={close}
       discard={discard}
     >
-      <DropZone choose={load} />
+      <DropZone choose={loadFile} />
       <Problem text={fileProblem} />
       <label>
         JSON, as Grafana exports it
-        <textarea required spellcheck={false} value={text} onInput={(event) => show(event.currentTarget.value)} />
+        <textarea required spellcheck={false} value={text} onInput={(event) => setText(event.currentTarget.value)} />
       </label>
       <TenantChoice right="edit" value={tenant} choose={(next) => change({ tenant: next })} />
     </FormDialog>

@@ -13,7 +13,7 @@ import { timeText } from '../../text.ts'
 import type { Draft } from './draft.ts'
 import styles from './editing-sheet.module.css'
 import { ChoiceField, JsonField, TextField } from './fields.tsx'
-import { earlierSource, messageOf, remove } from './requests.ts'
+import { fetchEarlierSource, messageOf, remove } from './requests.ts'
 import { Actions, Sheet, type SheetProps } from './sheet.tsx'
 import { download } from '../../browser/download.ts'
 import { goTo, useAddress } from '../../navigation/address.ts'
@@ -35,7 +35,10 @@ export function DashboardSheet({
   const [problem, setProblem] = useState('')
   const deleteDashboard = (): void =>
     void remove(uid, draft.base).then(
-      () => (draft.discard(), goTo('dashboards')),
+      () => {
+        draft.discard()
+        goTo('dashboards')
+      },
       (thrown: unknown) => setProblem(messageOf(thrown)),
     )
 
@@ -80,14 +83,10 @@ function DashboardSettings({
   uid,
 }: Readonly<{ draft: Draft; dashboard: DashboardData; uid: string }>) {
   const { isBusy } = draft
-  const setTags = (text: string): void =>
-    draft.type({
-      kind: 'dashboard',
-      tags: text
-        .split(',')
-        .map((tag) => tag.trim())
-        .filter((tag) => tag !== ''),
-    })
+  const setTags = (text: string): void => {
+    const tags = text.split(',').map((tag) => tag.trim())
+    draft.type({ kind: 'dashboard', tags: tags.filter((tag) => tag !== '') })
+  }
   return (
     <>
       <TextField
@@ -112,12 +111,13 @@ function DashboardSettings({
 
 /** Suggests the folders of the other dashboards of the same owner. */
 function Folder({ draft, folder, uid }: Readonly<{ draft: Draft; folder: string; uid: string }>) {
-  const all = useApi<DashboardList>('api/promhive/dashboards').answer?.data.dashboards ?? []
-  const tenant = all.find((one) => one.uid === uid)?.tenant
+  const dashboards = useApi<DashboardList>('api/promhive/dashboards').answer?.data.dashboards ?? []
+  const tenant = dashboards.find((dashboard) => dashboard.uid === uid)?.tenant
   // In the list, a tenant's folders begin with the tenant's name
-  const folders = all
-    .filter((one) => one.tenant === tenant)
-    .map((one) => one.folder.slice(tenant === undefined ? 0 : tenant.length + 1))
+  const prefixLength = tenant === undefined ? 0 : `${tenant}/`.length
+  const folders = dashboards
+    .filter((dashboard) => dashboard.tenant === tenant)
+    .map((dashboard) => dashboard.folder.slice(prefixLength))
   return (
     <>
       <TextField
@@ -129,8 +129,8 @@ function Folder({ draft, folder, uid }: Readonly<{ draft: Draft; folder: string;
         set={(next) => draft.type({ kind: 'dashboard', folder: next })}
       />
       <datalist id="folders">
-        {[...new Set(folders)].map((one) => (
-          <option key={one} value={one} />
+        {[...new Set(folders)].map((name) => (
+          <option key={name} value={name} />
         ))}
       </datalist>
     </>
@@ -148,7 +148,7 @@ const usualRanges = ['5m', '15m', '1h', '3h', '6h', '12h', '24h', '7d', '30d', '
  */
 function DefaultRange({ draft, dashboard: { from, to } }: Readonly<{ draft: Draft; dashboard: DashboardData }>) {
   const { parameters } = useAddress()
-  // Addresses have absolute times in ms, and files as dates
+  // The address has absolute times as ms since 1970, but a dashboard's file has them as ISO dates
   const timeInAddress = (name: string): string | undefined =>
     parameters.get(name)?.replace(/^\d{10,14}$/, (ms) => new Date(Number(ms)).toISOString())
 
@@ -170,16 +170,16 @@ function DefaultRange({ draft, dashboard: { from, to } }: Readonly<{ draft: Draf
   )
 }
 
-/**
- * Loading a version is an edit like any other: it is shown, and can be saved or undone. An entry with the version ''
- * records a deletion.
- */
+/** The `version` of an entry that records a deletion. */
+const deletion = ''
+
+/** Loading a version is an edit like any other: it is shown, and can be saved or undone. */
 function Versions({ draft, uid }: Readonly<{ draft: Draft; uid: string }>) {
   const loaded = useApiState<readonly VersionData[]>('api/promhive/dashboard/versions', { parameters: { uid } })
   const { answer } = loaded
   const [failure, setFailure] = useState('')
   const load = (version: string): void =>
-    void earlierSource(uid, version).then(
+    void fetchEarlierSource(uid, version).then(
       (text) => draft.replace(text),
       (thrown: unknown) => setFailure(messageOf(thrown)),
     )
@@ -194,8 +194,8 @@ function Versions({ draft, uid }: Readonly<{ draft: Draft; uid: string }>) {
             <span class="name">
               {timeText(timeMs)} <b>{isFromFile ? 'found in the file' : author}</b>
             </span>
-            {version === '' || version === draft.data?.version ? (
-              <span class="quiet push">{version === '' ? 'deleted' : 'shown'}</span>
+            {version === deletion || version === draft.data?.version ? (
+              <span class="quiet push">{version === deletion ? 'deleted' : 'shown'}</span>
             ) : (
               <Button
                 isSmall

@@ -6,24 +6,24 @@ import styles from './drop-zone.module.css'
 
 /** A transparent file input covers the area, so the browser handles drops, clicks and keys. */
 export function DropZone({ choose }: Readonly<{ choose: (file: File | undefined) => void }>) {
-  const [name, setName] = useState('')
-  const [isOver, setOver] = useState(false)
+  const [fileName, setFileName] = useState('')
+  const [isDraggedOver, setDraggedOver] = useState(false)
   const change = (file: File | undefined): void => {
-    setName(file?.name ?? '')
+    setFileName(file?.name ?? '')
     choose(file)
   }
   return (
-    <label class={styles.zone} data-over={isOver || undefined}>
+    <label class={styles.zone} data-over={isDraggedOver || undefined}>
       <Icon of={Upload} />
-      <b class="name">{name || 'Drop a JSON file here'}</b>
-      <span class="quiet small">{name === '' ? 'or click to choose one' : 'Drop or choose another file'}</span>
+      <b class="name">{fileName || 'Drop a JSON file here'}</b>
+      <span class="quiet small">{fileName === '' ? 'or click to choose one' : 'Drop or choose another file'}</span>
       <input
         type="file"
         accept=".json,application/json"
         onChange={(event) => change(event.currentTarget.files?.[0])}
-        onDragEnter={() => setOver(true)}
-        onDragLeave={() => setOver(false)}
-        onDrop={() => setOver(false)}
+        onDragEnter={() => setDraggedOver(true)}
+        onDragLeave={() => setDraggedOver(false)}
+        onDrop={() => setDraggedOver(false)}
       />
     </label>
   )

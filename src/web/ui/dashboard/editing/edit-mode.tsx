@@ -22,7 +22,7 @@ import type { ToolsOf } from '../grid.tsx'
 import { Dashboard } from '../view.tsx'
 import { Draft } from './draft.ts'
 import styles from './editing-tools.module.css'
-import { dashboardLink, drafted, failureKind, messageOf, save, saveAsNew, sourceOf } from './requests.ts'
+import { dashboardLink, requestDraft, failureKind, messageOf, save, saveAsNew, fetchSource } from './requests.ts'
 import { RowTools } from './row-tools.tsx'
 import { newPanelTitle, titledRows } from './titles.ts'
 import { PanelTools } from './tools.tsx'
@@ -32,14 +32,19 @@ type Subject = 'panel' | 'dashboard' | number | null
 
 type Props = Readonly<{ uid: string; parameters: URLSearchParams; close: () => void }>
 
+const noVariables = {}
+
 /** Loads the draft, renders again when it changes, and warns before the tab is closed with unsaved edits. */
 function useDraft(uid: string): Draft {
-  const [, setChanges] = useState(0)
-  const draft = useMemo(() => new Draft(uid, () => setChanges((count) => count + 1)), [uid])
+  const [, setRenderCount] = useState(0)
+  const draft = useMemo(() => new Draft(uid, () => setRenderCount((count) => count + 1)), [uid])
   useEffect(() => {
     draft.load()
     const listening = new AbortController()
-    addEventListener('beforeunload', (event) => draft.isChanged && event.preventDefault(), listening)
+    const warnIfChanged = (event: Event): void => {
+      if (draft.isChanged) event.preventDefault()
+    }
+    addEventListener('beforeunload', warnIfChanged, { signal: listening.signal })
     return () => listening.abort()
   }, [draft])
   return draft
@@ -49,12 +54,15 @@ export function Editor({ uid, parameters, close }: Props) {
   const draft = useDraft(uid)
   const [sheet, setSheet] = useState<Subject>(null)
   /** The data of the selected panel, from which its sheet lists series and columns. */
-  const [result, report] = useState<PanelResult | null>(null)
+  const [result, setResult] = useState<PanelResult | null>(null)
   const { data } = draft
   // Selecting a panel replaces `data`, but keeps its version. The dashboard must not be drawn again then
   const dashboard = useMemo(() => data?.dashboard, [data?.version])
   // The layout as in the file: without variables, and with repeated panels only once
-  const sections = useMemo(() => arranged(dashboard?.panels ?? [], {}, { isEdited: true }).sections, [dashboard])
+  const sections = useMemo(
+    () => arranged(dashboard?.panels ?? [], noVariables, { isEdited: true }).sections,
+    [dashboard],
+  )
 
   const PanelSheet = useLaterIf(data !== null, async () => (await import('./panel-sheet.tsx')).PanelSheet)
   const DashboardSheet = useLaterIf(
@@ -70,15 +78,19 @@ export function Editor({ uid, parameters, close }: Props) {
   const addPanel = (section?: Section): void => {
     const into = section && { row: section.index, place: freePlace(section.panels.map(({ place }) => place)) }
     draft.apply({ kind: 'add', title: newPanelTitle, type: 'timeseries', unit: '', exprs: [''], into })
-    void draft.settled().then((isAdded) => isAdded && setSheet('panel'))
+    void draft.settled().then((isAdded) => {
+      if (isAdded) setSheet('panel')
+    })
   }
 
   /** Appends a row, and opens its sheet. Rows count from 1, so the new row's number is the count of rows. */
   const addRow = (): void => {
     draft.apply({ kind: 'addRow', title: `Row ${rows.length + 1}` })
-    void draft
-      .settled()
-      .then((isAdded) => isAdded && setSheet(draft.data!.dashboard.panels.filter(({ kind }) => kind === 'row').length))
+    void draft.settled().then((isAdded) => {
+      if (!isAdded) return
+      const allRows = draft.data!.dashboard.panels.filter(({ kind }) => kind === 'row')
+      setSheet(allRows.length)
+    })
   }
 
   const rowToolsOf = (row: number): ComponentChildren => {
@@ -137,22 +149,29 @@ export function Editor({ uid, parameters, close }: Props) {
   )
 
   const selectedPath = sheet === 'panel' ? (data.panel?.path ?? '') : ''
-  const common = { draft, data, close: () => setSheet(null) }
+  const sheetProps = { draft, data, close: () => setSheet(null) }
   return (
     <>
-      <EditorSlots.Provider value={{ rowToolsOf, selectedPath, report }}>
+      <EditorSlots.Provider value={{ rowToolsOf, selectedPath, report: setResult }}>
         <Dashboard dashboard={dashboard} parameters={parameters} editor={{ bar, toolsOf }} />
       </EditorSlots.Provider>
       {sheet === 'panel' && PanelSheet !== null && (
-        <PanelSheet key={selectedPath} sections={sections} result={result} {...common} />
+        <PanelSheet key={selectedPath} sections={sections} result={result} {...sheetProps} />
       )}
-      {sheet === 'dashboard' && DashboardSheet !== null && <DashboardSheet uid={uid} {...common} />}
+      {sheet === 'dashboard' && DashboardSheet !== null && <DashboardSheet uid={uid} {...sheetProps} />}
       {typeof sheet === 'number' && RowSheet !== null && (
-        <RowSheet row={sheet} rows={rows} select={setSheet} {...common} />
+        <RowSheet row={sheet} rows={rows} select={setSheet} {...sheetProps} />
       )}
     </>
   )
 }
+
+/** The version that is now on the server. Null if the dashboard was deleted. */
+const savedVersion = (uid: string): Promise<string | null> =>
+  fetchSource(uid).then(
+    async (text) => (await requestDraft(text)).version,
+    (thrown: unknown) => (failureKind(thrown) === 'not_found' ? null : Promise.reject(thrown as Error)),
+  )
 
 function SaveBar({
   uid,
@@ -165,13 +184,13 @@ function SaveBar({
   const [isCancelling, setCancelling] = useState(false)
 
   /** Saves with `store`. On success, ends the draft and calls the function that `store` has returned. */
-  const finish = async (store: (data: DraftData) => Promise<() => void>): Promise<void> => {
+  const saveAndLeave = async (store: (data: DraftData) => Promise<() => void>): Promise<void> => {
     setSaving(true)
     try {
       // Invalid text is only in its field, so saving the draft would drop it
-      const invalid = document.querySelector<HTMLElement>('[data-sheet] textarea[aria-invalid="true"]')
-      invalid?.focus()
-      if (invalid !== null)
+      const invalidField = document.querySelector<HTMLElement>('[data-sheet] textarea[aria-invalid="true"]')
+      invalidField?.focus()
+      if (invalidField !== null)
         throw new Error('cannot save the dashboard: correct the JSON, or close the settings to discard it')
 
       // Saves nothing if a pending edit fails. `draft.problem` then shows why
@@ -186,24 +205,30 @@ function SaveBar({
     }
   }
 
-  /** Saves the draft, and then calls `close`. */
-  const saveMine = (): void => void finish(async ({ text }) => (await save(uid, text, draft.base), close))
-  /** Resolves a conflict by overwriting what somebody else has saved meanwhile. */
-  const replaceTheirs = (): void =>
-    void finish(async ({ text }) => (await save(uid, text, await savedVersion(), { resolves: true }), close))
-  /** The version that is now on the server. Null if the dashboard was deleted. */
-  const savedVersion = (): Promise<string | null> =>
-    sourceOf(uid).then(
-      async (text) => (await drafted(text)).version,
-      (thrown: unknown) => (failureKind(thrown) === 'not_found' ? null : Promise.reject(thrown as Error)),
-    )
-  const saveCopy = (): void =>
-    void finish(async ({ text, dashboard }) => {
-      const copy = await saveAsNew(splitTenantUid(uid).tenant, text, `${dashboard.title} (copy)`)
-      return () => goTo(dashboardLink(copy))
+  const saveMine = (): void =>
+    void saveAndLeave(async ({ text }) => {
+      await save(uid, text, draft.base)
+      return close
     })
 
-  const cancel = (): void => (draft.discard(), close())
+  /** Resolves a conflict by overwriting what somebody else has saved meanwhile. */
+  const replaceTheirs = (): void =>
+    void saveAndLeave(async ({ text }) => {
+      await save(uid, text, await savedVersion(uid), { resolves: true })
+      return close
+    })
+
+  const saveCopy = (): void =>
+    void saveAndLeave(async ({ text, dashboard }) => {
+      const copyUid = await saveAsNew(splitTenantUid(uid).tenant, text, `${dashboard.title} (copy)`)
+      return () => goTo(dashboardLink(copyUid))
+    })
+
+  const cancel = (): void => {
+    draft.discard()
+    close()
+  }
+
   return (
     <>
       <div class={styles.bar} role="group" aria-label="Editing" data-undimmed>

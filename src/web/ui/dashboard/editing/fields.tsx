@@ -19,12 +19,19 @@ type FieldProps<T = string> = Readonly<{
 /** Shows the user's input until the draft has caught up. */
 export function usePending<T>({ value, isBusy, set }: Omit<FieldProps<T>, 'label'>): readonly [T, (value: T) => void] {
   const [pending, setPending] = useState<Readonly<{ value: T }> | null>(null)
-  useEffect(() => void (isBusy || setPending(null)), [isBusy, pending])
-  return [pending === null ? value : pending.value, (next) => (setPending({ value: next }), set(next))]
+  useEffect(() => {
+    if (!isBusy) setPending(null)
+  }, [isBusy, pending])
+
+  const enter = (entered: T): void => {
+    setPending({ value: entered })
+    set(entered)
+  }
+  return [pending === null ? value : pending.value, enter]
 }
 
 /** Shows what the user types until the field has lost the focus and the draft has caught up. */
-function useTyped(props: Omit<FieldProps, 'label'>) {
+function useTextInput(props: Omit<FieldProps, 'label'>) {
   const [hasFocus, setFocus] = useState(false)
   const [value, set] = usePending({ ...props, isBusy: props.isBusy || hasFocus })
   return {
@@ -54,8 +61,8 @@ type InputProps = Pick<ComponentProps<'input'>, 'placeholder' | 'inputMode' | 'o
   Readonly<{ list?: string }>
 
 /** An input whose label is not shown. */
-export function TextInput({ label, value, isBusy, set, list, ...others }: FieldProps & InputProps) {
-  const input = { ...useTyped({ value, isBusy, set }), ...others, 'aria-label': label, autocomplete: 'off' }
+export function TextInput({ label, value, isBusy, set, list, ...inputProps }: FieldProps & InputProps) {
+  const input = { ...useTextInput({ value, isBusy, set }), ...inputProps, 'aria-label': label, autocomplete: 'off' }
   return list === undefined ? <input {...input} /> : <input {...input} list={list} />
 }
 
@@ -66,12 +73,14 @@ export const TextField = (props: FieldProps & InputProps) => (
 )
 
 export const TextArea = (props: FieldProps) => (
-  <textarea class={styles.text} {...useTyped(props)} aria-label={props.label} />
+  <textarea class={styles.text} {...useTextInput(props)} aria-label={props.label} />
 )
 
 /** Reads `0,5` like `0.5`. NaN for `1,000`, which could mean one or a thousand. */
-const numberOf = (text: string): number =>
-  /^\s*-?[1-9]\d{0,2},\d{3}\s*$/.test(text) ? NaN : Number(text.replace(',', '.'))
+function parseNumber(text: string): number {
+  const isAmbiguous = /^\s*-?[1-9]\d{0,2},\d{3}\s*$/.test(text)
+  return isAmbiguous ? NaN : Number(text.replace(',', '.'))
+}
 
 type NumberProps = FieldProps<number | null> &
   Readonly<{
@@ -82,29 +91,35 @@ type NumberProps = FieldProps<number | null> &
   }>
 
 /** Calls `set` only for valid numbers, and shows an error for other text. */
-export function NumberInput({ value, set, countMax, ...others }: NumberProps) {
+export function NumberInput({ value, set, countMax, ...inputProps }: NumberProps) {
   /** The text that was not a valid number; '' if there is none. */
-  const [refused, setRefused] = useState('')
-  const read = (text: string): void => {
-    const number = text.trim() === '' ? null : numberOf(text)
-    const isValid =
-      number === null ||
-      (countMax === undefined ? Number.isFinite(number) : /^\s*\d+\s*$/.test(text) && number <= countMax)
+  const [invalidText, setInvalidText] = useState('')
+
+  const isAllowed = (number: number, text: string): boolean => {
+    if (countMax === undefined) return Number.isFinite(number)
+    return /^\s*\d+\s*$/.test(text) && number <= countMax
+  }
+  const setFromText = (text: string): void => {
+    const number = text.trim() === '' ? null : parseNumber(text)
+    const isValid = number === null || isAllowed(number, text)
     // A lone minus sign is the beginning of a number, and no mistake yet
-    setRefused(isValid || text.trim() === '-' ? '' : text)
-    if (isValid && (number !== null || others.placeholder !== undefined)) set(number)
+    setInvalidText(isValid || text.trim() === '-' ? '' : text)
+
+    const isRequiredButEmpty = number === null && inputProps.placeholder === undefined
+    if (isValid && !isRequiredButEmpty) set(number)
   }
 
-  const wanted = countMax === undefined ? 'a plain number, such as 1000 or 0.5' : `a whole number up to ${countMax}`
+  const expectation =
+    countMax === undefined ? 'a plain number, such as 1000 or 0.5' : `a whole number up to ${countMax}`
   return (
     <>
       <TextInput
-        {...others}
+        {...inputProps}
         value={String(value ?? '')}
-        set={read}
+        set={setFromText}
         inputMode={countMax === undefined ? 'text' : 'numeric'}
       />
-      {refused !== '' && <Problem text={`"${refused}" was not applied. Write ${wanted}.`} />}
+      {invalidText !== '' && <Problem text={`"${invalidText}" was not applied. Write ${expectation}.`} />}
     </>
   )
 }
@@ -129,7 +144,7 @@ export function ChoiceField({
         aria-label={props.label}
         value={value}
         choose={set}
-        options={options.some(([one]) => one === value) ? options : [...options, value]}
+        options={options.some(([option]) => option === value) ? options : [...options, value]}
       />
     </Setting>
   )
@@ -140,10 +155,13 @@ export function SegmentsField<T extends string>({
   ...props
 }: FieldProps<T> & Readonly<{ options: Options<T> }>) {
   const [value, set] = usePending(props)
+  const choose = (chosen: T): void => {
+    if (chosen !== value) set(chosen)
+  }
   return (
     <div class={styles.setting}>
       <span>{props.label}</span>
-      <Segments label={props.label} value={value} choose={(next) => next === value || set(next)} options={options} />
+      <Segments label={props.label} value={value} choose={choose} options={options} />
     </div>
   )
 }
@@ -174,11 +192,14 @@ export function CheckField(
 export function JsonField(props: FieldProps & Readonly<{ hasFailed: boolean }>) {
   const [problem, setProblem] = useState('')
   const [isEdited, setEdited] = useState(false)
-  const isInvalid = problem !== '' || (isEdited && props.hasFailed && !props.isBusy)
+  const isRefusedByServer = isEdited && props.hasFailed && !props.isBusy
+  const isInvalid = problem !== '' || isRefusedByServer
+
   const set = (text: string): void => {
     setEdited(true)
     try {
-      JSON.parse(text.replace(/^\uFEFF/, ''))
+      const withoutByteOrderMark = text.replace(/^\uFEFF/, '')
+      JSON.parse(withoutByteOrderMark)
       setProblem('')
       props.set(text)
     } catch (thrown) {
@@ -189,7 +210,7 @@ export function JsonField(props: FieldProps & Readonly<{ hasFailed: boolean }>) 
     <>
       <textarea
         class={styles.json}
-        {...useTyped({ ...props, set, isBusy: props.isBusy || isInvalid })}
+        {...useTextInput({ ...props, set, isBusy: props.isBusy || isInvalid })}
         spellcheck={false}
         aria-label={props.label}
         aria-invalid={isInvalid}

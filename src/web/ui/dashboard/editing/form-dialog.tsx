@@ -9,7 +9,7 @@ import { messageOf } from './requests.ts'
 
 type DialogProps = Readonly<{
   title: string
-  /** The button that runs `act`. */
+  /** The text of the button that runs `act`. */
   action: string
   act: () => Promise<void>
   close: () => void
@@ -24,27 +24,37 @@ type DialogProps = Readonly<{
 export function FormDialog({ title, action, act, close, discard, isDone = false, children }: DialogProps) {
   const [problem, setProblem] = useState('')
   const [isRunning, setRunning] = useState(false)
+
   const submit = (event: Event): void => {
     // The dialog may be inside the form of a query
     event.stopPropagation()
     event.preventDefault()
     if (isRunning) return
+
     setRunning(true)
     act()
       .then(
-        () => (setProblem(''), discard?.()),
+        () => {
+          setProblem('')
+          discard?.()
+        },
         (thrown: unknown) => setProblem(messageOf(thrown)),
       )
       .finally(() => setRunning(false))
   }
-  const end = (): void => (discard?.(), close())
+
+  const discardAndClose = (): void => {
+    discard?.()
+    close()
+  }
+
   return (
-    <Dialog title={title} class={styles.dialog} close={end}>
+    <Dialog title={title} class={styles.dialog} close={discardAndClose}>
       <form class="form" onSubmit={submit}>
         {children}
         <Problem text={problem} />
         <DialogActions>
-          <Button onClick={end}>{isDone ? 'Stay here' : 'Cancel'}</Button>
+          <Button onClick={discardAndClose}>{isDone ? 'Stay here' : 'Cancel'}</Button>
           <Button type="submit" kind="primary" aria-disabled={isRunning}>
             {action}
           </Button>

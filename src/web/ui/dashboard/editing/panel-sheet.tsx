@@ -29,7 +29,7 @@ import { Actions, Group, Sheet, type SheetProps } from './sheet.tsx'
  * For each kind of panel, the settings that it shows. `columns` is a bar chart, and `none` a panel that cannot be
  * drawn.
  */
-const groupsOf = {
+const settingsByKind = {
   graph: [Values, GraphStyle, RightAxis, Legend, Colors, Thresholds],
   stat: [Values, Colors, Thresholds, Mappings],
   gauge: [Values, Colors, Thresholds, Mappings],
@@ -47,6 +47,8 @@ const groupsOf = {
   none: [],
 }
 
+const textModeNames: Readonly<Record<string, string>> = { html: 'HTML', code: 'Code' }
+
 /** `sections` are the dashboard's rows with their panels. `result` is the panel's data; null until it has loaded. */
 type Props = SheetProps & Readonly<{ sections: readonly Section[]; result: PanelResult | null }>
 
@@ -54,7 +56,9 @@ export function PanelSheet({ draft, data: { panel: source }, sections, result, c
   const placed = sections.flatMap(({ panels }) => panels).find(({ panel }) => panel.path === source?.path)
   // The panel has been deleted, for example by an undo
   const isGone = source === null || placed === undefined
-  useEffect(() => void (isGone && close()), [isGone])
+  useEffect(() => {
+    if (isGone) close()
+  }, [isGone])
   if (isGone) return null
 
   const { path, json } = source
@@ -99,7 +103,7 @@ export function PanelSheet({ draft, data: { panel: source }, sections, result, c
 }
 
 function PanelSettings(props: SettingsProps) {
-  const { draft, source, panel, isBusy, type } = props
+  const { draft, source, panel, isBusy, type: applyAfterPause } = props
   const metrics = useMetrics()
   // Shows the chosen kind until the server has applied it. `derive` computes the edits after all pending ones, because
   // a new kind may also change the first query
@@ -108,18 +112,19 @@ function PanelSettings(props: SettingsProps) {
     isBusy,
     set: (wanted) => draft.derive((data) => editsForType(data, wanted, metrics ?? new Map())),
   })
-  const kindName = kinds.find(([one]) => one === source.type)?.[1] ?? source.type
+  const kindName = kinds.find(({ type }) => type === source.type)?.name ?? source.type
   // The styles of an old table are matched in another way than overrides, so a conversion could change its columns in
   // Grafana
   const isOldTable = source.oldType.startsWith('table')
+
   return (
     <>
-      <TextField label="Title" value={panel.title} isBusy={isBusy} set={(title) => type({ title })} />
+      <TextField label="Title" value={panel.title} isBusy={isBusy} set={(title) => applyAfterPause({ title })} />
       <TextField
         label="Description"
         value={panel.description}
         isBusy={isBusy}
-        set={(description) => type({ description })}
+        set={(description) => applyAfterPause({ description })}
       />
       {source.oldType !== '' && (
         <Notice kind="info">
@@ -133,22 +138,19 @@ function PanelSettings(props: SettingsProps) {
         <KindChoice type={kind} set={setKind} />
       </Group>
       {panel.kind === 'text' ? (
-        <Group
-          title="Text"
-          summary={{ html: 'HTML', code: 'Code' }[panel.options.mode ?? ''] ?? 'Markdown'}
-          isOpenAtFirst
-        >
+        <Group title="Text" summary={textModeNames[panel.options.mode ?? ''] ?? 'Markdown'} isOpenAtFirst>
           <TextArea
             label="Content"
             value={panel.options.content ?? ''}
             isBusy={isBusy}
-            set={(content) => type({ content })}
+            set={(content) => applyAfterPause({ content })}
           />
         </Group>
       ) : (
         <Queries {...props} metrics={metrics} />
       )}
-      {!isOldTable && groupsOf[panel.kind].map((Settings, i) => <Settings key={`${panel.kind} ${i}`} {...props} />)}
+      {!isOldTable &&
+        settingsByKind[panel.kind].map((Settings, i) => <Settings key={`${panel.kind} ${i}`} {...props} />)}
     </>
   )
 }

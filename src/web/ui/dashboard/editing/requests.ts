@@ -7,40 +7,55 @@ import { tenantUid } from '../../../../../protocols/http/dashboards/dashboards.t
 
 const url = (name: string, parameters: Parameters): string =>
   `api/promhive/dashboard/${name}?${formOf(parameters).toString()}`
-const json = { 'Content-Type': 'application/json' }
+const jsonHeaders = { 'Content-Type': 'application/json' }
+
+/** The text from which the server begins a new dashboard. */
+export const emptyDashboard = ''
 
 /**
  * Has the server apply edits to a dashboard's JSON text, without saving it.
- * @param text '' for a new dashboard.
+ * @param text `emptyDashboard` for a new dashboard.
  * @param path the JSON path of the panel that the response should describe.
  */
-export async function drafted(text: string, edits: readonly DashboardEdit[] = [], path = ''): Promise<DraftData> {
-  const response = await exchange('POST', url('draft', {}), JSON.stringify({ text, edits, path }), json)
+export async function requestDraft(text: string, edits: readonly DashboardEdit[] = [], path = ''): Promise<DraftData> {
+  const response = await exchange('POST', url('draft', {}), JSON.stringify({ text, edits, path }), jsonHeaders)
   return (JSON.parse(response) as Readonly<{ data: DraftData }>).data
 }
 
-export const sourceOf = (uid: string): Promise<string> => exchange('GET', url('source', { uid }))
-export const earlierSource = (uid: string, version: string): Promise<string> =>
+/** The saved JSON text of a dashboard. */
+export const fetchSource = (uid: string): Promise<string> => exchange('GET', url('source', { uid }))
+export const fetchEarlierSource = (uid: string, version: string): Promise<string> =>
   exchange('GET', url('versions', { uid, version }))
 
 /**
- * @param replaced the version that was edited; null for a new dashboard.
+ * @param replacedVersion the version that was edited; null for a new dashboard.
  * @param resolves also overwrites conflicting versions that other nodes of a hive have saved.
  */
 export async function save(
   uid: string,
   text: string,
-  replaced: string | null,
+  replacedVersion: string | null,
   { resolves = false } = {},
 ): Promise<void> {
-  await exchange('PUT', url('source', { uid, ...(resolves && { resolve: '1' }) }), text, {
-    ...json,
-    ...(replaced === null ? { 'If-None-Match': '*' } : { 'If-Match': `"${replaced}"` }),
-  })
+  const precondition = replacedVersion === null ? { 'If-None-Match': '*' } : { 'If-Match': `"${replacedVersion}"` }
+  const parameters = { uid, ...(resolves && { resolve: '1' }) }
+  await exchange('PUT', url('source', parameters), text, { ...jsonHeaders, ...precondition })
 }
 
 export async function remove(uid: string, version: string): Promise<void> {
   await exchange('DELETE', url('source', { uid }), null, { 'If-Match': `"${version}"` })
+}
+
+// With the dash between them, these parts stay within the 40 characters that a uid may have
+const titleCharsMax = 32
+const randomChars = 5
+
+/** Such as `my-dashboard-k3x9a`. */
+function newUid(title: string): string {
+  const withoutAccents = title.normalize('NFKD').toLowerCase().replace(/\p{M}/gu, '')
+  const words = withoutAccents.match(/[a-z0-9]+/g) ?? ['dashboard']
+  const randomDigits = Math.random().toString(36).slice('0.'.length)
+  return `${words.join('-').slice(0, titleCharsMax)}-${randomDigits.slice(0, randomChars)}`
 }
 
 /**
@@ -53,13 +68,10 @@ export async function saveAsNew(
   title: string,
   edits: readonly DashboardEdit[] = [],
 ): Promise<string> {
-  const words = title
-    .normalize('NFKD')
-    .toLowerCase()
-    .replace(/\p{M}/gu, '')
-    .match(/[a-z0-9]+/g) ?? ['dashboard']
-  const uid = `${words.join('-').slice(0, 32)}-${Math.random().toString(36).slice(2, 7)}`
-  await save(tenantUid(uid, tenant), (await drafted(text, [{ kind: 'dashboard', uid, title }, ...edits])).text, null)
+  const uid = newUid(title)
+  const draft = await requestDraft(text, [{ kind: 'dashboard', uid, title }, ...edits])
+  const noEarlierVersion = null
+  await save(tenantUid(uid, tenant), draft.text, noEarlierVersion)
   return tenantUid(uid, tenant)
 }
 

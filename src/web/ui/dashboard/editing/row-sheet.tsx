@@ -25,39 +25,42 @@ type Props = SheetProps &
 export function RowSheet({ draft, row, rows, select, close }: Props) {
   const position = rows.findIndex(({ index }) => index === row)
   // Closes the pane if its row no longer exists
-  useEffect(() => void (position < 0 && close()), [position])
+  useEffect(() => {
+    if (position < 0) close()
+  }, [position])
   if (position < 0) return null
 
   const { isBusy } = draft
-  const { row: data, panels } = rows[position]!
+  const { row: rowPanel, panels } = rows[position]!
 
+  /** @param step -1 for up, and 1 for down. */
   const move = (step: number): void => {
-    const to = rows[position + step]?.index
+    const newPosition = position + step
+    const to = rows[newPosition]?.index
     if (to === undefined) return
     draft.apply({ kind: 'moveRow', row, to })
+
     // Keeps the moved row selected. Its index is looked up again, because a move may add or remove untitled sections
-    void draft
-      .settled()
-      .then(
-        (isMoved) =>
-          isMoved &&
-          select(
-            titledRows(arranged(draft.data!.dashboard.panels, {}, { isEdited: true }).sections)[position + step]
-              ?.index ?? to,
-          ),
-      )
+    void draft.settled().then((isMoved) => {
+      if (!isMoved) return
+      const noVariables = {}
+      const { sections } = arranged(draft.data!.dashboard.panels, noVariables, { isEdited: true })
+      select(titledRows(sections)[newPosition]?.index ?? to)
+    })
   }
 
   const remove = ({ keepsPanels }: Readonly<{ keepsPanels: boolean }>): void => {
     draft.apply({ kind: 'removeRow', row, keepsPanels })
-    void draft.settled().then((isRemoved) => isRemoved && close())
+    void draft.settled().then((isRemoved) => {
+      if (isRemoved) close()
+    })
   }
 
   const settings = (
     <>
       <TextField
         label="Title"
-        value={data!.title}
+        value={rowPanel!.title}
         isBusy={isBusy}
         set={(title) => draft.type({ kind: 'row', row, title })}
       />
@@ -72,12 +75,16 @@ export function RowSheet({ draft, row, rows, select, close }: Props) {
       </Setting>
       <CheckField
         label="Collapsed by default"
-        value={data!.isCollapsed}
+        value={rowPanel!.isCollapsed}
         isBusy={isBusy}
         set={(isCollapsed) => draft.apply({ kind: 'row', row, isCollapsed })}
       />
       <p class="hint small">The panels of a collapsed row send no queries until it is opened.</p>
-      <RepeatChoice draft={draft} value={data!.repeat} set={(repeat) => draft.apply({ kind: 'row', row, repeat })} />
+      <RepeatChoice
+        draft={draft}
+        value={rowPanel!.repeat}
+        set={(repeat) => draft.apply({ kind: 'row', row, repeat })}
+      />
       <Actions>
         <Button kind="danger" icon={Trash2} onClick={() => remove({ keepsPanels: true })}>
           {panels.length === 0 ? 'Delete the row' : 'Delete only the row'}

@@ -10,7 +10,10 @@ type Props = Readonly<{ section: Section; isSelected: boolean; addPanel: () => v
 
 export function RowTools({ section, isSelected, addPanel, edit }: Props) {
   const element = useRef<HTMLSpanElement>(null)
-  useEffect(() => void (isSelected && element.current?.scrollIntoView({ block: 'nearest' })), [isSelected])
+  useEffect(() => {
+    if (isSelected) element.current?.scrollIntoView({ block: 'nearest' })
+  }, [isSelected])
+
   return (
     <span ref={element} class={styles.rowTools}>
       <Button kind="plain" isSmall icon={Plus} label={`Add a panel to ${rowTitleOf(section)}`} onClick={addPanel}>

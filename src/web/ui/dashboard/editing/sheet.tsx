@@ -22,12 +22,15 @@ export function Sheet({ label, tabs, close }: Props) {
   const [tab, setTab] = useState(names[0]!)
   const element = useRef<HTMLElement>(null)
   useEffect(() => {
-    const before = document.activeElement
+    const previouslyFocused = document.activeElement
     // A field of the sheet has taken the focus already
-    if (before !== null && element.current?.contains(before) === true) return
+    if (previouslyFocused !== null && element.current?.contains(previouslyFocused) === true) return
     element.current?.focus()
-    return () => void (before instanceof HTMLElement && before.focus({ preventScroll: true }))
+    return () => {
+      if (previouslyFocused instanceof HTMLElement) previouslyFocused.focus({ preventScroll: true })
+    }
   }, [])
+
   return (
     <section ref={element} class={styles.sheet} aria-label={label} tabIndex={-1} data-sheet data-undimmed>
       <div class={styles.head}>
@@ -46,11 +49,12 @@ export function Sheet({ label, tabs, close }: Props) {
 }
 
 /** Whether each group is open, by its title. Shared by all sheets, so that the next panel has the same groups open. */
-const opened = new Map<string, boolean>()
+const isOpenByTitle = new Map<string, boolean>()
 
 type GroupProps = Readonly<{
   title: string
-  /** The group's current settings, in a few words. */ summary?: string
+  /** The group's current settings, in a few words. */
+  summary?: string
   isOpenAtFirst?: boolean
   /** In a large window, the group lies below the dashboard, where it has more room. */
   isWide?: boolean
@@ -59,14 +63,17 @@ type GroupProps = Readonly<{
 
 /** Settings that can be folded away. */
 export function Group({ title, summary = '', isOpenAtFirst = false, isWide = false, children }: GroupProps) {
-  const [isOpen, setOpen] = useState(opened.get(title) ?? isOpenAtFirst)
-  const toggled = (isNowOpen: boolean): void => (opened.set(title, isNowOpen), setOpen(isNowOpen))
+  const [isOpen, setOpen] = useState(isOpenByTitle.get(title) ?? isOpenAtFirst)
+  const onToggled = (isNowOpen: boolean): void => {
+    isOpenByTitle.set(title, isNowOpen)
+    setOpen(isNowOpen)
+  }
   return (
     <details
       class={styles.group}
       data-wide={isWide || undefined}
       open={isOpen}
-      onToggle={(event) => toggled(event.currentTarget.open)}
+      onToggle={(event) => onToggled(event.currentTarget.open)}
     >
       <Summary>
         <b>{title}</b> <span class={styles.summary}>{summary}</span>

@@ -17,15 +17,17 @@ const gapPx = 8
 const sheetBesidePx = 960
 /** Panels of at most this many columns have no room for buttons beside their title. */
 const smallColumnsMax = 5
+/** A panel cannot be resized to fewer columns or lines. */
+const sizeMin = 2
+const scrollEveryMs = 50
 
 type Grip = 'Move' | 'Resize'
 const clamp = (value: number, min: number, max: number): number => Math.max(min, Math.min(max, value))
 
 /** The place after a move or resize by `right` columns and `down` lines, kept within the grid. */
-function changed([x, y, width, height]: Place, grip: Grip, right: number, down: number): Place {
-  return grip === 'Move'
-    ? [clamp(x + right, 0, gridColumns - width), Math.max(0, y + down), width, height]
-    : [x, y, clamp(width + right, 2, gridColumns - x), clamp(height + down, 2, gridHeightMax)]
+function placeAfter([x, y, width, height]: Place, grip: Grip, right: number, down: number): Place {
+  if (grip === 'Move') return [clamp(x + right, 0, gridColumns - width), Math.max(0, y + down), width, height]
+  return [x, y, clamp(width + right, sizeMin, gridColumns - x), clamp(height + down, sizeMin, gridHeightMax)]
 }
 
 /**
@@ -33,10 +35,13 @@ function changed([x, y, width, height]: Place, grip: Grip, right: number, down: 
  * Moving a panel by this distance swaps the two.
  */
 function linesToNeighbour({ place: [x, y, width] }: Placed, { panels }: Section, direction: number): number {
-  const distances = panels.flatMap(({ place }) =>
-    place[0] < x + width && x < place[0] + place[2] && Math.sign(place[1] - y) === direction ? [place[1] - y] : [],
-  )
-  return distances.length === 0 ? 0 : direction > 0 ? smallest(distances) : largest(distances)
+  const distances = panels.flatMap(({ place: [otherX, otherY, otherWidth] }) => {
+    const sharesColumns = otherX < x + width && x < otherX + otherWidth
+    const distance = otherY - y
+    return sharesColumns && Math.sign(distance) === direction ? [distance] : []
+  })
+  if (distances.length === 0) return 0
+  return direction > 0 ? smallest(distances) : largest(distances)
 }
 
 type Props = Readonly<{
@@ -50,6 +55,7 @@ type Props = Readonly<{
 
 export function PanelTools({ placed, section, isSelected, edit, move }: Props) {
   const name = placed.panel.title || 'this panel'
+  const [, , width] = placed.place
   const element = useRef<HTMLSpanElement>(null)
   useEffect(() => {
     if (isSelected)
@@ -57,12 +63,13 @@ export function PanelTools({ placed, section, isSelected, edit, move }: Props) {
         ?.closest('[data-panel]')
         ?.scrollIntoView({ block: innerWidth < sheetBesidePx ? 'start' : 'nearest' })
   }, [isSelected])
+
   return (
     <span
       ref={element}
       class={styles.tools}
       data-selected={isSelected || undefined}
-      data-small={placed.place[2] <= smallColumnsMax || undefined}
+      data-small={width <= smallColumnsMax || undefined}
     >
       <span class={styles.buttons}>
         <Handle grip="Move" name={name} placed={placed} section={section} move={move} />
@@ -94,30 +101,41 @@ type Drop = Readonly<{ place: Place; outline: Place; row?: Readonly<{ index: num
 /** A moved panel goes to the row under the pointer. */
 function dropOf({ pageX, pageY, clientX, clientY, columnPx }: Drag, grip: Grip, from: Place, section: Section): Drop {
   const down = Math.round((clientY + scrollY - pageY) / linePx)
-  const place = changed(from, grip, Math.round((clientX + scrollX - pageX) / columnPx), down)
+  const right = Math.round((clientX + scrollX - pageX) / columnPx)
+  const place = placeAfter(from, grip, right, down)
+
   const rows = [...document.querySelectorAll<HTMLElement>('[data-rows] > [data-row]')]
-  const row = rows.findLast((one) => one.getBoundingClientRect().top <= clientY) ?? rows[0]!
+  const row = rows.findLast((candidate) => candidate.getBoundingClientRect().top <= clientY) ?? rows[0]!
   const index = Number(row.dataset['row'])
   if (grip === 'Resize' || index === section.index) return { place, outline: place }
+
+  const [, fromY] = from
   const [x, , width, height] = place
   const topPx = row.querySelector('[data-grid]')?.getBoundingClientRect().top ?? clientY
   return {
     place: [x, Math.max(0, Math.floor((clientY - topPx) / linePx)), width, height],
-    outline: [x, from[1] + down, width, height],
+    outline: [x, fromY + down, width, height],
     row: { index, title: row.dataset['title'] ?? '' },
   }
 }
 
+/** -1 if the pointer is near the top of the window, 1 if it is near the bottom, and 0 otherwise. */
+function scrollDirection({ clientY, pageY }: Drag): number {
+  const hasMoved = Math.abs(clientY + scrollY - pageY) > gapPx
+  if (!hasMoved) return 0
+  if (clientY < 2 * linePx) return -1
+  return clientY > innerHeight - linePx ? 1 : 0
+}
+
 /** Scrolls while the pointer is near the top or bottom of the window, so that a drag reaches every row. */
-function useEdgeScrolling(drag: Drag | null, scrolled: () => void): void {
-  const hasMoved = drag !== null && Math.abs(drag.clientY + scrollY - drag.pageY) > gapPx
-  const direction = !hasMoved ? 0 : drag.clientY < 2 * linePx ? -1 : drag.clientY > innerHeight - linePx ? 1 : 0
+function useEdgeScrolling(drag: Drag | null, onScrolled: () => void): void {
+  const direction = drag === null ? 0 : scrollDirection(drag)
   useEffect(() => {
     if (direction === 0) return
     const timer = window.setInterval(() => {
       scrollBy(0, direction * linePx)
-      scrolled()
-    }, 50)
+      onScrolled()
+    }, scrollEveryMs)
     return () => window.clearInterval(timer)
   }, [direction])
 }
@@ -131,16 +149,19 @@ function Handle({
 }: Pick<Props, 'placed' | 'section' | 'move'> & Readonly<{ grip: Grip; name: string }>) {
   const { place } = placed
   const [drag, setDrag] = useState<Drag | null>(null)
-  const focused = useRef<HTMLElement | null>(null)
+  const handleToRefocus = useRef<HTMLElement | null>(null)
   // A panel that changes places is moved in the document, which takes the focus away
   useEffect(() => {
-    if (document.activeElement === document.body) focused.current?.focus()
-    focused.current = null
+    if (document.activeElement === document.body) handleToRefocus.current?.focus()
+    handleToRefocus.current = null
   }, [place.join()])
-  /** Moves or resizes the panel, unless its place stays the same. */
-  const finish = (wanted: Place): void => void (wanted.join() === place.join() || move(wanted))
+
+  const moveIfChanged = (newPlace: Place): void => {
+    if (newPlace.join() !== place.join()) move(newPlace)
+  }
   // A copy of the state renders the outline again after each step of scrolling
-  useEdgeScrolling(drag, () => setDrag((now) => now && { ...now }))
+  useEdgeScrolling(drag, () => setDrag((current) => current && { ...current }))
+
   return (
     <>
       <Button
@@ -164,18 +185,20 @@ function Handle({
         onPointerUp={({ clientX, clientY }) => {
           if (drag === null) return
           const drop = dropOf({ ...drag, clientX, clientY }, grip, place, section)
-          if (drop.row === undefined) finish(drop.place)
+          if (drop.row === undefined) moveIfChanged(drop.place)
           else move(drop.place, drop.row.index)
         }}
         onLostPointerCapture={() => setDrag(null)}
         onKeyDown={(event) => {
-          const [right, down] = arrows[event.key] ?? [0, 0]
-          if (right === 0 && down === 0) return
+          const arrow = arrows[event.key]
+          if (arrow === undefined) return
           event.preventDefault()
-          focused.current = event.currentTarget
-          finish(
-            changed(place, grip, right, grip === 'Move' && down !== 0 ? linesToNeighbour(placed, section, down) : down),
-          )
+          handleToRefocus.current = event.currentTarget
+
+          const [right, down] = arrow
+          const swapsWithNeighbour = grip === 'Move' && down !== 0
+          const lines = swapsWithNeighbour ? linesToNeighbour(placed, section, down) : down
+          moveIfChanged(placeAfter(place, grip, right, lines))
         }}
       />
       {drag !== null && <Outline from={place} columnPx={drag.columnPx} drop={dropOf(drag, grip, place, section)} />}
@@ -185,10 +208,11 @@ function Handle({
 
 /** Shows where a dragged panel will be. */
 function Outline({ from, columnPx, drop: { outline, row } }: Readonly<{ from: Place; columnPx: number; drop: Drop }>) {
+  const [fromX, fromY] = from
   const [x, y, width, height] = outline
   const style = {
-    left: `${(x - from[0]) * columnPx}px`,
-    top: `${(y - from[1]) * linePx}px`,
+    left: `${(x - fromX) * columnPx}px`,
+    top: `${(y - fromY) * linePx}px`,
     width: `${width * columnPx - gapPx}px`,
     height: `${height * linePx - gapPx}px`,
   }

@@ -9,7 +9,7 @@ import { newPanelTitle, textPanelTitle } from '../titles.ts'
 import { isOutcome, promqlOf, recipeOf, type Calculation, type Recipe } from './recipe.ts'
 
 /** `http_request_duration_seconds` becomes "HTTP request duration". */
-function wordsOf({ name }: Metric): string {
+function metricWords({ name }: Metric): string {
   return name
     .replace(/(_(seconds|milliseconds|bytes))?(_total)?$/, '')
     .replace(/[_:.]+/g, ' ')
@@ -19,7 +19,9 @@ function wordsOf({ name }: Metric): string {
 /** A filter in words. In a pattern, `5..` becomes `5xx`, `|` becomes a comma, and escapes are removed. */
 function filterText({ value, isEqual, isRegex }: Matcher): string {
   const text = isRegex
-    ? value.replace(/\b(\d)\.\./g, '$1xx').replace(/\\(.)|\|/g, (_, sign?: string) => sign ?? ', ')
+    ? value
+        .replace(/\b(\d)\.\./g, '$1xx')
+        .replace(/\\(.)|\|/g, (_, escapedCharacter?: string) => escapedCharacter ?? ', ')
     : value
   return isEqual ? text : `not ${text}`
 }
@@ -37,36 +39,45 @@ const suffixes: Readonly<Partial<Record<Calculation, string>>> = {
   observations: ', observations per second',
 }
 
-function subjectOf(words: string, calculation: Calculation, isErrors: boolean): string {
-  if (calculation === 'ratio')
-    return isErrors ? `${words.replace(/\brequests$|s$/, '').trim()} error rate`.trim() : `share of ${words}`
-  return isErrors ? `${words.replace(/s$/, '')} errors` : words
+function subjectOf(words: string, calculation: Calculation, countsErrors: boolean): string {
+  if (calculation === 'ratio') {
+    if (!countsErrors) return `share of ${words}`
+    // "HTTP requests" becomes "HTTP error rate", and other plurals lose their `s`
+    const noun = words.replace(/\brequests$|s$/, '').trim()
+    return `${noun} error rate`.trim()
+  }
+  return countsErrors ? `${words.replace(/s$/, '')} errors` : words
 }
 
 export function titleOf({ metric, calculation, filters, by }: Recipe): string {
   // A filter for server errors, such as `code=~"5.."`
-  const isErrors = (one: Matcher): boolean => isOutcome(one.name) && filterText(one) === '5xx'
-  const words = wordsOf(metric)
-  const subject = subjectOf(words, calculation, filters.some(isErrors))
+  const isErrorFilter = (filter: Matcher): boolean => isOutcome(filter.name) && filterText(filter) === '5xx'
+  const words = metricWords(metric)
+  const subject = subjectOf(words, calculation, filters.some(isErrorFilter))
+
   // `queue_bytes` by `queue` is the size of each queue
-  const size = by.includes(words) && metric.name.endsWith('_bytes') ? ' size' : ''
+  const sizeWord = by.includes(words) && metric.name.endsWith('_bytes') ? ' size' : ''
   const groups = by.filter((label) => label !== words)
-  const others = filters.filter((one) => !isErrors(one)).map(filterText)
+  const otherFilters = filters.filter((filter) => !isErrorFilter(filter)).map(filterText)
   const suffix = suffixes[calculation] ?? `, ${calculation}`
-  const title = subject + size + suffix + (groups.length > 0 ? ` by ${groups.join(', ')}` : '')
-  return title.charAt(0).toUpperCase() + title.slice(1) + (others.length > 0 ? ` (${others.join('; ')})` : '')
+  const grouping = groups.length > 0 ? ` by ${groups.join(', ')}` : ''
+  const restrictions = otherFilters.length > 0 ? ` (${otherFilters.join('; ')})` : ''
+
+  const title = subject + sizeWord + suffix + grouping
+  return title.charAt(0).toUpperCase() + title.slice(1) + restrictions
 }
 
 export function unitFor({ metric: { name }, calculation }: Recipe): string {
   if (calculation === 'ratio') return 'percentunit'
+
   // `unitOf` needs a syntax tree, so this builds one for the metric, inside `rate` if the recipe has that
   const leaf = { name, text: name, type: 'vector', parts: [] } as const
-  const unit =
-    calculation === 'observations'
-      ? 'count:/s'
-      : unitOf(calculation === 'rate' ? { ...leaf, name: 'rate', parts: [leaf] } : leaf)
+  const tree = calculation === 'rate' ? { ...leaf, name: 'rate', parts: [leaf] } : leaf
+  const unit = calculation === 'observations' ? 'count:/s' : unitOf(tree)
+
+  if (unit === 'count:/s' && /request/.test(name)) return 'reqps'
   // Grafana has no unit for seconds since 1970
-  return unit === 'count:/s' && /request/.test(name) ? 'reqps' : unit === 'time' ? '' : unit
+  return unit === 'time' ? '' : unit
 }
 
 function legendOf(recipe: Recipe): string {
@@ -86,29 +97,36 @@ export const unitIn = ({ options, field }: PanelData): string => options.yUnit ?
 export function editsFor(
   { dashboard, panel: source }: DraftData,
   index: number,
-  next: Recipe,
+  newRecipe: Recipe,
   metrics: ReadonlyMap<string, Metric>,
 ): DashboardEdit[] {
   const panel = dashboard.panels.find(({ path }) => path === source?.path)
   if (source === null || panel === undefined) return []
   const { path, type, queries } = source
+
   // The query's recipe before this change. Null if the builder has not written its expression
-  const before = recipeOf(queries[index]?.expr ?? '', metrics)
+  const oldRecipe = recipeOf(queries[index]?.expr ?? '', metrics)
   /** The new default, if the setting is empty or still has its old default. Undefined leaves the setting unchanged. */
-  const following = (present: string, defaultOf: (recipe: Recipe) => string): string | undefined =>
-    present === '' || (before !== null && present === defaultOf(before)) ? defaultOf(next) : undefined
+  const updatedDefault = (current: string, defaultOf: (recipe: Recipe) => string): string | undefined => {
+    const followsRecipe = current === '' || (oldRecipe !== null && current === defaultOf(oldRecipe))
+    return followsRecipe ? defaultOf(newRecipe) : undefined
+  }
+
   // Grafana's automatic legend, `__auto`, counts as empty
-  const legend = following(queries[index]?.legend.replace(/^__auto$/, '') ?? '', legendOf)
-  const query = { kind: 'query', path, index, expr: promqlOf(next), legend } as const
+  const legend = updatedDefault(queries[index]?.legend.replace(/^__auto$/, '') ?? '', legendOf)
+  const query = { kind: 'query', path, index, expr: promqlOf(newRecipe), legend } as const
   if (index > 0) return [query]
-  const title = following(panel.title === newPanelTitle || panel.title === textPanelTitle ? '' : panel.title, titleOf)
-  const wantedType =
-    next.calculation === 'heatmap'
-      ? 'heatmap'
-      : before?.calculation === 'heatmap' && type === 'heatmap'
-        ? 'timeseries'
-        : type
-  return [query, { kind: 'panel', path, title, type: wantedType, unit: following(unitIn(panel), unitFor) }]
+
+  const hasPlaceholderTitle = panel.title === newPanelTitle || panel.title === textPanelTitle
+  const title = updatedDefault(hasPlaceholderTitle ? '' : panel.title, titleOf)
+  const unit = updatedDefault(unitIn(panel), unitFor)
+  return [query, { kind: 'panel', path, title, type: typeAfterChange(type, oldRecipe, newRecipe), unit }]
+}
+
+/** A panel becomes a heat map with the calculation `heatmap`, and a graph again when that calculation is left. */
+function typeAfterChange(type: string, oldRecipe: Recipe | null, newRecipe: Recipe): string {
+  if (newRecipe.calculation === 'heatmap') return 'heatmap'
+  return oldRecipe?.calculation === 'heatmap' && type === 'heatmap' ? 'timeseries' : type
 }
 
 /**
@@ -120,12 +138,15 @@ export function editsForType(data: DraftData, type: string, metrics: ReadonlyMap
   const recipe = recipeOf(data.panel.queries[0]?.expr ?? '', metrics)
   const { path } = data.panel
   const isNewText =
-    type === 'text' && data.dashboard.panels.some((one) => one.path === path && one.title === newPanelTitle)
+    type === 'text' && data.dashboard.panels.some((panel) => panel.path === path && panel.title === newPanelTitle)
   const change = { kind: 'panel', path, type, title: isNewText ? textPanelTitle : undefined } as const
-  if (recipe?.metric.type !== 'histogram' || (recipe.calculation === 'heatmap') === (type === 'heatmap'))
-    return [change]
-  return [
-    ...editsFor(data, 0, { ...recipe, by: [], calculation: type === 'heatmap' ? 'heatmap' : 'p90' }, metrics),
-    change,
-  ]
+  if (recipe?.metric.type !== 'histogram') return [change]
+
+  const needsBuckets = type === 'heatmap'
+  const queriesBuckets = recipe.calculation === 'heatmap'
+  if (needsBuckets === queriesBuckets) return [change]
+
+  const firstQuery = 0
+  const newRecipe: Recipe = { ...recipe, by: [], calculation: needsBuckets ? 'heatmap' : 'p90' }
+  return [...editsFor(data, firstQuery, newRecipe, metrics), change]
 }

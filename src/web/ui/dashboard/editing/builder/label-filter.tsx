@@ -18,6 +18,7 @@ const statusClasses = Object.entries({
 })
 const loadedMax = 5_000
 const listedMax = 100
+const shownCharsMax = 200
 /** A longer list gets a search field. */
 const unfilteredMax = 10
 
@@ -28,9 +29,9 @@ const patternsOf = ({ value, isRegex }: Matcher): readonly string[] =>
 /** Null without patterns. A single plain value needs no regular expression. */
 function matcherOf(name: string, patterns: readonly string[], isEqual: boolean): Matcher | null {
   if (patterns.length === 0) return null
-  const plain = patterns[0]!.replace(/\\(.)/gs, '$1')
-  const isRegex = patterns.length > 1 || escapedRegex(plain) !== patterns[0]
-  return { name, value: isRegex ? patterns.join('|') : plain, isRegex, isEqual }
+  const unescaped = patterns[0]!.replace(/\\(.)/gs, '$1')
+  const isRegex = patterns.length > 1 || escapedRegex(unescaped) !== patterns[0]
+  return { name, value: isRegex ? patterns.join('|') : unescaped, isRegex, isEqual }
 }
 
 type Props = Readonly<{
@@ -52,30 +53,27 @@ export function LabelFilter({ label, selector, variables, filter, set }: Props) 
 
   const chosen = filter === null ? [] : patternsOf(filter)
   const isEqual = filter?.isEqual ?? true
-  /**
-   * The text of each entry, by its pattern. The dashboard's variable of the same name comes first, then classes of
-   * status codes if the label has such codes.
-   */
-  const offered = new Map([
-    ...(variables.includes(label) ? [[`$${label}`, `$${label} (variable)`] as const] : []),
-    ...(isOutcome(label) && values.some((value) => /^[1-5]\d\d$/.test(value)) ? statusClasses : []),
-    ...values.map((value) => [escapedRegex(value), value] as const),
-  ])
+  const hasStatusCodes = isOutcome(label) && values.some((value) => /^[1-5]\d\d$/.test(value))
+
+  // The dashboard's variable of the same name comes first, then classes of status codes, and then the values
+  const textByPattern = new Map<string, string>()
+  if (variables.includes(label)) textByPattern.set(`$${label}`, `$${label} (variable)`)
+  if (hasStatusCodes) for (const [pattern, text] of statusClasses) textByPattern.set(pattern, text)
+  for (const value of values) textByPattern.set(escapedRegex(value), value)
+
   // Chosen patterns stay in the list even if no series has them, so that they can be deselected
-  const all = [...chosen.filter((one) => !offered.has(one)).map((one) => [one, one] as const), ...offered]
+  const onlyChosen = chosen.filter((pattern) => !textByPattern.has(pattern))
+  const entries = [...onlyChosen.map((pattern) => [pattern, pattern] as const), ...textByPattern]
 
-  const found = loaded.answer === null ? [] : all.filter(([, text]) => matches(search, text))
+  const found = loaded.answer === null ? [] : entries.filter(([, text]) => matches(search, text))
   // Enter chooses the first entry, so an exact match comes first
-  found.sort(([, a], [, b]) => Number(b === search.trim()) - Number(a === search.trim()))
+  const rankOf = (text: string): number => (text === search.trim() ? 0 : 1)
+  found.sort(([, a], [, b]) => rankOf(a) - rankOf(b))
 
-  const toggle = (pattern: string): void =>
-    set(
-      matcherOf(
-        label,
-        chosen.includes(pattern) ? chosen.filter((one) => one !== pattern) : [...chosen, pattern],
-        isEqual,
-      ),
-    )
+  const toggle = (pattern: string): void => {
+    const patterns = chosen.includes(pattern) ? chosen.filter((other) => other !== pattern) : [...chosen, pattern]
+    set(matcherOf(label, patterns, isEqual))
+  }
 
   return (
     <Picker>
@@ -90,7 +88,7 @@ export function LabelFilter({ label, selector, variables, filter, set }: Props) 
           choose={(mode) => set({ ...filter, isEqual: mode === 'keep' })}
         />
       )}
-      {all.length > unfilteredMax && <Filter value={search} set={setSearch} what="values" isWide />}
+      {entries.length > unfilteredMax && <Filter value={search} set={setSearch} what="values" isWide />}
       <LoadBoundary of={[loaded]} />
       <MenuItems>
         {found.slice(0, listedMax).map(([pattern, text]) => (
@@ -100,7 +98,7 @@ export function LabelFilter({ label, selector, variables, filter, set }: Props) 
             isChosen={chosen.includes(pattern)}
             onClick={() => toggle(pattern)}
           >
-            {text.slice(0, 200)}
+            {text.slice(0, shownCharsMax)}
           </MenuItem>
         ))}
       </MenuItems>

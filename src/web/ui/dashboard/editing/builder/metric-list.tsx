@@ -18,32 +18,43 @@ export function useMetrics(): Metrics | null {
   const metadata = useApi<Metadata>('api/v1/metadata', { parameters: { limit_per_metric: '1' } })
   return useMemo(() => {
     if (names === null || metadata.state === 'loading') return null
-    return new Map(metricsOf(names.data, metadata.answer?.data ?? {}).map((one) => [one.name, one]))
+    return new Map(metricsOf(names.data, metadata.answer?.data ?? {}).map((metric) => [metric.name, metric]))
   }, [names, metadata])
 }
 
 /** Longer lists are grouped. */
 const ungroupedMax = 20
-/** The number of items that are shown at first. Each click on "more" adds five times this number. */
-const itemsStep = 100
+const firstItemsCount = 100
+/** The number of items that each click on "more" adds. */
+const moreItemsCount = 500
+const helpCharsMax = 200
+
+/** The metrics with the same first word, which is the group's `name`. */
+type MetricGroup = Readonly<{ name: string; count: number }>
+const isGroup = (item: Metric | MetricGroup): item is MetricGroup => 'count' in item
+
+/** The part of a name up to its first `_`, `:` or `.`. A leading one of these belongs to the word. */
+const firstWord = (name: string): string => /^.[^_:.]*/s.exec(name)?.[0] ?? ''
+
+/** A group of one is shown as that metric. */
+const groupItems = (groups: ReadonlyMap<string, readonly Metric[]>): (Metric | MetricGroup)[] =>
+  Array.from(groups, ([name, members]) => (members.length === 1 ? members[0]! : { name, count: members.length }))
 
 export function MetricList({ metrics, choose }: Readonly<{ metrics: Metrics; choose: (metric: Metric) => void }>) {
   const [search, setSearch] = useState('')
   /** The first word of the opened group; '' while the groups are listed. */
   const [prefix, setPrefix] = useState('')
-  const [count, setCount] = useState(itemsStep)
+  const [shownCount, setShownCount] = useState(firstItemsCount)
 
   const found = [...metrics.values()].filter(({ name, help }) => matches(search, `${name} ${help}`))
   // Enter chooses the first match, which must be the metric whose whole name was typed
-  found.sort((a, b) => Number(b.name === search.trim()) - Number(a.name === search.trim()))
+  const rankOf = ({ name }: Metric): number => (name === search.trim() ? 0 : 1)
+  found.sort((a, b) => rankOf(a) - rankOf(b))
 
-  const groups = Map.groupBy(found, ({ name }) => /^.[^_:.]*/s.exec(name)?.[0] ?? '')
+  const groups = Map.groupBy(found, ({ name }) => firstWord(name))
   const isGrouped = search === '' && found.length > ungroupedMax && groups.size > 1
-  // An item is a metric, or a group with its `count`. A group of one is shown as that metric
-  const items =
-    isGrouped && prefix === ''
-      ? [...groups].map(([name, members]) => (members.length === 1 ? members[0]! : { name, count: members.length }))
-      : ((isGrouped ? groups.get(prefix) : found) ?? [])
+  let items: readonly (Metric | MetricGroup)[] = found
+  if (isGrouped) items = prefix === '' ? groupItems(groups) : (groups.get(prefix) ?? [])
 
   return (
     <Picker>
@@ -55,17 +66,19 @@ export function MetricList({ metrics, choose }: Readonly<{ metrics: Metrics; cho
             All metrics
           </MenuItem>
         )}
-        {items.slice(0, count).map((item) => (
-          <MenuItem key={item.name} onClick={() => ('count' in item ? setPrefix(item.name) : choose(item))}>
+        {items.slice(0, shownCount).map((item) => (
+          <MenuItem key={item.name} onClick={() => (isGroup(item) ? setPrefix(item.name) : choose(item))}>
             <span class={styles.entry}>
-              <code>{'count' in item ? `${item.name}_…` : item.name}</code>{' '}
-              <small>{'count' in item ? `${item.count} metrics` : item.type !== 'unknown' && item.type}</small>{' '}
-              {'help' in item && item.help !== '' && <small>{item.help.slice(0, 200)}</small>}
+              <code>{isGroup(item) ? `${item.name}_…` : item.name}</code>{' '}
+              <small>{isGroup(item) ? `${item.count} metrics` : item.type !== 'unknown' && item.type}</small>{' '}
+              {!isGroup(item) && item.help !== '' && <small>{item.help.slice(0, helpCharsMax)}</small>}
             </span>
           </MenuItem>
         ))}
-        {items.length > count && (
-          <MenuItem onClick={() => setCount(count + 5 * itemsStep)}>{items.length - count} more</MenuItem>
+        {items.length > shownCount && (
+          <MenuItem onClick={() => setShownCount(shownCount + moreItemsCount)}>
+            {items.length - shownCount} more
+          </MenuItem>
         )}
       </MenuItems>
     </Picker>

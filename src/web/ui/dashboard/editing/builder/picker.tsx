@@ -10,9 +10,9 @@ function focusFilter({ key, ctrlKey, metaKey, currentTarget }: KeyboardEvent): v
 
 /** In the filter, the down arrow goes to the first match, and Enter chooses it. */
 function leaveFilter(event: KeyboardEvent, filter: HTMLInputElement): void {
-  const first = (event.currentTarget as Element).querySelector<HTMLElement>('[data-menu] > button')
-  if (event.key === 'ArrowDown') first?.focus()
-  else if (event.key === 'Enter' && filter.value.trim() !== '') first?.click()
+  const firstMatch = (event.currentTarget as Element).querySelector<HTMLElement>('[data-menu] > button')
+  if (event.key === 'ArrowDown') firstMatch?.focus()
+  else if (event.key === 'Enter' && filter.value.trim() !== '') firstMatch?.click()
   else return
 
   event.preventDefault()

@@ -32,53 +32,75 @@ type Props = Readonly<{
 
 export function QueryBuilder({ metrics, recipe, isEmpty, wantsBuckets, variables, set }: Props) {
   /** Starts a new recipe for a metric, with the calculation that is suggested for its type. */
-  const begin = (metric: Metric): void => {
+  const startRecipe = (metric: Metric): void => {
     if (metric === recipe?.metric) return
     const calculation =
       wantsBuckets && metric.type === 'histogram' ? 'heatmap' : calculationsFor({ metric, filters: [] })[0]!
     set({ metric, calculation, filters: [], by: [] })
   }
-  const text = recipe?.metric.name ?? (isEmpty ? 'Choose a metric' : 'Replace with a metric')
+
+  const buttonText = recipe?.metric.name ?? (isEmpty ? 'Choose a metric' : 'Replace with a metric')
   return (
     <>
       <Setting label="Metric" isGroup>
         <Dropdown
           label="Metrics"
-          button={{ class: styles.metric, title: recipe?.metric.help || text }}
-          text={[<span class={styles.cut}>{text}</span>, <Icon of={ChevronDown} />]}
+          button={{ class: styles.metric, title: recipe?.metric.help || buttonText }}
+          text={[<span class={styles.cut}>{buttonText}</span>, <Icon of={ChevronDown} />]}
         >
-          {(close) => <MetricList metrics={metrics} choose={(metric) => (close(), begin(metric))} />}
+          {(close) => (
+            <MetricList
+              metrics={metrics}
+              choose={(metric) => {
+                close()
+                startRecipe(metric)
+              }}
+            />
+          )}
         </Dropdown>
       </Setting>
       {recipe !== null && (
-        <Choices recipe={recipe} variables={variables} change={(some) => set(consistent({ ...recipe, ...some }))} />
+        <Choices
+          recipe={recipe}
+          variables={variables}
+          change={(changedChoices) => set(consistent({ ...recipe, ...changedChoices }))}
+        />
       )}
     </>
   )
 }
 
-type ChoicesProps = Readonly<{ recipe: Recipe; variables: readonly string[]; change: (some: Partial<Recipe>) => void }>
+type ChoicesProps = Readonly<{
+  recipe: Recipe
+  variables: readonly string[]
+  change: (changedChoices: Partial<Recipe>) => void
+}>
 
 /** The settings below the metric. After each change, `consistent` replaces a calculation that no longer fits. */
 function Choices({ recipe, variables, change }: ChoicesProps) {
   const { metric, calculation, filters, by } = recipe
   const selector = selectorOf(metric, [])
-  const known = useApi<readonly string[]>('api/v1/labels', { parameters: { 'match[]': selector } }).answer?.data ?? []
-  const labels = known.filter((name) => name !== '__name__' && (name !== 'le' || !metric.hasBuckets))
-  const unfiltered = labels.filter((label) => !filters.some(({ name }) => name === label))
+  const allLabels =
+    useApi<readonly string[]>('api/v1/labels', { parameters: { 'match[]': selector } }).answer?.data ?? []
+  const labels = allLabels.filter((name) => name !== '__name__' && (name !== 'le' || !metric.hasBuckets))
+  const unfilteredLabels = labels.filter((label) => !filters.some(({ name }) => name === label))
+  const groupingLabels = [...new Set([...labels, ...by])]
+
+  /** Replaces the filter at this index, or with null removes it. The index after the last one appends a filter. */
   const setFilter = (i: number, filter: Matcher | null): void =>
     change({ filters: filter === null ? filters.toSpliced(i, 1) : filters.toSpliced(i, 1, filter) })
   // `value` shows each series as it is, so it cannot be grouped
-  const choose = (chosen: string): void =>
+  const chooseCalculation = (chosen: string): void =>
     change({ calculation: chosen as Calculation, ...(chosen === 'value' && { by: [] }) })
+
   return (
     <>
       <Setting label="Show">
         <Choice
           aria-label="Show"
           value={calculation}
-          choose={choose}
-          options={calculationsFor(recipe).map((one) => [one, calculationNames[one]])}
+          choose={chooseCalculation}
+          options={calculationsFor(recipe).map((option) => [option, calculationNames[option]])}
         />
       </Setting>
       <Setting label="Filters" isGroup>
@@ -107,28 +129,33 @@ function Choices({ recipe, variables, change }: ChoicesProps) {
             />
           </Joined>
         ))}
-        {unfiltered.length > 0 && (
+        {unfilteredLabels.length > 0 && (
           <Dropdown label="New filter" text="Add a filter" button={{ kind: 'plain', isSmall: true, icon: Plus }}>
             {(close) => (
               <NewFilter
-                labels={unfiltered}
+                labels={unfilteredLabels}
                 selector={selector}
                 variables={variables}
-                set={(next) => (close(), setFilter(filters.length, next))}
+                set={(next) => {
+                  close()
+                  setFilter(filters.length, next)
+                }}
               />
             )}
           </Dropdown>
         )}
       </Setting>
-      {calculation !== 'heatmap' && labels.length + by.length > 0 && (
+      {calculation !== 'heatmap' && groupingLabels.length > 0 && (
         <Setting label="Group by" isGroup>
-          {[...new Set([...labels, ...by])].map((label) => (
+          {groupingLabels.map((label) => (
             <Button
               key={label}
               isSmall
               class={styles.chip}
               aria-pressed={by.includes(label)}
-              onClick={() => change({ by: by.includes(label) ? by.filter((one) => one !== label) : [...by, label] })}
+              onClick={() =>
+                change({ by: by.includes(label) ? by.filter((other) => other !== label) : [...by, label] })
+              }
             >
               <span class={styles.cut}>{label}</span>
             </Button>
@@ -147,14 +174,14 @@ type NewProps = Readonly<{
 }>
 
 /** Lists the labels, and then the values of the chosen one. */
-function NewFilter({ labels, ...others }: NewProps) {
+function NewFilter({ labels, ...filterProps }: NewProps) {
   const [label, setLabel] = useState('')
-  if (label !== '') return <LabelFilter label={label} filter={null} {...others} />
+  if (label !== '') return <LabelFilter label={label} filter={null} {...filterProps} />
   return (
     <MenuItems>
-      {labels.map((one) => (
-        <MenuItem key={one} onClick={() => setLabel(one)}>
-          {one}
+      {labels.map((name) => (
+        <MenuItem key={name} onClick={() => setLabel(name)}>
+          {name}
         </MenuItem>
       ))}
     </MenuItems>

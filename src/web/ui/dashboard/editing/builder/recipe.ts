@@ -1,7 +1,7 @@
 // A recipe is the choices in the query builder: metric, calculation, filters and grouping. This file converts a recipe
 // to PromQL and back. Dashboards store only the expression, so the recipe is parsed from it for editing.
 import type { Metric } from '../../../../../../protocols/http/metric-types.ts'
-import { matchersText, readMatchers, type Matcher } from '../../../alerts/matchers.ts'
+import { operatorOf, readMatchers, type Matcher } from '../../../alerts/matchers.ts'
 
 export const calculationNames = {
   rate: 'Rate per second',
@@ -30,14 +30,14 @@ export type Recipe = Readonly<{
   by: readonly string[]
 }>
 
-const ofGauge = ['value', 'sum', 'avg', 'min', 'max'] as const
+const gaugeCalculations = ['value', 'sum', 'avg', 'min', 'max'] as const
 /** The calculations for each type of metric, the suggested one first. */
-const ofType: Readonly<Record<Metric['type'], readonly Calculation[]>> = {
+const calculationsByType: Readonly<Record<Metric['type'], readonly Calculation[]>> = {
   counter: ['rate', 'ratio', 'increase'],
   histogram: ['p90', 'p50', 'p95', 'p99', 'heatmap', 'mean', 'observations'],
   summary: ['mean', 'observations'],
-  gauge: ofGauge,
-  unknown: [...ofGauge, 'rate'],
+  gauge: gaugeCalculations,
+  unknown: [...gaugeCalculations, 'rate'],
 }
 
 /** Whether a label usually says how a request has ended. */
@@ -47,7 +47,9 @@ export const isOutcome = (label: string): boolean => /(^|[_.])(code|status|resul
  * The calculations that fit, with the suggested one first. A ratio compares the filtered outcomes with all outcomes.
  */
 export const calculationsFor = ({ metric, filters }: Pick<Recipe, 'metric' | 'filters'>): readonly Calculation[] =>
-  ofType[metric.type].filter((one) => one !== 'ratio' || filters.some(({ name }) => isOutcome(name)))
+  calculationsByType[metric.type].filter(
+    (calculation) => calculation !== 'ratio' || filters.some(({ name }) => isOutcome(name)),
+  )
 
 /** Replaces a calculation that does not fit the other choices. */
 export function consistent(recipe: Recipe): Recipe {
@@ -59,30 +61,34 @@ export function consistent(recipe: Recipe): Recipe {
 
 const labelText = (label: string): string => (/^[a-zA-Z_]\w*$/.test(label) ? label : JSON.stringify(label))
 
+/** Unlike Alertmanager, PromQL wants quotes around label names with dots. */
+const filterText = (filter: Matcher): string =>
+  labelText(filter.name) + operatorOf(filter) + JSON.stringify(filter.value)
+
 function selectorText(name: string, filters: readonly Matcher[]): string {
-  const isPlain = /^[a-zA-Z_:][\w:]*$/.test(name)
-  // Unlike Alertmanager, PromQL wants quotes around label names with dots.
-  // Prints each matcher with the placeholder name `_`, and replaces that by the label
-  const matchers = filters.map((one) => labelText(one.name) + matchersText([{ ...one, name: '_' }]).slice(1))
-  const inside = [...(isPlain ? [] : [JSON.stringify(name)]), ...matchers].join(', ')
-  return (isPlain ? name : '') + (inside === '' ? '' : `{${inside}}`)
+  const matchers = filters.map(filterText)
+  const needsQuotes = !/^[a-zA-Z_:][\w:]*$/.test(name)
+  if (needsQuotes) return `{${[JSON.stringify(name), ...matchers].join(', ')}}`
+  return matchers.length === 0 ? name : `${name}{${matchers.join(', ')}}`
 }
+
+const quantiles = { p50: 0.5, p90: 0.9, p95: 0.95, p99: 0.99 }
 
 export function promqlOf({ metric: { name, type, hasBuckets }, calculation, filters, by }: Recipe): string {
   const aggregated = (operator: string, inner: string, labels = by): string =>
     labels.length === 0 ? `${operator}(${inner})` : `${operator} by (${labels.map(labelText).join(', ')}) (${inner})`
-  const rate = (suffix: string, labels = by, matchers = filters): string =>
-    aggregated('sum', `rate(${selectorText(name + suffix, matchers)}[$__rate_interval])`, labels)
+  const rate = (metricName: string, { labels = by, matchers = filters } = {}): string =>
+    aggregated('sum', `rate(${selectorText(metricName, matchers)}[$__rate_interval])`, labels)
   const isNative = type === 'histogram' && !hasBuckets
-  const buckets = isNative ? rate('') : rate('_bucket', ['le', ...by])
+  const buckets = isNative ? rate(name) : rate(`${name}_bucket`, { labels: ['le', ...by] })
+
   switch (calculation) {
     case 'rate':
-      return rate('')
+      return rate(name)
     case 'ratio': {
-      const others = filters.filter((one) => !isOutcome(one.name))
-      const all = rate('', by, others)
+      const total = rate(name, { matchers: filters.filter((filter) => !isOutcome(filter.name)) })
       // A counter of errors may not exist before the first error
-      return `(${rate('')} or 0 * ${all}) / ${all}`
+      return `(${rate(name)} or 0 * ${total}) / ${total}`
     }
     case 'increase':
       return aggregated('sum', `increase(${selectorText(name, filters)}[$__range])`)
@@ -90,13 +96,13 @@ export function promqlOf({ metric: { name, type, hasBuckets }, calculation, filt
     case 'p90':
     case 'p95':
     case 'p99':
-      return `histogram_quantile(${Number(calculation.slice(1)) / 100}, ${buckets})`
+      return `histogram_quantile(${quantiles[calculation]}, ${buckets})`
     case 'heatmap':
       return buckets
     case 'mean':
-      return isNative ? `histogram_avg(${buckets})` : `${rate('_sum')} / ${rate('_count')}`
+      return isNative ? `histogram_avg(${buckets})` : `${rate(`${name}_sum`)} / ${rate(`${name}_count`)}`
     case 'observations':
-      return isNative ? `histogram_count(${buckets})` : rate('_count')
+      return isNative ? `histogram_count(${buckets})` : rate(`${name}_count`)
     case 'value':
       return selectorText(name, filters)
     case 'sum':
@@ -110,7 +116,10 @@ export function promqlOf({ metric: { name, type, hasBuckets }, calculation, filt
 const quoted = String.raw`"(?:[^"\\]|\\.)*"`
 /** Matches from the start of an expression to the end of its first `by (…)`, and captures the list of labels. */
 const grouping = new RegExp(String.raw`^[^"]*?\bby ?\(((?:${quoted}|[^")])*)\)`)
-/** A selector is followed by its range, by the end of an aggregation, or by nothing. */
+/**
+ * Captures a selector's unquoted metric name, and the text in its braces. A selector is followed by its range, by the
+ * end of an aggregation, or by nothing.
+ */
 const selector = new RegExp(String.raw`(?:^|\()([a-zA-Z_:][\w:]*)?(?:\{((?:${quoted}|[^"}])*)\})?(?=[[)]|$)`)
 /** A quoted metric name at the start of a selector's braces, and the matchers after it. */
 const leadingName = new RegExp(`^(${quoted})(?:,|$)(.*)`, 's')
@@ -120,20 +129,36 @@ const withoutSpaces = (expr: string): string => expr.replace(new RegExp(String.r
 /** Longer expressions were not made by the builder. */
 const lengthMax = 10_000
 
+/** The metric name of the expression's first selector, and the text of its matchers. */
+function readSelector(expr: string): Readonly<{ name: string; matchersText: string }> {
+  const withoutGrouping = expr.replace(grouping, '').trim()
+  const [, plainName, inBraces = ''] = selector.exec(withoutGrouping) ?? []
+  if (plainName !== undefined) return { name: plainName, matchersText: inBraces }
+
+  const [, quotedName = '', matchersText = inBraces] = leadingName.exec(inBraces) ?? []
+  return { name: unquoted(quotedName), matchersText }
+}
+
+/** The labels in the expression's first `by (…)`. */
+function readGroupingLabels(expr: string): string[] {
+  const [, labelList = ''] = grouping.exec(expr) ?? []
+  const labels = labelList.match(new RegExp(String.raw`${quoted}|\w+`, 'g')) ?? []
+  return labels.map(unquoted)
+}
+
 /**
  * Null if the builder would not write this expression. Extracts metric, filters and grouping, and then tries which
  * calculation reproduces the expression.
  */
 export function recipeOf(expr: string, metrics: ReadonlyMap<string, Metric>): Recipe | null {
   if (expr.length > lengthMax) return null
-  const [, plainName, inside = ''] = selector.exec(expr.replace(grouping, '').trim()) ?? []
-  const [, quotedName, rest = inside] = plainName === undefined ? (leadingName.exec(inside) ?? []) : []
-  const name = plainName ?? unquoted(quotedName ?? '')
+
+  const { name, matchersText } = readSelector(expr)
   const metric = metrics.get(name) ?? metrics.get(name.replace(/_(bucket|sum|count)$/, ''))
-  const filters = readMatchers(rest)
+  const filters = readMatchers(matchersText)
   if (metric === undefined || filters === null) return null
-  const labels = (grouping.exec(expr)?.[1]?.match(new RegExp(String.raw`${quoted}|\w+`, 'g')) ?? []).map(unquoted)
-  const by = labels.filter((label) => label !== 'le' || !metric.hasBuckets)
+
+  const by = readGroupingLabels(expr).filter((label) => label !== 'le' || !metric.hasBuckets)
   const candidates = calculationsFor({ metric, filters }).map((calculation) => ({ metric, calculation, filters, by }))
-  return candidates.find((one) => withoutSpaces(promqlOf(one)) === withoutSpaces(expr)) ?? null
+  return candidates.find((recipe) => withoutSpaces(promqlOf(recipe)) === withoutSpaces(expr)) ?? null
 }
