@@ -384,7 +384,7 @@ function maintenanceMetrics(storage: Storage, workers: readonly WorkerStatus[]):
     gauge(
       'prometheus_tsdb_clean_start',
       '-1: lockfile is disabled. 0: a lockfile from a previous execution was replaced. 1: lockfile creation was clean',
-      storage.cleanStart ? 1 : 0,
+      storage.hasLockFile ? Number(storage.cleanStart) : -1,
     ),
     gauge(
       'prometheus_tsdb_retention_limit_bytes',

@@ -117,6 +117,8 @@ export interface Storage {
   readonly openedMs: number
   /** Whether the last run ended cleanly. */
   readonly cleanStart: boolean
+  /** False if a flag has turned off the lock of the data directory. */
+  readonly hasLockFile: boolean
   /** The current settings. */
   readonly settings: StorageSettings
   /** The number of damaged files without a metric of their own: the layout, and the head of a Prometheus. */
@@ -205,9 +207,7 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
     // Waits until the lock also excludes other programs, such as Prometheus. The changes so far are only in promhive/,
     // which they do not use
     await lock?.settled
-    // Sweeps before workers start, because a worker that restarts later must not delete files that another is writing
-    sweepUnfinished(disk, dataDirectory)
-    sweepBlockFiles(disk, dataDirectory)
+    sweepBeforeWorkersStart(disk, dataDirectory)
 
     await recoverSetAside(options, deps, layout, ownLog)
 
@@ -309,6 +309,7 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
       chunkRangeMs: options.chunkRangeMs,
       openedMs,
       cleanStart,
+      hasLockFile: options.lockFile,
       filesDamaged: damaged ? 1 : 0,
       get settings() {
         return settings
@@ -368,6 +369,12 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
     lock?.release()
     throw thrown
   }
+}
+
+/** Deletes leftover files. A worker cannot do that, because after its restart another may be writing such files. */
+function sweepBeforeWorkersStart(disk: StorageDependencies['disk'], dataDirectory: string): void {
+  sweepUnfinished(disk, dataDirectory)
+  sweepBlockFiles(disk, dataDirectory)
 }
 
 /** Creates the data directory if it is missing. Returns its lock, or null if none is wanted. */
