@@ -71,3 +71,7 @@ it('shows heaps, actors, threads, and nothing of locks', async () => {
   expect(await (await fetch(`${server.url}/debug/pprof/cmdline`)).text()).toContain('--storage.workers=1')
   expect((await fetch(`${server.url}/debug/pprof/trace`)).status).toBe(501)
 })
+
+it.each(['none', 'constructor'])('knows no profile named %s', async (kind) => {
+  expect((await fetch(`${server.url}/debug/pprof/${kind}`)).status).toBe(404)
+})

@@ -75,7 +75,7 @@ export async function profileResponse(
         'Could not enable tracing: execution traces are of the Go runtime, this program does not run on it',
       )
   }
-  if (descriptions[kind] === undefined) return pprofError(404, 'Unknown profile')
+  if (!Object.hasOwn(descriptions, kind)) return pprofError(404, 'Unknown profile')
 
   const requestedSeconds = Math.trunc(Number(form.first('seconds')))
   const seconds = Number.isFinite(requestedSeconds) && requestedSeconds > 0 ? requestedSeconds : null
