@@ -89,7 +89,7 @@ function labelledGauge(name: string, help: string, values: readonly LabelledValu
 }
 
 function gauge(name: string, help: string, value: number): MetricFamily {
-  return labelledGauge(name, help, [{ labels: [], value }])
+  return singleMetric('gauge', `promhive_cluster_${name}`, help, value)
 }
 
 /**

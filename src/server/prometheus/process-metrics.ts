@@ -144,7 +144,7 @@ export function processMetrics(
         },
       ),
       infoMetric('go_info', 'Information about the runtime environment.', { version: process.version }),
-      infoMetric('nodejs_version_info', 'Version of Node.js.', { version: process.version }),
+      singleMetric('gauge', 'nodejs_version_info', 'Version of Node.js.', 1, ['version', process.version]),
     ]
   }
 }
