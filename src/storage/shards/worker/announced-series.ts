@@ -10,30 +10,38 @@ import type { Shard } from './shard.ts'
 
 /** Small records let a reader do other work in between. */
 const seriesPerRecord = 2_000
+/** The records are never appended to a log, so they have no time of appending. */
+const noAppendTimeMs = 0
+/** The value of the samples that only carry the time of a series' newest sample. */
+const dummyValue = 0
 
 export function announcedSeries({ publishers, head, applied, modulus }: Shard): Base {
   const labels = new ByteWriter(1024)
-  const all = Array.from(publishers, ([publisher, { refs, replicas, lastSequence }]) => {
+  const recordsByPublisher = Array.from(publishers, ([publisher, { refs, replicas, lastSequence }]) => {
     const records: Uint8Array[] = []
     const builder = new WriteBatchBuilder()
-    let count = 0
-    // An entry is the series' number in the head + 1, or 0 for an unused ref
-    refs.forEach((entry, ref) => {
-      if (entry === 0) return
+    let seriesCount = 0
+    refs.forEach((seriesPlusOne, ref) => {
+      // 0 marks an unused ref
+      if (seriesPlusOne === 0) return
+      const series = seriesPlusOne - 1
+
       labels.length = 0
       // A series from an HA pair gets a tag with its server, and with the state of its deduplication
-      if (replicas?.[ref]) writeReplicaTag(replicas[ref], labels, head.replicas.base(entry - 1))
-      head.writeLabels(entry - 1, labels)
+      if (replicas?.[ref]) writeReplicaTag(replicas[ref], labels, head.replicas.base(series))
+      head.writeLabels(series, labels)
       builder.announce(ref, labels.written())
-      const newestMs = head.xor.times[entry - 1]!
-      // This sample only carries the time, so its value is 0
-      if (newestMs > -Infinity) builder.add(ref, newestMs, 0)
-      if (++count % seriesPerRecord === 0) records.push(builder.encode(0))
+
+      const newestMs = head.xor.times[series]!
+      if (newestMs > -Infinity) builder.add(ref, newestMs, dummyValue)
+      if (++seriesCount % seriesPerRecord === 0) records.push(builder.encode(noAppendTimeMs))
     })
-    // A modulus above 1 shows that the shard has split. The reader must learn that even if there are no series
-    if (!builder.empty || modulus > 1) records.push(builder.encode(0))
+
+    // Each split of the shard doubles its modulus. The reader must learn of a split even if there are no series
+    const hasSplit = modulus > 1
+    if (!builder.empty || hasSplit) records.push(builder.encode(noAppendTimeMs))
     for (const record of records) markModulus(record, modulus)
     return { publisher, sequence: lastSequence, records }
   })
-  return { offset: applied, publishers: all }
+  return { offset: applied, publishers: recordsByPublisher }
 }

@@ -9,8 +9,8 @@ const entriesMax = 2_000
 export type ArrivalState = Readonly<{ from: number; offsets: readonly number[]; oldestMs: readonly number[] }>
 
 export class Arrivals {
-  /** Offset up to which nothing is known. */
-  #from: number
+  /** Arrivals are not known for offsets below this one. */
+  #unknownUntil: number
   /**
    * Offsets of records, and the time of each one's oldest sample. Both increase, because a record is dropped from the
    * list when a later one has a sample that is at least as old.
@@ -19,7 +19,7 @@ export class Arrivals {
   readonly #oldestMs: number[]
 
   constructor({ from, offsets, oldestMs }: ArrivalState = { from: 0, offsets: [], oldestMs: [] }) {
-    this.#from = from
+    this.#unknownUntil = from
     this.#offsets = [...offsets]
     this.#oldestMs = [...oldestMs]
   }
@@ -28,26 +28,28 @@ export class Arrivals {
   note(offset: number, sampleMs: number): void {
     const offsets = this.#offsets
     const oldestMs = this.#oldestMs
-    const ms = Math.floor(sampleMs / roundMs) * roundMs
-    while (oldestMs.length > 0 && oldestMs.at(-1)! >= ms) {
+    const roundedMs = Math.floor(sampleMs / roundMs) * roundMs
+    while (oldestMs.length > 0 && oldestMs.at(-1)! >= roundedMs) {
       oldestMs.pop()
       offsets.pop()
     }
     offsets.push(offset)
-    oldestMs.push(ms)
+    oldestMs.push(roundedMs)
     if (offsets.length <= entriesMax) return
-    // the first two entries become one, with the later offset and the older time
+
+    // Merges the first two entries: keeps the later offset (the second one) and the older time (the first one)
     offsets.shift()
     oldestMs.splice(1, 1)
   }
 
   /** The time of the oldest sample after a record; Infinity if there was none; -Infinity if unknown. */
   oldestSince(offset: number): number {
-    if (offset < this.#from) return -Infinity
-    return this.#oldestMs[this.#offsets.findIndex((one) => one > offset)] ?? Infinity
+    if (offset < this.#unknownUntil) return -Infinity
+    const index = this.#offsets.findIndex((entryOffset) => entryOffset > offset)
+    return this.#oldestMs[index] ?? Infinity
   }
 
   state(): ArrivalState {
-    return { from: this.#from, offsets: [...this.#offsets], oldestMs: [...this.#oldestMs] }
+    return { from: this.#unknownUntil, offsets: [...this.#offsets], oldestMs: [...this.#oldestMs] }
   }
 }

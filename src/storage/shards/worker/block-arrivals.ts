@@ -1,11 +1,13 @@
 // Records which blocks have arrived from elsewhere (a join, backfill, import or restore), so that retention rules leave
-// them alone for one delay (docs/internals/retention-rules.md#arrivals). An arrival is a group of blocks that wait
-// together. Arrivals are stored in each shard's manifest, which copies and splits of a replica inherit. They identify
-// blocks by their compaction sources, which merges and rewrites preserve.
+// them alone for one delay: the time in which a notice tells the operator what the rules will remove
+// (docs/internals/retention-rules.md#arrivals). An arrival is a group of blocks that wait together.
 //
-// In a hive, every such block is imported, which reports it. A single server simply finds them in its directory, so its
-// manifests also list the blocks that it knows (`knownBlocks`). Foreign blocks, which have series of all shards, count
-// as those of shard 0. A manifest is the file that says what a shard should contain.
+// Arrivals are stored in each shard's manifest, the file that says what the shard should contain. Copies and splits of
+// a replica inherit it. Arrivals identify blocks by their compaction sources, which merges and rewrites preserve.
+//
+// In a hive, the import of such a block calls `add`. A single server simply finds new blocks in its directory, so its
+// manifests also list the blocks that it already knows (`knownBlocks`). Foreign blocks, which have series of all
+// shards, are listed with shard 0.
 import type { TimeSpan } from '../../../../protocols/bus/repair-messages.ts'
 import { largest, smallest } from '../../../core/base/extremes.ts'
 import type { BlockMeta } from '../../tsdb/block/meta.ts'
@@ -27,97 +29,102 @@ export type BlockArrivalsDependencies = Readonly<{
  * An arrival accepts further blocks for this share of the delay. Its blocks wait together, and can be merged. Each new
  * block restarts the delay, so without this limit a daily backfill would keep its first samples for ever.
  */
-const openShare = 0.1
+const openShareOfDelay = 0.1
 
 export class BlockArrivals {
   readonly #deps: BlockArrivalsDependencies
-  readonly #sets = new WeakMap<readonly string[], ReadonlySet<string>>()
+  readonly #setCache = new WeakMap<readonly string[], ReadonlySet<string>>()
 
   constructor(deps: BlockArrivalsDependencies) {
     this.#deps = deps
   }
 
   all(): BlockArrival[] {
-    return [...this.#deps.shards.keys()].flatMap((shard) => this.#of(shard))
+    return [...this.#deps.shards.keys()].flatMap((shard) => this.#arrivalsOf(shard))
   }
 
   /** Whether retention rules must leave a block alone. Only for blocks that this worker manages. */
   isWaiting(meta: BlockMeta): boolean {
     if (this.#deps.setup.hive !== undefined && isForeign(meta)) return true
-    return this.#isUnlisted(meta) || this.#of(shardOf(meta)).some((arrival) => this.#includes(arrival, meta))
+    if (this.#isUnlisted(meta)) return true
+    return this.#arrivalsOf(shardOf(meta)).some((arrival) => this.#includes(arrival, meta))
   }
 
   /**
    * A key that is equal for blocks whose delays end together. Only such blocks may be merged: merging others would
    * prolong or shorten a delay.
    */
-  groupOf(meta: BlockMeta): string {
+  mergeGroupOf(meta: BlockMeta): string {
     if (this.#isUnlisted(meta)) return meta.ulid
-    // A 1 or a 0 for each arrival of the shard, by whether it includes the block
-    return this.#of(shardOf(meta))
-      .map((arrival) => Number(this.#includes(arrival, meta)))
+    return this.#arrivalsOf(shardOf(meta))
+      .map((arrival) => (this.#includes(arrival, meta) ? '1' : '0'))
       .join('')
   }
 
   /** Whether an arrival of this block's shard overlaps its time range. */
-  overlap(meta: BlockMeta): boolean {
-    return this.#of(shardOf(meta)).some((arrival) => overlaps(arrival, spanOf(meta)))
+  hasOverlapWith(meta: BlockMeta): boolean {
+    return this.#arrivalsOf(shardOf(meta)).some((arrival) => overlaps(arrival, spanOf(meta)))
   }
 
   /** Begins the delay of new blocks of one shard. The caller saves the manifest. */
   add(shard: number, metas: readonly BlockMeta[]): void {
     if (metas.length === 0) return
-    const arrivals = this.#of(shard)
-    const open = arrivals.filter(({ isOpen }) => isOpen).slice(-1)
-    const spans: TimeSpan[] = [...open, ...metas.map(spanOf)]
+    const arrivals = this.#arrivalsOf(shard)
+    // The blocks join the newest arrival that still accepts blocks. Without one, they form a new arrival
+    const openArrival = arrivals.findLast(({ isOpen }) => isOpen)
+    const spans: TimeSpan[] = metas.map(spanOf)
+    if (openArrival !== undefined) spans.unshift(openArrival)
+
     const joined: BlockArrival = {
       startMs: smallest(spans.map(({ startMs }) => startMs)),
       endMs: largest(spans.map(({ endMs }) => endMs)),
-      sources: [...open.flatMap(({ sources }) => sources), ...metas.map((meta) => sourcesOf(meta)[0]!)],
+      sources: [...(openArrival?.sources ?? []), ...metas.map(firstSourceOf)],
       announced: null,
-      ageMs: open[0]?.ageMs ?? 0,
+      ageMs: openArrival?.ageMs ?? 0,
       isOpen: true,
     }
-    this.#change(shard, [...arrivals.filter((arrival) => arrival !== open[0]), joined])
+    this.#setArrivals(shard, [...arrivals.filter((arrival) => arrival !== openArrival), joined])
   }
 
   /**
    * Adds a block to the arrivals that overlap its time range, because it may have their samples under another source.
    * Returns whether there are such arrivals. The caller saves the manifest.
    */
-  share(meta: BlockMeta): boolean {
-    this.#extend(meta, (arrival) => overlaps(arrival, spanOf(meta)))
-    return this.overlap(meta)
+  addToOverlapping(meta: BlockMeta): boolean {
+    this.#addToArrivals(meta, (arrival) => overlaps(arrival, spanOf(meta)))
+    return this.hasOverlapWith(meta)
   }
 
-  /** Registers a block that this worker has written. @param parents those of its parents that are open. */
-  written(meta: BlockMeta, parents: readonly BlockMeta[]): void {
+  /** Registers a block that this worker has written. @param parents the open blocks from which it was made. */
+  addWritten(meta: BlockMeta, parents: readonly BlockMeta[]): void {
     const { manifests } = this.#deps
     const shard = shardOf(meta)
     const { knownBlocks } = manifests.of(shard)
     if (knownBlocks !== undefined) manifests.change(shard, { knownBlocks: [...knownBlocks, meta.ulid] })
-    // A block inherits the arrivals of its parents. Usually its sources do that, but a rewritten damaged block has new
-    // ones
-    const hasInherited = this.#extend(meta, (arrival) => parents.some((parent) => this.#includes(arrival, parent)))
+
+    // A block belongs to the arrivals of its parents. It usually has their sources, which is enough. But the rewrite of
+    // a damaged block has new sources, so it must be added
+    const hasInherited = this.#addToArrivals(meta, (arrival) =>
+      parents.some((parent) => this.#includes(arrival, parent)),
+    )
     if (hasInherited || knownBlocks !== undefined) manifests.save(shard)
   }
 
   /** Removes a block from its arrival, when the replay shows that the shard itself cut it just before a crash. */
-  recognize(meta: BlockMeta): void {
-    const arrivals = this.#of(shardOf(meta))
-    if (!arrivals.some(({ sources }) => this.#setOf(sources).has(meta.ulid))) return
-    const others = arrivals.map((one) => ({ ...one, sources: one.sources.filter((source) => source !== meta.ulid) }))
-    this.#change(
-      shardOf(meta),
-      others.filter(({ sources }) => sources.length > 0),
-    )
+  removeIfCutHere(meta: BlockMeta): void {
+    const arrivals = this.#arrivalsOf(shardOf(meta))
+    if (!arrivals.some(({ sources }) => this.#cachedSet(sources).has(meta.ulid))) return
+    const remaining = arrivals
+      .map((arrival) => ({ ...arrival, sources: arrival.sources.filter((source) => source !== meta.ulid) }))
+      .filter(({ sources }) => sources.length > 0)
+    this.#setArrivals(shardOf(meta), remaining)
   }
 
   /**
    * Forgets a deleted block, so that it counts as new if it is copied back from a snapshot. The caller or the next
    * reload saves the manifest.
    */
-  removed(meta: BlockMeta): void {
+  forgetDeleted(meta: BlockMeta): void {
     const { manifests } = this.#deps
     const knownBlocks = manifests.of(shardOf(meta)).knownBlocks?.filter((ulid) => ulid !== meta.ulid)
     if (knownBlocks !== undefined) manifests.change(shardOf(meta), { knownBlocks })
@@ -132,9 +139,12 @@ export class BlockArrivals {
     const { setup, shards, manifests } = this.#deps
     const byShard = Map.groupBy(metas, shardOf)
     for (const shard of shards.keys()) {
-      if (this.#listsBlocks) this.#list(shard, byShard.get(shard) ?? [], present)
-      else if (manifests.of(shard).knownBlocks !== undefined)
+      if (this.#tracksKnownBlocks) {
+        this.#updateKnownBlocks(shard, byShard.get(shard) ?? [], present)
+      } else if (manifests.of(shard).knownBlocks !== undefined) {
+        // The server has joined a hive, or no longer has retention rules. Without rules, it drops its arrivals too
         manifests.change(shard, { knownBlocks: undefined, ...(setup.hive === undefined && { arrivals: [] }) })
+      }
     }
   }
 
@@ -144,99 +154,108 @@ export class BlockArrivals {
    */
   count({ rules, delayMs, passedMs }: Announcement): void {
     const { shards, manifests } = this.#deps
-    for (const shard of shards.keys().filter((id) => this.#of(id).length > 0)) {
-      const counted = this.#of(shard).map((arrival) => {
-        // The notice of a new arrival, or of other rules, is shown only from now on
+    for (const shard of shards.keys().filter((id) => this.#arrivalsOf(id).length > 0)) {
+      const updated = this.#arrivalsOf(shard).map((arrival) => {
+        // The wait begins at 0 if the arrival is new or the rules have changed, because the notice was not shown yet
         const waitedMs = arrival.announced?.rules === rules ? arrival.announced.waitedMs + passedMs : 0
         const ageMs = arrival.ageMs + passedMs
-        return { ...arrival, announced: { rules, waitedMs }, ageMs, isOpen: ageMs < openShare * delayMs }
+        return { ...arrival, announced: { rules, waitedMs }, ageMs, isOpen: ageMs < openShareOfDelay * delayMs }
       })
-      this.#change(
-        shard,
-        counted.filter(({ announced }) => announced.waitedMs < delayMs),
-      )
+      const stillWaiting = updated.filter(({ announced }) => announced.waitedMs < delayMs)
+      this.#setArrivals(shard, stillWaiting)
       manifests.save(shard)
     }
   }
 
-  get #listsBlocks(): boolean {
+  /** True on a single server with a file of retention rules. */
+  get #tracksKnownBlocks(): boolean {
     const { hive, ruleDelay } = this.#deps.setup
     return hive === undefined && ruleDelay !== undefined
   }
 
-  #list(shard: number, metas: readonly BlockMeta[], present: ReadonlySet<string>): void {
+  #updateKnownBlocks(shard: number, metas: readonly BlockMeta[], present: ReadonlySet<string>): void {
     const { setup, manifests } = this.#deps
-    const before = manifests.of(shard).knownBlocks
-    // If the manifest has no list yet: a delay of the rules that begins now covers all blocks anyway, so all count as
-    // known. If the delay continues, release 0.9 ran last, and foreign blocks may have been added since
-    const known = before ?? metas.filter((meta) => setup.ruleDelay === 'begins' || !isForeign(meta)).map(nameOf)
-    const isKnown = (ulid: string): boolean => this.#setOf(known).has(ulid)
-    const unknown = metas.filter(({ ulid }) => !isKnown(ulid))
-    const staying = known.filter((ulid) => present.has(ulid))
-    if (before !== undefined && unknown.length === 0 && staying.length === known.length) return
+    const storedUlids = manifests.of(shard).knownBlocks
+    // For a manifest that has no list yet. If the rules' delay begins with this start, it protects all blocks anyway.
+    // If it continues from an earlier run, that was release 0.9, and foreign blocks may have been added since
+    const isInitiallyKnown = (meta: BlockMeta): boolean => setup.ruleDelay === 'begins' || !isForeign(meta)
+    const knownUlids = storedUlids ?? metas.filter(isInitiallyKnown).map(ulidOf)
+    const isKnown = (ulid: string): boolean => this.#cachedSet(knownUlids).has(ulid)
 
-    // A block whose parents are all known is the result of a merge that a crash kept from being listed
+    const newBlocks = metas.filter(({ ulid }) => !isKnown(ulid))
+    const remainingUlids = knownUlids.filter((ulid) => present.has(ulid))
+    const isUnchanged = newBlocks.length === 0 && remainingUlids.length === knownUlids.length
+    if (storedUlids !== undefined && isUnchanged) return
+    manifests.change(shard, { knownBlocks: [...remainingUlids, ...newBlocks.map(ulidOf)] })
+
+    // A block whose parents are all known was merged here just before a crash. It joins the arrivals of its parents
     const isMerged = ({ compaction: { parents } }: BlockMeta): boolean =>
       parents.length > 0 && parents.every(({ ulid }) => isKnown(ulid))
-    manifests.change(shard, { knownBlocks: [...staying, ...unknown.map(nameOf)] })
-    for (const meta of unknown.filter(isMerged))
-      this.#extend(meta, (arrival) => metas.some((one) => isParentOf(meta, one) && this.#includes(arrival, one)))
-    this.add(
-      shard,
-      unknown.filter((meta) => !isMerged(meta)),
-    )
+    for (const merged of newBlocks.filter(isMerged)) {
+      const parents = metas.filter((meta) => hasParent(merged, meta))
+      this.#addToArrivals(merged, (arrival) => parents.some((parent) => this.#includes(arrival, parent)))
+    }
+
+    const arrivedBlocks = newBlocks.filter((meta) => !isMerged(meta))
+    this.add(shard, arrivedBlocks)
     this.#deps.onChange()
   }
 
-  /** Adds a block to the arrivals that `isMeant` selects. Returns whether any has changed. */
-  #extend(meta: BlockMeta, isMeant: (arrival: BlockArrival) => boolean): boolean {
-    const arrivals = this.#of(shardOf(meta))
-    const lacking = arrivals.filter((arrival) => !this.#includes(arrival, meta) && isMeant(arrival))
-    if (lacking.length === 0) return false
+  /** Adds a block to the arrivals that `isSelected` selects. Returns whether any has changed. */
+  #addToArrivals(meta: BlockMeta, isSelected: (arrival: BlockArrival) => boolean): boolean {
+    const arrivals = this.#arrivalsOf(shardOf(meta))
+    const arrivalsToExtend = arrivals.filter((arrival) => !this.#includes(arrival, meta) && isSelected(arrival))
+    if (arrivalsToExtend.length === 0) return false
     const extended = (arrival: BlockArrival): BlockArrival => ({
       ...arrival,
-      sources: [...arrival.sources, sourcesOf(meta)[0]!],
+      sources: [...arrival.sources, firstSourceOf(meta)],
     })
-    this.#change(
+    this.#setArrivals(
       shardOf(meta),
-      arrivals.map((arrival) => (lacking.includes(arrival) ? extended(arrival) : arrival)),
+      arrivals.map((arrival) => (arrivalsToExtend.includes(arrival) ? extended(arrival) : arrival)),
     )
     return true
   }
 
-  #change(shard: number, arrivals: readonly BlockArrival[]): void {
-    const before = this.#of(shard)
+  #setArrivals(shard: number, arrivals: readonly BlockArrival[]): void {
+    const before = this.#arrivalsOf(shard)
     this.#deps.manifests.change(shard, { arrivals })
-    if (arrivals.length !== before.length || arrivals.some(({ sources }, i) => sources !== before[i]!.sources))
-      this.#deps.onChange()
+    const haveSameBlocks =
+      arrivals.length === before.length && arrivals.every(({ sources }, i) => sources === before[i]!.sources)
+    if (!haveSameBlocks) this.#deps.onChange()
   }
 
-  #of(shard: number): readonly BlockArrival[] {
+  #arrivalsOf(shard: number): readonly BlockArrival[] {
     return this.#deps.manifests.of(shard).arrivals ?? []
   }
 
   /** On a single server with rules: whether a block was opened since the last reload, or its shard is not open. */
   #isUnlisted(meta: BlockMeta): boolean {
-    if (!this.#listsBlocks) return false
+    if (!this.#tracksKnownBlocks) return false
     const { knownBlocks } = this.#deps.manifests.of(shardOf(meta))
-    return knownBlocks === undefined || !this.#setOf(knownBlocks).has(meta.ulid)
+    return knownBlocks === undefined || !this.#cachedSet(knownBlocks).has(meta.ulid)
   }
 
   #includes({ sources }: BlockArrival, meta: BlockMeta): boolean {
-    const set = this.#setOf(sources)
+    const set = this.#cachedSet(sources)
     return sourcesOf(meta).some((source) => set.has(source))
   }
 
-  #setOf(names: readonly string[]): ReadonlySet<string> {
-    let set = this.#sets.get(names)
-    if (set === undefined) this.#sets.set(names, (set = new Set(names)))
+  #cachedSet(names: readonly string[]): ReadonlySet<string> {
+    let set = this.#setCache.get(names)
+    if (set === undefined) {
+      set = new Set(names)
+      this.#setCache.set(names, set)
+    }
     return set
   }
 }
 
-const nameOf = ({ ulid }: BlockMeta): string => ulid
+const ulidOf = ({ ulid }: BlockMeta): string => ulid
 
-const isParentOf = ({ compaction }: BlockMeta, parent: BlockMeta): boolean =>
+const firstSourceOf = (meta: BlockMeta): string => sourcesOf(meta)[0]!
+
+const hasParent = ({ compaction }: BlockMeta, parent: BlockMeta): boolean =>
   compaction.parents.some(({ ulid }) => ulid === parent.ulid)
 
 function sourcesOf({ ulid, compaction: { sources } }: BlockMeta): readonly string[] {

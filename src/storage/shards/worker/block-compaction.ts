@@ -20,7 +20,7 @@ import { writeWholeBlocks, type WholeBlockPlan } from '../../tsdb/compact/whole-
 import type { BlockDeletions } from './block-deletions.ts'
 import { BlockRewrites } from './block-rewrites.ts'
 import type { BlockMetrics } from './block-metrics.ts'
-import { isForeign, overlap } from './block-owners.ts'
+import { haveOverlap, isForeign } from './block-owners.ts'
 import { hashFilterOf, passes } from './foreign-blocks.ts'
 import { MergeRoom } from './merge-room.ts'
 import { waitingForUpload } from './uploaded-blocks.ts'
@@ -34,6 +34,13 @@ import { assert } from '../../../core/base/assert.ts'
 
 const compactionJob = 'compaction'
 const cleaningJob = 'clean tombstones'
+/** A rewrite that an operator orders is tried whatever the block's size, because deletions may leave little of it. */
+const unknownSizeBytes = 0
+/** Lets `compactBlocks` choose up to which size it joins chunks. */
+const defaultJoinedBytesMax = undefined
+
+/** `waiting`: the disk lacks space. `changed`: the merge was cancelled, because one of its blocks has changed. */
+type MergeOutcome = 'done' | 'failed' | 'waiting' | 'changed'
 
 export type BlockCompactionDependencies = Readonly<{
   disk: Disk
@@ -86,10 +93,11 @@ export class BlockCompaction {
       const plan = this.#plan(postponed)
       if (plan.length === 0) break
       this.#deps.metrics.compactionsTriggered++
-      const made = yield* this.#compact(plan, 'planned')
-      if (made === 'failed') return
-      if (made === 'waiting') for (const { meta } of this.#withEarlierBlocks(plan)) postponed.add(meta.ulid)
-      if (made === 'done' && plan.length > 1 && overlap(plan)) this.#deps.metrics.verticalCompactions++
+
+      const outcome = yield* this.#compact(plan, 'planned')
+      if (outcome === 'failed') return
+      if (outcome === 'waiting') for (const { meta } of this.#withEarlierBlocks(plan)) postponed.add(meta.ulid)
+      if (outcome === 'done' && plan.length > 1 && haveOverlap(plan)) this.#deps.metrics.verticalCompactions++
     }
     if (postponed.size === 0) this.diskWait = null
   }
@@ -105,35 +113,37 @@ export class BlockCompaction {
     return [...plan, ...this.#deps.blocks.inOrder().filter(isEarlier)]
   }
 
+  /** The blocks to merge next; empty if there is nothing to do. */
   #plan(postponed: ReadonlySet<string>): BlockReader[] {
-    const ranges = blockRanges(
-      this.#deps.setup.chunkRangeMs,
-      Math.max(this.#deps.setup.chunkRangeMs, this.options.maxBlockMs),
-    )
-    const isWaiting = waitingForUpload(this.#deps.disk, this.options.uploadsFile ?? '', this.#deps.log)
-    const metas = this.#deps.blocks
+    const { disk, setup, log, blocks, damage } = this.#deps
+    const ranges = blockRanges(setup.chunkRangeMs, Math.max(setup.chunkRangeMs, this.options.maxBlockMs))
+    const awaitsUpload = waitingForUpload(disk, this.options.uploadsFile ?? '', log)
+    const metas = blocks
       .inOrder()
-      .filter(({ meta }) => !postponed.has(meta.ulid))
-      .flatMap((block) => (isWaiting(block.meta) || block.isDamaged || this.#awaitsImport(block) ? [] : [block.meta]))
-    const { blocks, damage } = this.#deps
+      .filter(({ meta }) => !postponed.has(meta.ulid) && !awaitsUpload(meta))
+      .filter((block) => !block.isDamaged && !this.#awaitsImport(block))
+      .map(({ meta }) => meta)
+
     // Wide blocks come first, and each is rewritten alone
     const wide = metas.find(
-      ({ ulid, compaction }) => !compaction.failed && this.#filterFor(blocks.get(ulid)!) !== undefined,
+      ({ ulid, compaction }) => !compaction.failed && this.#narrowingFilter(blocks.get(ulid)!) !== undefined,
     )
     if (wide !== undefined) return [blocks.get(wide.ulid)!]
 
-    // An imported sample wins against a late one with the same time, unless the late one has already been merged into
-    // its window's block. Blocks of late samples therefore wait for the import and its delay. Otherwise replicas that
-    // merge at different moments would differ.
+    // If an imported sample and a late (out-of-order) sample have the same time, the imported one wins, but only while
+    // the late sample is still in a separate block. So a block of late samples is not merged while an import into its
+    // time range is pending or in its delay. Otherwise replicas that merge at different moments would differ.
     const { arrivals } = blocks
     const hasRules = (this.options.ruleTimesMs ?? []).length > 0
-    const awaitsImported = (meta: BlockMeta): boolean =>
-      damage.expectsImportInto(meta) || (hasRules && arrivals.overlap(meta))
-    const mergeable = metas.filter((meta) => !(isOfLateRecords(meta) && awaitsImported(meta)))
-    const byArrival = Map.groupBy(mergeable, (meta) => (hasRules ? arrivals.groupOf(meta) : null))
+    const overlapsImport = (meta: BlockMeta): boolean =>
+      damage.expectsImportInto(meta) || (hasRules && arrivals.hasOverlapWith(meta))
+    const mergeable = metas.filter((meta) => !(isOfLateRecords(meta) && overlapsImport(meta)))
+
+    // Without retention rules, arrivals do not matter, and all blocks are in one group
+    const byArrival = Map.groupBy(mergeable, (meta) => (hasRules ? arrivals.mergeGroupOf(meta) : null))
     for (const group of [...byArrival.values()].flatMap(blockGroups)) {
       const plan = planCompaction(group, ranges, this.options.mergeOverlapping, this.options.ruleTimesMs)
-      if (plan.length > 0) return plan.map(({ ulid }) => this.#deps.blocks.get(ulid)!)
+      if (plan.length > 0) return plan.map(({ ulid }) => blocks.get(ulid)!)
     }
     return []
   }
@@ -151,16 +161,14 @@ export class BlockCompaction {
    * planned again.
    * @param cause a planned merge waits for disk space, whereas an operator's order fails without it.
    */
-  *#compact(
-    plan: readonly BlockReader[],
-    cause: 'planned' | 'ordered',
-  ): Steps<'done' | 'failed' | 'waiting' | 'changed'> {
-    const started = this.#deps.clock.monotonicMs()
+  *#compact(plan: readonly BlockReader[], cause: 'planned' | 'ordered'): Steps<MergeOutcome> {
+    const startMs = this.#deps.clock.monotonicMs()
     assert(
       blockGroups(plan.map(({ meta }) => meta)).length === 1,
       'blocks of different shards or generations are merged',
     )
     assert(plan.length === 1 || !plan.some(({ isDamaged }) => isDamaged), 'a damaged block is merged with others')
+
     const { disk, setup, memory } = this.#deps
     const writing = compactBlocks(
       disk,
@@ -168,25 +176,27 @@ export class BlockCompaction {
       plan,
       setup.blockSegmentBytesMax,
       this.options.floatEncoding,
-      undefined,
-      this.#filterFor(plan[0]!),
+      defaultJoinedBytesMax,
+      this.#narrowingFilter(plan[0]!),
     )
     // A result in Promhive's own format (dense) is read back and compared, which leaves many more buffers as garbage
     const merging = mergedFormat(plan) === 'dense' ? memory.limitingBuffers(writing) : writing
-    // An operator's order is tried whatever the block's size, because deletions may leave very little of it
     const steps =
       cause === 'ordered'
-        ? withinRoom(disk, setup.dataDirectory, { kind: 'rewrite', bytes: 0 }, merging)
+        ? withinRoom(disk, setup.dataDirectory, { kind: 'rewrite', bytes: unknownSizeBytes }, merging)
         : this.#room.run(plan, this.#keptShare(plan[0]!), merging)
-    this.#deps.metrics.writing++
+
+    this.#deps.metrics.activeWrites++
     try {
-      const made = yield* this.#deps.blocks.whileUnchanged(plan, steps)
-      if (made === null) return 'changed'
-      const { value: meta } = made
+      const result = yield* this.#deps.blocks.whileUnchanged(plan, steps)
+      if (result === null) return 'changed'
+
+      // There is no new block if no sample is left
+      const { value: meta } = result
       if (meta !== null) this.#deps.blocks.addWritten(meta.ulid)
       for (const block of plan) this.#deps.blocks.remove(block)
       this.#deps.metrics.compactions++
-      this.#deps.metrics.duration.observe((this.#deps.clock.monotonicMs() - started) / 1000)
+      this.#deps.metrics.duration.observe((this.#deps.clock.monotonicMs() - startMs) / 1000)
       this.#deps.log.info(
         { parents: plan.map(({ meta: { ulid } }) => ulid), block: meta?.ulid ?? null },
         'compact blocks',
@@ -206,20 +216,20 @@ export class BlockCompaction {
       this.#deps.log.error({ err: messageOf(thrown) }, 'compaction failed: the blocks stay as they are')
       return 'failed'
     } finally {
-      this.#deps.metrics.writing--
+      this.#deps.metrics.activeWrites--
     }
   }
 
   /** The share of a block that a merge keeps: less than 1 for a wide block, which loses the series of other shards. */
   #keptShare(block: BlockReader): number {
-    return this.#filterFor(block) === undefined ? 1 : this.#deps.blocks.sizeOf(block) / block.sizeBytes
+    return this.#narrowingFilter(block) === undefined ? 1 : this.#deps.blocks.sizeOf(block) / block.sizeBytes
   }
 
   /**
    * The filter that narrows a wide block to its shard's series. Undefined if the block is not wide, or may not be
    * narrowed yet. One block can stand for a plan, because all its blocks have the same shard and generation.
    */
-  #filterFor(block: BlockReader): SeriesFilter | undefined {
+  #narrowingFilter(block: BlockReader): SeriesFilter | undefined {
     const owner = this.#deps.blocks.ownerOfWide(block)
     if (owner === null || this.unsavedSplits.has(owner)) return undefined
     const filter = hashFilterOf([owner], this.#deps.setup.shardsTotal)
@@ -233,11 +243,12 @@ export class BlockCompaction {
   async rewrite(ulid: string): Promise<void> {
     const { jobs } = this.#deps
     const failure = new PromhiveError('UNAVAILABLE', `cannot rewrite block ${ulid} now`)
-    if (jobs.has(ulid) || (await jobs.promised(ulid, failure, this.#rewriteSteps(ulid), { urgent: false })) !== 'done')
-      throw failure
+    if (jobs.has(ulid)) throw failure
+    const outcome = await jobs.promised(ulid, failure, this.#rewriteSteps(ulid), { urgent: false })
+    if (outcome !== 'done') throw failure
   }
 
-  *#rewriteSteps(ulid: string): Steps<string> {
+  *#rewriteSteps(ulid: string): Steps<MergeOutcome> {
     const block = this.#deps.blocks.get(ulid)
     return block === undefined ? 'done' : yield* this.#compact([block], 'ordered')
   }
@@ -247,11 +258,10 @@ export class BlockCompaction {
     const done = Promise.withResolvers<void>()
     if (this.#deps.jobs.has(cleaningJob))
       return Promise.reject(new PromhiveError('UNAVAILABLE', 'cannot clean tombstones: this is already in progress'))
-    const outcome = {
-      failure: new PromhiveError(
-        'UNAVAILABLE',
-        'cannot clean tombstones: the storage is closing',
-      ) as PromhiveError | null,
+
+    // The steps replace this failure when they end, so it remains only if the job is cancelled
+    const outcome: { failure: PromhiveError | null } = {
+      failure: new PromhiveError('UNAVAILABLE', 'cannot clean tombstones: the storage is closing'),
     }
     this.#deps.jobs.start(cleaningJob, this.#cleanSteps(outcome), {
       urgent: false,
@@ -261,23 +271,23 @@ export class BlockCompaction {
   }
 
   *#cleanSteps(outcome: { failure: PromhiveError | null }): Steps {
-    const started = this.#deps.clock.monotonicMs()
-    const seen = new Set<string>()
+    const startMs = this.#deps.clock.monotonicMs()
+    const attempted = new Set<string>()
+    const needsCleaning = (block: BlockReader): boolean =>
+      block.tombstones.count > 0 && !attempted.has(block.meta.ulid) && !this.#awaitsImport(block)
     for (;;) {
-      const block = this.#deps.blocks
-        .inOrder()
-        .find((one) => one.tombstones.count > 0 && !seen.has(one.meta.ulid) && !this.#awaitsImport(one))
+      const block = this.#deps.blocks.inOrder().find(needsCleaning)
       if (block === undefined) break
-      const made = yield* this.#compact([block], 'ordered')
-      if (made === 'changed') continue
-      seen.add(block.meta.ulid)
-      if (made === 'failed') {
+      const mergeOutcome = yield* this.#compact([block], 'ordered')
+      if (mergeOutcome === 'changed') continue
+      attempted.add(block.meta.ulid)
+      if (mergeOutcome === 'failed') {
         outcome.failure = new PromhiveError('INTERNAL', `cannot clean tombstones of block ${block.meta.ulid}`)
         return
       }
     }
     outcome.failure = null
-    this.#deps.metrics.cleanup.observe((this.#deps.clock.monotonicMs() - started) / 1000)
+    this.#deps.metrics.tombstoneCleanupDuration.observe((this.#deps.clock.monotonicMs() - startMs) / 1000)
   }
 
   /**
@@ -285,10 +295,10 @@ export class BlockCompaction {
    * progress.
    */
   startWholeBlocks(directory: string, plan: WholeBlockPlan): void {
-    this.#deps.jobs.start('whole blocks', this.#wholeSteps(directory, plan), { urgent: false })
+    this.#deps.jobs.start('whole blocks', this.#wholeBlockSteps(directory, plan), { urgent: false })
   }
 
-  *#wholeSteps(directory: string, plan: WholeBlockPlan): Steps {
+  *#wholeBlockSteps(directory: string, plan: WholeBlockPlan): Steps {
     const { dataDirectory, blockSegmentBytesMax } = this.#deps.setup
     try {
       yield* writeWholeBlocks(this.#deps.disk, dataDirectory, directory, plan, blockSegmentBytesMax)
@@ -302,10 +312,8 @@ export class BlockCompaction {
         parts.some((part) => !this.#deps.disk.exists(`${dataDirectory}/${part}`)),
       )
       if (!isOutdated) this.#deps.damage.note(thrown)
-      this.#deps.log[isOutdated ? 'debug' : 'error'](
-        { directory, err: messageOf(thrown) },
-        'cannot write whole blocks: it is tried again',
-      )
+      const level = isOutdated ? 'debug' : 'error'
+      this.#deps.log[level]({ directory, err: messageOf(thrown) }, 'cannot write whole blocks: it is tried again')
     }
   }
 }

@@ -8,13 +8,13 @@
 // from its window. A cut that is repeated after a crash thus finds that its block exists, or has been compacted into
 // another one.
 //
-// A series is identified by its number in the head. `members` lists the series of a block, sorted by labels.
+// A series is identified by its number in the head. `shard.applied` is the log offset of the shard's last record.
 import { largest, smallest } from '../../../core/base/extremes.ts'
 import { stepsWhile, type Steps } from '../../../core/base/steps.ts'
 import type { Clock } from '../../../core/ports/clock.ts'
 import type { Disk } from '../../../core/ports/disk.ts'
 import { blockHints, newCompaction } from '../../tsdb/block/meta.ts'
-import { blockUlid, derivedUlid, lateBlockUlid } from '../../tsdb/block/ulid.ts'
+import { blockUlid, derivedUlid, lateBlockUlid, nextUlid } from '../../tsdb/block/ulid.ts'
 import { BlockWriter } from '../../tsdb/block/writer.ts'
 import { chunkEncoding, decodeChunk } from '../../tsdb/chunks/decode.ts'
 import { encodeChunks, type ChunkData } from '../../tsdb/chunks/encode.ts'
@@ -30,6 +30,7 @@ import type { Shard } from './shard.ts'
 
 /** Series written between two pauses. */
 const seriesPerStep = 32
+const firstSampleIndex = 0
 
 type Bounds = Readonly<{ minTime: number; maxTime: number }>
 /** One block to write. `bounds` is called when all series are written. `hints` go into its meta.json. */
@@ -39,10 +40,10 @@ export type Destination = Readonly<{
   directory: string
   chunkRangeMs: number
   /** Whether a block already exists. */
-  present: (ulid: string) => boolean
+  isPresent: (ulid: string) => boolean
   /** Called when a new block is visible. If it throws, the samples stay in the head. */
-  written: (ulid: string) => void
-  /** Further hints for a block that is begun now. */
+  onWritten: (ulid: string) => void
+  /** Further hints, which are tags in meta.json, for a block that is begun now. */
   hints: () => readonly string[]
 }>
 
@@ -64,7 +65,7 @@ export class BlockCut {
   readonly #segmentBytesMax: number
   readonly #hive: string | undefined
   /** Turns the name that a block would have on any server into one that is specific to this data directory. */
-  readonly #salted: (ulid: string) => string
+  readonly #saltUlid: (ulid: string) => string
   /** Encoding of floats in new blocks. */
   floats: FloatEncoding = 'xor'
   /** Whether native histograms are written in the encodings that have room for start times. */
@@ -72,7 +73,7 @@ export class BlockCut {
   readonly #columns = new SampleColumns()
 
   constructor({ disk, clock, metrics, segmentBytesMax, hive, salt }: BlockCutDependencies) {
-    this.#salted = (ulid) => (salt === undefined ? ulid : derivedUlid(ulid, salt))
+    this.#saltUlid = (ulid) => (salt === undefined ? ulid : derivedUlid(ulid, salt))
     this.#hive = hive
     this.#disk = disk
     this.#clock = clock
@@ -81,51 +82,54 @@ export class BlockCut {
   }
 
   /** Joins chunks into full ones, encoded as compactly as possible, for a block. */
-  #packed(head: Head, chunks: readonly ChunkData[]): ChunkData[] {
+  #packChunks(head: Head, chunks: readonly ChunkData[]): ChunkData[] {
     return joinChunks(chunks, 'pack all', this.floats, head.options.samplesPerChunk)
   }
 
-  /** Like `#packed`, but also adds the start times, which the head stores outside its chunks. */
-  #packedWithStarts(head: Head, series: number, chunks: readonly ChunkData[]): ChunkData[] {
-    const needsStarts = this.histogramStarts && chunks.some(({ encoding }) => encoding !== chunkEncoding.xor)
-    if (!needsStarts && !head.starts.has(series)) return this.#packed(head, chunks)
+  /** Like `#packChunks`, but also adds the start times, which the head stores outside its chunks. */
+  #packWithStartTimes(head: Head, series: number, chunks: readonly ChunkData[]): ChunkData[] {
+    // Chunks of the head that are not XOR chunks have histograms
+    const reencodesHistograms = this.histogramStarts && chunks.some(({ encoding }) => encoding !== chunkEncoding.xor)
+    if (!reencodesHistograms && !head.starts.has(series)) return this.#packChunks(head, chunks)
     const columns = this.#columns
     columns.clear()
     for (const { encoding, bytes } of chunks) decodeChunk(encoding, bytes, -Infinity, Infinity, columns)
-    return this.#encoded(head, series, columns)
+    return this.#encodeSamples(head, series, columns)
   }
 
   /** Encodes a series' samples, with their start times, as chunks for a block. */
-  #encoded(head: Head, series: number, columns: SampleColumns): ChunkData[] {
-    head.starts.fill(series, columns, 0)
-    return this.#packed(head, encodeChunks(columns, 0, columns.length, this.histogramStarts))
+  #encodeSamples(head: Head, series: number, columns: SampleColumns): ChunkData[] {
+    head.starts.fill(series, columns, firstSampleIndex)
+    return this.#packChunks(head, encodeChunks(columns, firstSampleIndex, columns.length, this.histogramStarts))
   }
 
   /** Writes the shard's oldest window and its late samples to blocks, and drops them from the head. */
-  *oldestWindow(shard: Shard, destination: Destination): Steps {
-    const start = shard.windowStart
-    // Late samples must be on disk before the window's block is. A replay after a crash may take a late sample for an
-    // in-order one, if its series leaves the head sooner than it did originally. If the replay then found the window's
-    // block, it would drop that sample without writing it.
-    yield* this.lateSamples(shard, destination)
-    yield* restartedOnChange([shard], () => this.#writeWindow(shard, start, destination))
-    yield* this.#timedDrop(shard.dropUntil(start + destination.chunkRangeMs))
+  *cutOldestWindow(shard: Shard, destination: Destination): Steps {
+    const startMs = shard.windowStart
+    // Late samples are written first, for the replay after a crash. During a replay, a series may leave the head sooner
+    // than it did originally, so that its late sample is taken for an in-order one. The replay would find that the
+    // window's block exists, and drop the sample from the head, although that block does not have it.
+    yield* this.cutLateSamples(shard, destination)
+    yield* restartedOnChange([shard], () => this.#writeWindow(shard, startMs, destination))
+    yield* this.#timedDrop(shard.dropUntil(startMs + destination.chunkRangeMs))
     this.#metrics.cuts++
     yield
   }
 
-  *#writeWindow(shard: Shard, start: number, { directory, chunkRangeMs, present, written, hints }: Destination): Steps {
-    const end = start + chunkRangeMs
+  *#writeWindow(shard: Shard, startMs: number, destination: Destination): Steps {
+    const { directory, chunkRangeMs, isPresent, onWritten, hints } = destination
+    const endMs = startMs + chunkRangeMs
     // After a clock was set back, the shard may cut the same window again. `rewoundAt` gives that block a new name
-    const ulid = this.#salted(blockUlid(shard.id, start, end, 'head', shard.rewoundAt))
-    if (!present(ulid)) {
-      const target: Target = { directory, ulid, bounds: () => ({ minTime: start, maxTime: end }), hints: hints() }
-      const members = yield* seriesByLabels([shard])
+    const ulid = this.#saltUlid(blockUlid(shard.id, startMs, endMs, 'head', shard.rewoundAt))
+    if (!isPresent(ulid)) {
+      const target: Target = { directory, ulid, bounds: () => ({ minTime: startMs, maxTime: endMs }), hints: hints() }
+      const sortedSeries = yield* seriesByLabels([shard])
       const chunksOf = (series: number): ChunkData[] => {
-        if (shard.head.openFrom(series) < end) shard.head.closeChunk(series)
-        return this.#inOrderChunks(shard, series, start, end)
+        if (shard.head.openFrom(series) < endMs) shard.head.closeChunk(series)
+        return this.#inOrderChunks(shard, series, startMs, endMs)
       }
-      if (yield* this.#write([shard], target, members, chunksOf)) written(ulid)
+      const isWritten = yield* this.#writeBlock([shard], target, sortedSeries, chunksOf)
+      if (isWritten) onWritten(ulid)
     }
     yield
   }
@@ -134,16 +138,17 @@ export class BlockCut {
    * Writes the `stale` series to blocks, one per window, and drops those from the head that are still in
    * `shard.retiring`. A series leaves that set if a writer announces it again meanwhile. It is written nonetheless,
    * because a replay that finds the blocks drops all `stale` series.
-   * @param offset that of the record that requested the cut. With `kind`, it determines the names of the blocks.
+   * @param offset the log offset of the record that requested the cut. With `kind`, it determines the blocks' names.
    */
-  *staleSeries(
+  *cutStaleSeries(
     shard: Shard,
     stale: ReadonlySet<number>,
     offset: number,
     destination: Destination,
     kind: string,
   ): Steps {
-    const nameOf = (start: number, end: number): string => this.#salted(blockUlid(shard.id, start, end, kind, offset))
+    const nameOf = (startMs: number, endMs: number): string =>
+      this.#saltUlid(blockUlid(shard.id, startMs, endMs, kind, offset))
     yield* restartedOnChange([shard], () => this.#writeStale(shard, stale, nameOf, destination))
     yield* this.#timedDrop(shard.dropRetiring())
   }
@@ -154,41 +159,44 @@ export class BlockCut {
     nameOf: (start: number, end: number) => string,
     destination: Destination,
   ): Steps {
-    const { directory, chunkRangeMs, present, written, hints } = destination
-    const members = yield* seriesByLabels([shard], stale)
-    let oldest = Infinity
-    let newest = -Infinity
-    for (const series of members) {
-      oldest = Math.min(oldest, shard.head.oldestTime(series))
+    const { directory, chunkRangeMs, isPresent, onWritten, hints } = destination
+    const sortedSeries = yield* seriesByLabels([shard], stale)
+    let oldestMs = Infinity
+    let newestMs = -Infinity
+    for (const series of sortedSeries) {
+      oldestMs = Math.min(oldestMs, shard.head.oldestTime(series))
       // `xor.times` has the time of each series' newest sample
-      newest = Math.max(newest, shard.head.xor.times[series]!)
+      newestMs = Math.max(newestMs, shard.head.xor.times[series]!)
     }
 
-    for (let start = Math.floor(oldest / chunkRangeMs) * chunkRangeMs; start <= newest; start += chunkRangeMs) {
+    const firstWindowMs = Math.floor(oldestMs / chunkRangeMs) * chunkRangeMs
+    for (let startMs = firstWindowMs; startMs <= newestMs; startMs += chunkRangeMs) {
       yield
-      const end = start + chunkRangeMs
-      const ulid = nameOf(start, end)
-      if (present(ulid)) continue
+      const endMs = startMs + chunkRangeMs
+      const ulid = nameOf(startMs, endMs)
+      if (isPresent(ulid)) continue
+
       // A block that reached into the future would be read by every rule and instant query
-      const bounds = (): Bounds => ({ minTime: start, maxTime: Math.min(end, shard.maxTime + 1) })
+      const bounds = (): Bounds => ({ minTime: startMs, maxTime: Math.min(endMs, shard.maxTime + 1) })
       const target: Target = { directory, ulid, bounds, hints: [blockHints.staleSeries, ...hints()] }
-      if (yield* this.#write([shard], target, members, (series) => this.#inOrderChunks(shard, series, start, end)))
-        written(ulid)
+      const chunksOf = (series: number): ChunkData[] => this.#inOrderChunks(shard, series, startMs, endMs)
+      const isWritten = yield* this.#writeBlock([shard], target, sortedSeries, chunksOf)
+      if (isWritten) onWritten(ulid)
     }
     yield
   }
 
   *#timedDrop(drop: Steps): Steps {
-    const started = this.#clock.monotonicMs()
+    const beganMs = this.#clock.monotonicMs()
     yield* drop
-    this.#metrics.collection.observe((this.#clock.monotonicMs() - started) / 1000)
+    this.#metrics.headGcDuration.observe((this.#clock.monotonicMs() - beganMs) / 1000)
   }
 
   /**
    * Writes all head samples of some shards as one block to another directory, unless the block exists. Samples that
    * arrive meanwhile may or may not be included. Returns the block's name; null if there are no samples.
    */
-  whole(shards: readonly Shard[], directory: string): Steps<string | null> {
+  writeWholeHead(shards: readonly Shard[], directory: string): Steps<string | null> {
     return restartedOnChange(shards, () => this.#writeWhole(shards, directory))
   }
 
@@ -203,23 +211,27 @@ export class BlockCut {
       maxTime: largest(shards.map((shard) => Math.max(shard.maxTime, late.newestTime(shard.id)))) + 1,
     })
     const chunksOf = (series: number): ChunkData[] => {
-      if (!late.has(series)) return this.#packedWithStarts(head, series, headChunks(head, series, -Infinity, Infinity))
+      if (!late.has(series))
+        return this.#packWithStartTimes(head, series, headChunks(head, series, -Infinity, Infinity))
       columns.clear()
       readSeries(head, series, -Infinity, Infinity, columns)
-      return this.#encoded(head, series, columns)
+      return this.#encodeSamples(head, series, columns)
     }
 
     const { minTime, maxTime } = bounds()
-    if (!(maxTime > minTime)) return null
+    const hasSamples = maxTime > minTime
+    if (!hasSamples) return null
+
     // The snapshots of a hive's nodes are restored into one directory, so blocks of different shards need different
     // names.
     const kind = ['snapshot', ...shards.slice(1).map(({ id }) => id)].join(' ')
-    const ulid = blockUlid(first.id, minTime, maxTime, kind, largest(shards.map(({ applied }) => applied)))
+    const newestOffset = largest(shards.map(({ applied }) => applied))
+    const ulid = blockUlid(first.id, minTime, maxTime, kind, newestOffset)
     const isWritten = (): boolean => this.#disk.exists(`${directory}/${ulid}`)
     if (isWritten()) return ulid
 
-    const members = yield* seriesByLabels(shards)
-    yield* this.#write(shards, { directory, ulid, bounds, hints: [] }, members, chunksOf)
+    const sortedSeries = yield* seriesByLabels(shards)
+    yield* this.#writeBlock(shards, { directory, ulid, bounds, hints: [] }, sortedSeries, chunksOf)
     return isWritten() ? ulid : null
   }
 
@@ -229,7 +241,7 @@ export class BlockCut {
    */
   *recovered(shard: Shard, offset: number, directory: string, chunkRangeMs: number): Steps<string[]> {
     const { head } = shard
-    const members = yield* seriesByLabels([shard])
+    const sortedSeries = yield* seriesByLabels([shard])
     const columns = new SampleColumns()
     const read = (series: number, startMs: number, endMs: number): SampleColumns => {
       columns.clear()
@@ -237,64 +249,66 @@ export class BlockCut {
       return columns
     }
 
-    const starts = new Set<number>()
-    for (const series of members) {
+    const windowStarts = new Set<number>()
+    for (const series of sortedSeries) {
       const { times, length } = read(series, -Infinity, Infinity)
-      for (let i = 0; i < length; i++) starts.add(Math.floor(times[i]! / chunkRangeMs) * chunkRangeMs)
+      for (let i = 0; i < length; i++) windowStarts.add(Math.floor(times[i]! / chunkRangeMs) * chunkRangeMs)
     }
 
     const names: string[] = []
-    for (const start of starts) {
-      const end = start + chunkRangeMs
-      const ulid = blockUlid(shard.id, start, end, 'recovered', offset)
+    for (const startMs of windowStarts) {
+      const endMs = startMs + chunkRangeMs
+      const ulid = blockUlid(shard.id, startMs, endMs, 'recovered', offset)
       names.push(ulid)
       if (this.#disk.exists(`${directory}/${ulid}`)) continue
       const target: Target = {
         directory,
         ulid,
-        bounds: () => ({ minTime: start, maxTime: end }),
+        bounds: () => ({ minTime: startMs, maxTime: endMs }),
         hints: [blockHints.outOfOrder],
       }
-      yield* this.#write([shard], target, members, (series) =>
-        this.#encoded(head, series, read(series, start, end - 1)),
-      )
+      const chunksOf = (series: number): ChunkData[] =>
+        this.#encodeSamples(head, series, read(series, startMs, endMs - 1))
+      yield* this.#writeBlock([shard], target, sortedSeries, chunksOf)
     }
     return names
   }
 
-  /** The chunks of a series in [start, end), without late samples. */
-  #inOrderChunks(shard: Shard, series: number, start: number, end: number): ChunkData[] {
+  /** The chunks of a series in [startMs, endMs), without late samples. */
+  #inOrderChunks(shard: Shard, series: number, startMs: number, endMs: number): ChunkData[] {
     const { head } = shard
-    const chunks = this.#packedWithStarts(head, series, headChunks(head, series, start, end - 1))
-    for (const chunk of chunks) this.#metrics.firstCut(chunk)
+    const chunks = this.#packWithStartTimes(head, series, headChunks(head, series, startMs, endMs - 1))
+    for (const chunk of chunks) this.#metrics.observeNewChunk(chunk)
     return chunks
   }
 
   /** Writes the shard's late samples to blocks, one per window, and drops them from the head. */
-  lateSamples(shard: Shard, destination: Destination): Steps {
+  cutLateSamples(shard: Shard, destination: Destination): Steps {
     return restartedOnChange([shard], () => this.#cutLate(shard, destination))
   }
 
-  *#cutLate(shard: Shard, { directory, chunkRangeMs, present, written, hints }: Destination): Steps {
+  *#cutLate(shard: Shard, { directory, chunkRangeMs, isPresent, onWritten, hints }: Destination): Steps {
     const late = shard.head.outOfOrder
     const { applied } = shard
     // Fixes the set of chunks to write, by series. Late samples that arrive during the cut stay in the head
     const frozen: FrozenChunks = late.freeze(shard.id)
     if (frozen.size === 0) return
 
-    const members = yield* seriesByLabels([shard], frozen)
-    for (const start of late.windowsOf(frozen, chunkRangeMs)) {
-      const end = start + chunkRangeMs
+    const sortedSeries = yield* seriesByLabels([shard], frozen)
+    for (const startMs of late.windowsOf(frozen, chunkRangeMs)) {
+      const endMs = startMs + chunkRangeMs
       // An existing block with this name, from before a crash, may have other samples, or a replay may have repeated a
       // deletion in it. So the new block gets another name, and compaction removes the duplicates.
-      let ulid = this.#salted(lateBlockUlid(shard.id, start, end, applied))
-      while (present(ulid)) ulid = derivedUlid(ulid, '')
-      const bounds = (): Bounds => ({ minTime: start, maxTime: end })
+      let ulid = this.#saltUlid(lateBlockUlid(shard.id, startMs, endMs, applied))
+      while (isPresent(ulid)) ulid = nextUlid(ulid)
+
+      const bounds = (): Bounds => ({ minTime: startMs, maxTime: endMs })
       const target: Target = { directory, ulid, bounds, hints: [blockHints.outOfOrder, ...hints()] }
-      const range = { startMs: start, endMs: end - 1 }
+      const range = { startMs, endMs: endMs - 1 }
       const chunksOf = (series: number): ChunkData[] =>
-        this.#encoded(shard.head, series, late.frozen(frozen.get(series)!, range))
-      if (yield* this.#write([shard], target, members, chunksOf)) written(ulid)
+        this.#encodeSamples(shard.head, series, late.frozen(frozen.get(series)!, range))
+      const isWritten = yield* this.#writeBlock([shard], target, sortedSeries, chunksOf)
+      if (isWritten) onWritten(ulid)
       yield
     }
 
@@ -302,26 +316,26 @@ export class BlockCut {
     shard.head.views.beforeRemoval()
     late.drop(frozen)
     // Another cut may have frozen the same chunks. This counter makes it start over (`restartedOnChange`)
-    shard.collections++
+    shard.removals++
   }
 
   /** Returns false if there are no samples, and thus no block. */
-  *#write(
+  *#writeBlock(
     shards: readonly Shard[],
     { directory, ulid, bounds, hints }: Target,
-    members: readonly number[],
+    sortedSeries: readonly number[],
     chunksOf: (series: number) => ChunkData[],
   ): Steps<boolean> {
     const [first] = shards
     const writer = new BlockWriter(this.#disk, directory, ulid, this.#segmentBytesMax)
-    let finished = false
-    this.#metrics.writing++
+    let isFinished = false
+    this.#metrics.activeWrites++
     try {
-      let steps = 0
-      for (const series of members) {
+      let seriesCount = 0
+      for (const series of sortedSeries) {
         const chunks = chunksOf(series)
         if (chunks.length > 0) writer.add(first!.head.labels(series), chunks)
-        if (++steps % seriesPerStep === 0) yield
+        if (++seriesCount % seriesPerStep === 0) yield
       }
       yield
 
@@ -332,22 +346,21 @@ export class BlockCut {
           : null
       const description = { compaction: newCompaction(ulid, hints), shard }
       const meta = yield* writer.finishing(() => ({ ...bounds(), ...description }))
-      finished = true
+      isFinished = true
       return meta !== null
     } finally {
-      this.#metrics.writing--
-      if (!finished) abort(writer)
+      this.#metrics.activeWrites--
+      if (!isFinished) abort(writer)
     }
   }
 }
 
 /**
- * Runs steps that read the head, and starts them over after a deletion or when series or chunks have left it. The
- * numbers of series and chunks that they hold may then belong to others. Blocks that they have finished stay, and get
- * tombstones like all blocks.
+ * Runs steps that read the head. Starts them over after a deletion, or when series or chunks have left the head, whose
+ * numbers may then be reused. Blocks that the steps have already finished stay, and get tombstones like all blocks.
  */
 function* restartedOnChange<T>(shards: readonly Shard[], steps: () => Steps<T>): Steps<T> {
-  const changes = (): number => shards.reduce((sum, { deletions, collections }) => sum + deletions + collections, 0)
+  const changes = (): number => shards.reduce((sum, { deletions, removals }) => sum + deletions + removals, 0)
   for (;;) {
     const before = changes()
     const result = yield* stepsWhile(steps(), () => changes() === before)

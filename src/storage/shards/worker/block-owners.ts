@@ -1,12 +1,12 @@
-// Helpers for the ownership and order of blocks. A block belongs to the shard that cut it. A foreign block, such as one
-// that Prometheus wrote, has series of all shards. It is listed with shard 0, and the first worker of every node
+// Helpers for the ownership and order of blocks. A block belongs to the shard that wrote it. A foreign block, such as
+// one that Prometheus wrote, has series of all shards. It is listed with shard 0, and the first worker of every node
 // manages its files.
 import { byPrecedence, isPartOfWindow, type BlockMeta } from '../../tsdb/block/meta.ts'
 import type { BlockReader } from '../../tsdb/block/reader.ts'
 import type { Shard } from './shard.ts'
 import { blockKey } from '../../tsdb/block/key.ts'
 
-/** The end of the newest window that a shard has completely written to a block. */
+/** The end of the newest window (the time range of one block) that a shard has completely written from its head. */
 export function cutUntil(blocks: Iterable<BlockReader>, shard: number): number {
   let until = -Infinity
   for (const { meta } of blocks)
@@ -24,14 +24,18 @@ export function isForeign({ shard }: BlockMeta): boolean {
   return shard === null
 }
 
+/** A cache for `importKey`, because each query needs the keys. */
+const importKeys = new WeakMap<BlockMeta, string>()
+
 /** The key by which a hive identifies a foreign block while each shard imports its own series from it. */
 export function importKey(meta: BlockMeta): string {
   let key = importKeys.get(meta)
-  if (key === undefined) importKeys.set(meta, (key = blockKey(meta)))
+  if (key === undefined) {
+    key = blockKey(meta)
+    importKeys.set(meta, key)
+  }
   return key
 }
-/** A cache, because each query needs the keys. */
-const importKeys = new WeakMap<BlockMeta, string>()
 
 /** Whether a shard's block is older than its last split, and so may also have series of other shards. */
 export function isWide({ shard }: BlockMeta, owner: Pick<Shard, 'modulus'>): boolean {
@@ -48,7 +52,8 @@ export function byRank(a: BlockReader, b: BlockReader): number {
   return byPrecedence(b.meta, a.meta)
 }
 
-export function overlap(blocks: readonly BlockReader[]): boolean {
+/** Whether the time ranges of any two of the blocks overlap. */
+export function haveOverlap(blocks: readonly BlockReader[]): boolean {
   const metas = blocks.map(({ meta }): BlockMeta => meta).sort((a, b) => a.minTime - b.minTime)
   return metas.some((meta, i) => i > 0 && meta.minTime < metas[i - 1]!.maxTime)
 }

@@ -50,6 +50,9 @@ export type BlockRewritesDependencies = Readonly<{
  */
 const freeShareBesideLinks = 0.2
 
+/** The time in a made-up ULID. */
+const placeholderTimeMs = 0
+
 const idle = { kind: 'idle' } as const
 const held = (hold: RewriteHold): RewriteOutcome => ({ kind: 'held', hold })
 
@@ -95,13 +98,13 @@ export class BlockRewrites {
       checkRoom(disk, setup.dataDirectory, { kind: 'rewrite', bytes: block.sizeBytes })
       return null
     } catch (thrown) {
-      return this.#holdAfter(thrown)
+      return this.#handleFailure(thrown)
     }
   }
 
   start(rewrite: Rewrite): void {
     if (this.#deps.blocks.get(rewrite.ulid) === undefined) this.state = idle
-    else this.#run(this.#rewrite(rewrite))
+    else this.#run(this.#rewriteSteps(rewrite))
   }
 
   /**
@@ -114,8 +117,15 @@ export class BlockRewrites {
   /** The blocks that this worker manages and that have expired samples, or could not be checked. */
   expiring(): BlockMeta[] {
     const { blocks } = this.#deps
-    // `partOf` is null for an unchecked block, and otherwise counts the series with expired samples
-    return blocks.inOrder().flatMap((block) => (blocks.expired.partOf(block)?.series === 0 ? [] : [block.meta]))
+    const mayHaveExpired = (block: BlockReader): boolean => {
+      // Null for an unchecked block
+      const expiredPart = blocks.expired.partOf(block)
+      return expiredPart === null || expiredPart.series !== 0
+    }
+    return blocks
+      .inOrder()
+      .filter(mayHaveExpired)
+      .map(({ meta }) => meta)
   }
 
   /**
@@ -126,8 +136,10 @@ export class BlockRewrites {
     const { blocks } = this.#deps
     const block = blocks.get(ulid)
     if (block === undefined || blocks.expired.partOf(block)?.isAll !== true) return false
-    if (this.holdOf({ kind: 'expiry', ulid }) !== null || !this.#saveCutoffs(block, blocks.expired.cutoffs!))
-      return false
+    if (this.holdOf({ kind: 'expiry', ulid }) !== null) return false
+
+    const areCutoffsSaved = this.#saveCutoffs(block, blocks.expired.cutoffs!)
+    if (!areCutoffsSaved) return false
     blocks.remove(block)
     return true
   }
@@ -142,11 +154,11 @@ export class BlockRewrites {
     try {
       this.state = yield* steps
     } catch (thrown) {
-      this.state = held(this.#holdAfter(thrown))
+      this.state = held(this.#handleFailure(thrown))
     }
   }
 
-  *#rewrite(rewrite: Rewrite): Steps<RewriteOutcome> {
+  *#rewriteSteps(rewrite: Rewrite): Steps<RewriteOutcome> {
     // Other jobs may have run since `start`
     const block = this.#deps.blocks.get(rewrite.ulid)
     if (block === undefined) return idle
@@ -154,48 +166,58 @@ export class BlockRewrites {
     if (hold !== null) return held(hold)
 
     if (rewrite.kind === 'dense') return yield* this.#convert(block)
-    return (yield* this.#whileCutoffsStay((cutoffs) => this.#expire(block, cutoffs))) ?? idle
+    const outcome = yield* this.#whileCutoffsStay((cutoffs) => this.#expire(block, cutoffs))
+    return outcome ?? idle
   }
 
   *#convert(block: BlockReader): Steps<RewriteOutcome> {
     const { disk, setup, blocks } = this.#deps
     const converting = convertBlock(disk, setup.dataDirectory, block, setup.blockSegmentBytesMax)
     const steps = withinRoom(disk, setup.dataDirectory, { kind: 'rewrite', bytes: block.sizeBytes }, converting)
-    const made = yield* blocks.whileUnchanged([block], steps)
-    if (made === null) return held(holds.changed)
+    const result = yield* blocks.whileUnchanged([block], steps)
+    if (result === null) return held(holds.changed)
 
-    const dense = made.value && blocks.addWritten(made.value.ulid)
-    return this.#replace(block, dense, 0, 'A block is converted to a dense one')
+    // There is no new block if all samples are deleted
+    const successor = result.value === null ? null : blocks.addWritten(result.value.ulid)
+    return this.#replace(block, successor, { expiredSeries: 0, message: 'A block is converted to a dense one' })
   }
 
   *#expire(block: BlockReader, cutoffs: Cutoffs): Steps<RewriteOutcome> {
     const { disk, setup, blocks, room } = this.#deps
-    const part = yield* this.#check(block, cutoffs)
-    if (part === null || part.series === 0) return idle
+    const expiredPart = yield* this.#check(block, cutoffs)
+    if (expiredPart === null || expiredPart.series === 0) return idle
     if (!this.#saveCutoffs(block, cutoffs)) return held(holds.unrecorded)
-    const expired = { kind: 'expired', freed: { series: part.series, bytes: block.sizeBytes } } as const
-    if (part.isAll) return expired
-    if (this.#wouldCrowdDisk(block, part)) return held(holds.linked)
+    const expired = { kind: 'expired', freed: { series: expiredPart.series, bytes: block.sizeBytes } } as const
+    if (expiredPart.isAll) return expired
+    if (this.#wouldCrowdDisk(block, expiredPart)) return held(holds.linked)
 
     const options = { cutoffs, segmentBytesMax: setup.blockSegmentBytesMax }
     const writing = writeUnexpired(disk, setup.dataDirectory, block, options)
-    const made = yield* blocks.whileUnchanged([block], room.run([block], 1 - part.share, writing))
-    if (made === null) return held(holds.changed)
-    if (made.value === null) {
+    const keptShare = 1 - expiredPart.share
+    const result = yield* blocks.whileUnchanged([block], room.run([block], keptShare, writing))
+    if (result === null) return held(holds.changed)
+    if (result.value === null) {
       // Nothing is left, because tombstones cover all samples that have not expired
-      blocks.expired.note(block, { ...part, isAll: true })
+      blocks.expired.note(block, { ...expiredPart, isAll: true })
       return expired
     }
 
-    const rest = blocks.addWritten(made.value.ulid)
-    blocks.expired.note(rest, nothingExpired)
-    const outcome = this.#replace(block, rest, part.series, 'Retention rules have removed samples from a block')
-    this.#disown(rest, block)
+    const successor = blocks.addWritten(result.value.ulid)
+    blocks.expired.note(successor, nothingExpired)
+    const outcome = this.#replace(block, successor, {
+      expiredSeries: expiredPart.series,
+      message: 'Retention rules have removed samples from a block',
+    })
+    this.#obscureParent(successor, block)
     return outcome
   }
 
-  /** @param series the number of series that have lost samples. */
-  #replace(original: BlockReader, successor: BlockReader | null, series: number, message: string): RewriteOutcome {
+  /** Removes the original, and logs `message`. `expiredSeries` is the number of series that have lost samples. */
+  #replace(
+    original: BlockReader,
+    successor: BlockReader | null,
+    { expiredSeries, message }: Readonly<{ expiredSeries: number; message: string }>,
+  ): RewriteOutcome {
     const { blocks, log } = this.#deps
     const originalBytes = original.sizeBytes
     const bytes = successor?.sizeBytes ?? 0
@@ -206,12 +228,12 @@ export class BlockRewrites {
         original_bytes: originalBytes,
         block: successor?.meta.ulid ?? null,
         bytes,
-        ...(series > 0 && { series }),
+        ...(expiredSeries > 0 && { series: expiredSeries }),
       },
       message,
     )
     const block = successor && { meta: successor.meta, sizeBytes: blocks.sizeOf(successor) }
-    return { kind: 'replaced', block, freed: { series, bytes: originalBytes - bytes } }
+    return { kind: 'replaced', block, freed: { series: expiredSeries, bytes: originalBytes - bytes } }
   }
 
   /** Cancels the steps, and returns null, when the cutoffs change: a new rule may keep what they would remove. */
@@ -219,7 +241,8 @@ export class BlockRewrites {
     const { expired } = this.#deps.blocks
     const { cutoffs } = expired
     if (cutoffs === null) return null
-    return (yield* stepsWhile(stepsOf(cutoffs), () => expired.cutoffs === cutoffs))?.value ?? null
+    const result = yield* stepsWhile(stepsOf(cutoffs), () => expired.cutoffs === cutoffs)
+    return result?.value ?? null
   }
 
   /**
@@ -229,7 +252,9 @@ export class BlockRewrites {
   *#checkAll(): Steps<RewriteOutcome> {
     const { blocks, log } = this.#deps
     for (const block of blocks.all()) {
-      if (!blocks.isOpen(block) || block.isDamaged || blocks.expired.partOf(block) !== null) continue
+      if (!blocks.isOpen(block) || block.isDamaged) continue
+      const isChecked = blocks.expired.partOf(block) !== null
+      if (isChecked) continue
       try {
         yield* this.#whileCutoffsStay((cutoffs) => this.#check(block, cutoffs))
       } catch (thrown) {
@@ -253,19 +278,23 @@ export class BlockRewrites {
   }
 
   /**
-   * Changes the parent's name in the meta.json of a rewritten block to a name that no block has. A block that another
-   * one names as its parent is deleted when it is found, but an operator who regrets a rule must be able to copy the
-   * original back from a snapshot. An empty list of parents would not do, because only a block with a parent keeps the
-   * key by which imports identify it.
+   * Changes the parent's name in the meta.json of a rewritten block to a name that no block has.
+   *
+   * An operator who regrets a rule must be able to copy the original back from a snapshot. But a reload deletes every
+   * block that another block names as its parent. The list of parents cannot simply be emptied, because only a block
+   * with a parent keeps the key by which imports identify it.
    */
-  #disown(rest: BlockReader, original: BlockReader): void {
+  #obscureParent(successor: BlockReader, original: BlockReader): void {
     const { disk, setup, log } = this.#deps
-    const { meta } = rest
+    const { meta } = successor
     try {
       if (disk.exists(original.path)) return
       disk.syncDirectory(setup.dataDirectory)
-      const parents = meta.compaction.parents.map((one) => ({ ...one, ulid: ulidFrom(0, `removed ${one.ulid}`) }))
-      rest.rewriteMeta({ ...meta, compaction: { ...meta.compaction, parents } })
+      const parents = meta.compaction.parents.map((parent) => ({
+        ...parent,
+        ulid: ulidFrom(placeholderTimeMs, `removed ${parent.ulid}`),
+      }))
+      successor.rewriteMeta({ ...meta, compaction: { ...meta.compaction, parents } })
     } catch (thrown) {
       log.warn({ block: meta.ulid, err: messageOf(thrown) }, 'cannot record that the original of a block is gone')
     }
@@ -279,15 +308,20 @@ export class BlockRewrites {
     const { disk, setup } = this.#deps
     const space = disk.space(setup.dataDirectory)
     if (space === null || !hasOtherLinks(disk, path)) return false
-    return space.freeBytes - (1 - share) * sizeBytes < freeShareBesideLinks * space.totalBytes
+    const successorBytes = (1 - share) * sizeBytes
+    return space.freeBytes - successorBytes < freeShareBesideLinks * space.totalBytes
   }
 
-  /** A replica must have recorded its cutoffs before it lacks samples, or a comparison would report a loss. */
+  /**
+   * Stores the cutoffs in the shard's manifest, and returns false if that fails. This must happen before samples are
+   * removed. Otherwise the comparison of a shard's replicas would report them as lost.
+   */
   #saveCutoffs({ meta }: BlockReader, cutoffs: Cutoffs): boolean {
     return meta.shard === null || this.#deps.manifests.saveCutoffs(meta.shard.shard, cutoffs)
   }
 
-  #holdAfter(thrown: unknown): RewriteHold {
+  /** Records the damage or failure that an error shows, and returns the hold that it causes. */
+  #handleFailure(thrown: unknown): RewriteHold {
     if (lacksRoom(thrown)) return { reason: 'space', why: thrown.message }
     if (this.#deps.damage.note(thrown)) return holds.damaged
     if (isShortage(thrown)) return { reason: 'busy', why: messageOf(thrown) }

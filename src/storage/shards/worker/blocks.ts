@@ -51,6 +51,10 @@ import { overlaps, spanOf } from '../shared/losses.ts'
 const pageCacheBytes = 64 << 20
 
 type Selectors = readonly (readonly CompiledMatcher[])[]
+/** Has a 1 at the index of each shard that is read. Null means all shards. */
+type ShardMask = Uint8Array | null
+
+const includesShard = (mask: ShardMask, shard: number): boolean => mask === null || mask[shard] === 1
 
 export type WorkerBlocksDependencies = Readonly<{
   disk: Disk
@@ -92,11 +96,12 @@ export class WorkerBlocks {
   #parts: readonly BlockPart[] | null = null
   /** Blocks that could not be opened, with the error and, if that is readable, their meta.json. */
   readonly broken = new Map<string, Readonly<{ why: string; meta: BlockMeta | null }>>()
-  /** Knows the imported or restored blocks, which retention rules leave alone for a delay. */
+  /** Tracks the imported or restored blocks, which retention rules leave alone for a delay. */
   readonly arrivals: BlockArrivals
   /** Hides the samples that retention rules no longer keep, until their blocks are rewritten. */
   readonly expired = new ExpiredSamples({
-    onChange: () => this.#changed(),
+    onChange: () => this.#noteChange(),
+    // Null for a block that another worker manages
     isWaiting: ({ meta }) => (this.#blocks.has(meta.ulid) ? this.arrivals.isWaiting(meta) : null),
   })
 
@@ -122,11 +127,13 @@ export class WorkerBlocks {
     this.#onReload = onReload
     this.#manifests = manifests
     this.#hinted = hinted
-    this.arrivals = new BlockArrivals({ setup, shards, manifests, onChange: () => this.#changed() })
+    this.arrivals = new BlockArrivals({ setup, shards, manifests, onChange: () => this.#noteChange() })
+
     const { memory = memoryBudget(Infinity), workers = 1 } = setup
     const ownBytes = cacheBytes(memory, 'blockPages', pageCacheBytes * workers) / workers
     this.#cache = new PageCache(ownBytes)
     this.borrower = { cache: this.#cache, ownBytes, wantedBytes: pageCacheBytes }
+
     this.#foreign = new ForeignBlocks({
       disk,
       cache: this.#cache,
@@ -141,10 +148,10 @@ export class WorkerBlocks {
     for (const block of this.#blocks.values()) block.close()
     this.#blocks.clear()
     this.#foreign.close()
-    this.#changed()
+    this.#noteChange()
   }
 
-  /** To be called now and then: frees what is kept for queries that no longer run. */
+  /** To be called now and then: frees the cached summaries of chunks that no query has used lately. */
   trim(): void {
     this.#cache.summaries.trim()
   }
@@ -206,16 +213,16 @@ export class WorkerBlocks {
   }
 
   /**
-   * Like `all`, for callers that use the blocks' paths: a foreign block stays open here after another worker has
-   * replaced it.
+   * Like `all`, for callers that use the blocks' paths. Reloads first if another worker has replaced a foreign block,
+   * because that block is still open here although its files are gone.
    */
   onDisk(): BlockReader[] {
     if (this.#foreign.blocks().some(({ path }) => !this.#disk.exists(path))) this.reload()
     return this.all()
   }
 
-  /** The blocks in the order in which queries merge them. @param shards 1 for each shard that is read; null: all. */
-  parts(shards: Uint8Array | null = null): readonly SeriesPart[] {
+  /** The blocks in the order in which queries merge them. */
+  parts(shards: ShardMask = null): readonly SeriesPart[] {
     this.#parts ??= this.all()
       .sort(byRank)
       .map((block): BlockPart => ({
@@ -232,33 +239,32 @@ export class WorkerBlocks {
     // The only worker of a single server reads all series of all blocks, so it needs no filters. A shard's modulus,
     // the power of two by which it selects series hashes, is 1 until the shard splits
     const { shardsTotal } = this.#setup
-    const hasAll =
-      shards === null &&
-      this.#shards.size === shardsTotal &&
-      this.#shards.values().every(({ modulus }) => modulus === 1)
-    if (hasAll && this.#setup.hive === undefined) return this.#parts
+    const readsAllShards = shards === null && this.#shards.size === shardsTotal
+    const readsAllSeries = readsAllShards && this.#shards.values().every(({ modulus }) => modulus === 1)
+    if (readsAllSeries && this.#setup.hive === undefined) return this.#parts
 
     return this.#parts.flatMap((part) => {
+      // A foreign block
       if (part.shard === null) {
-        const readers = this.#readersOf(part.block).filter(({ id }) => shards === null || shards[id] === 1)
+        const readers = this.#shardsReading(part.block).filter(({ id }) => includesShard(shards, id))
         return readers.length === 0 ? [] : [filteredPart(part, hashFilterOf(readers, shardsTotal))]
       }
 
       const owner = this.#shards.get(part.shard)
-      if (owner === undefined || (shards !== null && shards[owner.id] !== 1)) return []
+      if (owner === undefined || !includesShard(shards, owner.id)) return []
       return [isWide(part.block.meta, owner) ? filteredPart(part, hashFilterOf([owner], shardsTotal)) : part]
     })
   }
 
   /** The shards that read a foreign block, because they have not imported it. */
-  #readersOf({ meta }: BlockReader): Shard[] {
+  #shardsReading({ meta }: BlockReader): Shard[] {
     return [...this.#shards.values()].filter(({ id }) => !this.#manifests.of(id).imported.includes(importKey(meta)))
   }
 
-  /** Selects the series of this worker's shards. @param shards as for `parts`. */
-  hashFilter(shards: Uint8Array | null): HashFilter {
-    const meant = [...this.#shards.values()].filter(({ id }) => shards === null || shards[id] === 1)
-    return hashFilterOf(meant, this.#setup.shardsTotal)
+  /** Selects the series of this worker's shards. */
+  hashFilter(shards: ShardMask): HashFilter {
+    const selected = [...this.#shards.values()].filter(({ id }) => includesShard(shards, id))
+    return hashFilterOf(selected, this.#setup.shardsTotal)
   }
 
   /** The shard of a block that is wide (shard-split.ts); null for other blocks. */
@@ -272,26 +278,31 @@ export class WorkerBlocks {
    * shrink.
    */
   sizeOf(block: BlockReader): number {
-    if (block.meta.compaction.hints.includes(repairHint)) {
-      // A block from a repair counts only by what it adds to the blocks that it overlaps. Duplicates that compaction is
-      // about to remove must not make retention delete history.
-      const others = [...this.of(shardOf(block.meta))].filter(
-        (one) => one !== block && overlaps(spanOf(one.meta), spanOf(block.meta)),
-      )
-      // The samples of a dense block (Promhive's own format) take more space in a plain one (that of Prometheus)
-      const duplicateBytes = ({ meta, sizeBytes }: BlockReader): number =>
-        isDense(meta) && !isDense(block.meta)
-          ? Math.ceil((block.sizeBytes * meta.stats.numSamples) / block.meta.stats.numSamples)
-          : sizeBytes
-      return Math.max(0, block.sizeBytes - others.reduce((sum, other) => sum + duplicateBytes(other), 0))
-    }
+    if (block.meta.compaction.hints.includes(repairHint)) return this.#bytesAddedByRepair(block)
 
     const owner = this.ownerOfWide(block)
     if (owner === null) return block.sizeBytes
     // `generation` is the modulus that the shard had when the block was written
-    return Math.ceil(
-      (block.sizeBytes * Math.max(this.#setup.shardsTotal, block.meta.shard!.generation)) / owner.modulus,
+    const modulusAtWrite = Math.max(this.#setup.shardsTotal, block.meta.shard!.generation)
+    return Math.ceil((block.sizeBytes * modulusAtWrite) / owner.modulus)
+  }
+
+  /**
+   * A block from a repair counts only by what it adds to the blocks that it overlaps. Duplicates that compaction is
+   * about to remove must not make retention delete history.
+   */
+  #bytesAddedByRepair(block: BlockReader): number {
+    const overlapping = [...this.of(shardOf(block.meta))].filter(
+      (other) => other !== block && overlaps(spanOf(other.meta), spanOf(block.meta)),
     )
+    const bytesRepeatedFrom = (other: BlockReader): number => {
+      // The samples of a dense block (Promhive's own format) take more space in a plain one (that of Prometheus)
+      const isOtherDenser = isDense(other.meta) && !isDense(block.meta)
+      if (!isOtherDenser) return other.sizeBytes
+      return Math.ceil((block.sizeBytes * other.meta.stats.numSamples) / block.meta.stats.numSamples)
+    }
+    const duplicateBytes = overlapping.reduce((sum, other) => sum + bytesRepeatedFrom(other), 0)
+    return Math.max(0, block.sizeBytes - duplicateBytes)
   }
 
   /** Hides deleted samples in foreign blocks until the worker that manages them has written the tombstones. */
@@ -304,24 +315,24 @@ export class WorkerBlocks {
    */
   linkTo(shard: number, directory: string): CopiedFile[] {
     const isRead = (block: BlockReader): boolean =>
-      isForeign(block.meta) ? this.#readersOf(block).some(({ id }) => id === shard) : shardOf(block.meta) === shard
+      isForeign(block.meta) ? this.#shardsReading(block).some(({ id }) => id === shard) : shardOf(block.meta) === shard
     const blocks = this.onDisk().filter((block) => isRead(block) && canLink(this.#disk, block))
     return linkBlocks(this.#disk, blocks, directory)
   }
 
   /** Closes the blocks of a shard, and deletes their files unless `keepsFiles` is set. Damaged ones are set aside. */
   abandon(shard: number, keepsFiles: boolean): void {
-    const damaged = this.#manifests.of(shard).losses.flatMap(({ block }) => block ?? [])
+    const damagedUlids = this.#manifests.of(shard).losses.flatMap(({ block }) => block ?? [])
     this.#manifests.close(shard)
-    for (const ulid of damaged) this.setAside(ulid)
+    for (const ulid of damagedUlids) this.setAside(ulid)
     for (const block of this.of(shard)) {
       // blocks of other programs have series of other shards, too
-      if (keepsFiles || isForeign(block.meta)) this.#forget(block)
+      if (keepsFiles || isForeign(block.meta)) this.#closeManaged(block)
       else this.remove(block)
     }
   }
 
-  #changed(): void {
+  #noteChange(): void {
     this.revision++
     this.#parts = null
     this.#onChange()
@@ -345,8 +356,9 @@ export class WorkerBlocks {
    * from the head.
    */
   isPresent(ulid: string): boolean {
-    const open = this.#blocks.get(ulid)
-    if (open !== undefined) this.arrivals.recognize(open.meta)
+    // Only a cut asks for its block by name, so this block has not arrived from elsewhere
+    const openBlock = this.#blocks.get(ulid)
+    if (openBlock !== undefined) this.arrivals.removeIfCutHere(openBlock.meta)
     for (const { meta } of this.#blocks.values())
       if (meta.ulid === ulid || meta.compaction.sources.includes(ulid)) return true
 
@@ -376,11 +388,11 @@ export class WorkerBlocks {
   remove(block: BlockReader, { isExpired = false } = {}): void {
     const { ulid } = block.meta
     if (block.isDamaged && !isExpired) return this.setAside(ulid)
-    this.#forget(block)
+    this.#closeManaged(block)
     this.#manifests.unlist(ulid)
     try {
       deleteBlock(this.#disk, this.#setup.dataDirectory, ulid)
-      this.arrivals.removed(block.meta)
+      this.arrivals.forgetDeleted(block.meta)
       this.#log.info({ block: ulid }, 'Deleting obsolete block')
     } catch (thrown) {
       this.#log.error({ block: ulid, err: messageOf(thrown) }, 'cannot delete a block: it is tried again')
@@ -392,14 +404,15 @@ export class WorkerBlocks {
     const { dataDirectory, worker } = this.#setup
     // Every worker closes the block, but only one that manages it renames the files. A broken block whose meta.json
     // names a shard may be renamed by any worker
-    const isOwn =
+    const belongsToOwnShard =
       this.#blocks.has(ulid) ||
-      this.#shards.keys().some((id) => this.#manifests.of(id).blocks.some((one) => one.ulid === ulid))
-    const isManaged = isOwn || worker === foreignBlocksWorker || (this.broken.get(ulid)?.meta?.shard ?? null) !== null
+      this.#shards.keys().some((id) => this.#manifests.of(id).blocks.some((listed) => listed.ulid === ulid))
+    const shardOfBroken = this.broken.get(ulid)?.meta?.shard ?? null
+    const mayRename = belongsToOwnShard || worker === foreignBlocksWorker || shardOfBroken !== null
 
-    this.#close(ulid)
+    this.#closeAny(ulid)
     this.#manifests.unlist(ulid)
-    if (!isManaged || !this.#disk.exists(`${dataDirectory}/${ulid}`)) return
+    if (!mayRename || !this.#disk.exists(`${dataDirectory}/${ulid}`)) return
     try {
       setAsideBlock(this.#disk, dataDirectory, ulid)
       this.#disk.syncDirectory(dataDirectory)
@@ -410,32 +423,33 @@ export class WorkerBlocks {
   }
 
   reopen(ulid: string): void {
-    this.#close(ulid)
+    this.#closeAny(ulid)
     this.reload()
   }
 
-  #close(ulid: string): void {
+  /** Stops serving a block, whether it is managed here, managed by another worker, or broken. */
+  #closeAny(ulid: string): void {
     const block = this.#blocks.get(ulid)
-    if (block !== undefined) this.#forget(block)
+    if (block !== undefined) this.#closeManaged(block)
     this.#foreign.forget(ulid)
     this.broken.delete(ulid)
-    this.#changed()
+    this.#noteChange()
   }
 
-  /** Stops serving a block. */
-  #forget(block: BlockReader): void {
+  /** Stops serving a block that this worker manages. */
+  #closeManaged(block: BlockReader): void {
     this.#views.beforeRemoval()
     block.close()
     this.#blocks.delete(block.meta.ulid)
-    this.#changed()
+    this.#noteChange()
   }
 
   /** Sorted and distinct. */
   labelNames(selectors: Selectors, startMs: number, endMs: number): readonly string[] {
-    return namesInBlocks({ blocks: this.#listed(startMs, endMs), selectors })
+    return namesInBlocks({ blocks: this.#blocksForLists(startMs, endMs), selectors })
   }
 
-  /** Sorted and distinct. @param onCount as for `valuesInBlocks`. */
+  /** Sorted and distinct. @param onCount is told the number of values, and may throw to end the read. */
   labelValues(
     name: string,
     selectors: Selectors,
@@ -443,30 +457,30 @@ export class WorkerBlocks {
     endMs: number,
     onCount?: (values: number) => void,
   ): readonly string[] {
-    return valuesInBlocks(name, { blocks: this.#listed(startMs, endMs), selectors }, onCount)
+    return valuesInBlocks(name, { blocks: this.#blocksForLists(startMs, endMs), selectors }, onCount)
   }
 
   selectEach(selectors: Selectors, startMs: number, endMs: number, use: (set: SeriesSet) => void): void {
-    for (const block of this.#listed(startMs, endMs))
+    for (const block of this.#blocksForLists(startMs, endMs))
       for (const matchers of selectorsOrAll(selectors)) use(block.selectCompiled(matchers, startMs, endMs))
   }
 
   /** The blocks that lists of labels and series read for a range. */
-  #listed(startMs: number, endMs: number): BlockReader[] {
+  #blocksForLists(startMs: number, endMs: number): BlockReader[] {
     // In a hive, shard 0 may have imported a foreign block that other shards still read.
     const isListed = (block: BlockReader): boolean =>
       isForeign(block.meta) && this.#setup.hive !== undefined
-        ? this.#readersOf(block).length > 0
+        ? this.#shardsReading(block).length > 0
         : this.#shards.has(shardOf(block.meta))
-    return [...this.all(), ...(this.#hinted?.blocks() ?? [])].filter(
-      (block) => endMs >= block.meta.minTime && startMs < block.meta.maxTime && isListed(block),
-    )
+    const isInRange = ({ meta }: BlockReader): boolean => endMs >= meta.minTime && startMs < meta.maxTime
+    const candidates = [...this.all(), ...(this.#hinted?.blocks() ?? [])]
+    return candidates.filter((block) => isInRange(block) && isListed(block))
   }
 
-  /** meta.json of every block, oldest first. @param shards as for `parts`. */
-  metas(shards: Uint8Array | null): Readonly<Record<string, unknown>>[] {
+  /** meta.json of every block, oldest first. */
+  metas(shards: ShardMask): Readonly<Record<string, unknown>>[] {
     return this.ofShards()
-      .filter(({ meta }) => shards === null || shards[shardOf(meta)] === 1)
+      .filter(({ meta }) => includesShard(shards, shardOf(meta)))
       .map(({ meta }) => JSON.parse(utf8Text(encodeMeta(meta))) as Record<string, unknown>)
   }
 
@@ -483,17 +497,17 @@ export class WorkerBlocks {
   reload(): void {
     this.#metrics.reloads++
     const present = new Set(visitBlocks(this.#disk, this.#setup.dataDirectory, (ulid) => this.add(ulid)))
-    for (const [ulid, block] of this.#blocks) if (!present.has(ulid)) this.#forget(block)
+    for (const [ulid, block] of this.#blocks) if (!present.has(ulid)) this.#closeManaged(block)
     for (const ulid of this.broken.keys()) if (!present.has(ulid)) this.broken.delete(ulid)
 
-    this.arrivals.reconcile(
-      Array.from(this.#blocks.values(), ({ meta }) => meta),
-      present,
-    )
+    const metas = Array.from(this.#blocks.values(), ({ meta }) => meta)
+    this.arrivals.reconcile(metas, present)
     this.#removeCompacted()
 
     // Closes the foreign blocks that the managing worker has removed
-    if (this.#foreign.keep(new Set([...present].filter((ulid) => !this.#blocks.has(ulid))))) this.#changed()
+    const managedElsewhere = new Set([...present].filter((ulid) => !this.#blocks.has(ulid)))
+    const hasClosedAny = this.#foreign.closeAllExcept(managedElsewhere)
+    if (hasClosedAny) this.#noteChange()
     this.#onReload()
   }
 
@@ -520,12 +534,14 @@ export class WorkerBlocks {
    * Reads a block's meta.json. An old Prometheus wrote wrong version numbers, which only worker 0 corrects. Until it
    * has, the other workers return null.
    */
-  #metaOf(path: string): BlockMeta | null {
+  #readAndRepairMeta(path: string): BlockMeta | null {
     try {
       return readMeta(this.#disk, path)
     } catch (thrown) {
       if (this.#setup.worker > 0) return needsIndexRepair(this.#disk, path) ? null : readMeta(this.#disk, path)
-      if (!repairIndexVersion(this.#disk, path)) throw thrown
+
+      const isRepaired = repairIndexVersion(this.#disk, path)
+      if (!isRepaired) throw thrown
       this.#log.warn({ path }, 'corrected the versions in a block of an old Prometheus')
       return readMeta(this.#disk, path)
     }
@@ -540,9 +556,10 @@ export class WorkerBlocks {
     const block = this.#blocks.get(ulid)
     if (block !== undefined) {
       const parents = block.meta.compaction.parents.flatMap((parent) => this.#blocks.get(parent.ulid)?.meta ?? [])
-      this.arrivals.written(block.meta, parents)
+      this.arrivals.addWritten(block.meta, parents)
       return block
     }
+
     const why = this.broken.get(ulid)?.why ?? 'its meta.json is unreadable'
     deleteBlock(this.#disk, this.#setup.dataDirectory, ulid)
     this.broken.delete(ulid)
@@ -555,17 +572,21 @@ export class WorkerBlocks {
     const path = `${this.#setup.dataDirectory}/${ulid}`
     let meta: BlockMeta | null = null
     try {
-      meta = this.#metaOf(path)
+      meta = this.#readAndRepairMeta(path)
       if (meta === null) return
-      // A block of another storage is skipped until the main thread has turned it into a foreign block
+      // A block that another hive or server wrote is skipped until the main thread has turned it into a foreign block
       // (src/replication/repair/block-origins.ts)
-      if (isOfOtherStorage(meta, this.#setup.hive)) return void this.broken.delete(ulid)
+      if (isOfOtherStorage(meta, this.#setup.hive)) {
+        this.broken.delete(ulid)
+        return
+      }
 
       const isManagedHere = isForeign(meta)
         ? this.#setup.worker === foreignBlocksWorker
         : this.#shards.has(shardOf(meta))
       if (!isManagedHere) {
-        if (isForeign(meta) && this.#foreign.open(ulid)) this.#changed()
+        const hasOpened = isForeign(meta) && this.#foreign.open(ulid)
+        if (hasOpened) this.#noteChange()
         this.broken.delete(ulid)
         return
       }
@@ -573,7 +594,7 @@ export class WorkerBlocks {
       const block = BlockReader.open(this.#disk, this.#cache, path)
       this.#blocks.set(ulid, block)
       this.#manifests.list(meta)
-      this.#changed()
+      this.#noteChange()
       this.broken.delete(ulid)
     } catch (thrown) {
       const why = messageOf(thrown)

@@ -1,9 +1,9 @@
 // Tracks the oldest sample time at which a storage worker's data has changed since an earlier read, so that a range
 // query can reuse the steps before that time (src/storage/query/reuse/).
 //
-// Other code does not have to report changes here. The head's views already track new samples and removals from the
-// head. Everything else that a read depends on is compared with its state at the previous read: shards, blocks, their
-// hidden parts, and losses. Any change other than a new sample counts as a change of all times.
+// Other code does not have to report changes here. `ReadViews` already tracks new samples and removals from the head.
+// Everything else that a read depends on is compared with its state at the previous read: shards, blocks, their hidden
+// parts, and known losses of samples. Any change other than a new sample counts as a change of all times.
 import { randomId, type Random } from '../../../core/ports/random.ts'
 import type { ReadViews } from '../../tsdb/head/read-view.ts'
 import type { SeriesCaps } from '../../tsdb/head/series-caps.ts'
@@ -28,9 +28,13 @@ export type ChangeLogDependencies = Readonly<{
  */
 export type ReadScope = Readonly<{ shards: Uint8Array | null; hidden: SeriesCaps | null; hints: readonly SeriesPart[] }>
 
+/** Values for the time from which data has changed, or from which changes are not tracked. */
+const allTimes = -Infinity
+const noTime = Infinity
+
 export class ChangeLog {
   readonly #deps: ChangeLogDependencies
-  /** The oldest time of each change, by version. `Arrivals` was made for log offsets, for which versions stand here. */
+  /** Answers which is the oldest time that has changed since a version. It takes versions in place of log offsets. */
   readonly #changes = new Arrivals()
   #version = 0
   /** The result of `#currentContents` at the last update. */
@@ -49,16 +53,15 @@ export class ChangeLog {
   beginRead({ shards, hidden, hints }: ReadScope, since: readonly SourceVersion[]): () => ReadReport {
     this.#workerId ??= randomId(this.#deps.random)
     const source = `${this.#workerId} ${shards?.join('') ?? 'all'}`
-    const earlier = since.find((one) => one.source === source)
+    const earlier = since.find((candidate) => candidate.source === source)
     this.update()
     const version = this.#version
     // Changes of hinted records are not tracked, so nothing of a read with hints can be reused
-    const untrackedFromMs = hints.length > 0 ? -Infinity : (hidden?.hiddenFromMs ?? Infinity)
+    const untrackedFromMs = hints.length > 0 ? allTimes : (hidden?.hiddenFromMs ?? noTime)
 
     return () => {
       this.update()
-      // -Infinity means that all times may have changed, and Infinity that none has
-      const changedFromMs = earlier === undefined ? -Infinity : this.#changes.oldestSince(earlier.version)
+      const changedFromMs = earlier === undefined ? allTimes : this.#changes.oldestSince(earlier.version)
       return { source, version, changedFromMs, untrackedFromMs }
     }
   }
@@ -68,12 +71,15 @@ export class ChangeLog {
    */
   update(): void {
     const contents = this.#currentContents()
-    const isSame = contents.length === this.#contents.length && contents.every((one, i) => one === this.#contents[i])
+    const isSame = contents.length === this.#contents.length && contents.every((item, i) => item === this.#contents[i])
     this.#contents = contents
 
     const headFromMs = this.#deps.views.takeChangedFromMs()
-    const fromMs = isSame ? headFromMs : -Infinity
-    if (fromMs < Infinity) this.#changes.note(++this.#version, fromMs)
+    const fromMs = isSame ? headFromMs : allTimes
+    if (fromMs < noTime) {
+      this.#version++
+      this.#changes.note(this.#version, fromMs)
+    }
   }
 
   /**
@@ -81,7 +87,9 @@ export class ChangeLog {
    */
   #currentContents(): unknown[] {
     const { shards, blocks, manifests } = this.#deps
-    const contents: unknown[] = [blocks.revision, manifests.losses.length > 0 ? manifests.losses : null]
+    // The list of losses is compared by identity, but may be replaced while it stays empty
+    const losses = manifests.losses.length > 0 ? manifests.losses : null
+    const contents: unknown[] = [blocks.revision, losses]
     for (const shard of shards.values()) contents.push(shard, shard.modulus, manifests.of(shard.id).imported.join())
     for (const block of blocks.all()) contents.push(block.tombstones, block.isDamaged)
     return contents

@@ -10,6 +10,10 @@ import type { ChunksRequest, SeriesChunks } from '../shared/operations.ts'
 import type { WorkerResponse, RequestContext, WorkerState } from './state.ts'
 import { copiedBytes } from '../../../core/base/query-memory/estimate.ts'
 
+/** The read checks for cancellation, and may pause, once in this many series. */
+const seriesPerCheck = 32
+const noLimit = 0
+
 export function* chunksOf(
   state: WorkerState,
   { matchers, startMs, endMs, bytesMax }: ChunksRequest,
@@ -24,22 +28,26 @@ export function* chunksOf(
     const columns = new SampleColumns()
     let bytes = 0
     for (let i = 0; i < set.length; i++) {
-      if ((i & 31) === 0 && context.cancelled())
+      const isCheckDue = i % seriesPerCheck === 0
+      if (isCheckDue && context.cancelled())
         throw new PromhiveError('QUERY_CANCELED', 'query was canceled in remote read')
+
       set.read(i, columns)
       if (columns.length === 0) continue
       // the remote read protocol has no chunk encodings with start times
       columns.startTimes = null
       const chunks = encodeChunks(columns)
       for (const chunk of chunks) bytes += chunk.bytes.length
-      if (bytesMax > 0 && bytes > bytesMax)
+      if (bytesMax > noLimit && bytes > bytesMax)
         throw new PromhiveError('TOO_LARGE', `the answer has more than ${bytesMax} bytes`, { bytesMax })
+
       const series = { labels: set.labels(i), chunks }
       // twice, because the main thread gets a copy
       context.memory.reserve(2 * copiedBytes(series))
       out.push(series)
-      // Every 32 series, the worker may apply new records. Freezing the view hides their samples from this read
-      if ((i & 31) === 0 && context.pause(() => view.freeze())) yield
+
+      // During a pause, the worker may apply new records. Freezing the view hides their samples from this read
+      if (isCheckDue && context.pause(() => view.freeze())) yield
     }
     return { body: out.sort((a, b) => compareLabels(a.labels, b.labels)) }
   } finally {

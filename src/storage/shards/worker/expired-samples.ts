@@ -2,7 +2,8 @@
 // from queries. Blocks are rewritten one at a time, and some may wait for long. If the samples were not hidden
 // meanwhile, sums over old times would include the series of only some shards.
 //
-// A cutoff is the time before which the series of one rule lose their samples.
+// A cutoff is the time before which the series of one rule lose their samples. A block that has arrived from elsewhere
+// first waits for a delay, in which the rules leave it alone (block-arrivals.ts).
 import { cutoffFinder, cutoffsKey, latestCutoffMs, type Cutoffs } from '../../../core/model/retention/cutoffs.ts'
 import type { BlockReader } from '../../tsdb/block/reader.ts'
 import { nothingExpired, type ExpiredPart } from '../../tsdb/compact/expire.ts'
@@ -57,15 +58,20 @@ export class ExpiredSamples {
   /** The expired part of a block; null if the block has yet to be checked against the current cutoffs. */
   partOf(block: BlockReader): ExpiredPart | null {
     if (this.#cutoffs === null || latestCutoffMs(this.#cutoffs) <= block.meta.minTime) return nothingExpired
-    if (this.#isWaiting(block) ?? !this.#settledForeign.has(block.meta.ulid)) return nothingExpired
+    const isWaiting = this.#isWaiting(block) ?? !this.#settledForeign.has(block.meta.ulid)
+    if (isWaiting) return nothingExpired
+
     const finding = this.#findings.get(block)
     if (finding === undefined) return null
     if (finding.cutoffs === this.#cutoffs) return finding.part
 
-    const isValid = finding.key === this.#keyOf(block)
-    if (isValid) this.#findings.set(block, { ...finding, cutoffs: this.#cutoffs })
-    else this.#findings.delete(block)
-    return isValid ? finding.part : null
+    // The cutoffs have changed since the check, but possibly not for this block's time range
+    if (finding.key !== this.#keyOf(block)) {
+      this.#findings.delete(block)
+      return null
+    }
+    this.#findings.set(block, { ...finding, cutoffs: this.#cutoffs })
+    return finding.part
   }
 
   /** Notes what a check against the present cutoffs has found. */
@@ -81,8 +87,9 @@ export class ExpiredSamples {
     if (this.#cutoffs === null || this.partOf(block)?.series === 0) return [part]
 
     const cutoffOf = this.#cutoffOf
-    const starts = new Set([minTime, ...this.#cutoffs.flat().map(({ fromMs }) => Math.max(minTime, fromMs))])
-    return [...starts]
+    const cutoffTimes = this.#cutoffs.flat().map(({ fromMs }) => Math.max(minTime, fromMs))
+    const partStarts = new Set([minTime, ...cutoffTimes])
+    return [...partStarts]
       .filter((fromMs) => fromMs <= maxTime)
       .map((fromMs) => ({
         ...part,

@@ -24,11 +24,13 @@ export type ForeignBlocksDependencies = Readonly<{
   beforeClosing: () => void
 }>
 
+const checksumBytes = 4
+
 /** The foreign blocks that this worker reads and another one manages. */
 export class ForeignBlocks {
   readonly #deps: ForeignBlocksDependencies
-  /** By ULID. `deleted` is a checksum of the tombstones that the block had when it was opened. */
-  readonly #open = new Map<string, Readonly<{ block: BlockReader; deleted: number }>>()
+  /** By ULID. The checksum is from the time when the block was opened. */
+  readonly #open = new Map<string, Readonly<{ block: BlockReader; tombstonesChecksum: number }>>()
 
   constructor(deps: ForeignBlocksDependencies) {
     this.#deps = deps
@@ -43,21 +45,22 @@ export class ForeignBlocks {
     const { disk, cache, directory } = this.#deps
     const path = `${directory}/${ulid}`
     // A change of the tombstones is detected by a checksum, because a deletion that widens an earlier one may leave the
-    // size unchanged. The file's last four bytes are left out: they are its own checksum, which would make ours
+    // size unchanged. The file ends with its own checksum. That is left out, because a CRC over data and its CRC is
     // constant
     const tombstones = disk.exists(`${path}/tombstones`) ? disk.read(`${path}/tombstones`) : new Uint8Array(0)
-    const deleted = crc32c(tombstones, 0, Math.max(0, tombstones.length - 4))
-    if (this.#open.get(ulid)?.deleted === deleted) return false
+    const tombstonesChecksum = crc32c(tombstones, 0, Math.max(0, tombstones.length - checksumBytes))
+    if (this.#open.get(ulid)?.tombstonesChecksum === tombstonesChecksum) return false
+
     const block = BlockReader.open(disk, cache, path)
     // keep the files open, because the managing worker may delete the block at any time
     block.hold()
     this.forget(ulid)
-    this.#open.set(ulid, { block, deleted })
+    this.#open.set(ulid, { block, tombstonesChecksum })
     return true
   }
 
-  /** Closes deleted blocks. Returns whether there were any. */
-  keep(present: ReadonlySet<string>): boolean {
+  /** Returns whether any block was closed. */
+  closeAllExcept(present: ReadonlySet<string>): boolean {
     const gone = [...this.#open.keys()].filter((ulid) => !present.has(ulid))
     for (const ulid of gone) this.forget(ulid)
     return gone.length > 0
@@ -80,17 +83,17 @@ export class ForeignBlocks {
   }
 
   forget(ulid: string): void {
-    const known = this.#open.get(ulid)
-    if (known === undefined) return
+    const entry = this.#open.get(ulid)
+    if (entry === undefined) return
     this.#deps.beforeClosing()
-    known.block.close()
+    entry.block.close()
     this.#open.delete(ulid)
   }
 }
 
 const labelBytes = new ByteWriter(1024)
 
-/** `shard` null: the block has series of all shards. */
+/** A block as a source of series for queries. `shard` is null if the block has series of all shards. */
 export type BlockPart = Omit<SeriesPart, 'select'> &
   Readonly<{ shard: number | null; block: BlockReader; select: BlockReader['selectCompiled'] }>
 
@@ -102,14 +105,19 @@ export type HashFilter = Readonly<{ total: number; isMeant: (remainder: number) 
  * @param shardsTotal the modulus of shards that have never split.
  */
 export function hashFilterOf(shards: readonly Pick<Shard, 'id' | 'modulus'>[], shardsTotal: number): HashFilter {
-  const mask = new Uint8Array(Math.max(shardsTotal, largest(shards.map(({ modulus }) => modulus))))
-  for (const { id, modulus } of shards)
-    for (let at = id; at < mask.length; at += Math.max(shardsTotal, modulus)) mask[at] = 1
-  return { total: mask.length, isMeant: (remainder) => mask[remainder] === 1 }
+  const total = Math.max(shardsTotal, largest(shards.map(({ modulus }) => modulus)))
+  const mask = new Uint8Array(total)
+  for (const { id, modulus } of shards) {
+    const stride = Math.max(shardsTotal, modulus)
+    for (let remainder = id; remainder < total; remainder += stride) mask[remainder] = 1
+  }
+  return { total, isMeant: (remainder) => mask[remainder] === 1 }
 }
 
 export function passes({ total, isMeant }: HashFilter, labels: Labels): boolean {
-  return isMeant(hashOfLabels(labels) & (total - 1))
+  // `total` is a power of two
+  const remainder = hashOfLabels(labels) & (total - 1)
+  return isMeant(remainder)
 }
 
 /** The hash that determines the shard of a series. */

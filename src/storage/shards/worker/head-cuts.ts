@@ -36,12 +36,19 @@ const windowsBehindMax = 4
  * Late samples are cut in portions of this many chunks, even if a backlog of days fits into memory, because finishing
  * one large cut would hold up rules. At a scrape interval of 15 s, a portion is about four hours.
  */
-const latePortion = { chunksPerSeries: 32, chunksLeast: 250_000 }
+const latePortion = { chunksPerSeries: 32, chunksMin: 250_000 }
 /** Once this fraction of the next portion has arrived, each applied record also advances the running late cut. */
 const hurryFromPortions = 0.25
 /** How long a record advances that cut, per portion that has arrived. */
 const lateCutMsPerRecord = 50
+/** A late cut also begins when late samples take this share of the memory that they may use. */
+const lateCutFromMemoryShare = 0.5
 const cutJobs = ['cut', 'stale cut', 'late cut']
+const unknownSizeBytes = 0
+/** For blocks that are opened only to check them. */
+const noCacheBytes = 0
+/** Keeps a sum of hashes exact in a double. */
+const digestModulus = 2 ** 52
 
 export type HeadCutsDependencies = Readonly<{
   disk: Disk
@@ -58,7 +65,9 @@ export type HeadCutsDependencies = Readonly<{
 
 /** Whether stale series, or a passed window that ends by `untilMs`, have yet to be cut. */
 export function awaitsCut({ windowPassed, windowStart, retiring, head }: Shard, untilMs: number): boolean {
-  return retiring !== null || (windowPassed && windowStart + head.options.chunkRangeMs <= untilMs)
+  if (retiring !== null) return true
+  const windowEndMs = windowStart + head.options.chunkRangeMs
+  return windowPassed && windowEndMs <= untilMs
 }
 
 /** The unused series that have samples, which must go to a block before the series can be dropped. */
@@ -154,7 +163,7 @@ export class HeadCuts {
     const stale = shard.endedSeries()
     if (stale.length === 0) return
     const steps = this.#retire(shard, stale, offset, 'stale')
-    this.#deps.jobs.start(name, this.#reported(shard, stale.length, steps), {
+    this.#deps.jobs.start(name, this.#runAndReport(shard, stale.length, steps), {
       urgent: true,
       done: () => (shard.retiring = null),
     })
@@ -164,19 +173,21 @@ export class HeadCuts {
   /**
    * Removes the series that no longer count for the limits from the head. Those with samples are written to blocks
    * first. This is synchronous during a replay, and when new series arrive faster than it makes room.
-   * @param all the shards that share the head.
+   * @param allShards the shards that share the head.
    */
-  removeUnused(shard: Shard, replaying: boolean, all: readonly Shard[]): void {
+  removeUnused(shard: Shard, replaying: boolean, allShards: readonly Shard[]): void {
     const { jobs } = this.#deps
     const name = `stale cut ${shard.id}`
     if (this.#hasJustFailed(shard)) return
     if (!jobs.has(name))
       jobs.start(name, this.#unusedSteps(shard), { urgent: true, done: () => (shard.retiring = null) })
+
     // All shards fill up at the same time, and cutting one makes room for the others. So the cut is only synchronous
     // while all shards together lack memory, and scrapes and rules need not wait for every shard's cut
     const lacksMemory = (shards: readonly Shard[]): boolean =>
       shards.reduce((sum, { limiter }) => sum + (limiter.spareBytes ?? 0), 0) < 0
-    if (!replaying && !(lacksMemory([shard]) && lacksMemory(all))) return
+    const mustFinishNow = replaying || (lacksMemory([shard]) && lacksMemory(allShards))
+    if (!mustFinishNow) return
     jobs.finish(`cut ${shard.id}`)
     jobs.finish(name)
   }
@@ -193,21 +204,22 @@ export class HeadCuts {
     if (late.size === 0 || deletions.areAhead(shard.id, shard.applied)) return
 
     const name = `late cut ${shard.id}`
-    const portionChunks = Math.max(latePortion.chunksLeast, latePortion.chunksPerSeries * late.size)
-    const portions = (): number => late.newChunksOf(shard.id) / portionChunks
+    const portionChunks = Math.max(latePortion.chunksMin, latePortion.chunksPerSeries * late.size)
+    const arrivedPortions = (): number => late.newChunksOf(shard.id) / portionChunks
     // A backlog of records leaves background jobs hardly any time, so a cut that falls behind gets extra time here
-    if (portions() >= hurryFromPortions) jobs.advance(name, portions() * lateCutMsPerRecord)
+    if (arrivedPortions() >= hurryFromPortions) jobs.advance(name, arrivedPortions() * lateCutMsPerRecord)
 
-    const memoryUsed = late.bytesOf(shard.id) / shard.limiter.lateBytesMax
-    if ((memoryUsed < 0.5 && portions() < 1) || this.#hasJustFailed(shard)) return
+    const memoryShare = late.bytesOf(shard.id) / shard.limiter.lateBytesMax
+    const canWait = memoryShare < lateCutFromMemoryShare && arrivedPortions() < 1
+    if (canWait || this.#hasJustFailed(shard)) return
     jobs.start(name, this.#lateSteps(shard), { urgent: true })
-    if (memoryUsed >= 1) jobs.finish(name)
+    if (memoryShare >= 1) jobs.finish(name)
   }
 
   *#lateSteps(shard: Shard): Steps {
     const { clock, log, metrics, onCut } = this.#deps
     try {
-      yield* this.#cut.lateSamples(shard, this.#destinationOf(shard))
+      yield* this.#cut.cutLateSamples(shard, this.#destinationOf(shard))
       onCut()
     } catch (thrown) {
       metrics.compactionFailures++
@@ -220,8 +232,8 @@ export class HeadCuts {
   *#unusedSteps(shard: Shard): Steps {
     const { unusedBytes } = shard.limiter
     shard.dropUnused()
-    const { size } = new Set([...retiredSeries(shard), ...unusedLateSeries(shard)])
-    if (size > 0) yield* this.#reported(shard, size, this.#retireSteps(shard))
+    const seriesCount = new Set([...retiredSeries(shard), ...unusedLateSeries(shard)]).size
+    if (seriesCount > 0) yield* this.#runAndReport(shard, seriesCount, this.#retireSteps(shard))
     // Subtracts only the initial amount, because more series may have become unused during the cut
     if (!this.#hasJustFailed(shard)) shard.limiter.unusedBytes -= unusedBytes
   }
@@ -229,9 +241,9 @@ export class HeadCuts {
   /** Writes the late samples first, because a series cannot leave the head while it has some. */
   *#retireSteps(shard: Shard): Steps {
     const { head } = shard
-    const target = this.#destinationOf(shard)
+    const destination = this.#destinationOf(shard)
     if (unusedLateSeries(shard).length > 0) {
-      yield* this.#cut.lateSamples(shard, target)
+      yield* this.#cut.cutLateSamples(shard, destination)
       shard.dropUnused()
     }
     const retired = retiredSeries(shard).filter((series) => !head.outOfOrder.has(series))
@@ -245,28 +257,25 @@ export class HeadCuts {
   #retire(shard: Shard, members: readonly number[], offset: number, why: string): Steps {
     const { clock, deletions } = this.#deps
     // A replay may choose other series at this offset, so the name depends on the series
-    const digest = members.reduce((sum, series) => (sum + shard.head.hashes[series]!) % 2 ** 52, 0)
+    const digest = members.reduce((sum, series) => (sum + shard.head.hashes[series]!) % digestModulus, 0)
     // After the log has lost its end, the same series may have newer samples at this offset
-    const newestMs = members.reduce((most, series) => Math.max(most, shard.head.xor.times[series]!), -Infinity)
+    const newestMs = members.reduce((maxMs, series) => Math.max(maxMs, shard.head.xor.times[series]!), -Infinity)
     // If a deletion is unfinished, a replay would repeat it in these blocks, and so hide samples that were appended
     // after the deletion. With the time in their names, the replay does not recognize the blocks, and writes new ones
-    const unique = deletions.retry(shard.id) ? '' : ` ${clock.nowMs()}`
+    const areDeletionsDone = deletions.retry(shard.id)
+    const timeSuffix = areDeletionsDone ? '' : ` ${clock.nowMs()}`
+    const kind = `${members.length} ${why} series ${digest} until ${newestMs}${timeSuffix}`
+
     shard.retiring = new Set(members)
-    return this.#cut.staleSeries(
-      shard,
-      new Set(members),
-      offset,
-      this.#destinationOf(shard),
-      `${members.length} ${why} series ${digest} until ${newestMs}${unique}`,
-    )
+    return this.#cut.cutStaleSeries(shard, new Set(members), offset, this.#destinationOf(shard), kind)
   }
 
   /** Runs a cut of `count` stale series, and reports how it ends. */
-  *#reported(shard: Shard, count: number, steps: Steps): Steps {
-    const started = this.#deps.clock.monotonicMs()
+  *#runAndReport(shard: Shard, count: number, steps: Steps): Steps {
+    const startMs = this.#deps.clock.monotonicMs()
     try {
       yield* steps
-      const seconds = (this.#deps.clock.monotonicMs() - started) / 1000
+      const seconds = (this.#deps.clock.monotonicMs() - startMs) / 1000
       this.#deps.metrics.staleDuration.observe(seconds)
       this.#deps.log.info({ shard: shard.id, series: count, seconds }, 'stale series are cut into blocks')
     } catch (thrown) {
@@ -286,30 +295,24 @@ export class HeadCuts {
   shrink(shard: Shard, bytesMax: number, isAlone: boolean): Readonly<{ series: number; bytes: number }> {
     const { head } = shard
     this.#deps.jobs.finish(`cut ${shard.id}`)
-    const { live } = head
+    const seriesBefore = head.live
     if (headBytes(head) > bytesMax) {
       // Releases the series that the former writers have left open
       if (isAlone) shard.forgetRefs()
       const ended = shard.endedSeries()
-      const takesAll = isAlone && headBytes(head) * (1 - ended.length / live) > bytesMax
+      const remainingShare = 1 - ended.length / seriesBefore
+      const takesAll = isAlone && headBytes(head) * remainingShare > bytesMax
+      const kind = takesAll ? 'all series' : 'ended series'
+
       shard.retiring = new Set(takesAll ? shard.members().filter((series) => !head.outOfOrder.has(series)) : ended)
       try {
-        finishSteps(
-          this.#cut.staleSeries(
-            shard,
-            shard.retiring,
-            shard.applied,
-            this.#destinationOf(shard),
-            takesAll ? 'all series' : 'ended series',
-          ),
-        )
+        finishSteps(this.#cut.cutStaleSeries(shard, shard.retiring, shard.applied, this.#destinationOf(shard), kind))
       } finally {
         shard.retiring = null
-        // Makes the limiter count the series again
-        shard.limiter.samplesRemoved(0)
+        shard.recountSeries()
       }
     }
-    return { series: live - head.live, bytes: headBytes(head) }
+    return { series: seriesBefore - head.live, bytes: headBytes(head) }
   }
 
   #destinationOf(shard: Shard): Destination {
@@ -317,8 +320,8 @@ export class HeadCuts {
     return {
       directory: setup.dataDirectory,
       chunkRangeMs: setup.chunkRangeMs,
-      present: (ulid) => blocks.isPresent(ulid),
-      written: (ulid) => deletions.wasCut(blocks.addWritten(ulid), shard.applied),
+      isPresent: (ulid) => blocks.isPresent(ulid),
+      onWritten: (ulid) => deletions.wasCut(blocks.addWritten(ulid), shard.applied),
       hints: () => deletions.hintsFor(shard.id, shard.applied),
     }
   }
@@ -329,7 +332,8 @@ export class HeadCuts {
    */
   #finishDeletions({ id, retiring }: Shard): void {
     const { deletions, jobs } = this.#deps
-    if (deletions.retry(id) || retiring === null) return
+    const areDeletionsDone = deletions.retry(id)
+    if (areDeletionsDone || retiring === null) return
     // A running stale cut may be what holds up the deletions
     jobs.finish(`stale cut ${id}`)
     deletions.retry(id)
@@ -339,11 +343,11 @@ export class HeadCuts {
     for (;;) {
       this.#finishDeletions(shard)
       if (!this.canCut(shard)) break
-      const started = this.#deps.clock.monotonicMs()
+      const startMs = this.#deps.clock.monotonicMs()
       try {
-        yield* this.#cut.oldestWindow(shard, this.#destinationOf(shard))
+        yield* this.#cut.cutOldestWindow(shard, this.#destinationOf(shard))
         this.#retryAtMs.delete(shard.id)
-        this.#deps.metrics.duration.observe((this.#deps.clock.monotonicMs() - started) / 1000)
+        this.#deps.metrics.duration.observe((this.#deps.clock.monotonicMs() - startMs) / 1000)
       } catch (thrown) {
         this.#deps.metrics.compactionFailures++
         this.#deps.metrics.truncationFailures++
@@ -365,49 +369,55 @@ export class HeadCuts {
   snapshotTo(directory: string, heads: readonly Shard[], hints: HeldHints): Promise<void> {
     const closing = new PromhiveError('UNAVAILABLE', 'cannot make a snapshot: the storage is closing')
     const writing = this.#snapshotSteps(directory, heads, hints)
-    const steps = withinRoom(this.#deps.disk, directory, { kind: 'order', bytes: 0 }, writing)
+    const steps = withinRoom(this.#deps.disk, directory, { kind: 'order', bytes: unknownSizeBytes }, writing)
     return this.#deps.jobs.promised(`snapshot ${directory}`, closing, steps)
   }
 
   *#snapshotSteps(directory: string, heads: readonly Shard[], hints: HeldHints): Steps {
+    const headUlid = yield* this.#cut.writeWholeHead(heads, directory)
     // The head's block counts as already linked, because a storage restored from a snapshot may have a block of that
     // name
-    const linked = new Set([yield* this.#cut.whole(heads, directory)])
+    const linked = new Set([headUlid])
     for (;;) {
       const block = this.#deps.blocks.inOrder().find(({ meta }) => !linked.has(meta.ulid))
       if (block === undefined) break
       linked.add(block.meta.ulid)
-      // Opening the block again throws if its tombstones are lost, which would go unnoticed in a restored copy. A block
-      // with known damage is left out only if it cannot be opened at all
-      if (!block.isDamaged) BlockReader.open(this.#deps.disk, new PageCache(0), block.path).close()
-      else if (isDamaged(this.#deps.disk, block.path)) continue
+
+      if (block.isDamaged) {
+        // A block with known damage is left out only if it cannot be opened at all
+        const cannotBeOpened = isDamaged(this.#deps.disk, block.path)
+        if (cannotBeOpened) continue
+      } else {
+        // Opening the block again throws if its tombstones are lost, which would go unnoticed in a restored copy
+        BlockReader.open(this.#deps.disk, new PageCache(noCacheBytes), block.path).close()
+      }
       linkBlock(this.#deps.disk, block.path, `${directory}/${block.meta.ulid}`)
       yield
     }
 
     for (const { path, meta } of hints.blocks) {
-      // A node whose hive is displaced by an older one may have written the same block from its unsent records
+      // A node that gives up its hive to join an older one may have written the same block from its unsent records
       if (!this.#deps.disk.exists(`${directory}/${meta.ulid}`))
         linkBlock(this.#deps.disk, path, `${directory}/${meta.ulid}`)
       yield
     }
-    yield* this.#headSteps(directory, hints.heads)
+    yield* this.#wholeHeadSteps(directory, hints.heads)
     this.#deps.disk.syncDirectory(directory)
   }
 
   /** Writes the whole head of each shard as a block, unless it exists. Returns the names of these blocks. */
   writeHeads(directory: string, shards: readonly Shard[]): Promise<string[]> {
     const closing = new PromhiveError('UNAVAILABLE', 'cannot write heads: the storage is closing')
-    return this.#deps.jobs.promised(`heads ${directory}`, closing, this.#headSteps(directory, shards), {
+    return this.#deps.jobs.promised(`heads ${directory}`, closing, this.#wholeHeadSteps(directory, shards), {
       urgent: false,
     })
   }
 
-  *#headSteps(directory: string, shards: readonly Shard[]): Steps<string[]> {
+  *#wholeHeadSteps(directory: string, shards: readonly Shard[]): Steps<string[]> {
     makeDurableDirectory(this.#deps.disk, directory)
     const names: string[] = []
     for (const shard of shards) {
-      const ulid = yield* this.#cut.whole([shard], directory)
+      const ulid = yield* this.#cut.writeWholeHead([shard], directory)
       if (ulid !== null) names.push(ulid)
     }
     return names
@@ -421,7 +431,7 @@ export class HeadCuts {
       worker,
       shards,
       segmentBytesMax,
-      writeHeads: (heads, directory) => this.#cut.whole(heads, directory),
+      writeHeads: (heads, directory) => this.#cut.writeWholeHead(heads, directory),
       blocks: () => this.#deps.blocks.onDisk(),
     })
     const closing = new PromhiveError('UNAVAILABLE', 'cannot write a window: the storage is closing')

@@ -10,15 +10,16 @@ export function headFamilies(
 ): MetricFamily[] {
   const counter = (name: string, help: string, value: number): MetricFamily =>
     singleMetric('counter', name, help, value)
-  // head snapshots count as Prometheus' checkpoints: the log before them is not needed, and a new one replaces the one
-  // before the last
+  // Head snapshots are reported as Prometheus' checkpoints, because both make the earlier log needless. Each new
+  // snapshot replaces an old one, so it also counts as a deletion, which never fails separately
+  const failedDeletions = 0
   const checkpoints = (name: string, help: string, value: number): MetricFamily =>
     counter(`prometheus_tsdb_checkpoint_${name}_total`, help, value)
   return [
     checkpoints('creations', 'Total number of checkpoint creations attempted.', written + failed),
     checkpoints('creations_failed', 'Total number of checkpoint creations that failed.', failed),
     checkpoints('deletions', 'Total number of checkpoint deletions attempted.', written),
-    checkpoints('deletions_failed', 'Total number of checkpoint deletions that failed.', 0),
+    checkpoints('deletions_failed', 'Total number of checkpoint deletions that failed.', failedDeletions),
     counter(
       'prometheus_tsdb_mmap_chunk_corruptions_total',
       'Total number of memory-mapped chunk corruptions.',

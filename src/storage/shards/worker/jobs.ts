@@ -17,11 +17,14 @@ type Job = {
   waiting: boolean
 }
 
+/** The time between two slices, in which the worker handles records and requests. */
+const pauseBetweenSlicesMs = 1
+
 export class WorkerJobs {
   readonly #clock: Clock
   readonly #sliceMs: number
   #jobs: Job[] = []
-  #scheduled = false
+  #isScheduled = false
 
   /** @param sliceMs the length of a time slice; 0 runs one step per slice. */
   constructor(clock: Clock, sliceMs: number) {
@@ -34,18 +37,20 @@ export class WorkerJobs {
   }
 
   /** Starts a job, unless one with this name exists. Urgent jobs run before the others. */
-  start(name: string, steps: Steps, given: Readonly<{ urgent: boolean; done?: () => void }>): void {
+  start(name: string, steps: Steps, options: Readonly<{ urgent: boolean; done?: () => void }>): void {
     if (this.has(name)) return
-    this.#jobs.push({ name, steps, urgent: given.urgent, done: given.done ?? (() => {}), waiting: false })
+    const { urgent, done = () => {} } = options
+    this.#jobs.push({ name, steps, urgent, done, waiting: false })
     this.#schedule()
   }
 
-  /** Runs a job, before others if it is urgent. Rejects with its error, or with `closing` if it is cancelled. */
-  promised<T>(name: string, closing: Error, steps: Steps<T>, { urgent = true } = {}): Promise<T> {
+  /** Runs a job, and resolves with its result. Rejects with its error, or with `cancellationError` if cancelled. */
+  promised<T>(name: string, cancellationError: Error, steps: Steps<T>, { urgent = true } = {}): Promise<T> {
     if (this.has(name))
       return Promise.reject(new PromhiveError('UNAVAILABLE', `cannot start the job "${name}": it is already running`))
+
     const done = Promise.withResolvers<T>()
-    let outcome: { result: T } | { failure: unknown } = { failure: closing }
+    let outcome: { result: T } | { failure: unknown } = { failure: cancellationError }
     const guarded = function* (): Steps {
       try {
         outcome = { result: yield* steps }
@@ -55,15 +60,16 @@ export class WorkerJobs {
     }
     const settle = (): void => {
       if ('result' in outcome) done.resolve(outcome.result)
-      else done.reject(outcome.failure instanceof Error ? outcome.failure : closing)
+      else done.reject(outcome.failure instanceof Error ? outcome.failure : cancellationError)
     }
+
     this.start(name, guarded(), { urgent, done: settle })
     return done.promise
   }
 
   /** Runs a job to its end now, without waiting for anything. */
   finish(name: string): void {
-    const job = this.#jobs.find((one) => one.name === name)
+    const job = this.#find(name)
     if (job === undefined) return
     while (this.#jobs.includes(job)) {
       // Shows that the thread is working, and does not hang
@@ -74,7 +80,7 @@ export class WorkerJobs {
 
   /** Like `finish`, but stops after this time. A job that waits for the disk is left alone. */
   advance(name: string, forMs: number): void {
-    const job = this.#jobs.find((one) => one.name === name)
+    const job = this.#find(name)
     if (job === undefined) return
     const untilMs = this.#clock.monotonicMs() + forMs
     while (this.#jobs.includes(job) && !job.waiting && this.#clock.monotonicMs() < untilMs)
@@ -93,9 +99,9 @@ export class WorkerJobs {
 
   /** Cancels one job. */
   cancel(name: string): void {
-    const job = this.#jobs.find((one) => one.name === name)
+    const job = this.#find(name)
     if (job === undefined) return
-    this.#jobs = this.#jobs.filter((one) => one !== job)
+    this.#jobs = this.#jobs.filter((other) => other !== job)
     job.steps.return()
     job.done()
   }
@@ -104,53 +110,59 @@ export class WorkerJobs {
   #next(): Job | undefined {
     const urgent = this.#jobs.find((job) => job.urgent)
     if (urgent !== undefined && !urgent.waiting) return urgent
-    const other = this.#jobs.find((job) => !job.urgent)
-    return other?.waiting === false ? other : undefined
+    const nonUrgent = this.#jobs.find((job) => !job.urgent)
+    if (nonUrgent !== undefined && !nonUrgent.waiting) return nonUrgent
+    return undefined
   }
 
   #schedule(): void {
-    if (this.#scheduled || this.#next() === undefined) return
-    this.#scheduled = true
-    this.#clock.after(1, () => {
-      this.#scheduled = false
-      this.#slice()
+    if (this.#isScheduled || this.#next() === undefined) return
+    this.#isScheduled = true
+    this.#clock.after(pauseBetweenSlicesMs, () => {
+      this.#isScheduled = false
+      this.#runSlice()
       this.#schedule()
     })
   }
 
-  #slice(): void {
-    const until = this.#clock.monotonicMs() + this.#sliceMs
+  #runSlice(): void {
+    const untilMs = this.#clock.monotonicMs() + this.#sliceMs
     for (let job = this.#next(); job !== undefined; job = this.#next()) {
       noteWork('job', job.name)
-      this.#took(job, job.steps.next())
-      if (this.#clock.monotonicMs() >= until) return
+      this.#handleStep(job, job.steps.next())
+      if (this.#clock.monotonicMs() >= untilMs) return
     }
   }
 
   /**
-   * Handles the result of a step. A step may yield a function that starts something to wait for, such as a sync. The
-   * job then resumes with `true`, by which it knows that the wait has happened.
+   * A step may yield a pause: a function that starts something to wait for, such as a sync. The job then waits, and is
+   * told in its next step that the pause was awaited.
    */
-  #took(job: Job, { done, value: pause }: IteratorResult<Pause, void>): void {
+  #handleStep(job: Job, { done, value: pause }: IteratorResult<Pause, void>): void {
     if (done === true) return this.#end(job)
     if (pause === undefined) return
     job.waiting = true
+    const wasPauseAwaited = true
     pause().then(
-      () => this.#resume(job, () => job.steps.next(true)),
+      () => this.#resume(job, () => job.steps.next(wasPauseAwaited)),
       (thrown: unknown) => this.#resume(job, () => job.steps.throw(thrown)),
     )
   }
 
   /** A job that was finished or cancelled in the meantime is no longer in the list. */
-  #resume(job: Job, go: () => IteratorResult<Pause, void>): void {
+  #resume(job: Job, runNextStep: () => IteratorResult<Pause, void>): void {
     if (!job.waiting || !this.#jobs.includes(job)) return
     job.waiting = false
-    this.#took(job, go())
+    this.#handleStep(job, runNextStep())
     this.#schedule()
   }
 
+  #find(name: string): Job | undefined {
+    return this.#jobs.find((job) => job.name === name)
+  }
+
   #end(job: Job): void {
-    this.#jobs = this.#jobs.filter((one) => one !== job)
+    this.#jobs = this.#jobs.filter((other) => other !== job)
     job.done()
   }
 }

@@ -23,6 +23,8 @@ export function* latestOf(
   return { body }
 }
 
+const seriesPerPauseCheck = 256
+const noLimit = 0
 /** Smaller buffers are cheaper to copy than to transfer. */
 const transferredBytesMin = 16 << 10
 
@@ -35,7 +37,10 @@ export function* federationOf(
   const writing = federationPartSteps(samples, request.format, (bytes) => context.memory.reserve(bytes))
   // The samples have been copied, so a pause has no view of the head to freeze
   let step = writing.next()
-  for (; step.done !== true; step = writing.next()) if (context.pause(() => {})) yield
+  while (step.done !== true) {
+    if (context.pause(() => {})) yield
+    step = writing.next()
+  }
 
   const buffers = step.value.runs.map(({ bytes }) => bytes.buffer as ArrayBuffer)
   return { body: step.value, transfer: buffers.filter(({ byteLength }) => byteLength >= transferredBytesMin) }
@@ -47,7 +52,7 @@ function* readLatest(state: WorkerState, request: SelectRequest, context: Reques
   try {
     const source = storedSeries(state, { view, shards })
     // The worker applies records during a pause. Freezing the view hides their samples from this read
-    return yield* latest(source, request, memory, () => context.pause(() => view.freeze()))
+    return yield* latestSamples(source, request, memory, () => context.pause(() => view.freeze()))
   } finally {
     view.close()
   }
@@ -57,7 +62,7 @@ function* readLatest(state: WorkerState, request: SelectRequest, context: Reques
  * The newest sample of every series in the range, unless the series has ended. With a limit, only the first series
  * found are returned, up to that number.
  */
-function* latest(
+function* latestSamples(
   source: SeriesSource,
   { matchers, startMs, endMs, limit }: SelectRequest,
   memory: MemoryAccount,
@@ -67,8 +72,10 @@ function* latest(
   const times: number[] = []
   const values: number[] = []
   const histograms: (Histogram | null)[] = []
-  const seen = new Set<string>()
+  const seriesMax = limit === noLimit ? Infinity : limit
+  const seenKeys = new Set<string>()
   const columns = new SampleColumns()
+
   for (const selector of matchers) {
     let setBytes = 0
     const reserve = (bytes: number): void => {
@@ -76,20 +83,23 @@ function* latest(
       setBytes += bytes
     }
     const set = source.select({ matchers: selector, startMs, endMs, newestOnly: true, reserve })
-    for (let i = 0; i < set.length && (limit === 0 || labels.length < limit); i++) {
-      if ((i & 255) === 255 && pause()) yield
+
+    for (let i = 0; i < set.length && labels.length < seriesMax; i++) {
+      if ((i + 1) % seriesPerPauseCheck === 0 && pause()) yield
       set.read(i, columns)
       const last = columns.length - 1
       if (last < 0 || isStaleAt(columns.bits, last)) continue
-      const own = set.labels(i)
-      // The series of one selector are distinct
-      const key = matchers.length > 1 ? labelsKey(own) : null
-      if (key !== null && seen.has(key)) continue
+
+      const seriesLabels = set.labels(i)
+      // Only several selectors can find a series twice, so a single one needs no keys
+      const key = matchers.length > 1 ? labelsKey(seriesLabels) : null
+      if (key !== null && seenKeys.has(key)) continue
       const histogram = columns.histograms?.[last] ?? null
       if (histogram !== null && isStale(histogram.sum)) continue
-      memory.reserve(labelSetBytes(own) + (key?.length ?? 0) + copiedBytes(histogram))
-      if (key !== null) seen.add(key)
-      labels.push(own)
+
+      memory.reserve(labelSetBytes(seriesLabels) + (key?.length ?? 0) + copiedBytes(histogram))
+      if (key !== null) seenKeys.add(key)
+      labels.push(seriesLabels)
       times.push(columns.times[last]!)
       values.push(columns.values[last]!)
       histograms.push(histogram)
@@ -97,6 +107,7 @@ function* latest(
     set.close?.()
     memory.release(setBytes)
   }
+
   return {
     labels,
     times: Float64Array.from(times),

@@ -3,7 +3,7 @@
 import { largest } from '../../../core/base/extremes.ts'
 import type { SeriesLimits } from '../../../core/model/series-limits.ts'
 import type { Head } from '../../tsdb/head/head.ts'
-import { headBytes } from '../../tsdb/head/series-usage.ts'
+import { headBytes, type SeriesUsage } from '../../tsdb/head/series-usage.ts'
 import type { LimitUsage } from '../shared/operations.ts'
 import type { Shard } from './shard.ts'
 
@@ -12,6 +12,7 @@ import type { Shard } from './shard.ts'
  * among the fullest in this one.
  */
 const groupsMax = 300
+const noLimit = 0
 
 export function limitUsage(
   head: Head,
@@ -19,26 +20,23 @@ export function limitUsage(
   { seriesMax, labels }: SeriesLimits,
 ): LimitUsage {
   const limiters = Array.from(shards.values(), ({ limiter }) => limiter)
-  // Indexed by shard, up to the highest one of this worker. The -1 gives an empty list if it has no shard
-  const usages = Array.from({ length: largest([-1, ...shards.keys()]) + 1 }, (_, id) => shards.get(id)?.limiter.usage)
-  const groups = labels.flatMap(({ by, seriesMax: usual, except }) => {
+  const shardIdEnd = shards.size === 0 ? 0 : largest(shards.keys()) + 1
+  const usageByShard = Array.from({ length: shardIdEnd }, (_, id) => shards.get(id)?.limiter.usage)
+
+  const groups = labels.flatMap(({ by, seriesMax: defaultLimit, except }) => {
     const exceptions = new Map(except)
     const limitOf = (pair: number): number =>
-      exceptions.size === 0 ? usual : (exceptions.get(head.pairs.value(pair)) ?? usual)
-    // A pair is the id of a label name with one value, and its postings list has the series with that label
-    const counted = head.pairs.pairsOf(by).map((pair) => {
-      const list = head.postings.list(pair)
-      let used = 0
-      // Asks the shard of each series (`head.shards`) whether the series counts for the limits
-      for (let i = 0; i < list.length; i++) if (usages[head.shards[list[i]!]!]?.isActive(list[i]!) === true) used++
-      return { pair, used, limit: limitOf(pair) }
-    })
-    return counted
-      .filter(({ used, limit }) => used > 0 && limit > 0)
+      exceptions.size === 0 ? defaultLimit : (exceptions.get(head.pairs.value(pair)) ?? defaultLimit)
+    // A pair is the id of a label name with one value
+    return head.pairs
+      .pairsOf(by)
+      .map((pair) => ({ pair, used: countActiveSeries(head, pair, usageByShard), limit: limitOf(pair) }))
+      .filter(({ used, limit }) => used > 0 && limit > noLimit)
       .sort((a, b) => b.used / b.limit - a.used / a.limit)
       .slice(0, groupsMax)
       .map(({ pair, ...counts }) => ({ by, value: head.pairs.value(pair), ...counts }))
   })
+
   return {
     shards: shards.size,
     series: head.live,
@@ -48,7 +46,19 @@ export function limitUsage(
       limiters.reduce((sum, { bytesAtLeast }) => sum + bytesAtLeast, 0),
     ),
     // Counted only if there is a total limit
-    active: seriesMax === 0 ? 0 : limiters.reduce((sum, { usage }) => sum + usage.count(), 0),
+    active: seriesMax === noLimit ? 0 : limiters.reduce((sum, { usage }) => sum + usage.count(), 0),
     groups,
   }
+}
+
+/** The number of series that have a label pair, and count for the limits. */
+function countActiveSeries(head: Head, pair: number, usageByShard: readonly (SeriesUsage | undefined)[]): number {
+  const seriesWithPair = head.postings.list(pair)
+  let count = 0
+  for (let i = 0; i < seriesWithPair.length; i++) {
+    const series = seriesWithPair[i]!
+    const shard = head.shards[series]!
+    if (usageByShard[shard]?.isActive(series) === true) count++
+  }
+  return count
 }

@@ -21,7 +21,7 @@ export type MergeRoomDependencies = Readonly<{ disk: Disk; clock: Clock; directo
 
 export class MergeRoom {
   readonly #deps: MergeRoomDependencies
-  /** By the first block of the plan. */
+  /** By the first block of the plan, which is the list of blocks to merge. */
   readonly #cancelled = new WeakMap<BlockReader, CancelledMerge>()
 
   constructor(deps: MergeRoomDependencies) {
@@ -34,17 +34,15 @@ export class MergeRoom {
    */
   *run<T>(plan: readonly BlockReader[], keptShare: number, merging: Steps<T>): Steps<T> {
     const { disk, clock, directory } = this.#deps
-    const work = this.#workOf(plan, keptShare)
+    const work = this.#estimateWork(plan, keptShare)
     checkRoom(disk, directory, work)
 
     const freeBytes = freeBytesOf(disk, directory)
-    const last = this.#cancelled.get(plan[0]!)
-    if (
-      last !== undefined &&
-      freeBytes < retryGrowth * last.freeBytes &&
-      clock.monotonicMs() < last.atMs + retryAfterMs
-    )
-      throw last.error
+    const lastAttempt = this.#cancelled.get(plan[0]!)
+    if (lastAttempt !== undefined) {
+      const hasTooLittleSpace = freeBytes < retryGrowth * lastAttempt.freeBytes
+      if (hasTooLittleSpace && clock.monotonicMs() < lastAttempt.atMs + retryAfterMs) throw lastAttempt.error
+    }
 
     try {
       return yield* withinRoom(disk, directory, work, merging)
@@ -54,7 +52,7 @@ export class MergeRoom {
     }
   }
 
-  #workOf(plan: readonly BlockReader[], keptShare: number): DiskWork {
+  #estimateWork(plan: readonly BlockReader[], keptShare: number): DiskWork {
     const { disk } = this.#deps
     const allBytes = plan.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
     // Removing a block frees nothing while a snapshot, another shard or a Prometheus has links to its files
@@ -62,7 +60,7 @@ export class MergeRoom {
 
     // The result is estimated to need only the largest of the indexes
     const indexSizes = plan.map(({ path }) => disk.stat(`${path}/index`).sizeBytes)
-    const sharedBytes = indexSizes.reduce((sum, bytes) => sum + bytes) - largest(indexSizes)
-    return { kind: 'rewrite', bytes: keptShare * (allBytes - sharedBytes) }
+    const savedIndexBytes = indexSizes.reduce((sum, bytes) => sum + bytes) - largest(indexSizes)
+    return { kind: 'rewrite', bytes: keptShare * (allBytes - savedIndexBytes) }
   }
 }

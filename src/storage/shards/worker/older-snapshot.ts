@@ -19,6 +19,9 @@ import { Shard } from './shard.ts'
 export type ShardLog = Pick<Log, 'first' | 'end' | 'read'>
 type HeadSettings = Readonly<{ samplesPerChunk: number; chunkRangeMs: number }>
 
+const noMemoryLimit = Infinity
+const noExemplars = 0
+
 export class SetAsideSnapshot {
   readonly shard: Shard
   /** Offset of the last record in the snapshot. */
@@ -37,21 +40,25 @@ export class SetAsideSnapshot {
   /** Returns null if the file really is damaged. `directory` is the shard's directory. */
   static load(disk: Disk, directory: string, name: string, settings: HeadSettings): SetAsideSnapshot | null {
     const restore = (bytes: Uint8Array, chunkDirectory: string): Shard => {
-      const head = new Head(new ChunkStore(readOnlyDisk(disk), () => chunkDirectory, Infinity), settings)
+      const head = new Head(new ChunkStore(readOnlyDisk(disk), () => chunkDirectory, noMemoryLimit), settings)
       const state = restoreSnapshot(head, bytes)
       head.index()
-      const shard = new Shard(state.shard, head, new ExemplarRing(0), silentLogger)
+      const shard = new Shard(state.shard, head, new ExemplarRing(noExemplars), silentLogger)
       shard.restore(state)
       return shard
     }
+
     try {
       const bytes = disk.read(`${directory}/${name}`)
-      if (checkSnapshot(bytes) !== null) return null
+      const problem = checkSnapshot(bytes)
+      if (problem !== null) return null
+
       const shard = restore(bytes, `${directory}/chunks`)
       const { chunks } = shard.head
       if (haveExpectedTimes(chunks)) return new SetAsideSnapshot(shard, chunks.chunksLost)
-      // The files were removed, and their numbers reused for chunks of other series. With a directory that does not
-      // exist, all chunks read as empty.
+
+      // The chunk files were removed, and their numbers reused for chunks of other series. So the snapshot is loaded
+      // again with a directory that does not exist, which makes all chunks read as empty.
       return new SetAsideSnapshot(restore(bytes, `${directory}/no-chunks`), chunks.live)
     } catch (thrown) {
       if (thrown instanceof PromhiveError) return null
@@ -66,18 +73,18 @@ export class SetAsideSnapshot {
   async isContinuedBy(log: ShardLog): Promise<boolean> {
     const { shard, offset } = this
     if (log.first(shard.id) > offset || log.end(shard.id) < offset) return false
-    // Reads only the record at `offset`. `hasPassed` says whether the snapshot has applied a record with its id
-    let isSame = false
+
+    let isSameRecord = false
     await eachRecord(log, shard.id, offset, ({ publisher, sequence, bytes }) => {
       const { times, length, histograms } = decodeWriteBatch(bytes)
       const isOld = (timeMs: number): boolean => timeMs <= shard.maxTime
-      isSame =
-        shard.hasPassed(publisher, sequence) &&
-        times.subarray(0, length).every(isOld) &&
-        histograms.every((h) => isOld(h.timeMs))
-      return false
+      const isAppliedInSnapshot = shard.hasPassed(publisher, sequence)
+      const hasOnlyOldSamples =
+        times.subarray(0, length).every(isOld) && histograms.every(({ timeMs }) => isOld(timeMs))
+      isSameRecord = isAppliedInSnapshot && hasOnlyOldSamples
+      return 'stop'
     })
-    return isSame
+    return isSameRecord
   }
 
   /**
@@ -88,24 +95,26 @@ export class SetAsideSnapshot {
    */
   catchUp(log: ShardLog): Promise<boolean> {
     const { shard } = this
-    const counts = new Float64Array(countsLength)
+    const ignoredCounts = new Float64Array(countsLength)
     return eachRecord(log, shard.id, this.offset + 1, ({ offset, publisher, sequence, bytes }) => {
-      if (shard.publishers.has(publisher)) shard.apply(offset, publisher, sequence, bytes, counts, [])
+      const ignoredRefusals: number[] = []
+      if (shard.publishers.has(publisher))
+        shard.apply(offset, publisher, sequence, bytes, ignoredCounts, ignoredRefusals)
       else for (const deletion of decodeWriteBatch(bytes).deletions) shard.deleteSamples(deletion)
-      return true
+      return 'continue'
     })
   }
 }
 
-/** Visits records until `visit` returns false. Returns false if one cannot be read. */
+/** Visits records from offset `from` on. Returns false if one cannot be read. */
 async function eachRecord(
   log: ShardLog,
   shard: number,
   from: number,
-  visit: (record: LogRecord) => boolean,
+  visit: (record: LogRecord) => 'continue' | 'stop',
 ): Promise<boolean> {
   try {
-    for await (const record of log.read(shard, from)) if (!visit(record)) break
+    for await (const record of log.read(shard, from)) if (visit(record) === 'stop') break
     return true
   } catch (thrown) {
     if (thrown instanceof PromhiveError) return false
@@ -126,7 +135,8 @@ function haveExpectedTimes(chunks: ChunkStore): boolean {
       return false
     }
     const { times, length } = samples
-    if (length === 0 || times[0] !== chunks.minTimes[entry] || times[length - 1] !== chunks.maxTime(entry)) return false
+    if (length === 0) return false
+    if (times[0] !== chunks.minTimes[entry] || times[length - 1] !== chunks.maxTime(entry)) return false
   }
   return true
 }

@@ -18,18 +18,25 @@ const selectorsMax = 1_000
 /** The characters of all names together. Clients choose the names, which need not be those of existing metrics. */
 const charactersMax = 2_000_000
 const rememberedMs = 7 * 86_400_000
+/** The time of a read that has not happened. */
+const neverMs = 0
+/** A read of one metric is identified by its name alone. */
+const noMatchers: readonly Matcher[] = []
+const allShards = null
 
 /**
  * Whether a selector names metrics. Only these count as used by a query; otherwise a query such as `count({job="a"})`
  * would make all metrics look used.
  */
 export function namesMetrics(matchers: readonly Matcher[]): boolean {
-  return matchers.some(
-    ({ name, kind, value }) =>
-      name === metricNameLabel && (kind === '=' || (kind === '=~' && value !== '.+' && value !== '.*')),
-  )
+  return matchers.some(({ name, kind, value }) => {
+    if (name !== metricNameLabel) return false
+    const matchesEveryName = value === '.+' || value === '.*'
+    return kind === '=' || (kind === '=~' && !matchesEveryName)
+  })
 }
 
+/** A map of reads with a limited size, which forgets the oldest ones. */
 class RecentReads {
   /** The entry that was read longest ago comes first. */
   readonly byKey = new Map<string, MetricRead>()
@@ -41,15 +48,18 @@ class RecentReads {
     for (const [key, read] of earlier) this.add(key, read)
   }
 
-  /** Returns the time of the newest read that was forgotten to make room; 0 if none was. */
+  /** Returns the time of the newest read that was forgotten to make room, or `neverMs`. */
   add(key: string, read: MetricRead): number {
-    if (!this.byKey.delete(key)) this.#characters += key.length
+    // Deleting first moves a known key to the end of the map
+    const wasKnown = this.byKey.delete(key)
+    if (!wasKnown) this.#characters += key.length
     this.byKey.set(key, read)
-    let forgottenMs = 0
+
+    let forgottenMs = neverMs
     while (this.byKey.size > this.#readsMax || this.#characters > charactersMax) {
-      const [oldest, { atMs }] = this.byKey.entries().next().value!
-      this.byKey.delete(oldest)
-      this.#characters -= oldest.length
+      const [oldestKey, { atMs }] = this.byKey.entries().next().value!
+      this.byKey.delete(oldestKey)
+      this.#characters -= oldestKey.length
       forgottenMs = Math.max(forgottenMs, atMs)
     }
     return forgottenMs
@@ -61,13 +71,13 @@ export class QueriedMetrics {
   readonly #names: RecentReads
   readonly #selectors: RecentReads
   readonly #startMs: number
-  /** The time of the newest read that was forgotten to make room; 0 if none was. */
+  /** The time of the newest read that was forgotten to make room, or `neverMs`. */
   #forgottenMs: number
 
   constructor(clock: Clock, earlier?: QueriedState) {
     this.#clock = clock
     this.#startMs = earlier?.startMs ?? clock.nowMs()
-    this.#forgottenMs = earlier?.forgottenMs ?? 0
+    this.#forgottenMs = earlier?.forgottenMs ?? neverMs
     this.#names = new RecentReads(namesMax, earlier?.names)
     this.#selectors = new RecentReads(selectorsMax, earlier?.selectors)
   }
@@ -81,6 +91,7 @@ export class QueriedMetrics {
     }
   }
 
+  /** Notes a selector of a query. */
   queried(matchers: readonly Matcher[]): void {
     if (namesMetrics(matchers)) this.exported(matchers)
   }
@@ -96,15 +107,19 @@ export class QueriedMetrics {
   /** Notes a read by federation or remote read. These use all metrics that they select, even without naming them. */
   exported(matchers: readonly Matcher[]): void {
     const metric = matchers.find(({ name, kind }) => name === metricNameLabel && kind === '=')?.value
-    if (metric !== undefined) return this.#remember(this.#names, metric, [])
-    // Only the matchers on the name are kept. A dashboard repeats its pattern for each machine, which would fill the
-    // list
-    const kept = namesMetrics(matchers) ? matchers.filter(({ name }) => name === metricNameLabel) : matchers
-    this.#remember(this.#selectors, JSON.stringify(kept), kept)
+    if (metric !== undefined) return this.#remember(this.#names, metric, noMatchers)
+
+    // Of a selector with a pattern for the name, only the matchers on the name are remembered. Otherwise a dashboard
+    // that repeats the pattern for each machine would fill the list
+    const rememberedMatchers = namesMetrics(matchers)
+      ? matchers.filter(({ name }) => name === metricNameLabel)
+      : matchers
+    this.#remember(this.#selectors, JSON.stringify(rememberedMatchers), rememberedMatchers)
   }
 
   /** The reads at or after a wall time, and the names of all metrics in the head. */
   since(fromMs: number, head: Head): RecentUse {
+    // With an empty list of selectors, this returns all names
     const namesIn = (selectors: readonly (readonly Matcher[])[]): string[] =>
       labelValues(head, metricNameLabel, selectors.map(compileMatchers), -Infinity, Infinity)
     const isRecent = ({ atMs }: MetricRead): boolean => atMs >= fromMs
@@ -126,8 +141,8 @@ export class QueriedMetrics {
   }
 
   /**
-   * The time of each metric's last read. Used for metrics that the record of use lacks, and by nodes of releases before
-   * 0.9, which keep no such record.
+   * The time of each metric's last read. Used for metrics that the main thread's stored record of use lacks, and by
+   * nodes of releases before 0.9, which keep no such record.
    */
   lastReads(head: Head, metrics: readonly string[]): QueriedResponse {
     const sinceMs = Math.max(this.#startMs, this.#forgottenMs, this.#clock.nowMs() - rememberedMs)
@@ -135,15 +150,18 @@ export class QueriedMetrics {
       matchers: compileMatchers(matchers),
       atMs,
     }))
+
     const lastMs = metrics.map((metric) => {
-      const named = compileMatchers([{ name: metricNameLabel, kind: '=', value: metric }])
-      const selector = selectors.findLast(
-        ({ matchers }) =>
-          matchers.every((matcher) => matcher.name !== metricNameLabel || matcher.matches(metric)) &&
-          selectSeries(head, [...named, ...matchers.filter(({ name }) => name !== metricNameLabel)], null).length > 0,
-      )
-      const atMs = Math.max(this.#names.byKey.get(metric)?.atMs ?? 0, selector?.atMs ?? 0)
-      return atMs > this.#clock.nowMs() - rememberedMs ? atMs : 0
+      const nameMatchers = compileMatchers([{ name: metricNameLabel, kind: '=', value: metric }])
+      const newestSelector = selectors.findLast(({ matchers }) => {
+        const acceptsName = matchers.every((matcher) => matcher.name !== metricNameLabel || matcher.matches(metric))
+        if (!acceptsName) return false
+        const labelMatchers = matchers.filter(({ name }) => name !== metricNameLabel)
+        return selectSeries(head, [...nameMatchers, ...labelMatchers], allShards).length > 0
+      })
+      const readByNameMs = this.#names.byKey.get(metric)?.atMs ?? neverMs
+      const atMs = Math.max(readByNameMs, newestSelector?.atMs ?? neverMs)
+      return atMs > this.#clock.nowMs() - rememberedMs ? atMs : neverMs
     })
     return { sinceMs, lastMs }
   }

@@ -6,16 +6,16 @@ import type { RequestContext, WorkerState } from './state.ts'
 
 /**
  * Merges the head, the blocks and the hints into one source. `scope.hints` defaults to all current hints.
- * @param more parts from outside this worker, such as blocks of a bucket.
+ * @param externalParts sources of series from outside this worker, such as blocks of a bucket.
  */
 export function storedSeries(
   { head, blocks, hinted }: WorkerState,
   scope: SourceScope & Pick<RequestContext, 'shards'> & Readonly<{ hints?: readonly SeriesPart[] }>,
-  more: readonly SeriesPart[] = [],
+  externalParts: readonly SeriesPart[] = [],
 ): SeriesSource {
   return mergedSource(
     head,
-    () => [...more, ...blocks.parts(scope.shards), ...(scope.hints ?? hinted.parts(scope.shards))],
+    () => [...externalParts, ...blocks.parts(scope.shards), ...(scope.hints ?? hinted.parts(scope.shards))],
     scope,
   )
 }

@@ -21,26 +21,32 @@ type RecentRecord = RecordId & Readonly<{ shard: number; start: number; length: 
 
 /** The ring of a small head may have this many entries. */
 export const ringEntriesLeast = 1 << 16
+const ringEntriesInitial = 256
 const recordsMax = 4_096
+/** In the ring, in place of a series: the sample was dropped. */
+const droppedSample = 0
+
+/** The positions [from, to). */
+type PositionRange = [from: number, to: number]
 
 export class RecentSamples {
   readonly #head: Head
   readonly #clock: Pick<Clock, 'monotonicMs'>
+  /** A sequence in the log, divided by this number, is the sequence in the publisher's report. */
   readonly #sequenceStep: number
   /** Records are forgotten after this time, so their samples become visible even if their append never finishes. */
   readonly #hiddenMsMax: number
   /** The records whose entries are in the ring, oldest first. */
   readonly #records: RecentRecord[] = []
   /** By publisher, then by shard: the sequence of the newest record. */
-  readonly #newest = new Map<number, number[]>()
+  readonly #newestSequences = new Map<number, number[]>()
   /**
    * The ring. For each entry, the number of its series + 1. That is negated if the sample was not newer than all others
-   * of its series, so that no cap can hide it. 0 if the sample was dropped.
+   * of its series, so that no cap can hide it. See also `droppedSample`.
    */
-  #series = new Int32Array(256)
-  #times = new Float64Array(256)
-  /** The position of the next entry. */
-  #end = 0
+  #ringSeries = new Int32Array(ringEntriesInitial)
+  #ringTimes = new Float64Array(ringEntriesInitial)
+  #nextPosition = 0
 
   /**
    * @param isInHive the log of a hive doubles the appender's sequence numbers
@@ -55,44 +61,51 @@ export class RecentSamples {
 
   /**
    * Must be called before the samples of a record are appended.
-   * @param seriesOf by ref: the number of the series + 1, or 0 for an unknown ref.
+   * @param seriesByRef by ref: the number of the series + 1, or 0 for an unknown ref.
    * @param verdicts by entry: whether deduplication of HA pairs lets it be stored; null if all are.
    */
-  note(shard: number, id: RecordId, batch: WriteBatch, seriesOf: Uint32Array, verdicts: Uint8Array | null): void {
-    const { refs, times, length: floats, histograms } = batch
-    const length = floats + histograms.length
+  note(shard: number, id: RecordId, batch: WriteBatch, seriesByRef: Uint32Array, verdicts: Uint8Array | null): void {
+    const { refs, times, length: floatCount, histograms } = batch
+    const length = floatCount + histograms.length
     if (length === 0) return
     const appliedMs = this.#clock.monotonicMs()
-    if (!this.#makeRoom(length, appliedMs)) return
+    const hasRoom = this.#makeRoom(length, appliedMs)
+    if (!hasRoom) return
 
     const { publisher } = id
     const sequence = Math.floor(id.sequence / this.#sequenceStep)
-    this.#records.push({ shard, publisher, sequence, start: this.#end, length, appliedMs })
-    if (!this.#newest.has(publisher)) this.#newest.set(publisher, [])
-    this.#newest.get(publisher)![shard] = sequence
+    this.#records.push({ shard, publisher, sequence, start: this.#nextPosition, length, appliedMs })
+    if (!this.#newestSequences.has(publisher)) this.#newestSequences.set(publisher, [])
+    this.#newestSequences.get(publisher)![shard] = sequence
 
-    const ringSeries = this.#series
-    const ringTimes = this.#times
+    const ringSeries = this.#ringSeries
+    const ringTimes = this.#ringTimes
     // By series: the time of its newest sample in the head
     const newestTimes = this.#head.xor.times
     const mask = ringSeries.length - 1
-    for (let i = 0, at = this.#end & mask; i < length; i++, at = (at + 1) & mask) {
-      const entry = seriesOf[i < floats ? refs[i]! : histograms[i - floats]!.ref] ?? 0
-      const timeMs = (ringTimes[at] = i < floats ? times[i]! : histograms[i - floats]!.timeMs)
-      if (entry === 0 || (verdicts !== null && verdicts[i] !== verdict.store)) ringSeries[at] = 0
-      else ringSeries[at] = timeMs > newestTimes[entry - 1]! ? entry : -entry
+    for (let i = 0, slot = this.#nextPosition & mask; i < length; i++, slot = (slot + 1) & mask) {
+      const isFloat = i < floatCount
+      const ref = isFloat ? refs[i]! : histograms[i - floatCount]!.ref
+      const timeMs = isFloat ? times[i]! : histograms[i - floatCount]!.timeMs
+      const seriesPlusOne = seriesByRef[ref] ?? 0
+      const isDropped = seriesPlusOne === 0 || (verdicts !== null && verdicts[i] !== verdict.store)
+
+      ringTimes[slot] = timeMs
+      if (isDropped) ringSeries[slot] = droppedSample
+      else ringSeries[slot] = timeMs > newestTimes[seriesPlusOne - 1]! ? seriesPlusOne : -seriesPlusOne
     }
-    this.#end += length
+    this.#nextPosition += length
   }
 
-  get #used(): number {
-    return this.#end - (this.#records[0]?.start ?? this.#end)
+  get #usedEntries(): number {
+    const oldest = this.#records[0]
+    return oldest === undefined ? 0 : this.#nextPosition - oldest.start
   }
 
   #expire(nowMs: number): void {
     const records = this.#records
-    while (records.length > recordsMax || (records.length > 0 && nowMs - records[0]!.appliedMs > this.#hiddenMsMax))
-      records.shift()
+    while (records.length > recordsMax) records.shift()
+    while (records.length > 0 && nowMs - records[0]!.appliedMs > this.#hiddenMsMax) records.shift()
   }
 
   /**
@@ -101,11 +114,14 @@ export class RecentSamples {
    */
   #makeRoom(length: number, nowMs: number): boolean {
     this.#expire(nowMs)
-    while (this.#used + length > this.#series.length) {
-      if (this.#series.length < Math.max(ringEntriesLeast, this.#head.count)) {
-        this.#series = doubled(this.#series, new Int32Array(2 * this.#series.length))
-        this.#times = doubled(this.#times, new Float64Array(this.#series.length))
-      } else if (this.#records.shift() === undefined) return false
+    while (this.#usedEntries + length > this.#ringSeries.length) {
+      if (this.#ringSeries.length < Math.max(ringEntriesLeast, this.#head.count)) {
+        this.#ringSeries = doubled(this.#ringSeries, new Int32Array(2 * this.#ringSeries.length))
+        this.#ringTimes = doubled(this.#ringTimes, new Float64Array(this.#ringSeries.length))
+      } else {
+        if (this.#records.length === 0) return false
+        this.#records.shift()
+      }
     }
     return true
   }
@@ -114,60 +130,66 @@ export class RecentSamples {
   capsOf(isolation: Isolation = []): SeriesCaps | null {
     // Fast path: no append is unfinished, and no record is newer than its publisher's report
     const mayHide = isolation.some(({ publisher, sequences, unfinished }) => {
-      return (
-        unfinished.length > 0 || this.#newest.get(publisher)?.some((sequence, shard) => sequence > sequences[shard]!)
-      )
+      if (unfinished.length > 0) return true
+      return this.#newestSequences.get(publisher)?.some((sequence, shard) => sequence > sequences[shard]!)
     })
     if (!mayHide) return null
 
     this.#expire(this.#clock.monotonicMs())
-    const { hidden, shown } = this.#divide(isolation)
+    const { hidden, shown } = this.#splitByVisibility(isolation)
     if (hidden.length === 0) return null
 
     const caps = new SeriesCaps(this.#head.xor.times.length)
-    const ringSeries = this.#series
-    const ringTimes = this.#times
+    const ringSeries = this.#ringSeries
+    const ringTimes = this.#ringTimes
     const mask = ringSeries.length - 1
 
     // Caps each series just before its oldest hidden sample
     for (const [from, to] of hidden)
-      for (let at = from; at < to; at++) {
-        const series = ringSeries[at & mask]! - 1
-        if (series >= 0) caps.set(series, Math.min(caps.get(series), Math.ceil(ringTimes[at & mask]!) - 1))
+      for (let position = from; position < to; position++) {
+        const series = ringSeries[position & mask]! - 1
+        if (series < 0) continue
+        const justBeforeMs = Math.ceil(ringTimes[position & mask]!) - 1
+        caps.set(series, Math.min(caps.get(series), justBeforeMs))
       }
 
     // Samples of finished appends must be visible, so a cap is raised if it would hide one
     for (const [from, to] of shown)
-      for (let at = from; at < to; at++) {
-        const series = Math.abs(ringSeries[at & mask]!) - 1
-        if (series >= 0 && ringTimes[at & mask]! > caps.get(series)) caps.set(series, ringTimes[at & mask]!)
+      for (let position = from; position < to; position++) {
+        const series = Math.abs(ringSeries[position & mask]!) - 1
+        const timeMs = ringTimes[position & mask]!
+        if (series >= 0 && timeMs > caps.get(series)) caps.set(series, timeMs)
       }
     return caps
   }
 
   /** Divides the positions into hidden and shown ranges, from the first record with hidden entries on. */
-  #divide(isolation: Isolation): Record<'hidden' | 'shown', [from: number, to: number][]> {
-    const hidden: [number, number][] = []
-    const shown: [number, number][] = []
-    const publishers = new Map(
-      isolation.map((one) => [one.publisher, { ...one, bySequence: Map.groupBy(one.unfinished, (range) => range[1]) }]),
+  #splitByVisibility(isolation: Isolation): Record<'hidden' | 'shown', PositionRange[]> {
+    const hidden: PositionRange[] = []
+    const shown: PositionRange[] = []
+    const reportByPublisher = new Map(
+      isolation.map(({ publisher, sequences, unfinished }) => {
+        const unfinishedBySequence = Map.groupBy(unfinished, ([, sequence]) => sequence)
+        return [publisher, { sequences, unfinishedBySequence }]
+      }),
     )
 
     for (const { shard, publisher, sequence, start, length } of this.#records) {
-      const report = publishers.get(publisher)
+      const report = reportByPublisher.get(publisher)
       // The record was written after the query began
       if (sequence > (report?.sequences[shard] ?? Infinity)) {
         hidden.push([start, start + length])
         continue
       }
 
-      let at = start
-      for (const [rangeShard, , from, to] of report?.bySequence.get(sequence) ?? []) {
+      let position = start
+      for (const [rangeShard, , from, to] of report?.unfinishedBySequence.get(sequence) ?? []) {
         if (rangeShard !== shard) continue
-        shown.push([at, start + from])
-        hidden.push([start + from, (at = start + Math.min(to, length))])
+        shown.push([position, start + from])
+        position = start + Math.min(to, length)
+        hidden.push([start + from, position])
       }
-      if (hidden.length > 0) shown.push([at, start + length])
+      if (hidden.length > 0) shown.push([position, start + length])
     }
     return { hidden, shown }
   }

@@ -18,10 +18,15 @@ export function replicaSizes({ shards, blocks, head, ports }: WorkerState): Repl
       // A foreign block has series of all shards, and is only listed with shard 0
       if (isForeign(block.meta)) continue
       const { sizeBytes, index, path } = block
-      // Both halves may need every symbol and label pair. A pair has an entry in the table, and a list header that is
-      // about as large.
-      const pairBytes = 2 * (ports.disk.stat(`${path}/index`).sizeBytes - index.toc.postingsTable)
-      const repeatedBytes = Math.min(sizeBytes, index.toc.series + pairBytes + blockOverheadBytes)
+
+      // Both halves may need every symbol and label pair. `index.toc` has the offsets of the index's sections: the
+      // symbols end where the series begin, and the table of label pairs comes last
+      const symbolBytes = index.toc.series
+      const pairTableBytes = ports.disk.stat(`${path}/index`).sizeBytes - index.toc.postingsTable
+      // Besides its entry in the table, a pair has the header of a postings list, which is about as large
+      const pairBytes = 2 * pairTableBytes
+      const repeatedBytes = Math.min(sizeBytes, symbolBytes + pairBytes + blockOverheadBytes)
+
       // A block from before a split (wide) counts with the size that it will have without the other half's series.
       const share = blocks.ownerOfWide(block) === null ? 1 : blocks.sizeOf(block) / sizeBytes
       bytes += repeatedBytes + (sizeBytes - repeatedBytes) * share

@@ -14,14 +14,15 @@ const sortedMax = 20_000
 export class SeriesList {
   readonly #memory: MemoryAccount
   readonly #seriesMax: number
-  readonly #numbers = new LabelSetNumbers()
+  readonly #labelSetNumbers = new LabelSetNumbers()
   readonly #found: Labels[] = []
 
   /** @param limit the number of series that the response shows; 0 for all. */
   constructor(memory: MemoryAccount, limit: number, inAnyOrder = false) {
     this.#memory = memory
     // One series beyond the limit shows that the list is truncated
-    this.#seriesMax = limit > 0 ? Math.max(limit + 1, inAnyOrder ? 0 : sortedMax) : Infinity
+    const seriesNeeded = limit > 0 ? limit + 1 : Infinity
+    this.#seriesMax = inAnyOrder ? seriesNeeded : Math.max(seriesNeeded, sortedMax)
   }
 
   add(set: Pick<SeriesSet, 'length' | 'labels'>): void {
@@ -29,8 +30,10 @@ export class SeriesList {
     for (let i = 0; i < set.length && found.length < this.#seriesMax; i++) {
       const labels = set.labels(i)
       // Label sets are numbered in the order of their first appearance, so a lower number means a duplicate
-      if (this.#numbers.of(labels) < found.length) continue
-      const bytes = labelSetBytes(labels) + labels.reduce((sum, text) => sum + text.length + 1, 0)
+      if (this.#labelSetNumbers.of(labels) < found.length) continue
+
+      const textBytes = labels.reduce((sum, text) => sum + text.length + 1, 0)
+      const bytes = labelSetBytes(labels) + textBytes
       // Estimating from the first series makes a request that is too large fail at once, and tells how much memory it
       // needs in all.
       if (found.length === 0) this.#memory.expect(bytes * Math.min(set.length, this.#seriesMax))

@@ -1,8 +1,9 @@
 // Loads the shards of a storage worker from their files into its head.
 //
 // A shard has the series whose hash equals its id modulo a power of two, its modulus. A split doubles the modulus, and
-// creates a new shard from its parent. `least` is a lower bound for the modulus, and 1 sets none.
+// creates a new shard from its parent.
 import { narrowShard } from './shard-split.ts'
+import { largest } from '../../../core/base/extremes.ts'
 import type { Logger } from '../../../core/base/logger.ts'
 import { firstModulusOf } from '../../../../protocols/bus/shard-numbers.ts'
 import type { ExemplarRing } from '../../tsdb/head/exemplars.ts'
@@ -30,6 +31,11 @@ export type ShardLoaderDependencies = Readonly<{
   send: (message: FromWorker) => void
 }>
 
+/** As a lower bound for a shard's modulus, this has no effect. */
+const anyModulus = 1
+/** The epoch that is reported for a shard without writers. */
+const noEpoch = 0
+
 export class ShardLoader {
   readonly #deps: ShardLoaderDependencies
   readonly #buffer = new FileBuffer()
@@ -41,57 +47,65 @@ export class ShardLoader {
 
   /** Loads the shards that the worker starts with. */
   loadFirst(): void {
-    const loaded = this.#deps.setup.shards.map((id) => this.#load(id, 1))
+    const loaded = this.#deps.setup.shards.map((id) => this.#load(id, anyModulus))
     this.#deps.exemplars.restore(loaded.flatMap(({ exemplars }) => exemplars))
     this.#deps.head.index()
-    for (const { shard } of loaded) this.#narrow(shard, 1)
+    for (const { shard } of loaded) this.#narrow(shard, anyModulus)
   }
 
   /** Loads one more shard, which gets at least this modulus. */
   add(id: number, modulus: number): Shard {
     const { head } = this.#deps
-    const first = head.count
+    const firstNewSeries = head.count
     const { shard, exemplars } = this.#load(id, modulus)
     this.#deps.exemplars.restore(exemplars)
-    head.indexFrom(first)
+    head.indexFrom(firstNewSeries)
     this.#narrow(shard, modulus)
     return shard
   }
 
-  #load(id: number, least: number): Readonly<{ shard: Shard } & Pick<ShardState, 'exemplars'>> {
+  #load(id: number, modulusMin: number): Readonly<{ shard: Shard } & Pick<ShardState, 'exemplars'>> {
     const { disk, setup, log, head, exemplars, shards, manifests, schedule, send } = this.#deps
     manifests.open(id)
     const shard = new Shard(id, head, exemplars, log)
     shard.decisions = new DecisionJournal(disk, shardDirectory(setup.dataDirectory, id), log)
-    const onDamaged = (): void => void this.snapshotsDamaged++
-    const found = loadSnapshot(disk, setup.dataDirectory, { shard: id, head, log, buffer: this.#buffer, onDamaged })
-    if (found !== null) shard.restore(found.state)
-    schedule.opened(id, found?.series ?? 0)
+
+    const onDamaged = (): void => {
+      this.snapshotsDamaged++
+    }
+    const snapshot = loadSnapshot(disk, setup.dataDirectory, { shard: id, head, log, buffer: this.#buffer, onDamaged })
+    if (snapshot !== null) shard.restore(snapshot.state)
+    schedule.opened(id, snapshot?.series ?? 0)
     // Cleans up the chunk files that the snapshot does not use
     head.chunks.sweep(id)
     shards.set(id, shard)
-    // The highest epoch among the writers in the snapshot. An epoch counts a node's starts, and is part of their ids
-    const publisher = Array.from(shard.publishers.keys(), (key) => key % publisherEpochs).reduce(
-      (a, b) => Math.max(a, b),
-      0,
-    )
-    // the main thread reads this shard's log while the other shards are loaded
-    const modulus = this.#modulusOf(shard, least)
-    const size = { headBytes: headBytes(head), series: head.live }
-    send({ kind: 'opened', shard: id, applied: shard.applied, log: shard.log, modulus, publisher, ...size })
-    return { shard, exemplars: found?.state.exemplars ?? [] }
+
+    // An epoch counts a node's starts. It is the lower part of the id of a publisher, which is a writer of records
+    const epochs = Array.from(shard.publishers.keys(), (publisherId) => publisherId % publisherEpochs)
+    // This message lets the main thread read the shard's log while the other shards are still loaded
+    send({
+      kind: 'opened',
+      shard: id,
+      applied: shard.applied,
+      log: shard.log,
+      modulus: this.#modulusOf(shard, modulusMin),
+      publisher: Math.max(noEpoch, largest(epochs)),
+      headBytes: headBytes(head),
+      series: head.live,
+    })
+    return { shard, exemplars: snapshot?.state.exemplars ?? [] }
   }
 
   /**
    * Removes the series of other shards from the head, because a new shard starts from its parent's snapshot, which has
    * the series of both. The head must be indexed.
    */
-  #narrow(shard: Shard, least: number): void {
-    const modulus = this.#modulusOf(shard, least)
+  #narrow(shard: Shard, modulusMin: number): void {
+    const modulus = this.#modulusOf(shard, modulusMin)
     if (modulus > Math.max(this.#deps.setup.shardsTotal, shard.modulus)) narrowShard(shard, modulus)
   }
 
-  #modulusOf({ id, modulus }: Shard, least: number): number {
-    return Math.max(this.#deps.setup.shardsTotal, firstModulusOf(id), modulus, least)
+  #modulusOf({ id, modulus }: Shard, modulusMin: number): number {
+    return Math.max(this.#deps.setup.shardsTotal, firstModulusOf(id), modulus, modulusMin)
   }
 }

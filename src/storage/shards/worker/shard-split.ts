@@ -18,6 +18,8 @@ import type { Shard } from './shard.ts'
 import { writeManifest, type Manifest } from '../shared/manifest-file.ts'
 import { assert } from '../../../core/base/assert.ts'
 
+const unusedRef = 0
+
 type Parent = Readonly<{ shard: ShardId; blocks: readonly BlockReader[]; manifest: Manifest; hive: string | undefined }>
 
 /**
@@ -25,27 +27,33 @@ type Parent = Readonly<{ shard: ShardId; blocks: readonly BlockReader[]; manifes
  * all is durable.
  */
 export function linkChild(disk: Disk, dataDirectory: string, parent: Parent, child: ShardId): void {
-  const own = shardDirectory(dataDirectory, child)
+  const childDirectory = shardDirectory(dataDirectory, child)
   const unfinished = `${dataDirectory}/promhive/incoming/child-${child}`
+
+  // Removes what an earlier attempt has left
   removeReplicaFiles(disk, dataDirectory, child, parent.hive)
   disk.remove(unfinished)
   disk.syncDirectory(`${dataDirectory}/promhive/shards`)
+
   for (const { path, meta } of parent.blocks.filter((block) => canLink(disk, block))) {
-    const linked = childMeta(meta, child)
-    const target = `${dataDirectory}/${linked.ulid}`
+    const linkedMeta = childMeta(meta, child)
+    const target = `${dataDirectory}/${linkedMeta.ulid}`
     disk.remove(`${target}.tmp`)
     linkBlock(disk, path, `${target}.tmp`)
-    writeMeta(disk, `${target}.tmp`, linked)
-    // An earlier attempt may have left a block whose shard can no longer be read.
-    if (disk.exists(target)) setAsideBlock(disk, dataDirectory, linked.ulid)
+    writeMeta(disk, `${target}.tmp`, linkedMeta)
+    // A block of an earlier attempt is still there if its meta.json, which names its shard, cannot be read
+    if (disk.exists(target)) setAsideBlock(disk, dataDirectory, linkedMeta.ulid)
     disk.rename(`${target}.tmp`, target)
   }
   disk.syncDirectory(dataDirectory)
+
+  // Prepares the child's directory elsewhere, with the snapshot, the head's chunks and the manifest
   makeDurableDirectory(disk, `${unfinished}/shard/chunks`)
   linkShardFiles(disk, dataDirectory, parent.shard, unfinished)
   writeManifest(disk, `${unfinished}/shard`, childManifest(parent.manifest, child))
   for (const directory of ['shard/chunks', 'shard']) disk.syncDirectory(`${unfinished}/${directory}`)
-  disk.rename(`${unfinished}/shard`, own)
+
+  disk.rename(`${unfinished}/shard`, childDirectory)
   disk.syncDirectory(`${dataDirectory}/promhive/shards`)
   disk.remove(unfinished)
 }
@@ -66,7 +74,10 @@ function childManifest(manifest: Manifest, child: ShardId): Manifest {
   }
 }
 
-/** The sources are renamed too: a shard skips a cut if any block lists the name of that cut's block as a source. */
+/**
+ * The compaction sources are renamed too. A shard does not write a block from its head if any open block lists that
+ * block's name as a source, so the child's blocks must not list names of the parent's.
+ */
 function childMeta(meta: BlockMeta, child: ShardId): BlockMeta {
   const rename = renamerFor(child)
   return {
@@ -85,24 +96,31 @@ export function narrowShard(shard: Shard, modulus: number): void {
     `shard ${shard.id} of modulus ${shard.modulus} cannot get ${modulus}`,
   )
   shard.modulus = modulus
+
   const labels = new ByteWriter(1024)
-  const isOther = (series: number): boolean => {
+  const isOfOtherShard = (series: number): boolean => {
     labels.length = 0
     head.writeLabels(series, labels)
-    return (placementHash(labels) & (modulus - 1)) !== shard.id
+    const owner = placementHash(labels) & (modulus - 1)
+    return owner !== shard.id
   }
-  const others = new Set(shard.members().filter(isOther))
+  const otherSeries = new Set(shard.members().filter(isOfOtherShard))
   head.views.beforeRemoval()
-  // Forgets the numbers (refs) by which writers name these series. An entry is the series + 1, or 0 for none, and
-  // `holders` counts the refs to a series
-  for (const { refs } of shard.publishers.values())
-    for (let ref = 0; ref < refs.length; ref++) if (others.has(refs[ref]! - 1)) refs[ref] = 0
-  for (const series of others) {
+
+  // Writers name a series by a number, its ref. `refs` maps that to the series + 1, or to `unusedRef`
+  for (const { refs } of shard.publishers.values()) {
+    for (let ref = 0; ref < refs.length; ref++) {
+      const series = refs[ref]! - 1
+      if (otherSeries.has(series)) refs[ref] = unusedRef
+    }
+  }
+
+  for (const series of otherSeries) {
+    // `holders` counts the refs to a series
     head.holders[series] = 0
     head.outOfOrder.delete(series, -Infinity, Infinity)
   }
-  head.removeSeries(others)
-  shard.forget(others)
-  // Makes the limiter count the series again
-  shard.limiter.samplesRemoved(0)
+  head.removeSeries(otherSeries)
+  shard.forget(otherSeries)
+  shard.recountSeries()
 }

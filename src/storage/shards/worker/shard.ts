@@ -3,8 +3,8 @@
 // same blocks. A publisher (one run of a node's appender) announces each series once, and then identifies it by a
 // number, its ref. The shard keeps the refs of each publisher, and ignores duplicate records by their sequence numbers.
 //
-// `publisher.refs` maps a ref to the series' number in the head + 1, or to 0 if it is unknown. A window is the time
-// range that is cut (written) from the head as one block. A spooled record has waited on its writer's disk for NATS.
+// `publisher.refs` maps a ref to the series' number in the head + 1, or to `unusedRef`. A window is the time range that
+// is cut (written) from the head as one block. A spooled record has waited on its writer's disk for NATS.
 import type { WriteBatch } from '../../../../protocols/bus/batch-parts.ts'
 import { messageOf } from '../../../core/base/errors.ts'
 import type { Steps } from '../../../core/base/steps.ts'
@@ -55,6 +55,20 @@ interface Publisher extends PublisherRefs {
 /** The buffer for decoding records. All shards of a thread share it, because applying a record is never interrupted. */
 const columns = new BatchColumns()
 const retiredPerStep = 16_384
+const unusedRef = 0
+const initialRefCapacity = 1024
+/** A replica is one server of an HA pair here. Other series have this value. */
+const noReplica = 0
+/** What `successorOf` returns for a publisher that no newer run of its node has superseded. */
+const noSuccessor = 0
+/** The value of `lacksUntilMs` while no records are known to be lost. */
+const lacksNothing = -Infinity
+/** The value of `lacksUntilMs` from a loss of records until a new record shows when the gap has ended. */
+const gapEndUnknown = Infinity
+/** As in Prometheus, the oldest window is cut once the head's samples span this many windows. */
+const cutAtWindows = 1.5
+/** Ten minutes of the usual window. */
+const nearCutWindows = 1 / 12
 
 export class Shard {
   readonly id: number
@@ -79,15 +93,16 @@ export class Shard {
   /** End of the newest window that has been cut into a block: older samples are out of bounds. */
   cutUntil = -Infinity
   /**
-   * The offset at which the shard last rewound, that is, recovered from a clock far in the future (`#checkClock`); 0 if
-   * never. It is part of block names, because a window may be cut again afterwards.
+   * The offset at which the shard last rewound, that is, recovered from a clock far in the future; 0 if never.
+   * It is part of block names, because a window may be cut again afterwards.
    */
   rewoundAt = 0
+  /** The number of samples by outcome (see `counted`), over all records. */
   readonly totals = new Float64Array(countsLength)
   /** The number of applied deletions: if it changes while a block is being cut, the cut begins again. */
   deletions = 0
   /** Counts removals of series from the head, and rewinds. Long jobs start over when it changes. */
-  collections = 0
+  removals = 0
   /** Called with the deletions of a record, because they concern blocks as well. */
   onDeletions: ((offset: number, deletions: readonly BatchDeletion[]) => void) | null = null
   /** Called for records that request that stale series are written to blocks. */
@@ -96,25 +111,22 @@ export class Shard {
   beforeRewind: (() => void) | null = null
   /** Returns the deletions that the shard has applied before. */
   ledger: () => readonly LedgerEntry[] = () => []
+  /** Returns the blocks in which to look for duplicates from HA pairs. */
   blocks: () => readonly SeriesPart[] = () => []
-  /** Null for a temporary shard, which remote write does not read. */
+  /** Tells remote write which samples were stored. Null for a temporary shard, which remote write does not read. */
   decisions: DecisionJournal | null = null
-  /** Null until queries read the shard. */
+  /** Lets queries hide unfinished appends. Null until queries read the shard. */
   recent: RecentSamples | null = null
   /**
    * Stale series that are being written to blocks. They are then dropped from the head, unless they are announced again
    * meanwhile.
    */
   retiring: Set<number> | null = null
-  /** Offset of the last record that was not skipped. */
-  #lastRecord = 0
+  #lastUnskippedOffset = 0
   /** Whether samples with unknown refs are still to be logged: once after each loss of records. */
-  #logsUnknownRefs = true
-  /**
-   * Samples before this time may be missing from this replica. Infinity after a skip, until the next record that was
-   * not spooled sets it.
-   */
-  lacksUntilMs = -Infinity
+  #shouldLogUnknownRefs = true
+  /** Samples before this time may be missing from this replica. */
+  lacksUntilMs = lacksNothing
   /** Records that could not be decoded. */
   undecodable = 0
   readonly #exemplars: ExemplarRing
@@ -156,12 +168,19 @@ export class Shard {
     refusals: number[],
   ): void {
     this.applied = offset
-    this.#lastRecord = offset
-    const newer = successorOf(publisherId, this.publishers)
-    if (newer !== 0) return void refusals.push(newer % publisherEpochs, superseded)
-    const publisher = this.#publisher(publisherId)
+    this.#lastUnskippedOffset = offset
+    const successor = successorOf(publisherId, this.publishers)
+    if (successor !== noSuccessor) {
+      // An epoch numbers the runs of a node
+      const successorEpoch = successor % publisherEpochs
+      refusals.push(successorEpoch, superseded)
+      return
+    }
+
+    const publisher = this.#getOrCreatePublisher(publisherId)
     if (sequence <= publisher.lastSequence) return
     publisher.lastSequence = sequence
+
     let batch: WriteBatch
     try {
       batch = decodeWriteBatch(bytes, columns)
@@ -176,9 +195,12 @@ export class Shard {
       )
       return
     }
-    if (isClockCheck(bytes)) this.#checkClock(offset, batch.appendedMs)
-    if (this.lacksUntilMs === Infinity && !wasSpooled(bytes)) this.lacksUntilMs = batch.appendedMs
-    const before = counts.slice()
+
+    if (isClockCheck(bytes)) this.#rewindIfFarAhead(offset, batch.appendedMs)
+    // A spooled record may be old, so its time does not show when a gap has ended
+    if (this.lacksUntilMs === gapEndUnknown && !wasSpooled(bytes)) this.lacksUntilMs = batch.appendedMs
+
+    const countsBefore = counts.slice()
     const bounds = boundsOf(batch, this)
     // For series from HA pairs: which samples are duplicates of the other server's, or late
     const verdicts = judgeRecord(batch, publisher, this.head.replicas)
@@ -199,20 +221,24 @@ export class Shard {
     })
     this.head.views.appended(oldestMs)
     this.#addExemplars(batch, publisher, counts)
+
     if (batch.deletions.length > 0) this.#delete(offset, resolved(batch.deletions, offset, this.ledger()))
     for (const ref of batch.released) this.#release(publisher, ref)
     this.limiter.advance(this.maxTime)
-    if (batch.cutStaleSeries) this.limiter.cutStaleSeries(this.maxTime)
-    if (batch.cutStaleSeries) this.onCutStaleSeries?.(offset)
+    if (batch.cutStaleSeries) {
+      this.limiter.cutStaleSeries(this.maxTime)
+      this.onCutStaleSeries?.(offset)
+    }
+
     if (oldestMs < Infinity) this.#arrivals.note(offset, oldestMs)
-    for (let i = 0; i < counts.length; i++) this.totals[i]! += counts[i]! - before[i]!
-    const unknown = counts[counted.unknownRef]! - before[counted.unknownRef]!
-    if (unknown > 0 && this.#logsUnknownRefs) {
+    for (let i = 0; i < counts.length; i++) this.totals[i]! += counts[i]! - countsBefore[i]!
+    const unknownRefSamples = counts[counted.unknownRef]! - countsBefore[counted.unknownRef]!
+    if (unknownRefSamples > 0 && this.#shouldLogUnknownRefs) {
       // unknown refs are expected after a gap or a replaced log, because writers that have exited cannot announce their
       // series again
-      this.#logsUnknownRefs = false
+      this.#shouldLogUnknownRefs = false
       this.#log.error(
-        { shard: this.id, offset, samples: unknown },
+        { shard: this.id, offset, samples: unknownRefSamples },
         'samples are dropped whose series were announced in records that are gone: their writers announce them again',
       )
     }
@@ -227,16 +253,21 @@ export class Shard {
   #addExemplars(batch: WriteBatch, publisher: Publisher, counts: Float64Array): void {
     const ring = this.#exemplars
     batch.exemplars.forEach((exemplar, i) => {
-      const series = (publisher.refs[exemplar.ref] ?? 0) - 1
-      // The server of an HA pair, or 0 for other series. Only the one that sent the newest sample may add exemplars
-      const replica = publisher.replicas?.[exemplar.ref] ?? 0
-      const isTaken = series >= 0 && (replica === 0 || replica === this.head.replicas.active(series))
-      const { appended } = ring
-      if (isTaken && !ring.add(series, exemplar, batch.appendedMs, batch.outOfOrderWindowMs))
-        counts[counted.exemplarsOutOfOrder]!++
-      // Without exemplar storage, remote write passes on all of them
-      if (!isTaken || (ring.capacity > 0 && ring.appended === appended))
-        this.ingester.decide(batch, batch.length + batch.histograms.length + i, decision.dropped)
+      // The entries of a record are its floats, then its histograms, then its exemplars
+      const entry = batch.length + batch.histograms.length + i
+      const series = (publisher.refs[exemplar.ref] ?? unusedRef) - 1
+      if (series < 0) return this.ingester.decide(batch, entry, decision.dropped)
+
+      // Of an HA pair, only the server that sent the newest sample may add exemplars
+      const replica = publisher.replicas?.[exemplar.ref] ?? noReplica
+      const isFromStandby = replica !== noReplica && replica !== this.head.replicas.active(series)
+      if (isFromStandby) return this.ingester.decide(batch, entry, decision.dropped)
+
+      const appendedBefore = ring.appended
+      const isInOrder = ring.add(series, exemplar, batch.appendedMs, batch.outOfOrderWindowMs)
+      if (!isInOrder) counts[counted.exemplarsOutOfOrder]!++
+      // Without exemplar storage, no exemplar counts as dropped, so that remote write passes on all of them
+      if (ring.capacity > 0 && ring.appended === appendedBefore) this.ingester.decide(batch, entry, decision.dropped)
     })
   }
 
@@ -245,19 +276,24 @@ export class Shard {
    * samples of the head become late samples, which the next cut writes to blocks, and the shard accepts any time again.
    * No sample is lost, even if it is the record's time that is wrong.
    */
-  #checkClock(offset: number, nowMs: number): void {
+  #rewindIfFarAhead(offset: number, nowMs: number): void {
     const aheadMs = Math.max(this.maxTime, this.cutUntil) - nowMs
     if (aheadMs < setBackMsMax) return
+
     this.beforeRewind?.()
     const members = this.members()
     for (const series of members) this.head.rewind(series, nowMs)
     this.#exemplars.forget(new Set(members))
+
+    // Resets all times to those of an empty shard, in the limiter too
     this.minTime = Infinity
-    this.maxTime = this.cutUntil = -Infinity
-    this.limiter.cutStaleSeries(-Infinity)
-    this.limiter.advance(-Infinity)
+    this.maxTime = -Infinity
+    this.cutUntil = -Infinity
+    this.limiter.cutStaleSeries(this.maxTime)
+    this.limiter.advance(this.maxTime)
+
     this.rewoundAt = offset
-    this.collections++
+    this.removals++
     this.#log.warn(
       { shard: this.id, aheadHours: Math.round(aheadMs / 3_600_000) },
       'the newest sample is far ahead of the clock, so a clock is or was wrong: new samples are stored beside the existing ones',
@@ -270,17 +306,18 @@ export class Shard {
    */
   skip(until: number, cause: SkipCause = 'damage'): void {
     this.applied = until
-    // Nothing is lost if a partial replica does not know a series: the in-sync replicas, which are down, store its
-    // samples when they return
-    this.#logsUnknownRefs = cause === 'damage'
-    this.lacksUntilMs = Infinity
-    if (until - this.#lastRecord >= 2) this.forgetRefs()
+    // The other causes concern a partial replica, which begins in the middle of the log while the in-sync replicas are
+    // down. Its unknown refs are no loss, because those replicas store the samples when they return
+    this.#shouldLogUnknownRefs = cause === 'damage'
+    this.lacksUntilMs = gapEndUnknown
+    const skippedRecords = until - this.#lastUnskippedOffset
+    if (skippedRecords >= 2) this.forgetRefs()
   }
 
   forgetRefs(): void {
     for (const [id, publisher] of this.publishers) {
       this.limiter.releaseAll(id, publisher.refs)
-      publisher.refs = new Uint32Array(1024)
+      publisher.refs = new Uint32Array(initialRefCapacity)
     }
   }
 
@@ -291,10 +328,10 @@ export class Shard {
   follow(first: number): void {
     this.log = first
     this.applied = first - 1
-    this.#lastRecord = first - 1
+    this.#lastUnskippedOffset = first - 1
     // Announcements may be lost with the previous log, unless this is a new partial replica, which has just skipped
     // that log
-    if (this.lacksUntilMs !== Infinity) this.#logsUnknownRefs = true
+    if (this.lacksUntilMs !== gapEndUnknown) this.#shouldLogUnknownRefs = true
   }
 
   /** The time of the oldest sample that arrived after the given offset. */
@@ -306,7 +343,7 @@ export class Shard {
   regress(last: number): void {
     this.decisions?.regress(last)
     this.applied = last
-    this.#lastRecord = last
+    this.#lastUnskippedOffset = last
     // the publishers known here are from before this start, and the log has lost some of their records
     this.skip(last)
   }
@@ -317,12 +354,14 @@ export class Shard {
    */
   restore(state: ShardState): void {
     this.applied = state.applied
-    this.#lastRecord = state.applied
+    this.#lastUnskippedOffset = state.applied
     this.log = state.log
-    this.lacksUntilMs = state.lacksUntilMs ?? -Infinity
+    this.lacksUntilMs = state.lacksUntilMs ?? lacksNothing
     // Unknown refs from a recent gap are no new loss. `lacksUntilMs` stays set for good, so an old gap must not hide
     // later losses
-    this.#logsUnknownRefs = this.lacksUntilMs < state.maxTime - recentGapMsMax || this.lacksUntilMs === -Infinity
+    const isGapOld = this.lacksUntilMs < state.maxTime - recentGapMsMax
+    this.#shouldLogUnknownRefs = isGapOld || this.lacksUntilMs === lacksNothing
+
     this.#arrivals = new Arrivals(state.arrivals)
     this.minTime = state.minTime
     this.maxTime = state.maxTime
@@ -339,9 +378,9 @@ export class Shard {
     const { id, applied, log, minTime, maxTime, cutUntil, head } = this
     const arrivals = this.#arrivals.state()
     const limiter = this.limiter.state()
-    const lacksUntilMs = this.lacksUntilMs === -Infinity ? {} : { lacksUntilMs: this.lacksUntilMs }
+    const lacksUntilMs = this.lacksUntilMs === lacksNothing ? {} : { lacksUntilMs: this.lacksUntilMs }
     const exemplars = [...this.#exemplars.entries()].filter(({ series }) => head.shards[series] === id)
-    const publishers = Array.from(this.publishers, ([number, publisher]) => ({ id: number, ...publisher }))
+    const publishers = Array.from(this.publishers, ([publisherId, publisher]) => ({ id: publisherId, ...publisher }))
     return {
       head,
       state: {
@@ -366,10 +405,10 @@ export class Shard {
   /** The shard's series, by their numbers in the head. */
   members(): number[] {
     const { head, id } = this
-    const out: number[] = []
+    const members: number[] = []
     for (let series = 0; series < head.count; series++)
-      if (head.alive[series] === 1 && head.shards[series] === id) out.push(series)
-    return out
+      if (head.alive[series] === 1 && head.shards[series] === id) members.push(series)
+    return members
   }
 
   /**
@@ -380,10 +419,11 @@ export class Shard {
     const { head } = this
     head.views.beforeRemoval()
     head.outOfOrder.drop(head.outOfOrder.freeze(this.id))
-    const series = new Set(this.members())
-    for (const one of series) head.holders[one] = 0
-    head.removeSeries(series)
-    this.forget(series)
+    const members = new Set(this.members())
+    // `holders` counts the refs to a series
+    for (const series of members) head.holders[series] = 0
+    head.removeSeries(members)
+    this.forget(members)
   }
 
   /**
@@ -419,33 +459,39 @@ export class Shard {
 
   /** Must be called after series were removed from the head. */
   forget(removed: ReadonlySet<number>): void {
-    this.collections++
+    this.removals++
     if (removed.size > 0) this.#exemplars.forget(removed)
     // new series will get the numbers of the removed ones
     for (const series of removed) this.retiring?.delete(series)
-    let oldest = Infinity
-    for (const series of this.members()) oldest = Math.min(oldest, this.head.oldestTime(series))
-    this.minTime = oldest
+    let oldestMs = Infinity
+    for (const series of this.members()) oldestMs = Math.min(oldestMs, this.head.oldestTime(series))
+    this.minTime = oldestMs
+  }
+
+  /** Makes the limiter count the shard's series again, after some have left the head. */
+  recountSeries(): void {
+    const seriesChangedByDeletion = 0
+    this.limiter.samplesRemoved(seriesChangedByDeletion)
   }
 
   /** Start of the oldest window that is not cut yet. */
   get windowStart(): number {
-    const range = this.head.options.chunkRangeMs
-    return Math.floor(this.minTime / range) * range
+    const windowMs = this.head.options.chunkRangeMs
+    return Math.floor(this.minTime / windowMs) * windowMs
   }
 
-  /** True once samples span one and a half windows, as in Prometheus: the oldest window can be cut. */
+  /** Whether the oldest window can be cut. */
   get windowPassed(): boolean {
     // When memory is short, the oldest window is cut as soon as it can get no more in-order samples, even if the
     // samples span less.
     if (this.limiter.awaitsCut && this.minTime < this.limiter.usage.keptFromMs) return true
-    return this.maxTime - this.minTime > this.head.options.chunkRangeMs * 1.5
+    return this.maxTime - this.minTime > this.head.options.chunkRangeMs * cutAtWindows
   }
 
-  /** Whether the oldest window can be cut within ten minutes, a twelfth of the usual window. */
+  /** Whether the oldest window can be cut soon. */
   get cutIsNear(): boolean {
     const { chunkRangeMs } = this.head.options
-    return this.maxTime - this.minTime > chunkRangeMs * (1.5 - 1 / 12)
+    return this.maxTime - this.minTime > chunkRangeMs * (cutAtWindows - nearCutWindows)
   }
 
   /** Samples older than this are late: they are rejected unless out-of-order samples are accepted. */
@@ -458,24 +504,23 @@ export class Shard {
    * its publisher.
    */
   hasPassed(publisherId: number, sequence: number): boolean {
-    return (
-      sequence <= (this.publishers.get(publisherId)?.lastSequence ?? -Infinity) ||
-      successorOf(publisherId, this.publishers) !== 0
-    )
+    const isApplied = sequence <= (this.publishers.get(publisherId)?.lastSequence ?? -Infinity)
+    return isApplied || successorOf(publisherId, this.publishers) !== noSuccessor
   }
 
-  /** Finds or creates a publisher. A new one retires its node's older epochs. */
-  #publisher(id: number): Publisher {
-    const known = this.publishers.get(id)
-    if (known !== undefined) return known
+  /** A new publisher replaces those of its node's earlier runs. */
+  #getOrCreatePublisher(id: number): Publisher {
+    const existing = this.publishers.get(id)
+    if (existing !== undefined) return existing
+
     for (const [other, publisher] of this.publishers) {
       if (!replaces(id, other)) continue
       this.limiter.releaseAll(other, publisher.refs)
       this.publishers.delete(other)
     }
-    const made: Publisher = { refs: new Uint32Array(1024), lastSequence: 0 }
-    this.publishers.set(id, made)
-    return made
+    const created: Publisher = { refs: new Uint32Array(initialRefCapacity), lastSequence: 0 }
+    this.publishers.set(id, created)
+    return created
   }
 
   #announce(id: number, publisher: Publisher, { announcements, limits, appendedMs }: WriteBatch): void {
@@ -483,7 +528,9 @@ export class Shard {
     this.limiter.begin(limits)
     for (let i = 0; reader.next(); i++) {
       // `exempt` has a bit for each announcement, which is set if the series limits do not apply
-      const isExempt = limits === null || (((limits.exempt[i >> 3] ?? 0) >> (i & 7)) & 1) === 1
+      const exemptByte = limits?.exempt[i >> 3] ?? 0
+      const exemptBit = (exemptByte >> (i & 7)) & 1
+      const isExempt = limits === null || exemptBit === 1
       this.#announceSeries(id, publisher, reader, appendedMs, isExempt)
     }
   }
@@ -495,29 +542,39 @@ export class Shard {
     appendedMs: number,
     isExempt: boolean,
   ): void {
-    const { ref, labels, to, createdUs } = reader
+    const { ref, labels, to: end, createdUs } = reader
     if (ref >= publisher.refs.length)
       publisher.refs = growTo(publisher.refs, nextCapacity(publisher.refs.length, ref + 1))
-    if (publisher.refs[ref] !== 0) this.#release(publisher, ref)
+    if (publisher.refs[ref] !== unusedRef) this.#release(publisher, ref)
+
     // The labels of a series from an HA pair follow a tag that names its server
-    const start = untagged(labels, 0, to)
-    setReplica(publisher, ref, start === 0 ? 0 : taggedReplica(labels, 0))
-    const isOther = this.modulus > 1 && (hashOfLabelBytes(labels, start, to) & (this.modulus - 1)) !== this.id
-    if (!this.limiter.admits(id, ref, labels, start, to, isExempt || isOther) || isOther) return
-    const series = this.head.series(labels, start, to, this.id, createdUs || appendedMs * 1000)
+    const tagStart = 0
+    const start = untagged(labels, tagStart, end)
+    const hasTag = start !== tagStart
+    setReplica(publisher, ref, hasTag ? taggedReplica(labels, tagStart) : noReplica)
+
+    const hasSplit = this.modulus > 1
+    const isOfOtherShard = hasSplit && (hashOfLabelBytes(labels, start, end) & (this.modulus - 1)) !== this.id
+    // The limiter is told of another shard's series too, so that it forgets an earlier refusal of this ref
+    const isAdmitted = this.limiter.admits(id, ref, labels, start, end, isExempt || isOfOtherShard)
+    if (!isAdmitted || isOfOtherShard) return
+
+    // Finds or creates the series. `createdUs` is 0 if the announcement does not say when the series was created
+    const series = this.head.series(labels, start, end, this.id, createdUs || appendedMs * 1000)
     publisher.refs[ref] = series + 1
-    this.limiter.hold(series, to - start)
+    this.limiter.hold(series, end - start)
     this.retiring?.delete(series)
   }
 
   #release(publisher: Publisher, ref: number): void {
-    const entry = publisher.refs[ref] ?? 0
-    if (entry === 0) return
-    publisher.refs[ref] = 0
-    this.limiter.release(entry - 1)
+    const seriesPlusOne = publisher.refs[ref] ?? unusedRef
+    if (seriesPlusOne === unusedRef) return
+    publisher.refs[ref] = unusedRef
+    this.limiter.release(seriesPlusOne - 1)
   }
 
   deleteSamples(deletion: BatchDeletion): void {
-    this.limiter.samplesRemoved(deleteSamples(this.head, this.id, deletion))
+    const changedSeries = deleteSamples(this.head, this.id, deletion)
+    this.limiter.samplesRemoved(changedSeries)
   }
 }

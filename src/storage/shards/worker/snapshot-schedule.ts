@@ -16,21 +16,27 @@ const shortLivedMs = 5_000
  * Costs on a typical machine, in µs. They are not measured at run time, so that the estimates depend on the records
  * alone.
  */
-const replayUs = { record: 20, sample: 0.15, series: 2.5 }
-const snapshotUs = { fixed: 2_000, series: 0.5 }
+const replayUsPer = { record: 20, sample: 0.15, series: 2.5 }
+const snapshotUsPer = { file: 2_000, series: 0.5 }
+
+/** The factors of the case `busy`. */
+const busyFromSnapshotCosts = 4
+const busyFromMinimumTails = 8
 
 type Tail = {
-  /** Cost of replaying the tail, µs, and the part of this for new series. */
-  us: number
-  createdUs: number
-  /** The same for the records that are in the snapshot being written. */
+  /** The cost of replaying the tail. */
+  replayUs: number
+  /** The part of `replayUs` that is for creating series. */
+  newSeriesUs: number
+  /** The same two costs for the records that are in the snapshot being written. */
   coveredUs: number
-  coveredCreatedUs: number
+  coveredNewSeriesUs: number
   /** The cost of writing a snapshot. */
   snapshotUs: number
-  /** The monotonic times of the last record (noted only once `us` reaches `tailUs`), and of the last new series. */
-  appliedMs: number
-  createdMs: number
+  /** The monotonic time of the last record. It is updated only once `replayUs` has reached `tailUs`. */
+  lastRecordMs: number
+  /** The monotonic time of the last new series. */
+  lastNewSeriesMs: number
   /** When the newest snapshot was begun. */
   begunMs: number
   /**
@@ -42,12 +48,12 @@ type Tail = {
 
 export class SnapshotSchedule {
   readonly #clock: Clock
-  readonly #tailUs: number
+  readonly #tailUsMin: number
   readonly #quietMs: number
-  readonly #snapshot: (shard: number) => void
+  readonly #requestSnapshot: (shard: number) => void
   readonly #tails = new Map<number, Tail>()
-  #poll: Timer | null = null
-  #stopped = false
+  #pollTimer: Timer | null = null
+  #isStopped = false
 
   /**
    * @param tailUs a tail that replays faster than this needs no snapshot.
@@ -60,23 +66,24 @@ export class SnapshotSchedule {
     snapshot: (shard: number) => void,
   ) {
     this.#clock = clock
-    this.#tailUs = tailUs
+    this.#tailUsMin = tailUs
     this.#quietMs = quietMs
-    this.#snapshot = snapshot
+    this.#requestSnapshot = snapshot
   }
 
   /** @param series number of series that were read from the shard's snapshot. */
   opened(shard: number, series: number): void {
-    const nothing = {
-      us: 0,
-      createdUs: 0,
+    this.#tails.set(shard, {
+      replayUs: 0,
+      newSeriesUs: 0,
       coveredUs: 0,
-      coveredCreatedUs: 0,
-      appliedMs: 0,
-      createdMs: 0,
+      coveredNewSeriesUs: 0,
+      snapshotUs: snapshotCostUs(series),
+      lastRecordMs: 0,
+      lastNewSeriesMs: 0,
+      begunMs: -Infinity,
       failed: false,
-    }
-    this.#tails.set(shard, { ...nothing, begunMs: -Infinity, snapshotUs: costOf(series) })
+    })
   }
 
   closed(shard: number): void {
@@ -84,15 +91,16 @@ export class SnapshotSchedule {
   }
 
   /** Called after applying a record with these numbers of samples and new series. */
-  applied(shard: number, samples: number, created: number): void {
+  applied(shard: number, samples: number, newSeries: number): void {
     const tail = this.#tails.get(shard)!
-    const createdUs = created * replayUs.series
-    tail.us += replayUs.record + samples * replayUs.sample + createdUs
-    tail.createdUs += createdUs
-    if (created > 0) tail.createdMs = this.#clock.monotonicMs()
-    if (tail.us < this.#tailUs) return
-    tail.appliedMs = this.#clock.monotonicMs()
-    if (this.#poll === null) this.#pollAfter(pollEveryMs)
+    const newSeriesUs = newSeries * replayUsPer.series
+    tail.replayUs += replayUsPer.record + samples * replayUsPer.sample + newSeriesUs
+    tail.newSeriesUs += newSeriesUs
+    if (newSeries > 0) tail.lastNewSeriesMs = this.#clock.monotonicMs()
+
+    if (tail.replayUs < this.#tailUsMin) return
+    tail.lastRecordMs = this.#clock.monotonicMs()
+    if (this.#pollTimer === null) this.#pollAfter(pollEveryMs)
   }
 
   /**
@@ -108,19 +116,19 @@ export class SnapshotSchedule {
   began(shard: number): void {
     const tail = this.#tails.get(shard)!
     tail.begunMs = this.#clock.monotonicMs()
-    tail.coveredUs = tail.us
-    tail.coveredCreatedUs = tail.createdUs
+    tail.coveredUs = tail.replayUs
+    tail.coveredNewSeriesUs = tail.newSeriesUs
   }
 
   /** @param series number of series in the snapshot; null: it was not written. */
   ended(shard: number, series: number | null): void {
     const tail = this.#tails.get(shard)
     if (series === null || tail === undefined) return
-    tail.us -= tail.coveredUs
-    tail.createdUs -= tail.coveredCreatedUs
-    tail.snapshotUs = costOf(series)
+    tail.replayUs -= tail.coveredUs
+    tail.newSeriesUs -= tail.coveredNewSeriesUs
+    tail.snapshotUs = snapshotCostUs(series)
     tail.failed = false
-    this.#poll?.cancel()
+    this.#pollTimer?.cancel()
     this.#pollAfter(restMs)
   }
 
@@ -131,47 +139,54 @@ export class SnapshotSchedule {
   }
 
   stop(): void {
-    this.#stopped = true
-    this.#poll?.cancel()
+    this.#isStopped = true
+    this.#pollTimer?.cancel()
   }
 
   #pollAfter(delayMs: number): void {
-    if (this.#stopped) return
-    this.#poll = this.#clock.after(delayMs, () => {
-      this.#poll = null
+    if (this.#isStopped) return
+    this.#pollTimer = this.#clock.after(delayMs, () => {
+      this.#pollTimer = null
       this.#requestDueSnapshot()
     })
   }
 
   /** Requests one snapshot at a time. One that was refused is requested again after those of the other shards. */
   #requestDueSnapshot(): void {
-    const now = this.#clock.monotonicMs()
-    let waiting = false
+    const nowMs = this.#clock.monotonicMs()
+    let mayBecomeDue = false
     for (const [shard, tail] of this.#tails) {
-      if (tail.us < this.#tailUs || tail.failed) continue
-      waiting ||= tail.us >= Math.max(this.#tailUs, tail.snapshotUs / 2)
-      if (!this.#isDue(tail, now)) continue
+      if (tail.replayUs < this.#tailUsMin || tail.failed) continue
+      mayBecomeDue ||= tail.replayUs >= this.#worthwhileUs(tail)
+      if (!this.#isDue(tail, nowMs)) continue
+
       // Moves the shard to the end of the map
       this.#tails.delete(shard)
       this.#tails.set(shard, tail)
       this.#pollAfter(pollEveryMs)
-      return this.#snapshot(shard)
+      return this.#requestSnapshot(shard)
     }
-    if (waiting) this.#pollAfter(pollEveryMs)
+    if (mayBecomeDue) this.#pollAfter(pollEveryMs)
   }
 
-  #isBusy({ us, snapshotUs: least }: Tail): boolean {
-    return us >= Math.max(this.#tailUs * 8, least * 4)
+  #isBusy({ replayUs, snapshotUs }: Tail): boolean {
+    return replayUs >= Math.max(this.#tailUsMin * busyFromMinimumTails, snapshotUs * busyFromSnapshotCosts)
   }
 
-  #isDue(tail: Tail, now: number): boolean {
+  /** The cost of a replay from which a snapshot is worth writing in a quiet moment. */
+  #worthwhileUs({ snapshotUs }: Tail): number {
+    return Math.max(this.#tailUsMin, snapshotUs / 2)
+  }
+
+  #isDue(tail: Tail, nowMs: number): boolean {
     if (this.#isBusy(tail)) return true
-    const { us, createdUs, snapshotUs: least, appliedMs, createdMs } = tail
-    const worth = Math.max(this.#tailUs, least / 2)
-    return (createdUs >= worth && now - createdMs >= this.#quietMs) || (us >= worth && now - appliedMs >= this.#quietMs)
+    const worthwhileUs = this.#worthwhileUs(tail)
+    const isSettled = tail.newSeriesUs >= worthwhileUs && nowMs - tail.lastNewSeriesMs >= this.#quietMs
+    const isIdle = tail.replayUs >= worthwhileUs && nowMs - tail.lastRecordMs >= this.#quietMs
+    return isSettled || isIdle
   }
 }
 
-function costOf(series: number): number {
-  return snapshotUs.fixed + series * snapshotUs.series
+function snapshotCostUs(series: number): number {
+  return snapshotUsPer.file + series * snapshotUsPer.series
 }

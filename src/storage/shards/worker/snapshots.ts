@@ -41,7 +41,7 @@ export class WorkerSnapshots {
    * By shard: offset of the newest snapshot file. A snapshot with the same offset replaces this file, and the file
    * before stays.
    */
-  readonly #newest = new Map<number, number>()
+  readonly #newestOffset = new Map<number, number>()
   /** The shards with a snapshot in progress. */
   readonly #running = new Set<number>()
   /** The shards that still have snapshots from before their log lost its end. */
@@ -56,42 +56,45 @@ export class WorkerSnapshots {
   /** @param applied offset of the snapshot from which the shard was restored; 0: there was none. */
   opened(shard: number, applied: number): void {
     this.#trimmableTo.set(shard, applied)
-    if (applied > 0) this.#newest.set(shard, applied)
-    else this.#newest.delete(shard)
+    if (applied > 0) this.#newestOffset.set(shard, applied)
+    else this.#newestOffset.delete(shard)
   }
 
   /**
-   * Begins a snapshot. `ended` is called when it is written, has failed or may not be written now, but not when it is
-   * cancelled.
+   * Begins a snapshot. `onEnded` is called when it is written, has failed or may not be written now, but not when it
+   * is cancelled.
    */
-  start(shard: Shard, ended: () => void): void {
+  start(shard: Shard, onEnded: () => void): void {
     this.#running.add(shard.id)
     const done = (): void => {
-      if (this.#running.delete(shard.id)) ended()
+      const wasRunning = this.#running.delete(shard.id)
+      if (wasRunning) onEnded()
     }
-    this.#deps.jobs.start(jobOf(shard), this.#steps(shard), { urgent: true, done })
+    this.#deps.jobs.start(jobName(shard), this.#snapshotSteps(shard), { urgent: true, done })
   }
 
   /** Cancels the snapshot in progress, if there is one. */
   giveUp(shard: Shard): void {
-    if (this.#running.delete(shard.id)) this.#deps.jobs.cancel(jobOf(shard))
+    const wasRunning = this.#running.delete(shard.id)
+    if (wasRunning) this.#deps.jobs.cancel(jobName(shard))
   }
 
   /** Writes a snapshot synchronously, and cancels one in progress. Returns whether it was written. */
   now(shard: Shard): boolean {
     this.giveUp(shard)
-    const { written } = this
-    finishSteps(this.#steps(shard))
-    return this.written > written
+    const writtenBefore = this.written
+    finishSteps(this.#snapshotSteps(shard))
+    return this.written > writtenBefore
   }
 
   /** Writes a snapshot of the shard's present state, unless there is one. Returns whether there is one now. */
   save(shard: Shard): boolean {
-    const isSaved = (): boolean => this.#newest.get(shard.id) === shard.applied
-    // After a loss of chunk files, an existing snapshot is rewritten too. It may still refer to these files, so a shard
-    // that splits off from it would report a loss that is already repaired.
+    const isSaved = (): boolean => this.#newestOffset.get(shard.id) === shard.applied
+    // After a loss of chunk files, an existing snapshot is rewritten too, because it may still refer to these files. A
+    // split starts the new shard from this snapshot, and that shard would report a loss that is already repaired.
     if (!isSaved() || this.#deps.chunks.segmentsLost > 0) this.now(shard)
-    return isSaved() || shard.applied === 0
+    const hasNoRecords = shard.applied === 0
+    return isSaved() || hasNoRecords
   }
 
   /**
@@ -100,12 +103,13 @@ export class WorkerSnapshots {
    */
   regressed(shard: Shard, last: number): void {
     // the snapshot being written has records that the log has lost
-    this.#deps.jobs.cancel(jobOf(shard))
+    this.#deps.jobs.cancel(jobName(shard))
     this.#trimmableTo.set(shard.id, last)
-    this.#newest.delete(shard.id)
+    this.#newestOffset.delete(shard.id)
     this.#regressed.add(shard.id)
-    finishSteps(this.#steps(shard))
-    if (!this.#regressed.has(shard.id)) return
+    finishSteps(this.#snapshotSteps(shard))
+    const isReplaced = !this.#regressed.has(shard.id)
+    if (isReplaced) return
 
     const { disk, dataDirectory, log } = this.#deps
     try {
@@ -118,11 +122,12 @@ export class WorkerSnapshots {
     }
   }
 
-  *#steps(shard: Shard): Steps {
+  *#snapshotSteps(shard: Shard): Steps {
     const { clock, chunks, schedule, log, send } = this.#deps
-    if (!this.#mayBegin(shard)) return
+    const isReady = this.#prepare(shard)
+    if (!isReady) return
 
-    const started = clock.monotonicMs()
+    const startMs = clock.monotonicMs()
     let series: number | null = null
     try {
       const snapshot = yield* this.#write(shard)
@@ -131,12 +136,12 @@ export class WorkerSnapshots {
       this.written++
       this.#regressed.delete(shard.id)
 
-      const replacesNewest = this.#newest.get(shard.id) === snapshot.applied
+      const replacesNewest = this.#newestOffset.get(shard.id) === snapshot.applied
       // Removes the chunk files that neither of the two kept snapshots needs
       chunks.snapshotTaken(shard.id, replacesNewest)
-      const ms = Math.round(clock.monotonicMs() - started)
+      const ms = Math.round(clock.monotonicMs() - startMs)
       log.debug({ shard: shard.id, applied: snapshot.applied, bytes: snapshot.bytes, ms }, 'head snapshot written')
-      // The older snapshot is still the same, and needs the same part of the log
+      // The snapshot before the newest one has not changed, so the log cannot be trimmed further
       if (replacesNewest) return
 
       send({
@@ -146,7 +151,7 @@ export class WorkerSnapshots {
         trimBefore: this.#trimmableTo.get(shard.id)! + 1,
       })
       this.#trimmableTo.set(shard.id, snapshot.applied)
-      this.#newest.set(shard.id, snapshot.applied)
+      this.#newestOffset.set(shard.id, snapshot.applied)
     } catch (thrown) {
       this.failed++
       schedule.failed(shard.id)
@@ -157,28 +162,36 @@ export class WorkerSnapshots {
   }
 
   /**
-   * Tries to finish deletions and to save the manifest. Returns false if either fails, or while stale series are being
-   * written to blocks (`retiring`). A restart replays only the log after the snapshot, so it would never finish such
-   * work, nor find a loss of samples that is missing from the manifest, the shard's file that lists such losses.
+   * Finishes the work that must be durable before a snapshot, and returns whether none is left. A restart replays only
+   * the log after the snapshot, so it would never repeat this work.
    */
-  #mayBegin(shard: Shard): boolean {
-    return shard.retiring === null && this.#deps.deletions.retry(shard.id) && this.#deps.manifests.save(shard.id)
+  #prepare(shard: Shard): boolean {
+    const isWritingStaleSeries = shard.retiring !== null
+    if (isWritingStaleSeries) return false
+
+    const areDeletionsDone = this.#deps.deletions.retry(shard.id)
+    if (!areDeletionsDone) return false
+
+    // The manifest is the shard's file that lists known losses of samples
+    return this.#deps.manifests.save(shard.id)
   }
 
   /** Returns null if the snapshot may not be written now. */
   *#write(shard: Shard): Steps<WrittenSnapshot | null> {
     // These counters grow when samples are deleted or series leave the head, which cancels the steps
-    const { deletions, collections } = shard
+    const { deletions, removals } = shard
     const snapshot = yield* stepsWhile(
-      this.#begin(shard),
-      () => shard.deletions === deletions && shard.collections === collections,
+      this.#beginWriting(shard),
+      () => shard.deletions === deletions && shard.removals === removals,
     )
     if (snapshot !== null) return snapshot.value
+
     // samples or series were removed in the meantime: another snapshot is written, this time without a pause
-    return this.#mayBegin(shard) ? finishSteps(this.#begin(shard)) : null
+    const isReady = this.#prepare(shard)
+    return isReady ? finishSteps(this.#beginWriting(shard)) : null
   }
 
-  #begin(shard: Shard): Steps<WrittenSnapshot> {
+  #beginWriting(shard: Shard): Steps<WrittenSnapshot> {
     const { schedule, disk, dataDirectory } = this.#deps
     // Compression saves four fifths of the file, but is not worth its time if the file is soon replaced
     const packs = !schedule.isShortLived(shard.id)
@@ -189,6 +202,6 @@ export class WorkerSnapshots {
   }
 }
 
-function jobOf(shard: Shard): string {
+function jobName(shard: Shard): string {
   return `snapshot of shard ${shard.id}`
 }

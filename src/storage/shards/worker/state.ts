@@ -62,6 +62,7 @@ export type WorkerState = Readonly<{
   queried: QueriedMetrics
   /** For each shard, the list of its blocks, its applied deletions, and the times in which it may lack samples. */
   manifests: Manifests
+  /** Records damaged and missing blocks in the manifests. */
   damage: BlockDamage
   /** Reads all files to find damage. */
   scrub: Scrub

@@ -15,8 +15,9 @@ import type { Steps } from '../../../core/base/steps.ts'
 
 /** For each level, the total run time in ms after which a task moves on to the next level. */
 const levelMs = [32, 128, 1_000, Infinity]
+const lastLevelFromMs = levelMs.at(-2)!
 /** Number of levels on which all tasks take turns. */
-const roundRobin = 2
+const roundRobinLevels = 2
 /**
  * A task whose response has grown to this many pages (4 MiB) moves to the last level, so that few large responses are
  * incomplete at once.
@@ -43,8 +44,8 @@ export class WorkerTasks {
   readonly #clock: Clock
   readonly #sliceMs: number
   readonly #nextTurn: (task: () => void) => void
-  /** Begins a waiting request; false if there is none. */
-  readonly #beginNext: () => boolean
+  /** Begins a waiting request; returns false if there is none. */
+  readonly #beginNextRequest: () => boolean
   readonly #levels: Task[][] = levelMs.map(() => [])
   /** The tasks on the call stack: at most one, plus one that it runs through `serveOthers`. */
   readonly #running: Task[] = []
@@ -53,11 +54,11 @@ export class WorkerTasks {
   #turns = 0
 
   /** @param sliceMs 0: a task pauses whenever it can. @param nextTurn runs a function after messages that wait. */
-  constructor(clock: Clock, sliceMs: number, nextTurn: (task: () => void) => void, beginNext: () => boolean) {
+  constructor(clock: Clock, sliceMs: number, nextTurn: (task: () => void) => void, beginNextRequest: () => boolean) {
     this.#clock = clock
     this.#sliceMs = sliceMs
     this.#nextTurn = nextTurn
-    this.#beginNext = beginNext
+    this.#beginNextRequest = beginNextRequest
   }
 
   /** The number of paused tasks. */
@@ -91,7 +92,8 @@ export class WorkerTasks {
       pages: 0,
       startedMs: 0,
     }
-    if (!this.#slice(task)) this.#queue(task, 'last')
+    const hasEnded = this.#runSlice(task)
+    if (!hasEnded) this.#queue(task, 'last')
   }
 
   /**
@@ -101,11 +103,12 @@ export class WorkerTasks {
   serveOthers(): void {
     const task = this.#running[0]
     if (task === undefined || this.#running.length > 1) return
-    const paused = this.#clock.monotonicMs()
-    task.workedMs += paused - task.startedMs
-    this.#beginNext()
-    this.#giveUpCancelled()
-    this.#turn(levelOf(task))
+    task.workedMs += this.#clock.monotonicMs() - task.startedMs
+
+    this.#beginNextRequest()
+    this.#abortCancelled()
+    this.#runTurn(levelOf(task))
+
     task.startedMs = this.#clock.monotonicMs()
     this.#sliceEndMs = task.startedMs + this.#sliceMs
   }
@@ -113,36 +116,41 @@ export class WorkerTasks {
   /** Called when the running task has taken a page for its response. */
   tookPage(): void {
     const task = this.#running.at(-1)
-    if (task !== undefined && ++task.pages >= pagesMax) task.workedMs = Math.max(task.workedMs, levelMs.at(-2)!)
+    if (task === undefined) return
+    task.pages++
+    // A task's level follows from its run time, so raising that moves it to the last level
+    if (task.pages >= pagesMax) task.workedMs = Math.max(task.workedMs, lastLevelFromMs)
   }
 
   /** Fails all paused tasks. */
   stop(): void {
     for (const level of this.#levels)
-      for (const task of level.splice(0)) giveUp(task, new PromhiveError('UNAVAILABLE', 'the storage is closing'))
+      for (const task of level.splice(0)) abortTask(task, new PromhiveError('UNAVAILABLE', 'the storage is closing'))
   }
 
   /** Returns whether the task has ended. */
-  #slice(task: Task): boolean {
+  #runSlice(task: Task): boolean {
     task.startedMs = this.#clock.monotonicMs()
     const outerEndMs = this.#sliceEndMs
     this.#sliceEndMs = task.startedMs + this.#sliceMs
     this.#running.push(task)
+
     let step: IteratorResult<unknown, unknown>
     try {
       step = task.steps.next()
     } catch (thrown) {
-      this.#leave(outerEndMs)
+      this.#endSlice(outerEndMs)
       task.failed(thrown)
       return true
     }
-    this.#leave(outerEndMs)
+    this.#endSlice(outerEndMs)
+
     task.workedMs += this.#clock.monotonicMs() - task.startedMs
     if (step.done === true) task.done(step.value)
     return step.done === true
   }
 
-  #leave(outerEndMs: number): void {
+  #endSlice(outerEndMs: number): void {
     this.#running.pop()
     this.#sliceEndMs = outerEndMs
   }
@@ -159,41 +167,47 @@ export class WorkerTasks {
     this.#isScheduled = true
     this.#nextTurn(() => {
       this.#isScheduled = false
-      this.#giveUpCancelled()
-      this.#turn(levelMs.length)
+      this.#abortCancelled()
+      this.#runTurn(levelMs.length)
       this.#schedule()
     })
   }
 
-  #giveUpCancelled(): void {
+  #abortCancelled(): void {
     for (const level of this.#levels) {
       for (const task of level.filter(({ cancelled }) => cancelled())) {
         level.splice(level.indexOf(task), 1)
-        giveUp(task, new PromhiveError('QUERY_CANCELED', 'query was canceled in expression evaluation'))
+        abortTask(task, new PromhiveError('QUERY_CANCELED', 'query was canceled in expression evaluation'))
       }
     }
   }
 
-  /** Runs one slice of a task whose level is less than `levels`. */
-  #turn(levels: number): void {
-    const own = turnLevels[this.#turns++ % turnLevels.length]!
-    const hasWork = (level: number): boolean => level < levels && this.#levels[level]!.length > 0
-    const at = hasWork(own) ? own : this.#levels.findIndex((_, level) => hasWork(level))
-    if (at === -1) return
-    const task = this.#levels[at]!.shift()!
-    if (!this.#slice(task)) this.#queue(task, at >= roundRobin && levelOf(task) === at ? 'first' : 'last')
+  /** Runs one slice of a task whose level is less than `levelLimit`. */
+  #runTurn(levelLimit: number): void {
+    const preferredLevel = turnLevels[this.#turns++ % turnLevels.length]!
+    const hasWork = (level: number): boolean => level < levelLimit && this.#levels[level]!.length > 0
+    const chosenLevel = hasWork(preferredLevel) ? preferredLevel : this.#levels.findIndex((_, level) => hasWork(level))
+    if (chosenLevel === -1) return
+
+    const task = this.#levels[chosenLevel]!.shift()!
+    const hasEnded = this.#runSlice(task)
+    if (hasEnded) return
+
+    // Above the round-robin levels, a task stays at the front until it ends or moves to the next level
+    const keepsItsPlace = chosenLevel >= roundRobinLevels && levelOf(task) === chosenLevel
+    this.#queue(task, keepsItsPlace ? 'first' : 'last')
   }
 }
 
 function levelOf({ workedMs, isUrgent }: Task): number {
   const level = levelMs.findIndex((limit) => workedMs < limit)
-  return isUrgent ? Math.min(level, roundRobin - 1) : level
+  return isUrgent ? Math.min(level, roundRobinLevels - 1) : level
 }
 
-function giveUp(task: Task, why: PromhiveError): void {
+function abortTask(task: Task, error: PromhiveError): void {
   try {
     task.steps.return(undefined)
   } finally {
-    task.failed(why)
+    task.failed(error)
   }
 }

@@ -25,7 +25,7 @@ export function waitingForUpload(disk: Disk, path: string, logger: Logger): (met
 /** Like `waitingForUpload`, but throws if the file cannot be read. */
 export function readUploadTest(disk: Disk, path: string): (meta: BlockMeta) => boolean {
   const { uploaded } = JSON.parse(utf8Text(disk.read(path))) as Readonly<{ uploaded?: readonly string[] | null }>
-  const known = new Set(uploaded ?? [])
-  // blocks that were compacted before count as uploaded
-  return ({ ulid, compaction }) => compaction.level === 1 && !known.has(ulid)
+  const uploadedUlids = new Set(uploaded ?? [])
+  // Level 1 is a block written from the head. Blocks of higher levels, which compaction has made, count as uploaded
+  return ({ ulid, compaction }) => compaction.level === 1 && !uploadedUlids.has(ulid)
 }

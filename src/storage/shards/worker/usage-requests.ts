@@ -1,4 +1,5 @@
-// The handlers of ../shared/usage-operations.ts. Those that read series pause for records and for other requests.
+// A storage worker's handlers for the requests that measure which metrics are read, and how much space their samples
+// take (../shared/usage-operations.ts). Handlers that read series pause for records and for other requests.
 import { smallest } from '../../../core/base/extremes.ts'
 import { isAbsent, unlessAbsent } from '../../../core/base/file-errors.ts'
 import type { Steps } from '../../../core/base/steps.ts'
@@ -22,15 +23,15 @@ const bytesPerSeries = 16
 
 export function usageRequests(state: WorkerState): UsageHandlers {
   // `limitingBuffers` keeps the buffers that wait for garbage collection from piling up during the steps
-  const ofBlock = <T>(ulid: string, context: RequestContext, measure: (block: BlockReader) => Steps<T>) =>
+  const measureBlock = <T>(ulid: string, context: RequestContext, measure: (block: BlockReader) => Steps<T>) =>
     inSlices(state.queryMemory.limitingBuffers(readBlock(state, ulid, context, measure)), context)
 
   return {
     recentUse: ({ fromMs }) => ({ body: state.queried.since(fromMs, state.head) }),
     usage: (_, context) => inSlices(usage(state), context),
-    sampleBlock: ({ ulid, ...options }, context) => ofBlock(ulid, context, (block) => sampleBlock(block, options)),
+    sampleBlock: ({ ulid, ...options }, context) => measureBlock(ulid, context, (block) => sampleBlock(block, options)),
     blockGroups: ({ ulid, ...options }, context) =>
-      ofBlock(ulid, context, (block) => measureBlockGroups(block, options)),
+      measureBlock(ulid, context, (block) => measureBlockGroups(block, options)),
     headGroups: ({ nowMs, ...options }, context) => {
       context.memory.reserve(state.head.live * bytesPerSeries)
       return inSlices(measureHeadGroups(state.head, options, nowMs), context)
@@ -42,14 +43,13 @@ function* usage({ blocks, head, shards }: WorkerState): Steps<WorkerUsage> {
   const facts = new Map<BlockReader, BlockFacts | null>()
   const measure = (block: BlockReader): BlockFacts => {
     // A block that counts only in part, after a split or a repair, also has only that part of its samples
-    const all = factsOf(block.meta, blocks.sizeOf(block))
-    return { ...all, samples: (all.samples * all.bytes) / block.sizeBytes }
+    const unscaled = factsOf(block.meta, blocks.sizeOf(block))
+    return { ...unscaled, samples: (unscaled.samples * unscaled.bytes) / block.sizeBytes }
   }
   for (const block of blocks.inOrder()) {
-    facts.set(
-      block,
-      unlessAbsent(() => measure(block)),
-    )
+    // Null if the block's files were removed during a pause
+    const blockFacts = unlessAbsent(() => measure(block))
+    facts.set(block, blockFacts)
     yield
   }
 
@@ -61,6 +61,7 @@ function* usage({ blocks, head, shards }: WorkerState): Steps<WorkerUsage> {
   }
 }
 
+/** Returns null if the block is gone or damaged. */
 function* readBlock<T>(
   { blocks }: WorkerState,
   ulid: string,
@@ -86,6 +87,7 @@ function* readBlock<T>(
   }
 }
 
+/** Runs the steps as a request, which yields only when its time slice is over. */
 function* inSlices<T>(steps: Steps<T>, { pause }: RequestContext): Steps<WorkerResponse<T>> {
   try {
     for (;;) {

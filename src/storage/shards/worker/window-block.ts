@@ -36,20 +36,25 @@ function isInHead({ id, minTime, head }: Shard, endMs: number): boolean {
   return minTime < endMs || head.outOfOrder.oldestTime(id) < endMs
 }
 
+/** The sequence number in the name of a window's block, which is always the same. */
+const firstSequence = 0
+
 /** Caches the result of `uncutSamples` until the shard applies another record. */
-const described = new WeakMap<Shard, Readonly<{ applied: number; uncut: readonly UncutSamples[] }>>()
+const uncutCache = new WeakMap<Shard, Readonly<{ applied: number; uncut: readonly UncutSamples[] }>>()
 
 /**
  * Describes the samples in the head of a shard that gets no new samples. Such a shard cuts no blocks, so uploads would
- * otherwise not learn that it has received late samples.
+ * otherwise not learn that it has received late (out-of-order) samples. Each entry is a time range, with a `key` that
+ * changes when samples are added to it.
  */
 export function uncutSamples(shard: Shard): readonly UncutSamples[] {
   const { id, applied, head, minTime, maxTime, totals } = shard
-  if (described.get(shard)?.applied === applied) return described.get(shard)!.uncut
+  const cached = uncutCache.get(shard)
+  if (cached?.applied === applied) return cached.uncut
+
+  // For the series with late samples: the number of samples by the start of their window
   const { chunkRangeMs } = head.options
-  // For the series with late samples: the number of samples by the start of their window. Each `key` below changes
-  // when samples are added
-  const counts = new Map<number, number>()
+  const countsByWindow = new Map<number, number>()
   const columns = new SampleColumns()
   for (const series of shard.members()) {
     if (!head.outOfOrder.has(series)) continue
@@ -57,16 +62,18 @@ export function uncutSamples(shard: Shard): readonly UncutSamples[] {
     readSeries(head, series, -Infinity, Infinity, columns)
     for (let i = 0; i < columns.length; i++) {
       const startMs = Math.floor(columns.times[i]! / chunkRangeMs) * chunkRangeMs
-      counts.set(startMs, (counts.get(startMs) ?? 0) + 1)
+      countsByWindow.set(startMs, (countsByWindow.get(startMs) ?? 0) + 1)
     }
   }
-  const uncut = Array.from(counts, ([startMs, count]) => ({
+
+  const uncut = Array.from(countsByWindow, ([startMs, count]) => ({
     key: `${id} ${startMs} ${count} ${shard.deletions}`,
     startMs,
     endMs: startMs + chunkRangeMs - 1,
   }))
-  if (minTime <= maxTime) uncut.push({ key: `${id} ${totals[outcome.appended]}`, startMs: minTime, endMs: maxTime })
-  described.set(shard, { applied, uncut })
+  const hasInOrderSamples = minTime <= maxTime
+  if (hasInOrderSamples) uncut.push({ key: `${id} ${totals[outcome.appended]}`, startMs: minTime, endMs: maxTime })
+  uncutCache.set(shard, { applied, uncut })
   return uncut
 }
 
@@ -75,34 +82,34 @@ export function* windowSteps(
   { directory, startMs, endMs }: Window,
   { disk, worker, shards, segmentBytesMax, writeHeads, blocks }: WindowDependencies,
 ): Steps<string | null> {
-  const parts = `${directory}/parts-${worker}`
-  disk.remove(parts)
-  makeDurableDirectory(disk, parts)
+  const partsDirectory = `${directory}/parts-${worker}`
+  disk.remove(partsDirectory)
+  makeDurableDirectory(disk, partsDirectory)
   try {
     // first the heads: samples that are written to a block in the meantime are then in both parts instead of neither
-    yield* writeHeads(
-      shards.filter((shard) => isInHead(shard, endMs)),
-      parts,
-    )
-    const names = blockNames(disk, parts)
+    const shardsWithUncutSamples = shards.filter((shard) => isInHead(shard, endMs))
+    yield* writeHeads(shardsWithUncutSamples, partsDirectory)
+    const names = blockNames(disk, partsDirectory)
+
+    const overlapsWindow = ({ meta }: BlockReader): boolean => meta.minTime < endMs && meta.maxTime > startMs
     // A foreign block has series of all shards
-    const isMeant = ({ meta }: BlockReader): boolean =>
-      meta.minTime < endMs &&
-      meta.maxTime > startMs &&
-      (isForeign(meta) || shards.some(({ id }) => id === shardOf(meta)))
-    // for equal timestamps, the merge prefers the first part but queries prefer the last block, so the order is
-    // reversed
-    for (const { path, meta } of blocks().filter(isMeant).sort(byRank)) {
-      linkBlock(disk, path, `${parts}/${meta.ulid}`)
+    const hasSeriesOfShards = ({ meta }: BlockReader): boolean =>
+      isForeign(meta) || shards.some(({ id }) => id === shardOf(meta))
+    const sourceBlocks = blocks().filter(overlapsWindow).filter(hasSeriesOfShards).sort(byRank)
+    // Of samples with equal timestamps, queries prefer the last block in this order, but the merge prefers the first
+    // part. So `unshift` reverses the order
+    for (const { path, meta } of sourceBlocks) {
+      linkBlock(disk, path, `${partsDirectory}/${meta.ulid}`)
       names.unshift(meta.ulid)
     }
     yield
+
     if (names.length === 0) return null
-    const ulid = blockUlid(worker, startMs, endMs, 'window', 0)
+    const ulid = blockUlid(worker, startMs, endMs, 'window', firstSequence)
     const window = { ulid, startMs, endMs, parts: names }
-    yield* writeWholeBlock(disk, parts, directory, window, segmentBytesMax)
+    yield* writeWholeBlock(disk, partsDirectory, directory, window, segmentBytesMax)
     return disk.exists(`${directory}/${ulid}`) ? ulid : null
   } finally {
-    disk.remove(parts)
+    disk.remove(partsDirectory)
   }
 }

@@ -1,5 +1,6 @@
 // Measures how long a worker has run each request, without the time in which the request has waited or was paused.
-// The costs of queries need this: by their durations, queries that wait behind an expensive one would take its blame.
+// This is the cost of a query. Its duration would not do: a cheap query that waits behind an expensive one would look
+// expensive too.
 import type { Steps } from '../../../core/base/steps.ts'
 import type { Clock } from '../../../core/ports/clock.ts'
 
@@ -14,7 +15,7 @@ export class WorkMeter {
     this.#clock = clock
   }
 
-  /** Adds the time of `task` to `work`, or with null to none. A nested call takes its time from the outer one. */
+  /** Adds the time of `task` to `work`; null counts it nowhere. A nested call's time does not count for its caller. */
   run<T>(work: Work | null, task: () => T): T {
     const outer = this.#current
     this.#switchTo(work)

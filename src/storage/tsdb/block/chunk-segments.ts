@@ -11,7 +11,7 @@ import type { SampleColumns } from '../../../core/model/samples.ts'
 import type { Disk } from '../../../core/ports/disk.ts'
 import { chunkEncoding, decodeChunk, isChunkEncoding } from '../chunks/decode.ts'
 import { decodeXorWithin } from '../chunks/xor.ts'
-import { corrupt, decodeAt } from './corrupt.ts'
+import { corrupt, decodeAt, fileStart } from './corrupt.ts'
 import { FileWriter } from './file-writer.ts'
 import { type PageCache, PagedFile } from './pages.ts'
 import { bufferBytes, ReadBuffer, type ReadBuffers } from './read-buffers.ts'
@@ -20,6 +20,8 @@ export type { ChunkData } from '../chunks/encode.ts'
 
 export const segmentMagic = 0x85bd40dd
 export const segmentHeaderBytes = 8
+const segmentVersion = 1
+const versionOffset = 4
 export const segmentBytesDefault = 512 << 20
 /** Larger than a chunk of 65,535 samples can be. */
 const chunkBytesMax = 64 << 20
@@ -27,7 +29,12 @@ const chunkBytesMax = 64 << 20
 const refUnit = 4294967296
 /** The most bytes of a chunk's length field. */
 const lengthBytesMax = 5
+const encodingBytes = 1
 const checksumBytes = 4
+/** No chunk has this encoding. */
+export const noEncoding = 0
+/** As the last chunk that a caller needs: all that follow. */
+const allFollowingChunks = Infinity
 /** Reading this much takes hardly longer than reading one chunk, and is enough for nearly all chunks. */
 export const readBytesMin = 4 << 10
 
@@ -37,11 +44,11 @@ export class ChunkSegmentsWriter {
   readonly #segmentBytesMax: number
   #file: FileWriter | null = null
   /** Full files that are not durable yet. */
-  readonly #full: FileWriter[] = []
+  readonly #fullFiles: FileWriter[] = []
   /** The number of the current segment, from 0; −1 before the first. */
   #segment = -1
   /** A buffer for the length and encoding of a chunk. */
-  readonly #head = new ByteWriter(16)
+  readonly #chunkHeader = new ByteWriter(16)
 
   constructor(disk: Disk, directory: string, segmentBytesMax: number) {
     disk.makeDirectory(directory)
@@ -52,17 +59,20 @@ export class ChunkSegmentsWriter {
 
   /** Adds a chunk and returns its reference. */
   add(encoding: number, data: Uint8Array): number {
-    const head = this.#head
-    head.length = 0
-    head.uvarint(data.length)
-    head.u8(encoding)
-    const size = head.length + data.length + 4
-    let file = this.#file
-    if (file === null || (file.position + size > this.#segmentBytesMax && file.position > segmentHeaderBytes))
-      file = this.#cut()
+    const header = this.#chunkHeader
+    header.length = 0
+    header.uvarint(data.length)
+    header.u8(encoding)
+    const size = header.length + data.length + checksumBytes
+
+    let file = this.#file ?? this.#beginSegment()
+    // An empty segment takes a chunk of any size
+    const hasChunks = file.position > segmentHeaderBytes
+    if (hasChunks && file.position + size > this.#segmentBytesMax) file = this.#beginSegment()
+
     const ref = this.#segment * refUnit + file.position
     // Writes only the length. The encoding follows after `startCrc`, because the checksum covers it.
-    for (let i = 0; i < head.length - 1; i++) file.u8(head.bytes[i]!)
+    for (let i = 0; i < header.length - encodingBytes; i++) file.u8(header.bytes[i]!)
     file.startCrc()
     file.u8(encoding)
     file.raw(data)
@@ -70,30 +80,31 @@ export class ChunkSegmentsWriter {
     return ref
   }
 
+  /** Makes all files durable. */
   *finish(): Steps {
-    if (this.#file !== null) this.#full.push(this.#file)
+    if (this.#file !== null) this.#fullFiles.push(this.#file)
     this.#file = null
-    for (let file = this.#full.shift(); file !== undefined; file = this.#full.shift()) {
-      this.#file = file
-      yield* file.finish()
+    while (this.#fullFiles.length > 0) {
+      // Becomes the current file again, so that `abort` closes it during a pause
+      this.#file = this.#fullFiles.shift()!
+      yield* this.#file.finish()
       this.#file = null
     }
     this.#disk.syncDirectory(this.#directory)
   }
 
   abort(): void {
-    for (const file of this.#full.splice(0)) file.abort()
+    for (const file of this.#fullFiles.splice(0)) file.abort()
     this.#file?.abort()
     this.#file = null
   }
 
-  /** Begins the next segment file. */
-  #cut(): FileWriter {
-    if (this.#file !== null) this.#full.push(this.#file)
+  #beginSegment(): FileWriter {
+    if (this.#file !== null) this.#fullFiles.push(this.#file)
     this.#segment++
     const file = new FileWriter(this.#disk, `${this.#directory}/${segmentName(this.#segment)}`)
     file.u32(segmentMagic)
-    file.u32(1 << 24) // version 1, and three bytes of padding
+    file.u32(segmentVersion << 24) // three bytes of padding follow the version
     this.#file = file
     return file
   }
@@ -102,9 +113,9 @@ export class ChunkSegmentsWriter {
 export class ChunkSegmentsReader {
   readonly #files: PagedFile[]
   /** By segment: whether its header has been checked. */
-  readonly #checked: boolean[]
+  readonly #isHeaderChecked: boolean[]
   /** Encoding of the chunk that was read last. */
-  encoding = 0
+  encoding = noEncoding
   readonly #foreignEncoding: number
   readonly #directory: string
   readonly #buffers: ReadBuffers
@@ -113,16 +124,20 @@ export class ChunkSegmentsReader {
   #start = 0
   #end = 0
 
-  /** @param foreignEncoding encoding of chunks that only the caller can decode; 0: there are none. */
-  constructor(disk: Disk, cache: PageCache, directory: string, foreignEncoding = 0) {
+  /** @param foreignEncoding encoding of chunks that only the caller can decode. */
+  constructor(disk: Disk, cache: PageCache, directory: string, foreignEncoding = noEncoding) {
     this.#foreignEncoding = foreignEncoding
     const names = disk.list(directory).filter((name) => /^\d+$/.test(name))
     names.sort((a, b) => Number(a) - Number(b))
-    // References count the files, so after a gap they would lead to valid chunks of other series
-    const gap = names.findIndex((name, i) => Number(name) !== i + 1)
-    if (gap >= 0 && Number(names[0]) > 0) throw corrupt(`${directory}/${segmentName(gap)}`, 0, 'the segment is missing')
+
+    // A reference names a file by its position in this list. After a missing file, references would thus lead to valid
+    // chunks of other series. Files that are numbered from 0 are not checked
+    const missingSegment = names.findIndex((name, i) => Number(name) !== i + 1)
+    if (missingSegment >= 0 && Number(names[0]) > 0)
+      throw corrupt(`${directory}/${segmentName(missingSegment)}`, fileStart, 'the segment is missing')
+
     this.#files = names.map((name) => new PagedFile(disk, cache, `${directory}/${name}`))
-    this.#checked = names.map(() => false)
+    this.#isHeaderChecked = names.map(() => false)
     this.#directory = directory
     this.#buffers = cache.buffers
   }
@@ -153,7 +168,8 @@ export class ChunkSegmentsReader {
       else decodeChunk(this.encoding, bytes.subarray(this.#start, this.#end), startMs, endMs, into)
     } catch (thrown) {
       // Throws the error again, with the file and the offset
-      decodeAt(this.#files[Math.floor(ref / refUnit)]!.path, ref % refUnit, () => {
+      const { path } = this.#files[Math.floor(ref / refUnit)]!
+      decodeAt(path, ref % refUnit, () => {
         throw thrown
       })
     }
@@ -161,7 +177,7 @@ export class ChunkSegmentsReader {
 
   /** Checks a chunk, and returns its size. Reads far ahead, because the caller checks all chunks in order. */
   verify(ref: number): number {
-    this.#load(ref, Infinity)
+    this.#load(ref, allFollowingChunks)
     return this.#end - this.#start
   }
 
@@ -181,29 +197,37 @@ export class ChunkSegmentsReader {
     const file = this.#files[segment]
     if (file === undefined)
       throw corrupt(`${this.#directory}/${segmentName(segment)}`, offset, 'the segment is missing')
-    if (!this.#checked[segment]) this.#checkHeader(file, segment)
+    if (!this.#isHeaderChecked[segment]) this.#checkHeader(file, segment)
+
     const aheadBytes = Math.min(bufferBytes, Math.max(0, lastRef - ref) + readBytesMin)
     // Even the smallest chunk has more than `lengthBytesMax` bytes, so this stays within an intact file
-    this.#need(file, offset, lengthBytesMax, aheadBytes)
+    this.#ensureBuffered(file, offset, lengthBytesMax, aheadBytes)
+
+    // Reads the length, a varint: 7 bits in each byte, and the top bit is set if another byte follows
     let length = 0
     let lengthBytes = 0
     for (let scale = 1, byte = 0x80; byte >= 0x80; scale *= 128) {
       if (lengthBytes === lengthBytesMax) throw corrupt(file.path, offset, 'no chunk begins here')
-      byte = this.#buffer.bytes[offset - this.#buffer.start + lengthBytes++]!
+      byte = this.#buffer.bytes[offset - this.#buffer.start + lengthBytes]!
+      lengthBytes++
       length += (byte & 0x7f) * scale
     }
     if (length > chunkBytesMax) throw corrupt(file.path, offset, `a chunk of ${length} bytes`)
-    this.#need(file, offset, lengthBytes + 1 + length + checksumBytes, aheadBytes)
+
+    this.#ensureBuffered(file, offset, lengthBytes + encodingBytes + length + checksumBytes, aheadBytes)
     const { bytes, view, start } = this.#buffer
-    const at = (offset - start + lengthBytes) | 0
-    const end = (at + 1 + length) | 0
-    if (crc32cOfView(view, at, end) !== view.getUint32(end))
+    // `| 0` lets V8 compute with integers
+    const encodingIndex = (offset - start + lengthBytes) | 0
+    const end = (encodingIndex + encodingBytes + length) | 0
+    if (crc32cOfView(view, encodingIndex, end) !== view.getUint32(end))
       throw corrupt(file.path, offset, 'checksum of the chunk does not match')
-    const encoding = bytes[at]!
-    if (!isChunkEncoding(encoding) && (encoding === 0 || encoding !== this.#foreignEncoding))
+
+    const encoding = bytes[encodingIndex]!
+    const isForeignEncoding = encoding !== noEncoding && encoding === this.#foreignEncoding
+    if (!isChunkEncoding(encoding) && !isForeignEncoding)
       throw corrupt(file.path, offset, `chunk encoding ${encoding} is unknown`)
     this.encoding = encoding
-    this.#start = at + 1
+    this.#start = encodingIndex + encodingBytes
     this.#end = end
   }
 
@@ -211,19 +235,22 @@ export class ChunkSegmentsReader {
    * Makes sure that the buffer has `length` bytes from `offset` on. If they have to be read, reads `aheadBytes` if the
    * file has them.
    */
-  #need(file: PagedFile, offset: number, length: number, aheadBytes: number): void {
+  #ensureBuffered(file: PagedFile, offset: number, length: number, aheadBytes: number): void {
     if (this.#buffer.has(file, offset, length)) return
+    // Throws if the file is too short
     file.need(offset, length)
     this.#buffer = this.#buffers.of(file)
     this.#buffer.fill(file, offset, Math.max(length, Math.min(aheadBytes, file.size - offset)))
   }
 
   #checkHeader(file: PagedFile, segment: number): void {
-    const view = new DataView(file.readDirect(0, segmentHeaderBytes).buffer)
-    if (view.getUint32(0) !== segmentMagic) throw corrupt(file.path, 0, `magic is 0x${view.getUint32(0).toString(16)}`)
-    if (view.getUint8(4) !== 1)
-      throw corrupt(file.path, 4, `chunk segment version ${view.getUint8(4)} is not supported`)
-    this.#checked[segment] = true
+    const view = new DataView(file.readDirect(fileStart, segmentHeaderBytes).buffer)
+    const magic = view.getUint32(fileStart)
+    if (magic !== segmentMagic) throw corrupt(file.path, fileStart, `magic is 0x${magic.toString(16)}`)
+    const version = view.getUint8(versionOffset)
+    if (version !== segmentVersion)
+      throw corrupt(file.path, versionOffset, `chunk segment version ${version} is not supported`)
+    this.#isHeaderChecked[segment] = true
   }
 }
 

@@ -1,4 +1,8 @@
+// Creates and recognizes the errors for damaged files of the storage.
 import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
+
+/** The offset for damage at the start of a file, or to the file as a whole. */
+export const fileStart = 0
 
 /** The error for a damaged file, with its name and the offset of the damage. */
 export function corrupt(path: string, offset: number, why: string, cause?: unknown): PromhiveError {

@@ -25,13 +25,15 @@ export class Cursor {
 
   /** A view of `bytes`. */
   get view(): DataView {
-    return (this.#view ??= viewOf(this.bytes))
+    this.#view ??= viewOf(this.bytes)
+    return this.#view
   }
 
   get remaining(): number {
     return this.end - this.at
   }
 
+  /** Returns the error for damage at the present position. The caller throws it. */
   fail(why: string): Error {
     return corrupt(this.#path, this.#offset + this.at, why)
   }
@@ -52,7 +54,7 @@ export class Cursor {
     return ((bytes[at - 4]! << 24) | (bytes[at - 3]! << 16) | (bytes[at - 2]! << 8) | bytes[at - 1]!) >>> 0
   }
 
-  /** Reads a variable-length integer of at most 2^53 − 1. */
+  /** Reads an integer of at most 2^53 − 1. Each byte has 7 of its bits, and its top bit set if another byte follows. */
   uvarint(): number {
     // Fast path: up to four bytes, in integer arithmetic
     const { bytes } = this
@@ -61,7 +63,7 @@ export class Cursor {
     let byte = bytes[at++]!
     let value = byte & 0x7f
     for (let shift = 7; byte >= 0x80; shift += 7) {
-      if (shift === 28) return this.#longUvarint()
+      if (shift === 4 * 7) return this.#longUvarint()
       byte = bytes[at++]!
       value |= (byte & 0x7f) << shift
     }
@@ -102,27 +104,29 @@ export class Cursor {
 
 const noBytes = new Uint8Array(0)
 
-const strict = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
+const shortTextBytesMax = 32
+const asciiEnd = 0x80
+const strictDecoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 
 /**
  * Decodes UTF-8; null if the bytes are invalid. Short ASCII text, as nearly all labels are, does not need the decoder.
  */
 export function textOf(bytes: Uint8Array): string | null {
   const { length } = bytes
-  if (length <= 32) {
+  if (length <= shortTextBytesMax) {
     let i = 0
-    while (i < length && bytes[i]! < 128) i++
+    while (i < length && bytes[i]! < asciiEnd) i++
     if (i === length) return String.fromCharCode.apply(null, bytes as unknown as number[])
   }
   try {
-    return strict.decode(bytes)
+    return strictDecoder.decode(bytes)
   } catch {
     return null
   }
 }
 
 export function compareBytes(a: Uint8Array, b: Uint8Array): number {
-  const n = Math.min(a.length, b.length)
-  for (let i = 0; i < n; i++) if (a[i] !== b[i]) return a[i]! - b[i]!
+  const commonLength = Math.min(a.length, b.length)
+  for (let i = 0; i < commonLength; i++) if (a[i] !== b[i]) return a[i]! - b[i]!
   return a.length - b.length
 }

@@ -9,6 +9,9 @@ import { BlockReader } from './reader.ts'
 import { isUlid } from './ulid.ts'
 import { creationSuffix, deletionSuffix } from './writer.ts'
 
+/** For blocks that are opened only to check them. */
+const noCacheBytes = 0
+
 export type OpenedBlocks = Readonly<{
   /** Sorted by start, then by name. Blocks that were already open are the same objects as before. */
   blocks: BlockReader[]
@@ -24,15 +27,17 @@ export type OpenedBlocks = Readonly<{
  * changes: `visit` may find a block missing, but is then called for its replacement.
  */
 export function visitBlocks(disk: Disk, directory: string, visit: (ulid: string) => void): string[] {
-  const isBlock = new Map<string, boolean>()
-  for (let previous: string[] = []; ;) {
+  const visited = new Set<string>()
+  let previousNames: string[] = []
+  for (;;) {
     const names = disk.list(directory).filter(isUlid)
-    if (names.join() === previous.join()) return names.filter((name) => isBlock.get(name))
-    previous = names
+    if (names.join() === previousNames.join()) return names.filter((name) => visited.has(name))
+    previousNames = names
+
     for (const name of names) {
-      if (isBlock.get(name) === true) continue
-      isBlock.set(name, isDirectory(disk, `${directory}/${name}`))
-      if (isBlock.get(name) === true) visit(name)
+      if (visited.has(name) || !isDirectory(disk, `${directory}/${name}`)) continue
+      visited.add(name)
+      visit(name)
     }
   }
 }
@@ -56,22 +61,24 @@ export function openBlocks(
   directory: string,
   open: readonly BlockReader[] = [],
 ): OpenedBlocks {
-  const known = new Map(open.map((block) => [block.meta.ulid, block]))
+  const previouslyOpen = new Map(open.map((block) => [block.meta.ulid, block]))
   const found: BlockReader[] = []
   const broken: { ulid: string; error: PromhiveError }[] = []
   for (const ulid of blockNames(disk, directory)) {
-    const before = known.get(ulid)
-    known.delete(ulid)
+    const alreadyOpen = previouslyOpen.get(ulid)
+    previouslyOpen.delete(ulid)
     try {
-      found.push(before ?? BlockReader.open(disk, cache, `${directory}/${ulid}`))
+      found.push(alreadyOpen ?? BlockReader.open(disk, cache, `${directory}/${ulid}`))
     } catch (thrown) {
       const error =
         thrown instanceof PromhiveError ? thrown : new PromhiveError('INTERNAL', messageOf(thrown), { ulid }, thrown)
       broken.push({ ulid, error })
     }
   }
-  // What is left in `known` is no longer in the directory
-  for (const block of known.values()) block.close()
+  // What is left in this map is no longer in the directory
+  for (const block of previouslyOpen.values()) block.close()
+
+  // A block's parents are the blocks that were compacted into it
   const parents = new Set(found.flatMap((block) => block.meta.compaction.parents.map(({ ulid }) => ulid)))
   const isObsolete = ({ meta }: BlockReader): boolean => parents.has(meta.ulid) || meta.compaction.deletable
   const obsolete = found.filter(isObsolete)
@@ -106,7 +113,7 @@ export function deleteBlock(disk: Disk, directory: string, ulid: string): void {
  */
 export function isDamaged(disk: Disk, path: string): boolean {
   // `ifUsable` returns null for files that are missing or damaged
-  return ifUsable(() => BlockReader.open(disk, new PageCache(0), path).close()) === null
+  return ifUsable(() => BlockReader.open(disk, new PageCache(noCacheBytes), path).close()) === null
 }
 
 /** Renames a block to `damaged-‹ULID›`, which frees its name and keeps its files for a repair by hand. */
@@ -117,15 +124,13 @@ export function setAsideBlock(disk: Disk, directory: string, ulid: string): void
 
 /** Removes blocks that were being written or deleted when the program ended. Returns their names. */
 export function sweepUnfinished(disk: Disk, directory: string): string[] {
-  const left = disk
-    .list(directory)
-    .filter((name) =>
-      [creationSuffix, deletionSuffix, '.tmp'].some(
-        (suffix) => name.endsWith(suffix) && isUlid(name.slice(0, -suffix.length)),
-      ),
+  const isUnfinishedBlock = (name: string): boolean =>
+    [creationSuffix, deletionSuffix, '.tmp'].some(
+      (suffix) => name.endsWith(suffix) && isUlid(name.slice(0, -suffix.length)),
     )
-  for (const name of left) disk.remove(`${directory}/${name}`)
-  return left
+  const leftovers = disk.list(directory).filter(isUnfinishedBlock)
+  for (const name of leftovers) disk.remove(`${directory}/${name}`)
+  return leftovers
 }
 
 /** Removes temporary files from all blocks, which are left if the program ends while it replaces a file. */
@@ -141,7 +146,10 @@ export function sweepBlockFiles(disk: Disk, directory: string): void {
 
 /** Whether chunks of a block also have a name elsewhere, so that removing the block would not free their space. */
 export function hasOtherLinks(disk: Disk, block: string): boolean {
-  return listNumbered(disk, `${block}/chunks`).some((name) => (disk.stat(`${block}/chunks/${name}`).links ?? 1) > 1)
+  return listNumbered(disk, `${block}/chunks`).some((name) => {
+    const { links = 1 } = disk.stat(`${block}/chunks/${name}`)
+    return links > 1
+  })
 }
 
 /** False for a block that is known to be damaged, and lacks a file that `linkBlock` needs. */
@@ -157,7 +165,8 @@ export function linkBlock(disk: Disk, from: string, to: string): void {
   for (const name of listNumbered(disk, `${from}/chunks`)) disk.link(`${from}/chunks/${name}`, `${to}/chunks/${name}`)
   // meta.json and tombstones are always replaced and never changed in place, so a linked file keeps its present content
   if (disk.exists(`${from}/tombstones`)) disk.link(`${from}/tombstones`, `${to}/tombstones`)
-  // The required files come last, because a deleted block looks like one without chunks and tombstones
+  // If the block is deleted meanwhile, the steps above find nothing to link and do not fail. The required files come
+  // last, so that linking them then throws
   for (const name of ['index', 'meta.json']) disk.link(`${from}/${name}`, `${to}/${name}`)
   disk.syncDirectory(`${to}/chunks`)
   disk.syncDirectory(to)

@@ -5,102 +5,120 @@ import { crc32c, crc32cOfView } from '../../../core/base/crc32c.ts'
 import type { Steps } from '../../../core/base/steps.ts'
 import type { Disk, DiskFile } from '../../../core/ports/disk.ts'
 
-/** The buffer starts smaller and grows to this size, because most blocks have small files. */
-const bufferBytes = 256 << 10
+/** The buffer starts small, because most blocks have small files. */
+const initialBufferBytes = 16 << 10
+const bufferGrowthFactor = 4
+const bufferBytesMax = 256 << 10
 
 export class FileWriter {
   readonly path: string
   readonly #file: DiskFile
-  #buffer = new Uint8Array(16 << 10)
+  #buffer = new Uint8Array(initialBufferBytes)
   #view = viewOf(this.#buffer)
-  /** Bytes in the buffer. */
-  #used = 0
-  /** Bytes that have been written to the file. */
-  #flushed = 0
+  #bufferedBytes = 0
+  #flushedBytes = 0
   #crc = 0
-  /** `#crc` lacks the bytes of the buffer from here on. One pass over them costs less than one for each write. */
+  /** `#crc` covers the buffer up to this index. It is updated late, which costs less than at each write. */
   #crcEnd = 0
+
   constructor(disk: Disk, path: string) {
     this.path = path
     this.#file = disk.open(path, 'create')
   }
+
   get position(): number {
-    return this.#flushed + this.#used
+    return this.#flushedBytes + this.#bufferedBytes
   }
+
   startCrc(): void {
     this.#crc = 0
-    this.#crcEnd = this.#used
+    this.#crcEnd = this.#bufferedBytes
   }
+
   /** Writes the CRC of all bytes since `startCrc`. */
   putCrc(): void {
     this.#updateCrc()
     this.u32(this.#crc)
   }
+
   #updateCrc(): void {
-    this.#crc = crc32cOfView(this.#view, this.#crcEnd, this.#used, this.#crc)
-    this.#crcEnd = this.#used
+    this.#crc = crc32cOfView(this.#view, this.#crcEnd, this.#bufferedBytes, this.#crc)
+    this.#crcEnd = this.#bufferedBytes
   }
+
   raw(bytes: Uint8Array): void {
-    if (bytes.length > bufferBytes) {
+    if (bytes.length > bufferBytesMax) {
       this.flush()
       this.#crc = crc32c(bytes, 0, bytes.length, this.#crc)
-      this.#file.write(bytes, this.#flushed)
-      this.#flushed += bytes.length
+      this.#file.write(bytes, this.#flushedBytes)
+      this.#flushedBytes += bytes.length
       return
     }
     this.#reserve(bytes.length)
-    this.#buffer.set(bytes, this.#used)
-    this.#used += bytes.length
+    this.#buffer.set(bytes, this.#bufferedBytes)
+    this.#bufferedBytes += bytes.length
   }
+
   #reserve(length: number): void {
-    if (this.#used + length > bufferBytes) this.flush()
-    const need = this.#used + length
-    if (need > this.#buffer.length) {
-      const larger = new Uint8Array(Math.min(bufferBytes, Math.max(need, this.#buffer.length * 4)))
-      larger.set(this.#buffer.subarray(0, this.#used))
+    if (this.#bufferedBytes + length > bufferBytesMax) this.flush()
+    const neededBytes = this.#bufferedBytes + length
+    if (neededBytes > this.#buffer.length) {
+      const wantedBytes = Math.max(neededBytes, this.#buffer.length * bufferGrowthFactor)
+      const larger = new Uint8Array(Math.min(bufferBytesMax, wantedBytes))
+      larger.set(this.#buffer.subarray(0, this.#bufferedBytes))
       this.#buffer = larger
       this.#view = viewOf(larger)
     }
   }
+
   u8(value: number): void {
     this.#reserve(1)
-    this.#buffer[this.#used++] = value
+    this.#buffer[this.#bufferedBytes++] = value
   }
+
   u32(value: number): void {
     this.#reserve(4)
-    this.#view.setUint32(this.#used, value)
-    this.#used += 4
+    this.#view.setUint32(this.#bufferedBytes, value)
+    this.#bufferedBytes += 4
   }
+
   /** For numbers below 2^32. */
   uvarint(value: number): void {
-    let rest = value
-    for (; rest >= 0x80; rest >>>= 7) this.u8(rest | 0x80)
-    this.u8(rest)
+    let remaining = value
+    for (; remaining >= 0x80; remaining >>>= 7) this.u8(remaining | 0x80)
+    this.u8(remaining)
   }
+
   /** Writes zeros up to the next multiple of `size`. */
   align(size: number): void {
-    for (let left = (size - (this.position % size)) % size; left > 0; left--) this.u8(0)
+    const paddingBytes = (size - (this.position % size)) % size
+    for (let i = 0; i < paddingBytes; i++) this.u8(0)
   }
+
   /** Overwrites bytes that were written earlier. */
   patch(bytes: Uint8Array, position: number): void {
     this.flush()
     this.#file.write(bytes, position)
   }
+
   flush(): void {
-    if (this.#used === 0) return
-    this.#file.write(this.#buffer.subarray(0, this.#used), this.#flushed)
+    if (this.#bufferedBytes === 0) return
+    this.#file.write(this.#buffer.subarray(0, this.#bufferedBytes), this.#flushedBytes)
     this.#updateCrc()
-    this.#flushed += this.#used
-    this.#used = this.#crcEnd = 0
+    this.#flushedBytes += this.#bufferedBytes
+    this.#bufferedBytes = 0
+    this.#crcEnd = 0
   }
+
   /** Makes everything durable and closes the file. */
   *finish(): Steps {
     this.flush()
-    // The caller may run the asynchronous sync, and then passes in true. Otherwise the file is synced here
-    const waited = yield () => this.#file.sync()
-    if (waited !== true) this.#file.syncNow()
+    // Whoever runs these steps may await the sync in the background. If it does not, the sync blocks here
+    const wasSyncAwaited = yield () => this.#file.sync()
+    if (wasSyncAwaited !== true) this.#file.syncNow()
     this.#file.close()
   }
+
   abort(): void {
     this.#file.close()
   }

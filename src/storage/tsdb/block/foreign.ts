@@ -12,19 +12,21 @@ import { derivedUlid } from './ulid.ts'
 
 /** How much of the end of each file `fingerprint` hashes. */
 const sampledBytes = 64 << 10
+const hashSeed = 0
 
 /**
- * Converts a snapshot of `dataDirectory`. Blocks that are already foreign there keep their names. A block that the
- * snapshot has made of the heads of several shards has no shard either, but is renamed. Each block takes several syncs,
- * and is a step of its own.
+ * Makes all blocks in a snapshot of `dataDirectory` foreign. Each block takes several syncs, and is a step of its own.
  * `salt` returns text that is hashed into a block's new name (see `makeBlockForeign`).
  */
 export function* makeForeign(disk: Disk, snapshot: string, dataDirectory: string, salt?: () => string): Steps {
   // Listed before the first pause, because an import may end and remove its block
-  const stored = new Set(blockNames(disk, dataDirectory))
+  const namesInDataDirectory = new Set(blockNames(disk, dataDirectory))
   for (const name of blockNames(disk, snapshot)) {
-    if (readMeta(disk, `${snapshot}/${name}`).shard !== null || !stored.has(name))
-      makeBlockForeign(disk, snapshot, name, salt?.())
+    // The block that the snapshot has made of the heads of several shards has no shard either, but must be renamed. It
+    // is the one that the data directory lacks
+    const hasNoShard = readMeta(disk, `${snapshot}/${name}`).shard === null
+    const isAlreadyForeign = hasNoShard && namesInDataDirectory.has(name)
+    if (!isAlreadyForeign) makeBlockForeign(disk, snapshot, name, salt?.())
     yield
   }
 }
@@ -37,8 +39,9 @@ export function* makeForeign(disk: Disk, snapshot: string, dataDirectory: string
 export function makeBlockForeign(disk: Disk, directory: string, name: string, salt?: string): string {
   const path = `${directory}/${name}`
   const meta = readMeta(disk, path)
+  const origin = salt ?? meta.shard?.hive ?? fingerprint(disk, path)
   // The `generation` tells a shard's blocks from before and after a split apart
-  const ulid = derivedUlid(name, `${meta.shard?.generation} ${salt ?? meta.shard?.hive ?? fingerprint(disk, path)}`)
+  const ulid = derivedUlid(name, `${meta.shard?.generation} ${origin}`)
   linkForeignCopy(disk, directory, { from: name, to: ulid })
   deleteBlock(disk, directory, name)
   return ulid
@@ -46,7 +49,7 @@ export function makeBlockForeign(disk: Disk, directory: string, name: string, sa
 
 /**
  * Makes a foreign block of hard links to another block of the same directory, unless it exists.
- * @param copy `tombstones` replace those of the original.
+ * `from` and `to` are the names of the blocks. If `tombstones` are given, they replace those of the original.
  */
 export function linkForeignCopy(
   disk: Disk,
@@ -75,14 +78,16 @@ export function linkForeignCopy(
 /** The sizes and last bytes of a block's files. An index ends with a checksum over all its label pairs. */
 function fingerprint(disk: Disk, block: string): string {
   const bytes = new Uint8Array(sampledBytes)
-  const ofFile = (name: string): number[] => {
+  const fingerprintFile = (name: string): number[] => {
     const file = disk.open(`${block}/${name}`, 'read')
     try {
-      return [file.size(), hashBytes(bytes, 0, file.read(bytes, Math.max(0, file.size() - sampledBytes)), 0)]
+      const size = file.size()
+      const bytesRead = file.read(bytes, Math.max(0, size - sampledBytes))
+      return [size, hashBytes(bytes, 0, bytesRead, hashSeed)]
     } finally {
       file.close()
     }
   }
   const chunks = listNumbered(disk, `${block}/chunks`).map((name) => `chunks/${name}`)
-  return ['index', ...chunks.sort()].flatMap(ofFile).join()
+  return ['index', ...chunks.sort()].flatMap(fingerprintFile).join()
 }

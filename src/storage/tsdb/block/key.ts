@@ -1,9 +1,10 @@
-// The key by which imports and the list of restored blocks identify a block. The sources would not do, because all
-// parts of a split block have the same ones. Nor would the name alone, because all servers name their blocks after
-// their windows.
+// Computes the key by which imports and the list of restored blocks identify a block.
 //
-// The sources in meta.json are the blocks from which one was made, and its parents those that it directly replaces. A
-// block that is rewritten, such as in another encoding, keeps the key of its original in a hint.
+// A block's name is not unique enough, because all servers name their blocks after their time ranges. Neither are the
+// compaction sources in its meta.json, because all parts of a split block have the same ones.
+//
+// A block that is rewritten, such as in another encoding, keeps the key of its original. It stores that key in a hint,
+// which is a tag in meta.json, and lists the original as its parent.
 import type { BlockMeta } from './meta.ts'
 import { ulidFrom } from './ulid.ts'
 
@@ -11,7 +12,7 @@ const hintPrefix = 'original-key-'
 
 /** A hash of the block's name, times and size, unless a hint has the key of its original. */
 export function blockKey({ ulid, minTime, maxTime, stats, compaction }: BlockMeta): string {
-  const hint = compaction.hints.find((one) => one.startsWith(hintPrefix))
+  const hint = compaction.hints.find((text) => text.startsWith(hintPrefix))
   // A copy under a new name is another block. It has the same hints, but no parents
   if (hint !== undefined && compaction.parents.length > 0) return hint.slice(hintPrefix.length)
   return ulidFrom(maxTime, `${minTime} ${ulid} ${stats.numSeries} ${stats.numSamples}`)

@@ -6,19 +6,21 @@ import { matchersKey, selectorsOrAll } from '../../../core/model/matcher.ts'
 import type { CompiledMatcher } from '../../../core/model/matching.ts'
 import type { BlockReader } from './reader.ts'
 
-/** No selectors: all series of the blocks. */
+/** The series whose labels are listed. An empty list of selectors means all series of the blocks. */
 export type ListedSeries = Readonly<{
   blocks: readonly BlockReader[]
   selectors: readonly (readonly CompiledMatcher[])[]
 }>
 
-const knownLists = new Map<string, readonly string[]>()
+const listCache = new Map<string, readonly string[]>()
 /** Memory of a text in a list, besides its characters. */
 const textBytes = 32
+/** In place of a label's name: the list has the names of labels, and not the values of one. */
+const namesOfLabels = null
 
 /** Sorted and distinct. */
 export function namesInBlocks(series: ListedSeries): readonly string[] {
-  return mergedList(null, series, (block, matchers) => block.labelNames(matchers))
+  return mergedList(namesOfLabels, series, (block, matchers) => block.labelNames(matchers))
 }
 
 /**
@@ -38,7 +40,7 @@ export function valuesInBlocks(
   return mergedList(name, series, read, onCount)
 }
 
-/** @param name the label whose values are listed; null for label names. */
+/** @param name the label whose values are listed, or `namesOfLabels`. */
 function mergedList(
   name: string | null,
   { blocks, selectors }: ListedSeries,
@@ -47,8 +49,8 @@ function mergedList(
 ): readonly string[] {
   if (blocks.length === 0) return []
   const key = JSON.stringify([name, blocks.map(({ id }) => id), selectors.map(matchersKey)])
-  const known = knownLists.get(key)
-  if (known !== undefined) return known
+  const cached = listCache.get(key)
+  if (cached !== undefined) return cached
 
   const found = new Set<string>()
   for (const block of blocks) {
@@ -60,9 +62,9 @@ function mergedList(
   // The new texts of each block are in order, so the sort only has to merge these runs
   const list = [...found].sort(compareText)
 
-  // A damaged block leaves out what it cannot read
+  // A damaged block leaves out what it cannot read, so such a list is not cached
   if (blocks.some(({ isDamaged }) => isDamaged)) return list
   const bytes = list.reduce((sum, text) => sum + textBytes + text.length, 0)
-  // Stores the list in `knownLists`, within the thread's budget for caches, and returns it
-  return threadCaches.selections.keep(knownLists, key, list, bytes)
+  // Stores the list in `listCache`, within the thread's budget for caches, and returns it
+  return threadCaches.selections.keep(listCache, key, list, bytes)
 }

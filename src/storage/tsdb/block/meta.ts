@@ -13,11 +13,14 @@ import { crc32c } from '../../../core/base/crc32c.ts'
 import { messageOf } from '../../../core/base/errors.ts'
 import { count, fail, flag, integer, list, object, text, textOf, withDefault } from '../../../core/base/shape.ts'
 import { replaceFile, type Disk } from '../../../core/ports/disk.ts'
-import { corrupt } from './corrupt.ts'
+import { corrupt, fileStart } from './corrupt.ts'
 import { afterAllPlaces, beforeAllPlaces, isUlid, logPlaceOf } from './ulid.ts'
 
 export const metaFile = 'meta.json'
-/** The hints of blocks that have only a part of their time's samples: late ones, or those of some series. */
+/**
+ * Hints are tags in meta.json. These mark blocks that have only a part of the samples in their time range: late
+ * (out-of-order) ones, or those of some series.
+ */
 export const blockHints = {
   outOfOrder: 'from-out-of-order',
   staleSeries: 'from-stale-series',
@@ -46,6 +49,7 @@ export type BlockCompaction = Readonly<{
   sources: readonly string[]
   /** The block is empty and can be removed. */
   deletable: boolean
+  /** The blocks that this one directly replaces. */
   parents: readonly BlockDescription[]
   /** True if a compaction of this block has failed. It is not tried again. */
   failed: boolean
@@ -62,23 +66,29 @@ export type BlockMeta = Readonly<{
   maxTime: number
   stats: BlockStats
   compaction: BlockCompaction
-  /**
-   * The shard that wrote the block; null for blocks of other programs. `generation` is the modulus of the series'
-   * hashes, which each split doubles, that the shard had then (protocols/bus/shard-numbers.ts), or 1 if it had never
-   * split. `hive` is missing outside a hive and before release 0.3.
-   */
+  /** The shard that wrote the block; null for blocks of other programs. */
   shard: BlockShard | null
   /** Missing in a plain block. */
   format?: 'dense' | undefined
 }>
-export type BlockShard = Readonly<{ shard: number; generation: number; hive?: string | undefined }>
+
+export type BlockShard = Readonly<{
+  shard: number
+  /**
+   * A shard selects series hashes by a modulus, which each split doubles (protocols/bus/shard-numbers.ts). This is the
+   * shard's modulus when it wrote the block, or 1 if it had never split.
+   */
+  generation: number
+  /** The id of the hive. Missing outside a hive, and before release 0.3. */
+  hive?: string | undefined
+}>
 
 export function isDense({ format }: Pick<BlockMeta, 'format'>): boolean {
   return format === 'dense'
 }
 
 /**
- * The format of a block that is made from these. It is dense if any of them is, or that one's samples would grow again.
+ * The format of a block that is merged from these. It is dense if any of them is, so that no samples grow again.
  */
 export function mergedFormat(blocks: readonly Readonly<{ meta: BlockMeta }>[]): BlockFormat {
   return blocks.some(({ meta }) => isDense(meta)) ? 'dense' : 'plain'
@@ -103,33 +113,47 @@ export function isOfStaleSeries({ compaction }: BlockMeta): boolean {
 }
 
 /**
- * Sorts blocks by which of them counts where they have samples with the same time. That is the order of arrival: series
- * that left the head early, the rest of their window, late samples. Queries and compactions use the same order, so
- * compaction changes no result.
+ * Sorts blocks so that, of two samples with the same time, that of the first block wins. This is the order in which
+ * samples arrived: first stale series, which left the head early, then the rest of their window, then late samples.
+ * Queries and compactions use the same order, so compaction changes no result.
  */
 export function byPrecedence(a: BlockMeta, b: BlockMeta): number {
   if (isOfStaleSeries(a) !== isOfStaleSeries(b)) return isOfStaleSeries(a) ? -1 : 1
-  if (isOfStaleSeries(a)) return b.minTime - a.minTime || a.maxTime - b.maxTime || (a.ulid > b.ulid ? -1 : 1)
-  const rank = arrivalOf(a)
-  const other = arrivalOf(b)
-  if (rank !== other) return rank < other ? -1 : 1
-  return b.minTime - a.minTime || (a.ulid > b.ulid ? -1 : 1)
+  const laterStartFirst = b.minTime - a.minTime
+  if (isOfStaleSeries(a)) {
+    const earlierEndFirst = a.maxTime - b.maxTime
+    return laterStartFirst || earlierEndFirst || byNameDescending(a, b)
+  }
+
+  const keyOfA = arrivalKey(a)
+  const keyOfB = arrivalKey(b)
+  if (keyOfA !== keyOfB) return keyOfA < keyOfB ? -1 : 1
+  return laterStartFirst || byNameDescending(a, b)
+}
+
+function byNameDescending(a: BlockMeta, b: BlockMeta): number {
+  return a.ulid > b.ulid ? -1 : 1
 }
 
 /** True if the block has only late samples from the log. Imported blocks have the same hint, but precede these. */
 export function isOfLateRecords(meta: BlockMeta): boolean {
-  return meta.compaction.hints.includes(blockHints.outOfOrder) && arrivalOf(meta) !== beforeAllPlaces
+  return meta.compaction.hints.includes(blockHints.outOfOrder) && arrivalKey(meta) !== beforeAllPlaces
 }
 
+/** The arrival key of a block with all samples of its time. It sorts before all others. */
+const wholeWindowKey = ''
+
 /**
- * A sort key: the log offset in the name of the oldest late source; '' if the block has all samples of its time.
- * Imported blocks get `beforeAllPlaces`, and partial blocks without late samples `afterAllPlaces`.
+ * A text that sorts blocks by when their samples arrived. For late samples, it is their place: the letters in the
+ * block's name that encode the log offset. Imported blocks have the place `beforeAllPlaces`.
  */
-function arrivalOf(meta: BlockMeta): string {
-  if (!isPartOfWindow(meta)) return ''
+function arrivalKey(meta: BlockMeta): string {
+  if (!isPartOfWindow(meta)) return wholeWindowKey
+  if (!meta.compaction.hints.includes(blockHints.outOfOrder)) return afterAllPlaces
+
   // The name of a compacted block says nothing about the log, but those of its sources do
-  const places = meta.compaction.sources.map(logPlaceOf).sort()
-  return meta.compaction.hints.includes(blockHints.outOfOrder) && places.length > 0 ? places[0]! : afterAllPlaces
+  const [oldestPlace] = meta.compaction.sources.map(logPlaceOf).sort()
+  return oldestPlace ?? afterAllPlaces
 }
 
 export const noStats: BlockStats = {
@@ -148,6 +172,7 @@ export function newCompaction(ulid: string, hints: readonly string[] = []): Bloc
 
 const ulidText = textOf(isUlid, 'a ULID')
 const zeroCount = withDefault(count, 0)
+/** Validates the parsed JSON, and fills in the defaults. */
 const metaShape = object({
   ulid: ulidText,
   minTime: integer,
@@ -191,28 +216,24 @@ export function encodeMeta(meta: BlockMeta): Uint8Array {
   const plain = withoutDefaults(meta)
   const common = { ...plain, promhiveFormat: meta.format }
   if (meta.shard === null) return utf8Bytes(JSON.stringify(common, null, '\t'))
-  const check = checkOf(plain, meta.shard)
+
+  const check = metaChecksum(plain, meta.shard)
   const { hive } = meta.shard
-  return utf8Bytes(
-    JSON.stringify(
-      { ...common, promhive: { ...shardOf(meta.shard), check, hive, hiveCheck: hiveCheckOf(hive) } },
-      null,
-      '\t',
-    ),
-  )
+  const promhive = { ...checkedShardFields(meta.shard), check, hive, hiveCheck: hiveChecksum(hive) }
+  return utf8Bytes(JSON.stringify({ ...common, promhive }, null, '\t'))
 }
 
-function hiveCheckOf(hive: string | undefined): number | undefined {
+function hiveChecksum(hive: string | undefined): number | undefined {
   return hive === undefined ? undefined : crc32c(utf8Bytes(hive))
 }
 
-function shardOf({ shard, generation }: BlockShard): BlockShard {
+function checkedShardFields({ shard, generation }: BlockShard): BlockShard {
   return { shard, generation }
 }
 
 /** @param plain the result of `withoutDefaults`, without members that were added after version 0.1.0. */
-function checkOf(plain: object, shard: BlockShard): number {
-  return crc32c(utf8Bytes(JSON.stringify([plain, shardOf(shard)])))
+function metaChecksum(plain: object, shard: BlockShard): number {
+  return crc32c(utf8Bytes(JSON.stringify([plain, checkedShardFields(shard)])))
 }
 
 function withoutDefaults({ ulid, minTime, maxTime, stats, compaction }: BlockMeta): object {
@@ -228,7 +249,7 @@ function withoutDefaults({ ulid, minTime, maxTime, stats, compaction }: BlockMet
       ...(sources.length > 0 && { sources }),
       ...(deletable && { deletable }),
       ...(parents.length > 0 && {
-        parents: parents.map((p) => ({ ulid: p.ulid, minTime: p.minTime, maxTime: p.maxTime })),
+        parents: parents.map((parent) => ({ ulid: parent.ulid, minTime: parent.minTime, maxTime: parent.maxTime })),
       }),
       ...(failed && { failed }),
       ...(hints.length > 0 && { hints }),
@@ -237,33 +258,40 @@ function withoutDefaults({ ulid, minTime, maxTime, stats, compaction }: BlockMet
   }
 }
 
+/** Matches the content of the key "promhive". */
+const shardFieldsPattern = /"generation": \d+,\s+"check": /
+/** The path of the whole document, for the errors of `metaShape`. */
+const rootPath = ''
+
 /** Throws STORAGE_CORRUPT, or NOT_FOUND if there is no such file. */
 export function readMeta(disk: Disk, block: string): BlockMeta {
   const path = `${block}/${metaFile}`
   const bytes = disk.read(path)
-  let json: unknown
-  try {
-    json = JSON.parse(utf8Text(bytes))
-  } catch (thrown) {
-    throw corrupt(path, 0, messageOf(thrown), thrown)
-  }
   let checked: ReturnType<typeof metaShape>
   try {
-    checked = metaShape(json, '')
+    checked = metaShape(JSON.parse(utf8Text(bytes)), rootPath)
   } catch (thrown) {
-    throw corrupt(path, 0, messageOf(thrown), thrown)
+    throw corrupt(path, fileStart, messageOf(thrown), thrown)
   }
+
   const { promhive, promhiveFormat: format, version: _, ...standard } = checked
-  const rest = { ...standard, ...(format !== undefined && { format }) }
-  if (rest.maxTime < rest.minTime) throw corrupt(path, 0, `maxTime ${rest.maxTime} is before minTime ${rest.minTime}`)
-  // A flipped bit in the key would switch off the checksum, and make the block look like another program's
-  if (promhive === undefined && /"generation": \d+,\s+"check": /.test(utf8Text(bytes)))
-    throw corrupt(path, 0, 'the key "promhive" is damaged')
-  if (promhive === undefined) return { ...rest, shard: null }
+  const withoutShard = { ...standard, ...(format !== undefined && { format }) }
+  if (withoutShard.maxTime < withoutShard.minTime)
+    throw corrupt(path, fileStart, `maxTime ${withoutShard.maxTime} is before minTime ${withoutShard.minTime}`)
+
+  if (promhive === undefined) {
+    // A flipped bit in the key would switch off the checksum, and make the block look like another program's
+    if (shardFieldsPattern.test(utf8Text(bytes))) throw corrupt(path, fileStart, 'the key "promhive" is damaged')
+    return { ...withoutShard, shard: null }
+  }
+
   const { check, hive, hiveCheck } = promhive
-  const meta: BlockMeta = { ...rest, shard: { ...shardOf(promhive), ...(hive !== undefined && { hive }) } }
-  if (check !== checkOf(withoutDefaults(meta), promhive) || hiveCheck !== hiveCheckOf(hive)) {
-    throw corrupt(path, 0, 'checksum of the block description does not match')
+  const meta: BlockMeta = {
+    ...withoutShard,
+    shard: { ...checkedShardFields(promhive), ...(hive !== undefined && { hive }) },
+  }
+  if (check !== metaChecksum(withoutDefaults(meta), promhive) || hiveCheck !== hiveChecksum(hive)) {
+    throw corrupt(path, fileStart, 'checksum of the block description does not match')
   }
   return meta
 }

@@ -1,7 +1,7 @@
 // Reads block files at random through a cache. It holds pages of files, and values that were decoded from them, such as
 // the list of a label's values. All files share one limit in bytes, so memory is bounded whatever is queried.
-// Entries are dropped by the second-chance rule: one at the front of the queue that was used since it got there moves
-// to the end once more.
+// Entries wait in a queue, and are evicted from its front by the second-chance rule: an entry that was read since it
+// joined the queue moves to the end instead.
 import { assert } from '../../../core/base/assert.ts'
 import type { DiskFile } from '../../../core/ports/disk.ts'
 import { corrupt } from './corrupt.ts'
@@ -22,6 +22,10 @@ const decodedShareMax = 1 / 16
 /** The parts of the budget that are for reading chunks, and for symbols. */
 const buffersShare = 1 / 4
 const symbolsShare = 1 / 4
+/** The least that remains for pages, however small the budget is. */
+const pagesBytesMin = 4 * pageBytes
+/** The constructor of `PageCache` gives each part its real budget. */
+const initialBudgetBytes = 0
 
 interface Entry {
   readonly value: unknown
@@ -32,19 +36,18 @@ interface Entry {
 
 export class PageCache {
   /** Buffers for reading chunks, which bypass the cached pages. */
-  readonly buffers = new ReadBuffers(0)
+  readonly buffers = new ReadBuffers(initialBudgetBytes)
   /** The label names and values of the blocks' indexes. */
-  readonly symbols = new SymbolCache(0)
+  readonly symbols = new SymbolCache(initialBudgetBytes)
   /** Samples that stand in for whole chunks in queries with long windows. */
-  readonly summaries = new SummaryCache(0)
+  readonly summaries = new SummaryCache(initialBudgetBytes)
   /** For pages and decoded values, and for summaries, which may take half of it. */
   #budgetBytes = 0
   /** Pages have numbers as keys, and decoded values strings. The order of insertion is the queue for eviction. */
   readonly #entries = new Map<number | string, Entry>()
   /** The memory of `#entries`. */
   #bytes = 0
-  /** The number of file ids that were given out. */
-  #files = 0
+  #nextFileId = 0
 
   constructor(budgetBytes: number) {
     this.resize(budgetBytes)
@@ -54,7 +57,7 @@ export class PageCache {
   resize(budgetBytes: number): void {
     this.buffers.resize(budgetBytes * buffersShare)
     this.symbols.resize(Math.max(budgetBytes * symbolsShare, pageBytes))
-    this.#budgetBytes = Math.max(budgetBytes * (1 - buffersShare - symbolsShare), 4 * pageBytes)
+    this.#budgetBytes = Math.max(budgetBytes * (1 - buffersShare - symbolsShare), pagesBytesMin)
     this.summaries.resize(this.#budgetBytes / 2)
     this.#evict()
   }
@@ -76,14 +79,15 @@ export class PageCache {
 
   /** Returns an id for a new file. */
   nextFile(): number {
-    return this.#files++
+    return this.#nextFileId++
   }
 
   page(file: PagedFile, index: number): Uint8Array {
     const key = file.id * pagesPerFileMax + index
-    const known = this.#find(key)
-    if (known !== undefined) return known as Uint8Array
-    const bytes = file.readDirect(index * pageBytes, Math.min(pageBytes, file.size - index * pageBytes))
+    const cached = this.#find(key)
+    if (cached !== undefined) return cached as Uint8Array
+    const offset = index * pageBytes
+    const bytes = file.readDirect(offset, Math.min(pageBytes, file.size - offset))
     this.#add(key, bytes, bytes.length)
     return bytes
   }
@@ -92,8 +96,8 @@ export class PageCache {
   decoded<T>(file: PagedFile, name: string, sizeBytes: number, decode: () => T): T | null {
     if (sizeBytes > this.budgetBytes * decodedShareMax) return null
     const key = `${file.id} ${name}`
-    const known = this.#find(key)
-    if (known !== undefined) return known as T
+    const cached = this.#find(key)
+    if (cached !== undefined) return cached as T
     const value = decode()
     this.#add(key, value, sizeBytes)
     return value
@@ -101,9 +105,9 @@ export class PageCache {
 
   /** Drops the pages of a closed file, and the decoded values with these names. */
   drop(file: PagedFile, names: Iterable<string>): void {
-    const first = file.id * pagesPerFileMax
+    const firstPageKey = file.id * pagesPerFileMax
     const count = Math.ceil(file.size / pageBytes)
-    for (let index = 0; index < count; index++) this.#remove(first + index)
+    for (let index = 0; index < count; index++) this.#remove(firstPageKey + index)
     for (const name of names) this.#remove(`${file.id} ${name}`)
     this.buffers.drop(file)
   }
@@ -129,11 +133,11 @@ export class PageCache {
 
   #evict(): void {
     while (this.#bytes + this.summaries.bytes > this.budgetBytes && this.#entries.size > 1) {
-      const [oldest, entry] = this.#entries.entries().next().value!
-      this.#entries.delete(oldest)
+      const [oldestKey, entry] = this.#entries.entries().next().value!
+      this.#entries.delete(oldestKey)
       if (entry.used) {
         entry.used = false
-        this.#entries.set(oldest, entry)
+        this.#entries.set(oldestKey, entry)
       } else this.#bytes -= entry.sizeBytes
     }
   }
@@ -182,12 +186,14 @@ export class PagedFile {
     if (start + length <= pageBytes) return this.cache.page(this, index).subarray(start, start + length)
     if (length > directReadBytes) return this.readDirect(offset, length)
 
+    // The bytes span several pages, so they are copied
     const out = new Uint8Array(length)
-    let done = 0
-    for (let page = index, from = start; done < length; page++, from = 0) {
-      const part = this.cache.page(this, page).subarray(from, from + length - done)
-      out.set(part, done)
-      done += part.length
+    let copiedBytes = 0
+    for (let page = index; copiedBytes < length; page++) {
+      const from = page === index ? start : 0
+      const part = this.cache.page(this, page).subarray(from, from + length - copiedBytes)
+      out.set(part, copiedBytes)
+      copiedBytes += part.length
     }
     return out
   }
@@ -196,6 +202,7 @@ export class PagedFile {
   seek(cursor: Cursor, offset: number, length: number): Cursor {
     this.need(offset, length)
     const index = Math.floor(offset / pageBytes)
+    // `| 0` lets V8 store the cursor's positions as small integers
     const start = (offset - index * pageBytes) | 0
     if (start + length > pageBytes) cursor.reset(this.read(offset, length), this.path, offset)
     else {
@@ -216,8 +223,9 @@ export class PagedFile {
 
   /** Fills `into`, without the cache. Throws STORAGE_CORRUPT if the file is shorter. */
   readInto(into: Uint8Array, offset: number): void {
-    const got = this.hold().read(into, offset)
-    if (got < into.length) throw corrupt(this.path, offset, `${into.length} bytes wanted, the file ends after ${got}`)
+    const bytesRead = this.hold().read(into, offset)
+    if (bytesRead < into.length)
+      throw corrupt(this.path, offset, `${into.length} bytes wanted, the file ends after ${bytesRead}`)
   }
 
   /**
@@ -232,7 +240,8 @@ export class PagedFile {
 
   /** Opens the file, so that it can be read even after it is removed. */
   hold(): Pick<DiskFile, 'read'> {
-    return (this.#file ??= this.#disk.open(this.path, 'read'))
+    this.#file ??= this.#disk.open(this.path, 'read')
+    return this.#file
   }
 
   /** Throws STORAGE_CORRUPT unless the file has these bytes. */

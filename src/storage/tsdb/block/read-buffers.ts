@@ -26,13 +26,17 @@ export class ReadBuffer {
   }
 
   fill(file: File, offset: number, length: number): void {
-    const size = this.bytes.length - lookAheadBytes
-    if (this.isShared || size < length || size > bufferBytes) {
+    const oldCapacity = this.bytes.length - lookAheadBytes
+    const isTooSmall = oldCapacity < length
+    const isOversized = oldCapacity > bufferBytes
+    if (this.isShared || isTooSmall || isOversized) {
+      // A buffer gets spare room for longer reads, unless it replaces memory that a reader has kept
       const capacity = this.isShared ? length : Math.max(length, Math.min(bufferBytes, length * 2))
       this.bytes = new Uint8Array(capacity + lookAheadBytes)
       this.view = new DataView(this.bytes.buffer)
       this.isShared = false
     }
+
     this.file = null // in case the read fails
     file.readInto(this.bytes.subarray(0, length), offset)
     this.file = file
@@ -68,7 +72,7 @@ export class ReadBuffers {
   }
 
   /**
-   * The buffer of a file. If it has none, it gets a new one, or that of the file that has had one for the longest time.
+   * The buffer of a file. A file without one gets a new buffer or, at the limit, takes over the oldest one.
    */
   of(file: File): ReadBuffer {
     const buffers = this.#buffers
@@ -76,9 +80,9 @@ export class ReadBuffers {
     if (buffer !== undefined) return buffer
     if (buffers.size < this.#countMax) buffer = new ReadBuffer()
     else {
-      const [oldest, taken] = buffers.entries().next().value!
-      buffers.delete(oldest)
-      buffer = taken
+      const [oldestFile, oldestBuffer] = buffers.entries().next().value!
+      buffers.delete(oldestFile)
+      buffer = oldestBuffer
     }
     buffers.set(file, buffer)
     return buffer

@@ -2,7 +2,7 @@
 // Its index is read through a page cache. Each section, series and chunk is checked when it is read.
 // Damage leads to an error that names file and offset, never to a wrong answer, unless a caller has set `isDamaged`.
 //
-// A `ref` identifies a series in the index. Reading a series fills the shared `entry` with its labels and its list of
+// A `ref` identifies a series in the index. Reading a series fills `seriesEntry` with its labels and its list of
 // chunks. A summary (summary.ts) is a few cached samples that stand in for whole chunks in queries with long windows.
 //
 // A dense block has floats in Promhive's own encoding. The version of its index says so, and must agree with meta.json.
@@ -29,8 +29,8 @@ import { valuesOfSeries } from '../index/label-values.ts'
 import { IndexReader, SeriesEntry } from '../index/reader.ts'
 import { selectPostings } from '../index/select.ts'
 import type { ChunkData } from '../chunks/encode.ts'
-import { ChunkSegmentsReader } from './chunk-segments.ts'
-import { corrupt, damagedFileOf } from './corrupt.ts'
+import { ChunkSegmentsReader, noEncoding } from './chunk-segments.ts'
+import { corrupt, damagedFileOf, fileStart } from './corrupt.ts'
 import { covers, type Interval, overlapsAny } from './intervals.ts'
 import { type BlockMeta, isDense, metaFile, readMeta, writeMeta } from './meta.ts'
 import { type PageCache, PagedFile } from './pages.ts'
@@ -40,11 +40,19 @@ import { readTombstones, type Tombstones, writeTombstones } from './tombstones.t
 /** Shorter windows hardly ever contain a whole chunk. */
 const summarizedMsMin = 3_600_000
 
-let opened = 0
+const ulidLikePattern = /^[0-9A-Z]{26}$/
+const indexVersionOffset = 4
+const noLimit = 0
+/** In place of a chunk's reference: the series has more than one chunk in the range. */
+const severalChunks = -1
+
+type ReadRange = { startMs: number; endMs: number; windows: StepWindows | null; summaries: SummaryTable | null }
+
+let nextReaderId = 0
 
 export class BlockReader implements SeriesSource {
   /** Unique within the thread, for keys of caches. A block that is opened again gets a new one. */
-  readonly id = opened++
+  readonly id = nextReaderId++
   readonly path: string
   readonly index: IndexReader
   readonly chunks: ChunkSegmentsReader
@@ -54,8 +62,7 @@ export class BlockReader implements SeriesSource {
   readonly #postings: KnownPostings
   #meta: BlockMeta
   #tombstones: Tombstones
-  /** True if there are deletions that have not been written to the files yet. */
-  #unsaved = false
+  #hasUnsavedTombstones = false
   /**
    * Makes reads skip what is damaged instead of failing. Whoever sets it must warn that their results are incomplete.
    */
@@ -63,10 +70,10 @@ export class BlockReader implements SeriesSource {
 
   /**
    * Reads meta.json, tombstones, and header and table of contents of the index. Throws STORAGE_CORRUPT, NOT_FOUND.
-   * @param foreignEncoding a further chunk encoding to accept, such as that of downsampled blocks; 0 for none. Only
-   * `chunksOf` can return such chunks.
+   * @param foreignEncoding a further chunk encoding to accept, such as that of downsampled blocks. Only `chunksOf` can
+   * return such chunks.
    */
-  static open(disk: Disk, cache: PageCache, path: string, foreignEncoding = 0): BlockReader {
+  static open(disk: Disk, cache: PageCache, path: string, foreignEncoding = noEncoding): BlockReader {
     return new BlockReader(disk, cache, path, foreignEncoding)
   }
 
@@ -76,20 +83,21 @@ export class BlockReader implements SeriesSource {
     this.#meta = readMeta(disk, path)
     const name = path.slice(path.lastIndexOf('/') + 1)
     // A directory that is named by a ULID must contain that block
-    if (/^[0-9A-Z]{26}$/.test(name) && name !== this.#meta.ulid) {
-      throw corrupt(`${path}/${metaFile}`, 0, `it describes block ${this.#meta.ulid}`)
+    if (ulidLikePattern.test(name) && name !== this.#meta.ulid) {
+      throw corrupt(`${path}/${metaFile}`, fileStart, `it describes block ${this.#meta.ulid}`)
     }
 
     this.#tombstones = readTombstones(disk, path)
     // Lost tombstones would bring back deleted samples. Only blocks of Promhive's shards are checked
-    if (this.#meta.stats.numTombstones > 0 && this.#meta.shard !== null && this.#tombstones.count === 0)
-      throw corrupt(`${path}/tombstones`, 0, 'the tombstones that meta.json counts are missing')
+    const mustHaveTombstones = this.#meta.stats.numTombstones > 0 && this.#meta.shard !== null
+    if (mustHaveTombstones && this.#tombstones.count === 0)
+      throw corrupt(`${path}/tombstones`, fileStart, 'the tombstones that meta.json counts are missing')
 
     this.#indexFile = new PagedFile(disk, cache, `${path}/index`)
     try {
       this.index = new IndexReader(this.#indexFile)
       if (this.index.isOfDenseBlock !== isDense(this.#meta))
-        throw corrupt(`${path}/index`, 4, 'its version does not match the format in meta.json')
+        throw corrupt(`${path}/index`, indexVersionOffset, 'its version does not match the format in meta.json')
       this.#postings = new KnownPostings(this.index)
       this.chunks = new ChunkSegmentsReader(disk, cache, `${path}/chunks`, foreignEncoding)
     } catch (thrown) {
@@ -145,27 +153,30 @@ export class BlockReader implements SeriesSource {
     // Keeps the series with a chunk in the range. If that is their only one, notes it to save a second lookup
     const kept = new Uint32Array(found.length)
     const onlyChunks = new Float64Array(found.length)
-    let n = 0
+    let keptCount = 0
     for (const ref of found) {
-      this.index.series(ref, entry, startMs, endMs)
+      this.index.series(ref, seriesEntry, startMs, endMs)
       if (!this.#hasChunk(this.#tombstones.of(ref), startMs, endMs)) continue
-      onlyChunks[n] = entry.chunkCount === 1 ? entry.chunkRefs[0]! : severalChunks
-      kept[n++] = ref
+      onlyChunks[keptCount] = seriesEntry.chunkCount === 1 ? seriesEntry.chunkRefs[0]! : severalChunks
+      kept[keptCount++] = ref
     }
-    return new BlockSeriesSet(this, n === found.length ? selection : { refs: kept.subarray(0, n) }, range, onlyChunks)
+    const keptSelection = keptCount === found.length ? selection : { refs: kept.subarray(0, keptCount) }
+    return new BlockSeriesSet(this, keptSelection, range, onlyChunks)
   }
 
   /** Counts the matching series of the whole block, and says whether all have only floats, without reading samples. */
   outlineCompiled(matchers: readonly CompiledMatcher[]): SeriesOutline {
     const series = this.#selection(matchers).refs.length
-    // Only meta.json tells the kinds of samples without reading chunks. That of an old Prometheus counts no floats
+    // Only meta.json tells the kinds of samples without reading chunks. An old Prometheus wrote no number of floats
+    // there, so its blocks count as having histograms
     const { numSamples, numFloatSamples } = this.#meta.stats
-    return { series, hasOnlyFloats: series === 0 || (numSamples > 0 && numFloatSamples === numSamples) }
+    const blockHasOnlyFloats = numSamples > 0 && numFloatSamples === numSamples
+    return { series, hasOnlyFloats: series === 0 || blockHasOnlyFloats }
   }
 
   #selection(matchers: readonly CompiledMatcher[]): IndexSelection {
     return this.isDamaged
-      ? { refs: this.#readable(() => selectPostings(this.index, matchers)) }
+      ? { refs: this.#selectReadable(() => selectPostings(this.index, matchers)) }
       : this.#postings.select(matchers)
   }
 
@@ -190,11 +201,11 @@ export class BlockReader implements SeriesSource {
 
   /** All series, sorted by labels. */
   allSeries(): Uint32Array {
-    return this.#readable(() => this.index.allPostings())
+    return this.#selectReadable(() => this.index.allPostings())
   }
 
   /** In a damaged block, leaves out the series whose labels cannot be read. */
-  #readable(select: () => Uint32Array): Uint32Array {
+  #selectReadable(select: () => Uint32Array): Uint32Array {
     if (!this.isDamaged) return select()
     const isIntact = (ref: number): boolean => this.#unlessDamaged(() => this.labelsOf(ref)) !== null
     return this.#unlessDamaged(select)?.filter(isIntact) ?? new Uint32Array(0)
@@ -223,30 +234,33 @@ export class BlockReader implements SeriesSource {
     if (matchers.length === 0) return this.index.table.names()
     const symbols = new Set<number>()
     for (const ref of this.#matching(matchers)) {
-      this.index.seriesLabels(ref, entry)
-      for (let k = 0; k < entry.labelCount * 2; k += 2) symbols.add(entry.symbols[k]!)
+      this.index.seriesLabels(ref, seriesEntry)
+      // The symbols of names and values alternate
+      for (let k = 0; k < seriesEntry.labelCount * 2; k += 2) symbols.add(seriesEntry.symbols[k]!)
     }
     return this.index.symbols.sortedTexts(symbols)
   }
 
-  /** Sorted values of a label, of all series or of those that match; at most `limit` (0 = all). */
-  labelValues(name: string, matchers: readonly Matcher[] = [], limit = 0): string[] {
+  /** Sorted values of a label, of all series or of those that match; at most `limit`. */
+  labelValues(name: string, matchers: readonly Matcher[] = [], limit = noLimit): string[] {
     return this.#unlessDamaged(() => this.#labelValues(name, matchers, limit)) ?? []
   }
 
   #labelValues(name: string, matchers: readonly Matcher[], limit: number): string[] {
-    const most = limit > 0 ? limit : Infinity
+    const valuesMax = limit > noLimit ? limit : Infinity
     if (matchers.length === 0) {
-      const out: string[] = []
+      // The values of an index of version 1 are not sorted, so all must be read
+      const isSorted = this.index.version !== 1
+      const values: string[] = []
       for (const [value] of this.index.table.values(name)) {
-        // The values of an index of version 1 are not sorted, so all must be read
-        if (out.length >= most && this.index.version !== 1) break
-        out.push(value)
+        if (isSorted && values.length >= valuesMax) break
+        values.push(value)
       }
-      return this.index.version === 1 ? out.sort().slice(0, most) : out
+      return isSorted ? values : values.sort().slice(0, valuesMax)
     }
+
     if (this.index.table.valueCount(name) === 0) return []
-    return valuesOfSeries(this.index, name, this.#matching(matchers)).slice(0, most)
+    return valuesOfSeries(this.index, name, this.#matching(matchers)).slice(0, valuesMax)
   }
 
   /** The series that pass the matchers. The result must not be changed. */
@@ -256,10 +270,10 @@ export class BlockReader implements SeriesSource {
 
   /** Chunks of a series that overlap the closed range and are not completely deleted, as they are on disk. */
   chunksOf(ref: number, startMs: number, endMs: number): ChunkData[] {
-    this.index.series(ref, entry, startMs, endMs)
+    this.index.series(ref, seriesEntry, startMs, endMs)
     const deleted = this.#tombstones.of(ref)
     const out: ChunkData[] = []
-    const { minTimes, maxTimes, chunkRefs, chunkCount } = entry
+    const { minTimes, maxTimes, chunkRefs, chunkCount } = seriesEntry
     for (let i = 0; i < chunkCount; i++) {
       const minTime = minTimes[i]!
       const maxTime = maxTimes[i]!
@@ -278,14 +292,14 @@ export class BlockReader implements SeriesSource {
   idReader(ids: LabelIds): (ref: number, into: IdList) => void {
     const read = this.index.idReader(ids)
     return (ref, into) => {
-      this.index.seriesLabels(ref, entry)
-      read(entry, into)
+      this.index.seriesLabels(ref, seriesEntry)
+      read(seriesEntry, into)
     }
   }
 
   labelsOf(ref: number): Labels {
-    this.index.seriesLabels(ref, entry)
-    return this.index.labels(entry)
+    this.index.seriesLabels(ref, seriesEntry)
+    return this.index.labels(seriesEntry)
   }
 
   /**
@@ -300,14 +314,16 @@ export class BlockReader implements SeriesSource {
     into: SampleColumns,
     windows: StepWindows | null = null,
   ): void {
-    this.index.series(ref, entry, startMs, endMs)
+    this.index.series(ref, seriesEntry, startMs, endMs)
     const deleted = this.#tombstones.of(ref)
-    const { minTimes, maxTimes, chunkRefs, chunkCount } = entry
+    const { minTimes, maxTimes, chunkRefs, chunkCount } = seriesEntry
     for (let i = 0; i < chunkCount; i++) {
       const minTime = minTimes[i]!
       const maxTime = maxTimes[i]!
       const fromMs = windows === null ? startMs : Math.max(startMs, nextWindowStart(windows, minTime))
-      if (fromMs > maxTime || (deleted.length > 0 && covers(deleted, minTime, maxTime))) continue
+      if (fromMs > maxTime) continue
+      if (deleted.length > 0 && covers(deleted, minTime, maxTime)) continue
+
       const toMs = windows === null ? endMs : Math.min(endMs, lastWindowEnd(windows, maxTime))
       const from = into.length
       this.#decode(chunkRefs[i]!, chunkRefs[chunkCount - 1]!, fromMs, toMs, into)
@@ -321,16 +337,20 @@ export class BlockReader implements SeriesSource {
    */
   readSummary(ref: number, startMs: number, endMs: number, into: SampleColumns, summaries: SummaryTable): boolean {
     if (this.#isWithin(startMs, endMs) && summaries.read(ref, into)) return true
-    this.index.series(ref, entry, startMs, endMs)
-    const { minTimes, maxTimes, chunkCount } = entry
+    this.index.series(ref, seriesEntry, startMs, endMs)
+    const { minTimes, maxTimes, chunkCount } = seriesEntry
     if (chunkCount === 0) return false
 
-    // The chunks [from, to) lie within the range
-    const from = minTimes[0]! < startMs ? 1 : 0
-    const to = Math.max(from, maxTimes[chunkCount - 1]! > endMs ? chunkCount - 1 : chunkCount)
+    // The chunks [from, to) lie wholly within the range. Only the first and the last chunk can reach beyond it
+    const isFirstPartial = minTimes[0]! < startMs
+    const isLastPartial = maxTimes[chunkCount - 1]! > endMs
+    const from = isFirstPartial ? 1 : 0
+    const to = Math.max(from, isLastPartial ? chunkCount - 1 : chunkCount)
+    const hasWholeChunks = from < to
+
     this.#decodeChunks(0, from, startMs, endMs, into)
-    let hasSummary = from < to && summaries.read(ref, into, minTimes[from], maxTimes[to - 1])
-    if (from < to && !hasSummary) {
+    let hasSummary = hasWholeChunks && summaries.read(ref, into, minTimes[from], maxTimes[to - 1])
+    if (hasWholeChunks && !hasSummary) {
       const first = into.length
       this.#decodeChunks(from, to, startMs, endMs, into)
       // No summary is kept if chunks reach beyond the block's range, as in blocks of an old Prometheus. The fast path
@@ -344,7 +364,8 @@ export class BlockReader implements SeriesSource {
 
   /** Decodes the chunks [from, to) of the series that was read last. */
   #decodeChunks(from: number, to: number, startMs: number, endMs: number, into: SampleColumns): void {
-    for (let i = from; i < to; i++) this.#decode(entry.chunkRefs[i]!, entry.chunkRefs[to - 1]!, startMs, endMs, into)
+    for (let i = from; i < to; i++)
+      this.#decode(seriesEntry.chunkRefs[i]!, seriesEntry.chunkRefs[to - 1]!, startMs, endMs, into)
   }
 
   /** Like `readSeries`, for a series of which only this chunk overlaps the range. Does not read the index. */
@@ -370,53 +391,54 @@ export class BlockReader implements SeriesSource {
    * @returns the number of series with deleted samples.
    */
   delete(matchers: readonly Matcher[], startMs: number, endMs: number): number {
-    const touched = this.hide(matchers, startMs, endMs)
+    const affectedSeries = this.hide(matchers, startMs, endMs)
     this.#saveTombstones()
-    return touched
+    return affectedSeries
   }
 
   /** Adds the tombstones of another copy of this block, and makes them durable. */
   addTombstones(other: Tombstones): void {
-    const next = this.#tombstones.copy()
-    for (const [ref, intervals] of other.entries()) for (const interval of intervals) next.add(ref, interval)
-    this.#tombstones = next
-    this.#unsaved = true
+    const updated = this.#tombstones.copy()
+    for (const [ref, intervals] of other.entries()) for (const interval of intervals) updated.add(ref, interval)
+    this.#tombstones = updated
+    this.#hasUnsavedTombstones = true
     this.#saveTombstones()
   }
 
   /** The tombstones on disk, if another program has overwritten those of this reader with others; otherwise null. */
   overwrittenTombstones(): Tombstones | null {
-    if (this.#unsaved || this.#tombstones.count === 0 || !this.#disk.exists(`${this.path}/tombstones`)) return null
+    if (this.#hasUnsavedTombstones || this.#tombstones.count === 0) return null
+    if (!this.#disk.exists(`${this.path}/tombstones`)) return null
     const onDisk = readTombstones(this.#disk, this.path)
     return JSON.stringify(onDisk.entries()) === JSON.stringify(this.#tombstones.entries()) ? null : onDisk
   }
 
   #saveTombstones(): void {
-    if (!this.#unsaved) return
+    if (!this.#hasUnsavedTombstones) return
     const { tombstones } = this
     writeTombstones(this.#disk, this.path, tombstones)
     this.rewriteMeta({ ...this.#meta, stats: { ...this.#meta.stats, numTombstones: tombstones.count } })
-    this.#unsaved = false
+    this.#hasUnsavedTombstones = false
   }
 
   /** Like `delete`, but only for as long as the block is open. Its files do not change. */
   hide(matchers: readonly Matcher[], startMs: number, endMs: number): number {
     if (endMs < this.#meta.minTime || startMs >= this.#meta.maxTime) return 0
     const found = selectPostings(this.index, compileMatchers(matchers))
-    const next = this.#tombstones.copy()
-    let touched = 0
+    const updated = this.#tombstones.copy()
+    let affectedSeries = 0
     for (const ref of found) {
-      this.index.series(ref, entry)
-      if (!this.#hasChunk(next.of(ref), startMs, endMs)) continue
-      const first = entry.minTimes[0]!
-      const last = entry.maxTimes[entry.chunkCount - 1]!
-      next.add(ref, { minTime: Math.max(first, startMs), maxTime: Math.min(last, endMs) })
-      touched++
+      this.index.series(ref, seriesEntry)
+      if (!this.#hasChunk(updated.of(ref), startMs, endMs)) continue
+      const firstMs = seriesEntry.minTimes[0]!
+      const lastMs = seriesEntry.maxTimes[seriesEntry.chunkCount - 1]!
+      updated.add(ref, { minTime: Math.max(firstMs, startMs), maxTime: Math.min(lastMs, endMs) })
+      affectedSeries++
     }
-    if (touched === 0) return 0
-    this.#tombstones = next
-    this.#unsaved = true
-    return touched
+    if (affectedSeries === 0) return 0
+    this.#tombstones = updated
+    this.#hasUnsavedTombstones = true
+    return affectedSeries
   }
 
   /** Replaces meta.json, for example to record a failed compaction. */
@@ -440,23 +462,20 @@ export class BlockReader implements SeriesSource {
 
   /** Whether the series that was read last has a chunk in the range that is not completely deleted. */
   #hasChunk(deleted: readonly Interval[], startMs: number, endMs: number): boolean {
-    for (let i = 0; i < entry.chunkCount; i++) {
-      const minTime = entry.minTimes[i]!
-      const maxTime = entry.maxTimes[i]!
-      if (maxTime >= startMs && minTime <= endMs && !(deleted.length > 0 && covers(deleted, minTime, maxTime)))
-        return true
+    for (let i = 0; i < seriesEntry.chunkCount; i++) {
+      const minTime = seriesEntry.minTimes[i]!
+      const maxTime = seriesEntry.maxTimes[i]!
+      const overlapsRange = maxTime >= startMs && minTime <= endMs
+      if (!overlapsRange) continue
+      const isDeleted = deleted.length > 0 && covers(deleted, minTime, maxTime)
+      if (!isDeleted) return true
     }
     return false
   }
 }
 
 /** Shared by all blocks. It is filled and used within one call. */
-const entry = new SeriesEntry()
-
-type ReadRange = { startMs: number; endMs: number; windows: StepWindows | null; summaries: SummaryTable | null }
-
-/** In place of a chunk's reference: the series has more than one chunk in the range. */
-const severalChunks = -1
+const seriesEntry = new SeriesEntry()
 
 export class BlockSeriesSet implements SeriesSet {
   /** Series references, ascending. This is also the order of their labels. */
@@ -466,6 +485,7 @@ export class BlockSeriesSet implements SeriesSet {
   readonly #block: BlockReader
   readonly #range: ReadRange
   readonly #onlyChunks: Float64Array | null
+
   /**
    * @param onlyChunks for each series, the reference of its only chunk in the range, or `severalChunks`.
    * An instant query would otherwise spend more time on the series' list of chunks than on the one that it needs.
@@ -482,33 +502,35 @@ export class BlockSeriesSet implements SeriesSet {
     this.#range = range
     this.#onlyChunks = onlyChunks
   }
+
   get length(): number {
     return this.refs.length
   }
+
   /** The series of this set that pass. */
   filtered(passes: (ref: number) => boolean): BlockSeriesSet {
-    const isKept = Uint8Array.from(this.refs, (ref) => Number(passes(ref)))
-    const kept = (_: number, index: number): boolean => isKept[index] === 1
-    return new BlockSeriesSet(
-      this.#block,
-      { refs: this.refs.filter(kept) },
-      this.#range,
-      this.#onlyChunks?.filter(kept),
-    )
+    const keptMask = Uint8Array.from(this.refs, (ref) => Number(passes(ref)))
+    const isKept = (_: number, index: number): boolean => keptMask[index] === 1
+    const refs = this.refs.filter(isKept)
+    return new BlockSeriesSet(this.#block, { refs }, this.#range, this.#onlyChunks?.filter(isKept))
   }
+
   labels(index: number): Labels {
     return this.#block.labelsOf(this.refs[index]!)
   }
+
   idReader(ids: LabelIds): (index: number, into: IdList) => void {
     // For a few series, looking up each text is cheaper than building a table of the index's symbols
     if (this.length <= fewSeries) return labelIdReader((index) => this.labels(index), ids)
     const read = this.#block.idReader(ids)
     return (index, into) => read(this.refs[index]!, into)
   }
+
   read(index: number, into: SampleColumns): void {
     into.clear()
     this.append(index, into)
   }
+
   /** Like `read`, but a summary may replace whole chunks. Returns whether it did. */
   readSummary(index: number, into: SampleColumns): boolean {
     const { startMs, endMs, summaries } = this.#range
@@ -520,6 +542,7 @@ export class BlockSeriesSet implements SeriesSet {
     this.append(index, into)
     return false
   }
+
   /** Like `read`, but adds to what `into` holds. */
   append(index: number, into: SampleColumns): void {
     const { startMs, endMs, windows } = this.#range
@@ -532,13 +555,13 @@ export class BlockSeriesSet implements SeriesSet {
 /** Removes the samples in deleted intervals, from index `from` on. */
 export function dropDeleted(columns: SampleColumns, from: number, deleted: readonly Interval[]): void {
   const { times, histograms } = columns
-  let n = from
+  let keptCount = from
   for (let i = from; i < columns.length; i++) {
     const time = times[i]!
-    if (!overlapsAny(deleted, time, time)) moveSample(columns, i, n++)
+    if (!overlapsAny(deleted, time, time)) moveSample(columns, i, keptCount++)
   }
-  columns.length = n
-  if (histograms !== null) histograms.length = n
+  columns.length = keptCount
+  if (histograms !== null) histograms.length = keptCount
   // The counter may have been reset at a deleted sample
   forgetResets(columns, from)
 }

@@ -6,17 +6,21 @@ import { ifUsable } from '../../../core/base/file-errors.ts'
 import { replaceFile, type Disk } from '../../../core/ports/disk.ts'
 import { metaFile } from './meta.ts'
 
+/** An index has its version after the magic number. */
+const indexVersionOffset = 4
+const realIndexVersion = 2
+const wrongMetaVersion = 2
+
 export function needsIndexRepair(disk: Disk, block: string): boolean {
-  return oldMeta(disk, block) !== null
+  return readMisversionedMeta(disk, block) !== null
 }
 
 /** Returns true if the block was repaired and can now be opened. Does nothing if its meta.json cannot be read. */
 export function repairIndexVersion(disk: Disk, block: string): boolean {
-  const meta = oldMeta(disk, block)
+  const meta = readMisversionedMeta(disk, block)
   if (meta === null) return false
   const index = disk.read(`${block}/index`)
-  // Byte 4 of an index, after the magic number, is its version
-  if (index.length > 4) index[4] = 2
+  if (index.length > indexVersionOffset) index[indexVersionOffset] = realIndexVersion
   // meta.json is written last: until it says version 1, the repair is repeated
   replaceFile(disk, `${block}/index`, index)
   replaceFile(disk, `${block}/${metaFile}`, utf8Bytes(JSON.stringify({ ...meta, version: 1 }, null, '\t')))
@@ -24,7 +28,8 @@ export function repairIndexVersion(disk: Disk, block: string): boolean {
 }
 
 /** The content of meta.json if it says version 2, otherwise null. */
-function oldMeta(disk: Disk, path: string): object | null {
+function readMisversionedMeta(disk: Disk, path: string): object | null {
   const meta = ifUsable((): unknown => JSON.parse(utf8Text(disk.read(`${path}/${metaFile}`))))
-  return typeof meta === 'object' && meta !== null && 'version' in meta && meta.version === 2 ? meta : null
+  if (typeof meta !== 'object' || meta === null) return null
+  return 'version' in meta && meta.version === wrongMetaVersion ? meta : null
 }

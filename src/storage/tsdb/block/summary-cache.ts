@@ -1,10 +1,10 @@
 // Caches summaries (summary.ts): the few samples that stand in for a series' chunks in repeated queries, such as rules
 // with windows of days. Chunks never change, so a summary is valid as long as its block is open. A series has one
-// summary for all its chunks within the window. One per chunk would take many times the memory, only to save decoding a
-// part of one block every few hours.
+// summary for all its chunks within the window, which is made anew when the window has passed a chunk. A summary for
+// each chunk would avoid that work, but would take many times the memory.
 //
-// A full cache takes no more. Rules read their series in a cycle, so evicting the oldest summaries would drop each
-// before its next use.
+// A full cache evicts nothing, and accepts no new summaries. Rules read their series in a cycle, so evicting the oldest
+// summaries would drop each before its next use.
 import { growTo } from '../../../core/base/grow-column.ts'
 import type { SampleColumns, SummaryKind } from '../../../core/model/samples.ts'
 import { appendSummary, summarize, summaryLength, summarySpans } from './summary.ts'
@@ -13,6 +13,11 @@ import { appendSummary, summarize, summaryLength, summarySpans } from './summary
 const tableBytes = 512
 /** The number of floats in a summary with two samples, as most counters have. */
 const usualLength = 7
+const floatBytes = 8
+/** A series takes a ref and a position of 4 bytes each, and its summary. */
+const bytesPerSeries = 4 + 4 + usualLength * floatBytes
+/** The position of a series without a summary. */
+const noSummary = -1
 /**
  * A table is freed after this many calls of `trim` without a use. `trim` is called once a minute, and rules with long
  * windows may have intervals of several minutes.
@@ -47,11 +52,11 @@ export class SummaryCache {
     const tables = this.#tables.get(block) ?? new Map<string, SummaryTable>()
     let table = tables.get(key)
     if (table === undefined) {
-      // Each series takes a ref and a position of 4 bytes each, and a summary of 64-bit floats
-      const bytes = tableBytes + key.length + refs.length * (8 + usualLength * 8)
+      const bytes = tableBytes + key.length + refs.length * bytesPerSeries
       if (!this.#reserve(bytes)) return null
       table = new SummaryTable(kind, refs, bytes, this.#reserve)
-      this.#tables.set(block, tables.set(key, table))
+      tables.set(key, table)
+      this.#tables.set(block, tables)
     }
     table.idleTrims = 0
     return table
@@ -67,7 +72,8 @@ export class SummaryCache {
   trim(): void {
     for (const [block, tables] of this.#tables) {
       for (const [key, table] of tables) {
-        if (++table.idleTrims <= idleTrimsMax) continue
+        table.idleTrims++
+        if (table.idleTrims <= idleTrimsMax) continue
         this.#bytes -= table.close()
         tables.delete(key)
       }
@@ -90,31 +96,32 @@ export class SummaryTable {
   readonly #kind: SummaryKind
   /** The references of the series in the block's index, ascending. */
   readonly #refs: Uint32Array
-  /** For each of `#refs`, the position of its summary in `#data`; −1: it has none. */
+  /** For each of `#refs`, the position of its summary in `#data`, or `noSummary`. */
   readonly #positions: Int32Array
   #data: Float64Array
   /** How many numbers of `#data` are in use. */
-  #used = 0
+  #usedLength = 0
   #bytes: number
   #reserve: (bytes: number) => boolean
 
   constructor(kind: SummaryKind, refs: Uint32Array, bytes: number, reserve: (bytes: number) => boolean) {
     this.#kind = kind
     this.#refs = refs.slice()
-    this.#positions = new Int32Array(refs.length).fill(-1)
+    this.#positions = new Int32Array(refs.length).fill(noSummary)
     this.#data = new Float64Array(refs.length * usualLength)
     this.#bytes = bytes
     this.#reserve = reserve
   }
 
   /**
-   * Appends the summary of a series. Returns false if there is none, or if times are given and it is that of other
-   * chunks.
+   * Appends the summary of a series. Returns false if there is none. If times are given, also returns false unless the
+   * summary begins and ends at exactly these times.
    */
   read(ref: number, into: SampleColumns, minTime?: number, maxTime?: number): boolean {
-    const at = this.#positions[this.#indexOf(ref)]!
-    if (at < 0 || (minTime !== undefined && !summarySpans(this.#data, at, minTime, maxTime!))) return false
-    appendSummary(this.#data, at, into)
+    const position = this.#positions[this.#indexOf(ref)]!
+    if (position === noSummary) return false
+    if (minTime !== undefined && !summarySpans(this.#data, position, minTime, maxTime!)) return false
+    appendSummary(this.#data, position, into)
     return true
   }
 
@@ -127,17 +134,20 @@ export class SummaryTable {
     if (summary === null) return false
 
     const index = this.#indexOf(ref)
-    let at = this.#positions[index]!
+    let position = this.#positions[index]!
     // The new summary overwrites the old one if it fits, and is appended otherwise
-    if (at < 0 || summaryLength(this.#data, at) < summary.length) {
-      if (this.#used + summary.length > this.#data.length && !this.#grow(summary.length)) return false
-      at = this.#positions[index] = this.#used
-      this.#used += summary.length
+    if (position === noSummary || summaryLength(this.#data, position) < summary.length) {
+      const fits = this.#usedLength + summary.length <= this.#data.length
+      const hasRoom = fits || this.#grow(summary.length)
+      if (!hasRoom) return false
+      position = this.#usedLength
+      this.#positions[index] = position
+      this.#usedLength += summary.length
     }
 
-    this.#data.set(summary, at)
+    this.#data.set(summary, position)
     columns.length = from
-    appendSummary(this.#data, at, columns)
+    appendSummary(this.#data, position, columns)
     return true
   }
 
@@ -147,11 +157,12 @@ export class SummaryTable {
     return this.#bytes
   }
 
+  /** Grows `#data` by a quarter, and by at least `lengthMin`. Returns false if the cache has no room. */
   #grow(lengthMin: number): boolean {
-    const more = Math.max(lengthMin, this.#data.length >> 2)
-    if (!this.#reserve(more * 8)) return false
-    this.#bytes += more * 8
-    this.#data = growTo(this.#data, this.#data.length + more)
+    const addedLength = Math.max(lengthMin, this.#data.length >> 2)
+    if (!this.#reserve(addedLength * floatBytes)) return false
+    this.#bytes += addedLength * floatBytes
+    this.#data = growTo(this.#data, this.#data.length + addedLength)
     return true
   }
 

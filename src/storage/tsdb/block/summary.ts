@@ -13,11 +13,17 @@
 import type { SampleColumns, SummaryKind } from '../../../core/model/samples.ts'
 import { isStaleAt, staleHigh, staleLow } from '../../../core/model/staleness.ts'
 
+/** Indexes into the header. */
+const keptCountIndex = 0
+const omittedSamplesIndex = 1
+const omittedChangesIndex = 2
 const headerLength = 3
+/** A time and a value. */
+const sampleLength = 2
 /** A series that falls more often is no counter, and is not worth the memory. */
 export const fallsMax = 32
 
-/** The summary of the samples from index `from` on; null if they need to be decoded each time. */
+/** The summary of the samples from index `from` on; null if they cannot be summarized. */
 export function summarize(columns: SampleColumns, from: number, kind: SummaryKind): number[] | null {
   const { times, values, bits, length } = columns
   if (from === length || !columns.hasPlainFloats) return null
@@ -42,10 +48,13 @@ export function summarize(columns: SampleColumns, from: number, kind: SummaryKin
     } else if (value < values[last]!) {
       changes++
       if (value < values[lowest]!) lowest = i
-      if (keepsFalls && ++falls > fallsMax) return null
-      if (keepsFalls) indexes.push(last, i)
+      if (keepsFalls) {
+        falls++
+        if (falls > fallsMax) return null
+        indexes.push(last, i)
+      }
     } else if (value !== value) {
-      // NaN: a staleness marker is skipped, and any other NaN rules out a summary
+      // Only NaN differs from itself. A staleness marker is skipped, and any other NaN rules out a summary
       if (isStaleAt(bits, i)) continue
       return null
     }
@@ -69,39 +78,48 @@ function encodeSummary(
   changes: number,
 ): number[] {
   // The header begins with all samples and changes omitted. Each kept sample then corrects the three counts
-  const summary = [0, samples, changes]
+  const keptCount = 0
+  const summary = [keptCount, samples, changes]
   let previous = -1
   for (const i of indexes) {
     if (i === previous) continue
     const value = values[i]!
     summary.push(times[i]!, value)
-    summary[0]!++
-    // A staleness marker (NaN) was not counted among the samples
-    if (value === value) summary[1]!--
-    if (previous >= 0 && (value < values[previous]! || value > values[previous]!)) summary[2]!--
+    summary[keptCountIndex]!++
+    // A staleness marker, which is a NaN, was not counted among the samples
+    const isMarker = value !== value
+    if (!isMarker) summary[omittedSamplesIndex]!--
+    // Unlike `!==`, these two comparisons are false if either value is a staleness marker
+    const isChange = previous >= 0 && (value < values[previous]! || value > values[previous]!)
+    if (isChange) summary[omittedChangesIndex]!--
     previous = i
   }
   return summary
 }
 
-/** How many numbers the summary at `at` takes. */
-export function summaryLength(data: Float64Array, at: number): number {
-  return headerLength + 2 * data[at]!
+/** How many numbers the summary at `position` takes. */
+export function summaryLength(data: Float64Array, position: number): number {
+  return headerLength + sampleLength * data[position + keptCountIndex]!
 }
 
-/** Whether the first and last samples of the summary at `at` have these times. */
-export function summarySpans(data: Float64Array, at: number, minTime: number, maxTime: number): boolean {
-  return data[at + headerLength] === minTime && data[at + summaryLength(data, at) - 2] === maxTime
+/** Whether the first and last samples of the summary at `position` have these times. */
+export function summarySpans(data: Float64Array, position: number, minTime: number, maxTime: number): boolean {
+  const firstSample = position + headerLength
+  const lastSample = position + summaryLength(data, position) - sampleLength
+  return data[firstSample] === minTime && data[lastSample] === maxTime
 }
 
-/** Appends the kept samples of the summary at `at`, and adds its counts of omitted ones. */
-export function appendSummary(data: Float64Array, at: number, into: SampleColumns): void {
-  into.omitted += data[at + 1]!
-  into.omittedChanges += data[at + 2]!
-  for (let i = at + headerLength, end = at + summaryLength(data, at); i < end; i += 2) {
+/** Appends the kept samples of the summary at `position`, and adds its counts of omitted ones. */
+export function appendSummary(data: Float64Array, position: number, into: SampleColumns): void {
+  into.omitted += data[position + omittedSamplesIndex]!
+  into.omittedChanges += data[position + omittedChangesIndex]!
+  const end = position + summaryLength(data, position)
+  for (let i = position + headerLength; i < end; i += sampleLength) {
     const value = data[i + 1]!
     into.push(data[i]!, value)
-    // The only NaN in a summary is the staleness marker, whose bits do not survive as a number
-    if (value !== value) into.bits.set([staleLow, staleHigh], (into.length - 1) * 2)
+    // The only NaN in a summary is the staleness marker, whose bits do not survive as a number. `bits` has the same
+    // memory as the values, as two words each
+    const isMarker = value !== value
+    if (isMarker) into.bits.set([staleLow, staleHigh], (into.length - 1) * 2)
   }
 }

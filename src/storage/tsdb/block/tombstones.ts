@@ -8,45 +8,58 @@ import { ByteWriter } from '../../../core/base/bytes.ts'
 import { crc32c } from '../../../core/base/crc32c.ts'
 import { replaceFile, type Disk } from '../../../core/ports/disk.ts'
 import { BitReader, putVarint64 } from '../chunks/bits.ts'
-import { corrupt } from './corrupt.ts'
+import { corrupt, fileStart } from './corrupt.ts'
 import { type Interval, withInterval } from './intervals.ts'
 
 const magic = 0x0130ba30
+const version = 1
+const versionOffset = 4
 const headerBytes = 5
+const checksumBytes = 4
+const varintBytesMax = 10
 const tombstonesFile = 'tombstones'
+
+/** The largest and smallest signed 64-bit numbers, as their upper and lower halves. */
+const int64Max = { high: 0x7fffffff, low: 0xffffffff }
+const int64Min = { high: 0x80000000 | 0, low: 0 }
 
 /** Deleted intervals by series reference. */
 export class Tombstones {
   readonly #bySeries = new Map<number, readonly Interval[]>()
+
   add(series: number, interval: Interval): void {
     this.#bySeries.set(series, withInterval(this.of(series), interval))
   }
+
   /** Deleted intervals of a series, sorted and separate. The same empty array for all series without any. */
   of(series: number): readonly Interval[] {
-    return this.#bySeries.get(series) ?? none
+    return this.#bySeries.get(series) ?? noIntervals
   }
+
   copy(): Tombstones {
     const out = new Tombstones()
     for (const [series, intervals] of this.#bySeries) out.#bySeries.set(series, intervals)
     return out
   }
+
   /** Number of intervals. */
   get count(): number {
     let count = 0
     for (const intervals of this.#bySeries.values()) count += intervals.length
     return count
   }
+
   /** Deleted intervals, sorted by series. */
   entries(): [series: number, intervals: readonly Interval[]][] {
     return [...this.#bySeries].sort(([a], [b]) => a - b)
   }
 }
-const none: readonly Interval[] = []
+const noIntervals: readonly Interval[] = []
 
 function encodeTombstones(tombstones: Tombstones): Uint8Array {
   const out = new ByteWriter()
   out.u32be(magic)
-  out.u8(1)
+  out.u8(version)
   for (const [series, intervals] of tombstones.entries()) {
     for (const { minTime, maxTime } of intervals) {
       out.uvarint(series)
@@ -69,14 +82,20 @@ export function readTombstones(disk: Disk, block: string): Tombstones {
   const path = `${block}/${tombstonesFile}`
   const out = new Tombstones()
   if (!disk.exists(path)) return out
+
   const bytes = disk.read(path)
-  const end = bytes.length - 4
-  if (end < headerBytes) throw corrupt(path, 0, `the file has ${bytes.length} bytes`)
+  const end = bytes.length - checksumBytes
+  if (end < headerBytes) throw corrupt(path, fileStart, `the file has ${bytes.length} bytes`)
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
-  if (view.getUint32(0) !== magic) throw corrupt(path, 0, `magic is 0x${view.getUint32(0).toString(16)}`)
-  if (bytes[4] !== 1) throw corrupt(path, 4, `tombstones version ${bytes[4]} is not supported`)
+  const storedMagic = view.getUint32(fileStart)
+  if (storedMagic !== magic) throw corrupt(path, fileStart, `magic is 0x${storedMagic.toString(16)}`)
+  const storedVersion = bytes[versionOffset]
+  if (storedVersion !== version)
+    throw corrupt(path, versionOffset, `tombstones version ${storedVersion} is not supported`)
   if (view.getUint32(end) !== crc32c(bytes, headerBytes, end))
     throw corrupt(path, headerBytes, 'checksum of the tombstones does not match')
+
+  // The reader counts bits. It first reads a 64-bit number, and then converts it in a second call
   const reader = new BitReader()
   reader.reset(bytes.subarray(0, end), headerBytes)
   try {
@@ -86,7 +105,8 @@ export function readTombstones(disk: Disk, block: string): Tombstones {
       out.add(series, { minTime: readTime(reader), maxTime: readTime(reader) })
     }
   } catch (thrown) {
-    throw corrupt(path, reader.position >>> 3, 'the last tombstone is cut short', thrown)
+    const offset = reader.position >>> 3
+    throw corrupt(path, offset, 'the last tombstone is cut short', thrown)
   }
   return out
 }
@@ -94,14 +114,19 @@ export function readTombstones(disk: Disk, block: string): Tombstones {
 /** Reads a 64-bit time, whose halves the reader leaves in `high` and `low`. Beyond ±2^53 it means no bound. */
 function readTime(reader: BitReader): number {
   reader.varint64()
-  const value = reader.high * 4294967296 + (reader.low >>> 0)
-  return value > Number.MAX_SAFE_INTEGER ? Infinity : value < Number.MIN_SAFE_INTEGER ? -Infinity : value
+  const value = reader.high * 2 ** 32 + (reader.low >>> 0)
+  if (value > Number.MAX_SAFE_INTEGER) return Infinity
+  if (value < Number.MIN_SAFE_INTEGER) return -Infinity
+  return value
 }
 
 function putTime(out: ByteWriter, time: number): void {
   if (Number.isSafeInteger(time)) return out.varint(time)
-  // Writes ±Infinity as the largest or smallest 64-bit number, given as its upper and lower half
-  const bytes = new Uint8Array(10)
-  const bits = time > 0 ? putVarint64(bytes, 0, 0x7fffffff, 0xffffffff) : putVarint64(bytes, 0, 0x80000000 | 0, 0)
-  out.raw(bytes.subarray(0, bits >>> 3))
+
+  // Writes ±Infinity as the largest or smallest 64-bit number
+  const { high, low } = time > 0 ? int64Max : int64Min
+  const bytes = new Uint8Array(varintBytesMax)
+  const startBit = 0
+  const endBit = putVarint64(bytes, startBit, high, low)
+  out.raw(bytes.subarray(0, endBit >>> 3))
 }

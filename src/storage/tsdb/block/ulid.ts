@@ -6,6 +6,18 @@ import { hashBytes } from '../../../core/model/label-bytes.ts'
 
 const alphabet = '0123456789ABCDEFGHJKMNPQRSTVWXYZ'
 
+const timeLetters = 10
+const timeMsMax = 2 ** 48 - 1
+/** A block of late samples has a log offset after its time, and then its shard. */
+const offsetLetters = 10
+const shardLetters = 2
+/** The letters that determine which of two overlapping blocks wins. */
+const precedenceLetters = timeLetters + offsetLetters
+/** For ULIDs of which only letters of the hash are used. */
+const anyTimeMs = 0
+/** Multiples of this number are the seeds of the hashes. */
+const seedStep = 0x9e3779b9
+
 export function isUlid(text: string): boolean {
   return /^[0-7][0-9A-HJKMNP-TV-Z]{25}$/.test(text)
 }
@@ -13,28 +25,28 @@ export function isUlid(text: string): boolean {
 /** The time in the first ten letters, in ms. */
 export function ulidTimeMs(ulid: string): number {
   let time = 0
-  for (const letter of ulid.slice(0, 10)) time = time * 32 + alphabet.indexOf(letter)
+  for (const letter of ulid.slice(0, timeLetters)) time = time * 32 + alphabet.indexOf(letter)
   return time
 }
 
 /** Writes a number in this many letters, so that names are sorted like the numbers. */
-function letters(number: number, count: number): string {
+function toLetters(number: number, count: number): string {
   let out = ''
-  let left = Math.min(Math.max(0, Math.floor(number)), 32 ** count - 1)
+  let remaining = Math.min(Math.max(0, Math.floor(number)), 32 ** count - 1)
   for (let i = 0; i < count; i++) {
-    out = alphabet[left % 32]! + out
-    left = Math.floor(left / 32)
+    out = alphabet[remaining % 32]! + out
+    remaining = Math.floor(remaining / 32)
   }
   return out
 }
 
 /** @param identity distinguishes the block from others with the same time. */
 export function ulidFrom(timeMs: number, identity: string): string {
-  let out = letters(Math.min(timeMs, 2 ** 48 - 1), 10)
+  let out = toLetters(Math.min(timeMs, timeMsMax), timeLetters)
   const bytes = utf8Bytes(identity)
   // Four hashes with different seeds give four letters each, of 5 bits a letter
   for (let part = 0; part < 4; part++) {
-    const hash = hashBytes(bytes, 0, bytes.length, 0x9e3779b9 * (part + 1))
+    const hash = hashBytes(bytes, 0, bytes.length, seedStep * (part + 1))
     for (let i = 0; i < 4; i++) out += alphabet[(hash >>> (i * 5)) & 31]
   }
   return out
@@ -43,7 +55,7 @@ export function ulidFrom(timeMs: number, identity: string): string {
 /**
  * The name of a block that a shard cuts from its head.
  * @param kind distinguishes blocks that may be cut from the same window: samples in order, stale series.
- * @param sequence how often a block of this kind has been cut.
+ * @param sequence distinguishes repeated cuts of the same kind and window, such as by their log offset.
  */
 export function blockUlid(
   shard: number,
@@ -61,26 +73,32 @@ export function blockUlid(
  * Its letters are: 10 for the end of the window, 10 for the offset, 2 for the shard, and 4 of a hash.
  */
 export function lateBlockUlid(shard: number, windowStartMs: number, windowEndMs: number, offset: number): string {
-  const time = letters(windowEndMs, 10)
-  const rest = ulidFrom(0, `${windowStartMs} out of order`).slice(-4)
-  return time + letters(offset, 10) + letters(shard, 2) + rest
+  const time = toLetters(windowEndMs, timeLetters)
+  const hashLetters = ulidFrom(anyTimeMs, `${windowStartMs} out of order`).slice(-4)
+  return time + toLetters(offset, offsetLetters) + toLetters(shard, shardLetters) + hashLetters
 }
 
 /**
  * A new name for a copy of a block. It keeps the letters that determine the block's precedence over overlapping blocks.
- * Those are the first 20; the last 6 become a hash of `identity`.
+ * The remaining ones become a hash of `identity`.
  */
 export function derivedUlid(ulid: string, identity: string): string {
-  return ulid.slice(0, 20) + ulidFrom(0, `${ulid} ${identity}`).slice(20)
+  const hashLetters = ulidFrom(anyTimeMs, `${ulid} ${identity}`).slice(precedenceLetters)
+  return ulid.slice(0, precedenceLetters) + hashLetters
 }
 
-/** The ten letters with the log offset in a name from `lateBlockUlid`. They sort like the offsets. */
+/** The name to try next for a block whose name is taken. It has the same precedence. */
+export function nextUlid(takenUlid: string): string {
+  return derivedUlid(takenUlid, '')
+}
+
+/** A block's place in the log: the letters of the offset in a name from `lateBlockUlid`. They sort like offsets. */
 export function logPlaceOf(lateUlid: string): string {
-  return lateUlid.slice(10, 20)
+  return lateUlid.slice(timeLetters, precedenceLetters)
 }
 
 /** What `logPlaceOf` returns for imported and repaired blocks, which are not from the log. */
-export const beforeAllPlaces = letters(0, 10)
+export const beforeAllPlaces = toLetters(0, offsetLetters)
 
 /** Comes after every `logPlaceOf`. */
 export const afterAllPlaces = '~'

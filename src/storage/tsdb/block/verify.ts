@@ -19,22 +19,24 @@ const lookupBytes = 256
 export function* verifyBlock(disk: Disk, path: string): Steps {
   const block = BlockReader.open(disk, new PageCache(cacheBytes), path)
   const { index, chunks } = block
-  let bytes = 0
+  let bytesSinceYield = 0
   try {
-    // Symbols and postings table are checked when they are first used
+    // Each part of the index is checked when it is read. This getter reads the symbols
     void index.symbols
     yield
+
     for (const name of index.table.names()) {
       for (const [, offset] of index.table.values(name)) {
-        bytes += lookupBytes + index.postings(offset).byteLength
-        for (; bytes >= bytesPerStep; bytes -= bytesPerStep) yield
+        bytesSinceYield += lookupBytes + index.postings(offset).byteLength
+        for (; bytesSinceYield >= bytesPerStep; bytesSinceYield -= bytesPerStep) yield
       }
     }
+
     const entry = new SeriesEntry()
     for (const ref of index.allPostings()) {
       index.series(ref, entry)
-      for (let i = 0; i < entry.chunkCount; i++) bytes += lookupBytes + chunks.verify(entry.chunkRefs[i]!)
-      for (; bytes >= bytesPerStep; bytes -= bytesPerStep) yield
+      for (let i = 0; i < entry.chunkCount; i++) bytesSinceYield += lookupBytes + chunks.verify(entry.chunkRefs[i]!)
+      for (; bytesSinceYield >= bytesPerStep; bytesSinceYield -= bytesPerStep) yield
     }
   } finally {
     block.close()

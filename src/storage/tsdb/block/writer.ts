@@ -34,11 +34,11 @@ export class BlockWriter {
   readonly #index: IndexWriter
   readonly #chunks: ChunkSegmentsWriter
   /** The numbers of float and histogram samples, series and chunks, for meta.json. */
-  #floats = 0
-  #histograms = 0
-  #series = 0
+  #floatCount = 0
+  #histogramCount = 0
+  #seriesCount = 0
   #chunkCount = 0
-  #done = false
+  #isFinished = false
 
   /** The `format` `dense` stores floats in Promhive's own smaller encoding, which Prometheus cannot read. */
   constructor(
@@ -63,19 +63,19 @@ export class BlockWriter {
    * Adds a series; series must be sorted by labels. Its chunks must be sorted by time, must not overlap, and must not
    * be empty. A series without chunks is ignored. Floats are converted to the block's format.
    */
-  add(labels: Labels, given: readonly ChunkData[]): void {
-    assert(!this.#done, 'block is finished')
-    if (given.length === 0) return
-    const chunks = this.#format === 'dense' ? inDenseEncoding(given) : inPrometheusEncodings(given)
+  add(labels: Labels, givenChunks: readonly ChunkData[]): void {
+    assert(!this.#isFinished, 'block is finished')
+    if (givenChunks.length === 0) return
+    const chunks = this.#format === 'dense' ? inDenseEncoding(givenChunks) : inPrometheusEncodings(givenChunks)
     const places: ChunkPlace[] = []
     for (const { encoding, minTime, maxTime, bytes } of chunks) {
       places.push({ minTime, maxTime, ref: this.#chunks.add(encoding, bytes) })
       const count = sampleCount(encoding, bytes)
-      if (holdsFloats(encoding)) this.#floats += count
-      else this.#histograms += count
+      if (holdsFloats(encoding)) this.#floatCount += count
+      else this.#histogramCount += count
     }
     this.#index.add(labels, places)
-    this.#series++
+    this.#seriesCount++
     this.#chunkCount += chunks.length
   }
 
@@ -90,8 +90,8 @@ export class BlockWriter {
    * @param check reads the complete block before it gets its name, and throws to prevent that.
    */
   *finishing(describe: () => BlockDescriptionToWrite, check?: (path: string) => Steps): Steps<BlockMeta | null> {
-    this.#done = true
-    if (this.#series === 0) {
+    this.#isFinished = true
+    if (this.#seriesCount === 0) {
       this.abort()
       return null
     }
@@ -108,10 +108,10 @@ export class BlockWriter {
       shard,
       ...(this.#format === 'dense' && { format: 'dense' }),
       stats: {
-        numSamples: this.#floats + this.#histograms,
-        numFloatSamples: this.#floats,
-        numHistogramSamples: this.#histograms,
-        numSeries: this.#series,
+        numSamples: this.#floatCount + this.#histogramCount,
+        numFloatSamples: this.#floatCount,
+        numHistogramSamples: this.#histogramCount,
+        numSeries: this.#seriesCount,
         numChunks: this.#chunkCount,
         numTombstones: 0,
       },
@@ -121,14 +121,14 @@ export class BlockWriter {
     if (check !== undefined) yield* check(this.#directory)
 
     // A block of the same name is replaced
-    const place = `${this.#parent}/${this.ulid}`
-    this.#disk.remove(place)
-    this.#disk.rename(this.#directory, place)
+    const finalPath = `${this.#parent}/${this.ulid}`
+    this.#disk.remove(finalPath)
+    this.#disk.rename(this.#directory, finalPath)
     try {
       this.#disk.syncDirectory(this.#parent)
     } catch (thrown) {
       // Undo the rename. The caller takes the block as not written, and would apply no deletions to it
-      this.#disk.rename(place, this.#directory)
+      this.#disk.rename(finalPath, this.#directory)
       throw thrown
     }
     return meta
@@ -136,7 +136,7 @@ export class BlockWriter {
 
   /** Removes everything that was written. */
   abort(): void {
-    this.#done = true
+    this.#isFinished = true
     this.#chunks.abort()
     this.#index.abort()
     this.#disk.remove(this.#directory)

@@ -8,14 +8,16 @@ import { type ChunkData, encodeChunks } from './encode.ts'
 
 const columns = new SampleColumns()
 
+const hasCommonEncoding = ({ encoding }: ChunkData): boolean => encoding <= chunkEncoding.floatHistogram
+
 /**
  * Gives the same samples without start times. Chunks in encodings 1 to 3 stay as they are. Throws DECODE if a chunk is
  * damaged.
  */
 export function inCommonEncodings(chunks: readonly ChunkData[]): readonly ChunkData[] {
-  if (chunks.every(({ encoding }) => encoding <= chunkEncoding.floatHistogram)) return chunks
+  if (chunks.every(hasCommonEncoding)) return chunks
   return inPrometheusEncodings(chunks).flatMap((chunk) => {
-    if (chunk.encoding <= chunkEncoding.floatHistogram) return [chunk]
+    if (hasCommonEncoding(chunk)) return [chunk]
     columns.clear()
     decodeChunk(chunk.encoding, chunk.bytes, -Infinity, Infinity, columns)
     columns.startTimes = null

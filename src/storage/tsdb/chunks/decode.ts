@@ -21,7 +21,8 @@ export const chunkEncoding = {
 export type ChunkEncoding = (typeof chunkEncoding)[keyof typeof chunkEncoding]
 
 export function isChunkEncoding(code: number): code is ChunkEncoding {
-  return (code >= 1 && code <= 6) || code === chunkEncoding.dense
+  const isOfPrometheus = code >= chunkEncoding.xor && code <= chunkEncoding.floatHistogramSt
+  return isOfPrometheus || code === chunkEncoding.dense
 }
 
 /** The other encodings hold native histograms. */

@@ -18,6 +18,8 @@ export function isSameChunk(a: ChunkData, b: ChunkData): boolean {
 
 /** How many samples Prometheus puts into a chunk. */
 export const samplesPerChunk = 120
+const unknownStartTime = 0
+const noPreviousChunk = null
 
 /**
  * Samples [from, to) of columns in chunks.
@@ -30,40 +32,44 @@ export function encodeChunks(
   to = columns.length,
   histogramStarts = false,
 ): ChunkData[] {
-  const out: ChunkData[] = []
+  const chunks: ChunkData[] = []
   const { times, bits, histograms } = columns
-  let i = from
-  while (i < to) {
-    const kind = kindAt(columns, i)
-    let end = i + 1
-    while (end < to && kindAt(columns, end) === kind) end++
+  // A run is a sequence of samples of one kind
+  let runStart = from
+  while (runStart < to) {
+    const kind = kindAt(columns, runStart)
+    let runEnd = runStart + 1
+    while (runEnd < to && kindAt(columns, runEnd) === kind) runEnd++
+
     if (kind === 'float') {
-      for (let at = i; at < end; at += samplesPerChunk) {
-        const last = Math.min(end, at + samplesPerChunk)
-        const withStarts = hasStarts(columns, at, last)
+      for (let start = runStart; start < runEnd; start += samplesPerChunk) {
+        const end = Math.min(runEnd, start + samplesPerChunk)
+        const withStarts = hasStarts(columns, start, end)
         const bytes = withStarts
-          ? encodeXor2(times, bits, columns.startTimes, at, last)
-          : encodeXor(times, bits, at, last)
+          ? encodeXor2(times, bits, columns.startTimes, start, end)
+          : encodeXor(times, bits, start, end)
         const encoding = withStarts ? chunkEncoding.xor2 : chunkEncoding.xor
-        out.push({ encoding, minTime: times[at]!, maxTime: times[last - 1]!, bytes })
+        chunks.push({ encoding, minTime: times[start]!, maxTime: times[end - 1]!, bytes })
       }
     } else {
-      const withStarts = histogramStarts || hasStarts(columns, i, end)
-      const startAt = (at: number): number => columns.startTimes?.[at] ?? 0
-      const begin = (at: number): OpenHistogramChunk =>
-        OpenHistogramChunk.start(times[at]!, histograms![at]!, null, withStarts ? startAt(at) : null)
-      let open = begin(i)
-      for (let at = i + 1; at < end; at++) {
+      const withStarts = histogramStarts || hasStarts(columns, runStart, runEnd)
+      const startTimeAt = (i: number): number => columns.startTimes?.[i] ?? unknownStartTime
+      const beginChunk = (i: number): OpenHistogramChunk =>
+        OpenHistogramChunk.start(times[i]!, histograms![i]!, noPreviousChunk, withStarts ? startTimeAt(i) : null)
+
+      let openChunk = beginChunk(runStart)
+      for (let i = runStart + 1; i < runEnd; i++) {
+        const hasRoom = openChunk.count < samplesPerChunk
         // `append` returns a new chunk if the histogram cannot follow in this one, as after a counter reset
-        const next = open.count < samplesPerChunk ? open.append(times[at]!, histograms![at]!, startAt(at)) : begin(at)
-        if (next !== open) out.push(chunkOf(open))
-        open = next
+        const next = hasRoom ? openChunk.append(times[i]!, histograms![i]!, startTimeAt(i)) : beginChunk(i)
+        if (next !== openChunk) chunks.push(chunkOf(openChunk))
+        openChunk = next
       }
-      out.push(chunkOf(open))
+      chunks.push(chunkOf(openChunk))
     }
-    i = end
+    runStart = runEnd
   }
-  return out
+  return chunks
 }
 
 function chunkOf(open: OpenHistogramChunk): ChunkData {
@@ -73,7 +79,7 @@ function chunkOf(open: OpenHistogramChunk): ChunkData {
 /** True if a sample has a start time. Such samples need the encodings that Prometheus 3 introduced. */
 function hasStarts({ startTimes }: SampleColumns, from: number, to: number): boolean {
   if (startTimes === null) return false
-  for (let i = from; i < to; i++) if (startTimes[i] !== 0) return true
+  for (let i = from; i < to; i++) if (startTimes[i] !== unknownStartTime) return true
   return false
 }
 
@@ -85,8 +91,10 @@ function kindAt(columns: SampleColumns, i: number): 'float' | 'histogram' | 'flo
 
 /** Copies sample i of one set of columns behind the last of another, bit for bit. */
 export function copySample(from: SampleColumns, i: number, into: SampleColumns): void {
-  const at = into.length
-  into.push(from.times[i]!, 0, from.histograms?.[i] ?? null, from.startTimes?.[i] ?? 0)
-  into.bits[at * 2] = from.bits[i * 2]!
-  into.bits[at * 2 + 1] = from.bits[i * 2 + 1]!
+  const target = into.length
+  const placeholderValue = 0
+  into.push(from.times[i]!, placeholderValue, from.histograms?.[i] ?? null, from.startTimes?.[i] ?? unknownStartTime)
+  // The value is copied as its two 32-bit words, because a staleness marker's bits do not survive as a number
+  into.bits[target * 2] = from.bits[i * 2]!
+  into.bits[target * 2 + 1] = from.bits[i * 2 + 1]!
 }

@@ -30,7 +30,7 @@ import { chunkTimeMax } from './xor-append.ts'
 import { XorValues } from './xor-values.ts'
 
 const reader = new BitReader()
-const starts = new StartTimes()
+const startTimes = new StartTimes()
 
 /**
  * Appends the histograms with times in [startMs, endMs]. Throws PromhiveError DECODE, after the histograms before the
@@ -46,29 +46,33 @@ export function decodeFloatHistogram(
   const header = histogramHeader(chunk, format)
   if (header.count === 0) return
   reader.reset(chunk, histogramHeaderBytes)
-  starts.reset(header.start)
+  startTimes.reset(header.start)
   const layout = readLayout(reader)
-  const positives = bucketCount(layout.positiveSpans)
-  const floats = atBuckets + positives + bucketCount(layout.negativeSpans)
-  const values = new XorValues(floats, 'reader')
+  const positiveCount = bucketCount(layout.positiveSpans)
+  const numberCount = atBuckets + positiveCount + bucketCount(layout.negativeSpans)
+  const values = new XorValues(numberCount, 'reader')
+
   let time = 0
-  let delta = 0
+  let timeDelta = 0
   for (let i = 0; i < header.count; i++) {
     const timeBefore = time
     if (i === 0) {
       time = readVarbitInt(reader)
-      for (let k = 0; k < floats; k++) values.readFirst(reader, k)
+      for (let k = 0; k < numberCount; k++) values.readFirst(reader, k)
     } else {
-      delta += readVarbitInt(reader)
-      time += delta
+      timeDelta += readVarbitInt(reader)
+      time += timeDelta
       for (let k = 0; k < atBuckets; k++) values.read(reader, k)
-      if (!isStaleAt(values.bits, atSum)) for (let k = atBuckets; k < floats; k++) values.read(reader, k)
+      // A staleness marker has a special sum, and no buckets
+      if (!isStaleAt(values.bits, atSum)) for (let k = atBuckets; k < numberCount; k++) values.read(reader, k)
     }
+
     if (time > chunkTimeMax || time < -chunkTimeMax)
       throw new PromhiveError('DECODE', `cannot decode histogram chunk: time ${time} of sample ${i}`)
-    starts.read(reader, i, time, timeBefore)
+    startTimes.read(reader, i, time, timeBefore)
     if (time > endMs) return
     if (time < startMs) continue
+
     const sum = values.numbers[atSum]!
     const histogram: Histogram = isStaleAt(values.bits, atSum)
       ? { isFloat: true, ...staleHistogram, sum }
@@ -81,17 +85,17 @@ export function decodeFloatHistogram(
           sum,
           positiveSpans: layout.positiveSpans,
           negativeSpans: layout.negativeSpans,
-          positiveBuckets: copyOf(values.numbers, atBuckets, atBuckets + positives, into.reusedBuckets),
-          negativeBuckets: copyOf(values.numbers, atBuckets + positives, floats, into.reusedBuckets),
+          positiveBuckets: copyBuckets(values.numbers, atBuckets, atBuckets + positiveCount, into.reusedBuckets),
+          negativeBuckets: copyBuckets(values.numbers, atBuckets + positiveCount, numberCount, into.reusedBuckets),
           customBounds: layout.customBounds,
           counterReset: resetHint(header.reset, i),
         })
-    into.push(time, sum, histogram, starts.value)
+    into.push(time, sum, histogram, startTimes.value)
   }
 }
 
 /** Copies buckets, into the query's reusable memory if it has some. */
-function copyOf(numbers: Float64Array, from: number, to: number, reused: ReusedBuckets | null): Float64Array {
+function copyBuckets(numbers: Float64Array, from: number, to: number, reused: ReusedBuckets | null): Float64Array {
   if (reused === null) return numbers.slice(from, to)
   const out = reused.take(to - from)
   for (let i = from; i < to; i++) out[i - from] = numbers[i]!
@@ -101,54 +105,57 @@ function copyOf(numbers: Float64Array, from: number, to: number, reused: ReusedB
 /** Writes consecutive samples that have the same layout. open-histogram.ts decides which samples may share a chunk. */
 export class FloatHistogramSamples {
   readonly writer = new BitWriter(histogramHeaderBytes)
+  /** Empty until the layout is known. */
   #values = new XorValues(0, 'writer')
   #time = 0
   /** The time between the two newest samples. */
-  #delta = 0
+  #timeDelta = 0
 
   /** The numbers of the newest sample. The array may be longer. */
   get last(): Float64Array {
     return this.#values.numbers
   }
 
-  /** Writes the layout and the first sample. `stale`: the sample is a staleness marker. */
-  first(time: number, histogram: Histogram, stale: boolean): void {
-    const layout = stale ? emptyLayout : layoutOf(histogram)
+  /** Writes the layout and the first sample. `isMarker` says that it is a staleness marker. */
+  first(time: number, histogram: Histogram, isMarker: boolean): void {
+    const layout = isMarker ? emptyLayout : layoutOf(histogram)
     putLayout(this.writer, layout)
-    const positives = bucketCount(layout.positiveSpans)
-    this.#values = new XorValues(atBuckets + positives + bucketCount(layout.negativeSpans), 'writer')
+    const positiveCount = bucketCount(layout.positiveSpans)
+    this.#values = new XorValues(atBuckets + positiveCount + bucketCount(layout.negativeSpans), 'writer')
+
     this.#time = time
     putVarbitInt(this.writer, time)
-    this.#values.putFirst(this.writer, atCount, stale ? 0 : histogram.count)
-    this.#values.putFirst(this.writer, atZeroCount, stale ? 0 : histogram.zeroCount)
+    this.#values.putFirst(this.writer, atCount, isMarker ? 0 : histogram.count)
+    this.#values.putFirst(this.writer, atZeroCount, isMarker ? 0 : histogram.zeroCount)
     this.#values.putFirst(this.writer, atSum, histogram.sum)
-    if (stale) return
+    if (isMarker) return
     histogram.positiveBuckets.forEach((bucket, b) => this.#values.putFirst(this.writer, atBuckets + b, bucket))
     histogram.negativeBuckets.forEach((bucket, b) =>
-      this.#values.putFirst(this.writer, atBuckets + positives + b, bucket),
+      this.#values.putFirst(this.writer, atBuckets + positiveCount + b, bucket),
     )
   }
 
-  next(time: number, histogram: Histogram, stale: boolean): void {
-    const delta = time - this.#time
-    putVarbitInt(this.writer, delta - this.#delta)
-    this.#delta = delta
+  /** Writes a sample after the first. */
+  next(time: number, histogram: Histogram, isMarker: boolean): void {
+    const timeDelta = time - this.#time
+    putVarbitInt(this.writer, timeDelta - this.#timeDelta)
+    this.#timeDelta = timeDelta
     this.#time = time
-    this.#values.put(this.writer, atCount, stale ? 0 : histogram.count)
-    this.#values.put(this.writer, atZeroCount, stale ? 0 : histogram.zeroCount)
+    this.#values.put(this.writer, atCount, isMarker ? 0 : histogram.count)
+    this.#values.put(this.writer, atZeroCount, isMarker ? 0 : histogram.zeroCount)
     this.#values.put(this.writer, atSum, histogram.sum)
-    if (stale) return
+    if (isMarker) return
     const { positiveBuckets: positive, negativeBuckets: negative } = histogram
     for (let b = 0; b < positive.length; b++) this.#values.put(this.writer, atBuckets + b, positive[b]!)
     for (let b = 0; b < negative.length; b++)
       this.#values.put(this.writer, atBuckets + positive.length + b, negative[b]!)
   }
 
-  /** Saves the state besides the writer and the newest time. */
+  /** Saves the encoder's state for the head. The caller saves the writer's bytes and the newest time. */
   pack(into: PackedNumbers, buckets: number): void {
     this.#values.pack(into, atBuckets + buckets)
     into.reserve(1)
-    into.put(this.#delta)
+    into.put(this.#timeDelta)
   }
 
   /** Restores what `pack` has saved. `time` is that of the newest sample. */
@@ -156,6 +163,6 @@ export class FloatHistogramSamples {
     if (this.last.length < atBuckets + buckets) this.#values = new XorValues(atBuckets + buckets, 'writer')
     this.#values.unpack(from, atBuckets + buckets)
     this.#time = time
-    this.#delta = from.next()
+    this.#timeDelta = from.next()
   }
 }

@@ -3,6 +3,9 @@
 //
 //   ┌ zero threshold <1 or 9 bytes> │ schema <varbit int> │ positive spans │ negative spans │ custom bounds, only with schema −53 ┐
 //   spans   ┌ count <varbit uint> │ (length <varbit uint> │ offset <varbit int>) … ┐
+//
+// A varbit is a number of variable width (varbit.ts). The functions `put…` and `read…` handle this format of chunks.
+// The functions `pack…` and `unpack…` handle the form in which the head keeps a layout in memory (packed-numbers.ts).
 import { PromhiveError } from '../../../core/base/errors.ts'
 import { customBucketsSchema, type Histogram, type Span } from '../../../core/model/histogram.ts'
 import { bucketCount } from '../../../core/model/histogram-buckets.ts'
@@ -30,6 +33,19 @@ export const emptyLayout: HistogramLayout = {
 const schemaMax = 8
 const schemaReservedMax = 52
 const schemaMin = -4
+const bucketIndexMax = 0x7fffffff
+
+/** A custom bound of whole thousandths, up to this many, is stored as their number + 1. */
+const thousandthsMax = 33_554_430
+/** Stored in place of the thousandths: the bound follows as a float. */
+const boundIsFloat = 0
+
+/** The zero threshold begins with one byte: either of these codes or, for a power of two, its exponent + the bias. */
+const thresholdIsZero = 0
+const thresholdIsFloat = 255
+const thresholdExponentBias = 244
+const thresholdExponentMin = -243
+const thresholdExponentMax = 10
 
 export function layoutOf(histogram: Histogram): HistogramLayout {
   const { schema, zeroThreshold, positiveSpans, negativeSpans } = histogram
@@ -40,11 +56,11 @@ export function layoutOf(histogram: Histogram): HistogramLayout {
 /** The indexes of all buckets that the spans cover, ascending. */
 export function bucketIndices(spans: readonly Span[]): Int32Array {
   const out = new Int32Array(bucketCount(spans))
-  let n = 0
+  let count = 0
   let index = 0
   for (const span of spans) {
     index += span.offset
-    for (let i = 0; i < span.length; i++) out[n++] = index++
+    for (let i = 0; i < span.length; i++, index++) out[count++] = index
   }
   return out
 }
@@ -52,23 +68,24 @@ export function bucketIndices(spans: readonly Span[]): Int32Array {
 /** The shortest spans that cover exactly these ascending indexes. */
 export function spansOf(indices: ArrayLike<number>): Span[] {
   const spans: { offset: number; length: number }[] = []
-  let next = 0
+  let nextIndex = 0
   for (let i = 0; i < indices.length; i++) {
     const index = indices[i]!
     const last = spans.at(-1)
-    if (last !== undefined && index === next) last.length++
-    else spans.push({ offset: index - next, length: 1 })
-    next = index + 1
+    if (last !== undefined && index === nextIndex) last.length++
+    else spans.push({ offset: index - nextIndex, length: 1 })
+    nextIndex = index + 1
   }
   return spans
 }
 
-/** Saves a layout in the form in which the head keeps it in memory. `putLayout` writes that of chunks. */
 export function packLayout(
   into: PackedNumbers,
   { schema, zeroThreshold, positiveSpans, negativeSpans, customBounds }: HistogramLayout,
 ): void {
-  into.reserve(5 + 2 * (positiveSpans.length + negativeSpans.length) + (customBounds?.length ?? 0))
+  // Schema, zero threshold, and the lengths of the three lists
+  const fixedNumbers = 5
+  into.reserve(fixedNumbers + 2 * (positiveSpans.length + negativeSpans.length) + (customBounds?.length ?? 0))
   into.put(schema)
   into.put(zeroThreshold)
   packSpans(into, positiveSpans)
@@ -94,9 +111,9 @@ export function hasPackedLayout(from: PackedNumbers, histogram: Histogram): bool
   if (from.next() !== schema || from.next() !== histogram.zeroThreshold) return false
   if (!hasPackedSpans(from, histogram.positiveSpans) || !hasPackedSpans(from, histogram.negativeSpans)) return false
   if (schema !== customBucketsSchema) return true
-  const bounds = customBounds?.length ?? 0
-  if (from.next() !== bounds) return false
-  for (let i = 0; i < bounds; i++) if (from.next() !== customBounds![i]) return false
+  const boundCount = customBounds?.length ?? 0
+  if (from.next() !== boundCount) return false
+  for (let i = 0; i < boundCount; i++) if (from.next() !== customBounds![i]) return false
   return true
 }
 
@@ -117,7 +134,7 @@ function packSpans(into: PackedNumbers, spans: readonly Span[]): void {
 
 function unpackSpans(from: PackedNumbers): Span[] {
   const spans: Span[] = []
-  for (let left = from.next(); left > 0; left--) spans.push({ offset: from.next(), length: from.next() })
+  for (let remaining = from.next(); remaining > 0; remaining--) spans.push({ offset: from.next(), length: from.next() })
   return spans
 }
 
@@ -130,12 +147,12 @@ export function putLayout(writer: BitWriter, layout: HistogramLayout): void {
   const bounds = layout.customBounds ?? new Float64Array(0)
   putVarbitUint(writer, bounds.length)
   for (const bound of bounds) {
-    // A bound of whole thousandths is stored as their number + 1. Any other is a 0, followed by the float.
     const thousandths = Math.round(bound * 1000)
-    if (bound * 1000 >= 0 && bound * 1000 <= 33_554_430 && thousandths / 1000 === bound)
+    const isInRange = bound * 1000 >= 0 && bound * 1000 <= thousandthsMax
+    if (isInRange && thousandths / 1000 === bound) {
       putVarbitUint(writer, thousandths + 1)
-    else {
-      writer.put(0, 1)
+    } else {
+      putVarbitUint(writer, boundIsFloat)
       putFloat(writer, bound)
     }
   }
@@ -148,8 +165,9 @@ export function putLayout(writer: BitWriter, layout: HistogramLayout): void {
 export function readLayout(reader: BitReader): HistogramLayout {
   const zeroThreshold = readZeroThreshold(reader)
   const schema = readVarbitInt(reader)
-  const known = schema === customBucketsSchema || (schema >= schemaMin && schema <= schemaReservedMax)
-  if (!known) throw new PromhiveError('DECODE', `cannot decode histogram chunk: unknown schema ${schema}`, { schema })
+  const isKnownSchema = schema === customBucketsSchema || (schema >= schemaMin && schema <= schemaReservedMax)
+  if (!isKnownSchema)
+    throw new PromhiveError('DECODE', `cannot decode histogram chunk: unknown schema ${schema}`, { schema })
   const positiveSpans = readSpans(reader)
   const negativeSpans = readSpans(reader)
   let customBounds: Float64Array | null = null
@@ -157,36 +175,37 @@ export function readLayout(reader: BitReader): HistogramLayout {
     customBounds = new Float64Array(boundedCount(reader, readVarbitUint(reader), 'custom bounds'))
     for (let i = 0; i < customBounds.length; i++) {
       const stored = readVarbitUint(reader)
-      customBounds[i] = stored === 0 ? readFloat(reader) : (stored - 1) / 1000
+      customBounds[i] = stored === boundIsFloat ? readFloat(reader) : (stored - 1) / 1000
     }
   }
+  // Only checks the count
   boundedCount(reader, bucketCount(positiveSpans) + bucketCount(negativeSpans), 'buckets')
   return { schema, zeroThreshold, positiveSpans, negativeSpans, customBounds }
 }
 
-/** One byte: 0 for zero, the exponent + 244 for a power of two, or 255, which the whole float follows. */
 function putZeroThreshold(writer: BitWriter, threshold: number): void {
+  if (threshold === 0) return writer.put(thresholdIsZero, 8)
+
+  // The high word of a float has the sign, 11 bits of exponent + 1023, and 20 bits of the fraction
   scratch[0] = threshold
-  const exponent = ((scratchBits[1]! >>> 20) & 0x7ff) - 1023
-  if (threshold === 0) writer.put(0, 8)
-  else if (
-    threshold > 0 &&
-    scratchBits[0] === 0 &&
-    (scratchBits[1]! & 0xfffff) === 0 &&
-    exponent >= -243 &&
-    exponent <= 10
-  ) {
-    writer.put(exponent + 244, 8)
+  const low = scratchBits[0]!
+  const high = scratchBits[1]!
+  const exponent = ((high >>> 20) & 0x7ff) - 1023
+  const hasFraction = low !== 0 || (high & 0xfffff) !== 0
+  const isPowerOfTwo = threshold > 0 && !hasFraction
+
+  if (isPowerOfTwo && exponent >= thresholdExponentMin && exponent <= thresholdExponentMax) {
+    writer.put(exponent + thresholdExponentBias, 8)
   } else {
-    writer.put(255, 8)
+    writer.put(thresholdIsFloat, 8)
     putFloat(writer, threshold)
   }
 }
 
 function readZeroThreshold(reader: BitReader): number {
   const code = reader.bits(8)
-  if (code === 0) return 0
-  return code === 255 ? readFloat(reader) : 2 ** (code - 244)
+  if (code === thresholdIsZero) return 0
+  return code === thresholdIsFloat ? readFloat(reader) : 2 ** (code - thresholdExponentBias)
 }
 
 function putSpans(writer: BitWriter, spans: readonly Span[]): void {
@@ -205,7 +224,7 @@ function readSpans(reader: BitReader): Span[] {
     const length = readVarbitUint(reader)
     const offset = readVarbitInt(reader)
     index += offset + length
-    if (length > 0x7fffffff || Math.abs(index) > 0x7fffffff) {
+    if (length > bucketIndexMax || Math.abs(index) > bucketIndexMax) {
       throw new PromhiveError('DECODE', `cannot decode histogram chunk: span ${i} reaches bucket ${index}`)
     }
     spans.push({ offset, length })
@@ -217,14 +236,15 @@ function readSpans(reader: BitReader): Span[] {
  * Refuses a count that is larger than the number of remaining bits, before memory is allocated for it: every item takes
  * at least one bit.
  */
-function boundedCount(reader: BitReader, count: number, what: string): number {
+function boundedCount(reader: BitReader, count: number, itemName: string): number {
   if (count <= reader.end - reader.position) return count
   throw new PromhiveError(
     'DECODE',
-    `cannot decode histogram chunk: ${count} ${what} in ${reader.end - reader.position} bits`,
+    `cannot decode histogram chunk: ${count} ${itemName} in ${reader.end - reader.position} bits`,
   )
 }
 
+/** One float, and the same memory as its low and its high 32-bit word. */
 const scratch = new Float64Array(1)
 const scratchBits = new Uint32Array(scratch.buffer)
 
@@ -246,9 +266,9 @@ function readFloat(reader: BitReader): number {
  */
 export function withKnownSchema(histogram: Histogram): Histogram {
   if (histogram.schema <= schemaMax) return histogram
-  const by = histogram.schema - schemaMax
-  const positive = coarser(histogram.positiveSpans, histogram.positiveBuckets, by)
-  const negative = coarser(histogram.negativeSpans, histogram.negativeBuckets, by)
+  const schemaSteps = histogram.schema - schemaMax
+  const positive = mergeBuckets(histogram.positiveSpans, histogram.positiveBuckets, schemaSteps)
+  const negative = mergeBuckets(histogram.negativeSpans, histogram.negativeBuckets, schemaSteps)
   return {
     ...histogram,
     schema: schemaMax,
@@ -259,11 +279,16 @@ export function withKnownSchema(histogram: Histogram): Histogram {
   }
 }
 
-/** Merges buckets for a schema that is lower `by` this much. */
-function coarser(spans: readonly Span[], buckets: Float64Array, by: number): { spans: Span[]; buckets: Float64Array } {
+/** Merges buckets for a schema that is `schemaSteps` lower. Each step halves the resolution. */
+function mergeBuckets(
+  spans: readonly Span[],
+  buckets: Float64Array,
+  schemaSteps: number,
+): { spans: Span[]; buckets: Float64Array } {
   const sums = new Map<number, number>()
   bucketIndices(spans).forEach((index, i) => {
-    const target = Math.ceil(index / 2 ** by) // bucket i ends at base^i, so it belongs to the coarse bucket that ends there or next
+    // A bucket ends at base^index, so it belongs to the first coarse bucket that ends at or after that
+    const target = Math.ceil(index / 2 ** schemaSteps)
     sums.set(target, (sums.get(target) ?? 0) + buckets[i]!)
   })
   return { spans: spansOf([...sums.keys()]), buckets: Float64Array.from(sums.values()) }

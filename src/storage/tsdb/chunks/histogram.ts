@@ -8,6 +8,8 @@
 //   later ones     ΔΔtime, ΔΔcount, ΔΔzero count <varbit int> │ sum <xor> │ ΔΔbuckets <varbit int>; a stale one ends after its sum
 //
 // Buckets are stored as differences between neighbours; Histogram holds absolute counts. Counts are exact up to 2^53.
+// A varbit is a number of variable width (varbit.ts), and ΔΔ is the change of a number's delta since the last sample.
+// The layout is the schema, zero threshold and spans that all samples share (histogram-layout.ts).
 import type { ReusedBuckets } from '../../../core/model/bucket-pool.ts'
 import { bucketCount, noBuckets } from '../../../core/model/histogram-buckets.ts'
 import { counterReset, type CounterReset, type Histogram } from '../../../core/model/histogram.ts'
@@ -16,7 +18,7 @@ import { isStaleAt } from '../../../core/model/staleness.ts'
 import { PromhiveError } from '../../../core/base/errors.ts'
 import { BitReader, BitWriter } from './bits.ts'
 import { emptyLayout, layoutOf, putLayout, readLayout, withKnownSchema } from './histogram-layout.ts'
-import { runBytes, widthOfBits, type PackedNumbers } from './packed-numbers.ts'
+import { runBytes, variableWidth, widthOfBits, type PackedNumbers } from './packed-numbers.ts'
 import { StartTimes } from './start-times.ts'
 import { addVarbitInts, putVarbitInt, putVarbitInts, putVarbitUint, readVarbitInt, readVarbitUint } from './varbit.ts'
 import { chunkTimeMax } from './xor-append.ts'
@@ -27,6 +29,8 @@ export const histogramHeaderBytes = 3
 /** What the top two bits of a chunk's header say about counter resets before its first sample. */
 export const resetHeader = { unknown: 0x00, notReset: 0x40, reset: 0x80, gauge: 0xc0 } as const
 export type ResetHeader = (typeof resetHeader)[keyof typeof resetHeader]
+const resetMask = 0b1100_0000
+const noStartTimesHeader = 0
 
 // Indexes of a sample's numbers in the state of an encoder. The negative buckets follow the positive ones
 export const atCount = 0
@@ -60,9 +64,11 @@ export function histogramHeader(
     throw new PromhiveError('DECODE', `cannot decode histogram chunk: it has ${chunk.length} bytes`)
   }
   const first = chunk[0]!
+  const second = chunk[1]!
+  const third = chunk[2]!
   if (format === 'with start times')
-    return { count: ((first & 0x3f) << 8) | chunk[1]!, reset: (first & 0xc0) as ResetHeader, start: chunk[2]! }
-  return { count: (first << 8) | chunk[1]!, reset: (chunk[2]! & 0xc0) as ResetHeader, start: 0 }
+    return { count: ((first & ~resetMask) << 8) | second, reset: (first & resetMask) as ResetHeader, start: third }
+  return { count: (first << 8) | second, reset: (third & resetMask) as ResetHeader, start: noStartTimesHeader }
 }
 
 /**
@@ -75,7 +81,9 @@ export function resetHint(header: ResetHeader, index: number): CounterReset {
 }
 
 const reader = new BitReader()
-const starts = new StartTimes()
+const startTimes = new StartTimes()
+/** `XorValues` holds a list of floats. Here its only float is the sum, at this index. */
+const sumSlot = 0
 const sum = new XorValues(1, 'reader')
 /** Reused by each call of the decoder or the encoder. A histogram with more buckets gets an array of its own. */
 const scratch = new Float64Array(1024)
@@ -94,75 +102,89 @@ export function decodeHistogram(
   const header = histogramHeader(chunk, format)
   if (header.count === 0) return
   reader.reset(chunk, histogramHeaderBytes)
-  starts.reset(header.start)
+  startTimes.reset(header.start)
   const layout = readLayout(reader)
-  const positives = bucketCount(layout.positiveSpans)
-  const buckets = positives + bucketCount(layout.negativeSpans)
-  // The difference of each bucket from its neighbour, then how these last changed
+  const positiveCount = bucketCount(layout.positiveSpans)
+  const buckets = positiveCount + bucketCount(layout.negativeSpans)
+
+  // The first half has the difference of each bucket from its neighbour. The second half has the deltas of these
+  // differences: how they changed with the last sample
   const state = buckets * 2 <= scratch.length ? scratch.fill(0, 0, buckets * 2) : new Float64Array(buckets * 2)
   let time = 0
-  let delta = 0
+  let timeDelta = 0
   let count = 0
   let countDelta = 0
   let zeroCount = 0
   let zeroDelta = 0
+
   for (let i = 0; i < header.count; i++) {
     const timeBefore = time
-    let stale = false
+    let isMarker = false
     if (i === 0) {
       time = readVarbitInt(reader)
       count = readVarbitUint(reader)
       zeroCount = readVarbitUint(reader)
-      sum.readFirst(reader, 0)
+      sum.readFirst(reader, sumSlot)
       addVarbitInts(reader, state, 0, buckets)
-      stale = isStaleAt(sum.bits, 0)
+      isMarker = isStaleAt(sum.bits, sumSlot)
     } else {
-      delta += readVarbitInt(reader)
-      time += delta
+      timeDelta += readVarbitInt(reader)
+      time += timeDelta
       countDelta += readVarbitInt(reader)
       count += countDelta
       zeroDelta += readVarbitInt(reader)
       zeroCount += zeroDelta
-      sum.read(reader, 0)
-      stale = isStaleAt(sum.bits, 0)
-      if (!stale) readBuckets(state, buckets)
+      sum.read(reader, sumSlot)
+      isMarker = isStaleAt(sum.bits, sumSlot)
+      if (!isMarker) readBuckets(state, buckets)
     }
+
     if (time > chunkTimeMax || time < -chunkTimeMax)
       throw new PromhiveError('DECODE', `cannot decode histogram chunk: time ${time} of sample ${i}`)
-    starts.read(reader, i, time, timeBefore)
+    startTimes.read(reader, i, time, timeBefore)
     if (time > endMs) return
     if (time < startMs) continue
-    const histogram: Histogram = stale
-      ? { isFloat: false, ...staleHistogram, sum: sum.numbers[0]! }
+
+    const histogram: Histogram = isMarker
+      ? { isFloat: false, ...staleHistogram, sum: sum.numbers[sumSlot]! }
       : withKnownSchema({
           isFloat: false,
           schema: layout.schema,
           zeroThreshold: layout.zeroThreshold,
           zeroCount,
           count,
-          sum: sum.numbers[0]!,
+          sum: sum.numbers[sumSlot]!,
           positiveSpans: layout.positiveSpans,
           negativeSpans: layout.negativeSpans,
-          positiveBuckets: absolute(state, 0, positives, into.reusedBuckets),
-          negativeBuckets: absolute(state, positives, buckets - positives, into.reusedBuckets),
+          positiveBuckets: absoluteCounts(state, 0, positiveCount, into.reusedBuckets),
+          negativeBuckets: absoluteCounts(state, positiveCount, buckets - positiveCount, into.reusedBuckets),
           customBounds: layout.customBounds,
           counterReset: resetHint(header.reset, i),
         })
-    into.push(time, sum.numbers[0]!, histogram, starts.value)
+    into.push(time, sum.numbers[sumSlot]!, histogram, startTimes.value)
   }
 }
 
+/** Adds the next sample's changes to the deltas in the second half of `state`, and then these to the first half. */
 function readBuckets(state: Float64Array, buckets: number): void {
   addVarbitInts(reader, state, buckets, buckets * 2)
   for (let b = 0; b < buckets; b++) state[b]! += state[buckets + b]!
 }
 
 /** Adds up the differences between neighbours to counts, in the query's reusable memory if it has some. */
-function absolute(differences: Float64Array, from: number, length: number, reused: ReusedBuckets | null): Float64Array {
+function absoluteCounts(
+  differences: Float64Array,
+  from: number,
+  length: number,
+  reused: ReusedBuckets | null,
+): Float64Array {
   if (length === 0) return noBuckets
   const out = reused?.take(length) ?? new Float64Array(length)
   let count = 0
-  for (let b = 0; b < length; b++) out[b] = count += differences[from + b]!
+  for (let b = 0; b < length; b++) {
+    count += differences[from + b]!
+    out[b] = count
+  }
   return out
 }
 
@@ -178,25 +200,31 @@ export class HistogramSamples {
   readonly #sum = new XorValues(1, 'writer')
   #time = 0
   /** The time between the two newest samples. */
-  #delta = 0
+  #timeDelta = 0
 
-  /** Writes the layout and the first sample. `stale`: the sample is a staleness marker. */
-  first(time: number, histogram: Histogram, stale: boolean): void {
-    const { count, zeroCount, positiveBuckets, negativeBuckets } = stale ? staleHistogram : histogram
-    putLayout(this.writer, stale ? emptyLayout : layoutOf(histogram))
+  /** Writes the layout and the first sample. `isMarker` says that it is a staleness marker. */
+  first(time: number, histogram: Histogram, isMarker: boolean): void {
+    const { count, zeroCount, positiveBuckets, negativeBuckets } = isMarker ? staleHistogram : histogram
+    putLayout(this.writer, isMarker ? emptyLayout : layoutOf(histogram))
     this.#reserve(atBuckets + positiveBuckets.length + negativeBuckets.length)
-    putVarbitInt(this.writer, (this.#time = time))
-    putVarbitUint(this.writer, (this.last[atCount] = count))
-    putVarbitUint(this.writer, (this.last[atZeroCount] = zeroCount))
-    this.#sum.putFirst(this.writer, 0, (this.last[atSum] = histogram.sum))
+    this.#time = time
+    this.last[atCount] = count
+    this.last[atZeroCount] = zeroCount
+    this.last[atSum] = histogram.sum
+
+    putVarbitInt(this.writer, time)
+    putVarbitUint(this.writer, count)
+    putVarbitUint(this.writer, zeroCount)
+    this.#sum.putFirst(this.writer, sumSlot, histogram.sum)
     this.#putBuckets(positiveBuckets, atBuckets)
     this.#putBuckets(negativeBuckets, atBuckets + positiveBuckets.length)
     this.#deltas.fill(0)
   }
 
-  next(time: number, histogram: Histogram, stale: boolean): void {
-    this.#putTotals(time, histogram, stale)
-    if (stale) return
+  /** Writes a sample after the first. */
+  next(time: number, histogram: Histogram, isMarker: boolean): void {
+    this.#putTotals(time, histogram, isMarker)
+    if (isMarker) return
     this.#putBuckets(histogram.positiveBuckets, atBuckets)
     this.#putBuckets(histogram.negativeBuckets, atBuckets + histogram.positiveBuckets.length)
   }
@@ -213,39 +241,45 @@ export class HistogramSamples {
     histogram: Histogram,
   ): boolean {
     const { positiveBuckets, negativeBuckets } = histogram
-    if (
-      negativeBuckets.length > 0 ||
-      histogram.counterReset === counterReset.reset ||
-      !repackGrown(from, into, positiveBuckets)
-    )
-      return false
+    if (negativeBuckets.length > 0 || histogram.counterReset === counterReset.reset) return false
+    const areBucketsRepacked = repackGrown(from, into, positiveBuckets)
+    if (!areBucketsRepacked) return false
+
     this.#reserve(atBuckets)
     this.#unpackTotals(from, timeBefore)
     if (histogram.count < this.last[atCount]! || histogram.zeroCount < this.last[atZeroCount]!) return false
-    this.#putTotals(time, histogram, false)
+
+    const isMarker = false
+    this.#putTotals(time, histogram, isMarker)
+    // `repackGrown` has left the buckets' numbers in `scratch`
     putVarbitInts(this.writer, scratch, positiveBuckets.length)
     this.#packTotals(into)
     return true
   }
 
   /** Writes a sample without its buckets: time, count, zero count and sum. */
-  #putTotals(time: number, histogram: Histogram, stale: boolean): void {
+  #putTotals(time: number, histogram: Histogram, isMarker: boolean): void {
     const delta = time - this.#time
-    putVarbitInt(this.writer, delta - this.#delta)
-    this.#delta = delta
+    putVarbitInt(this.writer, delta - this.#timeDelta)
+    this.#timeDelta = delta
     this.#time = time
-    if (stale) {
+    if (isMarker) {
+      // Count and zero count are written as unchanged
       putVarbitInt(this.writer, 0)
       putVarbitInt(this.writer, 0)
-      this.#sum.put(this.writer, 0, histogram.sum)
+      this.#sum.put(this.writer, sumSlot, histogram.sum)
       return
     }
     this.#putCount(histogram.count, atCount)
     this.#putCount(histogram.zeroCount, atZeroCount)
-    this.#sum.put(this.writer, 0, (this.last[atSum] = histogram.sum))
+    this.last[atSum] = histogram.sum
+    this.#sum.put(this.writer, sumSlot, histogram.sum)
   }
 
-  /** Saves the state besides the writer and the newest time. The head keeps it in this form between two samples. */
+  /**
+   * Saves the encoder's state in the form in which the head keeps it between two samples. The caller saves the writer's
+   * bytes and the newest time.
+   */
   pack(into: PackedNumbers, buckets: number): void {
     into.reserve(2 * (buckets + 1))
     into.putAll(this.last, atBuckets, atBuckets + buckets)
@@ -264,21 +298,21 @@ export class HistogramSamples {
     this.#sum.pack(into, 1)
     // The indexes below `atSum` are those of the count and the zero count
     into.reserve(1 + 2 * atSum)
-    into.put(this.#delta)
-    for (let at = 0; at < atSum; at++) {
-      into.put(this.last[at]!)
-      into.put(this.#deltas[at]!)
+    into.put(this.#timeDelta)
+    for (let index = 0; index < atSum; index++) {
+      into.put(this.last[index]!)
+      into.put(this.#deltas[index]!)
     }
   }
 
   #unpackTotals(from: PackedNumbers, time: number): void {
     this.#sum.unpack(from, 1)
-    this.last[atSum] = this.#sum.numbers[0]!
+    this.last[atSum] = this.#sum.numbers[sumSlot]!
     this.#time = time
-    this.#delta = from.next()
-    for (let at = 0; at < atSum; at++) {
-      this.last[at] = from.next()
-      this.#deltas[at] = from.next()
+    this.#timeDelta = from.next()
+    for (let index = 0; index < atSum; index++) {
+      this.last[index] = from.next()
+      this.#deltas[index] = from.next()
     }
   }
 
@@ -288,11 +322,11 @@ export class HistogramSamples {
     this.#deltas = new Float64Array(numbers)
   }
 
-  #putCount(count: number, at: number): void {
-    const delta = count - this.last[at]!
-    putVarbitInt(this.writer, delta - this.#deltas[at]!)
-    this.#deltas[at] = delta
-    this.last[at] = count
+  #putCount(count: number, index: number): void {
+    const delta = count - this.last[index]!
+    putVarbitInt(this.writer, delta - this.#deltas[index]!)
+    this.#deltas[index] = delta
+    this.last[index] = count
   }
 
   #putBuckets(buckets: Float64Array, from: number): void {
@@ -301,12 +335,14 @@ export class HistogramSamples {
     const changes = buckets.length <= scratch.length ? scratch : new Float64Array(buckets.length)
     let neighbour = 0
     let lastNeighbour = 0
-    for (let b = 0, at = from; b < buckets.length; b++, at++) {
-      const delta = buckets[b]! - neighbour - (last[at]! - lastNeighbour)
-      changes[b] = delta - deltas[at]!
-      deltas[at] = delta
-      lastNeighbour = last[at]!
-      last[at] = neighbour = buckets[b]!
+    for (let b = 0, index = from; b < buckets.length; b++, index++) {
+      // How the bucket's difference from its neighbour has changed since the last sample
+      const delta = buckets[b]! - neighbour - (last[index]! - lastNeighbour)
+      changes[b] = delta - deltas[index]!
+      deltas[index] = delta
+      lastNeighbour = last[index]!
+      neighbour = buckets[b]!
+      last[index] = neighbour
     }
     putVarbitInts(writer, changes, buckets.length)
   }
@@ -320,37 +356,49 @@ export class HistogramSamples {
 function repackGrown(from: PackedNumbers, into: PackedNumbers, buckets: Float64Array): boolean {
   const length = buckets.length | 0
   const source = from.view
+  // Each run begins with the width of its numbers in bytes
   const width = source.getUint8(from.at)
-  if (width === 0 || length > scratch.length) return false
-  const deltasAt = from.at + runBytes(length, width)
-  const deltaWidth = source.getUint8(deltasAt)
-  if (deltaWidth === 0) return false
+  if (width === variableWidth || length > scratch.length) return false
+  const deltaRunStart = from.at + runBytes(length, width)
+  const deltaWidth = source.getUint8(deltaRunStart)
+  if (deltaWidth === variableWidth) return false
+
   into.reserve(2 * (length + 1))
   const target = into.view
-  const shift = into.at - from.at
+  // Each number is written this many bytes after the offset at which it was read
+  const targetShift = into.at - from.at
   target.setUint8(into.at, width)
-  target.setUint8(deltasAt + shift, deltaWidth)
+  target.setUint8(deltaRunStart + targetShift, deltaWidth)
+
   const changes = scratch
   // Each number is read as a 32-bit word. Shifting left and back by the unused bits leaves it with its sign.
-  const unused = 32 - width * 8
-  const deltaUnused = 32 - deltaWidth * 8
-  let bits = 0
-  let deltaBits = 0
+  const unusedBits = 32 - width * 8
+  const deltaUnusedBits = 32 - deltaWidth * 8
+  // The OR of all new numbers shows at the end whether they fit the widths
+  let countBitsUnion = 0
+  let deltaBitsUnion = 0
   let neighbourGrowth = 0
-  for (let b = 0, at = from.at + 1, deltaAt = deltasAt + 1; b < length; b++, at += width, deltaAt += deltaWidth) {
+  let countOffset = from.at + 1
+  let deltaOffset = deltaRunStart + 1
+  const littleEndian = true
+  for (let b = 0; b < length; b++, countOffset += width, deltaOffset += deltaWidth) {
     const exact = buckets[b]!
     const count = exact | 0
-    const growth = count - ((source.getInt32(at, true) << unused) >> unused)
+    const lastCount = (source.getInt32(countOffset, littleEndian) << unusedBits) >> unusedBits
+    const growth = count - lastCount
     if (count !== exact || growth < 0) return false
+
     const delta = growth - neighbourGrowth
-    changes[b] = delta - ((source.getInt32(deltaAt, true) << deltaUnused) >> deltaUnused)
-    target.setInt32(at + shift, count, true)
-    target.setInt32(deltaAt + shift, delta, true)
-    bits |= count
-    deltaBits |= delta ^ (delta >> 31)
+    const lastDelta = (source.getInt32(deltaOffset, littleEndian) << deltaUnusedBits) >> deltaUnusedBits
+    changes[b] = delta - lastDelta
+    target.setInt32(countOffset + targetShift, count, littleEndian)
+    target.setInt32(deltaOffset + targetShift, delta, littleEndian)
+    countBitsUnion |= count
+    deltaBitsUnion |= delta ^ (delta >> 31)
     neighbourGrowth = growth
   }
-  from.at = deltasAt + runBytes(length, deltaWidth)
-  into.at = from.at + shift
-  return widthOfBits(bits) === width && widthOfBits(deltaBits) === deltaWidth
+
+  from.at = deltaRunStart + runBytes(length, deltaWidth)
+  into.at = from.at + targetShift
+  return widthOfBits(countBitsUnion) === width && widthOfBits(deltaBitsUnion) === deltaWidth
 }

@@ -27,6 +27,11 @@ const packedBytesMax = 4096
 /** The largest number of samples that the format can state. */
 const chunkSamplesMax = 0xffff
 
+/** An XOR chunk begins with its count of samples, the first time (a varint), the first value and the first interval. */
+const countBytes = 2
+const valueBytes = 8
+const noStartTimes = null
+
 const columns = new SampleColumns()
 
 /**
@@ -36,87 +41,100 @@ const columns = new SampleColumns()
  * @param packing `pack all` also packs chunks that have no neighbour to join. Times of their first and last samples
  *   must then be exact, as those of the head are.
  * @param floats encoding of packed chunks.
- * @param perChunk number of samples in a full chunk of the input.
+ * @param samplesPerInputChunk number of samples in a full chunk of the input.
  * @param bytesMax the largest size of the chunks that become one.
  */
 export function joinChunks(
   chunks: readonly ChunkData[],
   packing: 'pack joined' | 'pack all' = 'pack joined',
   floats: FloatEncoding = 'xor',
-  perChunk = samplesPerChunk,
+  samplesPerInputChunk = samplesPerChunk,
   bytesMax = packing === 'pack all' ? packedBytesMax : joinedBytesMax,
 ): ChunkData[] {
   const packAll = packing === 'pack all'
-  const samplesMax = Math.min(chunkSamplesMax, perChunk * chunksPerJoin)
+  const samplesMax = Math.min(chunkSamplesMax, samplesPerInputChunk * chunksPerJoin)
   const out: ChunkData[] = []
   for (let i = 0; i < chunks.length;) {
+    // The chunks [i, end) become one
     let end = i + 1
-    if (isFloats(chunks[i]!)) {
+    if (isJoinable(chunks[i]!)) {
       let samples = chunkSampleCount(chunks[i]!.bytes)
       let bytes = chunks[i]!.bytes.length
-      for (; end < chunks.length && isFloats(chunks[end]!); end++) {
+      for (; end < chunks.length && isJoinable(chunks[end]!); end++) {
         samples += chunkSampleCount(chunks[end]!.bytes)
         bytes += chunks[end]!.bytes.length
         if (samples > samplesMax || bytes > bytesMax) break
       }
-      const steady = packAll && floats === 'xor' ? joinSteady(chunks, i, end) : null
-      out.push(steady ?? (end > i + 1 || packAll ? joined(chunks, i, end, floats) : chunks[i]!))
-    } else out.push(chunks[i]!)
+
+      const hasNeighbours = end > i + 1
+      if (hasNeighbours || packAll) {
+        const steady = packAll && floats === 'xor' ? joinSteady(chunks, i, end) : null
+        out.push(steady ?? decodeAndJoin(chunks, i, end, floats))
+      } else {
+        out.push(chunks[i]!)
+      }
+    } else {
+      out.push(chunks[i]!)
+    }
     i = end
   }
   return out
 }
 
-function isFloats({ encoding, bytes }: ChunkData): boolean {
+function isJoinable({ encoding, bytes }: ChunkData): boolean {
   return encoding === chunkEncoding.xor && chunkSampleCount(bytes) > 0
 }
 
-function joined(chunks: readonly ChunkData[], from: number, to: number, floats: FloatEncoding): ChunkData {
+function decodeAndJoin(chunks: readonly ChunkData[], from: number, to: number, floats: FloatEncoding): ChunkData {
   columns.clear()
   for (let i = from; i < to; i++) decodeChunk(chunks[i]!.encoding, chunks[i]!.bytes, -Infinity, Infinity, columns)
   const { times, bits, length } = columns
-  const bytes = floats === 'xor2' ? encodeXor2(times, bits, null, 0, length) : packXor(times, bits, 0, length)
+  const bytes = floats === 'xor2' ? encodeXor2(times, bits, noStartTimes, 0, length) : packXor(times, bits, 0, length)
   return { encoding: chunkEncoding[floats], minTime: times[0]!, maxTime: times[length - 1]!, bytes }
 }
 
 /**
- * Joins chunks of a series that never changes, which many series do: they differ only in their start, and all bits
- * after the second time are zero. Gives the same bytes as `packXor`, without decoding. Null if the value or the
- * interval changes.
+ * The fast path for the many series whose value and interval never change. In their chunks, all bits after the first
+ * interval are zero, so they can be joined without decoding. Gives the same bytes as `packXor`. Returns null if the
+ * value or the interval changes.
  */
 function joinSteady(chunks: readonly ChunkData[], from: number, to: number): ChunkData | null {
   const first = chunks[from]!
   const count = chunkSampleCount(first.bytes)
   if (count < 2) return null
-  const step = (first.maxTime - first.minTime) / (count - 1)
-  // An XOR chunk begins with 2 bytes for the count, the first time, 8 bytes of the first value, and the first interval.
-  // `value` is the index of that value, and `steps` the index after that interval.
-  const value = endOfTime(first.bytes, 2)
-  const steps = endOfTime(first.bytes, value + 8)
-  let total = 0
-  let last = first.minTime - step
+  const intervalMs = (first.maxTime - first.minTime) / (count - 1)
+  const firstValueStart = endOfVarint(first.bytes, countBytes)
+  const firstIntervalEnd = endOfVarint(first.bytes, firstValueStart + valueBytes)
+
+  let totalSamples = 0
+  let lastMs = first.minTime - intervalMs
   for (let i = from; i < to; i++) {
     const { bytes, minTime, maxTime } = chunks[i]!
     const samples = chunkSampleCount(bytes)
-    if (minTime !== last + step || maxTime !== last + samples * step) return null
-    const at = endOfTime(bytes, 2)
-    for (let k = 0; k < 8; k++) if (bytes[at + k] !== first.bytes[value + k]) return null
-    for (let k = samples < 2 ? bytes.length : endOfTime(bytes, at + 8); k < bytes.length; k++)
-      if (bytes[k] !== 0) return null
-    total += samples
-    last = maxTime
+    if (minTime !== lastMs + intervalMs || maxTime !== lastMs + samples * intervalMs) return null
+
+    const valueStart = endOfVarint(bytes, countBytes)
+    for (let k = 0; k < valueBytes; k++) if (bytes[valueStart + k] !== first.bytes[firstValueStart + k]) return null
+    const intervalEnd = samples < 2 ? bytes.length : endOfVarint(bytes, valueStart + valueBytes)
+    for (let k = intervalEnd; k < bytes.length; k++) if (bytes[k] !== 0) return null
+
+    totalSamples += samples
+    lastMs = maxTime
   }
+
   // The second sample adds one zero bit, and each later one two
-  const out = new Uint8Array(steps + ((total * 2 - 3 + 7) >>> 3))
-  out.set(first.bytes.subarray(0, steps))
-  out[0] = total >>> 8
-  out[1] = total & 0xff
-  return { encoding: chunkEncoding.xor, minTime: first.minTime, maxTime: last, bytes: out }
+  const zeroBits = 1 + (totalSamples - 2) * 2
+  const out = new Uint8Array(firstIntervalEnd + ((zeroBits + 7) >>> 3))
+  out.set(first.bytes.subarray(0, firstIntervalEnd))
+  out[0] = totalSamples >>> 8
+  out[1] = totalSamples & 0xff
+  return { encoding: chunkEncoding.xor, minTime: first.minTime, maxTime: lastMs, bytes: out }
 }
 
 /** The index after the varint that begins at `from`. */
-function endOfTime(bytes: Uint8Array, from: number): number {
-  let at = from
-  while (bytes[at]! >= 0x80) at++
-  return at + 1
+function endOfVarint(bytes: Uint8Array, from: number): number {
+  let index = from
+  // The top bit is set in all bytes but the last
+  while (bytes[index]! >= 0x80) index++
+  return index + 1
 }

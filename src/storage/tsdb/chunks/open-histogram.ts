@@ -11,7 +11,7 @@ import { bucketCount, spansAlike } from '../../../core/model/histogram-buckets.t
 import { counterReset, customBucketsSchema, type Histogram, type Span } from '../../../core/model/histogram.ts'
 import { SampleColumns } from '../../../core/model/samples.ts'
 import { isStale, staleNaN } from '../../../core/model/staleness.ts'
-import { decodeChunk } from './decode.ts'
+import { chunkEncoding, decodeChunk } from './decode.ts'
 import { FloatHistogramSamples } from './float-histogram.ts'
 import { bucketIndices, emptyLayout, layoutOf, spansOf, type HistogramLayout } from './histogram-layout.ts'
 import {
@@ -27,6 +27,13 @@ import {
 import type { PackedNumbers } from './packed-numbers.ts'
 import { StartTimesWriter } from './start-times.ts'
 
+/** The format counts samples in 16 bits, and in 14 if the chunk has start times. */
+const formatSamplesMax = 0xffff
+const formatSamplesMaxWithStarts = 0x3fff
+/** A chunk is full at this size, well below the 16 MiB of which the head can record the length. */
+const fullChunkBytes = 1 << 20
+const unknownStartTime = 0
+
 /**
  * Whether a histogram needs a float chunk.
  * Integer chunks hold counts up to 2^53 exactly; larger ones are stored as floats, which PromQL converts them to
@@ -36,12 +43,9 @@ export function isFloatChunk(histogram: Histogram): boolean {
   return histogram.isFloat || histogram.count > Number.MAX_SAFE_INTEGER
 }
 
-/**
- * Whether the next sample needs a new chunk. The format counts samples in 16 bits, and the head records lengths of up
- * to 16 MiB.
- */
+/** Whether the next sample needs a new chunk. */
 export function isFullChunk(samples: number, bytes: number, samplesMax: number): boolean {
-  return samples >= Math.min(samplesMax, 0xffff) || bytes >= 1 << 20
+  return samples >= Math.min(samplesMax, formatSamplesMax) || bytes >= fullChunkBytes
 }
 
 /** What a chunk needs besides the state of its encoder to be continued. */
@@ -55,10 +59,13 @@ type Stored = Readonly<{
 }>
 
 /**
- * How the buckets of a histogram fit a chunk: the union of both sides' buckets, and which side lacks some.
- * Null if the histogram cannot follow in the chunk.
+ * The result of comparing a histogram with a chunk. `fit` is `stale` for a staleness marker, which needs no buckets,
+ * and null if the histogram needs a new chunk. `header` then says whether a counter reset is the reason.
  */
+type Comparison = Readonly<{ fit: Fit | 'stale' | null; header: ResetHeader }>
+/** How the positive and the negative buckets of a histogram fit a chunk. */
 type Fit = Readonly<{ positive: Union; negative: Union }>
+/** The indices of the buckets that the chunk or the sample has, and which of the two lacks some of them. */
 type Union = Readonly<{ indices: readonly number[]; chunkLacks: boolean; sampleLacks: boolean }>
 /** The chunk and the sample have the same buckets, so no indices are needed. */
 const sameBuckets: Union = { indices: [], chunkLacks: false, sampleLacks: false }
@@ -70,9 +77,9 @@ export class OpenHistogramChunk {
   minTime = 0
   maxTime = 0
   /** What the chunk says about a counter reset before its first sample, or that it has gauges. */
-  #header: ResetHeader = resetHeader.unknown
+  #resetHeader: ResetHeader = resetHeader.unknown
   #layout: HistogramLayout = emptyLayout
-  #lastStale = false
+  #endsStale = false
   #samples: HistogramSamples | FloatHistogramSamples
   /** Null: the chunk has no start times. */
   #starts: StartTimesWriter | null
@@ -86,22 +93,24 @@ export class OpenHistogramChunk {
 
   /**
    * Starts a chunk with one sample.
-   * @param before the previous chunk of the series, for the reset header; null if there is none or it held floats.
+   * @param previous the previous chunk of the series, for the reset header; null if there is none or it held floats.
    * @param startTime null: a chunk without start times; otherwise in ms, 0 = unknown.
    */
   static start(
     time: number,
     histogram: Histogram,
-    before: OpenHistogramChunk | null,
+    previous: OpenHistogramChunk | null,
     startTime: number | null = null,
   ): OpenHistogramChunk {
     const chunk = new OpenHistogramChunk(isFloatChunk(histogram), startTime !== null)
-    chunk.#add(time, histogram, startTime ?? 0)
-    if (histogram.counterReset === counterReset.gauge) chunk.#header = resetHeader.gauge
-    else if (histogram.counterReset === counterReset.reset) chunk.#header = resetHeader.reset
-    else if (before !== null && before.isFloat === chunk.isFloat) {
-      const { header } = before.#compare(histogram)
-      chunk.#header = !chunk.isFloat || header === resetHeader.reset ? header : resetHeader.notReset
+    chunk.#add(time, histogram, startTime ?? unknownStartTime)
+    if (histogram.counterReset === counterReset.gauge) chunk.#resetHeader = resetHeader.gauge
+    else if (histogram.counterReset === counterReset.reset) chunk.#resetHeader = resetHeader.reset
+    else if (previous !== null && previous.isFloat === chunk.isFloat) {
+      const { header } = previous.#compareCounter(histogram)
+      // A float chunk says `notReset` where an integer chunk says `unknown`
+      const keepsHeader = !chunk.isFloat || header === resetHeader.reset
+      chunk.#resetHeader = keepsHeader ? header : resetHeader.notReset
     }
     return chunk
   }
@@ -109,22 +118,21 @@ export class OpenHistogramChunk {
   /** Opens an encoded chunk to append to it. Throws PromhiveError DECODE. */
   static resume(isFloat: boolean, bytes: Uint8Array, withStarts = false): OpenHistogramChunk {
     const chunk = new OpenHistogramChunk(isFloat, withStarts)
-    chunk.#rewrite(bytes, null)
+    chunk.#rewrite(bytes)
     return chunk
   }
 
-  /** The chunk encoding: 2 for integers and 3 for floats, or 5 and 6 with start times. */
-  get encoding(): 2 | 3 | 5 | 6 {
-    if (this.#starts !== null) return this.isFloat ? 6 : 5
-    return this.isFloat ? 3 : 2
+  get encoding(): (typeof chunkEncoding)['histogram' | 'floatHistogram' | 'histogramSt' | 'floatHistogramSt'] {
+    if (this.#starts !== null) return this.isFloat ? chunkEncoding.floatHistogramSt : chunkEncoding.histogramSt
+    return this.isFloat ? chunkEncoding.floatHistogram : chunkEncoding.histogram
   }
 
   /** Number of buckets of the newest sample. */
   get lastBuckets(): number {
-    return this.#lastStale ? 0 : this.#buckets
+    return this.#endsStale ? 0 : this.#bucketCount
   }
 
-  get #buckets(): number {
+  get #bucketCount(): number {
     return bucketCount(this.#layout.positiveSpans) + bucketCount(this.#layout.negativeSpans)
   }
 
@@ -137,9 +145,9 @@ export class OpenHistogramChunk {
       ...this.#layout,
       zeroCount: last[atZeroCount]!,
       count: last[atCount]!,
-      sum: this.#lastStale ? staleNaN : last[atSum]!,
+      sum: this.#endsStale ? staleNaN : last[atSum]!,
       positiveBuckets: last.slice(atBuckets, negativeFrom),
-      negativeBuckets: last.slice(negativeFrom, atBuckets + this.#buckets),
+      negativeBuckets: last.slice(negativeFrom, atBuckets + this.#bucketCount),
       counterReset: counterReset.unknown,
     }
   }
@@ -157,11 +165,11 @@ export class OpenHistogramChunk {
   }
 
   get isGauge(): boolean {
-    return this.#header === resetHeader.gauge
+    return this.#resetHeader === resetHeader.gauge
   }
 
   get endsStale(): boolean {
-    return this.#lastStale
+    return this.#endsStale
   }
 
   isFull(samplesMax: number): boolean {
@@ -170,7 +178,7 @@ export class OpenHistogramChunk {
 
   /** Whether the newest sample is this histogram. Empty buckets do not count, because the chunk may have added some. */
   endsWith(histogram: Histogram): boolean {
-    if (this.#lastStale || isStale(histogram.sum)) return this.#lastStale && isStale(histogram.sum)
+    if (this.#endsStale || isStale(histogram.sum)) return this.#endsStale && isStale(histogram.sum)
     return equals(compact(this.last()), compact(histogram))
   }
 
@@ -182,28 +190,29 @@ export class OpenHistogramChunk {
   /** Writes the chunk's data, then the state of its encoder. Only for chunks without start times. */
   pack(into: PackedNumbers): void {
     into.putBytes(this.#withHeader(this.#samples.writer.bytes), this.byteLength)
-    this.#samples.pack(into, this.#buckets)
+    this.#samples.pack(into, this.#bucketCount)
   }
 
   /** Becomes the chunk that was packed. `from` must stand at the end of its data. */
   unpack(from: PackedNumbers, { data, bits, layout, endsStale, minTime, maxTime }: Stored): void {
     const { count, reset } = histogramHeader(data, 'plain')
     this.count = count
-    this.#header = reset
+    this.#resetHeader = reset
     this.minTime = minTime
     this.maxTime = maxTime
     this.#samples.writer.load(data, bits)
-    this.#lastStale = endsStale
+    this.#endsStale = endsStale
     this.#layout = layout
-    this.#samples.unpack(from, this.#buckets, maxTime)
+    this.#samples.unpack(from, this.#bucketCount, maxTime)
   }
 
+  /** Fills in the first three bytes, whose format is in histogram.ts. */
   #withHeader(out: Uint8Array): Uint8Array {
     out[0] = this.count >>> 8
     out[1] = this.count & 0xff
-    if (this.#starts === null) out[2] = this.#header
+    if (this.#starts === null) out[2] = this.#resetHeader
     else {
-      out[0] |= this.#header
+      out[0] |= this.#resetHeader
       out[2] = this.#starts.header
     }
     return out
@@ -214,57 +223,61 @@ export class OpenHistogramChunk {
    * The caller starts a new chunk when histograms change between floats and integers.
    * @returns this chunk, or a new one that holds the sample; this chunk is then complete.
    */
-  append(time: number, histogram: Histogram, startTime = 0): OpenHistogramChunk {
+  append(time: number, histogram: Histogram, startTime = unknownStartTime): OpenHistogramChunk {
     assert(this.isFloat === isFloatChunk(histogram), 'histogram of the other kind appended to a chunk')
-    // With start times, the header has only 14 bits for the number of samples
-    assert(this.count < (this.#starts === null ? 0xffff : 0x3fff), 'histogram chunk is full')
-    const gauge = histogram.counterReset === counterReset.gauge
-    const { fit, header } = gauge ? this.#compareGauge(histogram) : this.#compare(histogram)
+    const samplesMax = this.#starts === null ? formatSamplesMax : formatSamplesMaxWithStarts
+    assert(this.count < samplesMax, 'histogram chunk is full')
+
+    const isGauge = histogram.counterReset === counterReset.gauge
+    const { fit, header } = isGauge ? this.#compareGauge(histogram) : this.#compareCounter(histogram)
     if (fit === null || header === resetHeader.reset) {
       const next = new OpenHistogramChunk(this.isFloat, this.#starts !== null)
       next.#add(time, histogram, startTime)
-      if (gauge) next.#header = resetHeader.gauge
-      else if (!this.isFloat || header === resetHeader.reset) next.#header = header
+      // A new float chunk of counters says `unknown`, unless there was a reset
+      if (isGauge) next.#resetHeader = resetHeader.gauge
+      else if (!this.isFloat || header === resetHeader.reset) next.#resetHeader = header
       return next
     }
     if (fit === 'stale') {
       this.#add(time, histogram, startTime)
       return this
     }
+
+    // Gives the sample the buckets that only the chunk has, and then the chunk those that only the sample has
     const { positive, negative } = fit
+    const chunkLacksBuckets = positive.chunkLacks || negative.chunkLacks
     let sample = histogram
     if (positive.sampleLacks || negative.sampleLacks) {
-      let spans: { positiveSpans: readonly Span[]; negativeSpans: readonly Span[] }
-      if (gauge) spans = { positiveSpans: spansOf(positive.indices), negativeSpans: spansOf(negative.indices) }
-      else if (!positive.chunkLacks && !negative.chunkLacks) spans = this.#layout
-      else {
-        spans = {
-          positiveSpans: positive.sampleLacks ? spansOf(positive.indices) : histogram.positiveSpans,
-          negativeSpans: negative.sampleLacks ? spansOf(negative.indices) : histogram.negativeSpans,
-        }
+      if (isGauge) {
+        sample = widen(histogram, spansOf(positive.indices), spansOf(negative.indices))
+      } else if (chunkLacksBuckets) {
+        const positiveSpans = positive.sampleLacks ? spansOf(positive.indices) : histogram.positiveSpans
+        const negativeSpans = negative.sampleLacks ? spansOf(negative.indices) : histogram.negativeSpans
+        sample = widen(histogram, positiveSpans, negativeSpans)
+      } else {
+        sample = widen(histogram, this.#layout.positiveSpans, this.#layout.negativeSpans)
       }
-      sample = widen(histogram, spans.positiveSpans, spans.negativeSpans)
     }
-    if (positive.chunkLacks || negative.chunkLacks) this.#rewrite(this.bytes(), sample)
+    if (chunkLacksBuckets) this.#rewrite(this.bytes(), sample)
     this.#add(time, sample, startTime)
     return this
   }
 
   #add(time: number, histogram: Histogram, startTime: number): void {
-    const stale = isStale(histogram.sum)
+    const isMarker = isStale(histogram.sum)
     if (this.count === 0) {
-      this.#layout = stale ? emptyLayout : layoutOf(histogram)
+      this.#layout = isMarker ? emptyLayout : layoutOf(histogram)
       this.minTime = time
-      this.#samples.first(time, histogram, stale)
-    } else this.#samples.next(time, histogram, stale)
+      this.#samples.first(time, histogram, isMarker)
+    } else this.#samples.next(time, histogram, isMarker)
     this.#starts?.put(this.#samples.writer, this.count, time, this.maxTime, startTime)
     this.count++
     this.maxTime = time
-    this.#lastStale = stale
+    this.#endsStale = isMarker
   }
 
   /** Fills this chunk from `bytes`. If `wider` is given, every sample gets its spans. */
-  #rewrite(bytes: Uint8Array, wider: Histogram | null): void {
+  #rewrite(bytes: Uint8Array, wider: Histogram | null = null): void {
     const columns = new SampleColumns()
     const withStarts = this.#starts !== null
     decodeChunk(this.encoding, bytes, -Infinity, Infinity, columns)
@@ -274,39 +287,43 @@ export class OpenHistogramChunk {
     for (let i = 0; i < columns.length; i++) {
       const histogram = columns.histograms![i]!
       const sample = wider === null ? histogram : widen(histogram, wider.positiveSpans, wider.negativeSpans)
-      this.#add(columns.times[i]!, sample, columns.startTimes?.[i] ?? 0)
+      this.#add(columns.times[i]!, sample, columns.startTimes?.[i] ?? unknownStartTime)
     }
-    this.#header = histogramHeader(bytes, withStarts ? 'with start times' : 'plain').reset
+    this.#resetHeader = histogramHeader(bytes, withStarts ? 'with start times' : 'plain').reset
   }
 
-  #sameShape(histogram: Histogram): boolean {
+  #hasSameSchemaAndThreshold(histogram: Histogram): boolean {
     return histogram.schema === this.#layout.schema && histogram.zeroThreshold === this.#layout.zeroThreshold
   }
 
-  #sameBounds(histogram: Histogram): boolean {
+  #hasSameBounds(histogram: Histogram): boolean {
     if (histogram.schema !== customBucketsSchema) return true
     const a = this.#layout.customBounds!
     const b = histogram.customBounds ?? new Float64Array(0)
     return a.length === b.length && a.every((bound, i) => bound === b[i])
   }
 
-  /**
-   * How a counter's histogram fits this chunk (`stale`: it is a staleness marker, which always fits). With null it
-   * needs a new chunk, and `header` says whether a reset is the reason.
-   */
-  #compare(histogram: Histogram): { fit: Fit | 'stale' | null; header: ResetHeader } {
+  #compareCounter(histogram: Histogram): Comparison {
     const { notReset, reset, unknown, gauge } = resetHeader
-    if (this.count > 0 && this.#header === gauge) return { fit: null, header: this.isFloat ? unknown : notReset }
+    if (this.count > 0 && this.#resetHeader === gauge) return { fit: null, header: this.isFloat ? unknown : notReset }
     if (histogram.counterReset === counterReset.reset) return { fit: null, header: reset }
     if (isStale(histogram.sum)) return { fit: 'stale', header: notReset }
-    if (this.#lastStale) return { fit: null, header: unknown }
+    if (this.#endsStale) return { fit: null, header: unknown }
+
     const { last } = this.#samples
     if (histogram.count < last[atCount]!) return { fit: null, header: reset }
-    if (!this.#sameShape(histogram)) return { fit: null, header: unknown }
-    if (!this.#sameBounds(histogram) || histogram.zeroCount < last[atZeroCount]!) return { fit: null, header: reset }
+    if (!this.#hasSameSchemaAndThreshold(histogram)) return { fit: null, header: unknown }
+    if (!this.#hasSameBounds(histogram) || histogram.zeroCount < last[atZeroCount]!) return { fit: null, header: reset }
+
     const { positiveSpans, negativeSpans } = this.#layout
-    const positive = follow(positiveSpans, last, atBuckets, histogram.positiveSpans, histogram.positiveBuckets)
-    const negative = follow(
+    const positive = unionUnlessReset(
+      positiveSpans,
+      last,
+      atBuckets,
+      histogram.positiveSpans,
+      histogram.positiveBuckets,
+    )
+    const negative = unionUnlessReset(
       negativeSpans,
       last,
       atBuckets + bucketCount(positiveSpans),
@@ -317,11 +334,12 @@ export class OpenHistogramChunk {
     return { fit: { positive, negative }, header: notReset }
   }
 
-  #compareGauge(histogram: Histogram): { fit: Fit | 'stale' | null; header: ResetHeader } {
+  #compareGauge(histogram: Histogram): Comparison {
     const header = resetHeader.gauge
-    if (this.count > 0 && this.#header !== resetHeader.gauge) return { fit: null, header }
+    if (this.count > 0 && this.#resetHeader !== resetHeader.gauge) return { fit: null, header }
     if (isStale(histogram.sum)) return { fit: 'stale', header }
-    if (this.#lastStale || !this.#sameShape(histogram) || !this.#sameBounds(histogram)) return { fit: null, header }
+    if (this.#endsStale || !this.#hasSameSchemaAndThreshold(histogram) || !this.#hasSameBounds(histogram))
+      return { fit: null, header }
     const { positiveSpans, negativeSpans } = this.#layout
     if (spansAlike(positiveSpans, histogram.positiveSpans) && spansAlike(negativeSpans, histogram.negativeSpans))
       return { fit: { positive: sameBuckets, negative: sameBuckets }, header }
@@ -331,6 +349,7 @@ export class OpenHistogramChunk {
   }
 }
 
+/** Merges two ascending lists of bucket indices. */
 function union(chunk: Int32Array, sample: Int32Array): Union {
   const indices: number[] = []
   let chunkLacks = false
@@ -338,44 +357,47 @@ function union(chunk: Int32Array, sample: Int32Array): Union {
   let a = 0
   let b = 0
   while (a < chunk.length || b < sample.length) {
-    const left = a < chunk.length ? chunk[a]! : Infinity
-    const right = b < sample.length ? sample[b]! : Infinity
-    indices.push(Math.min(left, right))
-    if (left < right) sampleLacks = true
-    if (right < left) chunkLacks = true
-    if (left <= right) a++
-    if (right <= left) b++
+    const nextOfChunk = a < chunk.length ? chunk[a]! : Infinity
+    const nextOfSample = b < sample.length ? sample[b]! : Infinity
+    indices.push(Math.min(nextOfChunk, nextOfSample))
+    if (nextOfChunk < nextOfSample) sampleLacks = true
+    if (nextOfSample < nextOfChunk) chunkLacks = true
+    if (nextOfChunk <= nextOfSample) a++
+    if (nextOfSample <= nextOfChunk) b++
   }
   return { indices, chunkLacks, sampleLacks }
 }
 
 /**
  * The union of both histograms' buckets, or null if a bucket has shrunk or disappeared, which is a counter reset.
- * The earlier histogram's buckets are in `last`, from index `at` on.
+ * The earlier histogram's buckets are in `last`, from index `firstBucket` on.
  */
-function follow(
+function unionUnlessReset(
   spansBefore: readonly Span[],
   last: Float64Array,
-  at: number,
+  firstBucket: number,
   spans: readonly Span[],
   buckets: Float64Array,
 ): Union | null {
-  if (spansAlike(spansBefore, spans)) return hasShrunk(last, at, buckets) ? null : sameBuckets
-  const before = last.subarray(at)
-  const from = bucketIndices(spansBefore)
-  const to = bucketIndices(spans)
+  if (spansAlike(spansBefore, spans)) return hasShrunk(last, firstBucket, buckets) ? null : sameBuckets
+
+  const oldCounts = last.subarray(firstBucket)
+  const oldIndices = bucketIndices(spansBefore)
+  const newIndices = bucketIndices(spans)
   let b = 0
-  for (let a = 0; a < from.length; a++) {
-    while (b < to.length && to[b]! < from[a]!) b++
-    const count = to[b] === from[a] ? buckets[b]! : 0
-    if (before[a]! > count || (to[b] !== from[a] && before[a] !== 0)) return null
+  for (let a = 0; a < oldIndices.length; a++) {
+    while (b < newIndices.length && newIndices[b]! < oldIndices[a]!) b++
+    const isStillPresent = newIndices[b] === oldIndices[a]
+    // Only an empty bucket may disappear
+    const isReset = isStillPresent ? oldCounts[a]! > buckets[b]! : oldCounts[a] !== 0
+    if (isReset) return null
   }
-  return union(from, to)
+  return union(oldIndices, newIndices)
 }
 
-/** Whether a bucket is smaller than in `last`, which has the same buckets from index `at` on. */
-export function hasShrunk(last: Float64Array, at: number, buckets: Float64Array): boolean {
-  for (let i = 0; i < buckets.length; i++) if (last[at + i]! > buckets[i]!) return true
+/** Whether a bucket is smaller than in `last`, which has the same buckets from index `firstBucket` on. */
+export function hasShrunk(last: Float64Array, firstBucket: number, buckets: Float64Array): boolean {
+  for (let i = 0; i < buckets.length; i++) if (last[firstBucket + i]! > buckets[i]!) return true
   return false
 }
 
@@ -386,12 +408,12 @@ function widen(histogram: Histogram, positiveSpans: readonly Span[], negativeSpa
     ...histogram,
     positiveSpans,
     negativeSpans,
-    positiveBuckets: spread(
+    positiveBuckets: spreadBuckets(
       bucketIndices(histogram.positiveSpans),
       histogram.positiveBuckets,
       bucketIndices(positiveSpans),
     ),
-    negativeBuckets: spread(
+    negativeBuckets: spreadBuckets(
       bucketIndices(histogram.negativeSpans),
       histogram.negativeBuckets,
       bucketIndices(negativeSpans),
@@ -400,10 +422,14 @@ function widen(histogram: Histogram, positiveSpans: readonly Span[], negativeSpa
 }
 
 /** Moves buckets from the indices `from` to their places among the wider indices `to`. */
-function spread(from: Int32Array, buckets: Float64Array, to: Int32Array): Float64Array {
+function spreadBuckets(from: Int32Array, buckets: Float64Array, to: Int32Array): Float64Array {
   const out = new Float64Array(to.length)
   let a = 0
-  for (let b = 0; b < to.length && a < from.length; b++) if (to[b] === from[a]) out[b] = buckets[a++]!
+  for (let b = 0; b < to.length && a < from.length; b++) {
+    if (to[b] !== from[a]) continue
+    out[b] = buckets[a]!
+    a++
+  }
   assert(a === from.length, 'a bucket has no place in the wider spans')
   return out
 }

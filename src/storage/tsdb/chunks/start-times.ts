@@ -1,6 +1,8 @@
-// Start times of samples in XOR2 chunks and in histogram chunks with start times. Bit 7 of the header byte says whether
-// the first sample has one. Bits 0 to 6 are the index of the sample from which on all samples have one; 0: none has.
-// The first value stored is "time of the previous sample − start time"; later ones are changes of this difference.
+// Reads and writes the start times of samples, in XOR2 chunks and in histogram chunks with start times.
+//
+// Bit 7 of the header byte says whether the first sample has a start time, which is stored as its distance from the
+// sample's time. The following samples have the same one, up to the index in bits 0 to 6. From there on, each sample
+// stores its own: first as "time of the previous sample − start time", and then as the change of this difference.
 // Source: prometheus tsdb/docs/format/chunks.md, chunkenc/st.go.
 import { type BitReader, type BitWriter, highHalf } from './bits.ts'
 import { putVarbitInt, readVarbitInt } from './varbit.ts'
@@ -9,31 +11,39 @@ import { putVarbitInt, readVarbitInt } from './varbit.ts'
  * From this sample on, start times are written even if they do not change, because the header has no room for a later
  * index.
  */
-const fromMax = 0x7f
+const firstIndexMax = 0x7f
+/** The two parts of the header byte. */
+const hasFirstBit = 0x80
+const firstIndexMask = 0x7f
+/** The index in the header if no sample after the first stores a start time. */
+const noneStored = 0
+const unknownStartTime = 0
 
 export class StartTimes {
-  /** Start time of the sample that was read last; 0 = unknown. */
-  value = 0
+  /** Start time of the sample that was read last. */
+  value = unknownStartTime
   /** From the header: whether the first sample has a start time. */
-  #first = false
-  /** From the header: the index from which start times are stored; 0: they are not. */
-  #from = 0
+  #hasFirst = false
+  /** From the header: the index from which start times are stored. */
+  #firstStoredIndex = noneStored
   #difference = 0
+
   reset(header: number): void {
-    this.value = 0
-    this.#first = (header & 0x80) !== 0
-    this.#from = header & 0x7f
+    this.value = unknownStartTime
+    this.#hasFirst = (header & hasFirstBit) !== 0
+    this.#firstStoredIndex = header & firstIndexMask
     this.#difference = 0
   }
+
   /** To be called after sample `index` (from 0) has been read. */
   read(reader: BitReader, index: number, time: number, timeBefore: number): void {
     if (index === 0) {
-      if (!this.#first) return
+      if (!this.#hasFirst) return
       reader.varint64()
       this.value = time - reader.signed()
-    } else if (this.#from > 0 && index >= this.#from) {
-      const read = readVarbitInt(reader)
-      this.#difference = index === this.#from ? read : this.#difference + read
+    } else if (this.#firstStoredIndex !== noneStored && index >= this.#firstStoredIndex) {
+      const stored = readVarbitInt(reader)
+      this.#difference = index === this.#firstStoredIndex ? stored : this.#difference + stored
       this.value = timeBefore - this.#difference
     }
   }
@@ -42,28 +52,28 @@ export class StartTimes {
 /** Writes the start times of samples. `header` is the header byte for the samples written so far. */
 export class StartTimesWriter {
   header = 0
-  /** The start time of the previous sample. */
-  #last = 0
+  #previousStartTime = unknownStartTime
   #difference = 0
-  /** To be called after sample `index` (from 0) has been written. @param startTime 0 = unknown. */
+  /** To be called after sample `index` (from 0) has been written. */
   put(writer: BitWriter, index: number, time: number, timeBefore: number, startTime: number): void {
     if (index === 0) {
-      if (startTime !== 0) {
-        writer.varint64(highHalf(time - startTime), (time - startTime) >>> 0)
-        this.header = 0x80
+      if (startTime !== unknownStartTime) {
+        const distance = time - startTime
+        writer.varint64(highHalf(distance), distance >>> 0)
+        this.header = hasFirstBit
       }
     } else {
-      const from = this.header & 0x7f
+      const firstStoredIndex = this.header & firstIndexMask
       const difference = timeBefore - startTime
-      if (from > 0) {
+      if (firstStoredIndex !== noneStored) {
         putVarbitInt(writer, difference - this.#difference)
         this.#difference = difference
-      } else if (startTime !== this.#last || index === fromMax) {
+      } else if (startTime !== this.#previousStartTime || index === firstIndexMax) {
         this.header |= index
         putVarbitInt(writer, difference)
         this.#difference = difference
       }
     }
-    this.#last = startTime
+    this.#previousStartTime = startTime
   }
 }

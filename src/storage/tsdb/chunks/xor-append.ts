@@ -1,11 +1,9 @@
 // Appends to open XOR chunks. Their state is in columns, so that a head with a million series needs no object for each
-// of them.
+// of them. A parameter `chunk` is an index into these columns.
 //
-//   state of chunk i   counts u16 │ positions u32 (bits from the chunk's start) │ times f64 │ deltas f64 │ values u32 high, low │ windows u16 (leading << 8 | trailing)
-//
-// `times` and `values` are those of the newest sample, and `deltas` its distance from the one before. A value is stored
-// as its XOR with the previous one. The window is the part of that XOR which is written, given by its numbers of
-// leading and trailing zeros. xor.ts has the format.
+// A time is stored as the change of its distance from the previous one, the delta of deltas. A value is stored as its
+// XOR with the previous one. The window is the part of that XOR which is written, given by its numbers of leading and
+// trailing zeros. xor.ts has the format.
 import { assert } from '../../../core/base/assert.ts'
 import { lengthen } from '../../../core/base/grow-column.ts'
 import { highAt } from '../../../core/model/staleness.ts'
@@ -17,15 +15,23 @@ export const xorSampleBytesMax = 20
 export const chunkTimeMax = 2 ** 51
 /** The window of a chunk that has none yet. */
 export const noWindow = 0xffff
+/** The header is the number of samples, in 16 bits. */
+const headerBytes = 2
+const samplesMax = 0xffff
 
 export class XorStates {
+  /** The number of samples. */
   counts: Uint16Array
+  /** The number of bits that are written, including the header. */
   positions: Uint32Array
+  /** The time of the newest sample, and its distance from the one before. */
   times: Float64Array
   deltas: Float64Array
-  /** Two per chunk: high, low. */
+  /** The newest value, as two words for each chunk: high, low. */
   values: Uint32Array
+  /** The present window, as leading zeros << 8 | trailing zeros. */
   windows: Uint16Array
+
   constructor(capacity: number) {
     this.counts = new Uint16Array(capacity)
     this.positions = new Uint32Array(capacity)
@@ -34,6 +40,7 @@ export class XorStates {
     this.values = new Uint32Array(capacity * 2)
     this.windows = new Uint16Array(capacity)
   }
+
   /** Makes room for more chunks, and keeps the existing ones. */
   grow(capacity: number): void {
     this.counts = lengthen(this.counts, capacity)
@@ -43,24 +50,26 @@ export class XorStates {
     this.values = lengthen(this.values, capacity * 2)
     this.windows = lengthen(this.windows, capacity)
   }
-  /** Empties chunk i. */
-  clear(i: number): void {
-    this.counts[i] = 0
-    this.positions[i] = 0
-    this.times[i] = 0
-    this.deltas[i] = 0
-    this.values[i * 2] = 0
-    this.values[i * 2 + 1] = 0
-    this.windows[i] = noWindow
+
+  /** Empties a chunk. */
+  clear(chunk: number): void {
+    this.counts[chunk] = 0
+    this.positions[chunk] = 0
+    this.times[chunk] = 0
+    this.deltas[chunk] = 0
+    this.values[chunk * 2] = 0
+    this.values[chunk * 2 + 1] = 0
+    this.windows[chunk] = noWindow
   }
-  /** Size of chunk i in bytes, including its header. */
-  byteLength(i: number): number {
-    return Math.max(2, (this.positions[i]! + 7) >>> 3)
+
+  /** Size of a chunk in bytes, including its header. */
+  byteLength(chunk: number): number {
+    return Math.max(headerBytes, (this.positions[chunk]! + 7) >>> 3)
   }
 }
 
 /**
- * Appends the sample at `index` of the columns to chunk i, which begins at `base` in `bytes`.
+ * Appends the sample at `index` of the columns to a chunk, which begins at `chunkOffset` in `bytes`.
  * The bytes behind the chunk must be zero, with room for xorSampleBytesMax more (2 more for the first sample).
  * Also updates the sample count in the header. Writes the same bits as Prometheus' appender; the staleness marker keeps
  * its exact bits.
@@ -68,84 +77,97 @@ export class XorStates {
  */
 export function appendXor(
   states: XorStates,
-  i: number,
+  chunk: number,
   bytes: Uint8Array,
-  base: number,
+  chunkOffset: number,
   times: Float64Array,
   bits: Uint32Array,
   index: number,
 ): void {
-  const count = states.counts[i]!
+  const count = states.counts[chunk]!
   const time = times[index]!
-  assert(count < 0xffff, 'XOR chunk is full')
+  assert(count < samplesMax, 'XOR chunk is full')
   assert(time <= chunkTimeMax && time >= -chunkTimeMax, 'time is too large for a chunk')
   const valueHigh = highAt(bits, index)
-  const low = bits[index * 2]!
-  const start = base * 8
-  let at = start + states.positions[i]!
+  const valueLow = bits[index * 2]!
+  const startBit = chunkOffset * 8
+  let position = startBit + states.positions[chunk]!
+
+  // The time. The first sample also has its whole value here
   if (count > 1) {
-    const delta = time - states.times[i]!
-    const change = delta - states.deltas[i]!
-    // A zero bit needs no write. Other changes get the prefix 10, 110, 1110 or 1111, for 14, 17, 20 or 64 bits.
-    if (change === 0) at++
-    else if (change >= -0x1fff && change <= 0x2000) at = putBits(bytes, at, 0x8000 | (change & 0x3fff), 16)
-    else if (change >= -0xffff && change <= 0x10000) at = putBits(bytes, at, 0xc0000 | (change & 0x1ffff), 20)
-    else if (change >= -0x7ffff && change <= 0x80000) at = putBits(bytes, at, 0xe00000 | (change & 0xfffff), 24)
-    else at = putBits64(bytes, putBits(bytes, at, 15, 4), highHalf(change), change >>> 0, 64)
-    states.deltas[i] = delta
+    const delta = time - states.times[chunk]!
+    const deltaOfDelta = delta - states.deltas[chunk]!
+    // A zero bit needs no write. Any other number gets a prefix, and the first of 14, 17, 20 or 64 bits that fits it
+    if (deltaOfDelta === 0) {
+      position++
+    } else if (deltaOfDelta >= 1 - 2 ** 13 && deltaOfDelta <= 2 ** 13) {
+      position = putBits(bytes, position, (0b10 << 14) | (deltaOfDelta & (2 ** 14 - 1)), 2 + 14)
+    } else if (deltaOfDelta >= 1 - 2 ** 16 && deltaOfDelta <= 2 ** 16) {
+      position = putBits(bytes, position, (0b110 << 17) | (deltaOfDelta & (2 ** 17 - 1)), 3 + 17)
+    } else if (deltaOfDelta >= 1 - 2 ** 19 && deltaOfDelta <= 2 ** 19) {
+      position = putBits(bytes, position, (0b1110 << 20) | (deltaOfDelta & (2 ** 20 - 1)), 4 + 20)
+    } else {
+      position = putBits(bytes, position, 0b1111, 4)
+      position = putBits64(bytes, position, highHalf(deltaOfDelta), deltaOfDelta >>> 0, 64)
+    }
+    states.deltas[chunk] = delta
   } else if (count === 0) {
-    at = putVarint64(bytes, start + 16, highHalf(time), time >>> 0)
-    at = putBits64(bytes, at, valueHigh, low, 64)
+    position = putVarint64(bytes, startBit + headerBytes * 8, highHalf(time), time >>> 0)
+    position = putBits64(bytes, position, valueHigh, valueLow, 64)
   } else {
-    const delta = time - states.times[i]!
-    at = putUvarint64(bytes, at, highHalf(delta), delta >>> 0)
-    states.deltas[i] = delta
+    const delta = time - states.times[chunk]!
+    position = putUvarint64(bytes, position, highHalf(delta), delta >>> 0)
+    states.deltas[chunk] = delta
   }
+
+  // The value. An unchanged one is a zero bit
   if (count > 0) {
-    const changeHigh = states.values[i * 2]! ^ valueHigh
-    const changeLow = states.values[i * 2 + 1]! ^ low
-    if ((changeHigh | changeLow) === 0) at++
+    const xorHigh = states.values[chunk * 2]! ^ valueHigh
+    const xorLow = states.values[chunk * 2 + 1]! ^ valueLow
+    if ((xorHigh | xorLow) === 0) position++
     else {
-      const leading = Math.min(31, Math.clz32(changeHigh))
-      const trailing = changeLow !== 0 ? trailingZeros(changeLow) : 32 + trailingZeros(changeHigh)
-      const window = states.windows[i]!
+      // The format allows at most 31 leading zeros
+      const leading = Math.min(31, Math.clz32(xorHigh))
+      const trailing = xorLow !== 0 ? trailingZeros(xorLow) : 32 + trailingZeros(xorHigh)
+      const window = states.windows[chunk]!
       const windowLeading = window >>> 8
       const windowTrailing = window & 0xff
       if (window !== noWindow && leading >= windowLeading && trailing >= windowTrailing) {
         // The prefix 10: the window stays
-        at = putBits(bytes, at, 2, 2)
-        at = putWindow(bytes, at, changeHigh, changeLow, windowTrailing, 64 - windowLeading - windowTrailing)
+        position = putBits(bytes, position, 0b10, 2)
+        position = putWindow(bytes, position, xorHigh, xorLow, windowTrailing, 64 - windowLeading - windowTrailing)
       } else {
-        // The prefix 11, then a new window: 5 bits for its leading zeros, and 6 for its size
+        // The prefix 11, then a new window: 5 bits for its leading zeros, and 6 for its size (0 means 64)
         const size = 64 - leading - trailing
-        at = putBits(bytes, at, 0x1800 | (leading << 6) | (size & 63), 13)
-        at = putWindow(bytes, at, changeHigh, changeLow, trailing, size)
-        states.windows[i] = (leading << 8) | trailing
+        position = putBits(bytes, position, (0b11 << 11) | (leading << 6) | (size & 63), 2 + 5 + 6)
+        position = putWindow(bytes, position, xorHigh, xorLow, trailing, size)
+        states.windows[chunk] = (leading << 8) | trailing
       }
     }
   }
-  states.positions[i] = at - start
-  states.times[i] = time
-  states.values[i * 2] = valueHigh
-  states.values[i * 2 + 1] = low
-  const next = count + 1
-  states.counts[i] = next
-  bytes[base] = next >>> 8
-  bytes[base + 1] = next & 0xff
+
+  states.positions[chunk] = position - startBit
+  states.times[chunk] = time
+  states.values[chunk * 2] = valueHigh
+  states.values[chunk * 2 + 1] = valueLow
+  const newCount = count + 1
+  states.counts[chunk] = newCount
+  bytes[chunkOffset] = newCount >>> 8
+  bytes[chunkOffset + 1] = newCount & 0xff
 }
 
-/** Writes `size` bits of (high, low) >> trailing. */
+/** Writes the window of a 64-bit number: the `size` bits above its `trailing` zeros. Returns the position after it. */
 export function putWindow(
   bytes: Uint8Array,
-  at: number,
+  position: number,
   high: number,
   low: number,
   trailing: number,
   size: number,
 ): number {
-  if (trailing === 0) return putBits64(bytes, at, high, low, size)
-  if (trailing >= 32) return putBits(bytes, at, high >>> (trailing - 32), size)
-  return putBits64(bytes, at, high >>> trailing, (low >>> trailing) | (high << (32 - trailing)), size)
+  if (trailing === 0) return putBits64(bytes, position, high, low, size)
+  if (trailing >= 32) return putBits(bytes, position, high >>> (trailing - 32), size)
+  return putBits64(bytes, position, high >>> trailing, (low >>> trailing) | (high << (32 - trailing)), size)
 }
 
 /** Number of zeros at the end of a non-zero 32-bit number. */

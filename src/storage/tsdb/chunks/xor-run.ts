@@ -9,123 +9,141 @@ import { noWindow, trailingZeros, xorSampleBytesMax, type XorStates } from './xo
  * The free bits that a chunk must have for a sample that differs from the one before.
  * This includes the bytes behind the sample that are set to zero.
  */
-const changeBits = xorSampleBytesMax * 8
+const changedSampleBits = xorSampleBytesMax * 8
+/** In the high word of a float; all are set for NaN and infinities. */
+const exponentBits = 0x7ff00000
 
 /**
- * Appends samples [from, to) of the columns to chunk i, and writes the same bits as `appendXor`. Appends nothing to a
+ * Appends samples [from, to) of the columns to a chunk, and writes the same bits as `appendXor`. Appends nothing to a
  * chunk with fewer than two samples. Stops at a sample that is not newer than the previous one, is at or after `endMs`,
  * is NaN or infinite, or whose interval has changed by more than eight seconds.
- * @param base the chunk's first byte in `bytes`. @param size of its range, in bytes; those behind the chunk are zero.
- * @returns the index of the first sample that was not appended; if the range is too small for that sample, the
- * bitwise complement of the index.
+ * @param chunk its index in `states`.
+ * @param chunkOffset the chunk's first byte in `bytes`.
+ * @param capacityBytes the room for the chunk there. The bytes behind what is written must be zero.
+ * @returns the index of the first sample that was not appended; if there is no room for that sample, the bitwise
+ * complement of the index.
  */
 export function appendXorRun(
   states: XorStates,
-  i: number,
+  chunk: number,
   bytes: Uint8Array,
-  base: number,
-  size: number,
+  chunkOffset: number,
+  capacityBytes: number,
   times: Float64Array,
   bits: Uint32Array,
   from: number,
   to: number,
   endMs: number,
 ): number {
-  const count = states.counts[i]!
+  const count = states.counts[chunk]!
   if (count < 2) return from
-  const start = base * 8
-  const limit = start + size * 8
-  let at = start + states.positions[i]!
-  let lastMs = states.times[i]!
-  let delta = states.deltas[i]!
-  let lastHigh = states.values[i * 2]!
-  let lastLow = states.values[i * 2 + 1]!
-  let window = states.windows[i]!
+
+  const startBit = chunkOffset * 8
+  const limitBit = startBit + capacityBytes * 8
+  let position = startBit + states.positions[chunk]!
+  let lastMs = states.times[chunk]!
+  let delta = states.deltas[chunk]!
+  let lastHigh = states.values[chunk * 2]!
+  let lastLow = states.values[chunk * 2 + 1]!
+  let window = states.windows[chunk]!
+
   let isFull = false
-  let k = from
-  for (; k < to; k++) {
-    const time = times[k]!
-    const high = bits[k * 2 + 1]!
-    const low = bits[k * 2]!
-    const step = time - lastMs
-    const change = step - delta
-    if (!(step > 0 && time < endMs && change >= -0x1fff && change <= 0x2000) || (high & 0x7ff00000) === 0x7ff00000)
-      break
-    const changeHigh = lastHigh ^ high
-    const changeLow = lastLow ^ low
+  let index = from
+  for (; index < to; index++) {
+    const time = times[index]!
+    const high = bits[index * 2 + 1]!
+    const low = bits[index * 2]!
+    const newDelta = time - lastMs
+    const deltaOfDelta = newDelta - delta
+    const isTimeAccepted = newDelta > 0 && time < endMs
+    const fits14Bits = deltaOfDelta >= 1 - 2 ** 13 && deltaOfDelta <= 2 ** 13
+    const isFiniteValue = (high & exponentBits) !== exponentBits
+    if (!isTimeAccepted || !fits14Bits || !isFiniteValue) break
+
+    const xorHigh = lastHigh ^ high
+    const xorLow = lastLow ^ low
     // A sample with the same interval and value is two zero bits, which need no write
-    const isSteady = change === 0 && (changeHigh | changeLow) === 0
-    isFull = at + (isSteady ? 2 : changeBits) > limit
+    const isSteady = deltaOfDelta === 0 && (xorHigh | xorLow) === 0
+    isFull = position + (isSteady ? 2 : changedSampleBits) > limitBit
     if (isFull) break
     lastMs = time
     if (isSteady) {
-      at += 2
+      position += 2
       continue
     }
-    if (change === 0) at++
+
+    // The time. An unchanged interval is a zero bit
+    if (deltaOfDelta === 0) position++
     else {
-      delta = step
+      delta = newDelta
       // The prefix 10, and the change of the interval in 14 bits
-      put(bytes, at, 0x8000 | (change & 0x3fff), 16)
-      at += 16
+      putUpTo25Bits(bytes, position, (0b10 << 14) | (deltaOfDelta & (2 ** 14 - 1)), 2 + 14)
+      position += 2 + 14
     }
-    if ((changeHigh | changeLow) === 0) {
-      at++
+
+    // The value. An unchanged one is a zero bit
+    if ((xorHigh | xorLow) === 0) {
+      position++
       continue
     }
     lastHigh = high
     lastLow = low
-    let leading = Math.min(31, Math.clz32(changeHigh))
-    let trailing = changeLow !== 0 ? trailingZeros(changeLow) : 32 + trailingZeros(changeHigh)
+    // The format allows at most 31 leading zeros
+    let leading = Math.min(31, Math.clz32(xorHigh))
+    let trailing = xorLow !== 0 ? trailingZeros(xorLow) : 32 + trailingZeros(xorHigh)
     // The prefix 10 keeps the window. The prefix 11 begins a new one, with its leading zeros (5 bits) and size (6).
     if (window !== noWindow && leading >= window >>> 8 && trailing >= (window & 0xff)) {
       leading = window >>> 8
       trailing = window & 0xff
-      put(bytes, at, 2, 2)
-      at += 2
+      putUpTo25Bits(bytes, position, 0b10, 2)
+      position += 2
     } else {
       window = (leading << 8) | trailing
-      put(bytes, at, 0x1800 | (leading << 6) | ((64 - leading - trailing) & 63), 13)
-      at += 13
+      const windowSize = 64 - leading - trailing
+      putUpTo25Bits(bytes, position, (0b11 << 11) | (leading << 6) | (windowSize & 63), 2 + 5 + 6)
+      position += 2 + 5 + 6
     }
-    // the changed bits, moved to the left end of 64 bits, and from there to the right by the bits that the first byte
-    // has already
-    const upper = leading === 0 ? changeHigh : (changeHigh << leading) | (changeLow >>> (32 - leading))
-    const lower = changeLow << leading
-    const used = at & 7
-    let byte = at >>> 3
-    bytes[byte] = bytes[byte]! | (upper >>> (24 + used))
-    bytes[++byte] = upper >>> (16 + used)
-    bytes[++byte] = upper >>> (8 + used)
-    bytes[++byte] = upper >>> used
-    bytes[++byte] = (upper << (8 - used)) | (lower >>> (24 + used))
-    bytes[++byte] = lower >>> (16 + used)
-    bytes[++byte] = lower >>> (8 + used)
-    bytes[++byte] = lower >>> used
-    bytes[++byte] = lower << (8 - used)
-    at += 64 - leading - trailing
+
+    // `upper` and `lower` are the XOR without the window's leading zeros. These 64 bits are spread over nine bytes,
+    // after the bits that the first byte already has. Behind the window, they are all zero
+    const upper = leading === 0 ? xorHigh : (xorHigh << leading) | (xorLow >>> (32 - leading))
+    const lower = xorLow << leading
+    const usedBits = position & 7
+    let byteIndex = position >>> 3
+    bytes[byteIndex] = bytes[byteIndex]! | (upper >>> (24 + usedBits))
+    bytes[++byteIndex] = upper >>> (16 + usedBits)
+    bytes[++byteIndex] = upper >>> (8 + usedBits)
+    bytes[++byteIndex] = upper >>> usedBits
+    bytes[++byteIndex] = (upper << (8 - usedBits)) | (lower >>> (24 + usedBits))
+    bytes[++byteIndex] = lower >>> (16 + usedBits)
+    bytes[++byteIndex] = lower >>> (8 + usedBits)
+    bytes[++byteIndex] = lower >>> usedBits
+    bytes[++byteIndex] = lower << (8 - usedBits)
+    position += 64 - leading - trailing
   }
-  if (k > from) {
-    const next = count + k - from
-    states.counts[i] = next
-    bytes[base] = next >>> 8
-    bytes[base + 1] = next
-    states.positions[i] = at - start
-    states.times[i] = lastMs
-    states.deltas[i] = delta
-    states.values[i * 2] = lastHigh
-    states.values[i * 2 + 1] = lastLow
-    states.windows[i] = window
+
+  // Stores the state, and the number of samples in the chunk's header
+  if (index > from) {
+    const newCount = count + index - from
+    states.counts[chunk] = newCount
+    bytes[chunkOffset] = newCount >>> 8
+    bytes[chunkOffset + 1] = newCount
+    states.positions[chunk] = position - startBit
+    states.times[chunk] = lastMs
+    states.deltas[chunk] = delta
+    states.values[chunk * 2] = lastHigh
+    states.values[chunk * 2 + 1] = lastLow
+    states.windows[chunk] = window
   }
-  return isFull ? ~k : k
+  return isFull ? ~index : index
 }
 
 /** Writes up to 25 bits, and zeros up to the end of the fourth byte. */
-function put(bytes: Uint8Array, position: number, value: number, count: number): void {
-  const at = position >>> 3
+function putUpTo25Bits(bytes: Uint8Array, position: number, value: number, count: number): void {
+  const byteIndex = position >>> 3
   const word = value << (32 - count - (position & 7))
-  bytes[at] = bytes[at]! | (word >>> 24)
-  bytes[at + 1] = word >>> 16
-  bytes[at + 2] = word >>> 8
-  bytes[at + 3] = word
+  bytes[byteIndex] = bytes[byteIndex]! | (word >>> 24)
+  bytes[byteIndex + 1] = word >>> 16
+  bytes[byteIndex + 2] = word >>> 8
+  bytes[byteIndex + 3] = word
 }

@@ -14,13 +14,22 @@ import { PromhiveError } from '../../../core/base/errors.ts'
 const noWindow = 0xff
 /** What `pack` takes for a float: its 8 bytes, and 2 for its window. */
 const packedBytes = 10
+const littleEndian = true
+/** Enough room for a window of 64 bits at any position. */
+export const windowReserveBytes = 12
+/** In the high word of a NaN. */
+const quietBit = 0x00080000
 
-/** n floats, each with its own window of significant bits. `numbers` and `bits` are views of the same memory. */
+/**
+ * Several floats that change from sample to sample, each with its own window. `i` is the index of one of them. `bits`
+ * is the memory of `numbers` as 32-bit words: the low one of float i is at 2 × i, and the high one follows.
+ */
 export class XorValues {
   readonly numbers: Float64Array
   readonly bits: Uint32Array
   readonly #leading: Uint8Array
   readonly #trailing: Uint8Array
+
   constructor(count: number, role: 'reader' | 'writer') {
     this.numbers = new Float64Array(count)
     this.bits = new Uint32Array(this.numbers.buffer)
@@ -29,51 +38,65 @@ export class XorValues {
     // As in Prometheus, a reader starts with the whole number as the window, and a writer without a window
     if (role === 'writer') this.#leading.fill(noWindow)
   }
-  /** Writes the first number of value i, uncompressed. */
+
+  /** Writes the first value of float i, uncompressed. */
   putFirst(writer: BitWriter, i: number, value: number): void {
     this.#set(i, value)
     writer.put64(this.bits[i * 2 + 1]!, this.bits[i * 2]!, 64)
   }
+
   readFirst(reader: BitReader, i: number): void {
-    this.#leading[i] = this.#trailing[i] = 0
+    this.#leading[i] = 0
+    this.#trailing[i] = 0
     reader.bits64(64)
     this.bits[i * 2] = reader.low
     this.bits[i * 2 + 1] = reader.high
   }
+
   put(writer: BitWriter, i: number, value: number): void {
     const highBefore = this.bits[i * 2 + 1]!
     const lowBefore = this.bits[i * 2]!
     this.#set(i, value)
-    const high = highBefore ^ this.bits[i * 2 + 1]!
-    const low = lowBefore ^ this.bits[i * 2]!
-    if ((high | low) === 0) {
-      writer.put(0, 1)
+    const xorHigh = highBefore ^ this.bits[i * 2 + 1]!
+    const xorLow = lowBefore ^ this.bits[i * 2]!
+    if ((xorHigh | xorLow) === 0) {
+      writer.put(0b0, 1)
       return
     }
-    const leading = Math.min(31, Math.clz32(high))
-    const trailing = low !== 0 ? trailingZeros(low) : 32 + trailingZeros(high)
-    if (this.#leading[i] !== noWindow && leading >= this.#leading[i]! && trailing >= this.#trailing[i]!)
-      writer.put(2, 2)
-    else {
-      writer.put(0x1800 | (leading << 6) | ((64 - leading - trailing) & 63), 13)
+
+    // The format allows at most 31 leading zeros
+    const leading = Math.min(31, Math.clz32(xorHigh))
+    const trailing = xorLow !== 0 ? trailingZeros(xorLow) : 32 + trailingZeros(xorHigh)
+    const fitsWindow = this.#leading[i] !== noWindow && leading >= this.#leading[i]! && trailing >= this.#trailing[i]!
+    if (fitsWindow) {
+      writer.put(0b10, 2)
+    } else {
+      // A new window has 5 bits for its leading zeros, and 6 for its size, where 0 means 64
+      const size = 64 - leading - trailing
+      writer.put((0b11 << 11) | (leading << 6) | (size & 63), 2 + 5 + 6)
       this.#leading[i] = leading
       this.#trailing[i] = trailing
     }
-    writer.reserve(12)
+
+    writer.reserve(windowReserveBytes)
     writer.position = putWindow(
       writer.bytes,
       writer.position,
-      high,
-      low,
+      xorHigh,
+      xorLow,
       this.#trailing[i]!,
       64 - this.#leading[i]! - this.#trailing[i]!,
     )
   }
+
   read(reader: BitReader, i: number): void {
-    if (reader.bit() === 0) return
-    if (reader.bit() === 1) readWindow(reader, this.#leading, this.#trailing, i)
+    const hasChanged = reader.bit() === 1
+    if (!hasChanged) return
+    const hasNewWindow = reader.bit() === 1
+    if (hasNewWindow) readWindow(reader, this.#leading, this.#trailing, i)
     readWithin(reader, this.bits, this.#leading[i]!, this.#trailing[i]!, i)
   }
+
   /**
    * Saves the first `count` values with their windows. As bits, because a NaN may change when it passes through a
    * number.
@@ -82,28 +105,31 @@ export class XorValues {
     into.reserve(count * 2)
     const { view } = into
     for (let i = 0, { at } = into; i < count; i++, at += packedBytes) {
-      view.setUint32(at, this.bits[i * 2]!, true)
-      view.setUint32(at + 4, this.bits[i * 2 + 1]!, true)
+      view.setUint32(at, this.bits[i * 2]!, littleEndian)
+      view.setUint32(at + 4, this.bits[i * 2 + 1]!, littleEndian)
       view.setUint8(at + 8, this.#leading[i]!)
       view.setUint8(at + 9, this.#trailing[i]!)
     }
     into.at += count * packedBytes
   }
+
   unpack(from: PackedNumbers, count: number): void {
     const { view } = from
     for (let i = 0, { at } = from; i < count; i++, at += packedBytes) {
-      this.bits[i * 2] = view.getUint32(at, true)
-      this.bits[i * 2 + 1] = view.getUint32(at + 4, true)
+      this.bits[i * 2] = view.getUint32(at, littleEndian)
+      this.bits[i * 2 + 1] = view.getUint32(at + 4, littleEndian)
       this.#leading[i] = view.getUint8(at + 8)
       this.#trailing[i] = view.getUint8(at + 9)
     }
     from.at += count * packedBytes
   }
-  /** Restores the exact bits of a staleness marker, whose quiet bit may have been set as it passed through a number. */
+
+  /** Stores a value. A staleness marker gets its exact bits back: passing it as a number may have set its quiet bit. */
   #set(i: number, value: number): void {
     this.numbers[i] = value
-    if (this.bits[i * 2] === staleLow && (this.bits[i * 2 + 1]! & ~0x00080000) >>> 0 === staleHigh)
-      this.bits[i * 2 + 1] = staleHigh
+    if (this.bits[i * 2] !== staleLow) return
+    const highWithoutQuietBit = (this.bits[i * 2 + 1]! & ~quietBit) >>> 0
+    if (highWithoutQuietBit === staleHigh) this.bits[i * 2 + 1] = staleHigh
   }
 }
 
@@ -126,6 +152,7 @@ export function readWithin(reader: BitReader, bits: Uint32Array, leading: number
   const size = 64 - leading - trailing
   reader.bits64(size)
   const { high, low } = reader
+  // Shifts the bits left by `trailing`, across the two words
   if (trailing === 0) {
     bits[i * 2] = bits[i * 2]! ^ low
     bits[i * 2 + 1] = bits[i * 2 + 1]! ^ high

@@ -5,6 +5,9 @@
 //
 //   ΔΔt   0  none     10 + 14 bits     110 + 17     1110 + 20     1111 + 64
 //   xor   0  same value     10 + bits within the window before     11 + leading zeros <5> + bit count <6> (0 = 64) + bits
+//
+// A value is stored as its XOR with the previous one. The window is the part of that XOR which is written, given by its
+// numbers of leading and trailing zeros. ΔΔt is the change of the interval between samples.
 import { assert } from '../../../core/base/assert.ts'
 import { PromhiveError } from '../../../core/base/errors.ts'
 import type { SampleColumns } from '../../../core/model/samples.ts'
@@ -20,7 +23,7 @@ let scratchView = new DataView(scratch.buffer)
 /** Bytes that must follow a chunk for `decodeXorWithin`. */
 export const lookAheadBytes = 32
 
-function intoScratch(chunk: Uint8Array): void {
+function copyToScratch(chunk: Uint8Array): void {
   if (chunk.length + lookAheadBytes > scratch.length) {
     scratch = new Uint8Array(chunk.length * 2 + lookAheadBytes)
     scratchView = new DataView(scratch.buffer)
@@ -34,10 +37,13 @@ const exponentBits = 0x7ff00000
 
 /** Times within ±2^51 take at most 8 bytes. */
 const timeBytesMax = 8
+/** The header is the number of samples, in 16 bits. */
+const headerBytes = 2
+const samplesMax = 0xffff
 
 /** Number of samples in a chunk. Not for histograms with start times (encodings 5 and 6), which have it elsewhere. */
 export function chunkSampleCount(chunk: Uint8Array): number {
-  if (chunk.length < 2) throw new PromhiveError('DECODE', `cannot decode chunk: it has ${chunk.length} bytes`)
+  if (chunk.length < headerBytes) throw new PromhiveError('DECODE', `cannot decode chunk: it has ${chunk.length} bytes`)
   return (chunk[0]! << 8) | chunk[1]!
 }
 
@@ -47,7 +53,7 @@ export function chunkSampleCount(chunk: Uint8Array): number {
  * @param chunk only the data, without length, encoding byte and checksum.
  */
 export function decodeXor(chunk: Uint8Array, startMs: number, endMs: number, into: SampleColumns): void {
-  intoScratch(chunk)
+  copyToScratch(chunk)
   decodeXorWithin(scratch, scratchView, 0, chunk.length, startMs, endMs, into)
 }
 
@@ -56,9 +62,9 @@ export type XorPlace = { samples: number; position: number; delta: number; leadi
 
 /**
  * Like decodeXor, for a chunk that is followed by at least `lookAheadBytes` other bytes, whose content does not matter.
- * `view` is a view of `bytes`.
- * @param place decoding continues there, and updates it. If it is not at the chunk's start, `into` ends with the last
- * sample before it.
+ * The chunk is the `length` bytes from `start` on, and `view` is a view of `bytes`.
+ * @param place where an earlier call has stopped. Decoding continues there, and updates it. Unless it is at the chunk's
+ * start, `into` must end with the last sample that was decoded.
  */
 export function decodeXorWithin(
   bytes: Uint8Array,
@@ -70,229 +76,251 @@ export function decodeXorWithin(
   into: SampleColumns,
   place: XorPlace | null = null,
 ): void {
-  if (length < 2) throw new PromhiveError('DECODE', `cannot decode chunk: it has ${length} bytes`)
+  if (length < headerBytes) throw new PromhiveError('DECODE', `cannot decode chunk: it has ${length} bytes`)
   const count = (bytes[start]! << 8) | bytes[start + 1]!
   if (count === 0) return
   into.reserve(count)
   const lengthBefore = into.length
   const { times, bits } = into
-  // Each sample is written at index `n`, which advances only if the sample is in the range. `at` counts bytes, and
-  // `position` bits. The value is kept as its two 32-bit words, `high` and `low`.
-  let n = lengthBefore
+  // Each sample is written at this index, which advances only if the sample is in the range
+  let outIndex = lengthBefore
 
-  const end = (start + length) * 8
-  let at = start + 2
-  let position = at * 8
+  const endBit = (start + length) * 8
+  let byteIndex = start + headerBytes
+  // In bits
+  let position = byteIndex * 8
   let time = 0
   let delta = 0
+  // The value, as its two 32-bit words. `bits` has them at 2 × index, the low one first
   let high = 0
   let low = 0
   // The window of significant bits. Like Prometheus' reader, this one starts with 0 and 0 until the first window is
   // read
   let leading = 0
   let trailing = 0
-  const next = place === null || place.samples === 0 ? 1 : place.samples
+
+  // The loop below begins with this sample. The one before it is restored or decoded here
+  const firstSample = place === null || place.samples === 0 ? 1 : place.samples
   if (place !== null && place.samples > 0) {
     ;({ delta, leading, trailing } = place)
     position += place.position
-    at = position >>> 3
-    time = times[n - 1]!
-    high = bits[n * 2 - 1]! | 0
-    low = bits[n * 2 - 2]! | 0
+    byteIndex = position >>> 3
+    time = times[outIndex - 1]!
+    high = bits[outIndex * 2 - 1]! | 0
+    low = bits[outIndex * 2 - 2]! | 0
   } else {
-    // The first sample and the first delta begin and end at whole bytes
+    // The first sample and the first delta begin and end at whole bytes.
+    // The time is a varint in zig-zag form, where 0, 1, 2, 3, … stand for 0, −1, 1, −2, …
     let zigzag = 0
     for (let scale = 1; ; scale *= 128) {
-      const byte = bytes[at++]!
+      const byte = bytes[byteIndex++]!
       zigzag += (byte & 0x7f) * scale
       if (byte < 128) break
-      if (at === start + 2 + timeBytesMax) throw broken('the first time is out of range')
+      if (byteIndex === start + headerBytes + timeBytesMax) throw decodeError('the first time is out of range')
     }
     const half = Math.floor(zigzag / 2)
     time = zigzag === half * 2 ? half : -half - 1
-    high = view.getInt32(at)
-    low = view.getInt32(at + 4)
-    at += 8
-    position = at * 8
-    if (position > end) throw broken(`sample 0 of ${count} ends at bit ${position - start * 8} of ${length * 8}`)
-    times[n] = time
-    bits[n * 2] = low
-    bits[n * 2 + 1] = high
+    high = view.getInt32(byteIndex)
+    low = view.getInt32(byteIndex + 4)
+    byteIndex += 8
+    position = byteIndex * 8
+    if (position > endBit)
+      throw decodeError(`sample 0 of ${count} ends at bit ${position - start * 8} of ${length * 8}`)
+    times[outIndex] = time
+    bits[outIndex * 2] = low
+    bits[outIndex * 2 + 1] = high
     if (time > endMs) return
-    if (time >= startMs) n++
+    if (time >= startMs) outIndex++
   }
 
-  samples: for (let i = next; i < count; i++) {
-    // Here, `window` is the input's next bits, from the top, so it is negative if the next bit is 1. At least 25 of
-    // them are valid: the part for the time takes 24 at most, and the part for the value (13) is read anew if needed
-    let window: number
+  samples: for (let i = firstSample; i < count; i++) {
+    // The input's next bits, from the top, so this is negative if the next bit is 1. At least 25 of them are valid.
+    // That is enough for a ΔΔt of up to 24 bits, after which it is read again for the up to 13 bits that begin a value
+    let nextBits: number
     if (i === 1) {
-      const from = at
+      const deltaStart = byteIndex
       for (let scale = 1; ; scale *= 128) {
-        const byte = bytes[at++]!
+        const byte = bytes[byteIndex++]!
         delta += (byte & 0x7f) * scale
         if (byte < 128) break
-        if (at === from + timeBytesMax) throw broken('the second time is out of range')
+        if (byteIndex === deltaStart + timeBytesMax) throw decodeError('the second time is out of range')
       }
-      position = at * 8
-      window = view.getInt32(position >>> 3) << (position & 7)
+      position = byteIndex * 8
+      nextBits = view.getInt32(position >>> 3) << (position & 7)
     } else {
-      window = view.getInt32(position >>> 3) << (position & 7)
-      if (window >>> 30 === 0) {
-        // A series with a steady interval and value takes two bits a sample: handles a whole run of them at once.
-        // At least 24 zero bits follow, so the run may reach beyond this word.
-        const isLong = window >>> 8 === 0
-        const zeros = isLong ? zeroBits(view, position, end) : Math.clz32(window)
-        const last = Math.min(count, i + (zeros >>> 1))
-        position += (last - i) * 2
-        if (position > end)
-          throw broken(`sample ${last - 1} of ${count} ends at bit ${position - start * 8} of ${length * 8}`)
-        const lastTime = time + (last - i) * delta
-        if (delta >= 0 && lastTime < startMs && lastTime <= endMs) {
+      nextBits = view.getInt32(position >>> 3) << (position & 7)
+      if (nextBits >>> 30 === 0) {
+        // A series with a steady interval and value takes two zero bits a sample. A whole run is handled at once.
+        // It is long if at least 24 zero bits follow, and may then reach beyond this word.
+        const isLong = nextBits >>> 8 === 0
+        const zeros = isLong ? countZeroBits(view, position, endBit) : Math.clz32(nextBits)
+        const runEnd = Math.min(count, i + (zeros >>> 1))
+        position += (runEnd - i) * 2
+        if (position > endBit)
+          throw decodeError(`sample ${runEnd - 1} of ${count} ends at bit ${position - start * 8} of ${length * 8}`)
+        const lastTime = time + (runEnd - i) * delta
+        const endsByRangeEnd = delta >= 0 && lastTime <= endMs
+        if (endsByRangeEnd && lastTime < startMs) {
+          // The whole run is before the range
           time = lastTime
-          i = last
-        } else if (
-          isLong &&
-          delta >= 0 &&
-          time >= startMs &&
-          lastTime <= endMs &&
-          (high & exponentBits) !== exponentBits
-        ) {
-          // Not for NaN, because a staleness marker must be copied as bits
-          n = repeatLast(into, n, last - i, delta)
+          i = runEnd
+        } else if (isLong && endsByRangeEnd && time >= startMs && (high & exponentBits) !== exponentBits) {
+          // The whole run is within the range. NaN is left to the loop below, which copies a staleness marker as bits
+          outIndex = repeatLast(into, outIndex, runEnd - i, delta)
           time = lastTime
-          i = last
+          i = runEnd
         }
-        for (; i < last; i++) {
+        for (; i < runEnd; i++) {
           time += delta
           if (time > endMs) break samples
-          times[n] = time
-          bits[n * 2] = low
-          bits[n * 2 + 1] = high
-          if (time >= startMs) n++
+          times[outIndex] = time
+          bits[outIndex * 2] = low
+          bits[outIndex * 2 + 1] = high
+          if (time >= startMs) outIndex++
         }
+        // Undoes the increment of the outer loop
         i--
         continue
       }
-      if (window >= 0) {
+
+      // ΔΔt. The prefix ends at its first zero bit. Bits above half of their range stand for a negative number
+      if (nextBits >= 0) {
         position++
-        window <<= 1
+        nextBits <<= 1
       } else {
-        if ((window & 0x40000000) === 0) {
-          const raw = (window << 2) >>> 18
-          delta += raw > 0x2000 ? raw - 0x4000 : raw
-          position += 16
-        } else if ((window & 0x20000000) === 0) {
-          const raw = (window << 3) >>> 15
-          delta += raw > 0x10000 ? raw - 0x20000 : raw
-          position += 20
-        } else if ((window & 0x10000000) === 0) {
-          const raw = (window << 4) >>> 12
-          delta += raw > 0x80000 ? raw - 0x100000 : raw
-          position += 24
+        if ((nextBits & (1 << 30)) === 0) {
+          // 10, and 14 bits
+          const raw = (nextBits << 2) >>> (32 - 14)
+          delta += raw > 2 ** 13 ? raw - 2 ** 14 : raw
+          position += 2 + 14
+        } else if ((nextBits & (1 << 29)) === 0) {
+          // 110, and 17 bits
+          const raw = (nextBits << 3) >>> (32 - 17)
+          delta += raw > 2 ** 16 ? raw - 2 ** 17 : raw
+          position += 3 + 17
+        } else if ((nextBits & (1 << 28)) === 0) {
+          // 1110, and 20 bits
+          const raw = (nextBits << 4) >>> (32 - 20)
+          delta += raw > 2 ** 19 ? raw - 2 ** 20 : raw
+          position += 4 + 20
         } else {
+          // 1111, and 64 bits
           position += 4
-          at = position >>> 3
+          byteIndex = position >>> 3
           const shift = position & 7
-          const upper = (view.getInt32(at) << shift) | (bytes[at + 4]! >>> (8 - shift))
-          const lower = (view.getInt32(at + 4) << shift) | (bytes[at + 8]! >>> (8 - shift))
-          delta += upper * 4294967296 + (lower >>> 0)
+          const upper = (view.getInt32(byteIndex) << shift) | (bytes[byteIndex + 4]! >>> (8 - shift))
+          const lower = (view.getInt32(byteIndex + 4) << shift) | (bytes[byteIndex + 8]! >>> (8 - shift))
+          delta += upper * 2 ** 32 + (lower >>> 0)
           position += 64
         }
-        window = view.getInt32(position >>> 3) << (position & 7)
+        nextBits = view.getInt32(position >>> 3) << (position & 7)
       }
     }
     time += delta
 
-    if (window >= 0) position++
+    // The value. The prefix 0 leaves it unchanged
+    if (nextBits >= 0) position++
     else {
-      let size: number
-      if ((window & 0x40000000) === 0) {
+      let windowSize: number
+      if ((nextBits & (1 << 30)) === 0) {
+        // 10: the window stays
         position += 2
-        size = 64 - leading - trailing
+        windowSize = 64 - leading - trailing
       } else {
-        leading = (window >>> 25) & 31
-        size = (window >>> 19) & 63
-        if (size === 0) size = 64
-        trailing = 64 - leading - size
-        if (trailing < 0) throw broken(`value ${i} has ${leading} leading zeros and ${size} bits`)
-        position += 13
+        // 11: a new window, with 5 bits for its leading zeros and 6 for its size
+        leading = (nextBits >>> 25) & 31
+        windowSize = (nextBits >>> 19) & 63
+        if (windowSize === 0) windowSize = 64
+        trailing = 64 - leading - windowSize
+        if (trailing < 0) throw decodeError(`value ${i} has ${leading} leading zeros and ${windowSize} bits`)
+        position += 2 + 5 + 6
       }
-      at = position >>> 3
+
+      // Reads the bits of the window, and flips them in the value. One read gives at least 25 valid bits
+      byteIndex = position >>> 3
       const shift = position & 7
-      let first = view.getInt32(at) << shift
-      if (size > 25) first |= bytes[at + 4]! >>> (8 - shift)
-      if (size <= 32) {
-        const part = first >>> (32 - size)
+      let firstWord = view.getInt32(byteIndex) << shift
+      if (windowSize > 25) firstWord |= bytes[byteIndex + 4]! >>> (8 - shift)
+      if (windowSize <= 32) {
+        const part = firstWord >>> (32 - windowSize)
         if (trailing >= 32) high ^= part << (trailing - 32)
         else {
           low ^= part << trailing
           if (trailing > 0) high ^= part >>> (32 - trailing)
         }
       } else {
-        const second = (view.getInt32(at + 4) << shift) | (bytes[at + 8]! >>> (8 - shift))
+        const secondWord = (view.getInt32(byteIndex + 4) << shift) | (bytes[byteIndex + 8]! >>> (8 - shift))
         // The bits as a 64-bit number that starts at its top, shifted right by the leading zeros.
         // The end of the window cuts off what is below them
-        const upper = leading === 0 ? first : first >>> leading
-        let lower = leading === 0 ? second : (second >>> leading) | (first << (32 - leading))
+        const upper = leading === 0 ? firstWord : firstWord >>> leading
+        let lower = leading === 0 ? secondWord : (secondWord >>> leading) | (firstWord << (32 - leading))
         if (trailing > 0) lower = (lower >>> trailing) << trailing
         high ^= upper
         low ^= lower
       }
-      position += size
+      position += windowSize
     }
-    if (position > end) throw broken(`sample ${i} of ${count} ends at bit ${position - start * 8} of ${length * 8}`)
+
+    if (position > endBit)
+      throw decodeError(`sample ${i} of ${count} ends at bit ${position - start * 8} of ${length * 8}`)
     if (time > endMs) break
-    times[n] = time
-    bits[n * 2] = low
-    bits[n * 2 + 1] = high
-    if (time >= startMs) n++
+    times[outIndex] = time
+    bits[outIndex * 2] = low
+    bits[outIndex * 2 + 1] = high
+    if (time >= startMs) outIndex++
   }
-  if (time > chunkTimeMax || time < -chunkTimeMax || delta > 2 * chunkTimeMax || delta < -2 * chunkTimeMax)
-    throw broken(`time ${time} is out of range`)
+
+  const isTimeTooLarge = time > chunkTimeMax || time < -chunkTimeMax
+  const isDeltaTooLarge = delta > 2 * chunkTimeMax || delta < -2 * chunkTimeMax
+  if (isTimeTooLarge || isDeltaTooLarge) throw decodeError(`time ${time} is out of range`)
+
   if (place !== null) {
     place.samples = count
-    place.position = position - (start + 2) * 8
+    place.position = position - (start + headerBytes) * 8
     place.delta = delta
     place.leading = leading
     place.trailing = trailing
   }
-  into.length = n
-  if (into.histograms !== null) for (let i = lengthBefore; i < n; i++) into.histograms[i] = null
-  if (into.startTimes !== null) into.startTimes.fill(0, lengthBefore, n)
+  into.length = outIndex
+  if (into.histograms !== null) for (let i = lengthBefore; i < outIndex; i++) into.histograms[i] = null
+  if (into.startTimes !== null) into.startTimes.fill(0, lengthBefore, outIndex)
 }
 
 /** The number of zero bits from `position` on. Stops counting soon after `end`. */
-function zeroBits(view: DataView, position: number, end: number): number {
-  for (let at = position; ; at += 24) {
-    const zeros = Math.min(24, Math.clz32(view.getInt32(at >>> 3) << (at & 7)))
-    if (zeros < 24 || at >= end) return at + zeros - position
+function countZeroBits(view: DataView, position: number, end: number): number {
+  for (let wordPosition = position; ; wordPosition += 24) {
+    const zeros = Math.min(24, Math.clz32(view.getInt32(wordPosition >>> 3) << (wordPosition & 7)))
+    if (zeros < 24 || wordPosition >= end) return wordPosition + zeros - position
   }
 }
 
-/** Repeats the value of sample `n − 1` at a steady interval. Returns the index after the new samples. */
-function repeatLast({ times, values }: SampleColumns, n: number, count: number, delta: number): number {
-  const value = values[n - 1]!
-  const end = n + count
-  for (let time = times[n - 1]!; n < end; n++) {
-    times[n] = time += delta
-    values[n] = value
+/** Repeats the value of sample `outIndex − 1` at a steady interval. Returns the index after the new samples. */
+function repeatLast({ times, values }: SampleColumns, outIndex: number, count: number, delta: number): number {
+  const value = values[outIndex - 1]!
+  const end = outIndex + count
+  for (let time = times[outIndex - 1]!; outIndex < end; outIndex++) {
+    time += delta
+    times[outIndex] = time
+    values[outIndex] = value
   }
   return end
 }
 
-function broken(why: string): PromhiveError {
+function decodeError(why: string): PromhiveError {
   return new PromhiveError('DECODE', `cannot decode XOR chunk: ${why}`)
 }
 
-/** The encoder's state, for one chunk with the index 0. */
-const encoding = new XorStates(1)
+/** The encoder writes a single chunk, at the start of `output`. */
+const encoderState = new XorStates(1)
+const onlyChunk = 0
+const chunkOffset = 0
 let output = new Uint8Array(4096)
 
 /**
  * Encodes samples [from, to) of the columns as one chunk, at most 65,535 samples. The staleness marker is written with
  * its exact bits.
- *   times  Float64Array  ms, integers      bits  Uint32Array over the buffer of the values column
+ * @param times integers, in ms.
+ * @param bits each value as two 32-bit words, the low one first.
  */
 export function encodeXor(times: Float64Array, bits: Uint32Array, from: number, to: number): Uint8Array {
   return encodeXorView(times, bits, from, to).slice()
@@ -300,16 +328,32 @@ export function encodeXor(times: Float64Array, bits: Uint32Array, from: number, 
 
 /** Like `encodeXor`, but returns a view that is valid until the next call of either function. */
 export function encodeXorView(times: Float64Array, bits: Uint32Array, from: number, to: number): Uint8Array {
-  assert(to - from <= 0xffff, 'XOR chunk is full')
-  const need = (to - from + 1) * xorSampleBytesMax + 2
-  if (output.length < need) output = new Uint8Array(need)
-  else output.fill(0, 0, encoding.byteLength(0))
-  encoding.clear(0)
+  assert(to - from <= samplesMax, 'XOR chunk is full')
+  const neededBytes = (to - from + 1) * xorSampleBytesMax + headerBytes
+  if (output.length < neededBytes) output = new Uint8Array(neededBytes)
+  else output.fill(0, 0, encoderState.byteLength(onlyChunk))
+  encoderState.clear(onlyChunk)
+
   for (let i = from; i < to;) {
     // The fast path takes as many samples as it can, and `appendXor` the one at which it has stopped
-    const next = appendXorRun(encoding, 0, output, 0, output.length, times, bits, i, to, chunkTimeMax)
-    if (next > i) i = next
-    else appendXor(encoding, 0, output, 0, times, bits, i++)
+    const next = appendXorRun(
+      encoderState,
+      onlyChunk,
+      output,
+      chunkOffset,
+      output.length,
+      times,
+      bits,
+      i,
+      to,
+      chunkTimeMax,
+    )
+    if (next > i) {
+      i = next
+    } else {
+      appendXor(encoderState, onlyChunk, output, chunkOffset, times, bits, i)
+      i++
+    }
   }
-  return output.subarray(0, encoding.byteLength(0))
+  return output.subarray(0, encoderState.byteLength(onlyChunk))
 }

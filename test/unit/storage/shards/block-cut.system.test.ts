@@ -83,8 +83,8 @@ function shardWithSamples(hasLate) {
   const target = {
     directory: '/data',
     chunkRangeMs,
-    present: (ulid) => blocks.has(ulid),
-    written: (ulid) =>
+    isPresent: (ulid) => blocks.has(ulid),
+    onWritten: (ulid) =>
       disk.exists(`/data/${ulid}`) && blocks.set(ulid, BlockReader.open(disk, new PageCache(0), `/data/${ulid}`)),
     hints: () => [],
   }
@@ -93,19 +93,19 @@ function shardWithSamples(hasLate) {
 }
 
 const cuts = {
-  'the oldest window': ({ cut, shard, target }) => cut.oldestWindow(shard, target),
-  'late samples': ({ cut, shard, target }) => cut.lateSamples(shard, target),
+  'the oldest window': ({ cut, shard, target }) => cut.cutOldestWindow(shard, target),
+  'late samples': ({ cut, shard, target }) => cut.cutLateSamples(shard, target),
   'stale series': ({ cut, shard, target, apply }) => {
     apply((builder) => [1, 2, 3].forEach((ref) => builder.release(ref)))
     shard.retiring = new Set(shard.members())
-    return cut.staleSeries(shard, new Set(shard.retiring), shard.applied, target, 'stale series')
+    return cut.cutStaleSeries(shard, new Set(shard.retiring), shard.applied, target, 'stale series')
   },
 }
 
 /** Each frees chunks or series numbers, which a new series then takes. */
 const events = {
   'a deletion': ({ remove }) => remove(2, 50, 250),
-  'another cut of late samples': ({ cut, shard, target }) => finishSteps(cut.lateSamples(shard, target)),
+  'another cut of late samples': ({ cut, shard, target }) => finishSteps(cut.cutLateSamples(shard, target)),
   'the removal of a series': ({ shard, remove, apply }) => {
     remove(2, 0, nowMs)
     apply((builder) => builder.release(2))

@@ -6,7 +6,7 @@ import { msgpackCodec } from '../../../../../protocols/msgpack.ts'
 import { crc32c } from '../../../../core/base/crc32c.ts'
 import { unlessAbsent } from '../../../../core/base/file-errors.ts'
 import { replaceFile, type Disk } from '../../../../core/ports/disk.ts'
-import { corrupt } from '../../../tsdb/block/corrupt.ts'
+import { corrupt, fileStart } from '../../../tsdb/block/corrupt.ts'
 import type { HintedRecord } from '../../shared/operations.ts'
 
 export type Checkpoint = Readonly<{
@@ -42,6 +42,7 @@ export function readCheckpoint(disk: Disk, directory: string): Checkpoint | null
   if (bytes === null) return null
 
   const body = bytes.subarray(checksumBytes)
-  if (body.length === 0 || bytes.readUInt32LE() !== crc32c(body)) throw corrupt(path, 0, 'its checksum does not match')
+  const isIntact = body.length > 0 && bytes.readUInt32LE() === crc32c(body)
+  if (!isIntact) throw corrupt(path, fileStart, 'its checksum does not match')
   return msgpackCodec().unpack(body) as Checkpoint
 }

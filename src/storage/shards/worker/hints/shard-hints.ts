@@ -60,24 +60,24 @@ export const hintsDirectory = (dataDirectory: string, shard: number): string =>
 export class ShardHints {
   readonly directory: string
   /** The regular shard, which follows the log. */
-  readonly #main: Shard
+  readonly #mainShard: Shard
   readonly #deps: ShardHintsDependencies
-  readonly #job: string
+  readonly #jobName: string
   /** Both oldest first. The last head is the open one. */
   readonly #heads: HeadLayer[] = []
   readonly #blocks: BlockLayer[] = []
   /** Starts writing the newest frozen head. */
-  #timer: Timer | null = null
+  #writeTimer: Timer | null = null
   /** By publisher: the wall time at which its last hint arrived. */
-  #arrivals = new Map<number, number>()
+  #arrivalMsByPublisher = new Map<number, number>()
   /** The monotonic time at which the open head got its last record; null while it has none. */
   #appliedMs: number | null = null
 
-  constructor(main: Shard, deps: ShardHintsDependencies) {
-    this.#main = main
+  constructor(mainShard: Shard, deps: ShardHintsDependencies) {
+    this.#mainShard = mainShard
     this.#deps = deps
-    this.directory = hintsDirectory(deps.setup.dataDirectory, main.id)
-    this.#job = `hints ${main.id}`
+    this.directory = hintsDirectory(deps.setup.dataDirectory, mainShard.id)
+    this.#jobName = `hints ${mainShard.id}`
     this.#addHead()
   }
 
@@ -99,7 +99,7 @@ export class ShardHints {
 
   /** Whether all hints are in the open head, where they can still be changed. */
   get isOneHead(): boolean {
-    return this.#heads.length + this.#blocks.length === 1
+    return this.#heads.length === 1 && this.#blocks.length === 0
   }
 
   /** Whether all hints are in blocks, which another worker or process can load. */
@@ -107,9 +107,12 @@ export class ShardHints {
     return this.#heads.length === 1 && this.#appliedMs === null
   }
 
-  /** A checkpoint of an older release has no such times. The end of the newest block then stands in. */
+  /**
+   * When a writer's last hint arrived. The checkpoint of an older release lacks these times, and the end of the newest
+   * block is then used instead.
+   */
   lastArrivalMs(publisher: number): number {
-    return this.#arrivals.get(publisher) ?? largest(this.blocks.map(({ meta }) => meta.maxTime))
+    return this.#arrivalMsByPublisher.get(publisher) ?? largest(this.blocks.map(({ meta }) => meta.maxTime))
   }
 
   /** Opens the blocks of an earlier process, and removes its other files. Throws the errors of the disk. */
@@ -117,50 +120,54 @@ export class ShardHints {
     const { disk, setup, openBlock } = this.#deps
     const checkpoint = readCheckpoint(disk, this.directory)
     // Hints of another hive, or from before a split of the shard, are not used
-    if (checkpoint !== null && checkpoint.hive === setup.hive && checkpoint.modulus === this.#main.modulus) {
+    const isUsable =
+      checkpoint !== null && checkpoint.hive === setup.hive && checkpoint.modulus === this.#mainShard.modulus
+    if (isUsable) {
       for (const { folder, ulid } of checkpoint.blocks)
         this.#blocks.push({ folder, users: 1, block: openBlock(`${this.directory}/${folder}/${ulid}`) })
-      this.open.continueFrom(checkpoint.announcements, null)
-      this.#arrivals = new Map(checkpoint.arrivals)
+      this.open.continueFrom(checkpoint.announcements)
+      this.#arrivalMsByPublisher = new Map(checkpoint.arrivals)
     }
 
-    const kept = new Set([checkpointName, ...this.#blocks.map(({ folder }) => folder)])
-    for (const name of disk.list(this.directory)) if (!kept.has(name)) this.#remove(name)
+    const namesInUse = new Set([checkpointName, ...this.#blocks.map(({ folder }) => folder)])
+    for (const name of disk.list(this.directory)) if (!namesInUse.has(name)) this.#remove(name)
   }
 
   apply(record: HintedRecord): void {
     const { clock } = this.#deps
     this.open.apply(record)
-    this.#arrivals.set(record.publisher, clock.nowMs())
+    this.#arrivalMsByPublisher.set(record.publisher, clock.nowMs())
     this.#appliedMs = clock.monotonicMs()
     if (this.open.isFull) this.#freeze()
   }
 
   /** Moves the hints to a block once no more arrive. */
   saveIfIdle(): void {
-    if (this.#appliedMs !== null && this.#deps.clock.monotonicMs() - this.#appliedMs >= idleMs) this.#freeze()
+    if (this.#appliedMs === null) return
+    if (this.#deps.clock.monotonicMs() - this.#appliedMs >= idleMs) this.#freeze()
   }
 
   #freeze(): void {
     const { jobs, clock } = this.#deps
-    const { open } = this
+    const frozenHead = this.open
     this.#appliedMs = null
 
     // A backlog fills heads faster than a background job writes them, so earlier frozen heads are written now
     this.#startWriting()
-    jobs.finish(this.#job)
+    jobs.finish(this.#jobName)
 
     this.#addHead()
-    this.open.continueFrom(open.announcements(), open)
+    this.open.continueFrom(frozenHead.announcements(), frozenHead)
     // Queries must not see an append that has reached only some shards, and only a head can hide such samples. So the
     // frozen head is written after the longest time for which samples are hidden
-    this.#timer = clock.after(hiveHiddenMsMax, () => this.#startWriting())
+    this.#writeTimer = clock.after(hiveHiddenMsMax, () => this.#startWriting())
   }
 
   /** Keeps the present heads and blocks readable until the returned function is called. */
   hold(): () => void {
     const layers = [...this.#heads, ...this.#blocks]
     for (const layer of layers) layer.users++
+    // Emptying the list makes a second call harmless
     return () => layers.splice(0).forEach((layer) => this.#release(layer))
   }
 
@@ -180,7 +187,7 @@ export class ShardHints {
 
   #addHead(): void {
     const { disk, clock, setup, shards, newFolder, onDamage } = this.#deps
-    const { id, head: mainHead } = this.#main
+    const { id, head: mainHead } = this.#mainShard
     const folder = newFolder()
     // Chunks that cannot be written stay in memory
     const onProblem = ({ lost, why }: ChunkStoreProblem): void => {
@@ -190,20 +197,20 @@ export class ShardHints {
     const segmentBytes = Math.min(setup.headSegmentBytes ?? Infinity, segmentBytesDefault)
     const chunks = new ChunkStore(disk, () => `${this.directory}/${folder}`, residentBytesMax, onProblem, segmentBytes)
 
-    const head = new TemporaryHead(id, this.#main, chunks, mainHead.options)
+    const head = new TemporaryHead(id, this.#mainShard, chunks, mainHead.options)
     // Lets queries hide the samples of unfinished appends
     head.shard.recent = new RecentSamples(head.shard.head, clock, { isInHive: true })
     this.#heads.push({ folder, users: 1, head })
   }
 
   #startWriting(): void {
-    this.#timer?.cancel()
-    this.#deps.jobs.start(this.#job, this.#writeFrozen(), { urgent: false })
+    this.#writeTimer?.cancel()
+    this.#deps.jobs.start(this.#jobName, this.#writeFrozen(), { urgent: false })
   }
 
   #stopWriting(): void {
-    this.#timer?.cancel()
-    this.#deps.jobs.cancel(this.#job)
+    this.#writeTimer?.cancel()
+    this.#deps.jobs.cancel(this.#jobName)
   }
 
   *#writeFrozen(): Steps {
@@ -211,7 +218,7 @@ export class ShardHints {
       while (this.#heads.length > 1) yield* this.#writeOldest()
     } catch (thrown) {
       this.#deps.log.warn(
-        { shard: this.#main.id, err: messageOf(thrown) },
+        { shard: this.#mainShard.id, err: messageOf(thrown) },
         'Cannot write hinted samples to a block: it is tried again later',
       )
     }
@@ -225,7 +232,7 @@ export class ShardHints {
     let block: BlockReader | null = null
     try {
       makeDurableDirectory(disk, path)
-      const ulid = yield* cut.whole([head.shard], path)
+      const ulid = yield* cut.writeWholeHead([head.shard], path)
       if (ulid !== null) block = openBlock(`${path}/${ulid}`)
     } finally {
       if (block === null) this.#remove(folder)
@@ -238,17 +245,19 @@ export class ShardHints {
     const blocks = this.#blocks.map((layer) => ({ folder: layer.folder, ulid: layer.block.meta.ulid }))
     writeCheckpoint(disk, this.directory, {
       hive: setup.hive ?? '',
-      modulus: this.#main.modulus,
+      modulus: this.#mainShard.modulus,
       blocks,
       announcements,
-      arrivals: [...this.#arrivals],
+      arrivals: [...this.#arrivalMsByPublisher],
     })
   }
 
   #release(layer: HeadLayer | BlockLayer): void {
-    if (--layer.users > 0) return
+    layer.users--
+    if (layer.users > 0) return
+
     // Notifies the running reads that have not called `hold`, so that they select their series again
-    this.#main.head.views.beforeRemoval()
+    this.#mainShard.head.views.beforeRemoval()
     if ('block' in layer) layer.block.close()
     else layer.head.shard.head.chunks.close()
     this.#remove(layer.folder)

@@ -21,14 +21,19 @@ const unsavedBytesMax = 512 << 10
 const recordBytes = 256
 const runBytes = 8
 
+const checksumOffset = 0
+const checksumBytes = 4
 const codec = msgpackCodec()
+
+/** The decisions on the records with offsets `from` to `until`. `bytes` estimates their memory. */
+type UnsavedDecisions = { readonly from: number; until: number; bytes: number; readonly records: RecordDecisions[] }
 
 export class DecisionJournal {
   readonly #disk: Disk
   readonly #directory: string
   readonly #log: Logger
-  /** The decisions on the records from `from` to `until`, which are in no file yet. */
-  #unsaved: { readonly from: number; until: number; bytes: number; readonly records: RecordDecisions[] } | null = null
+  /** The decisions that are in no file yet. */
+  #unsaved: UnsavedDecisions | null = null
 
   constructor(disk: Disk, directory: string, log: Logger) {
     this.#disk = disk
@@ -38,11 +43,14 @@ export class DecisionJournal {
 
   /** Must be called for each applied record. @param decisions null if all entries were stored in order. */
   add(offset: number, decisions: Uint8Array | null): void {
-    // A file covers consecutive offsets, so a gap in them begins a new one
-    if (this.#unsaved !== null && (offset !== this.#unsaved.until + 1 || this.#unsaved.bytes > unsavedBytesMax))
-      this.#saveOrDiscard()
+    if (this.#unsaved !== null) {
+      // A file covers consecutive offsets, so a gap in them begins a new one
+      const hasGap = offset !== this.#unsaved.until + 1
+      if (hasGap || this.#unsaved.bytes > unsavedBytesMax) this.#saveOrDiscard()
+    }
 
-    const unsaved = (this.#unsaved ??= { from: offset, until: offset, bytes: 0, records: [] })
+    this.#unsaved ??= { from: offset, until: offset, bytes: 0, records: [] }
+    const unsaved = this.#unsaved
     unsaved.until = offset
     if (decisions === null) return
     const runs = encodeDecisions(decisions)
@@ -62,17 +70,18 @@ export class DecisionJournal {
 
     const { from, until, bytes, records } = unsaved
     const packed = codec.pack(records)
-    const out = new ByteWriter(4 + packed.length)
-    out.u32(crc32c(packed))
-    out.raw(packed)
+    const fileBytes = new ByteWriter(checksumBytes + packed.length)
+    fileBytes.u32(crc32c(packed))
+    fileBytes.raw(packed)
 
     // The draft has a fixed name, so that crashes leave at most one temporary file
     const draft = `${this.#directory}/decisions.tmp`
     const file = this.#disk.open(draft, 'create')
     try {
-      file.write(out.written(), 0)
-      // The caller of the steps returns true if it has awaited the sync. Otherwise the sync blocks here
-      if ((yield () => file.sync()) !== true) file.syncNow()
+      file.write(fileBytes.written(), 0)
+      // Whoever runs these steps may await the sync in the background. If it does not, the sync blocks here
+      const wasSyncAwaited = yield () => file.sync()
+      if (wasSyncAwaited !== true) file.syncNow()
       // Another call has saved or discarded these decisions during the pause
       if (this.#unsaved !== unsaved) return
       this.#disk.rename(draft, this.#pathOf(from, until))
@@ -82,13 +91,13 @@ export class DecisionJournal {
     }
 
     // Decisions that were added during the pause remain unsaved
-    const later = {
+    const addedMeanwhile = {
       from: until + 1,
       until: unsaved.until,
       bytes: unsaved.bytes - bytes,
       records: recordsFrom(records, until + 1),
     }
-    this.#unsaved = unsaved.until === until ? null : later
+    this.#unsaved = unsaved.until === until ? null : addedMeanwhile
     yield* syncDirectorySteps(this.#disk, this.#directory)
   }
 
@@ -104,20 +113,18 @@ export class DecisionJournal {
     const file = decisionFiles(this.#disk, this.#directory).find(({ until }) => until >= from)
     // No file has this record, so decisions are unknown up to the next file or the unsaved ones
     if (file === undefined || file.from > from) {
-      const nextKnown = Math.min(
-        file?.from ?? Infinity,
-        unsaved !== null && unsaved.from > from ? unsaved.from : Infinity,
-      )
-      return { until: Math.min(applied, nextKnown - 1), records: null }
+      const nextUnsavedOffset = unsaved !== null && unsaved.from > from ? unsaved.from : Infinity
+      const nextKnownOffset = Math.min(file?.from ?? Infinity, nextUnsavedOffset)
+      return { until: Math.min(applied, nextKnownOffset - 1), records: null }
     }
 
-    const records = this.#try('read', () => recordsFrom(this.#readFile(this.#pathOf(file.from, file.until)), from))
+    const records = this.#tryOrLog('read', () => recordsFrom(this.#readFile(this.#pathOf(file.from, file.until)), from))
     return { until: file.until, records }
   }
 
   /** Removes the files about records that the log no longer has. `first` is the log's first offset. */
   trim(first: number): void {
-    this.#try('remove', () => {
+    this.#tryOrLog('remove', () => {
       for (const { from, until } of decisionFiles(this.#disk, this.#directory))
         if (until < first) this.#disk.remove(this.#pathOf(from, until))
     })
@@ -125,7 +132,7 @@ export class DecisionJournal {
 
   /** Whether a file has decisions on records after `last`. */
   isAhead(last: number): boolean {
-    const files = this.#try('read', () => decisionFiles(this.#disk, this.#directory)) ?? []
+    const files = this.#tryOrLog('read', () => decisionFiles(this.#disk, this.#directory)) ?? []
     return files.some(({ until }) => until > last)
   }
 
@@ -141,15 +148,14 @@ export class DecisionJournal {
 
   /** Decisions that cannot be written are dropped, and count as unknown from then on. */
   #saveOrDiscard(): void {
-    this.#try('write', () => this.save())
+    this.#tryOrLog('write', () => this.save())
     this.#unsaved = null
   }
 
   #readFile(path: string): RecordDecisions[] {
     const bytes = this.#disk.read(path)
-    if (bytes.length <= 4 || new DataView(bytes.buffer, bytes.byteOffset).getUint32(0, true) !== crc32c(bytes, 4))
-      throw corrupt(path, 0, 'checksum does not match')
-    return codec.unpack(bytes.subarray(4)) as RecordDecisions[]
+    if (!hasValidChecksum(bytes)) throw corrupt(path, checksumOffset, 'checksum does not match')
+    return codec.unpack(bytes.subarray(checksumBytes)) as RecordDecisions[]
   }
 
   #pathOf(from: number, until: number): string {
@@ -157,7 +163,7 @@ export class DecisionJournal {
   }
 
   /** A failure must not end the worker, because remote write can send records without their decisions. */
-  #try<T>(verb: string, action: () => T): T | null {
+  #tryOrLog<T>(verb: string, action: () => T): T | null {
     try {
       return action()
     } catch (thrown) {
@@ -170,6 +176,14 @@ export class DecisionJournal {
   }
 }
 
+function hasValidChecksum(bytes: Uint8Array): boolean {
+  if (bytes.length <= checksumBytes) return false
+  const littleEndian = true
+  const storedChecksum = new DataView(bytes.buffer, bytes.byteOffset).getUint32(checksumOffset, littleEndian)
+  return storedChecksum === crc32c(bytes, checksumBytes)
+}
+
+/** The records whose offset is at least `from`. */
 function recordsFrom(records: readonly RecordDecisions[], from: number): RecordDecisions[] {
   return records.slice(records.findLastIndex(([offset]) => offset < from) + 1)
 }

@@ -2,8 +2,8 @@
 // records must store the same samples as those releases did.
 //
 // A step is the series' estimated scrape interval, and `spacingSteps` and `reachSteps` are distances of about half a
-// step. `judged` is a first verdict on the sample: `late` if it is from the server that sent the newest stored sample,
-// and `inGap` if it lies in the series' last gap. `isMarker` says that it is a staleness marker.
+// step. `sampleVerdict` is a first judgement of the sample: `late` if it is from the server that sent the newest stored
+// sample, and `inGap` if it lies in the series' last gap. `isMarker` says that it is a staleness marker.
 import { reachSteps, shortStepMs, spacingSteps } from '../../../../ingest/ha-pairs/series-rule.ts'
 import { verdict } from '../../../../ingest/ha-pairs/series-state.ts'
 import { unknownStepMs } from '../../../../ingest/ha-pairs/timing.ts'
@@ -14,30 +14,38 @@ import { isInHead, type StoredShard } from './nearby-samples.ts'
 export function fillsGapWithoutElection(
   { head, minTime }: StoredShard,
   bounds: Bounds,
-  judged: number,
+  sampleVerdict: number,
   series: number,
   timeMs: number,
   isMarker: boolean,
 ): boolean {
   const { stepMs, newestMs } = head.replicas.load(series)
-  if (timeMs < bounds.oldestMs || (isMarker && judged !== verdict.late)) return false
-  if (timeMs + stepMs / 2 >= newestMs) return false
+  const isFromActiveServer = sampleVerdict === verdict.late
+  if (timeMs < bounds.oldestMs) return false
+  if (isMarker && !isFromActiveServer) return false
+
+  // The sample fills a gap if no stored sample is within half a step of it
+  const startMs = timeMs - stepMs / 2
+  const endMs = timeMs + stepMs / 2
+  if (endMs >= newestMs) return false
   // Nearby samples may have left the head, so the search below would prove nothing
-  if (timeMs - stepMs / 2 < Math.max(bounds.minValidMs, minTime)) return judged === verdict.late
-  return !isInHead(head, series, timeMs - stepMs / 2, timeMs + stepMs / 2)
+  if (startMs < Math.max(bounds.minValidMs, minTime)) return isFromActiveServer
+  return !isInHead(head, series, startMs, endMs)
 }
 
 /** Releases 0.3 to 0.8, for a sample of the elected server: see src/ingest/ha-pairs/older-elected-rule.ts. */
 export function fillsGapByEstimatedStep(
   { head }: StoredShard,
-  judged: number,
+  sampleVerdict: number,
   series: number,
   timeMs: number,
   isMarker: boolean,
 ): boolean {
   const { learnedStepMs, hasPartner } = head.replicas.load(series)
-  const stepMs = learnedStepMs || (isMarker ? unknownStepMs : shortStepMs)
+  // `learnedStepMs` is 0 until the series has an estimate
+  const fallbackStepMs = isMarker ? unknownStepMs : shortStepMs
+  const stepMs = learnedStepMs || fallbackStepMs
   const startMs = timeMs - stepMs * spacingSteps
-  if (judged === verdict.inGap) return !isInHead(head, series, startMs, timeMs + stepMs * spacingSteps)
+  if (sampleVerdict === verdict.inGap) return !isInHead(head, series, startMs, timeMs + stepMs * spacingSteps)
   return !hasPartner || !isInHead(head, series, startMs, timeMs + stepMs * reachSteps)
 }

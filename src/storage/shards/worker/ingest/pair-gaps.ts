@@ -34,23 +34,25 @@ export function isCovered(
   isMarker: boolean,
 ): boolean {
   if (verdicts === null) return false
-  const judged = verdicts[entry]!
+  const sampleVerdict = verdicts[entry]!
   const role = batch.origins?.[entry] ?? origin.plain
   const isStandby = role === origin.standby || role === origin.olderStandby
 
   // A series that has ended leaves the head, together with its election state. The standby's backlog then looks like a
   // series that the elected server lacks, so the blocks are checked.
-  if (judged === verdict.store)
+  if (sampleVerdict === verdict.store)
     return isStandby && timeMs < bounds.minValidMs && isStandbyInBlocks(shard, series, timeMs)
-  if (role === origin.plain) return !fillsGapWithoutElection(shard, bounds, judged, series, timeMs, isMarker)
-  if (judged === verdict.duplicate) return true
-  if (role === origin.olderElected) return !fillsGapByEstimatedStep(shard, judged, series, timeMs, isMarker)
-  if (role === origin.olderStandby) return isStandbyCovered(shard, bounds, judged, series, timeMs, isMarker)
+
+  // A record of release 0.2, which had no election
+  if (role === origin.plain) return !fillsGapWithoutElection(shard, bounds, sampleVerdict, series, timeMs, isMarker)
+  if (sampleVerdict === verdict.duplicate) return true
+  if (role === origin.olderElected) return !fillsGapByEstimatedStep(shard, sampleVerdict, series, timeMs, isMarker)
+  if (role === origin.olderStandby) return isStandbyCovered(shard, bounds, sampleVerdict, series, timeMs, isMarker)
 
   const { replicas } = shard.head
   const isActive = replicaOfEntry(batch, publisher, entry) === replicas.active(series)
   const isDropped = isStandby
-    ? isStandbyCovered(shard, bounds, judged, series, timeMs, isMarker)
+    ? isStandbyCovered(shard, bounds, sampleVerdict, series, timeMs, isMarker)
     : isElectedCovered(shard, isActive, series, timeMs, isMarker)
   // Up to `mixedUntilMs`, the series may have stored samples of both servers
   if (!isDropped && !isActive) {
@@ -71,7 +73,9 @@ function isElectedCovered(
 ): boolean {
   const { head } = shard
   const { coverStepMs, mixedUntilMs, gaplessFromMs } = head.replicas.load(series)
-  const stepMs = coverStepMs || (isMarker ? unknownStepMs : shortStepMs)
+  // `coverStepMs` is 0 until the series has an estimate
+  const fallbackStepMs = isMarker ? unknownStepMs : shortStepMs
+  const stepMs = coverStepMs || fallbackStepMs
   // Samples of different servers must be `spacingMs` apart. Two samples within `reachMs` cover the time between them
   const spacingMs = stepMs * spacingSteps
   const reachMs = stepMs * reachSteps
@@ -80,7 +84,8 @@ function isElectedCovered(
   // wrong
   if (isActive && mixedUntilMs < timeMs - spacingMs) return isInHead(head, series, timeMs, timeMs)
 
-  // A backlog from before the last gap usually fills it, and would search the blocks in vain for each of its samples
+  // `gaplessFromMs` is the end of the series' last gap. An older sample is usually from a backlog that fills this gap,
+  // so searching the blocks for each such sample would be wasted work
   const searchesBlocks = timeMs >= gaplessFromMs
   if (isStored(shard, series, timeMs, timeMs - spacingMs, timeMs + spacingMs, searchesBlocks)) return true
 
@@ -91,6 +96,7 @@ function isElectedCovered(
   )
 }
 
+/** Whether a stored sample lies in the closed range [startMs, endMs] around the late sample at `timeMs`. */
 function isStored(
   shard: StoredShard,
   series: number,
@@ -107,7 +113,7 @@ function isStored(
 function isStandbyCovered(
   shard: StoredShard,
   { minValidMs }: Bounds,
-  judged: number,
+  sampleVerdict: number,
   series: number,
   timeMs: number,
   isMarker: boolean,
@@ -115,16 +121,20 @@ function isStandbyCovered(
   const { head } = shard
   const { stepMs } = head.replicas.load(series)
   const startMs = timeMs - stepMs * spacingSteps
-  if (judged === verdict.inGap) return isInHead(head, series, startMs, timeMs + stepMs * spacingSteps)
+  if (sampleVerdict === verdict.inGap) return isInHead(head, series, startMs, timeMs + stepMs * spacingSteps)
 
-  // Older samples may have left the head
+  // Any other marker is dropped. Before `minValidMs`, samples may have left the head, so no gap can be proved there
   if (isMarker || startMs < minValidMs) return true
   if (isInHead(head, series, startMs, timeMs + standbyWaitMs(stepMs))) return true
 
-  // The previous sample is usually near, and a long backlog must not be read again for each of its samples
+  // Looks for the previous sample. It is usually within one step, so that short range is tried first. Otherwise each
+  // sample of a long backlog would read the whole backlog again
   const previous =
     lastInHead(head, series, Math.max(minValidMs, startMs - stepMs), timeMs) ??
     lastInHead(head, series, minValidMs, timeMs)
-  // Late samples leave the head with any cut, however recent they are
-  return previous !== 'sample' || isStandbyInBlocks(shard, series, timeMs)
+  const hasEndedOrNotBegun = previous !== 'sample'
+  if (hasEndedOrNotBegun) return true
+
+  // The blocks are searched too, because even recent late samples move there whenever the head is cut
+  return isStandbyInBlocks(shard, series, timeMs)
 }

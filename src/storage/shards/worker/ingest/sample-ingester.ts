@@ -4,7 +4,8 @@
 //
 // A record names series by refs. For its writer, `publisher.refs` maps a ref to the series' number in the head + 1, or
 // to 0 if the ref is unknown. An entry is the index of a sample in the record, floats first. `head.xor.times` has the
-// time of each series' newest sample. `forgetsChunks` is set in agent mode.
+// time of each series' newest sample. `forgetsChunks` is set in agent mode. The column `bits` has each float value as
+// two 32-bit words, the low one first.
 import type { WriteBatch } from '../../../../../protocols/bus/batch-parts.ts'
 import type { Histogram } from '../../../../core/model/histogram.ts'
 import { origin } from '../../../../core/model/senders/sample-origin.ts'
@@ -32,17 +33,26 @@ import {
 /** Staleness marker of a histogram series. */
 const staleMarker = { ...staleHistogram, isFloat: false, sum: staleNaN }
 
-const keyOf = ({ refs, replicas }: PublisherRefs, ref: number): number => orderKey(ref, refs[ref], replicas)
+/** What `limiter.refusalOf` returns for a series that no limit has refused. */
+const noLimitCause = 0
+const noStartTime = 0
+/** Fills the two words of a float where the sample is a histogram. */
+const noFloatWord = 0
+const noLowerBoundMs = -Infinity
+
+/** The key by which `HistogramOrder` recognizes the floats and histograms of one series. */
+const orderKeyOf = ({ refs, replicas }: PublisherRefs, ref: number): number => orderKey(ref, refs[ref], replicas)
 
 type LateSample = Readonly<{
   entry: number
   series: number
   time: number
-  given: Readonly<{ high: number; low: number; histogram: Histogram | null }>
+  /** The two words of a float, or a histogram. */
+  value: Readonly<{ high: number; low: number; histogram: Histogram | null }>
 }>
 
 /** A decoded record, and the lists that get the results of its samples. */
-type Applying = Readonly<{
+type RecordInProgress = Readonly<{
   publisherId: number
   /** The record was made before the shard's last split, so it may have samples of other shards. */
   isWide: boolean
@@ -54,6 +64,7 @@ type Applying = Readonly<{
   verdicts: Uint8Array | null
   /** The number of samples by outcome. */
   counts: Float64Array
+  /** The rejected samples, encoded as in ../../shared/refusals.ts. */
   refusals: number[]
 }>
 
@@ -88,22 +99,23 @@ export class SampleIngester {
   }
 
   /** Returns the time of the oldest sample that was accepted; Infinity if there is none. */
-  ingest(applying: Applying): number {
-    const { batch, publisher } = applying
+  ingest(record: RecordInProgress): number {
+    const { batch, publisher } = record
     this.#oldestMs = Infinity
+    // A series may have both floats and histograms in a record. `order` interleaves them by time
     const order =
       batch.histograms.length === 0
         ? null
-        : new HistogramOrder(batch.histograms, (index) => keyOf(publisher, batch.histograms[index]!.ref))
-    this.#floats(applying, order)
-    order?.rest((index) => this.#histogram(applying, index))
+        : new HistogramOrder(batch.histograms, (index) => orderKeyOf(publisher, batch.histograms[index]!.ref))
+    this.#ingestFloats(record, order)
+    order?.rest((index) => this.#ingestHistogram(record, index))
     return this.#oldestMs
   }
 
   /** Notes an entry of the record being applied that is not stored in order. */
-  decide({ length, histograms, exemplars }: WriteBatch, entry: number, made: Decision): void {
+  decide({ length, histograms, exemplars }: WriteBatch, entry: number, entryDecision: Decision): void {
     this.#decisions ??= new Uint8Array(length + histograms.length + exemplars.length)
-    this.#decisions[entry] = made
+    this.#decisions[entry] = entryDecision
   }
 
   /** Must be called after each record. Null if all its entries were stored in order. */
@@ -113,50 +125,65 @@ export class SampleIngester {
     return decisions
   }
 
-  #floats(applying: Applying, order: HistogramOrder | null): void {
-    const { publisher, batch, bounds, verdicts, counts } = applying
+  #ingestFloats(record: RecordInProgress, order: HistogramOrder | null): void {
+    const { publisher, batch, bounds, verdicts, counts } = record
     const { head } = this.#shard
     const { refs, bits, times, length } = batch
     const hasStarts = batch.startTimes !== null || !head.starts.isEmpty
-    const known = publisher.refs
+    const seriesByRef = publisher.refs
     const { minValidMs } = bounds
     let { maxTime } = this.#shard
     let oldestMs = Infinity
     // The index after the current run of samples with the same ref. Remote write sends many samples of one series in a
     // row.
-    let end = 0
+    let runEnd = 0
     for (let i = 0; i < length;) {
       const ref = refs[i]!
-      const series = (known[ref] ?? 0) - 1
+      const series = (seriesByRef[ref] ?? 0) - 1
       const time = times[i]!
       if (series < 0) {
-        this.#rejectUnknownRef(applying, i++, ref, time)
-        continue
-      }
-      if (verdicts !== null && this.#isDuplicate(applying, i, series, time, isStaleAt(bits, i))) {
+        this.#rejectUnknownRef(record, i, ref, time)
         i++
         continue
       }
-      if (i >= end)
-        for (end = i + 1; end < length && refs[end] === ref && (verdicts === null || verdicts[end] === verdict.store);)
-          end++
+      if (verdicts !== null && this.#dropIfPairDuplicate(record, i, series, time, isStaleAt(bits, i))) {
+        i++
+        continue
+      }
+
+      if (i >= runEnd) {
+        for (runEnd = i + 1; runEnd < length && refs[runEnd] === ref; runEnd++)
+          if (verdicts !== null && verdicts[runEnd] !== verdict.store) break
+      }
+
       // The fast paths append as many samples as they can, and return the index after them. `appendAcross` takes one
       // sample each of many series, and `appendRun` many of one. If they take none, the slow path gets the sample
       let next = i
-      if (order !== null) order.before(keyOf(publisher, ref), time, (index) => this.#histogram(applying, index))
-      else if (!hasStarts && time >= minValidMs) {
-        const isOfScrape = verdicts === null && end === i + 1 && end < length && times[end] === time
-        next = isOfScrape ? head.appendAcross(known, batch, i) : head.appendRun(series, times, bits, i, end)
+      if (order !== null) {
+        order.before(orderKeyOf(publisher, ref), time, (index) => this.#ingestHistogram(record, index))
+      } else if (!hasStarts && time >= minValidMs) {
+        // In a scrape, the next sample is of another series and has the same time
+        const isSingleSample = verdicts === null && runEnd === i + 1
+        const isOfScrape = isSingleSample && runEnd < length && times[runEnd] === time
+        next = isOfScrape ? head.appendAcross(seriesByRef, batch, i) : head.appendRun(series, times, bits, i, runEnd)
       }
-      if (next > i) counts[counted.appended]! += next - i
-      else if (!this.#float(applying, series, i, hasStarts)) {
-        i++
-        continue
-      } else next = i + 1
+
+      if (next > i) {
+        counts[counted.appended]! += next - i
+      } else {
+        const isNewest = this.#ingestOneFloat(record, series, i, hasStarts)
+        if (!isNewest) {
+          i++
+          continue
+        }
+        next = i + 1
+      }
+
       if (times[next - 1]! > maxTime) maxTime = times[next - 1]!
       if (time < oldestMs) oldestMs = time
       i = next
     }
+
     this.#shard.maxTime = Math.max(this.#shard.maxTime, maxTime)
     this.#shard.minTime = Math.min(this.#shard.minTime, oldestMs)
     this.#oldestMs = Math.min(this.#oldestMs, oldestMs)
@@ -166,8 +193,8 @@ export class SampleIngester {
    * The slow path, for a sample that may start a chunk, be late or be rejected. Returns whether it is now the newest of
    * its series.
    */
-  #float(applying: Applying, series: number, i: number, hasStarts: boolean): boolean {
-    const { batch, bounds, counts, refusals } = applying
+  #ingestOneFloat(record: RecordInProgress, series: number, i: number, hasStarts: boolean): boolean {
+    const { batch, bounds, counts, refusals } = record
     const { head } = this.#shard
     const { bits, times, startTimes } = batch
     const time = times[i]!
@@ -180,72 +207,79 @@ export class SampleIngester {
       counts[counted.appended]!++
       return true
     }
+
     if (result === outcome.outOfOrder || result === outcome.outOfBounds) this.#noteLate(time)
-    if (this.#mayBeLate(applying, series)) {
-      const given = { high: bits[i * 2 + 1]!, low: bits[i * 2]!, histogram: null }
-      result = this.#late(result, { entry: i, series, time, given }, applying)
-      if (hasStarts && result === outcome.appended) head.starts.insert(series, time, startTimes?.[i] ?? 0)
+    if (this.#mayBeLate(record, series)) {
+      const value = { high: bits[i * 2 + 1]!, low: bits[i * 2]!, histogram: null }
+      result = this.#ingestLate(result, { entry: i, series, time, value }, record)
+      if (hasStarts && result === outcome.appended) head.starts.insert(series, time, startTimes?.[i] ?? noStartTime)
     }
+
     counts[result]!++
     if (result !== outcome.appended) this.decide(batch, i, decision.dropped)
     if (result === outcome.unchanged || result === outcome.appended) return false
-    if (result !== outcome.duplicate) refusals.push(i, result)
-    else if (head.isHistogram(series)) refuseDuplicate(refusals, i, refusedBesideHistogram, time, batch, 0, 0)
-    else
-      refuseDuplicate(
-        refusals,
-        i,
-        refusedBesideFloat,
-        time,
-        batch,
-        head.xor.values[series * 2]!,
-        head.xor.values[series * 2 + 1]!,
-      )
+
+    if (result !== outcome.duplicate) {
+      refusals.push(i, result)
+    } else if (head.isHistogram(series)) {
+      refuseDuplicate(refusals, i, refusedBesideHistogram, time, batch, noFloatWord, noFloatWord)
+    } else {
+      const storedHigh = head.xor.values[series * 2]!
+      const storedLow = head.xor.values[series * 2 + 1]!
+      refuseDuplicate(refusals, i, refusedBesideFloat, time, batch, storedHigh, storedLow)
+    }
     return false
   }
 
-  #histogram(applying: Applying, index: number): void {
-    const { publisher, batch, bounds, counts, refusals } = applying
+  #ingestHistogram(record: RecordInProgress, index: number): void {
+    const { publisher, batch, bounds, counts, refusals } = record
     const { ref, timeMs: time, startTimeMs, histogram } = batch.histograms[index]!
     const { starts } = this.#shard.head
     const series = (publisher.refs[ref] ?? 0) - 1
-    if (series < 0) return this.#rejectUnknownRef(applying, batch.length + index, ref, time)
-    if (this.#isDuplicate(applying, batch.length + index, series, time, isStale(histogram.sum))) return
+    const entry = batch.length + index
+    if (series < 0) return this.#rejectUnknownRef(record, entry, ref, time)
+    if (this.#dropIfPairDuplicate(record, entry, series, time, isStale(histogram.sum))) return
+
     this.#shard.limiter.beforeHistogram(series, histogram)
     let result: number = this.#shard.head.appendHistogram(series, time, histogram, bounds.minValidMs)
     if (result === outcome.appended) {
       this.histogramsAppended++
-      if (startTimeMs !== 0 || !starts.isEmpty) starts.change(series, time, startTimeMs)
+      if (startTimeMs !== noStartTime || !starts.isEmpty) starts.change(series, time, startTimeMs)
       this.#shard.maxTime = Math.max(this.#shard.maxTime, time)
       this.#shard.minTime = Math.min(this.#shard.minTime, time)
       this.#oldestMs = Math.min(this.#oldestMs, time)
       counts[result]!++
       return
     }
+
     if (result === outcome.outOfOrder || result === outcome.outOfBounds) this.#noteLate(time)
-    if (this.#mayBeLate(applying, series)) {
-      result = this.#late(
-        result,
-        { entry: batch.length + index, series, time, given: { high: 0, low: 0, histogram } },
-        applying,
-      )
+    if (this.#mayBeLate(record, series)) {
+      const value = { high: noFloatWord, low: noFloatWord, histogram }
+      result = this.#ingestLate(result, { entry, series, time, value }, record)
       if (result === outcome.appended) {
         this.histogramsAppended++
-        if (startTimeMs !== 0 || !starts.isEmpty) starts.insert(series, time, startTimeMs)
+        if (startTimeMs !== noStartTime || !starts.isEmpty) starts.insert(series, time, startTimeMs)
       }
     }
+
     counts[result]!++
-    if (result !== outcome.appended) this.decide(batch, batch.length + index, decision.dropped)
-    if (result !== outcome.unchanged && result !== outcome.appended) refusals.push(batch.length + index, result)
+    if (result !== outcome.appended) this.decide(batch, entry, decision.dropped)
+    if (result !== outcome.unchanged && result !== outcome.appended) refusals.push(entry, result)
   }
 
   /**
-   * Whether an entry of the record is dropped in favour of the other server of its HA pair. This is counted, but is no
-   * error.
+   * Drops an entry if the other server of its HA pair has covered its time, and returns whether it did. This is
+   * counted, but is no error.
    */
-  #isDuplicate(applying: Applying, entry: number, series: number, time: number, isMarker: boolean): boolean {
-    if (!isCovered(this.#shard, applying, entry, series, time, isMarker)) return false
-    this.decide(applying.batch, entry, decision.dropped)
+  #dropIfPairDuplicate(
+    record: RecordInProgress,
+    entry: number,
+    series: number,
+    time: number,
+    isMarker: boolean,
+  ): boolean {
+    if (!isCovered(this.#shard, record, entry, series, time, isMarker)) return false
+    this.decide(record.batch, entry, decision.dropped)
     this.replicaDuplicates++
     return true
   }
@@ -256,7 +290,7 @@ export class SampleIngester {
    * another shard's, which gets the record too.
    */
   #rejectUnknownRef(
-    { publisherId, isWide, overLimit, batch, counts, refusals }: Applying,
+    { publisherId, isWide, overLimit, batch, counts, refusals }: RecordInProgress,
     index: number,
     ref: number,
     time: number,
@@ -264,15 +298,18 @@ export class SampleIngester {
     const cause = this.#shard.limiter.refusalOf(publisherId, ref)
     // The sample counts as dropped only if a limit refused it. Other replicas may know a ref that this one lacks, and
     // have stored the sample
-    if (cause !== 0) this.decide(batch, index, decision.dropped)
-    if (cause !== 0) return overLimit.add(index, ref, cause)
+    if (cause !== noLimitCause) {
+      this.decide(batch, index, decision.dropped)
+      return overLimit.add(index, ref, cause)
+    }
     if (isWide) return
+
     counts[counted.unknownRef]!++
     refusals.push(index, unannounced)
     this.#shard.lacksUntilMs = Math.max(this.#shard.lacksUntilMs, time + 1)
   }
 
-  #mayBeLate({ batch, bounds }: Applying, series: number): boolean {
+  #mayBeLate({ batch, bounds }: RecordInProgress, series: number): boolean {
     const { head, limiter } = this.#shard
     return mayHaveLate(batch, bounds) || limiter.usage.mayBeRemoved(series) || head.options.forgetsChunks === true
   }
@@ -282,42 +319,60 @@ export class SampleIngester {
     if (behindMs > 0 && behindMs < Infinity) this.onLate?.(behindMs)
   }
 
-  /** Accepts or rejects a late sample, and returns the outcome. Source: prometheus tsdb/head_append.go (appendable). */
-  #late(
-    refused: number,
-    { entry, series, time, given }: LateSample,
-    { batch, bounds, verdicts, counts }: Applying,
+  /**
+   * Accepts or rejects a late sample, and returns the outcome. Source: prometheus tsdb/head_append.go (appendable).
+   * @param refusal the outcome of the attempt to append it in order.
+   */
+  #ingestLate(
+    refusal: number,
+    { entry, series, time, value }: LateSample,
+    { batch, bounds, verdicts, counts }: RecordInProgress,
   ): number {
     // Other replicas may have removed this series after it had ended, and would take the sample as the first of a new
     // one. This replica must then accept it too
     const isReturning = this.#shard.limiter.usage.isInOrderElsewhere(series, time)
-    const isResumed = isReturning && time >= bounds.minValidMs && Math.abs(time) < chunkTimeMax
-    if (isResumed) this.#shard.limiter.usage.resume(series, time, given)
-    if ((refused !== outcome.outOfOrder && refused !== outcome.outOfBounds) || !(Math.abs(time) < chunkTimeMax))
-      return refused
+    const isEncodable = Math.abs(time) < chunkTimeMax
+    const isResumed = isReturning && time >= bounds.minValidMs && isEncodable
+    if (isResumed) this.#shard.limiter.usage.resume(series, time, value)
+
+    const isRefusedAsLate = refusal === outcome.outOfOrder || refusal === outcome.outOfBounds
+    if (!isRefusedAsLate || !isEncodable) return refusal
+
     const { head } = this.#shard
+    const newestMs = head.xor.times[series]!
     // Promhive adds synthetic samples itself: zeros at start times, and staleness markers of removed targets
     if (batch.origins?.[entry] === origin.synthetic && !isResumed) {
-      // A marker may have waited in a spool, or the clock may have been set back
-      const isMarker = given.histogram === null ? isStaleAt(batch.bits, entry) : isStale(given.histogram.sum)
-      if (!isMarker || !(time > head.xor.times[series]! || this.#isInTime(series, time, bounds))) return refused
+      const isMarker = value.histogram === null ? isStaleAt(batch.bits, entry) : isStale(value.histogram.sum)
+      if (!isMarker) return refusal
+      // A marker may be late because it waited on its writer's disk, or because the clock was set back
+      const endsSeries = time > newestMs || this.#isInOrderAfterSetBack(series, time, bounds)
+      if (!endsSeries) return refusal
     }
+
     // Whether the series lacks a sample of this time: it is newer than all others, or fills a gap of an HA pair
-    const isMissing =
-      isReturning || time > head.xor.times[series]! || (verdicts !== null && verdicts[entry] !== verdict.store)
-    const newestMs = head.xor.times[series]!
+    const fillsPairGap = verdicts !== null && verdicts[entry] !== verdict.store
+    const isMissing = isReturning || time > newestMs || fillsPairGap
     const isAgent = head.options.forgetsChunks === true
     // An agent compares a sample only with its own series. Source: prometheus tsdb/agent/db.go (minValidTime)
     const isInWindow = isAgent ? time > newestMs - batch.outOfOrderWindowMs : time >= bounds.oldestMs
     const isAccepted = isInWindow || isResumed || (isMissing && mayBeBacklog(batch, entry, time, bounds))
-    if (!isAccepted && !this.#isInTime(series, time, bounds))
-      return bounds.oldestMs < Infinity ? outcome.tooOld : refused
+    if (!isAccepted && !this.#isInOrderAfterSetBack(series, time, bounds)) {
+      const hasOutOfOrderWindow = bounds.oldestMs < Infinity
+      return hasOutOfOrderWindow ? outcome.tooOld : refusal
+    }
+
     if (isAgent) {
       // An agent keeps no late samples. It only tracks each series' newest sample, however old, to judge the next one
-      if (given.histogram === null) head.append(series, batch.times, batch.bits, entry)
-      else head.appendHistogram(series, time, given.histogram, -Infinity)
-    } else if (!head.outOfOrder.insert(this.#shard.id, series, time, given)) return outcome.unchanged
-    if (time <= newestMs || time < this.#shard.maxTime - receiverBoundMs) this.decide(batch, entry, decision.late)
+      if (value.histogram === null) head.append(series, batch.times, batch.bits, entry)
+      else head.appendHistogram(series, time, value.histogram, noLowerBoundMs)
+    } else {
+      const isInserted = head.outOfOrder.insert(this.#shard.id, series, time, value)
+      if (!isInserted) return outcome.unchanged
+    }
+
+    // A receiver of remote write would refuse such a sample, unless it accepts out-of-order samples
+    const isLateForReceivers = time <= newestMs || time < this.#shard.maxTime - receiverBoundMs
+    if (isLateForReceivers) this.decide(batch, entry, decision.late)
     counts[counted.appendedOutOfOrder]!++
     this.#oldestMs = Math.min(this.#oldestMs, time)
     if (time < head.minTime) head.minTime = time
@@ -325,8 +380,12 @@ export class SampleIngester {
   }
 
   /** Whether a sample would be in order if it were not for the samples written before the clock was set back. */
-  #isInTime(series: number, time: number, { setBackToMs }: Bounds): boolean {
-    const newest = this.#shard.head.xor.times[series]!
-    return time >= setBackToMs - this.#shard.head.options.chunkRangeMs / 2 && (newest < time || newest > setBackToMs)
+  #isInOrderAfterSetBack(series: number, time: number, { setBackToMs }: Bounds): boolean {
+    const { head } = this.#shard
+    const newestMs = head.xor.times[series]!
+    // `setBackToMs` is the time of the record, or Infinity if the clock was not set back
+    const isRecent = time >= setBackToMs - head.options.chunkRangeMs / 2
+    const isNewestInFuture = newestMs > setBackToMs
+    return isRecent && (newestMs < time || isNewestInFuture)
   }
 }

@@ -1,6 +1,6 @@
 // Turns damaged and missing blocks into losses (docs/internals/repair.md). A damaged block stays in use without its
-// unreadable series until its loss ends. Setting it aside at once would make one flipped bit cost days of all series,
-// where no other replica has them.
+// unreadable series until its loss ends. If it were set aside at once, and no other replica had its samples, one
+// flipped bit would cost days of all series.
 //
 // A loss is a time range in which a shard may lack samples; the shard's manifest lists it. A scrub checks all files of
 // a block. A foreign block has series of all shards. In a hive, each replica imports its series from such a block, and
@@ -10,6 +10,7 @@
 // its files under another name.
 import type { ForeignBlock, Loss, TimeSpan } from '../../../../../protocols/bus/repair-messages.ts'
 import { messageOf, PromhiveError } from '../../../../core/base/errors.ts'
+import { largest, smallest } from '../../../../core/base/extremes.ts'
 import type { Logger } from '../../../../core/base/logger.ts'
 import type { Disk } from '../../../../core/ports/disk.ts'
 import { damagedFileOf } from '../../../tsdb/block/corrupt.ts'
@@ -42,6 +43,8 @@ export type BlockDamageDependencies = Readonly<{
 }>
 
 const arrivalFormat = { shape: object({ hive: text, arrivedMs: integer }) }
+/** In place of a block's shard: the block is foreign, or its shard is unknown. */
+const anyShard = null
 
 export class BlockDamage {
   readonly #deps: BlockDamageDependencies
@@ -49,7 +52,7 @@ export class BlockDamage {
   found = 0
   /** For each foreign block, the deletions that `deleteInForeign` has applied, as JSON. */
   readonly #appliedDeletions = new WeakMap<BlockReader, Set<string>>()
-  readonly #arrivals = new WeakMap<BlockMeta, number>()
+  readonly #arrivalMsCache = new WeakMap<BlockMeta, number>()
   /** For each foreign block that has arrived since the start: the tombstones that it came with. */
   readonly #tombstonesAtArrival = new WeakMap<BlockReader, Tombstones>()
 
@@ -68,7 +71,8 @@ export class BlockDamage {
     const block = blocks.all().find(({ meta }) => file?.includes(`/${meta.ulid}/`))
     if (block === undefined) return false
     if (block.isDamaged) return true
-    if (thrown instanceof PromhiveError && thrown.code === 'NOT_FOUND' && !this.#lacksFile(block, file!)) return false
+    const isNotFound = thrown instanceof PromhiveError && thrown.code === 'NOT_FOUND'
+    if (isNotFound && !this.#lacksFile(block, file!)) return false
 
     block.isDamaged = true
     this.found++
@@ -77,8 +81,8 @@ export class BlockDamage {
       'a file of a block is damaged: reads use another replica, or get a warning',
     )
     const { meta } = block
-    this.#addLoss(isForeign(meta) ? null : shardOf(meta), meta.ulid, spanOf(meta), messageOf(thrown))
-    this.#save()
+    this.#addLoss(isForeign(meta) ? anyShard : shardOf(meta), meta.ulid, spanOf(meta), messageOf(thrown))
+    this.#saveManifests()
     return true
   }
 
@@ -89,9 +93,11 @@ export class BlockDamage {
   #lacksFile(block: BlockReader, file: string): boolean {
     const { disk, blocks } = this.#deps
     const { ulid } = block.meta
-    // The worker that manages this foreign block has replaced it
-    if (blocks.get(ulid) !== block && !disk.exists(block.path)) return false
-    return !disk.exists(block.path + file.slice(file.lastIndexOf(ulid) + ulid.length))
+    const isReplacedByOtherWorker = blocks.get(ulid) !== block && !disk.exists(block.path)
+    if (isReplacedByOtherWorker) return false
+
+    const pathInBlock = file.slice(file.lastIndexOf(ulid) + ulid.length)
+    return !disk.exists(block.path + pathInBlock)
   }
 
   /** Sets a block aside in which a deletion has failed, because other queries might still find the deleted samples. */
@@ -107,20 +113,20 @@ export class BlockDamage {
 
     // Blocks that could not be opened
     for (const [ulid, { meta, why }] of blocks.broken) {
-      if (meta !== null) this.#addLoss(meta.shard?.shard ?? null, ulid, spanOf(meta), why)
-      else this.#addLoss(null, ulid, this.#guessSpan(ulid), why)
+      if (meta !== null) this.#addLoss(meta.shard?.shard ?? anyShard, ulid, spanOf(meta), why)
+      else this.#addLoss(anyShard, ulid, this.#guessSpan(ulid), why)
     }
 
     // Blocks with a known loss
     for (const { shard, id, block } of manifests.losses) {
       if (block === undefined) continue
       if (setup.hive === undefined && !this.#mayBeReadHere(block)) manifests.removeLoss(shard, id)
-      else this.#distrust(shard, block)
+      else this.#treatAsDamaged(shard, block)
     }
 
-    if (setup.hive !== undefined) for (const shard of shards.keys()) this.expect(shard, this.foreignBlocks())
+    if (setup.hive !== undefined) for (const shard of shards.keys()) this.expectImports(shard, this.foreignBlocks())
     this.deleteInForeign(manifests.ledger())
-    this.#save()
+    this.#saveManifests()
   }
 
   /** Records a loss for each block that a manifest lists, but that is neither open nor compacted into another. */
@@ -130,15 +136,14 @@ export class BlockDamage {
       for (const listed of manifests.of(shard).blocks) {
         const { ulid, startMs, endMs } = listed
         if (blocks.get(ulid) !== undefined) continue
-        if (this.#wasCompacted(shard, listed)) manifests.unlist(ulid)
-        else if (
-          this.#addLoss(
-            shard,
-            ulid,
-            { startMs, endMs },
-            blocks.broken.get(ulid)?.why ?? `block ${ulid} is missing or unreadable`,
-          )
-        )
+        if (this.#wasCompacted(shard, listed)) {
+          manifests.unlist(ulid)
+          continue
+        }
+
+        const cause = blocks.broken.get(ulid)?.why ?? `block ${ulid} is missing or unreadable`
+        const isNewLoss = this.#addLoss(shard, ulid, { startMs, endMs }, cause)
+        if (isNewLoss)
           log.error({ shard, block: ulid }, 'a replica lacks a block: reads use another replica, or get a warning')
       }
     }
@@ -166,15 +171,18 @@ export class BlockDamage {
    */
   deleteInForeign(deletions: readonly BatchDeletion[]): void {
     const { blocks, setup, log } = this.#deps
-    for (const block of blocks.all().filter(({ meta }) => isForeign(meta) && setup.hive !== undefined)) {
-      const foreign = { key: importKey(block.meta), arrivedMs: this.#arrivedMs(block.meta) }
+    if (setup.hive === undefined) return
+
+    for (const block of blocks.all().filter(({ meta }) => isForeign(meta))) {
+      const foreign = { key: importKey(block.meta), arrivedMs: this.#findOrRecordArrivalMs(block.meta) }
       const applied = this.#appliedDeletions.get(block) ?? new Set()
       for (const deletion of deletions) {
         if (!precedes(foreign, deletion) || !blocks.isOpen(block)) continue
-        const json = JSON.stringify([deletion.matchers, deletion.startMs, deletion.endMs])
+        const deletionKey = JSON.stringify([deletion.matchers, deletion.startMs, deletion.endMs])
         try {
-          if (!applied.has(json)) this.#delete(block, deletion)
-          this.#appliedDeletions.set(block, applied.add(json))
+          if (!applied.has(deletionKey)) this.#delete(block, deletion)
+          applied.add(deletionKey)
+          this.#appliedDeletions.set(block, applied)
         } catch (thrown) {
           if (damagedFileOf(thrown) !== null) this.discard(block, thrown)
           else
@@ -200,19 +208,16 @@ export class BlockDamage {
    * When this node first saw a foreign block. The time is stored in the block's directory, so that it lasts as long as
    * this copy.
    */
-  #arrivedMs(meta: BlockMeta): number {
-    const { disk, clock, setup, blocks, manifests, log } = this.#deps
-    if (this.#arrivals.has(meta)) return this.#arrivals.get(meta)!
+  #findOrRecordArrivalMs(meta: BlockMeta): number {
+    const { disk, setup, blocks, log } = this.#deps
+    if (this.#arrivalMsCache.has(meta)) return this.#arrivalMsCache.get(meta)!
 
     const path = `${setup.dataDirectory}/${meta.ulid}/arrival.json`
     const hive = setup.hive ?? ''
     const stored = readState(disk, path, arrivalFormat).value
     // A damaged file does not count, nor does a time from another hive
     const isStored = stored?.hive === hive
-    // A new arrival is dated after all known deletions, even if the clock has been set back
-    const arrivedMs = isStored
-      ? stored.arrivedMs
-      : manifests.ledger().reduce((ms, one) => Math.max(ms, one.arrivedBeforeMs ?? ms), Math.floor(clock.nowMs()))
+    const arrivedMs = isStored ? stored.arrivedMs : this.#newArrivalMs()
 
     try {
       if (!isStored && setup.worker === foreignBlocksWorker) writeState(disk, path, arrivalFormat, { hive, arrivedMs })
@@ -222,22 +227,30 @@ export class BlockDamage {
         'cannot note the arrival of a foreign block: it counts as new after a restart',
       )
     }
-    this.#arrivals.set(meta, arrivedMs)
+    this.#arrivalMsCache.set(meta, arrivedMs)
     const block = blocks.get(meta.ulid)
     if (!isStored && block !== undefined) this.#tombstonesAtArrival.set(block, block.tombstones)
     return arrivedMs
   }
 
+  /** The present time, or a later one if the clock has been set back: no known deletion may affect a new arrival. */
+  #newArrivalMs(): number {
+    const { clock, manifests } = this.#deps
+    const deletionTimes = manifests.ledger().flatMap(({ arrivedBeforeMs }) => arrivedBeforeMs ?? [])
+    return Math.max(largest(deletionTimes), Math.floor(clock.nowMs()))
+  }
+
   /**
-   * See `repairOperations.linkAsNew`. The block may have got tombstones since its arrival, from deletions that named an
-   * earlier copy by the same key.
+   * Links a foreign block under a new name, and returns that name; null if the block is not open here. The link gets
+   * the tombstones with which the block arrived. The block may have got more since, from deletions that were meant for
+   * an earlier copy with the same import key.
    */
   linkAsNew(ulid: string): string | null {
     const { disk, setup, blocks } = this.#deps
     const block = blocks.get(ulid)
     if (block === undefined) return null
 
-    const name = derivedUlid(ulid, `arrived ${this.#arrivedMs(block.meta)}`)
+    const name = derivedUlid(ulid, `arrived ${this.#findOrRecordArrivalMs(block.meta)}`)
     const tombstones = this.#tombstonesAtArrival.get(block) ?? block.tombstones
     linkForeignCopy(disk, setup.dataDirectory, { from: ulid, to: name, tombstones })
     return name
@@ -287,18 +300,18 @@ export class BlockDamage {
         ulid: meta.ulid,
         bytes: blocks.get(meta.ulid)?.sizeBytes ?? 0,
         isDamaged,
-        arrivedMs: this.#arrivedMs(meta),
-        isNew: this.#isNew(meta.ulid),
+        arrivedMs: this.#findOrRecordArrivalMs(meta),
+        isNew: this.#hasArrivedSinceStart(meta.ulid),
       }))
   }
 
-  #isNew(ulid: string): boolean {
+  #hasArrivedSinceStart(ulid: string): boolean {
     const block = this.#deps.blocks.get(ulid)
     return block !== undefined && this.#tombstonesAtArrival.has(block)
   }
 
   /** Notes that a replica must import its series from these blocks, unless it has done so. */
-  expect(shard: number, foreign: readonly ForeignBlock[]): void {
+  expectImports(shard: number, foreign: readonly ForeignBlock[]): void {
     const { manifests } = this.#deps
     for (const { key, ulid, startMs, endMs, arrivedMs } of foreign)
       manifests.addLoss(shard, {
@@ -328,7 +341,7 @@ export class BlockDamage {
     if (block === undefined) return
     block.isDamaged = false
     for (const loss of manifests.losses) if (loss.block === ulid) manifests.removeLoss(loss.shard, loss.id)
-    this.#save()
+    this.#saveManifests()
     log.info({ block: ulid }, 'a block that was damaged is intact again')
   }
 
@@ -343,15 +356,19 @@ export class BlockDamage {
 
   /**
    * Records the loss of a block's samples, and returns whether it is new.
-   * @param shard null if the block may have series of all shards. In a hive, nothing is recorded then, because the
-   * shards' pending imports already stand for the loss.
+   * @param shard `anyShard` if the block may have series of all shards. In a hive, nothing is recorded then,
+   * because the shards' pending imports already stand for the loss.
    */
   #addLoss(shard: number | null, ulid: string, span: TimeSpan, cause: string): boolean {
     const { setup, shards, manifests } = this.#deps
-    const all = setup.hive !== undefined ? [] : [...shards.keys()]
+    if (shard === anyShard && setup.hive !== undefined) return false
+
+    const affectedShards = shard === anyShard ? [...shards.keys()] : [shard]
     let isNew = false
-    for (const id of shard === null ? all : [shard])
-      isNew = manifests.addLoss(id, { ...span, id: ulid, block: ulid, cause }) || isNew
+    for (const id of affectedShards) {
+      const isAdded = manifests.addLoss(id, { ...span, id: ulid, block: ulid, cause })
+      if (isAdded) isNew = true
+    }
     return isNew
   }
 
@@ -359,15 +376,15 @@ export class BlockDamage {
    * For a block with a recorded loss that has just been opened: marks it as damaged until a scrub finds it intact, and
    * applies the deletions that it may have missed. The ledger lists all deletions of the shard.
    */
-  #distrust(shard: number, ulid: string): void {
+  #treatAsDamaged(shard: number, ulid: string): void {
     const { blocks, manifests } = this.#deps
     const block = blocks.all().find(({ meta }) => meta.ulid === ulid)
     if (block === undefined || block.isDamaged) return
     block.isDamaged = true
     try {
       const { losses, ledger } = manifests.of(shard)
-      for (const deletion of losses.flatMap((loss) => (loss.block === ulid ? deletionsFor(loss, ledger) : [])))
-        this.#delete(block, deletion)
+      const missedDeletions = losses.filter((loss) => loss.block === ulid).flatMap((loss) => deletionsFor(loss, ledger))
+      for (const deletion of missedDeletions) this.#delete(block, deletion)
     } catch (thrown) {
       this.discard(block, thrown)
     }
@@ -388,7 +405,7 @@ export class BlockDamage {
    * before the heads.
    */
   #guessSpan(ulid: string): TimeSpan {
-    const headsFromMs = this.#deps.shards.values().reduce((least, { minTime }) => Math.min(least, minTime), Infinity)
+    const headsFromMs = smallest(this.#deps.shards.values().map(({ minTime }) => minTime))
     return { startMs: -Infinity, endMs: Math.min(ulidTimeMs(ulid), headsFromMs) - 1 }
   }
 
@@ -396,11 +413,10 @@ export class BlockDamage {
    * Saves the manifests. First marks the pending imports whose foreign block is intact here as covered, because queries
    * can still read their samples from that block.
    */
-  #save(): void {
+  #saveManifests(): void {
     const { shards, blocks, manifests } = this.#deps
-    manifests.cover(
-      new Set(blocks.all().flatMap(({ meta, isDamaged }) => (isForeign(meta) && !isDamaged ? [importKey(meta)] : []))),
-    )
+    const intactForeignBlocks = blocks.all().filter(({ meta, isDamaged }) => isForeign(meta) && !isDamaged)
+    manifests.setIntactForeignBlocks(new Set(intactForeignBlocks.map(({ meta }) => importKey(meta))))
     for (const shard of shards.keys()) manifests.save(shard)
   }
 }

@@ -9,7 +9,7 @@ import { modulusOf, shardOfHash } from '../../../../../protocols/bus/shard-numbe
 import type { Steps } from '../../../../core/base/steps.ts'
 import type { ShardId } from '../../../../core/model/ids.ts'
 import { withinRoom } from '../../../../core/ports/disk-reserve.ts'
-import { mergedFormat, newCompaction } from '../../../tsdb/block/meta.ts'
+import { mergedFormat, newCompaction, type BlockMeta } from '../../../tsdb/block/meta.ts'
 import { PageCache } from '../../../tsdb/block/pages.ts'
 import { BlockReader } from '../../../tsdb/block/reader.ts'
 import { BlockWriter } from '../../../tsdb/block/writer.ts'
@@ -20,36 +20,57 @@ import type { Measurement } from '../../shared/repair-operations.ts'
 import { byStart, importKey } from '../block-owners.ts'
 import { hashOfLabels } from '../foreign-blocks.ts'
 import type { WorkerState } from '../state.ts'
-import { cacheBytes, hintsOfAdded, isImportedWhole, seriesOf, seriesPerStep, withBlocks } from './repair-blocks.ts'
+import {
+  hintsOfAdded,
+  isImportedWhole,
+  seriesFilterOf,
+  seriesPerStep,
+  temporaryCacheBytes,
+  withBlocks,
+} from './repair-blocks.ts'
+
+/** The weight of a block whose meta.json counts no samples. */
+const fallbackWeight = 1
 
 /** Returns the sizes by the keys of the blocks. */
 export function* importSizes(state: WorkerState, request: Measurement): Steps<[key: string, sizes: ImportSizes][]> {
   const { shards } = request
-  const find = (keys: readonly string[]) => (): BlockReader[] =>
+  const findBlocks = (keys: readonly string[]): BlockReader[] =>
     state.blocks.foreign().filter(({ meta }) => keys.includes(importKey(meta)))
   const metas = state.blocks
     .foreign()
     .toSorted(byStart)
     .map(({ meta }) => meta)
+
   // By the key of a block: its number of series in each shard
-  const series = new Map<string, Float64Array>()
-  for (const key of metas.map(importKey))
-    series.set(key, yield* withBlocks(state, find([key]), (blocks) => countSeries(blocks, shards)))
-  const sizes = new Map(metas.map((meta) => [importKey(meta), [] as [ShardId, number][]]))
+  const seriesCounts = new Map<string, Float64Array>()
+  for (const key of metas.map(importKey)) {
+    const count = (blocks: readonly BlockReader[]): Steps<Float64Array> => countSeries(blocks, shards)
+    const counts = yield* withBlocks(state, () => findBlocks([key]), count)
+    seriesCounts.set(key, counts)
+  }
+
+  const sizes = new Map(metas.map((meta) => [importKey(meta), [] as [shard: ShardId, bytes: number][]]))
   for (let shard = 0; shard < shards; shard++) {
-    const ofShard = metas.filter((meta) => series.get(importKey(meta))![shard]! > 0)
+    const seriesInShard = (meta: BlockMeta): number => seriesCounts.get(importKey(meta))![shard]!
+    const samplesInShard = (meta: BlockMeta): number =>
+      (meta.stats.numSamples * seriesInShard(meta)) / meta.stats.numSeries
+    const measure = (blocks: readonly BlockReader[]): Steps<number> => importedBytes(state, blocks, shard, request)
+
     // A run is a group of blocks that compaction will merge into one
-    for (const run of state.compaction.options.mergeOverlapping
-      ? overlappingRuns(ofShard)
-      : ofShard.map((meta) => [meta])) {
+    const ofShard = metas.filter((meta) => seriesInShard(meta) > 0)
+    const runs = state.compaction.options.mergeOverlapping ? overlappingRuns(ofShard) : ofShard.map((meta) => [meta])
+    for (const run of runs) {
       const keys = run.map(importKey)
-      const bytes = yield* withBlocks(state, find(keys), (blocks) => importedBytes(state, blocks, shard, request))
-      // Blocks that are merged share the result by their numbers of samples in this shard
-      const weights = run.map(
-        ({ stats }, i) => (stats.numSamples * series.get(keys[i]!)![shard]!) / stats.numSeries || 1,
-      )
-      const total = weights.reduce((sum, weight) => sum + weight, 0)
-      keys.forEach((key, i) => sizes.get(key)!.push([shard, Math.ceil((bytes * weights[i]!) / total)]))
+      const runBytes = yield* withBlocks(state, () => findBlocks(keys), measure)
+
+      // The blocks of a run share its size by their estimated numbers of samples in this shard
+      const weights = run.map((meta) => samplesInShard(meta) || fallbackWeight)
+      const totalWeight = weights.reduce((sum, weight) => sum + weight, 0)
+      keys.forEach((key, i) => {
+        const bytes = Math.ceil((runBytes * weights[i]!) / totalWeight)
+        sizes.get(key)!.push([shard, bytes])
+      })
     }
   }
   return Array.from(sizes, ([key, bytes]) => [key, { shards, bytes }])
@@ -61,7 +82,8 @@ function* countSeries(blocks: readonly BlockReader[], shards: number): Steps<Flo
   let series = 0
   for (const block of blocks)
     for (const ref of block.allSeries()) {
-      counts[shardOfHash(hashOfLabels(block.labelsOf(ref)), shards)]!++
+      const shard = shardOfHash(hashOfLabels(block.labelsOf(ref)), shards)
+      counts[shard]!++
       if (++series % seriesPerStep === 0) yield
     }
   return counts
@@ -93,30 +115,29 @@ function* mergedBytes(
   const { ports, setup, compaction } = state
   const modulus = modulusOf(id, shards)
   const shard = { shard: id, generation: modulus, hive: setup.hive }
+  // Describes each block as it would be after its import
   const parts = blocks.map(({ meta }) => ({
     ...meta,
     shard,
     compaction: newCompaction(meta.ulid, hintsOfAdded(state, { isImport: true })),
   }))
-  const { ulid, ...first } = parts[0]!
-  const description = parts.length === 1 ? first : mergedDescription(parts)
+  const isMerge = parts.length > 1
+  const { ulid, ...firstDescription } = parts[0]!
+  const description = isMerge ? mergedDescription(parts) : firstDescription
+
   const writer = new BlockWriter(ports.disk, directory, ulid, setup.blockSegmentBytesMax, mergedFormat(blocks))
   try {
     let series = 0
-    for (const { labels, chunks } of mergedSeries(
-      blocks,
-      description.minTime,
-      description.maxTime,
-      seriesOf(state, { id, modulus }),
-    )) {
-      writer.add(
-        labels,
-        parts.length === 1 ? chunks : joinChunks(chunks, 'pack joined', compaction.options.floatEncoding),
-      )
+    const isOfShard = seriesFilterOf(state, { id, modulus })
+    for (const { labels, chunks } of mergedSeries(blocks, description.minTime, description.maxTime, isOfShard)) {
+      writer.add(labels, isMerge ? joinChunks(chunks, 'pack joined', compaction.options.floatEncoding) : chunks)
       if (++series % seriesPerStep === 0) yield
     }
-    if ((yield* writer.finishing(() => description)) === null) return 0
-    const block = BlockReader.open(ports.disk, new PageCache(cacheBytes), `${directory}/${ulid}`)
+    // Without samples, no block is written
+    const meta = yield* writer.finishing(() => description)
+    if (meta === null) return 0
+
+    const block = BlockReader.open(ports.disk, new PageCache(temporaryCacheBytes), `${directory}/${ulid}`)
     try {
       return block.sizeBytes
     } finally {

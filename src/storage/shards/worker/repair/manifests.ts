@@ -38,7 +38,8 @@ export class Manifests {
   readonly #manifests = new Map<number, Manifest>()
   readonly #unsaved = new Set<number>()
   /** The keys of intact foreign blocks. A pending import of one is a loss that does not affect reads. */
-  #covered: ReadonlySet<string> = new Set()
+  #intactForeignKeys: ReadonlySet<string> = new Set()
+  /** The losses of all shards. */
   losses: readonly Loss[] = []
   filesDamaged = 0
 
@@ -48,14 +49,14 @@ export class Manifests {
 
   open(shard: number): void {
     this.#manifests.set(shard, this.#read(shard))
-    this.#publish()
+    this.#publishLosses()
   }
 
   /** Closes a shard's manifest. The file stays, so that a replica whose removal is interrupted knows what it lacks. */
   close(shard: number): void {
     this.#manifests.delete(shard)
     this.#unsaved.delete(shard)
-    this.#publish()
+    this.#publishLosses()
   }
 
   of(shard: number): Manifest {
@@ -71,7 +72,7 @@ export class Manifests {
       `shard ${shard}: the ledger has shrunk during a loss`,
     )
     this.#unsaved.add(shard)
-    if (change.losses !== undefined) this.#publish()
+    if (change.losses !== undefined) this.#publishLosses()
   }
 
   /** Returns whether all changes are durable. */
@@ -81,7 +82,8 @@ export class Manifests {
     try {
       writeManifest(disk, shardDirectory(setup.dataDirectory, shard), this.of(shard))
       removeOlderProgress(disk, shardDirectory(setup.dataDirectory, shard))
-      return this.#unsaved.delete(shard)
+      this.#unsaved.delete(shard)
+      return true
     } catch (thrown) {
       log.error({ shard, err: messageOf(thrown) }, 'cannot write the manifest of a shard: it is tried again')
       return false
@@ -90,7 +92,9 @@ export class Manifests {
 
   /** Writes the file again if it is damaged or missing. */
   verify(shard: number): void {
-    if (this.of(shard) !== emptyManifest && this.#read(shard) === emptyManifest) this.#unsaved.add(shard)
+    // `#read` returns `emptyManifest` itself for a damaged or missing file
+    const isFileLost = this.of(shard) !== emptyManifest && this.#read(shard) === emptyManifest
+    if (isFileLost) this.#unsaved.add(shard)
     this.save(shard)
   }
 
@@ -123,12 +127,12 @@ export class Manifests {
    * lacks the same samples.
    */
   unlist(ulid: string): void {
-    const detached = ({ block: _, ...loss }: StoredLoss): StoredLoss => loss
+    const withoutBlock = ({ block: _, ...loss }: StoredLoss): StoredLoss => loss
     for (const [shard, { blocks, losses }] of this.#manifests) {
       if (blocks.some((block) => block.ulid === ulid))
         this.change(shard, { blocks: blocks.filter((block) => block.ulid !== ulid) })
       if (losses.some(({ block }) => block === ulid))
-        this.change(shard, { losses: losses.map((loss) => (loss.block === ulid ? detached(loss) : loss)) })
+        this.change(shard, { losses: losses.map((loss) => (loss.block === ulid ? withoutBlock(loss) : loss)) })
       this.save(shard)
     }
   }
@@ -148,41 +152,43 @@ export class Manifests {
   addDeletion(shard: number, added: LedgerEntry): void {
     const { ledger, losses } = this.of(shard)
     // Redundant entries are only dropped while there are no losses, because losses refer to positions in the ledger
-    this.change(shard, { ledger: [...(losses.length > 0 ? ledger : withoutImplied(ledger, added)), added] })
+    const remaining = losses.length > 0 ? ledger : withoutImplied(ledger, added)
+    this.change(shard, { ledger: [...remaining, added] })
   }
 
   /** Forgets foreign blocks that no node has any more. */
   forgetImports(shard: number, keys: readonly string[]): void {
     const { imported, ledger } = this.of(shard)
     const isKept = (key: string): boolean => !keys.includes(key)
-    if (imported.every(isKept) && ledger.every(({ imports = [] }) => imports.every(isKept))) return
+    const isUnaffected = imported.every(isKept) && ledger.every(({ imports = [] }) => imports.every(isKept))
+    if (isUnaffected) return
+
     const narrowed = ledger.map(({ imports = [], ...deletion }) => ({ ...deletion, imports: imports.filter(isKept) }))
     this.change(shard, { imported: imported.filter(isKept), ledger: narrowed })
   }
 
-  /** The deletions of some shards, each once. @param shards 1 for each shard that is meant; null: all. */
+  /** The deletions of some shards, each once. @param shards has a 1 for each wanted shard; null: all. */
   ledger(shards: Uint8Array | null = null): LedgerEntry[] {
-    return distinct(
-      [...this.#manifests].flatMap(([shard, { ledger }]) => (shards === null || shards[shard] === 1 ? ledger : [])),
-    )
+    const selected = [...this.#manifests].filter(([shard]) => shards === null || shards[shard] === 1)
+    return distinct(selected.flatMap(([, { ledger }]) => ledger))
   }
 
   /** Sets the keys of the intact foreign blocks that this worker reads. */
-  cover(keys: ReadonlySet<string>): void {
-    this.#covered = keys
-    this.#publish()
+  setIntactForeignBlocks(keys: ReadonlySet<string>): void {
+    this.#intactForeignKeys = keys
+    this.#publishLosses()
   }
 
-  #publish(): void {
-    const before = this.losses
+  #publishLosses(): void {
+    const hadLosses = this.losses.length > 0
     this.losses = [...this.#manifests].flatMap(([shard, { losses }]) =>
       losses.map(({ deletions: _, ledgerLength: __, ...loss }) => ({
         ...loss,
         shard,
-        isCovered: this.#covered.has(loss.id),
+        isCovered: this.#intactForeignKeys.has(loss.id),
       })),
     )
-    if (before.length + this.losses.length > 0) this.#deps.onLosses(this.losses)
+    if (hadLosses || this.losses.length > 0) this.#deps.onLosses(this.losses)
   }
 
   #read(shard: number): Manifest {

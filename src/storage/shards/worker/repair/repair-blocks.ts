@@ -26,7 +26,7 @@ import { PageCache } from '../../../tsdb/block/pages.ts'
 import { blockNames } from '../../../tsdb/block/directory.ts'
 import { BlockReader } from '../../../tsdb/block/reader.ts'
 import { Tombstones, writeTombstones } from '../../../tsdb/block/tombstones.ts'
-import { derivedUlid, lateBlockUlid } from '../../../tsdb/block/ulid.ts'
+import { derivedUlid, lateBlockUlid, nextUlid } from '../../../tsdb/block/ulid.ts'
 import { verifyBlock } from '../../../tsdb/block/verify.ts'
 import { sampleCount } from '../../../tsdb/chunks/decode.ts'
 import { withoutDeleted } from '../../../tsdb/compact/merge-chunks.ts'
@@ -42,8 +42,13 @@ import type { WorkerState } from '../state.ts'
 import { deletionsFor } from '../../shared/ledger.ts'
 import { assert } from '../../../../core/base/assert.ts'
 
-export const cacheBytes = 1 << 20
+/** The size of the cache for a block that is opened only briefly. */
+export const temporaryCacheBytes = 1 << 20
 export const seriesPerStep = 64
+/** In the name of a block, in place of a log offset. It makes the block's samples win over all late samples. */
+const offsetBeforeLog = 0
+/** A block's generation is the modulus with which it was written, or this value if its shard has never split. */
+const unsplitGeneration = 1
 
 /** The time of the oldest sample in a shard's head. */
 export function headFromMs({ id, minTime, head }: Shard): number {
@@ -58,30 +63,38 @@ export async function extractFromReplica(
 ): Promise<readonly TimeSpan[]> {
   const { ports, cuts, scrub, manifests } = state
   const { span, directory } = request
-  const lacking = (): TimeSpan[] => manifests.losses.filter((loss) => loss.shard === shard.id && overlaps(loss, span))
-  const before = lacking()
-  const heads = `${directory}/heads`
+  const currentLosses = (): TimeSpan[] =>
+    manifests.losses.filter((loss) => loss.shard === shard.id && overlaps(loss, span))
+  const lossesBefore = currentLosses()
+
+  const headsDirectory = `${directory}/heads`
   // The head comes first: samples that are cut meanwhile are then in both parts instead of neither.
-  const names = headFromMs(shard) <= span.endMs ? await cuts.writeHeads(heads, [shard]) : []
-  const ofHead = names.map((name) => BlockReader.open(ports.disk, new PageCache(cacheBytes), `${heads}/${name}`))
+  const names = headFromMs(shard) <= span.endMs ? await cuts.writeHeads(headsDirectory, [shard]) : []
+  const headBlocks = names.map((name) =>
+    BlockReader.open(ports.disk, new PageCache(temporaryCacheBytes), `${headsDirectory}/${name}`),
+  )
   try {
-    const write = (blocks: readonly BlockReader[]): Steps => writeIfRoom(state, [...blocks, ...ofHead], request)
+    const write = (blocks: readonly BlockReader[]): Steps => writeIfRoom(state, [...blocks, ...headBlocks], request)
     await scrub.run(withBlocks(state, () => blocksIn(state, shard, span), write))
   } finally {
-    for (const block of ofHead) block.close()
-    ports.disk.remove(heads)
+    for (const block of headBlocks) block.close()
+    ports.disk.remove(headsDirectory)
   }
-  return [...before, ...lacking()]
+  return [...lossesBefore, ...currentLosses()]
 }
 
 /** Like `extractFromReplica`, for the foreign block with this key. */
 export function* extractFromForeign(state: WorkerState, key: string, request: Extraction): Steps<readonly TimeSpan[]> {
-  const find = (): BlockReader[] => state.blocks.foreign().filter(({ meta }) => importKey(meta) === key)
-  return yield* withBlocks(state, find, function* (blocks) {
-    const late = blocks.find(({ meta }) => meta.compaction.hints.includes(blockHints.outOfOrder))
-    const isLinked = yield* linkSteps(state, blocks, request, late?.meta.ulid)
-    if (!isLinked) yield* writeIfRoom(state, blocks, request, late?.meta.ulid)
-    return blocks.some(({ isDamaged }) => !isDamaged) ? [] : [request.span]
+  const findBlocks = (): BlockReader[] => state.blocks.foreign().filter(({ meta }) => importKey(meta) === key)
+  return yield* withBlocks(state, findBlocks, function* (blocks) {
+    const lateBlock = blocks.find(({ meta }) => meta.compaction.hints.includes(blockHints.outOfOrder))
+    // A block of late samples keeps its name, which determines its precedence
+    const name = lateBlock?.meta.ulid
+    const isLinked = yield* linkSteps(state, blocks, request, name)
+    if (!isLinked) yield* writeIfRoom(state, blocks, request, name)
+
+    const hasIntactCopy = blocks.some(({ isDamaged }) => !isDamaged)
+    return hasIntactCopy ? [] : [request.span]
   })
 }
 
@@ -90,19 +103,21 @@ export function* extractFromForeign(state: WorkerState, key: string, request: Ex
  * they were compacted.
  */
 export function countSamples(state: WorkerState, shard: Shard, span: TimeSpan, cutoffs: Cutoffs = []): Steps<number> {
-  const find = (): BlockReader[] => blocksIn(state, shard, span)
-  return withBlocks(state, find, (blocks) => countSteps(blocks, span, seriesOf(state, shard), cutoffFinder(cutoffs)))
+  const findBlocks = (): BlockReader[] => blocksIn(state, shard, span)
+  const count = (blocks: readonly BlockReader[]): Steps<number> =>
+    countSteps(blocks, span, seriesFilterOf(state, shard), cutoffFinder(cutoffs))
+  return withBlocks(state, findBlocks, count)
 }
 
 function* countSteps(
   blocks: readonly BlockReader[],
   span: TimeSpan,
-  keeps: (labels: Labels) => boolean,
+  isOfShard: (labels: Labels) => boolean,
   cutoffOf: (labels: Labels) => number,
 ): Steps<number> {
   let samples = 0
   let series = 0
-  for (const { labels, chunks } of mergedSeries(blocks, span.startMs, span.endMs + 1, keeps)) {
+  for (const { labels, chunks } of mergedSeries(blocks, span.startMs, span.endMs + 1, isOfShard)) {
     const expired = [{ minTime: -Infinity, maxTime: cutoffOf(labels) - 1 }]
     for (const chunk of chunks)
       for (const { encoding, bytes } of withoutDeleted(chunk, expired)) samples += sampleCount(encoding, bytes)
@@ -111,17 +126,26 @@ function* countSteps(
   return samples
 }
 
-/** Adds a downloaded block to a replica, and narrows or ends the loss for which it was requested. */
-export function* install(state: WorkerState, shard: Shard, { id, path, rest }: Installation): Steps {
+/**
+ * Adds a downloaded block to a replica, and narrows or ends the loss for which it was requested. `path` is null if the
+ * other replica had no samples. `remainingSpan` is the time in which it may lack samples too; null if there is none.
+ */
+export function* install(state: WorkerState, shard: Shard, { id, path, rest: remainingSpan }: Installation): Steps {
   const { ports, shards, manifests, damage, compaction } = state
   if (path !== null) yield* verifyBlock(ports.disk, path)
+
   // There is no pause from here on, so each deletion is either in the ledger or finds the new block.
   const { losses } = manifests.of(shard.id)
-  const loss = losses.find((one) => one.id === id)
+  const loss = losses.find((candidate) => candidate.id === id)
   if (loss === undefined || shards.get(shard.id) !== shard) return
+
   if (path !== null) addBlock(state, shard, path, loss)
-  if (rest === null) damage.end({ ...loss, shard: shard.id })
-  else manifests.change(shard.id, { losses: losses.map((one) => (one === loss ? { ...loss, ...rest } : one)) })
+  if (remainingSpan === null) {
+    damage.end({ ...loss, shard: shard.id })
+  } else {
+    const narrowed = { ...loss, ...remainingSpan }
+    manifests.change(shard.id, { losses: losses.map((other) => (other === loss ? narrowed : other)) })
+  }
   manifests.save(shard.id)
   compaction.start()
 }
@@ -137,39 +161,46 @@ export async function saveHead(state: WorkerState, shard: Shard, directory: stri
   try {
     await extractFromReplica(state, shard, { shard: shard.id, modulus, span, directory })
     // `addBlock` takes a loss. This made-up one gives the block the deletions that were applied since the extraction
-    for (const name of blockNames(disk, directory))
-      addBlock(state, shard, `${directory}/${name}`, { ...span, id: 'head', cause: '', ledgerLength, deletions: [] })
+    const loss: StoredLoss = { ...span, id: 'head', cause: '', ledgerLength, deletions: [] }
+    for (const name of blockNames(disk, directory)) addBlock(state, shard, `${directory}/${name}`, loss)
   } finally {
     disk.remove(directory)
   }
 }
 
+/** Applies the deletions since the loss to the block at `path`, and moves it into the data directory. */
 function addBlock(state: WorkerState, shard: Shard, path: string, loss: StoredLoss): void {
   const { ports, setup, blocks, manifests } = state
   const { disk } = ports
-  const block = BlockReader.open(disk, new PageCache(cacheBytes), path)
+  const block = BlockReader.open(disk, new PageCache(temporaryCacheBytes), path)
   try {
     for (const { matchers, startMs, endMs } of deletionsFor(loss, manifests.of(shard.id).ledger))
       block.delete(matchers, startMs, endMs)
   } finally {
     block.close()
   }
+
   const { meta } = block
   assert(meta.shard?.shard === shard.id, `shard ${shard.id} is repaired with a block of shard ${meta.shard?.shard}`)
   // Replicas that import the same block choose the same name, so that a backup has it once.
   let ulid = derivedUlid(meta.ulid, `${shard.id} ${meta.shard!.generation} ${loss.id} ${meta.stats.numSamples}`)
-  const taken = new Set([...blocks.of(shard.id)].flatMap((one) => one.meta.compaction.sources))
-  for (const { source } of manifests.of(shard.id).blocks) taken.add(source)
-  while (taken.has(ulid) || disk.exists(`${setup.dataDirectory}/${ulid}`)) ulid = derivedUlid(ulid, '')
-  const hints = hintsOfAdded(state, { isImport: loss.isImport === true })
+  const takenUlids = new Set([...blocks.of(shard.id)].flatMap((other) => other.meta.compaction.sources))
+  for (const { source } of manifests.of(shard.id).blocks) takenUlids.add(source)
+  while (takenUlids.has(ulid) || disk.exists(`${setup.dataDirectory}/${ulid}`)) ulid = nextUlid(ulid)
+
+  const isImport = loss.isImport === true
+  const hints = hintsOfAdded(state, { isImport })
   const added = { ...meta, ulid, shard: { ...meta.shard!, hive: setup.hive }, compaction: newCompaction(ulid, hints) }
   writeMeta(disk, path, added)
 
-  // After a crash, retention rules must not find the block without the record of its delay
-  if (loss.isImport === true) blocks.arrivals.add(shard.id, [added])
-  const isWaiting = loss.isImport === true || blocks.arrivals.share(added)
-  if (isWaiting && !manifests.save(shard.id))
+  // Retention rules leave imported samples alone for a delay, which the manifest records (../block-arrivals.ts). It is
+  // saved before the block appears, so that the block is protected after a crash too
+  let isDelayed = true
+  if (isImport) blocks.arrivals.add(shard.id, [added])
+  else isDelayed = blocks.arrivals.addToOverlapping(added)
+  if (isDelayed && !manifests.save(shard.id))
     throw new PromhiveError('UNAVAILABLE', `cannot add a block to shard ${shard.id}: its manifest cannot be written`)
+
   disk.rename(path, `${setup.dataDirectory}/${ulid}`)
   blocks.addWritten(ulid)
   disk.syncDirectory(setup.dataDirectory)
@@ -189,7 +220,11 @@ function blocksIn({ blocks }: WorkerState, shard: Shard, span: TimeSpan): BlockR
   return [...blocks.of(shard.id)].filter(({ meta }) => !isForeign(meta) && overlaps(spanOf(meta), span))
 }
 
-export function seriesOf({ setup }: WorkerState, shard: Pick<Shard, 'id' | 'modulus'>): (labels: Labels) => boolean {
+/** Returns a test for whether a series belongs to the shard. */
+export function seriesFilterOf(
+  { setup }: WorkerState,
+  shard: Pick<Shard, 'id' | 'modulus'>,
+): (labels: Labels) => boolean {
   const filter = hashFilterOf([shard], setup.shardsTotal)
   return (labels) => passes(filter, labels)
 }
@@ -197,18 +232,20 @@ export function seriesOf({ setup }: WorkerState, shard: Pick<Shard, 'id' | 'modu
 /** Runs steps that read open blocks, and starts over when one of these is closed or turns out to be damaged. */
 export function* withBlocks<T>(
   state: WorkerState,
-  find: () => BlockReader[],
+  findBlocks: () => BlockReader[],
   steps: (blocks: readonly BlockReader[]) => Steps<T>,
 ): Steps<T> {
   const { damage } = state
   for (;;) {
-    const blocks = find().sort((a, b) => byPrecedence(a.meta, b.meta))
-    const { found } = damage
+    const blocks = findBlocks().sort((a, b) => byPrecedence(a.meta, b.meta))
+    const damageCountBefore = damage.found
     try {
       const result = yield* stepsWhile(steps(blocks), () => blocks.every((block) => state.blocks.isOpen(block)))
       if (result !== null) return result.value
     } catch (thrown) {
-      if (!damage.note(thrown) || damage.found === found) throw thrown
+      const isBlockDamage = damage.note(thrown)
+      const isNewDamage = isBlockDamage && damage.found !== damageCountBefore
+      if (!isNewDamage) throw thrown
     }
   }
 }
@@ -244,7 +281,7 @@ function* linkSteps(
   // Samples may have been deleted in the meantime
   if (!isImportedWhole(blocks, modulus)) return false
 
-  const ulid = name ?? lateBlockUlid(shard, minTime, maxTime, 0)
+  const ulid = name ?? lateBlockUlid(shard, minTime, maxTime, offsetBeforeLog)
   const target = `${directory}/${ulid}`
   try {
     linkBlock(disk, path, target)
@@ -254,7 +291,8 @@ function* linkSteps(
     disk.remove(target)
     return false
   }
-  // Only foreign blocks may lack this file
+
+  // A foreign block may lack the file of tombstones, but a shard's block must have one
   writeTombstones(disk, target, new Tombstones())
   writeMeta(disk, target, {
     ulid,
@@ -263,7 +301,7 @@ function* linkSteps(
     stats,
     format,
     compaction: newCompaction(ulid),
-    shard: { shard, generation: 1 },
+    shard: { shard, generation: unsplitGeneration },
   })
   return true
 }
@@ -276,8 +314,11 @@ function extractedFormat(blocks: readonly BlockReader[], { mayBeDense = false }:
 function writeIfRoom(state: WorkerState, blocks: readonly BlockReader[], request: Extraction, name?: string): Steps {
   const { span, modulus } = request
   const extractedBytes = ({ meta, sizeBytes }: BlockReader): number => {
-    const timeShare = Math.min(1, (span.endMs + 1 - span.startMs) / Math.max(1, meta.maxTime - meta.minTime))
-    return (sizeBytes * timeShare) / (isForeign(meta) ? modulus : 1)
+    const spanMs = span.endMs + 1 - span.startMs
+    const blockMs = Math.max(1, meta.maxTime - meta.minTime)
+    const timeShare = Math.min(1, spanMs / blockMs)
+    const shardsInBlock = isForeign(meta) ? modulus : 1
+    return (sizeBytes * timeShare) / shardsInBlock
   }
   const bytes = blocks.reduce((sum, block) => sum + extractedBytes(block), 0)
   const writing = writeSteps(state, blocks, request, name)
@@ -294,14 +335,13 @@ function* writeSteps(state: WorkerState, blocks: readonly BlockReader[], request
   const { shard, modulus, span, directory } = request
   const minTime = Math.max(span.startMs, smallest(blocks.map(({ meta }) => meta.minTime)))
   const maxTime = span.endMs + 1
-  const ulid = name ?? lateBlockUlid(shard, minTime, maxTime, 0)
-  // A block records the modulus with which it was written, or 1 if its shard has never split
-  const generation = modulus > setup.shardsTotal ? modulus : 1
+  const ulid = name ?? lateBlockUlid(shard, minTime, maxTime, offsetBeforeLog)
+  const generation = modulus > setup.shardsTotal ? modulus : unsplitGeneration
   yield* writeReplacement(ports.disk, directory, {
     ulid,
     format: extractedFormat(blocks, request),
     segmentBytesMax: setup.blockSegmentBytesMax,
-    series: () => mergedSeries(blocks, minTime, maxTime, seriesOf(state, { id: shard, modulus })),
+    series: () => mergedSeries(blocks, minTime, maxTime, seriesFilterOf(state, { id: shard, modulus })),
     describe: () => ({ minTime, maxTime, compaction: newCompaction(ulid), shard: { shard, generation } }),
   })
 }

@@ -21,7 +21,7 @@ export type RepairHandlers = {
 
 export function repairRequests(state: WorkerState): RepairHandlers {
   const { setup, shards, blocks, manifests, damage, scrub, compaction, log } = state
-  const done = { body: null }
+  const emptyResponse = { body: null }
   /** Runs the work if this worker has the shard. Otherwise responds with null. */
   const withShard = async <T>(
     id: number,
@@ -32,35 +32,37 @@ export function repairRequests(state: WorkerState): RepairHandlers {
   }
 
   return {
-    scrub: ({ shard }) => scrub.now(shard).then(() => done),
-    summary: ({ shard }) => withShard(shard, (found) => summaryOf(state, found)),
+    scrub: ({ shard }) => scrub.now(shard).then(() => emptyResponse),
+    summary: ({ shard }) => withShard(shard, (replica) => summaryOf(state, replica)),
     countSamples: ({ shard, span, cutoffs }) =>
-      withShard(shard, (found) => scrub.run(countSamples(state, found, span, cutoffs))),
+      withShard(shard, (replica) => scrub.run(countSamples(state, replica, span, cutoffs))),
     importSizes: async (request) => ({ body: await scrub.run(importSizes(state, request)) }),
     addLoss({ shard, span, cause, id = `${span.startMs} ${span.endMs}` }) {
       manifests.addLoss(shard, { ...span, id, cause })
       manifests.save(shard)
-      return done
+      return emptyResponse
     },
-    extract: (request) => withShard(request.shard, (found) => extractFromReplica(state, found, request)),
+    extract: (request) => withShard(request.shard, (replica) => extractFromReplica(state, replica, request)),
     extractForeign: async (request) => ({ body: await scrub.run(extractFromForeign(state, request.key, request)) }),
     install: (request) =>
-      withShard(request.shard, (found) => scrub.run(install(state, found, request)).then(() => null)),
-    saveHead: ({ shard, directory }) => withShard(shard, (found) => saveHead(state, found, directory).then(() => null)),
+      withShard(request.shard, (replica) => scrub.run(install(state, replica, request)).then(() => null)),
+    saveHead: ({ shard, directory }) =>
+      withShard(shard, (replica) => saveHead(state, replica, directory).then(() => null)),
     endLosses(losses) {
       for (const loss of losses.filter(({ shard }) => shards.has(shard))) {
         manifests.expire(loss.shard, loss.endMs + 1)
         damage.end(loss)
       }
-      return done
+      return emptyResponse
     },
     async acceptLoss(loss) {
       if (loss.block !== undefined) await compaction.rewrite(loss.block)
       damage.end(loss)
       log.warn({ shard: loss.shard, cause: loss.cause }, 'a loss is accepted: responses no longer warn of it')
       blocks.reload()
-      return done
+      return emptyResponse
     },
+    // `expected` lists the foreign blocks to import, and `gone` the keys of those that no node has any more
     imports({ blocks: expected, deletions, gone }) {
       // Blocks that were copied over an imported one get new names, so that they are imported again
       damage.linkOverwrittenAsNew()
@@ -68,28 +70,30 @@ export function repairRequests(state: WorkerState): RepairHandlers {
       for (const shard of shards.keys()) {
         manifests.forgetImports(shard, gone)
         // Records a loss for each of these blocks that the shard has yet to import
-        damage.expect(shard, expected)
+        damage.expectImports(shard, expected)
       }
 
       // Other nodes remove their blocks on this response, so it lists only what is durable.
-      const imported = Array.from(
-        shards.keys(),
-        (shard) => [shard, manifests.save(shard) ? manifests.of(shard).imported : []] as const,
-      )
-      const pending = [...new Set(manifests.losses.filter(({ isImport }) => isImport).map(({ id }) => id))]
-      const held = setup.worker === foreignBlocksWorker ? damage.foreignBlocks() : []
+      const imported = Array.from(shards.keys(), (shard) => {
+        const isDurable = manifests.save(shard)
+        const keys = isDurable ? manifests.of(shard).imported : []
+        return [shard, keys] as const
+      })
+      const pendingImports = manifests.losses.filter(({ isImport }) => isImport)
+      const pending = [...new Set(pendingImports.map(({ id }) => id))]
+      const managedForeignBlocks = setup.worker === foreignBlocksWorker ? damage.foreignBlocks() : []
 
       // The deletions that affect foreign blocks, each with the keys of those blocks
       const deletionsWithBlocks = manifests.ledger().flatMap((deletion) => {
-        const earlier = expected.filter((block) => precedes(block, deletion)).map(({ key }) => key)
-        const imports = [...new Set([...(deletion.imports ?? []), ...earlier])]
+        const earlierKeys = expected.filter((block) => precedes(block, deletion)).map(({ key }) => key)
+        const imports = [...new Set([...(deletion.imports ?? []), ...earlierKeys])]
         return imports.length === 0 ? [] : [{ ...deletion, imports }]
       })
-      return { body: { blocks: held, imported, pending, deletions: deletionsWithBlocks } }
+      return { body: { blocks: managedForeignBlocks, imported, pending, deletions: deletionsWithBlocks } }
     },
     deleteInBlocks({ keys, deletions }) {
       damage.deleteInBlocks(new Set(keys), deletions)
-      return done
+      return emptyResponse
     },
     linkAsNew: ({ ulid }) => ({ body: damage.linkAsNew(ulid) }),
     dropImported(imported) {
@@ -99,7 +103,7 @@ export function repairRequests(state: WorkerState): RepairHandlers {
         if (block === undefined || block.isDamaged) blocks.setAside(ulid)
         else blocks.remove(block)
       }
-      return done
+      return emptyResponse
     },
   }
 }

@@ -33,6 +33,7 @@ export const scrubEveryMs = 24 * 3_600_000
  * and reads.
  */
 const timeShare = 0.02
+const allShards = null
 
 export class Scrub {
   readonly #deps: ScrubDependencies
@@ -42,93 +43,110 @@ export class Scrub {
    */
   readonly #jobs: WorkerJobs
   /** Counts the jobs, to give each its own name. */
-  #started = 0
+  #jobCount = 0
   #timer: Timer
   /** The running daily pass; null between passes. */
-  #pass: Steps | null = null
+  #dailyPass: Steps | null = null
   /** When the timer is due, on the monotonic clock. */
   #dueMs: number
   /** The blocks that the current or last pass has read. */
-  #verified = new Set<string>()
+  #verifiedUlids = new Set<string>()
   /** The blocks that replaced workers had read in an unfinished pass. The next pass leaves them out. */
-  #inherited: readonly string[]
+  #inheritedUlids: readonly string[]
   /** For each damaged block, the sizes and times of its files when it was last checked. */
-  readonly #checked = new WeakMap<BlockReader, string>()
+  readonly #fileStatsAtCheck = new WeakMap<BlockReader, string>()
 
   constructor(deps: ScrubDependencies) {
     this.#deps = deps
     this.#jobs = new WorkerJobs(deps.clock, deps.setup.sliceMs)
     const { waitMs = firstScrubMs, verified = [] } = deps.setup.inherited?.scrub ?? {}
-    this.#inherited = verified
+    this.#inheritedUlids = verified
     this.#dueMs = deps.clock.monotonicMs() + waitMs
-    this.#timer = deps.clock.after(waitMs, this.#step)
+    this.#timer = deps.clock.after(waitMs, this.#runDailyStep)
   }
 
+  /** What a worker that replaces this one needs to continue the daily pass. */
   state(): ScrubState {
-    const waitMs = this.#pass === null ? Math.max(0, this.#dueMs - this.#deps.clock.monotonicMs()) : 0
-    return { waitMs, verified: [...this.#inherited, ...this.#verified] }
+    const waitMs = this.#dailyPass === null ? Math.max(0, this.#dueMs - this.#deps.clock.monotonicMs()) : 0
+    return { waitMs, verified: [...this.#inheritedUlids, ...this.#verifiedUlids] }
   }
 
   /** Runs a part of a verification or repair. */
   run<T>(steps: Steps<T>): Promise<T> {
-    return this.#jobs.promised(`${this.#started++}`, new PromhiveError('UNAVAILABLE', 'the storage is closing'), steps)
+    const jobName = String(this.#jobCount++)
+    return this.#jobs.promised(jobName, new PromhiveError('UNAVAILABLE', 'the storage is closing'), steps)
   }
 
   /** Checks the files of a shard now; null: all files. */
   now(shard: number | null): Promise<void> {
-    return this.run(this.#steps(shard, new Set()))
+    const verified = new Set<string>()
+    return this.run(this.#scrubSteps(shard, verified))
   }
 
   /** Checks the damaged blocks whose files have changed. */
   recheck(): void {
     const { disk, blocks } = this.#deps
-    const stats = (directory: string): unknown[] =>
+    const statsIn = (directory: string): unknown[] =>
       disk.list(directory).map((name) => disk.stat(`${directory}/${name}`))
     const check = async (block: BlockReader): Promise<void> => {
-      const files = JSON.stringify([stats(block.path), stats(`${block.path}/chunks`)])
-      if (this.#checked.get(block) === files) return
-      this.#checked.set(block, files)
+      const fileStats = JSON.stringify([statsIn(block.path), statsIn(`${block.path}/chunks`)])
+      if (this.#fileStatsAtCheck.get(block) === fileStats) return
+      this.#fileStatsAtCheck.set(block, fileStats)
       await this.run(this.#blockSteps(block))
     }
-    for (const block of blocks.all()) if (block.isDamaged) check(block).catch(() => this.#checked.delete(block))
+    for (const block of blocks.all()) {
+      // A check that fails is repeated at the next call
+      if (block.isDamaged) check(block).catch(() => this.#fileStatsAtCheck.delete(block))
+    }
   }
 
   stop(): void {
     this.#timer.cancel()
-    this.#pass?.return()
+    this.#dailyPass?.return()
     this.#jobs.stop()
   }
 
   /** Takes one step of the daily pass, and then waits so long that the work stays within `timeShare`. */
-  readonly #step = (): void => {
+  readonly #runDailyStep = (): void => {
     const { clock, setup, log } = this.#deps
     const startMs = clock.monotonicMs()
     let waitMs = scrubEveryMs
     try {
-      this.#pass ??= this.#steps(null, (this.#verified = new Set(this.#inherited)))
-      this.#inherited = []
-      if (this.#pass.next().done === true) this.#pass = null
-      else waitMs = (Math.max(1, clock.monotonicMs() - startMs) * (setup.workers ?? 1)) / timeShare
+      if (this.#dailyPass === null) {
+        this.#verifiedUlids = new Set(this.#inheritedUlids)
+        this.#dailyPass = this.#scrubSteps(allShards, this.#verifiedUlids)
+      }
+      this.#inheritedUlids = []
+
+      const { done } = this.#dailyPass.next()
+      if (done === true) {
+        this.#dailyPass = null
+      } else {
+        const workedMs = Math.max(1, clock.monotonicMs() - startMs)
+        waitMs = (workedMs * (setup.workers ?? 1)) / timeShare
+      }
     } catch (thrown) {
-      this.#pass = null
+      this.#dailyPass = null
       waitMs = firstScrubMs
       log.warn({ err: messageOf(thrown) }, 'cannot finish a scrub: it is tried again')
     }
     this.#dueMs = clock.monotonicMs() + waitMs
-    this.#timer = clock.after(waitMs, this.#step)
+    this.#timer = clock.after(waitMs, this.#runDailyStep)
   };
 
   /** @param verified the blocks to skip. Blocks are added to this set as they are checked. */
-  *#steps(only: number | null, verified: Set<string>): Steps {
+  *#scrubSteps(onlyShard: number | null, verified: Set<string>): Steps {
     const { shards, blocks, manifests } = this.#deps
     blocks.reload()
     for (const { id, head } of shards.values()) {
-      if (only !== null && id !== only) continue
+      if (onlyShard !== allShards && id !== onlyShard) continue
       manifests.verify(id)
       for (const _ of head.chunks.verify(id)) yield
     }
+
     // A block that replaces one of these meanwhile needs no check, because the compaction has read all samples.
-    for (const block of only === null ? blocks.inOrder() : [...blocks.of(only)]) {
+    const blocksToCheck = onlyShard === allShards ? blocks.inOrder() : [...blocks.of(onlyShard)]
+    for (const block of blocksToCheck) {
       if (!verified.has(block.meta.ulid)) yield* this.#blockSteps(block)
       verified.add(block.meta.ulid)
     }
@@ -139,10 +157,13 @@ export class Scrub {
     const isOpen = (): boolean => blocks.isOpen(block)
     const wasDamaged = block.isDamaged
     try {
-      if (isOpen() && (yield* stepsWhile(verifyBlock(disk, block.path), isOpen)) !== null && wasDamaged)
-        damage.heal(block)
+      if (!isOpen()) return
+      // Throws for a damaged block, and returns null if the block is closed meanwhile
+      const result = yield* stepsWhile(verifyBlock(disk, block.path), isOpen)
+      if (result !== null && wasDamaged) damage.heal(block)
     } catch (thrown) {
-      if (!damage.note(thrown)) throw thrown
+      const isBlockDamage = damage.note(thrown)
+      if (!isBlockDamage) throw thrown
     }
   }
 }

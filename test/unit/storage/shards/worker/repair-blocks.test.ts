@@ -54,7 +54,7 @@ function start() {
       foreign: () => open,
       isOpen: (block) => open.includes(block),
       addWritten,
-      arrivals: { share: () => false },
+      arrivals: { addToOverlapping: () => false },
     },
     cuts: { writeHeads: vi.fn(async (directory) => [write(directory, [300])]) },
     scrub: { run: (steps) => Promise.resolve(steps).then(finishSteps) },

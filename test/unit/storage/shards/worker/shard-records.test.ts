@@ -270,7 +270,7 @@ describe('a clock check', () => {
 
   it('cancels cuts, keeps the samples of the future, and takes those of the present in order', () => {
     const { shard, exemplars, cancelledAt, logged } = checked(setBackMsMax)
-    expect([cancelledAt, shard.collections, exemplars.size]).toEqual([[nowMs + setBackMsMax], 1, 0])
+    expect([cancelledAt, shard.removals, exemplars.size]).toEqual([[nowMs + setBackMsMax], 1, 0])
     expect([shard.minTime, shard.minValidMs, logged.map(({ aheadHours }) => aheadHours)]).toEqual([
       Infinity,
       -Infinity,
