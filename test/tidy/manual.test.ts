@@ -10,7 +10,7 @@ import { splitMovedSections } from '../../scripts/build/manual/moved.ts'
 import { collectPages, mergedPages } from '../../scripts/build/manual/pages.ts'
 import { sectionsOf } from '../../scripts/build/manual/write.ts'
 import { heartbeatRules, machineRules, siteRules } from '../../src/cli/init/starter-rules.ts'
-import { searchOf } from '../../src/web/ui/pages/manual/search-index.ts'
+import { createSearch } from '../../src/web/ui/pages/manual/search-index.ts'
 import { root } from './source.ts'
 
 const read = (path: string): string => readFileSync(join(root, path), 'utf8')
@@ -126,7 +126,7 @@ it('the build of the image gets every file of the manual', () => {
   expect(outside(copied)).toEqual([])
 })
 
-const search = await searchOf(sectionsOf(pages))
+const search = await createSearch(sectionsOf(pages))
 
 it.each([
   { name: 'a question', query: 'how do I delete series?', page: 'deleting' },

@@ -29,11 +29,17 @@ type Props = Pick<ButtonStyle, 'kind' | 'isSmall'> &
 export function AcknowledgeButton({ alert, isAcknowledged, kind, isSmall, changed }: Props) {
   const flags = useFlags()
   // The dialog keeps the incident for which it was opened, even if the alert fires again meanwhile
-  const [chosen, setChosen] = useState<Props['alert'] | null>(null)
+  const [dialogAlert, setDialogAlert] = useState<Props['alert'] | null>(null)
   const [problem, setProblem] = useState('')
-  const Dialog = useLaterIf(chosen !== null, async () => (await import('./acknowledge-dialog.tsx')).AcknowledgeDialog)
+  const Dialog = useLaterIf(
+    dialogAlert !== null,
+    async () => (await import('./acknowledge-dialog.tsx')).AcknowledgeDialog,
+  )
+
   // The page comes from an Alertmanager itself, or from a server that may have one inside
-  if (!(serves === 'alertmanager' ? may('silence') : setsSilences(flags))) return null
+  const maySilence = serves === 'alertmanager' ? may('silence') : setsSilences(flags)
+  if (!maySilence) return null
+
   const withdraw = (): void => {
     setProblem('')
     sendChange('DELETE', alertmanagerPath(acknowledgementPath(alert.fingerprint))).then(changed, (thrown: unknown) =>
@@ -52,12 +58,14 @@ export function AcknowledgeButton({ alert, isAcknowledged, kind, isSmall, change
           Withdraw
         </Button>
       ) : (
-        <Button kind={kind} icon={UserCheck} isSmall={isSmall} onClick={() => setChosen(alert)}>
+        <Button kind={kind} icon={UserCheck} isSmall={isSmall} onClick={() => setDialogAlert(alert)}>
           Acknowledge
         </Button>
       )}
       <Problem text={problem} />
-      {chosen !== null && Dialog !== null && <Dialog alert={chosen} changed={changed} close={() => setChosen(null)} />}
+      {dialogAlert !== null && Dialog !== null && (
+        <Dialog alert={dialogAlert} changed={changed} close={() => setDialogAlert(null)} />
+      )}
     </>
   )
 }

@@ -31,7 +31,7 @@ export function AcknowledgeDialog({ alert, changed, close }: Props) {
   const [{ note }, change, discard] = useForm(`acknowledge ${alert.fingerprint} ${alert.startsAt}`, { note: '' })
   const [problem, setProblem] = useState('')
   const [isSending, setSending] = useState(false)
-  const leave = (): void => {
+  const discardAndClose = (): void => {
     discard()
     close()
   }
@@ -48,7 +48,7 @@ export function AcknowledgeDialog({ alert, changed, close }: Props) {
       )
       changed()
       // The server keeps the first acknowledgement, which this page may not have shown yet
-      if (stored.name === name.trim() && stored.note === note.trim()) return leave()
+      if (stored.name === name.trim() && stored.note === note.trim()) return discardAndClose()
       setProblem(`${stored.name} has already acknowledged this alert, so your acknowledgement was not saved.`)
     } catch (thrown) {
       setProblem(messageOf(thrown))
@@ -56,7 +56,7 @@ export function AcknowledgeDialog({ alert, changed, close }: Props) {
     }
   }
   return (
-    <RowDialog title={`Acknowledge ${alert.labels['alertname'] ?? ''}`} close={leave}>
+    <RowDialog title={`Acknowledge ${alert.labels['alertname'] ?? ''}`} close={discardAndClose}>
       <form
         class="form"
         onSubmit={(event) => {
@@ -89,7 +89,7 @@ export function AcknowledgeDialog({ alert, changed, close }: Props) {
         </label>
         <Problem text={problem} />
         <DialogActions>
-          <Button onClick={leave}>Cancel</Button>
+          <Button onClick={discardAndClose}>Cancel</Button>
           {/* If the name is known, a phone need not open its keyboard */}
           <Button type="submit" kind="primary" autofocus={name !== ''} disabled={isSending}>
             Acknowledge

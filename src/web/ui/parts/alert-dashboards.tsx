@@ -16,19 +16,22 @@ type Tree = Readonly<{
 }>
 
 const shownMax = 6
-const beforeMs = 30 * 60_000
+/** The range of a dashboard begins this long before the alert, and ends this long after it. */
+const marginMs = 30 * 60_000
 /** Metrics that reveal the kind of a target: a node exporter, a probed site, or a Prometheus-compatible server. */
-const markers = 'node_boot_time_seconds|probe_http_status_code|prometheus_tsdb_head_series'
+const markerMetrics = 'node_boot_time_seconds|probe_http_status_code|prometheus_tsdb_head_series'
 
 /** Names of the metrics in a syntax tree of /api/v1/parse_query. */
 export function metricsOfTree(node: unknown): readonly string[] {
   if (typeof node !== 'object' || node === null) return []
   if (Array.isArray(node)) return [...new Set(node.flatMap(metricsOfTree))]
+
   const { type, name = '', matchers = [] } = node as Tree
-  if (type === 'vectorSelector' || type === 'matrixSelector')
-    return [name || (matchers.find((one) => one.name === '__name__' && one.type === '=')?.value ?? '')].filter(
-      (one) => one !== '',
-    )
+  if (type === 'vectorSelector' || type === 'matrixSelector') {
+    const nameMatcher = matchers.find((matcher) => matcher.name === '__name__' && matcher.type === '=')
+    const metric = name || nameMatcher?.value
+    return metric ? [metric] : []
+  }
   return [...new Set(Object.values(node).flatMap(metricsOfTree))]
 }
 
@@ -37,42 +40,49 @@ type Props = Readonly<{ expr: string; labels: LabelSet; sinceMs: number; untilMs
 
 export function AlertDashboards({ expr, labels, sinceMs, untilMs }: Props) {
   const tree = useApi<unknown>('api/v1/parse_query', { parameters: { query: expr } }).answer?.data
-  const named = useMemo(() => metricsOfTree(tree), [tree])
+  const ruleMetrics = useMemo(() => metricsOfTree(tree), [tree])
+
   // Every target has `up`, so the target's other metrics decide which dashboards are about it
-  const target = equalMatchers(labels).filter(({ name }) => name === 'job' || name === 'instance')
-  const isOfTarget = named.includes('up') && target.length > 0
-  const match = { 'match[]': `{__name__=~"${markers}", ${matchersText(target)}}` }
-  // Those of the `markers` that the target has
-  const exposed = useApi<readonly string[]>('api/v1/label/__name__/values', {
+  const targetMatchers = equalMatchers(labels).filter(({ name }) => name === 'job' || name === 'instance')
+  const isAboutTarget = ruleMetrics.includes('up') && targetMatchers.length > 0
+  const match = { 'match[]': `{__name__=~"${markerMetrics}", ${matchersText(targetMatchers)}}` }
+  // The marker metrics that the target has
+  const targetMarkers = useApi<readonly string[]>('api/v1/label/__name__/values', {
     parameters: match,
     liveParameters: {
-      start: String((sinceMs - beforeMs) / 1000),
+      start: String((sinceMs - marginMs) / 1000),
     },
-    isEnabled: isOfTarget,
+    isEnabled: isAboutTarget,
   })
-  const metrics = isOfTarget ? [...named.filter((name) => name !== 'up'), ...(exposed.answer?.data ?? [])] : named
+  const metrics = isAboutTarget
+    ? [...ruleMetrics.filter((name) => name !== 'up'), ...(targetMarkers.answer?.data ?? [])]
+    : ruleMetrics
+
   const { answer } = useApi<DashboardList>('api/promhive/dashboards', {
     parameters: { metric: metrics },
     isEnabled: metrics.length > 0,
   })
-  const found = (answer?.data.dashboards ?? []).slice(0, shownMax).map(({ uid, title }) => ({ uid, title }))
+  const metricDashboards = (answer?.data.dashboards ?? []).slice(0, shownMax).map(({ uid, title }) => ({ uid, title }))
   // Every job has metrics, so there is always a dashboard for the job
-  const all =
-    labels['job'] === undefined ? found : [...found, { uid: `job:${labels['job']}`, title: `Job ${labels['job']}` }]
-  const { alertname: _, ...own } = labels
+  const { job } = labels
+  const dashboards =
+    job === undefined ? metricDashboards : [...metricDashboards, { uid: `job:${job}`, title: `Job ${job}` }]
+
+  const { alertname: _, ...otherLabels } = labels
+  const endsNow = untilMs === null || untilMs + marginMs > nowMs()
   // The dashboard page uses the parameters `label-…` to preselect its variables
-  const about = [
-    ...Object.entries(own).map(([name, value]) => [`label-${name}`, value]),
-    ['from', String(Math.round(sinceMs - beforeMs))],
-    ['to', untilMs === null || untilMs + beforeMs > nowMs() ? 'now' : String(Math.round(untilMs + beforeMs))],
+  const linkParameters = [
+    ...Object.entries(otherLabels).map(([name, value]) => [`label-${name}`, value]),
+    ['from', String(Math.round(sinceMs - marginMs))],
+    ['to', endsNow ? 'now' : String(Math.round(untilMs + marginMs))],
   ]
-  return all.map(({ uid, title }) => (
+  return dashboards.map(({ uid, title }) => (
     <LinkButton
       key={uid}
       icon={LayoutDashboard}
       isSmall
       title="Dashboard"
-      href={`dashboard?${new URLSearchParams([['uid', uid], ...about]).toString()}`}
+      href={`dashboard?${new URLSearchParams([['uid', uid], ...linkParameters]).toString()}`}
     >
       {title}
     </LinkButton>

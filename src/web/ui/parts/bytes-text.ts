@@ -4,10 +4,11 @@
 export function bytesText(bytes: number): string {
   const units = ['B', 'KB', 'MB', 'GB', 'TB', 'PB']
   let value = bytes
-  let unit = 0
-  while (value >= 1000 && unit < units.length - 1) {
+  let unitIndex = 0
+  while (value >= 1000 && unitIndex < units.length - 1) {
     value = value / 1000
-    unit = unit + 1
+    unitIndex = unitIndex + 1
   }
-  return `${value < 10 && unit > 0 ? value.toFixed(1) : Math.round(value)} ${units[unit]!}`
+  const needsDecimal = value < 10 && unitIndex > 0
+  return `${needsDecimal ? value.toFixed(1) : Math.round(value)} ${units[unitIndex]!}`
 }

@@ -30,12 +30,12 @@ export function CopyButton({ text, label, icon = Copy, children = 'Copy', ...but
     const isCopied = await copyText(typeof text === 'string' ? text : text())
     setResult(isCopied ? { icon: Check, text: 'Copied' } : { icon: X, text: 'Not copied' })
   }
-  const common = { ...button, icon: result?.icon ?? icon, onClick: () => void copy() }
+  const buttonProps = { ...button, icon: result?.icon ?? icon, onClick: () => void copy() }
   return label === undefined ? (
-    <Button {...common}>
+    <Button {...buttonProps}>
       <span aria-live="polite">{result?.text ?? children}</span>
     </Button>
   ) : (
-    <Button {...common} kind="plain" isSmall label={result?.text ?? label} />
+    <Button {...buttonProps} kind="plain" isSmall label={result?.text ?? label} />
   )
 }

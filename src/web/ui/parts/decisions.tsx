@@ -23,7 +23,7 @@ export function acknowledgementOfAlert(
   silences: readonly NamedSilence[],
 ): ShownAcknowledgement | null {
   for (const id of status.silencedBy) {
-    const silence = silences.find((one) => one.id === id)
+    const silence = silences.find((candidate) => candidate.id === id)
     if (silence === undefined) continue
     const comment = parseAcknowledgementComment(silence.comment)
     if (comment?.fingerprint === fingerprint)
@@ -57,10 +57,15 @@ export function DeadReceivers({ history }: { history: HistoryResponse | undefine
   return deadReceivers(history).map(({ receiver, why, since, alerts, isMore }) => (
     <Notice key={receiver} kind="bad" manual={manualTopics.nobodyNotified}>
       <b>{integrationText(receiver)} cannot be reached</b> since {sinceText(since)}: {why}.{' '}
-      {alerts === 1 && !isMore ? 'One alert is' : `${isMore ? 'More than ' : ''}${countText(alerts)} alerts are`} not
-      delivered.
+      {alertsAreText(alerts, isMore)} not delivered.
     </Notice>
   ))
+}
+
+/** @param isMore whether there may be more alerts than `count`. */
+function alertsAreText(count: number, isMore: boolean): string {
+  if (isMore) return `More than ${countText(count)} alerts are`
+  return count === 1 ? 'One alert is' : `${countText(count)} alerts are`
 }
 
 /** The reason why an alert is not notified now; '' if it is. */

@@ -5,6 +5,7 @@ import type { Editor } from '../queries/editor.ts'
 import styles from './expression.module.css'
 
 const hint = 'Enter a PromQL expression'
+const plainRowsMax = 12
 
 type Props = Readonly<{
   text: string
@@ -23,56 +24,62 @@ type Props = Readonly<{
 export function Expression(props: Props) {
   const { text, version, set, run, cancel, wantsEditor, label } = props
   /** Whether the editor has replaced the plain field. */
-  const [isOpen, setOpen] = useState(false)
-  const field = useRef<HTMLTextAreaElement>(null)
-  const place = useRef<HTMLDivElement>(null)
+  const [hasEditor, setHasEditor] = useState(false)
+  const plainField = useRef<HTMLTextAreaElement>(null)
+  const editorParent = useRef<HTMLDivElement>(null)
   const editor = useRef<Editor | null>(null)
-  const latest = useRef(props)
-  latest.current = props
+  /** The editor is created once, but its callbacks must use the props of the latest rendering. */
+  const latestProps = useRef(props)
+  latestProps.current = props
+
   // Once the editor is there, it stays, together with the text in it
-  const isWanted = useRef(false)
-  isWanted.current ||= wantsEditor
+  const wasEditorWanted = useRef(false)
+  wasEditorWanted.current ||= wantsEditor
   useEffect(() => {
-    if (!isWanted.current) return
-    let isGone = false
+    if (!wasEditorWanted.current) return
+    let isUnmounted = false
     import('../queries/editor.ts').then(
       ({ openEditor }) => {
-        if (isGone || place.current === null) return
-        const plain = field.current
-        editor.current = openEditor(place.current, {
-          text: plain?.value ?? latest.current.text,
+        if (isUnmounted || editorParent.current === null) return
+        const textArea = plainField.current
+        editor.current = openEditor(editorParent.current, {
+          text: textArea?.value ?? latestProps.current.text,
           label,
           hint,
-          changed: (next) => latest.current.set(next),
-          run: () => latest.current.run(),
-          cancel: () => latest.current.cancel(),
+          changed: (next) => latestProps.current.set(next),
+          run: () => latestProps.current.run(),
+          cancel: () => latestProps.current.cancel(),
         })
         // If the user is typing, the editor takes over the focus and the position at once, because the next key may
         // follow immediately. Only a visible element can get the focus
-        if (plain !== null && document.activeElement === plain) {
-          place.current.hidden = false
-          editor.current.focus(plain.selectionStart, plain.selectionEnd)
+        if (textArea !== null && document.activeElement === textArea) {
+          editorParent.current.hidden = false
+          editor.current.focus(textArea.selectionStart, textArea.selectionEnd)
         }
-        setOpen(true)
+        setHasEditor(true)
       },
+      // If the editor cannot be loaded, the plain field stays
       () => {},
     )
     return () => {
-      isGone = true
+      isUnmounted = true
       editor.current?.destroy()
       editor.current = null
     }
-  }, [isWanted.current])
-  // Typed text is in the editor already. Setting it again, a moment later, could undo the newest letters
-  useEffect(() => editor.current?.setText(latest.current.text), [version])
+  }, [wasEditorWanted.current])
+
+  // Follows `version` instead of `text`. Typed text is in the editor already, and setting it again a moment later could
+  // undo the newest letters
+  useEffect(() => editor.current?.setText(latestProps.current.text), [version])
+
   return (
     <div class={styles.expression}>
-      <div ref={place} data-editor hidden={!isOpen} />
-      {!isOpen && (
+      <div ref={editorParent} data-editor hidden={!hasEditor} />
+      {!hasEditor && (
         <textarea
-          ref={field}
+          ref={plainField}
           value={text}
-          rows={Math.min(12, text.split('\n').length)}
+          rows={Math.min(plainRowsMax, text.split('\n').length)}
           spellcheck={false}
           autocomplete="off"
           aria-label={label}

@@ -23,14 +23,20 @@ type Props = Readonly<{
 
 export function FoldCard({ title, aside, figures, actions, opens, children }: Props) {
   /** Whether the user has opened or closed the card; null before that. */
-  const [chosen, choose] = useState<boolean | null>(null)
+  const [isOpenByUser, setOpenByUser] = useState<boolean | null>(null)
   const hasOpened = useRef(false)
   hasOpened.current ||= opens
-  const isOpen = chosen ?? hasOpened.current
+  const isOpen = isOpenByUser ?? hasOpened.current
   return (
     <div class={styles.card}>
       {actions && <span class={styles.actions}>{actions}</span>}
-      <details open={isOpen} onToggle={({ currentTarget: { open } }) => open !== isOpen && choose(open)}>
+      <details
+        open={isOpen}
+        onToggle={({ currentTarget: { open } }) => {
+          // The event also fires when the rendering itself has opened the card
+          if (open !== isOpen) setOpenByUser(open)
+        }}
+      >
         <Summary>
           <b class="name">{title}</b> {aside} <span class={styles.figures}>{figures}</span>
         </Summary>
@@ -43,15 +49,19 @@ export function FoldCard({ title, aside, figures, actions, opens, children }: Pr
 /** A line of text or buttons below the rows of a card. */
 export const CardNote = ({ children }: { children: ComponentChildren }) => <div class={styles.note}>{children}</div>
 
-/** Returns the first items of a long list, and a button that shows `step` more. The button is null if none are left. */
-export function useFirst<T>(all: readonly T[], first: number, step: number): [readonly T[], ComponentChildren] {
-  const [count, setCount] = useState(first)
-  const more = Math.min(step, all.length - count)
+/** Returns the first items of a long list, and a button that shows more. The button is null if none are left. */
+export function useFirst<T>(
+  items: readonly T[],
+  initialCount: number,
+  itemsPerClick: number,
+): [readonly T[], ComponentChildren] {
+  const [count, setCount] = useState(initialCount)
+  const moreCount = Math.min(itemsPerClick, items.length - count)
   return [
-    all.slice(0, count),
-    more > 0 ? (
-      <Button isSmall onClick={() => setCount(count + step)}>
-        Show {countText(more)} more
+    items.slice(0, count),
+    moreCount > 0 ? (
+      <Button isSmall onClick={() => setCount(count + itemsPerClick)}>
+        Show {countText(moreCount)} more
       </Button>
     ) : null,
   ]

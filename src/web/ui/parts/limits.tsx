@@ -26,6 +26,7 @@ export function MemoryBudget() {
         <p class="box hint">This server has no memory limit, so memory bounds neither its series nor its queries.</p>
       </section>
     )
+
   const parts: readonly (readonly [name: string, bytes: number, usedBytes?: number])[] = [
     ['Series in the head', memory.headBytes, memory.headUsedBytes],
     ['Queries', memory.queryBytes, queries.reservedBytes],
@@ -55,16 +56,20 @@ export function MemoryBudget() {
   )
 }
 
-/** A limit applies to the series whose label `by` has this value, or with two special names to all series. */
-const nameOf = ({ by, value }: Pick<LimitUse, 'by' | 'value'>): string =>
-  by === '__memory__' ? 'All series, by memory' : by === '__total__' ? 'All series' : `${by}=${quoted(value)}`
+/** A limit applies to the series whose label `by` has this value. Two special values of `by` stand for all series. */
+function nameOf({ by, value }: Pick<LimitUse, 'by' | 'value'>): string {
+  if (by === '__memory__') return 'All series, by memory'
+  if (by === '__total__') return 'All series'
+  return `${by}=${quoted(value)}`
+}
 
 /** Limits that are less full are counted, but not listed. */
 const limitsShown = 10
 
 export function SeriesLimits({ data }: { data: LimitsResponse | undefined }) {
   const { limits = [], refusals = [], isEstimate = false } = data ?? {}
-  if (limits.length + refusals.length === 0) return null
+  if (limits.length === 0 && refusals.length === 0) return null
+
   return (
     <section>
       <h2 id="series-limits" ref={scrollIfLinked}>
@@ -79,11 +84,11 @@ export function SeriesLimits({ data }: { data: LimitsResponse | undefined }) {
         </Notice>
       ))}
       <Table columns={['Limit of', '#Series', '#Limit', 'Usage']}>
-        {limits.slice(0, limitsShown).map((one) => (
-          <tr key={nameOf(one)}>
+        {limits.slice(0, limitsShown).map((limitUse) => (
+          <tr key={nameOf(limitUse)}>
             <td class="name">
-              <Long text={nameOf(one)} most={80} />{' '}
-              {!one.enforced && (
+              <Long text={nameOf(limitUse)} most={80} />{' '}
+              {!limitUse.enforced && (
                 <State of="off" isBadge>
                   not enforced
                 </State>
@@ -91,11 +96,11 @@ export function SeriesLimits({ data }: { data: LimitsResponse | undefined }) {
             </td>
             <td class="number">
               {isEstimate && 'about '}
-              {countText(Math.round(one.used))}
+              {countText(Math.round(limitUse.used))}
             </td>
-            <td class="number">{countText(Math.round(one.limit))}</td>
+            <td class="number">{countText(Math.round(limitUse.limit))}</td>
             <td class={styles.usage}>
-              <Usage used={one.used} limit={one.limit} />
+              <Usage used={limitUse.used} limit={limitUse.limit} />
             </td>
           </tr>
         ))}

@@ -26,7 +26,7 @@ export function LoadBoundary({ of = [], children }: Props) {
   }, [])
   return (
     <LoadReports.Provider value={report}>
-      <Marks all={[...of, ...reported].filter(({ isWanted }) => isWanted)} />
+      <Notices requests={[...of, ...reported].filter(({ isWanted }) => isWanted)} />
       {children}
     </LoadReports.Provider>
   )
@@ -36,38 +36,52 @@ export function LoadBoundary({ of = [], children }: Props) {
  * The notices for these requests. `gaps` are the server's warnings that an answer is incomplete. The class `late`
  * delays an element, so that it does not flash during a quick load.
  */
-function Marks({ all }: { all: readonly Loaded<unknown>[] }) {
-  /** Why the server cannot be reached; '' if it can. */
-  const outage = useOutage()
-  const failed = all.filter(({ problem }) => problem !== '')
-  const times = all.flatMap((one) => (one.state === 'outdated' ? [one.atMs] : []))
-  const outdated = times.length > 0 ? styles.outdated : undefined
+function Notices({ requests }: { requests: readonly Loaded<unknown>[] }) {
   // Warnings are deduplicated without their timestamps, which differ slightly between requests for the same gap
-  const warnings = new Map(all.flatMap(({ gaps }) => gaps.map((text) => [text.replace(/\S+\dZ/g, ''), text])))
-  const title = outdated ? `Outdated: data of ${clockText(smallest(times))}.` : 'Data is missing.'
+  const warnings = new Map(requests.flatMap(({ gaps }) => gaps.map((text) => [withoutTimestamps(text), text])))
   return (
     <>
       {[...warnings.values()].map((text) => (
         <Notice key={text}>Warning: {text}</Notice>
       ))}
-      {failed.length > 0 && outage !== '' ? (
-        // The banner at the top has the cause and the time. A hidden mark still dims what follows it
-        <p class={classes('hint', outdated)} hidden={failed.every(({ state }) => state === 'outdated')}>
-          Data is missing.
-        </p>
-      ) : failed.length > 0 ? (
-        <Notice kind="bad" class={outdated}>
-          <b>{title}</b> {[...new Set(failed.map(({ problem }) => sentence(problem)))].slice(0, 3).join(' ')}{' '}
-          <Button kind="link" onClick={() => failed.forEach(({ again }) => again())}>
-            Try again
-          </Button>
-        </Notice>
-      ) : (
-        all.some(({ state }) => state !== 'current') && (
-          <p class={classes('hint late', styles.loading, outdated)}>Loading …</p>
-        )
-      )}
+      <StateNotice requests={requests} />
     </>
+  )
+}
+
+const withoutTimestamps = (text: string): string => text.replace(/\S+\dZ/g, '')
+
+const shownProblemsMax = 3
+
+/** Says that requests have failed or are loading. Shows nothing if all answers are current. */
+function StateNotice({ requests }: { requests: readonly Loaded<unknown>[] }) {
+  const isServerUnreachable = useOutage() !== ''
+  const failed = requests.filter(({ problem }) => problem !== '')
+  const outdatedTimesMs = requests.flatMap((request) => (request.state === 'outdated' ? [request.atMs] : []))
+  const outdatedClass = outdatedTimesMs.length > 0 ? styles.outdated : undefined
+
+  if (failed.length === 0) {
+    const isLoading = requests.some(({ state }) => state !== 'current')
+    return isLoading && <p class={classes('hint late', styles.loading, outdatedClass)}>Loading …</p>
+  }
+
+  // The banner at the top has the cause and the time of an outage. A hidden notice still dims what follows it
+  if (isServerUnreachable)
+    return (
+      <p class={classes('hint', outdatedClass)} hidden={failed.every(({ state }) => state === 'outdated')}>
+        Data is missing.
+      </p>
+    )
+
+  const title = outdatedClass ? `Outdated: data of ${clockText(smallest(outdatedTimesMs))}.` : 'Data is missing.'
+  const problems = [...new Set(failed.map(({ problem }) => sentence(problem)))]
+  return (
+    <Notice kind="bad" class={outdatedClass}>
+      <b>{title}</b> {problems.slice(0, shownProblemsMax).join(' ')}{' '}
+      <Button kind="link" onClick={() => failed.forEach(({ again }) => again())}>
+        Try again
+      </Button>
+    </Notice>
   )
 }
 

@@ -14,18 +14,28 @@ type Props = Readonly<{
   close: () => void
 }>
 
-export const OrderItems = ({ runText, run, pause, isPaused, close }: Props) => (
-  <>
-    {!isPaused && (
-      <MenuItem icon={RefreshCw} onClick={() => (close(), run())}>
-        {runText}
+export function OrderItems({ runText, run, pause, isPaused, close }: Props) {
+  const runNow = (): void => {
+    close()
+    run()
+  }
+  const togglePause = (): void => {
+    close()
+    pause(isPaused ? '0' : '1h')
+  }
+  return (
+    <>
+      {!isPaused && (
+        <MenuItem icon={RefreshCw} onClick={runNow}>
+          {runText}
+        </MenuItem>
+      )}
+      <MenuItem icon={isPaused ? Play : Pause} onClick={togglePause}>
+        {isPaused ? 'Resume' : 'Pause for an hour'}
       </MenuItem>
-    )}
-    <MenuItem icon={isPaused ? Play : Pause} onClick={() => (close(), pause(isPaused ? '0' : '1h'))}>
-      {isPaused ? 'Resume' : 'Pause for an hour'}
-    </MenuItem>
-  </>
-)
+    </>
+  )
+}
 
 export const PausedBadge = ({ until }: { until: string | undefined }) =>
   until !== undefined && (

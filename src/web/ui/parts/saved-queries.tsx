@@ -21,52 +21,59 @@ import styles from './saved-queries.module.css'
 
 type Props = Readonly<{ exprs: readonly string[]; open: (exprs: readonly string[]) => void; close: () => void }>
 
+/** A longer list gets a filter. */
+const unfilteredMax = 8
+const previewLengthMax = 300
+
+const previewText = (exprs: readonly string[]): string => exprs.join('\n').slice(0, previewLengthMax)
+
+function importedText(count: number): string {
+  if (count === 0) return 'The file has no new queries.'
+  return `Imported ${countText(count)} ${count === 1 ? 'query' : 'queries'}.`
+}
+
 export function SavedQueries({ exprs, open, close }: Props) {
-  const file = useRef<HTMLInputElement>(null)
-  const [all, setAll] = useState(namedQueries)
+  const fileInput = useRef<HTMLInputElement>(null)
+  const [queries, setQueries] = useState(namedQueries)
   const [{ name }, change, discard] = useForm('saved query', { name: '' })
   const [search, setSearch] = useState('')
   const [remark, setRemark] = useState('')
   const [problem, setProblem] = useState('')
   /** The query that was just deleted, which "Undo" saves again. */
-  const [gone, setGone] = useState<NamedQuery | null>(null)
-  const typed = exprs.filter((expr) => expr.trim() !== '')
+  const [deleted, setDeleted] = useState<NamedQuery | null>(null)
+  const nonEmptyExprs = exprs.filter((expr) => expr.trim() !== '')
+
   const showOutcome = ({ remark = '', problem = '' }): void => {
-    setAll(namedQueries())
+    setQueries(namedQueries())
     setRemark(remark)
     setProblem(problem)
-    setGone(null)
+    setDeleted(null)
   }
   const save = (query: NamedQuery): void => {
-    if (nameQuery(query)) showOutcome({ remark: `“${query.name}” is saved in this browser.` })
+    const isSaved = nameQuery(query)
+    if (isSaved) showOutcome({ remark: `“${query.name}” is saved in this browser.` })
     else showOutcome({ problem: 'The query is not saved: the storage of this browser is full.' })
   }
-  /** Imports the chosen file. */
-  const take = async (): Promise<void> => {
-    const chosen = file.current?.files?.[0]
-    if (chosen === undefined) return
-    const outcome = importQueries(await chosen.text())
-    file.current!.value = ''
-    if ('problem' in outcome) showOutcome(outcome)
-    else
-      showOutcome({
-        remark:
-          outcome.added === 0
-            ? 'The file has no new queries.'
-            : `Imported ${countText(outcome.added)} ${outcome.added === 1 ? 'query' : 'queries'}.`,
-      })
+  const importFile = async (): Promise<void> => {
+    const chosenFile = fileInput.current?.files?.[0]
+    if (chosenFile === undefined) return
+    const outcome = importQueries(await chosenFile.text())
+    // Lets the user choose the same file again
+    fileInput.current!.value = ''
+    showOutcome('problem' in outcome ? outcome : { remark: importedText(outcome.added) })
   }
-  const shown = all.filter((one) => matches(search, [one.name, ...one.exprs].join(' ')))
-  const isKnown = all.some((one) => one.name === name.trim())
+
+  const shown = queries.filter((query) => matches(search, [query.name, ...query.exprs].join(' ')))
+  const isNameTaken = queries.some((query) => query.name === name.trim())
   return (
     <Dialog title="Saved queries" close={close}>
-      {typed.length > 0 && (
+      {nonEmptyExprs.length > 0 && (
         <form
           class={styles.save}
           onSubmit={(event) => {
             event.preventDefault()
             if (name.trim() === '') return
-            save({ name: name.trim(), exprs: typed })
+            save({ name: name.trim(), exprs: nonEmptyExprs })
             discard()
           }}
         >
@@ -79,41 +86,48 @@ export function SavedQueries({ exprs, open, close }: Props) {
             onInput={(event) => change({ name: event.currentTarget.value })}
           />
           <Button type="submit" kind="primary" disabled={name.trim() === ''}>
-            {isKnown ? 'Replace' : 'Save'}
+            {isNameTaken ? 'Replace' : 'Save'}
           </Button>
-          <code class="quiet">{typed.join('\n').slice(0, 300)}</code>
+          <code class="quiet">{previewText(nonEmptyExprs)}</code>
         </form>
       )}
       <Problem text={problem} />
       <p class="hint" role="status">
         {remark}{' '}
-        {gone !== null && (
-          <Button kind="link" onClick={() => save(gone)}>
+        {deleted !== null && (
+          <Button kind="link" onClick={() => save(deleted)}>
             Undo
           </Button>
         )}
       </p>
-      {all.length > 8 && <Filter value={search} set={setSearch} what="saved queries" />}
-      {all.length === 0 && (
+      {queries.length > unfilteredMax && <Filter value={search} set={setSearch} what="saved queries" />}
+      {queries.length === 0 && (
         <Empty icon={Bookmark} title="No saved queries">
           Type an expression, and give it a name here.
         </Empty>
       )}
       <List class={styles.queries}>
-        {shown.map((one) => (
-          <li key={one.name}>
-            <Button kind="link" class="name" onClick={() => (open(one.exprs), close())}>
-              {one.name}
+        {shown.map((query) => (
+          <li key={query.name}>
+            <Button
+              kind="link"
+              class="name"
+              onClick={() => {
+                open(query.exprs)
+                close()
+              }}
+            >
+              {query.name}
             </Button>
-            <code class="quiet">{one.exprs.join('\n').slice(0, 300)}</code>
+            <code class="quiet">{previewText(query.exprs)}</code>
             <Button
               kind="plain"
               icon={Trash2}
-              label={`Delete ${one.name}`}
+              label={`Delete ${query.name}`}
               onClick={() => {
-                forgetQuery(one.name)
-                showOutcome({ remark: `“${one.name}” is deleted.` })
-                setGone(one)
+                forgetQuery(query.name)
+                showOutcome({ remark: `“${query.name}” is deleted.` })
+                setDeleted(query)
               }}
             />
           </li>
@@ -128,16 +142,16 @@ export function SavedQueries({ exprs, open, close }: Props) {
         >
           Export
         </LinkButton>
-        <Button icon={Upload} onClick={() => file.current?.click()}>
+        <Button icon={Upload} onClick={() => fileInput.current?.click()}>
           Import
         </Button>
         <input
-          ref={file}
+          ref={fileInput}
           type="file"
           hidden
           accept="application/json,.json"
           aria-label="File with queries"
-          onChange={() => void take()}
+          onChange={() => void importFile()}
         />
       </div>
     </Dialog>

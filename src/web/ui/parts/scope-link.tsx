@@ -9,7 +9,8 @@ export function ScopeLink({ to, children }: { to: Scope; children: ComponentChil
   // Keeps the time window that is chosen on the cardinality page
   const window = new URLSearchParams(location.search).get('window') ?? ''
   // With nothing chosen, the page must be told to show its view of the series
-  const view = to.job + to.metric + to.label === '' ? 'series' : ''
+  const isNothingChosen = to.job === '' && to.metric === '' && to.label === ''
+  const view = isNothingChosen ? 'series' : ''
   const parameters = Object.entries({ ...to, view, window }).filter(([, value]) => value !== '')
   const href = `tsdb-status?${new URLSearchParams(parameters).toString()}`
   const follow = (event: MouseEvent): void => {

@@ -21,12 +21,20 @@ export function ShareBar({ shares, total }: Readonly<{ shares: readonly Share[];
   )
 }
 
+const warningRatio = 0.8
+
+function usageKind(ratio: number): StateKind | 'plain' {
+  if (ratio >= 1) return 'bad'
+  return ratio >= warningRatio ? 'warning' : 'plain'
+}
+
 /** How much of a limit is used. The colour changes near the limit. */
 export function Usage({ used, limit }: Readonly<{ used: number; limit: number }>) {
+  // Any use exhausts a limit of 0
   const ratio = limit > 0 ? used / limit : Math.min(used, 1)
   return (
     <span class={styles.usage}>
-      <ShareBar shares={[[ratio >= 1 ? 'bad' : ratio >= 0.8 ? 'warning' : 'plain', ratio]]} total={1} />
+      <ShareBar shares={[[usageKind(ratio), ratio]]} total={1} />
       <span class="number">{Math.round(100 * ratio)} %</span>
     </span>
   )

@@ -5,29 +5,47 @@ export type TokenKind = 'keyword' | 'string' | 'number' | 'comment'
 /** The kind is null for plain text. */
 export type Token = readonly [text: string, kind: TokenKind | null]
 
-const string = String.raw`(?<string>"(?:[^"\\\n]|\\.)*"?|'(?:[^'\\\n]|\\.)*'?|\x60[^\x60]*\x60?)`
-const promqlWords = 'and|or|unless|by|without|on|ignoring|group_left|group_right|offset|bool'
+/** In double quotes, single quotes or backticks (`\x60`). The closing quote may be missing. */
+const promqlString = String.raw`"(?:[^"\\\n]|\\.)*"?|'(?:[^'\\\n]|\\.)*'?|\x60[^\x60]*\x60?`
+/** An operator or modifier, unless it begins a longer name or is the label of a matcher. */
+const promqlKeyword = /(?:and|or|unless|by|without|on|ignoring|group_left|group_right|offset|bool)\b(?![:=!])/.source
+/** The name of a function or an aggregation. */
+const promqlCall = /[a-z_]\w*(?=\(| (?:by|without) ?\()/.source
+
+const promqlAlternatives = [
+  `(?<string>${promqlString})`,
+  /(?<comment>#.*)/.source,
+  `(?<keyword>${promqlKeyword}|${promqlCall})`,
+  // Any other name is skipped whole, so that no keyword or number is found inside it
+  /[a-z_][\w:]*/.source,
+  /(?<number>\d[\w.]*)/.source,
+]
+
+/** Only keys, comments and whole values are marked, so that quotes within a plain value have no effect. */
+const yamlAlternatives = [
+  /(?<comment>(?<=^| )#.*)/.source,
+  // A key, which only indentation and dashes precede
+  /(?<keyword>\b(?<=^[ -]*)\w[\w.-]*(?=:(?: |$)))/.source,
+  // A value, after a key or a dash
+  /(?<=[:-] )(?:(?<string>["'].*)|(?<number>(?:\d[\d.a-z]*|true|false|null)$))/.source,
+]
 
 /** Each named group is a kind of token. */
 const patterns = {
-  promql: new RegExp(
-    String.raw`${string}|(?<comment>#.*)|(?<keyword>(?:${promqlWords})\b(?![:=!])|[a-z_]\w*(?=\(| (?:by|without) ?\())|[a-z_][\w:]*|(?<number>\d[\w.]*)`,
-    'gi',
-  ),
-  // Only keys, comments and whole values are marked, so that quotes within a plain value have no effect
-  yaml: /(?<comment>(?<=^| )#.*)|(?<keyword>\b(?<=^[ -]*)\w[\w.-]*(?=:(?: |$)))|(?<=[:-] )(?:(?<string>["'].*)|(?<number>(?:\d[\d.a-z]*|true|false|null)$))/gm,
+  promql: new RegExp(promqlAlternatives.join('|'), 'gi'),
+  yaml: new RegExp(yamlAlternatives.join('|'), 'gm'),
 }
 export type SourceLanguage = keyof typeof patterns
 
 export function sourceTokens(text: string, language: SourceLanguage): readonly Token[] {
   const tokens: Token[] = []
-  let end = 0
-  for (const { 0: found, index, groups } of text.matchAll(patterns[language])) {
+  let previousEnd = 0
+  for (const { 0: matchedText, index, groups } of text.matchAll(patterns[language])) {
     const kind = Object.keys(groups!).find((name) => groups![name] !== undefined) as TokenKind | undefined
     if (kind === undefined) continue
-    if (index > end) tokens.push([text.slice(end, index), null])
-    tokens.push([found, kind])
-    end = index + found.length
+    if (index > previousEnd) tokens.push([text.slice(previousEnd, index), null])
+    tokens.push([matchedText, kind])
+    previousEnd = index + matchedText.length
   }
-  return end < text.length ? [...tokens, [text.slice(end), null]] : tokens
+  return previousEnd < text.length ? [...tokens, [text.slice(previousEnd), null]] : tokens
 }

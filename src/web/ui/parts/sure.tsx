@@ -12,13 +12,17 @@ type Props = Readonly<{
 }>
 
 export function Sure({ children, action, act, close }: Props) {
+  const confirm = (): void => {
+    act()
+    close()
+  }
   return (
     <Dialog title={action} close={close}>
       <p class="name">{children}</p>
       <DialogActions>
-        {/* the first button gets the focus */}
+        {/* The first button gets the focus */}
         <Button onClick={close}>Cancel</Button>
-        <Button kind="danger" onClick={() => (act(), close())}>
+        <Button kind="danger" onClick={confirm}>
           {action}
         </Button>
       </DialogActions>

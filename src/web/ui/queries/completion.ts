@@ -13,6 +13,8 @@ import {
 import type { Extension } from '@codemirror/state'
 import { EditorView, keymap, type ViewUpdate } from '@codemirror/view'
 
+/** Indexes in the list of suggestions. */
+const firstSuggestion = 0
 const noSelection = -1
 const nameLengthMax = 500
 
@@ -22,18 +24,20 @@ function needsCompletion(typed: string, suggestions: readonly Completion[]): boo
   if (beginsLabelOrValue) return true
 
   // A name is incomplete unless it already equals one of the suggestions
-  const word = /[\p{L}\d_:.]*$/u.exec(typed)![0]
-  const isName = /^[\p{L}_]/u.test(word)
-  return isName && !suggestions.some(({ label }) => label.length >= word.length && typed.endsWith(label))
+  const [lastWord] = /[\p{L}\d_:.]*$/u.exec(typed)!
+  const isName = /^[\p{L}_]/u.test(lastWord)
+  return isName && !suggestions.some(({ label }) => label.length >= lastWord.length && typed.endsWith(label))
 }
 
 function selectFirstIfNeeded({ view, state, startState, docChanged }: ViewUpdate): void {
   const suggestions = currentCompletions(state)
-  if (suggestions.length === 0 || (!docChanged && suggestions === currentCompletions(startState))) return
+  if (suggestions.length === 0) return
+  const isUnchanged = !docChanged && suggestions === currentCompletions(startState)
+  if (isUnchanged) return
 
   const caret = state.selection.main.head
   const typed = state.sliceDoc(Math.max(0, caret - nameLengthMax), caret)
-  view.dispatch({ effects: setSelectedCompletion(needsCompletion(typed, suggestions) ? 0 : noSelection) })
+  view.dispatch({ effects: setSelectedCompletion(needsCompletion(typed, suggestions) ? firstSuggestion : noSelection) })
 }
 
 export const completion = (): Extension => [

@@ -121,24 +121,32 @@ const editorTheme = EditorView.theme({
 function replaceSelected({ inputType, data }: InputEvent, view: EditorView): boolean {
   const { from, to, empty } = view.state.selection.main
   if (inputType !== 'insertText' || data === null || empty || view.composing) return false
+
   const insert = () =>
     view.state.update(view.state.replaceSelection(data), { userEvent: 'input.type', scrollIntoView: true })
   // As with normal typing, extensions go first: `closeBrackets`, for example, wraps the selection
   const handlers = view.state.facet(EditorView.inputHandler)
-  if (!handlers.some((handle) => handle(view, from, to, data, insert))) view.dispatch(insert())
+  const isHandled = handlers.some((handle) => handle(view, from, to, data, insert))
+  if (!isHandled) view.dispatch(insert())
   return true
 }
 
 export function openEditor(
-  place: HTMLElement,
+  container: HTMLElement,
   { text, label, hint, changed, run, cancel }: EditorDependencies,
 ): Editor {
   // In a shadow root, CodeMirror sets its styles as objects, which the content security policy allows.
   // Otherwise it would add a style element, which the policy forbids
-  const root = place.shadowRoot ?? place.attachShadow({ mode: 'open' })
+  const root = container.shadowRoot ?? container.attachShadow({ mode: 'open' })
   const promql = new PromQLExtension().setComplete({
     remote: { apiPrefix: 'api/v1', httpMethod: 'GET', httpErrorHandler: () => {} },
   })
+
+  // A key's handler returns true to say that it has handled the key
+  const cancelQuery = (): boolean => {
+    cancel()
+    return true
+  }
   const runQuery = (target: EditorView): boolean => {
     closeCompletion(target)
     run()
@@ -155,7 +163,7 @@ export function openEditor(
           keymap.of([
             { key: 'Enter', run: runQuery },
             { key: 'Shift-Enter', run: insertNewlineAndIndent },
-            { key: 'Escape', run: () => (cancel(), true) },
+            { key: 'Escape', run: cancelQuery },
           ]),
         ),
         // `defaultKeymap` would add kilobytes of commands for long programs

@@ -12,35 +12,49 @@ export function expressionOf(
   by = '',
   quantile = 0.9,
 ): string {
-  const isPlain = /^[a-zA-Z_:][\w:]*$/.test(name)
-  /** The selector for the name with this suffix. A name with unusual characters is quoted inside the braces. */
-  const named = (suffix: string): string => {
-    const inside = [...(isPlain ? [] : [JSON.stringify(name + suffix)]), ...filters.map(matcherText)].join(', ')
-    return `${isPlain ? name + suffix : ''}${inside === '' ? '' : `{${inside}}`}`
+  const selector = (suffix = ''): string => namedSelector(name, suffix, filters)
+  const summedRate = (labels: readonly string[], suffix = ''): string =>
+    `sum${groupingClause(labels)}(rate(${selector(suffix)}[5m]))`
+
+  const labels = by === '' ? [] : [by]
+  switch (type) {
+    case 'histogram': {
+      // A native histogram has no series for its buckets
+      const rates = hasBuckets ? summedRate(['le', ...labels], '_bucket') : summedRate(labels)
+      return `histogram_quantile(${quantile}, ${rates})`
+    }
+    case 'summary':
+      return `${summedRate(labels, '_sum')} / ${summedRate(labels, '_count')}`
+    case 'counter':
+      return summedRate(labels)
+    default:
+      return `avg${groupingClause(labels)}(${selector()})`
   }
-  const grouping = (labels: readonly string[]): string => {
-    const all = labels
-      .filter((label) => label !== '')
-      .map((label) => (/^[a-zA-Z_]\w*$/.test(label) ? label : JSON.stringify(label)))
-    return all.length === 0 ? ' ' : ` by (${all.join(', ')}) `
-  }
-  if (type === 'histogram') {
-    const inner = hasBuckets
-      ? `sum${grouping(['le', by])}(rate(${named('_bucket')}[5m]))`
-      : `sum${grouping([by])}(rate(${named('')}[5m]))`
-    return `histogram_quantile(${quantile}, ${inner})`
-  }
-  if (type === 'summary')
-    return `sum${grouping([by])}(rate(${named('_sum')}[5m])) / sum${grouping([by])}(rate(${named('_count')}[5m]))`
-  return type === 'counter' ? `sum${grouping([by])}(rate(${named('')}[5m]))` : `avg${grouping([by])}(${named('')})`
 }
 
-/** A selector that finds series of the metric, for any of its suffixes. */
+/** `name_suffix{filters}`. A name with unusual characters is quoted inside the braces. */
+function namedSelector(name: string, suffix: string, filters: readonly Matcher[]): string {
+  const fullName = name + suffix
+  const matchers = filters.map(matcherText)
+  const isPlain = /^[a-zA-Z_:][\w:]*$/.test(name)
+  if (!isPlain) return `{${[JSON.stringify(fullName), ...matchers].join(', ')}}`
+  return matchers.length === 0 ? fullName : `${fullName}{${matchers.join(', ')}}`
+}
+
+/** The text between an aggregation's name and its operand: ` by (a, b) `, or only a space. */
+function groupingClause(labels: readonly string[]): string {
+  const names = labels.map((label) => (/^[a-zA-Z_]\w*$/.test(label) ? label : JSON.stringify(label)))
+  return names.length === 0 ? ' ' : ` by (${names.join(', ')}) `
+}
+
+/** The name of some of the metric's series, which for a classic histogram or a summary has a suffix. */
+function seriesName({ name, type, hasBuckets }: Metric): string {
+  if (hasBuckets) return `${name}_bucket`
+  return type === 'summary' ? `${name}_count` : name
+}
+
+/** A selector that finds series of the metric. */
 export const selectorOf = (metric: Metric, filters: readonly Matcher[]): string => {
-  const name = metric.hasBuckets
-    ? `${metric.name}_bucket`
-    : metric.type === 'summary'
-      ? `${metric.name}_count`
-      : metric.name
+  const name = seriesName(metric)
   return `{${[`__name__=${JSON.stringify(name)}`, ...filters.map(matcherText)].join(', ')}}`
 }

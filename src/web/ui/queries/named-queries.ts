@@ -4,12 +4,12 @@ import { remember, remembered } from '../browser/remembered.ts'
 
 export type NamedQuery = Readonly<{ name: string; exprs: readonly string[] }>
 
-const key = 'named-queries'
+const storageKey = 'named-queries'
 /** Limit of queries, because browsers limit the storage of a site. */
 export const namedMax = 1_000
 
-const isNamed = (one: unknown): one is NamedQuery => {
-  const { name, exprs } = (one ?? {}) as Partial<NamedQuery>
+const isNamedQuery = (value: unknown): value is NamedQuery => {
+  const { name, exprs } = (value ?? {}) as Partial<NamedQuery>
   return (
     typeof name === 'string' &&
     name !== '' &&
@@ -19,7 +19,8 @@ const isNamed = (one: unknown): one is NamedQuery => {
   )
 }
 
-function read(text: string | null): unknown {
+/** Null if the text is not JSON. */
+function parseJson(text: string | null): unknown {
   try {
     return JSON.parse(text ?? '') as unknown
   } catch {
@@ -29,25 +30,28 @@ function read(text: string | null): unknown {
 
 /** All named queries, sorted by name. */
 export function namedQueries(): readonly NamedQuery[] {
-  const found = read(remembered(key))
-  return Array.isArray(found) ? found.filter(isNamed) : []
+  const parsed = parseJson(remembered(storageKey))
+  return Array.isArray(parsed) ? parsed.filter(isNamedQuery) : []
 }
 
 /** @returns whether the browser has stored the queries. */
-function keep(all: readonly NamedQuery[]): boolean {
-  if (all.length > namedMax) return false
-  const text = JSON.stringify(all.toSorted((a, b) => a.name.localeCompare(b.name)))
-  remember(key, text)
-  return remembered(key) === text
+function store(queries: readonly NamedQuery[]): boolean {
+  if (queries.length > namedMax) return false
+  const text = JSON.stringify(queries.toSorted((a, b) => a.name.localeCompare(b.name)))
+  remember(storageKey, text)
+  return remembered(storageKey) === text
 }
 
-/** Saves a query, and replaces one with the same name. @returns whether the browser has stored it. */
+/**
+ * Saves a query, and replaces one with the same name.
+ * @returns whether the browser has stored it.
+ */
 export function nameQuery({ name, exprs }: NamedQuery): boolean {
-  return keep([...namedQueries().filter((one) => one.name !== name), { name, exprs }])
+  return store([...namedQueries().filter((query) => query.name !== name), { name, exprs }])
 }
 
 export function forgetQuery(name: string): void {
-  keep(namedQueries().filter((one) => one.name !== name))
+  store(namedQueries().filter((query) => query.name !== name))
 }
 
 /** The content of a file with all named queries and the history of queries. */
@@ -60,26 +64,37 @@ export function exportedQueries(): string {
  * @returns the number of new queries, or the reason why none were imported.
  */
 export function importQueries(text: string): Readonly<{ added: number } | { problem: string }> {
-  const found = read(text) as Readonly<{ named?: unknown; history?: unknown }> | null
-  if (!Array.isArray(found?.named)) return { problem: 'This file was not exported here.' }
-  const wrong = found.named.findIndex((one) => !isNamed(one))
-  if (wrong >= 0)
-    return { problem: `Query ${wrong + 1} of the file has no name or no expression: no queries were imported.` }
-  const all = new Map(namedQueries().map((one) => [one.name, one]))
+  const parsed = parseJson(text) as Readonly<{ named?: unknown; history?: unknown }> | null
+  if (!Array.isArray(parsed?.named)) return { problem: 'This file was not exported here.' }
+  const invalidIndex = parsed.named.findIndex((query) => !isNamedQuery(query))
+  if (invalidIndex >= 0)
+    return { problem: `Query ${invalidIndex + 1} of the file has no name or no expression: no queries were imported.` }
+
+  const queries = new Map(namedQueries().map((query) => [query.name, query]))
   let added = 0
-  for (const { name, exprs } of found.named as readonly NamedQuery[]) {
-    const isSame = (other: string): boolean => all.get(other)?.exprs.join('\0') === exprs.join('\0')
-    let own = name
-    for (let number = 2; all.has(own) && !isSame(own); number++) own = `${name} (${number})`
-    if (all.has(own)) continue
-    all.set(own, { name: own, exprs })
+  for (const { name, exprs } of parsed.named as readonly NamedQuery[]) {
+    const hasSameExprs = (savedName: string): boolean => queries.get(savedName)?.exprs.join('\0') === exprs.join('\0')
+    let uniqueName = name
+    for (let number = 2; queries.has(uniqueName) && !hasSameExprs(uniqueName); number++)
+      uniqueName = `${name} (${number})`
+    // The same query is saved already
+    if (queries.has(uniqueName)) continue
+
+    queries.set(uniqueName, { name: uniqueName, exprs })
     added++
   }
-  if (!keep([...all.values()])) return { problem: 'The browser has no room for them.' }
-  const history = Array.isArray(found.history) ? found.history.filter((one) => typeof one === 'string') : []
-  const known = new Set(pastQueries())
-  // `noteQuery` puts a query first. So the imported history is added first, and this browser's own ends up before it
-  for (const one of [...history.filter((text) => !known.has(text)).toReversed(), ...[...known].toReversed()])
-    noteQuery(one)
+  const isStored = store([...queries.values()])
+  if (!isStored) return { problem: 'The browser has no room for them.' }
+
+  const history = Array.isArray(parsed.history) ? parsed.history.filter((entry) => typeof entry === 'string') : []
+  importHistory(history)
   return { added }
+}
+
+/** Appends queries to the history, after those of this browser. */
+function importHistory(imported: readonly string[]): void {
+  const local = new Set(pastQueries())
+  const merged = [...local, ...imported.filter((expr) => !local.has(expr))]
+  // `noteQuery` puts a query first, so the last one is added first
+  for (const expr of merged.toReversed()) noteQuery(expr)
 }

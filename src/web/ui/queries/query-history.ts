@@ -3,19 +3,20 @@ import { remember, remembered } from '../browser/remembered.ts'
 
 const queriesMax = 100
 /** Longer queries are not kept. */
-const textMax = 5_000
+const queryLengthMax = 5_000
 
 export function pastQueries(): readonly string[] {
   try {
-    const found: unknown = JSON.parse(remembered('queries') ?? '[]')
-    return Array.isArray(found) ? found.filter((one) => typeof one === 'string') : []
+    const stored: unknown = JSON.parse(remembered('queries') ?? '[]')
+    return Array.isArray(stored) ? stored.filter((entry) => typeof entry === 'string') : []
   } catch {
     return []
   }
 }
 
+/** Puts a query at the top of the history. */
 export function noteQuery(expr: string): void {
   const text = expr.trim()
-  if (text === '' || text.length > textMax) return
-  remember('queries', JSON.stringify([text, ...pastQueries().filter((one) => one !== text)].slice(0, queriesMax)))
+  if (text === '' || text.length > queryLengthMax) return
+  remember('queries', JSON.stringify([text, ...pastQueries().filter((entry) => entry !== text)].slice(0, queriesMax)))
 }

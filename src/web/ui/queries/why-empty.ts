@@ -19,12 +19,11 @@ export async function whyEmpty(
   signal: AbortSignal,
 ): Promise<string> {
   if (gaps.length > 0) return `The cause is unknown. ${unreadable}`
+
+  // Without the leading slash, the path is relative to the page
+  const path = diagnosisPath.slice(1)
   try {
-    const { data } = await callApi<QueryDiagnosis | null>(
-      diagnosisPath.slice(1),
-      { query, time: String(timeMs / 1000) },
-      signal,
-    )
+    const { data } = await callApi<QueryDiagnosis | null>(path, { query, time: String(timeMs / 1000) }, signal)
     return data ? diagnosisText(data.message, data.lastSampleMs) : ''
   } catch (thrown) {
     return `The cause is unknown. ${capitalized(messageOf(thrown).replace(/^partial response.*/, unreadable))}`

@@ -21,8 +21,8 @@ export const retryAfterMs = 3_000
 export const messageOf = (thrown: unknown): string => (thrown instanceof Error ? thrown.message : String(thrown))
 
 /**
- * The warnings about missing data, such as that of an unresponsive shard. The others concern the expression or its
- * `limit`.
+ * Selects the warnings about missing data, for example because a shard is unresponsive. The other warnings concern the
+ * expression or its `limit`.
  */
 export const gapsIn = (warnings: readonly string[]): readonly string[] =>
   warnings.filter((text) => !/^PromQL |truncated/.test(text))
@@ -34,6 +34,7 @@ export type ApiResponse<T> = Readonly<{
   tookMs: number
 }>
 
+/** The JSON in which the Prometheus API wraps its data or its error. */
 export type Envelope<T> = {
   status: string
   data: T
@@ -50,10 +51,15 @@ export type RequestHeaders = Readonly<Record<string, string>>
 
 export function formOf(parameters: Parameters): URLSearchParams {
   const form = new URLSearchParams()
-  for (const [name, value] of Object.entries(parameters))
-    for (const one of typeof value === 'string' ? [value] : value) form.append(name, one)
+  for (const [name, value] of Object.entries(parameters)) {
+    const values = typeof value === 'string' ? [value] : value
+    for (const text of values) form.append(name, text)
+  }
   return form
 }
+
+/** Longer parameters do not fit into a URL, and are sent as a POST. */
+const queryStringLengthMax = 4000
 
 /** Throws ApiFailure with the error message of the server or, if there is none, with a description. */
 export async function callApi<T>(
@@ -64,8 +70,7 @@ export async function callApi<T>(
 ): Promise<ApiResponse<T>> {
   const startMs = performance.now()
   const form = formOf(parameters).toString()
-  // Long queries do not fit into a URL
-  const isLong = form.length > 4000
+  const isLong = form.length > queryStringLengthMax
   const url = isLong || form === '' ? path : `${path}?${form}`
 
   let response: Response

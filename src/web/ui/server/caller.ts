@@ -14,16 +14,18 @@ export const isTenant = caller !== null && caller.tenants !== null
  * with `tenants` null for all.
  */
 export function tenantsWith(right: Right): readonly string[] | null {
-  const grants = caller?.grants.filter(({ rights }) => rights.includes(right) || rights.includes('admin'))
-  return grants?.every(({ tenants }) => tenants !== null) === true
-    ? [...new Set(grants.flatMap(({ tenants }) => tenants!))]
-    : null
+  if (caller === null) return null
+
+  const grants = caller.grants.filter(({ rights }) => rights.includes(right) || rights.includes('admin'))
+  const isUnrestricted = grants.some(({ tenants }) => tenants === null)
+  return isUnrestricted ? null : [...new Set(grants.flatMap(({ tenants }) => tenants!))]
 }
 
-/**
- * The header that chooses a tenant; none for ''. Browsers send one byte for each character, and the server reads UTF-8.
- */
-export const tenantHeader = (tenant: string): Record<string, string> =>
-  tenant === ''
-    ? {}
-    : { 'X-Scope-OrgID': Array.from(new TextEncoder().encode(tenant), (byte) => String.fromCharCode(byte)).join('') }
+/** The header that chooses a tenant; none for ''. */
+export function tenantHeader(tenant: string): Record<string, string> {
+  if (tenant === '') return {}
+
+  // Browsers send one byte for each character of a header, and the server reads UTF-8
+  const utf8 = new TextEncoder().encode(tenant)
+  return { 'X-Scope-OrgID': Array.from(utf8, (byte) => String.fromCharCode(byte)).join('') }
+}

@@ -7,14 +7,14 @@ import { ApiFailure, errorMessageOf, read, type Envelope } from './api.ts'
 /** Asks the server to change something. The result is '' if the response is empty. */
 export async function sendChange<T>(method: 'POST' | 'DELETE', path: string, body?: unknown): Promise<T> {
   const headers = { [ownPageHeader]: '1', ...(body !== undefined && { 'Content-Type': 'application/json' }) }
-  const response = await fetch(path, { method, headers, body: body === undefined ? null : JSON.stringify(body) }).catch(
-    () => {
-      throw new ApiFailure('unreachable', 'The server cannot be reached: the change may not have been made.')
-    },
-  )
-  // The response to ending a silence is empty, too
-  const isEmpty =
-    response.status === 204 || (response.ok && method === 'DELETE' && (await response.clone().text()) === '')
+  const json = body === undefined ? null : JSON.stringify(body)
+  const response = await fetch(path, { method, headers, body: json }).catch(() => {
+    throw new ApiFailure('unreachable', 'The server cannot be reached: the change may not have been made.')
+  })
+
+  // The Alertmanager confirms the end of a silence with the status 200 and no body
+  const mayLackBody = response.ok && method === 'DELETE'
+  const isEmpty = response.status === 204 || (mayLackBody && (await response.clone().text()) === '')
   const parsed = isEmpty ? ('' as T) : await read<T>(response)
   if (!response.ok) throw new ApiFailure('error', errorMessageOf(parsed))
   return parsed

@@ -6,30 +6,32 @@ import { useEffect, useState } from 'preact/hooks'
 const toleratedMs = 10_000
 
 let offsetMs = 0
-const changed = new EventTarget()
+const offsetEvents = new EventTarget()
 
 export const nowMs = (): number => Date.now() + offsetMs
 
 /** @param date the `Date` header of a response. */
 export function syncClock(date: string | null): void {
-  const found = date === null ? NaN : Date.parse(date) - Date.now()
-  if (Number.isNaN(found)) return
-  const next = Math.abs(found) < toleratedMs ? 0 : found
-  if (Math.abs(next - offsetMs) < toleratedMs) return
-  offsetMs = next
-  changed.dispatchEvent(new Event('change'))
+  const measuredMs = date === null ? NaN : Date.parse(date) - Date.now()
+  if (Number.isNaN(measuredMs)) return
+
+  const newOffsetMs = Math.abs(measuredMs) < toleratedMs ? 0 : measuredMs
+  if (Math.abs(newOffsetMs - offsetMs) < toleratedMs) return
+
+  offsetMs = newOffsetMs
+  offsetEvents.dispatchEvent(new Event('change'))
 }
 
 /** How far this computer's clock is behind the server's clock; 0 if it is right. */
 export function useClockOffset(): number {
-  const [shown, setShown] = useState(offsetMs)
+  const [renderedOffsetMs, setRenderedOffsetMs] = useState(offsetMs)
   useEffect(() => {
-    const read = (): void => setShown(offsetMs)
+    const read = (): void => setRenderedOffsetMs(offsetMs)
     read()
-    changed.addEventListener('change', read)
-    return () => changed.removeEventListener('change', read)
+    offsetEvents.addEventListener('change', read)
+    return () => offsetEvents.removeEventListener('change', read)
   }, [])
-  return shown
+  return renderedOffsetMs
 }
 
 /**
@@ -47,7 +49,9 @@ export function useNow(everyMs: number): number {
  * this.
  */
 export function whileVisible(everyMs: number, act: () => void): () => void {
-  const run = (): void => void (document.hidden || act())
+  const run = (): void => {
+    if (!document.hidden) act()
+  }
   const timer = setInterval(run, everyMs)
   document.addEventListener('visibilitychange', run)
   return () => {

@@ -10,23 +10,28 @@ export const FlagsContext = createContext<Flags | null>(null)
 /** Null until the flags are known. */
 export const useFlags = (): Flags | null => useContext(FlagsContext)
 
+const isSet = (flags: Flags | null, name: string): boolean => (flags?.[name] ?? '') !== ''
+
 export const isHive = (flags: Flags | null): boolean =>
-  (flags?.['cluster.nats'] ?? '') !== '' || (flags?.['cluster.secret-file'] ?? '') !== ''
+  isSet(flags, 'cluster.nats') || isSet(flags, 'cluster.secret-file')
 
 /** Whether this server uses a bucket. */
 export const hasHistory = (flags: Flags | null): boolean =>
-  (flags?.['objstore.config-file'] ?? '') !== '' || (flags?.['objstore.config'] ?? '') !== ''
+  isSet(flags, 'objstore.config-file') || isSet(flags, 'objstore.config')
 
 export const storesExemplars = (flags: Flags | null): boolean =>
   flags?.['enable-feature']?.includes('exemplar-storage') === true
 
-export const hasAlertmanager = (flags: Flags | null): boolean => (flags?.['alertmanager.config.file'] ?? '') !== ''
+export const hasAlertmanager = (flags: Flags | null): boolean => isSet(flags, 'alertmanager.config.file')
 
 /**
  * Whether this server gives access to the Alertmanager inside it. It does not if the Alertmanager has its own users.
  */
-export const showsAlertmanager = (flags: Flags | null): boolean =>
-  hasAlertmanager(flags) && ['', flags?.['web.config.file']].includes(flags?.['alertmanager.web.config.file'])
+export function showsAlertmanager(flags: Flags | null): boolean {
+  const webConfigFile = flags?.['alertmanager.web.config.file']
+  const hasSameUsers = webConfigFile === '' || webConfigFile === flags?.['web.config.file']
+  return hasAlertmanager(flags) && hasSameUsers
+}
 
 /** Whether the server accepts orders such as "scrape now" from this page. */
 export const takesOrders = (flags: Flags | null): boolean => flags?.['web.enable-admin-api'] === 'true' && may('admin')
@@ -38,9 +43,11 @@ export const editsDashboards = (flags: Flags | null): boolean =>
  * Whether silences can be created in the Alertmanager inside the server. Without an access file, `caller` is null, and
  * flags decide instead of rights.
  */
-export const setsSilences = (flags: Flags | null): boolean =>
-  showsAlertmanager(flags) &&
-  (caller === null ? flags?.['web.enable-silences'] === 'true' || takesOrders(flags) : may('silence'))
+export function setsSilences(flags: Flags | null): boolean {
+  if (!showsAlertmanager(flags)) return false
+  if (caller !== null) return may('silence')
+  return flags?.['web.enable-silences'] === 'true' || takesOrders(flags)
+}
 
 /** Whether the user can save routes and receivers of that Alertmanager. */
 export const editsRoutes = (flags: Flags | null): boolean =>

@@ -35,21 +35,28 @@ type Options = Readonly<{
 export function useLoadState<T>(key: string | null, load: Load<T>, options: Options = {}): Loaded<T> {
   const { subject = key, everyMs = 0, tick = '', isPaused = false } = options
   const [, redraw] = useState({})
-  const last = useRef<Readonly<{ subject: string | null; loader: Loader<T> }> | null>(null)
-  const loader = useMemo(
-    () => new Loader(load, last.current?.subject === subject ? last.current.loader.value : null, () => redraw({})),
-    [key, subject],
-  )
-  last.current = { subject, loader }
+
+  // Each key gets a new loader, which starts with the previous answer if the subject is the same
+  const previous = useRef<Readonly<{ subject: string | null; loader: Loader<T> }> | null>(null)
+  const loader = useMemo(() => {
+    const inheritedState = previous.current?.subject === subject ? previous.current.loader.value : null
+    return new Loader(load, inheritedState, () => redraw({}))
+  }, [key, subject])
+  previous.current = { subject, loader }
   loader.load = load
   loader.everyMs = everyMs
+
   const isWanted = key !== null && !isPaused
+  // Cancels a pending request when the loader is replaced or paused, or the component is removed
   useEffect(() => () => loader.cancel(), [loader, isWanted])
-  useEffect(() => void (isWanted && loader.advance(tick)), [loader, isWanted, tick])
+  useEffect(() => {
+    if (isWanted) loader.advance(tick)
+  }, [loader, isWanted, tick])
   useEffect(
     () => (isWanted && everyMs > 0 ? whileVisible(everyMs, () => loader.refresh({ isPoll: true })) : undefined),
     [loader, isWanted, everyMs],
   )
+
   return useMemo(() => ({ ...loader.value, isWanted, gaps: [], again: loader.again }), [loader.value, isWanted])
 }
 
@@ -70,7 +77,7 @@ type ApiOptions = Readonly<{
 /** Like `useApi`, for callers that show all four states themselves or pass them to a `LoadBoundary`. */
 export function useApiState<T>(path: string, options: ApiOptions = {}): LoadedApi<T> {
   const { parameters = {}, liveParameters = {}, everyMs = 0, isEnabled = true } = options
-  const urlOf = (some: Parameters): string => `${path}?${formOf(some).toString()}`
+  const urlOf = (urlParameters: Parameters): string => `${path}?${formOf(urlParameters).toString()}`
   const load: Load<ApiResponse<T>> = (signal) => callApi<T>(path, { ...parameters, ...liveParameters }, signal)
   const key = isEnabled ? urlOf(parameters) : null
   // The subject omits `search`, so that a list does not vanish at each letter that the user types
@@ -88,6 +95,7 @@ export const LoadReports = createContext<((loaded: Loaded<unknown>) => () => voi
 /** Whether the answer is current and complete. Only then may a page conclude, for example, that nothing is firing. */
 export const isReliable = ({ state, gaps }: Loaded<unknown>): boolean => state === 'current' && gaps.length === 0
 
+/** Keeps the nearest boundary informed while the request has no reliable answer. */
 function useReported<T>(loaded: Loaded<T>): Loaded<T> {
   const report = useContext(LoadReports)
   if (report === null) throw new Error('BUG: data is loaded outside of a LoadBoundary')
@@ -97,21 +105,19 @@ function useReported<T>(loaded: Loaded<T>): Loaded<T> {
 
 /** Reports the gaps of data that was loaded without these hooks. */
 export function useGaps(gaps: readonly string[] | undefined): void {
-  useReported(
-    useMemo(
-      () =>
-        ({
-          state: 'current',
-          answer: null,
-          atMs: 0,
-          problem: '',
-          isWanted: true,
-          gaps: gaps ?? [],
-          again() {},
-        }) as const,
-      [gaps],
-    ),
+  const withoutAnswer = useMemo(
+    (): Loaded<null> => ({
+      state: 'current',
+      answer: null,
+      atMs: 0,
+      problem: '',
+      isWanted: true,
+      gaps: gaps ?? [],
+      again() {},
+    }),
+    [gaps],
   )
+  useReported(withoutAnswer)
 }
 
 /** @param key identifies the request; null if there is nothing to request. */

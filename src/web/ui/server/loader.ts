@@ -18,9 +18,12 @@ export type Load<T> = (signal: AbortSignal) => Promise<T>
 const lateMs = 10_000
 export const late = 'The server is slow to respond.'
 /** An answer whose refresh is overdue by this much, as in a hidden tab, is marked as outdated during the refresh. */
-const oldMs = 65_000
+const overdueMs = 65_000
 /** A little more than the default query timeout. */
 const pendingMsMax = 130_000
+
+/** For an answer that is outdated although nothing has failed. */
+const noProblem = ''
 
 export class Loader<T> {
   value: LoadState<T>
@@ -46,7 +49,10 @@ export class Loader<T> {
         : { state: 'loading', answer: null, problem: '' }
   }
 
-  /** Refreshes once for each new value of `tick`. If a request is pending, the refresh follows when it has ended. */
+  /**
+   * Refreshes once for each new value of `tick`. If a request is pending, the refresh follows when it has ended.
+   * @param tick any text that changes when the data must be loaded again, such as the times of a request.
+   */
   advance(tick: string): void {
     this.#wantedTick = tick
     if (tick !== this.#sentTick) this.refresh()
@@ -57,8 +63,9 @@ export class Loader<T> {
    * connection seems dead, because a slow response would otherwise never arrive.
    */
   refresh({ isPoll = false } = {}): void {
-    const limitMs = isPoll ? Math.max(2 * lateMs, 4 * this.everyMs) : pendingMsMax
-    if (this.#pendingSinceMs === null || Date.now() - this.#pendingSinceMs >= limitMs) void this.#send({ isPoll })
+    const replaceAfterMs = isPoll ? Math.max(2 * lateMs, 4 * this.everyMs) : pendingMsMax
+    if (this.#pendingSinceMs === null || Date.now() - this.#pendingSinceMs >= replaceAfterMs)
+      void this.#send({ isPoll })
   }
 
   /** Sends the request again at once, and aborts a pending one. */
@@ -76,28 +83,38 @@ export class Loader<T> {
 
   async #send({ isPoll }: Readonly<{ isPoll: boolean }>): Promise<void> {
     this.#request.abort()
-    const { signal } = (this.#request = new AbortController())
-    const after = (ms: number, act: () => void) => setTimeout(() => signal.aborted || act(), ms)
+    this.#request = new AbortController()
+    const { signal } = this.#request
+    const schedule = (delayMs: number, act: () => void) =>
+      setTimeout(() => {
+        if (!signal.aborted) act()
+      }, delayMs)
     this.#pendingSinceMs = Date.now()
     this.#sentTick = this.#wantedTick
-    // Marks an old answer as outdated, without an error
-    if (this.value.state === 'current' && nowMs() - this.value.atMs > this.everyMs + oldMs) this.#fail('')
-    // The first load of data that is not polled, such as a backtest, may take long without being reported as late
-    const timer = after(lateMs, () => (this.everyMs > 0 || this.value.state !== 'loading') && this.#fail(late))
+
+    const isOverdue = this.value.state === 'current' && nowMs() - this.value.atMs > this.everyMs + overdueMs
+    if (isOverdue) this.#fail(noProblem)
+    const lateTimer = schedule(lateMs, () => {
+      // The first load of data that is not polled, such as a backtest, may take long without being reported as late
+      if (this.everyMs > 0 || this.value.state !== 'loading') this.#fail(late)
+    })
+
     try {
-      const answer = await this.load(signal).finally(() => clearTimeout(timer))
+      const answer = await this.load(signal).finally(() => clearTimeout(lateTimer))
       if (isPoll && this.value.state === 'current') await pointerAtRest()
       if (signal.aborted) return
       this.#set({ state: 'current', answer, problem: '', atMs: nowMs() })
     } catch (thrown) {
       if (signal.aborted) return
       this.#fail(messageOf(thrown))
-      if (isTransient(thrown)) after(retryAfterMs, () => this.refresh())
+      if (isTransient(thrown)) schedule(retryAfterMs, () => this.refresh())
     }
+
     this.#pendingSinceMs = null
     this.advance(this.#wantedTick)
   }
 
+  /** Marks the answer as outdated or, if there is none, the load as failed. */
   #fail(problem: string): void {
     this.#set(
       'atMs' in this.value ? { ...this.value, state: 'outdated', problem } : { state: 'failed', answer: null, problem },
@@ -111,13 +128,21 @@ export class Loader<T> {
 }
 
 /** When the pointer last moved. */
-let movedMs = -Infinity
-globalThis.addEventListener?.('pointermove', () => (movedMs = performance.now()), { passive: true })
+let pointerMovedMs = -Infinity
+function notePointerMove(): void {
+  pointerMovedMs = performance.now()
+}
+globalThis.addEventListener?.('pointermove', notePointerMove, { passive: true })
+
+/** The pointer is at rest once it has not moved for this long. */
+const restMs = 600
+const checkEveryMs = 200
+const checksMax = 10
 
 /**
  * Delays a change by up to two seconds while the pointer moves, so that nobody clicks on something that has just moved.
  */
 async function pointerAtRest(): Promise<void> {
-  for (let i = 0; i < 10 && performance.now() - movedMs < 600; i++)
-    await new Promise((resolve) => setTimeout(resolve, 200))
+  for (let checks = 0; checks < checksMax && performance.now() - pointerMovedMs < restMs; checks++)
+    await new Promise((resolve) => setTimeout(resolve, checkEveryMs))
 }

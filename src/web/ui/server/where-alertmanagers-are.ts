@@ -10,16 +10,20 @@ import type { LabelSet } from '../text.ts'
  */
 export const alertmanagerPath = (path: string): string => (serves === 'alertmanager' ? path : `alertmanager/${path}`)
 
-type Found = Readonly<{ activeAlertmanagers: readonly Readonly<{ url: string }>[] }>
+type AlertmanagersData = Readonly<{ activeAlertmanagers: readonly Readonly<{ url: string }>[] }>
 
 /** Addresses of the Alertmanagers. The one inside this server comes first. Null while they are unknown. */
 export function useAlertmanagers(): readonly string[] | null {
-  const isAsked = serves === 'prometheus'
   const flags = useFlags() ?? {}
-  const found = useApi<Found>('api/v1/alertmanagers', { isEnabled: isAsked }).answer?.data.activeAlertmanagers
-  const own = ownAlertmanager(flags)
-  if (found === undefined) return own === '' ? null : [own]
-  return [...new Set([...(own === '' ? [] : [own]), ...found.map(({ url }) => url.replace(/\/api\/v2\/alerts$/, ''))])]
+  const { answer } = useApi<AlertmanagersData>('api/v1/alertmanagers', { isEnabled: serves === 'prometheus' })
+  const discovered = answer?.data.activeAlertmanagers
+
+  const embeddedUrl = ownAlertmanager(flags)
+  const embeddedUrls = embeddedUrl === '' ? [] : [embeddedUrl]
+  if (discovered === undefined) return embeddedUrls.length === 0 ? null : embeddedUrls
+
+  const discoveredUrls = discovered.map(({ url }) => url.replace(/\/api\/v2\/alerts$/, ''))
+  return [...new Set([...embeddedUrls, ...discoveredUrls])]
 }
 
 /** The address of the Alertmanager inside `promhive serve`; '' if there is none. */
@@ -27,7 +31,9 @@ export function ownAlertmanager(flags: Flags): string {
   if ((flags['alertmanager.config.file'] ?? '') === '') return ''
   const external = flags['alertmanager.web.external-url'] ?? ''
   if (external !== '') return external.replace(/\/$/, '')
-  const port = /:(\d+)\]?$/.exec(flags['alertmanager.web.listen-address'] ?? '')?.[1] ?? '9093'
+
+  // The flag may list several addresses. This takes the port of the last one
+  const [, port = '9093'] = /:(\d+)\]?$/.exec(flags['alertmanager.web.listen-address'] ?? '') ?? []
   const prefix = (flags['alertmanager.web.route-prefix'] ?? '').split('/').filter(Boolean)
   return [`${location.protocol}//${location.hostname}:${port}`, ...prefix].join('/')
 }

@@ -18,14 +18,15 @@ type Mark = Readonly<{
   /** Instead of the state's icon. */
   icon?: IconNode
   link: string
-  /** Description for one, and for several. */
-  what: readonly [string, string]
+  /** The words after the number. */
+  singular: string
+  plural: string
   /** Null if the number is unknown. */
   count: (counts: AlertCounts) => number | null
 }>
 
 /** Number of firing alerts of a level. Alerts like `Watchdog`, which fire while everything works, are not counted. */
-const firing = (counts: AlertCounts, level: string): number =>
+const firingCount = (counts: AlertCounts, level: string): number =>
   Object.entries(counts.severities).reduce(
     (sum, [severity, count]) => sum + (levelOf({ severity }) === level ? count : 0),
     0,
@@ -36,28 +37,32 @@ const marks: readonly Mark[] = [
     page: 'alerts',
     kind: 'bad',
     link: 'alerts?state=firing',
-    what: ['firing alert', 'firing alerts'],
-    count: (counts) => firing(counts, 'bad'),
+    singular: 'firing alert',
+    plural: 'firing alerts',
+    count: (counts) => firingCount(counts, 'bad'),
   },
   {
     page: 'alerts',
     kind: 'warning',
     link: 'alerts?state=firing',
-    what: ['firing warning', 'firing warnings'],
-    count: (counts) => firing(counts, 'warning'),
+    singular: 'firing warning',
+    plural: 'firing warnings',
+    count: (counts) => firingCount(counts, 'warning'),
   },
   {
     page: 'alerts',
     kind: 'waiting',
     link: 'alerts?state=pending',
-    what: ['pending alert', 'pending alerts'],
+    singular: 'pending alert',
+    plural: 'pending alerts',
     count: ({ pending }) => pending,
   },
   {
     page: 'targets',
     kind: 'bad',
     link: 'targets?health=down',
-    what: ['target is down', 'targets are down'],
+    singular: 'target is down',
+    plural: 'targets are down',
     count: ({ targetsDown }) => targetsDown,
   },
   {
@@ -65,14 +70,16 @@ const marks: readonly Mark[] = [
     kind: 'bad',
     icon: Globe,
     link: 'targets?health=down',
-    what: ['site is down', 'sites are down'],
+    singular: 'site is down',
+    plural: 'sites are down',
     count: ({ sitesDown }) => sitesDown,
   },
   {
     page: 'cluster',
     kind: 'bad',
     link: 'cluster',
-    what: ['node is unresponsive', 'nodes are unresponsive'],
+    singular: 'node is unresponsive',
+    plural: 'nodes are unresponsive',
     count: ({ nodesSilent }) => nodesSilent,
   },
 ]
@@ -80,12 +87,13 @@ const marks: readonly Mark[] = [
 export const useCounts = (): LoadedApi<AlertCounts> =>
   useApiState('api/promhive/alert_counts', { everyMs: 10_000, isEnabled: serves === 'prometheus' })
 
-type Props = Readonly<{ /** The page whose counts are shown. */ of: string; counts: LoadedApi<AlertCounts> }>
+type Props = Readonly<{ page: string; counts: LoadedApi<AlertCounts> }>
 
-export function Counts({ of, counts: loaded }: Props) {
-  const own = marks.filter(({ page }) => page === of)
+/** The counts beside the link to one page. */
+export function Counts({ page, counts: loaded }: Props) {
+  const pageMarks = marks.filter((mark) => mark.page === page)
   // Unknown counts get a mark of their own, because a navigation without numbers would suggest that all is well
-  const unknown = (
+  const unknownMark = (
     <span
       class={classes(styles.count, loaded.problem === '' && 'late')}
       data-state="off"
@@ -94,13 +102,16 @@ export function Counts({ of, counts: loaded }: Props) {
       ?
     </span>
   )
-  if (!isReliable(loaded)) return own.length > 0 && unknown
-  return own.map(({ count, kind, icon = stateIcons[kind], link, what }) => {
+  if (!isReliable(loaded)) return pageMarks.length > 0 && unknownMark
+
+  return pageMarks.map(({ count, kind, icon = stateIcons[kind], link, singular, plural }) => {
     const number = count(loaded.answer!.data)
-    if (!number) return number === null && unknown
-    const text = `${countText(number)} ${what[number === 1 ? 0 : 1]}`
+    if (number === null) return unknownMark
+    if (!number) return null
+
+    const text = `${countText(number)} ${number === 1 ? singular : plural}`
     return (
-      <a key={what[0]} class={styles.count} data-state={kind} href={link} title={text} aria-label={text}>
+      <a key={singular} class={styles.count} data-state={kind} href={link} title={text} aria-label={text}>
         <Icon of={icon} /> {countText(number)}
       </a>
     )

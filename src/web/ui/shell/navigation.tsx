@@ -14,7 +14,7 @@ import styles from './navigation.module.css'
 import { pageIcons } from './page-icons.ts'
 
 /** The address of the console templates' index, if there is one. The server writes it into the page. */
-const consoles = document.documentElement.dataset['consoles']
+const consolesUrl = document.documentElement.dataset['consoles']
 
 export type Link = readonly [path: string, page: Page]
 
@@ -27,11 +27,11 @@ type Props = Readonly<{
   account: ComponentChildren
 }>
 
-export function Navigation({ links, here, openPalette, openPreferences, account }: Props) {
+export function Navigation({ links, here: currentPath, openPalette, openPreferences, account }: Props) {
   const counts = useCounts()
   const [isMenuOpen, setMenuOpen] = useState(false)
   const [isCollapsed, setCollapsed] = useState(remembered('sidebar') === 'collapsed')
-  useEffect(() => setMenuOpen(false), [here])
+  useEffect(() => setMenuOpen(false), [currentPath])
   const toggleSidebar = (): void => {
     remember('sidebar', isCollapsed ? null : 'collapsed')
     setCollapsed(!isCollapsed)
@@ -39,7 +39,7 @@ export function Navigation({ links, here, openPalette, openPreferences, account 
   return (
     <header class={styles.navigation} data-open={isMenuOpen || undefined} data-collapsed={isCollapsed || undefined}>
       <Brand />
-      <span class={styles.problems}>{serves === 'prometheus' && <Counts of="alerts" counts={counts} />}</span>
+      <span class={styles.problems}>{serves === 'prometheus' && <Counts page="alerts" counts={counts} />}</span>
       <Button class={styles.search} icon={Search} label="Go to" aria-keyshortcuts="Control+K" onClick={openPalette}>
         <span>Go to …</span> <kbd />
       </Button>
@@ -54,24 +54,24 @@ export function Navigation({ links, here, openPalette, openPreferences, account 
       <nav aria-label="Pages" onClick={() => setMenuOpen(false)}>
         {Array.from(
           Map.groupBy(links, ([, { group }]) => group),
-          ([group, own]) => (
+          ([group, groupLinks]) => (
             <div key={group} role="group" aria-label={group || undefined}>
               {group && <span class={styles.group}>{group}</span>}
-              {own.map(([path, { title }]) => (
+              {groupLinks.map(([path, { title }]) => (
                 <div key={path} class={styles.row}>
                   <a
                     href={path}
-                    aria-current={path === here ? 'page' : undefined}
+                    aria-current={path === currentPath ? 'page' : undefined}
                     title={isCollapsed ? title : undefined}
                   >
                     <Icon of={pageIcons[path]!} /> <span>{title}</span>
                   </a>
-                  <Counts of={path} counts={counts} />
+                  <Counts page={path} counts={counts} />
                 </div>
               ))}
-              {group === 'Metrics' && consoles !== undefined && (
+              {group === 'Metrics' && consolesUrl !== undefined && (
                 <div class={styles.row}>
-                  <a href={consoles} title="Consoles">
+                  <a href={consolesUrl} title="Consoles">
                     <Icon of={SquareTerminal} /> <span>Consoles</span>
                   </a>
                 </div>

@@ -17,10 +17,12 @@ type Replay = Readonly<{ min: number; max: number; current: number }>
 /** A literal, because importing `manualTopics` would add all topics to the bundle that every page loads first. */
 const reloadFailed: ManualTopic = 'runbook-server#a-reload-has-failed'
 
+/** @param path the API route that lists the server's notices. */
 export function Notices({ path }: Readonly<{ path: string }>) {
   const loaded = useApiState<readonly ServerNotice[]>(path, { everyMs: 5_000 })
   const { answer, problem: cause } = loaded
-  // The server answers this request instantly, so a late response means that it is unreachable
+  // `late` and `unreachable` are error messages. The server answers this request instantly, so a late response means
+  // that it is unreachable
   const problem = cause === late ? unreachable : cause
   const notices = answer?.data.filter(({ active }) => active) ?? []
   const isStarting = notices.some(({ text }) => text.includes('is starting'))

@@ -25,10 +25,12 @@ const sectionsMax = 4
 /** The manual is loaded after such a pause in typing, so that a quick jump to a page does not download it. */
 const manualAfterMs = 400
 
+const textLengthMax = 300
+
 export function Palette({ pages, close }: { pages: readonly Command[]; close: () => void }) {
   const [typed, setTyped] = useState('')
-  /** The index of the highlighted result. */
-  const [at, setAt] = useState(0)
+  const [highlightedIndex, setHighlightedIndex] = useState(0)
+
   const isPrometheus = serves === 'prometheus'
   const hasSilences = showsAlertmanager(useFlags()) || !isPrometheus
   const hasSamples = useFlags()?.['agent'] !== 'true' && isPrometheus
@@ -54,8 +56,8 @@ export function Palette({ pages, close }: { pages: readonly Command[]; close: ()
   // `manual.answer` is the search function, once its index has loaded
   const manual = useManualSearch({ isWanted: searchesManual })
 
-  const found = useMemo(() => {
-    const all: Command[] = [
+  const results = useMemo(() => {
+    const commands: Command[] = [
       ...pages,
       ...(isPrometheus ? namedQueries() : []).map(({ name, exprs }) => ({
         kind: 'Saved',
@@ -81,18 +83,20 @@ export function Palette({ pages, close }: { pages: readonly Command[]; close: ()
           link: `silences?${new URLSearchParams({ id }).toString()}`,
         })),
     ]
-    const some = all.filter(({ kind, text }) => matches(typed, `${kind} ${text}`))
+
+    const matching = commands.filter(({ kind, text }) => matches(typed, `${kind} ${text}`))
     // There may be tens of thousands of metrics, so they are searched only if something was typed
     for (const text of typed.trim() === '' ? [] : metrics) {
-      if (some.length >= shownMax) break
+      if (matching.length >= shownMax) break
       if (matches(typed, text))
-        some.push({ kind: 'Metric', text, link: `explore?${new URLSearchParams({ metric: text }).toString()}` })
+        matching.push({ kind: 'Metric', text, link: `explore?${new URLSearchParams({ metric: text }).toString()}` })
     }
 
     const hits = manual.answer?.(typed, { hitsMax: sectionsMax, needsAllWords: true }) ?? []
     const sections = hits.map(({ title, target }) => ({ kind: 'Manual', text: title, link: manualLink(target) }))
-    return [...some.slice(0, shownMax), ...sections]
+    return [...matching.slice(0, shownMax), ...sections]
   }, [typed, alerts, dashboards, metrics, silences, manual.answer])
+
   const open = (command: Command | undefined): void => {
     if (command === undefined) return
     close()
@@ -107,37 +111,41 @@ export function Palette({ pages, close }: { pages: readonly Command[]; close: ()
         list={undefined}
         aria-expanded="true"
         aria-controls="commands"
-        aria-activedescendant={found.length > 0 ? `command-${at}` : undefined}
+        aria-activedescendant={results.length > 0 ? `command-${highlightedIndex}` : undefined}
         aria-label="Page, query, dashboard, alert, silence, metric or manual"
         placeholder="Page, query, dashboard, alert, silence, metric or manual"
         value={typed}
-        onInput={(event) => (setTyped(event.currentTarget.value), setAt(0))}
+        onInput={(event) => {
+          setTyped(event.currentTarget.value)
+          setHighlightedIndex(0)
+        }}
         onKeyDown={(event) => {
           const step = { ArrowDown: 1, ArrowUp: -1 }[event.key]
           if (step !== undefined) {
             event.preventDefault()
-            setAt((at + step + found.length) % Math.max(1, found.length))
+            // Wraps around at both ends
+            setHighlightedIndex((highlightedIndex + step + results.length) % Math.max(1, results.length))
           } else if (event.key === 'Enter') {
             event.preventDefault()
-            open(found[at])
+            open(results[highlightedIndex])
           }
         }}
       />
       <ul id="commands" role="listbox" aria-label="Found">
-        {found.map((command, i) => (
+        {results.map((command, i) => (
           <li
             key={command.kind + command.text + command.link}
             id={`command-${i}`}
             role="option"
-            aria-selected={i === at}
+            aria-selected={i === highlightedIndex}
             onClick={() => open(command)}
-            onPointerMove={() => setAt(i)}
+            onPointerMove={() => setHighlightedIndex(i)}
           >
-            <span>{command.text.slice(0, 300)}</span> <span class="quiet small">{command.kind}</span>
+            <span>{command.text.slice(0, textLengthMax)}</span> <span class="quiet small">{command.kind}</span>
           </li>
         ))}
       </ul>
-      {found.length === 0 && manual.answer !== null && <p class="quiet">No results.</p>}
+      {results.length === 0 && manual.answer !== null && <p class="quiet">No results.</p>}
       <LoadBoundary of={[...Object.values(sources), manual]} />
     </Dialog>
   )

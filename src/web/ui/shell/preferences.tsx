@@ -40,9 +40,9 @@ const switches: readonly (readonly [Setting, string])[] = [
 export function Preferences({ close }: { close: () => void }) {
   const [theme, setTheme] = useState(chosenTheme)
   const [zone, setZone] = useState(() => remembered('zone') ?? '')
-  const [size, setSize] = useState(shownMax)
+  const [pageSize, setPageSize] = useState(shownMax)
   /** The browser's time zone, which the choice '' stands for. */
-  const own = Intl.DateTimeFormat().resolvedOptions().timeZone
+  const browserZone = Intl.DateTimeFormat().resolvedOptions().timeZone
   return (
     <Dialog title="Preferences" close={close}>
       <label class={styles.setting}>
@@ -68,7 +68,7 @@ export function Preferences({ close }: { close: () => void }) {
             setZone(next)
             chooseZone(next)
           }}
-          options={[['', `Browser (${own})`], 'UTC', ...Intl.supportedValuesOf('timeZone')]}
+          options={[['', `Browser (${browserZone})`], 'UTC', ...Intl.supportedValuesOf('timeZone')]}
         />
       </label>
       {serves === 'prometheus' && (
@@ -79,10 +79,10 @@ export function Preferences({ close }: { close: () => void }) {
           <label class={styles.setting}>
             Alerts and rule groups on a page
             <Choice
-              value={String(size)}
+              value={String(pageSize)}
               choose={(next) => {
                 showAtMost(Number(next))
-                setSize(shownMax())
+                setPageSize(shownMax())
               }}
               options={pageSizes.map(String)}
             />

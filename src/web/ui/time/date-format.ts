@@ -11,13 +11,14 @@ export function dateText(ms: number, format: string): string {
 
   const offsetMs = zoneOffsetMs(ms)
   // The UTC fields of this date are those of the chosen zone
-  const at = new Date(ms + offsetMs)
-  const month = at.getUTCMonth() + 1
-  const day = at.getUTCDate()
-  const weekday = at.getUTCDay()
-  const hour = at.getUTCHours()
+  const date = new Date(ms + offsetMs)
+  const month = date.getUTCMonth() + 1
+  const day = date.getUTCDate()
+  const weekday = date.getUTCDay()
+  const hour = date.getUTCHours()
+  // The values of the numeric tokens, by their letter. `d` counts weekdays from 0 for Sunday, and `E` from 1 for Monday
   const numbers: Readonly<Record<string, number>> = {
-    Y: at.getUTCFullYear(),
+    Y: date.getUTCFullYear(),
     Q: Math.ceil(month / 3),
     M: month,
     D: day,
@@ -25,8 +26,8 @@ export function dateText(ms: number, format: string): string {
     E: weekday || 7,
     H: hour,
     h: hour % 12 || 12,
-    m: at.getUTCMinutes(),
-    s: at.getUTCSeconds(),
+    m: date.getUTCMinutes(),
+    s: date.getUTCSeconds(),
     X: Math.floor(ms / 1000),
     x: Math.trunc(ms),
   }
@@ -34,24 +35,27 @@ export function dateText(ms: number, format: string): string {
   return format.replace(dateTokens, (token) => {
     const letter = token[0]!
     const { length } = token
+    // The name of the month or weekday, which a token of fewer than four letters abbreviates
     if (/^(MMM|dd)/.test(token)) {
-      const name = at.toLocaleString('en', { timeZone: 'UTC', [letter === 'M' ? 'month' : 'weekday']: 'long' })
+      const field = letter === 'M' ? 'month' : 'weekday'
+      const name = date.toLocaleString('en', { timeZone: 'UTC', [field]: 'long' })
       return length < 4 ? name.slice(0, length) : name
     }
 
     if (token === 'Do') return ordinal(day)
-    if (token === 'YY') return padded(at.getUTCFullYear() % 100, 2)
+    if (token === 'YY') return padded(date.getUTCFullYear() % 100, 2)
     if (letter in numbers) return padded(numbers[letter]!, length)
-    if (letter === 'S') return padded(at.getUTCMilliseconds(), 3).slice(0, length)
+    if (letter === 'S') return padded(date.getUTCMilliseconds(), 3).slice(0, length)
     if (letter === 'A') return hour < 12 ? 'AM' : 'PM'
     if (letter === 'a') return hour < 12 ? 'am' : 'pm'
     if (letter === 'Z') return offsetText(offsetMs, length === 1 ? ':' : '')
 
     // Literal text: in brackets, or one character after a backslash
-    return token.slice(1, letter === '[' ? -1 : 2)
+    return letter === '[' ? token.slice(1, -1) : token.charAt(1)
   })
 }
 
+/** `1st`, `12th`, `22nd`. */
 function ordinal(day: number): string {
   const suffix = ['th', 'st', 'nd', 'rd'][day > 20 ? day % 10 : day] ?? 'th'
   return `${day}${suffix}`

@@ -10,31 +10,35 @@ import type { TimeRange } from './range.ts'
 const shorterMinutes = [5, 15, 30]
 /** The default lookback, so that each sample is seen by a step. */
 const stepSeconds = 300
+const hourSeconds = 3_600
 
 /**
  * Shortens a default of one hour to 5, 15 or 30 minutes while all scrapes of the last hour fit into that time.
- * @param usual the page's default. Any range other than the last hour is returned unchanged.
+ * @param defaultRange is returned unchanged unless it is the last hour.
  * @param mayShorten false if a user has chosen the default, as in the file of a dashboard.
  */
-export function useFirstRange(usual: TimeRange, mayShorten = true): TimeRange {
+export function useFirstRange(defaultRange: TimeRange, mayShorten = true): TimeRange {
   /** True once the server has too many minutes of scrapes for a shorter range, which ends the requests. */
-  const [isMature, setMature] = useState(false)
-  const hasChosen = useAddress().parameters.has('from')
-  const isLastHour = usual.from === 'now-1h' && usual.to === 'now'
-  const isWanted = mayShorten && isLastHour && !hasChosen && !isMature
+  const [hasLongHistory, setHasLongHistory] = useState(false)
+  const hasRangeInUrl = useAddress().parameters.has('from')
+  const isLastHour = defaultRange.from === 'now-1h' && defaultRange.to === 'now'
+  const isWanted = mayShorten && isLastHour && !hasRangeInUrl && !hasLongHistory
 
-  const end = Math.ceil(useNow(60_000) / 1000)
-  const times = { start: String(end - 3_600), end: String(end), step: String(stepSeconds) }
+  const endSeconds = Math.ceil(useNow(60_000) / 1000)
+  const times = { start: String(endSeconds - hourSeconds), end: String(endSeconds), step: String(stepSeconds) }
   const { answer } = useApi<SeriesData>('api/v1/query_range', {
     parameters: { query: 'group(up)' },
     liveParameters: times,
     isEnabled: isWanted,
   })
 
-  const steps = answer?.data.result[0]?.values ?? []
-  // The first scrape was up to one step before the first step that has it
-  const ageSeconds = steps.length === 0 ? null : end - steps[0]![0]
-  const minutes = shorterMinutes.find((one) => ageSeconds !== null && ageSeconds < 60 * one)
-  useEffect(() => void (ageSeconds !== null && minutes === undefined && setMature(true)), [ageSeconds])
-  return isWanted && minutes !== undefined ? { from: `now-${minutes}m`, to: 'now' } : usual
+  // The age of the oldest step that has a scrape. The first scrape was up to one step earlier
+  const [oldestSeconds] = answer?.data.result[0]?.values?.[0] ?? []
+  const ageSeconds = oldestSeconds === undefined ? null : endSeconds - oldestSeconds
+  const minutes = ageSeconds === null ? undefined : shorterMinutes.find((length) => ageSeconds < 60 * length)
+  useEffect(() => {
+    if (ageSeconds !== null && minutes === undefined) setHasLongHistory(true)
+  }, [ageSeconds])
+
+  return isWanted && minutes !== undefined ? { from: `now-${minutes}m`, to: 'now' } : defaultRange
 }

@@ -37,10 +37,18 @@ export function InstantPanel({ range, end, set, close }: RangeProps & Readonly<{
   const choose = (text: string): void => {
     const ms = readInstant(text)
     if (ms === null) return setTried(true)
+
     const { startMs, endMs } = resolveRange(range, nowMs())
-    if (text.trim() !== 'now') set(rangeBetween(ms - (endMs - startMs), ms))
-    else set(range.to === 'now' ? range : lastRange(endMs - startMs))
+    const lengthMs = endMs - startMs
+    if (text.trim() !== 'now') set(rangeBetween(ms - lengthMs, ms))
+    else set(range.to === 'now' ? range : lastRange(lengthMs))
   }
+  const chooseOnEnter = (event: KeyboardEvent): void => {
+    if (event.key !== 'Enter') return
+    event.preventDefault()
+    choose(typed)
+  }
+
   const typedMs = readInstant(typed)
   const isInvalid = hasTried && typedMs === null
   const [day, clock] = timeText(typedMs ?? nowMs()).split(' ') as [string, string]
@@ -70,7 +78,7 @@ export function InstantPanel({ range, end, set, close }: RangeProps & Readonly<{
             spellcheck={false}
             aria-invalid={isInvalid}
             onInput={(event) => setTyped(event.currentTarget.value)}
-            onKeyDown={(event) => event.key === 'Enter' && (event.preventDefault(), choose(typed))}
+            onKeyDown={chooseOnEnter}
           />
         </label>
         <Problem text={isInvalid ? 'Type a time such as now-6h, 14:30 or 2026-12-31 14:30.' : ''} />

@@ -20,12 +20,22 @@ export function InstantPicker({ range, endMs, set }: RangeProps & Readonly<{ end
         <Icon of={ChevronDown} />,
       ]}
     >
-      {(close) => <LaterPanel range={range} end={end} set={(next) => (set(next), close())} close={close} />}
+      {(close) => (
+        <LazyPanel
+          range={range}
+          end={end}
+          set={(next) => {
+            set(next)
+            close()
+          }}
+          close={close}
+        />
+      )}
     </Dropdown>
   )
 }
 
-function LaterPanel(props: RangeProps & Readonly<{ end: string; close: () => void }>) {
+function LazyPanel(props: RangeProps & Readonly<{ end: string; close: () => void }>) {
   const Panel = useLater(async () => (await import('./instant-panel.tsx')).InstantPanel)
   return Panel && <Panel {...props} />
 }

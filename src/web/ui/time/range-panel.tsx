@@ -10,7 +10,7 @@ import { Calendar } from './calendar.tsx'
 import { PanelFrame } from './panel-frame.tsx'
 import styles from './range-panel.module.css'
 import { calendarRanges, endText, rangeText, readEnd } from './range-text.ts'
-import { resolveRange, type TimeRange } from './range.ts'
+import { resolveRange, shifts, type RangeShift, type TimeRange } from './range.ts'
 import { timeOf } from './times.ts'
 
 const lengths = ['5m', '15m', '30m', '1h', '3h', '6h', '12h', '24h', '2d', '7d', '30d', '90d']
@@ -22,8 +22,8 @@ const presets: readonly TimeRange[] = [
 export type PanelProps = Readonly<{
   range: TimeRange
   set: (range: TimeRange) => void
-  /** Moves both ends by shares of the range's length. Negative shares move into the past. */
-  move: (startBy: number, endBy: number) => void
+  /** Moves the range, or zooms out. */
+  move: (shift: RangeShift) => void
   close: () => void
 }>
 
@@ -45,31 +45,40 @@ export function RangePanel({ range, set, move, close }: PanelProps) {
       </div>
       <TypedRange key={`${range.from} ${range.to}`} range={range} set={set} />
       <Joined class={styles.steps}>
-        <Button icon={ChevronLeft} children="Earlier" onClick={() => move(-0.5, -0.5)} />
-        <Button icon={ChevronRight} children="Later" disabled={range.to === 'now'} onClick={() => move(0.5, 0.5)} />
-        <Button icon={ZoomOut} children="Zoom out" onClick={() => move(-0.5, 0.5)} />
+        <Button icon={ChevronLeft} children="Earlier" onClick={() => move(shifts.earlier)} />
+        <Button icon={ChevronRight} children="Later" disabled={range.to === 'now'} onClick={() => move(shifts.later)} />
+        <Button icon={ZoomOut} children="Zoom out" onClick={() => move(shifts.zoomOut)} />
       </Joined>
     </PanelFrame>
   )
+}
+
+/** Why the range is invalid; '' if it is valid. An end is null if its text is not a time. */
+function rangeProblem(startMs: number | null, endMs: number | null): string {
+  if (startMs === null || endMs === null) return 'Type a time such as now-6h, 14:30 or 2026-12-31 14:30.'
+  return startMs >= endMs ? 'The start must be before the end.' : ''
 }
 
 function TypedRange({ range, set }: Pick<PanelProps, 'range' | 'set'>) {
   const [typed, setTyped] = useState({ from: endText(range.from), to: endText(range.to) })
   /** An invalid range is marked only after the user has tried to apply it. */
   const [hasTried, setTried] = useState(false)
+
   const now = nowMs()
   const from = readEnd(typed.from, 'start')
   const to = readEnd(typed.to, 'end')
   const startMs = from === null ? null : timeOf(from, now, 'start')
   const endMs = to === null ? null : timeOf(to, now, 'end')
   const isUnreadable = startMs === null || endMs === null
-  const problem = isUnreadable
-    ? 'Type a time such as now-6h, 14:30 or 2026-12-31 14:30.'
-    : startMs >= endMs
-      ? 'The start must be before the end.'
-      : ''
+  const problem = rangeProblem(startMs, endMs)
+
   // The fields are not a <form> with a submit handler, because the picker may be inside the form of a query
   const apply = (): void => (problem === '' ? set({ from: from!, to: to! }) : setTried(true))
+  const applyOnEnter = (event: KeyboardEvent): void => {
+    if (event.key !== 'Enter') return
+    event.preventDefault()
+    apply()
+  }
   const field = (label: string, name: 'from' | 'to', ms: number | null) => (
     <label>
       {label}
@@ -78,7 +87,7 @@ function TypedRange({ range, set }: Pick<PanelProps, 'range' | 'set'>) {
         spellcheck={false}
         aria-invalid={hasTried && (isUnreadable ? ms === null : problem !== '')}
         onInput={(event) => setTyped({ ...typed, [name]: event.currentTarget.value })}
-        onKeyDown={(event) => event.key === 'Enter' && (event.preventDefault(), apply())}
+        onKeyDown={applyOnEnter}
       />
     </label>
   )

@@ -20,39 +20,66 @@ export const calendarRanges: Readonly<Record<string, TimeRange>> = {
   'This week': { from: 'now/w', to: 'now' },
 }
 
+/** Passed to `timeOf` where the result does not depend on the current time. */
+const anyNowMs = 0
+
 /** Shows `now-6h` unchanged, and other times in the chosen zone. */
 export function endText(end: string): string {
-  const ms = end.startsWith('now') ? null : timeOf(end, 0, 'start')
+  const ms = end.startsWith('now') ? null : timeOf(end, anyNowMs, 'start')
   return ms === null ? end : timeText(ms)
 }
 
 /**
- * The end of a range as the address has it; null if the text is not a time. A day without a time includes the whole
- * day.
+ * Converts a typed start or end of a range to the form that the address has; null if the text is not a time. A day
+ * without a time includes the whole day.
  */
 export function readEnd(text: string, edge: RangeEdge): string | null {
   // Pads an hour of one digit: `9:30` becomes `09:30`
   const typed = text.trim().replace(/(?<=^| )\d:/, '0$&')
-  if (typed.startsWith('now')) return timeOf(typed, 0, edge) === null ? null : typed
-  const withTime = edge === 'end' && /^\d{4}-\d\d-\d\d$/.test(typed) ? `${typed} 23:59:59` : typed
-  // Other formats must have a zone, or be milliseconds. Browsers would read almost any text as a date
-  const ms =
-    readTime(withTime) ?? (/^\d{9,}$|^\d{4}-.*T.*(Z|[-+]\d\d:\d\d)$/.test(typed) ? timeOf(typed, 0, edge) : null)
+  if (typed.startsWith('now')) return timeOf(typed, anyNowMs, edge) === null ? null : typed
+
+  const isOnlyDay = /^\d{4}-\d\d-\d\d$/.test(typed)
+  const withTime = edge === 'end' && isOnlyDay ? `${typed} 23:59:59` : typed
+  const ms = readTime(withTime) ?? readAbsoluteTime(typed, edge)
   return ms === null ? null : String(ms)
 }
 
+/** Accepts only milliseconds, or ISO 8601 with a zone, because browsers would read almost any text as a date. */
+function readAbsoluteTime(text: string, edge: RangeEdge): number | null {
+  const isMilliseconds = /^\d{9,}$/.test(text)
+  const hasZone = /^\d{4}-.*T.*(Z|[-+]\d\d:\d\d)$/.test(text)
+  return isMilliseconds || hasZone ? timeOf(text, anyNowMs, edge) : null
+}
+
+/** The ends of a shorter range are shown with seconds. */
+const shortRangeMs = 600_000
+
+/** `Last 6 hours`, `Today`, or both ends. */
 export function rangeText({ from, to }: TimeRange, nowMs: number): string {
-  const last = to === 'now' ? /^now-(\d+)([smhdwMy])$/.exec(from) : null
-  if (last !== null) return last[1] === '1' ? `Last ${unitNames[last[2]!]}` : `Last ${last[1]} ${unitNames[last[2]!]}s`
-  const named = Object.entries(calendarRanges).find(([, range]) => range.from === from && range.to === to)
-  if (named !== undefined) return named[0]
+  const [, count, unit] = /^now-(\d+)([smhdwMy])$/.exec(from) ?? []
+  if (to === 'now' && unit !== undefined)
+    return count === '1' ? `Last ${unitNames[unit]}` : `Last ${count} ${unitNames[unit]}s`
+
+  const [name] = Object.entries(calendarRanges).find(([, range]) => range.from === from && range.to === to) ?? []
+  if (name !== undefined) return name
+
   const start = endText(from)
   const end = endText(to)
-  const isShort = Number(to) - Number(from) < 600_000
-  /** Leaves out the day if it is `knownDay`, and the seconds of a long range. */
-  const brief = (text: string, knownDay: string): string =>
-    /^\d{4}-/.test(text) ? text.slice(text.startsWith(knownDay) ? 11 : 0, isShort ? 19 : 16) : text
-  const today = timeText(nowMs).slice(0, 10)
-  // The start's day is left out only if it is today, and the range ends today. '-' matches no day
-  return `${brief(start, end === 'now' || end.startsWith(today) ? today : '-')} – ${brief(end, start.slice(0, 10))}`
+  const today = dayPart(timeText(nowMs))
+  const isWithinToday = start.startsWith(today) && (end === 'now' || end.startsWith(today))
+  const showsSeconds = Number(to) - Number(from) < shortRangeMs
+  const shortStart = shorten(start, { showsDay: !isWithinToday, showsSeconds })
+  const shortEnd = shorten(end, { showsDay: !end.startsWith(dayPart(start)), showsSeconds })
+  return `${shortStart} – ${shortEnd}`
+}
+
+const dayPart = (time: string): string => time.slice(0, 'YYYY-MM-DD'.length)
+
+/** Leaves out parts of a time such as `2026-12-31 14:30:15`. A text such as `now-6h` stays as it is. */
+function shorten(time: string, { showsDay, showsSeconds }: Readonly<{ showsDay: boolean; showsSeconds: boolean }>) {
+  if (!/^\d{4}-/.test(time)) return time
+
+  const startIndex = showsDay ? 0 : 'YYYY-MM-DD '.length
+  const endIndex = showsSeconds ? 'YYYY-MM-DD hh:mm:ss'.length : 'YYYY-MM-DD hh:mm'.length
+  return time.slice(startIndex, endIndex)
 }

@@ -14,11 +14,15 @@ export const rangeBetween = (startMs: number, endMs: number): TimeRange => ({
   to: String(Math.round(endMs)),
 })
 
+const minuteMs = 60_000
+const hourMs = 60 * minuteMs
+const secondsByUnit = { d: 86_400, h: 3_600, m: 60, s: 1 }
+
 /** A range that ends now, in the largest unit that divides its length. */
 export function lastRange(lengthMs: number): TimeRange {
   const seconds = Math.max(1, Math.round(lengthMs / 1000))
-  const [unit, size] = Object.entries({ d: 86_400, h: 3_600, m: 60, s: 1 }).find(([, one]) => seconds % one === 0)!
-  return { from: `now-${seconds / size}${unit}`, to: 'now' }
+  const [unit, unitSeconds] = Object.entries(secondsByUnit).find(([, size]) => seconds % size === 0)!
+  return { from: `now-${seconds / unitSeconds}${unit}`, to: 'now' }
 }
 
 /**
@@ -31,6 +35,15 @@ export function rangeOfLength(length: string, endMs: number | null): TimeRange |
   return /^\d+[mhdw]$/.test(length) ? { from: `now-${length}`, to: 'now' } : lastRange(lengthMs)
 }
 
+/** How far each end of a range moves, as a share of the range's length. Negative shares move into the past. */
+export type RangeShift = Readonly<{ startBy: number; endBy: number }>
+
+export const shifts = {
+  earlier: { startBy: -0.5, endBy: -0.5 },
+  later: { startBy: 0.5, endBy: 0.5 },
+  zoomOut: { startBy: -0.5, endBy: 0.5 },
+} satisfies Record<string, RangeShift>
+
 /**
  * Moves the ends by shares of the range's length. A range that would reach the present ends now, and keeps following
  * the clock.
@@ -40,15 +53,20 @@ export function movedRange(range: TimeRange, startBy: number, endBy: number, now
   const fromMs = startMs + startBy * (endMs - startMs)
   const toMs = endMs + endBy * (endMs - startMs)
   const lengthMs = toMs - fromMs
+
   // An end within 5% of the length from now counts as now, as the clock advances between a step back and one forward
-  if (toMs < nowMs - lengthMs / 20 || endMs > nowMs) return rangeBetween(fromMs, toMs)
-  return lastRange(lengthMs < 600_000 ? lengthMs : Math.round(lengthMs / 60_000) * 60_000)
+  const endsInPast = toMs < nowMs - lengthMs / 20
+  const wasInFuture = endMs > nowMs
+  if (endsInPast || wasInFuture) return rangeBetween(fromMs, toMs)
+
+  // From ten minutes on, the length is rounded to whole minutes
+  return lastRange(lengthMs < 10 * minuteMs ? lengthMs : Math.round(lengthMs / minuteMs) * minuteMs)
 }
 
 /** Converts a range to timestamps. An invalid end means now, and an invalid start means six hours before the end. */
 export function resolveRange({ from, to }: TimeRange, nowMs: number): ResolvedRange {
   const endMs = timeOf(to, nowMs, 'end') ?? nowMs
-  const startMs = timeOf(from, nowMs, 'start') ?? endMs - 6 * 3_600_000
+  const startMs = timeOf(from, nowMs, 'start') ?? endMs - 6 * hourMs
   return { startMs: Math.min(startMs, endMs - 1000), endMs, isRelative: from.startsWith('now') && to.startsWith('now') }
 }
 
@@ -84,48 +102,53 @@ function writeRange({ from, to }: TimeRange, replace: boolean, prefix: string): 
 
 /**
  * The range in the parameters `from` and `to`. Each change is an entry in the browser's history.
- * @param otherwise the page's own default.
  * @param takesCarried false for a page about a certain time, such as an incident, which must open at that time.
  * @param prefix of both parameters, for a page whose other parameters are labels.
  */
 export function useTimeRange(
-  otherwise: TimeRange,
+  defaultRange: TimeRange,
   takesCarried = true,
   prefix = '',
 ): [TimeRange, (range: TimeRange) => void] {
   const { parameters } = useAddress()
   const from = parameters.get(`${prefix}from`)
   const to = parameters.get(`${prefix}to`)
-  const own = from === null && to === null ? null : { from: from ?? otherwise.from, to: to ?? otherwise.to }
-  const [range, set] = useCarriedRange(own, (next, replace) => writeRange(next, replace, prefix), takesCarried)
-  return [range ?? otherwise, set]
+  const rangeInUrl =
+    from === null && to === null ? null : { from: from ?? defaultRange.from, to: to ?? defaultRange.to }
+  const [range, set] = useCarriedRange(rangeInUrl, (next, replace) => writeRange(next, replace, prefix), takesCarried)
+  return [range ?? defaultRange, set]
 }
+
+/** What a change of the address does to the browser's history. */
+const replaceEntry = true
+const addEntry = false
 
 /**
  * Like `useTimeRange`, for addresses with other parameters. The range is null where the page's default applies.
- * @param own the range in the address.
  * @param write puts a range into the address, as a new entry of the browser's history or in place of the present one.
  */
 export function useCarriedRange(
-  own: TimeRange | null,
+  rangeInUrl: TimeRange | null,
   write: (range: TimeRange, replace: boolean) => void,
   takesCarried = true,
 ): [TimeRange | null, (range: TimeRange) => void] {
-  // The browser's back button must be able to return to an address without a range
-  const isBackAtDefault = own === null && history.state?.hasDefaultRange === true
-  const carried = own === null && takesCarried && !isBackAtDefault ? carriedRange() : null
-  /** False during the page's first rendering. */
-  const hasArrived = useRef(false)
+  // The browser's back button must be able to return to an address without a range. `set` marks such an entry
+  const isBackAtDefault = rangeInUrl === null && history.state?.hasDefaultRange === true
+  const carried = rangeInUrl === null && takesCarried && !isBackAtDefault ? carriedRange() : null
+
+  const isFirstRendering = useRef(true)
   useEffect(() => {
-    if (carried !== null) write(carried, true)
+    const isRestoredRange = rangeInUrl !== null && !isFirstRendering.current && isFromHistory()
+    if (carried !== null) write(carried, replaceEntry)
     // After Back or Forward, carry the restored range instead of the undone one. A range from a link is not carried
-    else if (isBackAtDefault || (own !== null && hasArrived.current && isFromHistory())) carryRange(own)
-    hasArrived.current = true
-  }, [own?.from, own?.to, carried === null])
+    else if (isBackAtDefault || isRestoredRange) carryRange(rangeInUrl)
+    isFirstRendering.current = false
+  }, [rangeInUrl?.from, rangeInUrl?.to, carried === null])
+
   const set = (range: TimeRange): void => {
-    if (own === null) history.replaceState({ hasDefaultRange: true }, '')
+    if (rangeInUrl === null) history.replaceState({ hasDefaultRange: true }, '')
     carryRange(range)
-    write(range, false)
+    write(range, addEntry)
   }
-  return [own ?? carried, set]
+  return [rangeInUrl ?? carried, set]
 }

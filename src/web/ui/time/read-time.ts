@@ -2,21 +2,32 @@
 import { nowMs } from '../server/clock.ts'
 import { timeText } from '../text.ts'
 
+const dayPart = (time: string): string => time.slice(0, 'YYYY-MM-DD'.length)
+
+/** Parses `2026-12-31` or `2026-12-31 14:30` as a time in UTC. */
+function asUtc(time: string): number {
+  const isOnlyDay = time.length === 'YYYY-MM-DD'.length
+  return Date.parse(`${time.replace(' ', 'T')}${isOnlyDay ? 'T00:00' : ''}Z`)
+}
+
+/** How far the clocks of the user's time zone are ahead of UTC at this time. */
+const offsetAt = (ms: number): number => asUtc(timeText(ms)) - ms
+
 /** Reads a time in the form in which it is shown, or `03:02` for a time of today; null if it is invalid. */
 export function readTime(text: string): number | null {
   const trimmed = text.trim().replace('T', ' ')
-  const full = /^\d\d:/.test(trimmed) ? `${timeText(nowMs()).slice(0, 10)} ${trimmed}` : trimmed
-  if (!/^\d{4}-\d\d-\d\d( \d\d:\d\d(:\d\d)?)?$/.test(full)) return null
+  const isOnlyClock = /^\d\d:/.test(trimmed)
+  const full = isOnlyClock ? `${dayPart(timeText(nowMs()))} ${trimmed}` : trimmed
+  const match = /^\d{4}-\d\d-(\d\d)(?: \d\d:\d\d(?::\d\d)?)?$/.exec(full)
+  if (match === null) return null
 
-  const asUtc = (shown: string): number =>
-    Date.parse(`${shown.replace(' ', 'T')}${shown.length === 10 ? 'T00:00' : ''}Z`)
   const wallMs = asUtc(full)
   if (Number.isNaN(wallMs)) return null
   // `Date.parse` reads 30 February as a day in March
-  if (new Date(asUtc(full.slice(0, 10))).getUTCDate() !== Number(full.slice(8, 10))) return null
+  const [, dayOfMonth] = match
+  if (new Date(asUtc(dayPart(full))).getUTCDate() !== Number(dayOfMonth)) return null
 
-  // The zone's offset at a time t is `asUtc(timeText(t)) - t`. Subtracting the offset at `wallMs` gives an estimate.
-  // The result uses the offset at the estimate, which differs if the clocks change between the two
-  const estimateMs = 2 * wallMs - asUtc(timeText(wallMs))
-  return estimateMs + wallMs - asUtc(timeText(estimateMs))
+  // The offset at `wallMs` gives only an estimate, because the clocks may change between `wallMs` and the real time
+  const estimateMs = wallMs - offsetAt(wallMs)
+  return wallMs - offsetAt(estimateMs)
 }

@@ -8,7 +8,7 @@ import { useLater } from '../navigation/later.ts'
 import { nowMs } from '../server/clock.ts'
 import type { PanelProps } from './range-panel.tsx'
 import { rangeText } from './range-text.ts'
-import { movedRange, type TimeRange } from './range.ts'
+import { movedRange, shifts, type RangeShift, type TimeRange } from './range.ts'
 import styles from './time-picker.module.css'
 
 export type RangeProps = Readonly<{ range: TimeRange; set: (range: TimeRange) => void }>
@@ -19,8 +19,8 @@ const isSame = (a: TimeRange | undefined, b: TimeRange): boolean => a?.from === 
 export function TimePicker({ range, set, isDefault = false }: RangeProps & Readonly<{ isDefault?: boolean }>) {
   const previous = usePrevious(range, isDefault)
   const text = rangeText(range, nowMs())
-  /** Moves both ends by shares of the range's length. Negative shares move into the past. */
-  const move = (startBy: number, endBy: number): void => set(movedRange(range, startBy, endBy, nowMs()))
+  const move = ({ startBy, endBy }: RangeShift): void => set(movedRange(range, startBy, endBy, nowMs()))
+
   const group = useRef<HTMLSpanElement>(null)
   const wasFocused = group.current?.contains(document.activeElement) === true
   // The focused button may be lost: "Back" disappears at the first range, and "Later" is disabled at the present. The
@@ -35,23 +35,33 @@ export function TimePicker({ range, set, isDefault = false }: RangeProps & Reado
         <Button icon={Undo2} label="Back to the previous range" onClick={() => set(previous)} />
       )}
       <Joined>
-        <Button class={styles.optional} icon={ChevronLeft} label="Earlier" onClick={() => move(-0.5, -0.5)} />
+        <Button class={styles.optional} icon={ChevronLeft} label="Earlier" onClick={() => move(shifts.earlier)} />
         <Dropdown
           label="Time range"
           align="end"
           button={{ icon: Clock, class: styles.range, 'aria-label': `Time range: ${text}` }}
           text={[<span>{text}</span>, <Icon of={ChevronDown} />]}
         >
-          {(close) => <LaterPanel range={range} set={(next) => (set(next), close())} move={move} close={close} />}
+          {(close) => (
+            <LazyPanel
+              range={range}
+              set={(next) => {
+                set(next)
+                close()
+              }}
+              move={move}
+              close={close}
+            />
+          )}
         </Dropdown>
         <Button
           class={styles.optional}
           icon={ChevronRight}
           label="Later"
           disabled={range.to === 'now'}
-          onClick={() => move(0.5, 0.5)}
+          onClick={() => move(shifts.later)}
         />
-        <Button class={styles.optional} icon={ZoomOut} label="Zoom out" onClick={() => move(-0.5, 0.5)} />
+        <Button class={styles.optional} icon={ZoomOut} label="Zoom out" onClick={() => move(shifts.zoomOut)} />
       </Joined>
     </span>
   )
@@ -69,7 +79,7 @@ function usePrevious(range: TimeRange, isDefault: boolean): TimeRange | undefine
   return visited.at(-2)
 }
 
-function LaterPanel(props: PanelProps) {
+function LazyPanel(props: PanelProps) {
   const Panel = useLater(async () => (await import('./range-panel.tsx')).RangePanel)
   return Panel && <Panel {...props} />
 }

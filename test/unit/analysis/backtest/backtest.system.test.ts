@@ -15,7 +15,7 @@ import { backtest, schedule } from '../../../../src/analysis/backtest/backtest.t
 import { ServerBacktests } from '../../../../src/server/prometheus/backtests.ts'
 import { unitTest } from '../../../../src/analysis/backtest/unit-test.ts'
 import {
-  compared,
+  withComparison,
   draftParameters,
   prometheusRule,
   readDraft,
@@ -307,5 +307,5 @@ describe('a draft', () => {
     ['(a) unless (b)', '((a) unless (b)) > 1'],
     ['a{b="x or y"}', 'a{b="x or y"} > 1'],
     ['a # or (', 'a # or (\n > 1'],
-  ])('compares the whole of %s', (query, expr) => expect(compared(query, '>', '1')).toBe(expr))
+  ])('compares the whole of %s', (query, expr) => expect(withComparison(query, '>', '1')).toBe(expr))
 })

@@ -2,12 +2,12 @@
 import { expect, it } from 'vitest'
 import {
   alertValue,
-  alikeOf,
+  countSharedLabels,
   linesOf,
   rowsOf,
   searchedText,
-  spreadOf,
-  spreadText,
+  compareLabels,
+  differencesText,
 } from '../../../../src/web/ui/pages/alerts/alert-rows.ts'
 import { levelOf } from '../../../../src/web/ui/alerts/severity.ts'
 import { activeFirst } from '../../../../src/web/ui/incidents/incident-text.ts'
@@ -91,7 +91,7 @@ it('makes one line of more than three alerts of a name, unless they are to stand
   const found = rows([rule(...disks, alert({ alertname: 'Down', host: '1' }), alert({ alertname: 'Down', host: '2' }))])
   expect(linesOf(found, { isGrouped: true }).map((line) => line.length)).toEqual([4, 1, 1])
   expect(linesOf(found, { isGrouped: false })).toHaveLength(6)
-  expect(spreadOf(disks.map(({ labels }) => labels))).toEqual({
+  expect(compareLabels(disks.map(({ labels }) => labels))).toEqual({
     common: { alertname: 'DiskFull', job: 'node' },
     differing: [
       ['host', 2],
@@ -126,7 +126,7 @@ it('tells which labels an alert shares with its siblings', () => {
     host: device < 'c' ? '1' : '2',
     device,
   }))
-  expect(alikeOf(all[0], all)).toEqual([
+  expect(countSharedLabels(all[0], all)).toEqual([
     { name: 'job', value: 'node', count: 3 },
     { name: 'host', value: '1', count: 2 },
     { name: 'device', value: 'a', count: 1 },
@@ -134,7 +134,7 @@ it('tells which labels an alert shares with its siblings', () => {
 })
 
 it('names the first values in which alerts differ', () => {
-  expect(spreadText([10, 2, 1, 3, 11].map((i) => ({ job: 'node', host: `db-${i}` })))).toBe(
+  expect(differencesText([10, 2, 1, 3, 11].map((i) => ({ job: 'node', host: `db-${i}` })))).toBe(
     'host: db-1, db-2, db-3 and 2 more',
   )
 })

@@ -23,14 +23,14 @@ type Props = Readonly<{
 export function AlertActions({ labels, annotations, sent, isAcknowledged, changed }: Props) {
   const [alertmanager] = useAlertmanagers() ?? []
   // Whether this page can create the silence in the embedded Alertmanager. Otherwise it links to the first Alertmanager
-  const isOwn = setsSilences(useFlags())
+  const canSilenceHere = setsSilences(useFlags())
   return (
     <div class={styles.actions}>
       {sent !== undefined && (
         <AcknowledgeButton alert={sent} isAcknowledged={isAcknowledged(sent)} kind="primary" changed={changed} />
       )}
-      {isOwn && <SilenceButton labels={labels} changed={changed} />}
-      {!isOwn && may('silence') && alertmanager !== undefined && (
+      {canSilenceHere && <SilenceButton labels={labels} changed={changed} />}
+      {!canSilenceHere && may('silence') && alertmanager !== undefined && (
         <LinkButton icon={BellOff} href={silenceLink(alertmanager, labels)} rel="noopener noreferrer">
           Silence
         </LinkButton>

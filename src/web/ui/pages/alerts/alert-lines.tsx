@@ -17,10 +17,10 @@ import { AcknowledgeButton } from '../../parts/acknowledge-button.tsx'
 import { Unreached, type Known } from '../../parts/decisions.tsx'
 import { setsSilences, useFlags } from '../../server/flags.ts'
 import { alertLink, clockText, countText } from '../../text.ts'
-import { alertValue, lineKeyOf, linesOf, spreadOf, spreadText, type Row } from './alert-rows.ts'
+import { alertValue, compareLabels, differencesText, lineKeyOf, linesOf, type Row } from './alert-rows.ts'
 
-type Shared = Readonly<{
-  /** By the fingerprint of an alert: its last notification, if that failed and `DeadReceivers` does not report it. */
+type SharedProps = Readonly<{
+  /** By the fingerprint of an alert: its last notification, if that failed. Leaves out unreachable receivers. */
   lost: ReadonlyMap<string, DecisionResponse>
   /** By the fingerprint of an alert: the time of its last notification. */
   notifiedMs?: ReadonlyMap<string, number>
@@ -28,6 +28,9 @@ type Shared = Readonly<{
   known: Known
   reload: () => void
 }>
+
+/** More receivers are counted instead of named. */
+const namedReceiversMax = 3
 
 const keyOf = ({ alert }: Row): string => JSON.stringify(alert.labels)
 const statusOf = ({ alert: { state, labels }, fate }: Row) => ({ state, fate, labels })
@@ -37,7 +40,7 @@ export function AlertLines({
   rows,
   isGrouped,
   ...shared
-}: Shared & Readonly<{ rows: readonly Row[]; isGrouped: boolean }>) {
+}: SharedProps & Readonly<{ rows: readonly Row[]; isGrouped: boolean }>) {
   const lines = useMemo(() => linesOf(rows, { isGrouped }), [rows, isGrouped])
   const linesMax = shownMax()
   return (
@@ -47,7 +50,7 @@ export function AlertLines({
         return line.length === 1 ? (
           <OneAlert key={keyOf(first)} row={first} {...shared} />
         ) : (
-          <ManyAlerts key={lineKeyOf(first)} rows={line} {...shared} />
+          <AlertGroup key={lineKeyOf(first)} rows={line} {...shared} />
         )
       })}
       {lines.length > linesMax && <MoreRows>{moreText(lines.length - linesMax)}</MoreRows>}
@@ -55,16 +58,18 @@ export function AlertLines({
   )
 }
 
-function ManyAlerts({ rows, ...shared }: Shared & Readonly<{ rows: readonly Row[] }>) {
+function AlertGroup({ rows, ...shared }: SharedProps & Readonly<{ rows: readonly Row[] }>) {
   const [isOpen, setOpen] = useState(false)
   const maySilence = setsSilences(useFlags())
   const linesMax = shownMax()
   const first = rows[0]!
-  // The labels that all these alerts share, and a text about one in which they differ, such as `zone: north, south`
-  const [{ common }, spread] = useMemo(() => {
-    const all = rows.map(({ alert }) => alert.labels)
-    return [spreadOf(all), spreadText(all)] as const
+  // `common` has the labels that all these alerts share. `differences` is a text such as `zone: north, south`
+  const { common, differences } = useMemo(() => {
+    const labelSets = rows.map(({ alert }) => alert.labels)
+    return { common: compareLabels(labelSets).common, differences: differencesText(labelSets) }
   }, [rows])
+  const haveSameRunbook = new Set(rows.map(({ alert }) => alert.annotations['runbook_url'])).size === 1
+
   return (
     <>
       <AlertRow
@@ -81,16 +86,14 @@ function ManyAlerts({ rows, ...shared }: Shared & Readonly<{ rows: readonly Row[
         }
         summary={
           <>
-            <b>{countText(rows.length)} alerts</b> <span class="quiet">{spread}</span>
+            <b>{countText(rows.length)} alerts</b> <span class="quiet">{differences}</span>
           </>
         }
         delivery={<Delivery rows={rows} {...shared} />}
         sinceMs={smallest(rows.map(({ sinceMs }) => sinceMs))}
         actions={
           <>
-            {new Set(rows.map(({ alert }) => alert.annotations['runbook_url'])).size === 1 && (
-              <RunbookButton annotations={first.alert.annotations} isSmall />
-            )}
+            {haveSameRunbook && <RunbookButton annotations={first.alert.annotations} isSmall />}
             {maySilence && first.fate === 'active' && <SilenceButton labels={common} isSmall changed={shared.reload} />}
           </>
         }
@@ -107,7 +110,7 @@ function ManyAlerts({ rows, ...shared }: Shared & Readonly<{ rows: readonly Row[
 }
 
 /** @param common for an alert within a group, the names of the labels that the group's own line already shows. */
-function OneAlert({ row, common, ...shared }: Shared & Readonly<{ row: Row; common?: readonly string[] }>) {
+function OneAlert({ row, common, ...shared }: SharedProps & Readonly<{ row: Row; common?: readonly string[] }>) {
   // `quotesValue`: the summary already contains the value
   const { alert, expr, sent, fate, sinceMs, quotesValue } = row
   const { labels, annotations } = alert
@@ -139,21 +142,23 @@ function OneAlert({ row, common, ...shared }: Shared & Readonly<{ row: Row; comm
 }
 
 /** The receivers of these alerts, or why they are not notified. All rows must be suppressed for the same reason. */
-function Delivery({ rows, lost, notifiedMs, known }: Shared & Readonly<{ rows: readonly Row[] }>) {
+function Delivery({ rows, lost, notifiedMs, known }: SharedProps & Readonly<{ rows: readonly Row[] }>) {
   const sent = rows.flatMap((row) => row.sent ?? [])
   if (sent.length === 0) return null
   if (rows[0]!.fate !== 'active') return <Suppression alert={sent[0]!} known={known} />
+
   const names = [...new Set(sent.flatMap(({ receivers }) => receivers.map(({ name }) => name)))]
-  const failure = sent.map(({ fingerprint }) => lost.get(fingerprint)).find((one) => one !== undefined)
+  const failure = sent.map(({ fingerprint }) => lost.get(fingerprint)).find((decision) => decision !== undefined)
   // Ignores notifications from before the alert's start, which were about an earlier incident
-  const times = sent.flatMap(({ fingerprint, startsAt }) =>
-    [notifiedMs?.get(fingerprint) ?? 0].filter((ms) => ms >= Date.parse(startsAt)),
-  )
+  const notificationTimesMs = sent.flatMap(({ fingerprint, startsAt }) => {
+    const lastNotifiedMs = notifiedMs?.get(fingerprint) ?? 0
+    return lastNotifiedMs >= Date.parse(startsAt) ? [lastNotifiedMs] : []
+  })
   return (
     <>
       <Receivers
-        names={names.length > 3 ? `${names.length} receivers` : names.join(', ')}
-        note={times.length > 0 ? `notified ${clockText(largest(times))}` : undefined}
+        names={names.length > namedReceiversMax ? `${names.length} receivers` : names.join(', ')}
+        note={notificationTimesMs.length > 0 ? `notified ${clockText(largest(notificationTimesMs))}` : undefined}
       />
       {failure !== undefined && <Unreached decision={failure} />}
     </>

@@ -26,19 +26,23 @@ type Props = Readonly<{
   incidentId: string | undefined
 }>
 
+const decisionsMax = 100
+
 export function AlertNotifications({ labels, known, isFiring, isMissing, incidentId }: Props) {
   const filter = equalMatchers(labels).map(matcherText)
   const flags = useFlags()
-  const isShown = showsAlertmanager(flags)
-  const decided = useApi<DecisionsResponse>('alertmanager/api/promhive/decisions', {
+  const showsEmbedded = showsAlertmanager(flags)
+  const loadedDecisions = useApi<DecisionsResponse>('alertmanager/api/promhive/decisions', {
     parameters: { filter },
     everyMs: 10_000,
-    isEnabled: isShown,
+    isEnabled: showsEmbedded,
   })
   const alertmanagers = useAlertmanagers()
-  const groups = decided.answer?.data.groups ?? []
+
+  const groups = loadedDecisions.answer?.data.groups ?? []
   const decisions = newestFirst(groups.flatMap((group) => group.decisions))
-  const [isWhole, setWhole] = useState(false)
+  const [showsDecisions, setShowsDecisions] = useState(false)
+
   const incident = useApi<Incident>(`${incidentsApi}/${incidentId}`, {
     everyMs: 10_000,
     isEnabled: hasAlertmanager(flags) && incidentId !== undefined,
@@ -46,57 +50,61 @@ export function AlertNotifications({ labels, known, isFiring, isMissing, inciden
   const recorded = incident.answer?.data
   // Leaves out the changes of the alert's state, so that notifications, silences and the like remain
   const events =
-    recorded === undefined ? [] : recordedEvents(recorded, isShown).filter(({ isChange }) => isChange !== true)
-  const list = <EventList events={events} shownMax={10} keeps="last" />
+    recorded === undefined ? [] : recordedEvents(recorded, showsEmbedded).filter(({ isChange }) => isChange !== true)
+  const eventList = <EventList events={events} shownMax={10} keeps="last" />
   // The times at which the alert's groups are next flushed
-  const next = groups.flatMap(({ nextLookAt }) => (nextLookAt === null ? [] : [Date.parse(nextLookAt)]))
-  if (flags !== null && !isShown) {
+  const nextFlushesMs = groups.flatMap(({ nextLookAt }) => (nextLookAt === null ? [] : [Date.parse(nextLookAt)]))
+
+  if (flags !== null && !showsEmbedded) {
     return (
       <>
-        {list}
-        {alertmanagers === null ? null : alertmanagers.length === 0 ? (
-          <p>Nobody: no Alertmanager is configured.</p>
-        ) : (
-          <p class="name">
-            See the external Alertmanager:{' '}
-            {alertmanagers.map((url) => (
-              <a
-                key={url}
-                href={`${url}/#/alerts?${new URLSearchParams({ filter: `{${filter.join(', ')}}` }).toString()}`}
-                rel="noopener noreferrer"
-              >
-                {url}
-              </a>
-            ))}
-          </p>
-        )}
+        {eventList}
+        {alertmanagers !== null && <ExternalAlertmanagers urls={alertmanagers} matchers={filter} />}
       </>
     )
   }
+
+  const isSurelyWithoutEvents = events.length === 0 && isReliable(incident)
+  const isSurelyWithoutRecords = incidentId === undefined && decisions.length === 0 && isReliable(loadedDecisions)
   return (
     <>
-      {isMissing && isFiring && <p>The Alertmanager has not received this alert yet.</p>}
-      {!isMissing && isFiring && events.length === 0 && isReliable(incident) && <p class="quiet">Nobody yet.</p>}
-      {events.length === 0 && !isFiring && isReliable(incident) && (
+      {isFiring && isMissing && <p>The Alertmanager has not received this alert yet.</p>}
+      {isFiring && !isMissing && isSurelyWithoutEvents && <p class="quiet">Nobody yet.</p>}
+      {!isFiring && isSurelyWithoutEvents && (
         <p class="quiet">
           {recorded?.source === 'samples' ? 'Unknown: it began before incidents were recorded.' : 'Nobody.'}
         </p>
       )}
-      {list}
-      {(decisions.length > 0 || next.length > 0) && (
+      {eventList}
+      {(decisions.length > 0 || nextFlushesMs.length > 0) && (
         <div class="bar small">
           {decisions.length > 0 && (
-            <Button kind="link" aria-expanded={isWhole} onClick={() => setWhole(!isWhole)}>
+            <Button kind="link" aria-expanded={showsDecisions} onClick={() => setShowsDecisions(!showsDecisions)}>
               All decisions of the Alertmanager
             </Button>
           )}
-          {next.length > 0 && <span class="quiet push">{nextCheckText(smallest(next))}</span>}
+          {nextFlushesMs.length > 0 && <span class="quiet push">{nextCheckText(smallest(nextFlushesMs))}</span>}
         </div>
       )}
-      {isWhole && <DecisionList decisions={decisions.slice(0, 100)} known={known} names={false} />}
-      {incidentId === undefined && decisions.length === 0 && isReliable(decided) && !isFiring && (
-        <p class="quiet">Nobody.</p>
-      )}
+      {showsDecisions && <DecisionList decisions={decisions.slice(0, decisionsMax)} known={known} names={false} />}
+      {!isFiring && isSurelyWithoutRecords && <p class="quiet">Nobody.</p>}
     </>
+  )
+}
+
+/** Links to the alert in each external Alertmanager. */
+function ExternalAlertmanagers({ urls, matchers }: Readonly<{ urls: readonly string[]; matchers: readonly string[] }>) {
+  if (urls.length === 0) return <p>Nobody: no Alertmanager is configured.</p>
+
+  const search = new URLSearchParams({ filter: `{${matchers.join(', ')}}` }).toString()
+  return (
+    <p class="name">
+      See the external Alertmanager:{' '}
+      {urls.map((url) => (
+        <a key={url} href={`${url}/#/alerts?${search}`} rel="noopener noreferrer">
+          {url}
+        </a>
+      ))}
+    </p>
   )
 }

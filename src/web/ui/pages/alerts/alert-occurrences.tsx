@@ -10,22 +10,25 @@ import { clockText, countText, type LabelSet } from '../../text.ts'
 
 export const occurrenceDays = 30
 const shownMax = 10
+const dayMs = 86_400_000
 
 export function Occurrences({ list, labels, now }: { list: LoadedApi<IncidentList>; labels: LabelSet; now: number }) {
   const { incidents = [], total = 0, recordedSinceMs = 0 } = list.answer?.data ?? {}
   const fired = incidents.filter(({ firedMs }) => firedMs !== null)
-  // `total` includes incidents beyond this response. Those in it that have not fired are subtracted
-  const count = total - (incidents.length - fired.length)
-  const isRecordShorter = recordedSinceMs > now - occurrenceDays * 86_400_000
-  const never = isRecordShorter
+  const onlyPendingCount = incidents.length - fired.length
+  // `total` also counts the incidents that did not fit into this response
+  const firedCount = total - onlyPendingCount
+
+  const isRecordingRecent = recordedSinceMs > now - occurrenceDays * dayMs
+  const neverFiredText = isRecordingRecent
     ? `It has not fired since ${clockText(recordedSinceMs)}, when recording began.`
     : 'It did not fire.'
-  if (count === 0) return isReliable(list) ? <p class="quiet">{never}</p> : null
+  if (firedCount === 0) return isReliable(list) ? <p class="quiet">{neverFiredText}</p> : null
   return (
     <>
       <p class="quiet">
-        It fired {count === 1 ? 'once' : `${countText(count)} times`}.{' '}
-        {count > shownMax && (
+        It fired {firedCount === 1 ? 'once' : `${countText(firedCount)} times`}.{' '}
+        {firedCount > shownMax && (
           <a href={listLink({ search: selectorOf(labels), last: `${occurrenceDays}d` })}>Show all</a>
         )}
       </p>

@@ -28,20 +28,20 @@ export function rowsOf(
   incidents: readonly ListedIncident[] = [],
   isAcknowledged: (alert: SentAlert) => boolean = () => false,
 ): readonly Row[] {
-  const find = finderOf(sent)
-  // An incident is a recorded occurrence of an alert, and has its exact times. Those that other servers posted are
-  // skipped
-  const incidentOf = finderOf(incidents.filter(({ source }) => source === 'rule'))
+  const findSentAlert = finderOf(sent)
+  // An incident is a recorded occurrence of an alert, and has its exact times. Incidents of alerts that other servers
+  // posted are skipped
+  const findIncident = finderOf(incidents.filter(({ source }) => source === 'rule'))
 
   return rules
     .flatMap((rule) => (rule.type === 'alerting' ? (rule.alerts ?? []).map((alert) => ({ alert, rule })) : []))
     .map(({ alert, rule }) => {
-      const sentAlert = find(alert.labels)
+      const sentAlert = findSentAlert(alert.labels)
       let fate: Row['fate'] = 'active'
       if (sentAlert !== undefined) fate = isAcknowledged(sentAlert) ? 'acknowledged' : fateOf(sentAlert)
 
-      // Incidents are loaded separately, so that of a new alert may still be missing
-      const incident = incidentOf(alert.labels)
+      // Incidents are loaded separately, so a new alert may not have one yet
+      const incident = findIncident(alert.labels)
       const activeMs = incident?.state === 'pending' ? incident.startMs : Date.parse(alert.activeAt)
       const firedMs =
         incident?.firedMs ??
@@ -53,12 +53,12 @@ export function rowsOf(
         expr: rule.query,
         sent: sentAlert,
         fate,
-        place: sortKeyOf(alert, fate),
+        sortKey: sortKeyOf(alert, fate),
         sinceMs: alert.state === 'firing' ? firedMs : activeMs,
         quotesValue,
       }
     })
-    .sort((a, b) => a.place - b.place || b.sinceMs - a.sinceMs)
+    .sort((a, b) => a.sortKey - b.sortKey || b.sinceMs - a.sinceMs)
 }
 
 /** What `rankOf` gives for severities such as `info`. The worst severity has the rank 0. */
@@ -89,7 +89,9 @@ export const receiversOf = (sent: SentAlert | undefined): string =>
   sent === undefined ? 'No receiver yet' : [...new Set(sent.receivers.map(({ name }) => name))].join(', ')
 
 /** More alerts with the same name are displayed as one line. */
-const apartMax = 3
+const ungroupedMax = 3
+const shownValuesMax = 3
+const valueLengthMax = 40
 
 export const lineKeyOf = ({ alert, fate }: Row): string =>
   `${alert.state} ${fate} ${alert.labels['severity']} ${alert.labels['alertname']}`
@@ -101,39 +103,44 @@ export function linesOf(
 ): readonly (readonly Row[])[] {
   if (!isGrouped) return rows.map((row) => [row])
   const groups = Map.groupBy(rows, lineKeyOf)
-  return [...groups.values()].flatMap((some) => (some.length > apartMax ? [some] : some.map((row) => [row])))
+  return [...groups.values()].flatMap((group) => (group.length > ungroupedMax ? [group] : group.map((row) => [row])))
 }
 
-/** The labels that several alerts share, and the number of values of the others: `500 host, 2,000 device`. */
-export function spreadOf(
-  all: readonly LabelSet[],
-): Readonly<{ common: LabelSet; differing: readonly (readonly [string, number])[] }> {
-  const common = commonLabels(all)
-  const differing = valueCounts(all).filter(([name]) => !(name in common))
-  return { common, differing: differing.toSorted((a, b) => a[1] - b[1]) }
+/** The labels that all sets share, and the other labels with their numbers of values, the smallest number first. */
+export function compareLabels(
+  labelSets: readonly LabelSet[],
+): Readonly<{ common: LabelSet; differing: readonly (readonly [name: string, valueCount: number])[] }> {
+  const common = commonLabels(labelSets)
+  const differing = valueCounts(labelSets).filter(([name]) => !(name in common))
+  return { common, differing: differing.toSorted(([, countA], [, countB]) => countA - countB) }
 }
 
 /** The first values of the label that divides alerts into the fewest parts: `zone: north, south`. */
-export function spreadText(all: readonly LabelSet[]): string {
-  const [name] = spreadOf(all).differing[0] ?? []
+export function differencesText(labelSets: readonly LabelSet[]): string {
+  const [name] = compareLabels(labelSets).differing[0] ?? []
   if (name === undefined) return ''
 
   // Shorter values come first, so that `db-2` is before `db-10`
-  const values = [...new Set(all.flatMap((labels) => labels[name] ?? []))].sort(
+  const values = [...new Set(labelSets.flatMap((labels) => labels[name] ?? []))].sort(
     (a, b) => a.length - b.length || (a < b ? -1 : 1),
   )
-  const shown = values.slice(0, apartMax).map((value) => (value.length > 40 ? `${value.slice(0, 40)}…` : value))
-  const more = values.length > apartMax ? ` and ${countText(values.length - apartMax)} more` : ''
+  const shown = values.slice(0, shownValuesMax).map(truncated)
+  const more = values.length > shownValuesMax ? ` and ${countText(values.length - shownValuesMax)} more` : ''
   return `${name}: ${shown.join(', ')}${more}`
 }
 
-/** The number of alerts with the same name and the same value of a label, including this one. */
-export type Alike = Readonly<{ name: string; value: string; count: number }>
+const truncated = (value: string): string =>
+  value.length > valueLengthMax ? `${value.slice(0, valueLengthMax)}…` : value
 
-/** Sorted: first labels that all these alerts share. Omits names and severities, which come from the rule. */
-export function alikeOf(labels: LabelSet, all: readonly LabelSet[]): readonly Alike[] {
+export type LabelCount = Readonly<{ name: string; value: string; count: number }>
+
+/**
+ * For each of an alert's labels, counts the label sets that have the same value. The largest count comes first. Omits
+ * the name and the severity, which come from the rule.
+ */
+export function countSharedLabels(labels: LabelSet, labelSets: readonly LabelSet[]): readonly LabelCount[] {
   return Object.entries(labels)
     .filter(([name]) => name !== 'alertname' && name !== 'severity')
-    .map(([name, value]) => ({ name, value, count: all.filter((other) => other[name] === value).length }))
+    .map(([name, value]) => ({ name, value, count: labelSets.filter((other) => other[name] === value).length }))
     .sort((a, b) => b.count - a.count)
 }

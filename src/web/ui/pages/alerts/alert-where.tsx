@@ -2,7 +2,7 @@
 // is affected.
 import type { AlertData, TargetsOverview } from '../../../../../protocols/http/prometheus-responses.ts'
 import { useApi } from '../../server/load.ts'
-import { alikeOf } from './alert-rows.ts'
+import { countSharedLabels } from './alert-rows.ts'
 import { countText, type LabelSet } from '../../text.ts'
 import { Labels } from '../../design/labels.tsx'
 import { Notice } from '../../design/notice.tsx'
@@ -10,24 +10,23 @@ import { Notice } from '../../design/notice.tsx'
 /** @param siblings all active alerts of this name, including this one. */
 export function Where({ labels, siblings }: { labels: LabelSet; siblings: readonly AlertData[] }) {
   if (siblings.length < 2) return null
+
+  const siblingLabels = siblings.map((sibling) => sibling.labels)
   // This alert's labels, grouped by the number of siblings that have the same value
-  const groups = Map.groupBy(
-    alikeOf(
-      labels,
-      siblings.map((one) => one.labels),
-    ),
-    ({ count }) => count,
-  )
+  const labelsByCount = Map.groupBy(countSharedLabels(labels, siblingLabels), ({ count }) => count)
+  const whoHasText = (count: number): string => {
+    if (count === siblings.length) return 'All have'
+    return count === 1 ? 'Only this one has' : `${countText(count)} have`
+  }
+  // An empty `by` turns the list's grouping off
+  const listLink = `alerts?${new URLSearchParams({ search: labels['alertname'] ?? '', by: '' }).toString()}`
   return (
     <p class="hint small">
-      <a href={`alerts?${new URLSearchParams({ search: labels['alertname'] ?? '', by: '' }).toString()}`}>
-        {countText(siblings.length)} alerts of this name
-      </a>{' '}
-      are active.{' '}
-      {Array.from(groups, ([count, some]) => (
+      <a href={listLink}>{countText(siblings.length)} alerts of this name</a> are active.{' '}
+      {Array.from(labelsByCount, ([count, sharedLabels]) => (
         <span key={count}>
-          {count === siblings.length ? 'All have' : count === 1 ? 'Only this one has' : `${countText(count)} have`}{' '}
-          <Labels labels={Object.fromEntries(some.map(({ name, value }) => [name, value]))} />{' '}
+          {whoHasText(count)}{' '}
+          <Labels labels={Object.fromEntries(sharedLabels.map(({ name, value }) => [name, value]))} />{' '}
         </span>
       ))}
     </p>
@@ -37,21 +36,23 @@ export function Where({ labels, siblings }: { labels: LabelSet; siblings: readon
 /** For alerts about `up`: the error of the target's last scrape. */
 export function ScrapeError({ labels }: { labels: LabelSet }) {
   const { instance = '', job = '' } = labels
-  const found = useApi<TargetsOverview>('api/v1/targets/overview', {
+  const downTargets = useApi<TargetsOverview>('api/v1/targets/overview', {
     parameters: { health: 'down', search: `${job} ${instance}` },
     everyMs: 10_000,
   }).answer?.data
-  const target = found?.pools
+  const agreesWithAlert = (targetLabels: LabelSet): boolean =>
+    Object.entries(targetLabels).every(([name, value]) => labels[name] === undefined || labels[name] === value)
+  const target = downTargets?.pools
     .flatMap(({ targets }) => targets)
-    .find((one) =>
-      Object.entries(one.labels).every(([name, value]) => labels[name] === undefined || labels[name] === value),
-    )
+    .find((candidate) => agreesWithAlert(candidate.labels))
   if (target === undefined) return null
+
+  const errorWithoutUrl = target.lastError.replace(/^Get "[^"]*": /, '')
   return (
     <Notice>
       The scrape of{' '}
       <a href={`targets?${new URLSearchParams({ search: target.scrapeUrl }).toString()}`}>{target.scrapeUrl}</a> fails:{' '}
-      {target.lastError.replace(/^Get "[^"]*": /, '')}
+      {errorWithoutUrl}
     </Notice>
   )
 }

@@ -6,13 +6,15 @@ import { nowMs } from '../../server/clock.ts'
 import { useApi } from '../../server/load.ts'
 import type { LabelSet } from '../../text.ts'
 
+const thirtyDaysInSeconds = 30 * 86_400
+
 /**
  * Keeps the labels whose names occurred in the ALERTS series of this alert name in the last 30 days, or all labels if
  * there is no such series. Null while the names are loaded.
  */
 export function useStoredLabels(labels: LabelSet): LabelSet | null {
   const match = `ALERTS${selectorOf({ alertname: labels['alertname'] ?? '' })}`
-  const start = useMemo(() => String(Math.floor(nowMs() / 1000) - 30 * 86_400), [])
+  const start = useMemo(() => String(Math.floor(nowMs() / 1000) - thirtyDaysInSeconds), [])
   const { state, answer } = useApi<readonly string[]>('api/v1/labels', { parameters: { 'match[]': match, start } })
   if (state === 'loading') return null
 

@@ -13,8 +13,8 @@ import { largest } from '../../graphs/extremes.ts'
 import { countText } from '../../text.ts'
 
 /**
- * A smaller number of waiting records is normal. A replica's `behind` is the number of log records that it has not
- * applied yet.
+ * A replica's `behind` is the number of log records that it has not applied yet. Below this number, the replica counts
+ * as in sync.
  */
 const behindMin = 50
 
@@ -23,8 +23,8 @@ export const isDown = (node: ClusterNodeStatus): boolean => !hasLeft(node) && !n
 /** How far the slowest of these replicas is behind the log. */
 export function lagText(replicas: readonly ReplicaStatus[]): string {
   if (replicas.length === 0) return '–'
-  const most = largest(replicas.map(({ behind }) => behind))
-  return most < behindMin ? 'in sync' : `${countText(most)} records`
+  const largestLag = largest(replicas.map(({ behind }) => behind))
+  return largestLag < behindMin ? 'in sync' : `${countText(largestLag)} records`
 }
 
 /** `note` is '' for a replica that is in sync. */
@@ -46,14 +46,14 @@ export function shardHealth(
   const reportsByShard = Map.groupBy(reports, ({ shard }) => shard)
 
   return shards.map(({ ready, copying }, number) => {
-    const own = reportsByShard.get(number) ?? []
+    const shardReports = reportsByShard.get(number) ?? []
     const holders = members.filter(({ name }) => ready.includes(name) || copying.includes(name))
     const liveCount = holders.filter(({ name, alive }) => alive && ready.includes(name)).length
     const replicas = holders.map((holder) => {
-      const report = own.find(({ node }) => node === holder.number)
+      const report = shardReports.find(({ node }) => node === holder.number)
       return { node: holder.name, ...replicaHealth(holder, ready, report) }
     })
-    return { number, state: shardState(liveCount, copies, own), liveCount, replicas }
+    return { number, state: shardState(liveCount, copies, shardReports), liveCount, replicas }
   })
 }
 

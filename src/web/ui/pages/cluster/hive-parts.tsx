@@ -3,10 +3,14 @@
 // A hive is `settled` when every replica is on its intended node. Until then, `underWay` describes the remaining steps.
 // The kind of a `State`, such as `good` or `bad`, chooses its colour.
 import { hasLeft } from '../../../../../protocols/http/node-states.ts'
-import type { ClusterStatus, ReplicaStatus } from '../../../../../protocols/http/cluster-responses.ts'
+import type {
+  ClusterNodeStatus,
+  ClusterStatus,
+  ReplicaStatus,
+} from '../../../../../protocols/http/cluster-responses.ts'
 import { Chips, stateChips } from '../../design/choices.tsx'
 import { Summary } from '../../design/disclosure.tsx'
-import { State } from '../../design/state.tsx'
+import { State, type StateKind } from '../../design/state.tsx'
 import { Table } from '../../design/table.tsx'
 import { useChoices } from '../../navigation/address.ts'
 import { ShareBar } from '../../parts/share-bar.tsx'
@@ -17,25 +21,37 @@ import { bytesText } from '../../parts/bytes-text.ts'
 
 type Props = Readonly<{ status: ClusterStatus; replicas: readonly ReplicaStatus[] }>
 
+/** Why other nodes do this node's work; undefined if they do not. */
+function faultText({ scrapes, slow }: ClusterNodeStatus): string | undefined {
+  if (scrapes === 'handed-over') return 'cannot scrape'
+  return slow && 'slow'
+}
+
+function nodeKind(node: ClusterNodeStatus): StateKind {
+  if (hasLeft(node)) return 'off'
+  if (isDown(node)) return 'bad'
+  return node.state === 'draining' || faultText(node) ? 'waiting' : 'good'
+}
+
+function nodeStateText(node: ClusterNodeStatus): string {
+  if (isDown(node)) return `down for ${roughly(node.silentSeconds * 1000)}`
+  if (node.state !== 'member') return node.state
+  return faultText(node) ?? 'up'
+}
+
 export const Nodes = ({ status, replicas }: Props) => (
   <section>
     <h2>Nodes</h2>
     <ul class={styles.nodes}>
       {status.nodes.map((node) => {
-        const { name, number, state, zone, address, shards, copying, workPercent, disk } = node
-        /** Why other nodes do this node's work; undefined if they do not. */
-        const fault = node.scrapes === 'handed-over' ? 'cannot scrape' : node.slow && 'slow'
-        const kind = hasLeft(node) ? 'off' : isDown(node) ? 'bad' : state === 'draining' || fault ? 'waiting' : 'good'
+        const { name, number, zone, address, shards, copying, workPercent, disk } = node
+        const kind = nodeKind(node)
         return (
           <li key={number} data-state={kind}>
             <div>
               <b class="name">{name}</b>
               <State of={kind} isBadge>
-                {isDown(node)
-                  ? `down for ${roughly(node.silentSeconds * 1000)}`
-                  : state === 'member'
-                    ? (fault ?? 'up')
-                    : state}
+                {nodeStateText(node)}
               </State>
             </div>
             <p class="quiet small name">{[address, zone && `zone ${zone}`].filter(Boolean).join(', ')}</p>
@@ -76,12 +92,12 @@ export const Nodes = ({ status, replicas }: Props) => (
   </section>
 )
 
-/**
- * The progress of new replicas. Each first fetches files from another node (while `bytesAll` is above 0), and then
- * catches up with the log. A shard's `copying` names the nodes that are building one.
- */
+/** A longer list of remaining steps is collapsed at first. */
+const expandedStepsMax = 5
+
+/** The progress of new replicas. A shard's `copying` names the nodes that are building one. */
 export function Moves({ status, replicas }: Props) {
-  const numberOf = new Map(status.nodes.map(({ name, number }) => [name, number]))
+  const nodeNumbers = new Map(status.nodes.map(({ name, number }) => [name, number]))
   const moves = status.shards.flatMap(({ copying }, shard) => copying.map((node) => ({ shard, node })))
   if (moves.length === 0 && status.settled) return null
   return (
@@ -90,22 +106,13 @@ export function Moves({ status, replicas }: Props) {
       {moves.length > 0 && (
         <Table columns={['Shard', 'New replica on', 'Progress']}>
           {moves.map(({ shard, node }) => {
-            const replica = replicas.find((one) => one.shard === shard && one.node === numberOf.get(node))
+            const replica = replicas.find((report) => report.shard === shard && report.node === nodeNumbers.get(node))
             return (
               <tr key={`${shard} ${node}`}>
                 <td>{shard}</td>
                 <td class="name">{node}</td>
                 <td class={styles.progress}>
-                  {replica !== undefined && replica.bytesAll > 0 ? (
-                    <>
-                      {bytesText(replica.bytesFetched)} of {bytesText(replica.bytesAll)}
-                      <ShareBar shares={[['plain', replica.bytesFetched]]} total={replica.bytesAll} />
-                    </>
-                  ) : replica !== undefined && replica.behind > 0 ? (
-                    `catching up, ${countText(replica.behind)} records behind`
-                  ) : (
-                    <span class="quiet">starting</span>
-                  )}
+                  <CopyProgress replica={replica} />
                 </td>
               </tr>
             )
@@ -113,7 +120,7 @@ export function Moves({ status, replicas }: Props) {
         </Table>
       )}
       {!status.settled && (
-        <details class="box" open={status.underWay.length <= 5}>
+        <details class="box" open={status.underWay.length <= expandedStepsMax}>
           <Summary>Remaining steps: {status.underWay.length}</Summary>
           <ul class={styles.steps}>
             {status.underWay.map((text) => (
@@ -126,24 +133,37 @@ export function Moves({ status, replicas }: Props) {
   )
 }
 
+/** A new replica first fetches files from another node, and then catches up with the log. */
+function CopyProgress({ replica }: Readonly<{ replica: ReplicaStatus | undefined }>) {
+  if (replica !== undefined && replica.bytesAll > 0)
+    return (
+      <>
+        {bytesText(replica.bytesFetched)} of {bytesText(replica.bytesAll)}
+        <ShareBar shares={[['plain', replica.bytesFetched]]} total={replica.bytesAll} />
+      </>
+    )
+  if (replica !== undefined && replica.behind > 0) return `catching up, ${countText(replica.behind)} records behind`
+  return <span class="quiet">starting</span>
+}
+
 const shardStates = { unavailable: 'Unavailable', short: 'Under-replicated', damaged: 'Damaged', healthy: 'Healthy' }
 const shardKinds = { unavailable: 'bad', short: 'warning', damaged: 'bad', healthy: 'good' }
 
 export function Shards({
-  all,
+  all: shards,
   replicationFactor,
 }: Readonly<{ all: readonly ShardHealth[]; replicationFactor: number }>) {
-  const [chosen, choose] = useChoices('state')
-  const shown = all.filter(({ state }) => chosen.length === 0 || chosen.includes(state))
+  const [chosenStates, choose] = useChoices('state')
+  const shown = shards.filter(({ state }) => chosenStates.length === 0 || chosenStates.includes(state))
   const chips = stateChips(
     shardStates,
-    all.map(({ state }) => state),
-  ).filter(({ value, count }) => count !== 0 || chosen.includes(value))
+    shards.map(({ state }) => state),
+  ).filter(({ value, count }) => count !== 0 || chosenStates.includes(value))
   return (
     <section>
       <div class={styles.heading}>
         <h2>Shards</h2>
-        <Chips chips={chips} chosen={chosen} choose={choose} />
+        <Chips chips={chips} chosen={chosenStates} choose={choose} />
       </div>
       {shown.length === 0 && <p class="hint">No shard is in this state.</p>}
       <ul class={styles.shards} aria-label="Shards">

@@ -25,11 +25,12 @@ export function DraftFiles({ rule, firing }: { rule: DraftRule; firing: Firing |
     time: String((firing?.firedAtMs ?? 0) / 1000),
     alert: seriesText(firing?.labels ?? {}),
   }
-  const test = useApiState<string>('api/promhive/backtest/unit_test', {
+  const unitTest = useApiState<string>('api/promhive/backtest/unit_test', {
     parameters,
     isEnabled: isTest && firing !== undefined,
   })
-  const text = isTest ? (test.answer?.data ?? '') : kind === 'Rule file' ? ruleFile(rule) : prometheusRule(rule)
+  const ruleText = kind === 'PrometheusRule' ? prometheusRule(rule) : parameters.rules
+  const text = isTest ? (unitTest.answer?.data ?? '') : ruleText
   return (
     <section>
       <h2>Export</h2>
@@ -39,7 +40,7 @@ export function DraftFiles({ rule, firing }: { rule: DraftRule; firing: Firing |
             label="Show as"
             value={kind}
             choose={setKind}
-            options={(Object.keys(hints) as Kind[]).map((one) => [one, one])}
+            options={(Object.keys(hints) as Kind[]).map((name) => [name, name])}
           />
           <CopyButton class="push" text={text} disabled={text === ''} />
         </div>
@@ -48,7 +49,7 @@ export function DraftFiles({ rule, firing }: { rule: DraftRule; firing: Firing |
             A unit test is made from a time at which the rule fired. Choose a longer time range or another threshold.
           </p>
         )}
-        <LoadBoundary of={[test]} />
+        <LoadBoundary of={[unitTest]} />
         {text !== '' && (
           <>
             <pre class={styles.file} tabIndex={0} role="region" aria-label={kind}>

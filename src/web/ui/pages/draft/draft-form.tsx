@@ -1,7 +1,7 @@
 // The form for drafting an alerting rule. Submitting it starts a backtest.
 //
 // An expression such as `rate(errors[5m]) > 3` is edited in three fields: query, operator and threshold. `ruleOf` joins
-// them again.
+// the fields again.
 //
 // A backtest shows when the rule would have fired in the past.
 import { FlaskConical, Plus, X } from 'lucide'
@@ -11,7 +11,7 @@ import type { QueryParts } from '../../../../../protocols/http/query-parts.ts'
 import { Button } from '../../design/button.tsx'
 import { Choice } from '../../design/choices.tsx'
 import { Expression } from '../../parts/expression.tsx'
-import { compared, renamed, type DraftRule, type Pairs } from './draft-rule.ts'
+import { withComparison, renamed, type DraftRule, type Pairs } from './draft-rule.ts'
 import { useForm } from '../../browser/drafts.ts'
 import styles from './draft-form.module.css'
 
@@ -53,33 +53,31 @@ export function DraftForm({ rule: initial, comparison, isCondition, submit, setE
   })
 
   // Joining the parts again may spell them differently, so an untouched comparison keeps its text
-  const ruleOf = ({ query, operator, threshold, ...rest }: Fields): DraftRule => {
+  const ruleOf = ({ query, operator, threshold, ...otherFields }: Fields): DraftRule => {
     const isUntouched =
       threshold !== '' &&
       query === initialFields.query &&
       operator === initialFields.operator &&
       threshold === initialFields.threshold
-    return {
-      ...rest,
-      expr: isUntouched ? initialFields.expr : operator === anyResult ? query : compared(query, operator, threshold),
-    }
+    if (isUntouched) return { ...otherFields, expr: initialFields.expr }
+    return { ...otherFields, expr: operator === anyResult ? query : withComparison(query, operator, threshold) }
   }
 
   const [submitted, setSubmitted] = useState(initialFields)
   // `useForm` keeps unsent changes across reloads. `change` stores all fields, not only the changed ones, because after
   // a reload the server may divide the expression differently
-  const [rule, keep, discard] = useForm(`rule ${JSON.stringify(initial)}`, submitted)
-  const change = (changes: Partial<Fields>): void => keep({ ...rule, ...changes })
-  const { query, operator, threshold } = rule
+  const [fields, storeFields, discardStored] = useForm(`rule ${JSON.stringify(initial)}`, submitted)
+  const change = (changes: Partial<Fields>): void => storeFields({ ...fields, ...changes })
+  const { query, operator, threshold } = fields
 
-  const isEdited = JSON.stringify(ruleOf(rule)) !== JSON.stringify(ruleOf(submitted))
+  const isEdited = JSON.stringify(ruleOf(fields)) !== JSON.stringify(ruleOf(submitted))
   useLayoutEffect(() => setEdited(isEdited), [isEdited])
 
   const durationField = (field: 'for' | 'keepFiringFor', text: string) => (
     <label>
       {text}
       <input
-        value={rule[field]}
+        value={fields[field]}
         placeholder="0s"
         pattern="\s*(0|(\d+(ms|[smhdwy]))+)\s*"
         title="A duration such as 5m or 1h30m"
@@ -94,15 +92,16 @@ export function DraftForm({ rule: initial, comparison, isCondition, submit, setE
         id="draft"
         onSubmit={(event) => {
           event.preventDefault()
-          discard()
-          setSubmitted(rule)
-          submit(ruleOf(rule))
+          discardStored()
+          setSubmitted(fields)
+          submit(ruleOf(fields))
         }}
       >
         <div class={styles.query}>
           <span aria-hidden="true">Query</span>
           <Expression
             text={query}
+            // Only typing changes this text, so the editor never needs to be reset
             version={0}
             set={(next) => change({ query: next })}
             run={() => document.forms.namedItem('draft')!.requestSubmit()}
@@ -136,12 +135,16 @@ export function DraftForm({ rule: initial, comparison, isCondition, submit, setE
           {durationField('keepFiringFor', 'Keep firing for')}
           <label class={styles.wide}>
             Name
-            <input value={rule.name} required onInput={(event) => change(renamed(rule, event.currentTarget.value))} />
+            <input
+              value={fields.name}
+              required
+              onInput={(event) => change(renamed(fields, event.currentTarget.value))}
+            />
           </label>
         </div>
         <div class={styles.pairs}>
-          <PairFields what="label" pairs={rule.labels} set={(labels) => change({ labels })} />
-          <PairFields what="annotation" pairs={rule.annotations} set={(annotations) => change({ annotations })} />
+          <PairFields what="label" pairs={fields.labels} set={(labels) => change({ labels })} />
+          <PairFields what="annotation" pairs={fields.annotations} set={(annotations) => change({ annotations })} />
         </div>
       </form>
       <div class={styles.actions}>
@@ -162,6 +165,9 @@ function submitOnEnter(event: KeyboardEvent): void {
   document.forms.namedItem('draft')!.requestSubmit()
 }
 
+const emptyPair = ['', ''] as const
+
+/** The inputs for the names and values of the rule's labels, or of its annotations. */
 function PairFields({ what, pairs, set }: { what: 'label' | 'annotation'; pairs: Pairs; set: (pairs: Pairs) => void }) {
   return (
     <fieldset>
@@ -184,7 +190,7 @@ function PairFields({ what, pairs, set }: { what: 'label' | 'annotation'; pairs:
           <Button kind="plain" icon={X} label={`Remove ${what} ${i + 1}`} onClick={() => set(pairs.toSpliced(i, 1))} />
         </div>
       ))}
-      <Button kind="plain" isSmall icon={Plus} onClick={() => set([...pairs, ['', '']])}>
+      <Button kind="plain" isSmall icon={Plus} onClick={() => set([...pairs, emptyPair])}>
         Add {what}
       </Button>
     </fieldset>

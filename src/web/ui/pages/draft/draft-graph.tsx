@@ -36,7 +36,7 @@ export function DraftGraph({
   threshold,
   range: { startMs, endMs },
   restriction,
-  found,
+  found: backtest,
   ruleLabels,
   unit,
   zoom,
@@ -50,27 +50,34 @@ export function DraftGraph({
       query,
       ...grid,
       ...restriction,
+      // One more series shows whether any are left out
       limit: String(linesMax + 1),
     },
   })
-  const all = answer?.data.result ?? []
+
+  const allSeries = answer?.data.result ?? []
   const lines = useMemo(() => {
-    const fired = (found?.alerts ?? []).filter(({ periods }) => periods.some(({ firedAtMs }) => firedAtMs !== null))
-    const replaced = new Set(['__name__', 'alertname', ...ruleLabels.map(([name]) => name)])
+    const firedAlerts = (backtest?.alerts ?? []).filter(({ periods }) =>
+      periods.some(({ firedAtMs }) => firedAtMs !== null),
+    )
+    // An alert has the labels of its series, except these
+    const replacedNames = new Set(['__name__', 'alertname', ...ruleLabels.map(([name]) => name)])
     const hasFired = (metric: LabelSet): boolean => {
-      const kept = Object.entries(metric).filter(([name]) => !replaced.has(name))
-      return fired.some(({ labels }) => kept.every(([name, value]) => labels[name] === value))
+      const inheritedLabels = Object.entries(metric).filter(([name]) => !replacedNames.has(name))
+      return firedAlerts.some(({ labels }) => inheritedLabels.every(([name, value]) => labels[name] === value))
     }
-    // Later lines are drawn over earlier ones
-    return all
+    // The series that fired come last, so that they are drawn over the others
+    return allSeries
       .slice(0, linesMax)
       .map((series) => ({ ...series, hasFired: hasFired(series.metric) }))
       .sort((a, b) => Number(a.hasFired) - Number(b.hasFired))
-  }, [answer, found])
+  }, [answer, backtest])
   const firedCount = lines.filter(({ hasFired }) => hasFired).length
-  const lineStyles = lines.map(({ hasFired }, i) =>
-    firedCount === 0 ? { color: colorOf(i) } : hasFired ? { color: red, isStrong: true } : { color: grey },
-  )
+  const lineStyles = lines.map(({ hasFired }, i) => {
+    if (firedCount === 0) return { color: colorOf(i) }
+    return hasFired ? { color: red, isStrong: true } : { color: grey }
+  })
+
   const data = useMemo(
     () =>
       columnsOf(
@@ -83,9 +90,9 @@ export function DraftGraph({
   )
   const names = useMemo(() => {
     const common = new Set(Object.keys(commonLabels(lines.map(({ metric }) => metric))))
-    return lines.map(({ metric }) => seriesText(metric, common).replace(/^\{(.+)\}$/, '$1'))
+    return lines.map(({ metric }) => withoutBraces(seriesText(metric, common)))
   }, [lines])
-  const shades = useMemo(() => (found === undefined ? [] : shadesOf(found, endMs)), [found])
+  const shades = useMemo(() => (backtest === undefined ? [] : shadesOf(backtest, endMs)), [backtest])
   return (
     <>
       <Plot
@@ -107,15 +114,23 @@ export function DraftGraph({
             Other series
           </span>
         )}
-        {answer !== null && (
-          <span class="push">{all.length > linesMax ? `The first ${linesMax}` : all.length || 'No'} series</span>
-        )}
+        {answer !== null && <span class="push">{seriesCountText(allSeries.length)} series</span>}
       </p>
     </>
   )
 }
 
-/** Joins overlapping periods, because their shades would add up. Firing hides pending. */
+const withoutBraces = (text: string): string => text.replace(/^\{(.+)\}$/, '$1')
+
+function seriesCountText(count: number): string {
+  if (count === 0) return 'No'
+  return count > linesMax ? `The first ${linesMax}` : String(count)
+}
+
+/**
+ * The coloured bands behind the graph, for the times when any alert was pending or firing. Joins overlapping periods,
+ * because their colours would add up. Firing hides pending.
+ */
 function shadesOf({ alerts }: RuleBacktest, endMs: number): Shade[] {
   // Each entry changes the numbers of active and of firing alerts. Summed in order of time, they give the state
   const changes = alerts.flatMap(({ periods }) =>
@@ -125,6 +140,7 @@ function shadesOf({ alerts }: RuleBacktest, endMs: number): Shade[] {
       { atMs: endedAtMs ?? endMs, active: -1, firing: firedAtMs === null ? 0 : -1 },
     ]),
   )
+
   const shades: Shade[] = []
   let active = 0
   let firing = 0
@@ -133,7 +149,8 @@ function shadesOf({ alerts }: RuleBacktest, endMs: number): Shade[] {
     const kind = firing > 0 ? 'bad' : 'waiting'
     const last = shades.at(-1)
     if (active > 0 && change.atMs > fromMs) {
-      if (last?.kind === kind && last.toMs === fromMs) shades[shades.length - 1] = { ...last, toMs: change.atMs }
+      const continuesLast = last?.kind === kind && last.toMs === fromMs
+      if (continuesLast) shades[shades.length - 1] = { ...last, toMs: change.atMs }
       else shades.push({ fromMs, toMs: change.atMs, kind })
     }
     active += change.active

@@ -26,7 +26,7 @@ export type Firing = AlertPeriod & Readonly<{ firedAtMs: number; labels: LabelSe
 const shownAtFirst = 5
 const shownMax = 100
 
-const times = (count: number): string => (count === 1 ? 'once' : `${countText(count)} times`)
+const timesText = (count: number): string => (count === 1 ? 'once' : `${countText(count)} times`)
 
 /** `webhook[0]` becomes `webhook`, and `webhook[1]` becomes `webhook 2`. */
 const integrationText = (integration: string): string =>
@@ -43,25 +43,25 @@ export function firingsOf({ alerts }: RuleBacktest): Firing[] {
 
 /** The result in one line. */
 export function Verdict({ rule, firings }: { rule: RuleBacktest; firings: readonly Firing[] }) {
-  const onlyPending = rule.alerts.reduce((sum, { periods }) => sum + periods.length, 0) - firings.length
-  const alerts = new Set(firings.map(({ labels }) => labels)).size
+  const onlyPendingCount = rule.alerts.reduce((sum, { periods }) => sum + periods.length, 0) - firings.length
+  const firedSeriesCount = new Set(firings.map(({ labels }) => labels)).size
   return (
     <p class={styles.verdict}>
       {firings.length === 0 ? (
         <State of="good">It would not have fired.</State>
       ) : (
         <State of="bad">
-          It would have fired {times(firings.length)}
-          {alerts > 1 && `, for ${countText(alerts)} series`}.
+          It would have fired {timesText(firings.length)}
+          {firedSeriesCount > 1 && `, for ${countText(firedSeriesCount)} series`}.
         </State>
       )}
-      {onlyPending > 0 && ` It would have been pending without firing ${times(onlyPending)}.`}
+      {onlyPendingCount > 0 && ` It would have been pending without firing ${timesText(onlyPendingCount)}.`}
     </p>
   )
 }
 
 export function Firings({ firings, endMs, unit }: { firings: readonly Firing[]; endMs: number; unit: string }) {
-  const [shown, setShown] = useState(shownAtFirst)
+  const [shownCount, setShownCount] = useState(shownAtFirst)
   return (
     <section>
       <h2>Alerts</h2>
@@ -69,7 +69,7 @@ export function Firings({ firings, endMs, unit }: { firings: readonly Firing[]; 
         <Empty icon={CircleCheck} title="No alerts in this time range" />
       ) : (
         <List class={styles.events}>
-          {firings.slice(0, shown).map(({ labels, firedAtMs, endedAtMs, value, annotations = {} }, i) => (
+          {firings.slice(0, shownCount).map(({ labels, firedAtMs, endedAtMs, value, annotations = {} }, i) => (
             <li key={i} data-state="bad">
               <b>{clockText(firedAtMs)}</b>
               <span>
@@ -91,27 +91,35 @@ export function Firings({ firings, endMs, unit }: { firings: readonly Firing[]; 
           ))}
         </List>
       )}
-      {firings.length > shown && shown < shownMax && (
+      {firings.length > shownCount && shownCount < shownMax && (
         <p>
-          <Button onClick={() => setShown(shownMax)}>Show more</Button>
+          <Button onClick={() => setShownCount(shownMax)}>Show more</Button>
         </p>
       )}
-      {firings.length > shown && shown === shownMax && (
+      {firings.length > shownCount && shownCount === shownMax && (
         <p class="hint">{countText(firings.length - shownMax)} more: drag across the graph to zoom in.</p>
       )}
     </section>
   )
 }
 
+/** The table's row for a receiver that has no integration. */
+const placeholderRow = { integration: 'without integrations', notifications: 0, resolved: 0 }
+
 export function Notifications({ notifications }: Pick<Backtest, 'notifications'>) {
   // The Alertmanager's routes are unknown, and a warning says why
   if (notifications === null) return null
   // `origin` says whose routes were used, and `first` lists the first notifications
   const { origin, receivers, first } = notifications
-  const count = receivers.flatMap(({ integrations }) => integrations).reduce((sum, one) => sum + one.notifications, 0)
-  const notified = receivers.filter(({ integrations }) => integrations.some((one) => one.notifications > 0))
-  const whom = notified.length === 1 ? notified[0]!.name : `${notified.length} receivers`
-  const sent = `${countText(count)} ${count === 1 ? 'notification' : 'notifications'} would have been sent to ${whom}`
+  const count = receivers
+    .flatMap(({ integrations }) => integrations)
+    .reduce((sum, integration) => sum + integration.notifications, 0)
+  const notified = receivers.filter(({ integrations }) =>
+    integrations.some((integration) => integration.notifications > 0),
+  )
+  const receiversText = notified.length === 1 ? notified[0]!.name : `${notified.length} receivers`
+  const noun = count === 1 ? 'notification' : 'notifications'
+  const sentText = `${countText(count)} ${noun} would have been sent to ${receiversText}`
   return (
     <section>
       <h2>Notifications</h2>
@@ -119,31 +127,28 @@ export function Notifications({ notifications }: Pick<Backtest, 'notifications'>
       {receivers.length > 0 && (
         <Table columns={['Receiver', '#Firing', '#Resolved']}>
           {receivers.flatMap(({ name, integrations }) =>
-            (integrations.length > 0
-              ? integrations
-              : [{ integration: 'without integrations', notifications: 0, resolved: 0 }]
-            ).map((one) => (
-              <tr key={`${name} ${one.integration}`}>
+            (integrations.length > 0 ? integrations : [placeholderRow]).map((row) => (
+              <tr key={`${name} ${row.integration}`}>
                 <td class="name">
-                  <b>{name}</b> <span class="quiet">{integrationText(one.integration)}</span>
+                  <b>{name}</b> <span class="quiet">{integrationText(row.integration)}</span>
                 </td>
-                <td class="number">{countText(one.notifications - one.resolved)}</td>
-                <td class="number">{countText(one.resolved)}</td>
+                <td class="number">{countText(row.notifications - row.resolved)}</td>
+                <td class="number">{countText(row.resolved)}</td>
               </tr>
             )),
           )}
         </Table>
       )}
       <p class="hint small name">
-        {count === 0 ? 'Nobody would have been notified' : sent}, with the current routes of {origin}. Grouping,
+        {count === 0 ? 'Nobody would have been notified' : sentText}, with the current routes of {origin}. Grouping,
         inhibition and time intervals apply; silences do not.
       </p>
       {count > 0 && (
         <details>
           <Summary>{count > shownMax ? `The first ${shownMax} notifications` : 'All notifications'}</Summary>
           <List class={styles.events}>
-            {first.slice(0, shownMax).map((one, i) => (
-              <Sent key={i} notification={one} />
+            {first.slice(0, shownMax).map((notification, i) => (
+              <NotificationItem key={i} notification={notification} />
             ))}
           </List>
         </details>
@@ -152,7 +157,7 @@ export function Notifications({ notifications }: Pick<Backtest, 'notifications'>
   )
 }
 
-function Sent({
+function NotificationItem({
   notification: { atMs, receiver, integration, reason, groupLabels, firing, resolved },
 }: {
   notification: BacktestNotification

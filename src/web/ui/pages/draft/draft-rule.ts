@@ -20,15 +20,14 @@ export type DraftRule = Readonly<{
  * The suggested `summary` annotation. It contains the alert's name, because a notification often shows nothing else.
  * The name is inserted as text, because the template of an annotation cannot read it.
  */
-const summaryOf = (name: string): string =>
+const suggestedSummary = (name: string): string =>
   `${name.replaceAll('{', '{{ "{" }}')}{{ with $labels.instance }} on {{ . }}{{ end }}: the value is {{ $value | humanize }}`
 
 /** A suggested summary follows the name, until the user changes it. */
-export const renamed = (rule: DraftRule, name: string): DraftRule => ({
-  ...rule,
-  name,
-  annotations: rule.annotations.map(([key, text]) => [key, text === summaryOf(rule.name) ? summaryOf(name) : text]),
-})
+export function renamed(rule: DraftRule, name: string): DraftRule {
+  const update = (text: string): string => (text === suggestedSummary(rule.name) ? suggestedSummary(name) : text)
+  return { ...rule, name, annotations: rule.annotations.map(([key, text]) => [key, update(text)]) }
+}
 
 /** A link from a query has only `expr`, and gets suggestions for the rest. */
 export function readDraft(parameters: URLSearchParams): DraftRule {
@@ -41,7 +40,7 @@ export function readDraft(parameters: URLSearchParams): DraftRule {
   const suggestions = {
     for: '5m',
     labels: [['severity', 'warning']],
-    annotations: [['summary', summaryOf(name)]],
+    annotations: [['summary', suggestedSummary(name)]],
   } as const
   return {
     name,
@@ -82,37 +81,61 @@ export function draftParameters({
  * Appends a comparison to a query. `and`, `or` and `unless` bind more loosely than it, so a query with them needs
  * parentheses.
  */
-export function compared(query: string, operator: string, threshold: string): string {
+export function withComparison(query: string, operator: string, threshold: string): string {
   // Removes strings, and reduces each comment to `#`
-  const code = query.replace(/"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|`[^`]*`|#.*/g, (text) => (text[0] === '#' ? '#' : ''))
-  let depth = 0
-  // Keeps only the text outside of all parentheses
-  const outermost = code.replace(/[^]/g, (char) =>
-    char === '(' ? (depth++, ' ') : char === ')' ? (depth--, ' ') : depth === 0 ? char : '',
-  )
+  const code = query.replace(stringsAndComments, (text) => (text.startsWith('#') ? '#' : ''))
+  const needsParentheses = /\b(and|or|unless)\b/i.test(outsideParentheses(code))
   // A line break ends a comment, which would otherwise swallow the comparison
   const left = code.includes('#') ? `${query.trim()}\n` : query.trim()
-  return `${/\b(and|or|unless)\b/i.test(outermost) ? `(${left})` : left} ${operator} ${threshold.trim()}`
+  return `${needsParentheses ? `(${left})` : left} ${operator} ${threshold.trim()}`
 }
 
+/** PromQL's strings in double quotes, single quotes and backticks, and its comments. */
+const stringsAndComments = /"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|`[^`]*`|#.*/g
+
+/** The text outside of all parentheses. Each parenthesis becomes a space. */
+function outsideParentheses(code: string): string {
+  let depth = 0
+  let outside = ''
+  for (const char of code) {
+    if (char === '(') depth++
+    if (char === ')') depth--
+
+    if (char === '(' || char === ')') outside += ' '
+    else if (depth === 0) outside += char
+  }
+  return outside
+}
+
+/** Printable ASCII that begins with a letter, `_` or `(`. */
+const simpleText = /^[a-z_(][ -~]*$/i
+/** What YAML reads as a key, a comment or trailing space. */
+const yamlSyntax = /: | #|[: ]$/
+/** What some version of YAML reads as a boolean, null or a number. */
+const yamlNonString = /^(y|n|yes|no|on|off|true|false|null|_[\d_.]*)$/i
+const durationPattern = /^(\d+(ms|[smhdwy]))+$/
+/** Characters that are line breaks or not allowed in YAML. JSON does not escape all of them. */
+const specialCharacters = /[\p{Cc}\u2028\u2029\ufeff\ufffe\uffff]/gu
+
+const unicodeEscape = (char: string): string => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`
+
 /** A YAML scalar, without quotes where no version of YAML would read anything but this text. */
-function scalar(text: string): string {
-  const isPlain =
-    /^[a-z_(][ -~]*$/i.test(text) && !/: | #|[: ]$|^(y|n|yes|no|on|off|true|false|null|_[\d_.]*)$/i.test(text)
-  if (isPlain || /^(\d+(ms|[smhdwy]))+$/.test(text)) return text
-  // Some characters are line breaks or not allowed in YAML, although JSON does not escape them
-  const special = /[\p{Cc}\u2028\u2029\ufeff\ufffe\uffff]/gu
-  if (text.search(special) < 0) return `'${text.replaceAll("'", "''")}'`
-  return JSON.stringify(text).replace(special, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`)
+function yamlScalar(text: string): string {
+  const isPlain = simpleText.test(text) && !yamlSyntax.test(text) && !yamlNonString.test(text)
+  if (isPlain || durationPattern.test(text)) return text
+  if (text.search(specialCharacters) < 0) return `'${text.replaceAll("'", "''")}'`
+  return JSON.stringify(text).replace(specialCharacters, unicodeEscape)
 }
 
 const indented = (lines: readonly string[]): string[] => lines.map((line) => `  ${line}`)
 
 function singleGroupLines(rule: DraftRule): string[] {
   const field = (name: string, value: string): string[] =>
-    value.trim() === '' ? [] : [`${name}: ${scalar(value.trim())}`]
+    value.trim() === '' ? [] : [`${name}: ${yamlScalar(value.trim())}`]
   const map = (name: string, pairs: Pairs): string[] =>
-    pairs.length === 0 ? [] : [`${name}:`, ...indented(pairs.map(([key, value]) => `${scalar(key)}: ${scalar(value)}`))]
+    pairs.length === 0
+      ? []
+      : [`${name}:`, ...indented(pairs.map(([key, value]) => `${yamlScalar(key)}: ${yamlScalar(value)}`))]
   const fields = [
     ...field('expr', rule.expr),
     ...field('for', rule.for),
@@ -123,9 +146,9 @@ function singleGroupLines(rule: DraftRule): string[] {
   const group = [
     ...field('interval', rule.interval),
     'rules:',
-    ...indented([`- alert: ${scalar(rule.name)}`, ...indented(fields)]),
+    ...indented([`- alert: ${yamlScalar(rule.name)}`, ...indented(fields)]),
   ]
-  return [`name: ${scalar(rule.group || rule.name)}`, ...group]
+  return [`name: ${yamlScalar(rule.group || rule.name)}`, ...group]
 }
 
 function groupLines(rule: DraftRule): string[] {
@@ -139,6 +162,7 @@ export const ruleFile = (rule: DraftRule): string => `${groupLines(rule).join('\
 
 /** The rule as a resource of prometheus-operator. */
 export function prometheusRule(rule: DraftRule): string {
+  // `DiskFull` becomes `disk-full`, because Kubernetes allows no capital letters in names
   const words = rule.name
     .replace(/([a-z\d])([A-Z])/g, '$1-$2')
     .toLowerCase()
@@ -147,10 +171,18 @@ export function prometheusRule(rule: DraftRule): string {
     'apiVersion: monitoring.coreos.com/v1',
     'kind: PrometheusRule',
     'metadata:',
-    `  name: ${scalar(words.join('-'))}`,
+    `  name: ${yamlScalar(words.join('-'))}`,
     'spec:',
   ]
   return `${[...head, ...indented(groupLines(rule))].join('\n')}\n`
+}
+
+/** A duration in Prometheus' syntax; '' for zero. */
+function formatDuration(seconds: number): string {
+  if (seconds === 0) return ''
+  if (seconds % 60 === 0) return `${seconds / 60}m`
+  if (seconds % 1 === 0) return `${seconds}s`
+  return `${Math.round(seconds * 1000)}ms`
 }
 
 /** The parameters that open a rule as a draft, with the evaluation times of its group. */
@@ -158,18 +190,10 @@ export function draftOfRule(
   { name: group, interval }: RulesData['groups'][number],
   rule: AlertingRuleData,
 ): URLSearchParams {
-  const durationOf = (seconds: number): string =>
-    seconds === 0
-      ? ''
-      : seconds % 60 === 0
-        ? `${seconds / 60}m`
-        : seconds % 1 === 0
-          ? `${seconds}s`
-          : `${Math.round(seconds * 1000)}ms`
   const durations = {
-    for: durationOf(rule.duration),
-    keepFiringFor: durationOf(rule.keepFiringFor ?? 0),
-    interval: durationOf(interval),
+    for: formatDuration(rule.duration),
+    keepFiringFor: formatDuration(rule.keepFiringFor ?? 0),
+    interval: formatDuration(interval),
   }
   const texts = { labels: Object.entries(rule.labels), annotations: Object.entries(rule.annotations) }
   return draftParameters({ name: rule.name, expr: rule.query, group, ...durations, ...texts })

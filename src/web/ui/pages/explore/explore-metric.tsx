@@ -20,21 +20,23 @@ import { Previous } from '../../parts/load-boundary.tsx'
 import { useSampledRange } from '../../graphs/sampled-range.ts'
 import { formOf } from '../../server/api.ts'
 import { TimePicker, type RangeProps } from '../../time/time-picker.tsx'
-import { durationOf } from '../../time/times.ts'
+import { durationOf, inputTime } from '../../time/times.ts'
 import styles from './explore-metric.module.css'
 import { LabelCard } from './label-card.tsx'
 
 const quantiles: Readonly<Record<string, number>> = { p50: 0.5, p90: 0.9, p99: 0.99 }
+const defaultQuantile = 'p90'
 const labelsMax = 24
 /** The name of the one line that all series are aggregated to. A histogram's line is named after its quantile. */
 const lineNames = { counter: 'Total', gauge: 'Average', summary: 'Mean', unknown: 'Average' }
 
 export function OneMetric({ metric, range, set }: RangeProps & Readonly<{ metric: Metric }>) {
-  const [by, setBy] = useParameter('by')
+  const [groupBy, setGroupBy] = useParameter('by')
   const [filter, setFilter] = useParameter('filter')
   const filters = useMemo(() => readMatchers(filter) ?? [], [filter])
-  const [quantile, setQuantile] = useParameter('quantile', 'p90')
-  const expr = expressionOf(metric, filters, by, quantiles[quantile])
+  const [quantile, setQuantile] = useParameter('quantile', defaultQuantile)
+  const expr = expressionOf(metric, filters, groupBy, quantiles[quantile])
+
   // The range in ms, with the steps of the small graphs
   const sampled = useSampledRange(range, set)
   const rangeMs = sampled.endMs - sampled.startMs
@@ -42,29 +44,37 @@ export function OneMetric({ metric, range, set }: RangeProps & Readonly<{ metric
   const endMs = range.to === 'now' ? null : sampled.endMs
   const stepMs = stepOf({ density: 'medium' }, rangeMs)
   const queries = useQueries({ exprs: [expr], isRange: true, rangeMs, endMs, stepMs, compareMs: 0 })
-  const lineName = metric.type === 'histogram' ? (quantile in quantiles ? quantile : 'p90') : lineNames[metric.type]
+
+  const quantileName = quantile in quantiles ? quantile : defaultQuantile
+  const lineName = metric.type === 'histogram' ? quantileName : lineNames[metric.type]
+  // Without grouping, the only line has no labels, so it gets a name for the legend
   const answers = useMemo(
     () =>
       queries.answers.map((answer) =>
-        by === '' && answer.expr === expr
-          ? { ...answer, series: answer.series.map((one) => ({ ...one, metric: { __name__: lineName } })) }
+        groupBy === '' && answer.expr === expr
+          ? { ...answer, series: answer.series.map((series) => ({ ...series, metric: { __name__: lineName } })) }
           : answer,
       ),
     [queries.answers],
   )
-  const times = formOf({
+
+  // The same range, as parameters of the query page. An empty list omits its parameter
+  const rangeParameters = formOf({
     'g0.range_input': durationOf(Math.round(rangeMs / 1000) * 1000),
-    'g0.end_input': endMs === null ? [] : new Date(endMs).toISOString().slice(0, 19).replace('T', ' '),
+    'g0.end_input': endMs === null ? [] : inputTime(endMs),
   })
+
   const labels = useApi<readonly string[]>('api/v1/labels', { parameters: { 'match[]': selectorOf(metric, filters) } })
-  const names = (labels.answer?.data ?? []).filter((name) => name !== '__name__' && name !== 'le')
+  const labelNames = (labels.answer?.data ?? []).filter((name) => name !== '__name__' && name !== 'le')
+
   /** Filters by this value, in place of any other filter for the label. */
-  const keep = (name: string, value: string): void =>
-    setFilter(
-      matchersText([...filters.filter((one) => one.name !== name), { name, value, isRegex: false, isEqual: true }]),
-    )
-  /** Removes a filter. */
-  const release = (gone: Matcher): void => setFilter(matchersText(filters.filter((one) => one !== gone)))
+  const filterByValue = (name: string, value: string): void => {
+    const otherFilters = filters.filter((matcher) => matcher.name !== name)
+    setFilter(matchersText([...otherFilters, { name, value, isRegex: false, isEqual: true }]))
+  }
+  const removeFilter = (removed: Matcher): void =>
+    setFilter(matchersText(filters.filter((matcher) => matcher !== removed)))
+
   return (
     <>
       <PageHeader
@@ -85,24 +95,26 @@ export function OneMetric({ metric, range, set }: RangeProps & Readonly<{ metric
               label="Quantile"
               value={quantile}
               choose={setQuantile}
-              options={Object.keys(quantiles).map((one) => [one, one])}
+              options={Object.keys(quantiles).map((name) => [name, name])}
             />
           )}
-          <LinkButton icon={SquareCode} href={`${queryLink(expr)}&${times.toString()}`}>
+          <LinkButton icon={SquareCode} href={`${queryLink(expr)}&${rangeParameters.toString()}`}>
             Open in Query
           </LinkButton>
         </div>
-        {(filters.length > 0 || by !== '') && (
+        {(filters.length > 0 || groupBy !== '') && (
           <div class="bar" data-undimmed>
-            {filters.map((one) => (
+            {filters.map((matcher) => (
               <Removable
-                key={one.name}
+                key={matcher.name}
                 title="Remove this filter"
-                text={matchersText([one])}
-                remove={() => release(one)}
+                text={matchersText([matcher])}
+                remove={() => removeFilter(matcher)}
               />
             ))}
-            {by !== '' && <Removable title="Remove this grouping" text={`Grouped by ${by}`} remove={() => setBy('')} />}
+            {groupBy !== '' && (
+              <Removable title="Remove this grouping" text={`Grouped by ${groupBy}`} remove={() => setGroupBy('')} />
+            )}
           </div>
         )}
         {queries.problems.map((text) => (
@@ -113,7 +125,7 @@ export function OneMetric({ metric, range, set }: RangeProps & Readonly<{ metric
         <Results isRange answers={answers} isStacked={false} showsExemplars={false} zoom={sampled.zoom} />
       </section>
       <section class={styles.labels} aria-label="Labels">
-        {names.slice(0, labelsMax).map((name) => (
+        {labelNames.slice(0, labelsMax).map((name) => (
           <LabelCard
             key={name}
             name={name}
@@ -122,9 +134,9 @@ export function OneMetric({ metric, range, set }: RangeProps & Readonly<{ metric
             quantile={quantiles[quantile]}
             range={sampled}
             endMs={endMs}
-            isSplit={by === name}
-            split={() => setBy(by === name ? '' : name)}
-            keep={keep}
+            isGroupedBy={groupBy === name}
+            toggleGrouping={() => setGroupBy(groupBy === name ? '' : name)}
+            filterByValue={filterByValue}
           />
         ))}
       </section>

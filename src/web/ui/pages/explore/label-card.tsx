@@ -17,9 +17,12 @@ import { useApi, useGaps, useLoad } from '../../server/load.ts'
 import { countText, type LabelSet } from '../../text.ts'
 import styles from './explore-metric.module.css'
 
-type Vector = Readonly<{ result: readonly Readonly<{ metric: LabelSet; value: readonly [number, string] }>[] }>
+type Vector = Readonly<{
+  result: readonly Readonly<{ metric: LabelSet; value: readonly [time: number, value: string] }>[]
+}>
 
 const valuesMax = 8
+const valueLengthMax = 200
 const graphHeightPx = 160
 
 type Props = Readonly<{
@@ -30,50 +33,63 @@ type Props = Readonly<{
   range: SampledRange
   /** The time at which series are counted; null for now. */
   endMs: number | null
-  /** Whether the page's main graph is grouped by this label. `split` toggles that. */
-  isSplit: boolean
-  split: () => void
-  /** Adds a filter for one value of the label. */
-  keep: (name: string, value: string) => void
+  /** Whether the page's main graph is grouped by this label. */
+  isGroupedBy: boolean
+  toggleGrouping: () => void
+  filterByValue: (name: string, value: string) => void
 }>
 
-export function LabelCard({ name, metric, filters, quantile, range, endMs, isSplit, split, keep }: Props) {
-  const label = /^[a-zA-Z_]\w*$/.test(name) ? name : JSON.stringify(name)
+export function LabelCard({
+  name,
+  metric,
+  filters,
+  quantile,
+  range,
+  endMs,
+  isGroupedBy,
+  toggleGrouping,
+  filterByValue,
+}: Props) {
+  const quotedName = /^[a-zA-Z_]\w*$/.test(name) ? name : JSON.stringify(name)
   const { answer } = useApi<Vector>('api/v1/query', {
     parameters: {
-      query: `sort_desc(count by (${label}) (${selectorOf(metric, filters)}))`,
+      query: `sort_desc(count by (${quotedName}) (${selectorOf(metric, filters)}))`,
       limit: '1000',
       time: endMs === null ? [] : String(endMs / 1000),
     },
   })
-  const [hovered, setHovered] = useState<number | null>(null)
-  const all = answer?.data.result ?? []
-  const values = all.slice(0, valuesMax).map((one) => one.metric[name] ?? '')
+  const [hoveredIndex, setHoveredIndex] = useState<number | null>(null)
+
+  // A sample for each value of the label, with the number of series that have this value
+  const seriesCounts = answer?.data.result ?? []
+  const values = seriesCounts.slice(0, valuesMax).map((series) => series.metric[name] ?? '')
+  const counts = seriesCounts.slice(0, valuesMax).map(({ value: [, count] }) => Number(count))
   // A matcher for the listed values, so that the graph's query reads no others
-  const listed = { name, value: values.map(escapedRegex).join('|'), isRegex: true, isEqual: true }
-  const expr = expressionOf(metric, all.length > valuesMax ? [...filters, listed] : filters, name, quantile)
-  const hasGraph = all.length > 1
+  const listedValuesMatcher = { name, value: values.map(escapedRegex).join('|'), isRegex: true, isEqual: true }
+  const graphFilters = seriesCounts.length > valuesMax ? [...filters, listedValuesMatcher] : filters
+  const expr = expressionOf(metric, graphFilters, name, quantile)
+  const hasGraph = seriesCounts.length > 1
   return (
     <section class={styles.card}>
       <header>
         <h2 class="name">{name}</h2>
         <span class="quiet small">
-          {answer !== null && `${countText(all.length)} ${all.length === 1 ? 'value' : 'values'}`}
+          {answer !== null && `${countText(seriesCounts.length)} ${seriesCounts.length === 1 ? 'value' : 'values'}`}
         </span>
         {hasGraph && (
           <Button
             class="push"
             isSmall
             icon={Split}
-            aria-pressed={isSplit}
+            aria-pressed={isGroupedBy}
             aria-label={`Group by ${name}`}
-            onClick={split}
+            onClick={toggleGrouping}
           >
             Group by
           </Button>
         )}
       </header>
-      {hasGraph && <LabelGraph name={name} values={values} expr={expr} range={range} hovered={hovered} />}
+      {hasGraph && <LabelGraph name={name} values={values} expr={expr} range={range} hoveredIndex={hoveredIndex} />}
       <div class={styles.values}>
         {values.map((value, i) => (
           <Button
@@ -82,34 +98,35 @@ export function LabelCard({ name, metric, filters, quantile, range, endMs, isSpl
             isSmall
             class={styles.value}
             title="Filter by this value"
-            onClick={() => keep(name, value)}
-            onMouseEnter={() => setHovered(i)}
-            onMouseLeave={() => setHovered(null)}
+            onClick={() => filterByValue(name, value)}
+            onMouseEnter={() => setHoveredIndex(i)}
+            onMouseLeave={() => setHoveredIndex(null)}
           >
             {hasGraph && <i style={{ background: colorOf(i) }} />}
-            <span>{valueName(value)}</span> <small>({countText(Number(all[i]!.value[1]))} series)</small>
+            <span>{valueName(value)}</span> <small>({countText(counts[i]!)} series)</small>
           </Button>
         ))}
       </div>
-      {all.length > valuesMax && (
-        <p class="quiet small">{countText(all.length - valuesMax)} more: group by this label to see them.</p>
+      {seriesCounts.length > valuesMax && (
+        <p class="quiet small">{countText(seriesCounts.length - valuesMax)} more: group by this label to see them.</p>
       )}
     </section>
   )
 }
 
-const valueName = (value: string): string => value.slice(0, 200) || '(none)'
+const valueName = (value: string): string => value.slice(0, valueLengthMax) || '(none)'
 
 type GraphProps = Readonly<{
   name: string
   values: readonly string[]
   expr: string
   range: SampledRange
-  hovered: number | null
+  /** The index of the value that is under the pointer in the legend. */
+  hoveredIndex: number | null
 }>
 
 /** A graph with a line for each value. It sends its query only when it comes into view. */
-function LabelGraph({ name, values, expr, range, hovered }: GraphProps) {
+function LabelGraph({ name, values, expr, range, hoveredIndex }: GraphProps) {
   const { place, isInView } = useInView()
   const { startMs, endMs, stepMs, zoom } = range
   const parameters = { query: expr, ...timesOfQuery(range) }
@@ -120,7 +137,7 @@ function LabelGraph({ name, values, expr, range, hovered }: GraphProps) {
   const Plot = useLaterIf(isInView, async () => (await import('../../graphs/plot.tsx')).Plot)
   const unit = useUnit(answer === null ? [] : [expr])
   const data = useMemo(() => {
-    const byValue = new Map(answer?.data.result.map((one) => [one.metric[name] ?? '', one.values]))
+    const byValue = new Map(answer?.data.result.map((series) => [series.metric[name] ?? '', series.values]))
     return columnsOf(
       values.map((value) => byValue.get(value) ?? []),
       startMs,
@@ -135,7 +152,7 @@ function LabelGraph({ name, values, expr, range, hovered }: GraphProps) {
           {...{ data, startMs, endMs, zoom, unit }}
           heightPx={graphHeightPx}
           names={values.map(valueName)}
-          named={hovered}
+          named={hoveredIndex}
           label={`Graph by ${name}`}
         />
       )}

@@ -22,7 +22,7 @@ export function MetricUses({ data, job }: { data: MetricUseData; job: string }) 
   if (use === undefined) return null
   // `queriedMs` is the time of the last query, or null. `observedMs` is how long the server has been recording queries
   const { rules, dashboards, queriedMs, observedMs, sentTo } = use
-  const noQuery = observedMs < 60_000 ? 'none yet' : `none in ${roughly(observedMs)} of observation`
+  const neverQueriedText = observedMs < 60_000 ? 'none yet' : `none in ${roughly(observedMs)} of observation`
   return (
     <section>
       <h2>Who uses it</h2>
@@ -33,7 +33,7 @@ export function MetricUses({ data, job }: { data: MetricUseData; job: string }) 
         <li>
           Dashboards of this server: <Long text={dashboards.join(', ') || 'none'} />
         </li>
-        <li>Last query: {queriedMs === null ? noQuery : agoText(queriedMs)}</li>
+        <li>Last query: {queriedMs === null ? neverQueriedText : agoText(queriedMs)}</li>
         {sentTo.length > 0 && (
           <li>
             Remote write: <Long text={sentTo.join(', ')} />
@@ -41,12 +41,12 @@ export function MetricUses({ data, job }: { data: MetricUseData; job: string }) 
         )}
       </ul>
       <h2>How to drop it</h2>
-      <Dropping use={use} job={job} />
+      <HowToDrop use={use} job={job} />
     </section>
   )
 }
 
-function Dropping({ use: { name, isGenerated, isArriving, sentTo }, job }: Readonly<{ use: MetricUse; job: string }>) {
+function HowToDrop({ use: { name, isGenerated, isArriving, sentTo }, job }: Readonly<{ use: MetricUse; job: string }>) {
   if (isGenerated) return <p>The server writes this metric itself, so relabelling cannot drop it.</p>
   if (!isArriving)
     return <p>No samples of this metric arrive any more. Its series leave the memory within three hours.</p>
@@ -76,8 +76,9 @@ export function DropRule({ metrics, job }: { metrics: readonly string[]; job: st
   const scrapeJobs = (loaded.answer?.data.pools ?? [])
     .filter(({ targets }) => targets.some(({ labels }) => labels['job'] === job))
     .map(({ name }) => name)
-  // A scrape job with another name may have the targets of several jobs
-  const rule = dropRule(metrics, scrapeJobs.length === 1 && scrapeJobs[0] === job ? '' : job)
+  // A scrape job with another name may have the targets of several jobs, so the rule must then also match `job`
+  const hasOwnScrapeJob = scrapeJobs.length === 1 && scrapeJobs[0] === job
+  const rule = dropRule(metrics, hasOwnScrapeJob ? '' : job)
   return (
     <>
       <pre>{rule}</pre>

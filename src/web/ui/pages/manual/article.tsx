@@ -22,7 +22,8 @@ import styles from './manual.module.css'
 /** @param entries all pages, in the order of the navigation. */
 export function Article({ name, entries }: Readonly<{ name: string; entries: readonly ManualEntry[] }>) {
   // The response becomes markup, so the name must not be able to lead out of the manual
-  const file = /^[\w-]+(\/[\w-]+)*$/.test(name) ? name : 'invalid-name'
+  const isSafeName = /^[\w-]+(\/[\w-]+)*$/.test(name)
+  const file = isSafeName ? name : 'invalid-name'
   const page = useApi<ManualPage>(`manual/pages/${file}.json`).answer?.data
   useTitle(page?.title)
 
@@ -61,11 +62,11 @@ function useTitle(title: string | undefined): void {
   useEffect(() => {
     if (title === undefined) return
 
-    const before = document.title
-    const own = `${title} – ${before}`
-    document.title = own
+    const previousTitle = document.title
+    const fullTitle = `${title} – ${previousTitle}`
+    document.title = fullTitle
     return () => {
-      if (document.title === own) document.title = before
+      if (document.title === fullTitle) document.title = previousTitle
     }
   }, [title])
 }
@@ -89,8 +90,11 @@ function Block(block: ManualBlock) {
   )
 }
 
-/** The commands of a terminal session with their continued lines, but without prompts and output. */
-const commandsOf = (session: string): string => session.match(/(?<=^\$ )(.*[\\|]\n)*.*/gm)?.join('\n') ?? session
+/** The text after the prompt `$ `. A line that ends with `\` or `|` continues on the next. */
+const commandPattern = /(?<=^\$ )(.*[\\|]\n)*.*/gm
+
+/** The commands of a terminal session, without prompts and output. */
+const commandsOf = (session: string): string => session.match(commandPattern)?.join('\n') ?? session
 
 /** A column on wide screens, and folded above the text on others. */
 function Outline({ sections }: Readonly<{ sections: readonly ManualHeading[] }>) {

@@ -9,6 +9,7 @@ import {
 import { PageHeader } from '../../design/page-header.tsx'
 import styles from './manual.module.css'
 
+/** @param here the name of the open page. */
 export function PageLinks({ groups, here }: Readonly<{ groups: readonly ManualGroup[]; here: string }>) {
   const list = useRef<HTMLElement>(null)
   useEffect(() => revealCurrent(list.current!), [here, groups.length])
@@ -36,8 +37,10 @@ export function PageLinks({ groups, here }: Readonly<{ groups: readonly ManualGr
 function revealCurrent(list: HTMLElement): void {
   const current = list.querySelector('[aria-current]')?.getBoundingClientRect()
   const frame = list.getBoundingClientRect()
-  if (current !== undefined && (current.top < frame.top || current.bottom > frame.bottom))
-    list.scrollTop += current.top - frame.top - frame.height / 2
+  if (current === undefined) return
+
+  const isOutOfView = current.top < frame.top || current.bottom > frame.bottom
+  if (isOutOfView) list.scrollTop += current.top - frame.top - frame.height / 2
 }
 
 export const Contents = ({ version, groups }: ManualContents) => (

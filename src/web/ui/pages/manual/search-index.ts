@@ -24,14 +24,17 @@ const fillerWords = new Set('a an and are can do does how i in is it my of the t
 
 const wordsOf = (text: string): string[] => text.match(/[\p{L}\p{N}]+/gu) ?? []
 
-/** Drops common endings, so that "delete" finds "deleting", and "backups" finds "backup". */
-function termOf(word: string): string | null {
+/** Common English endings, after at least four letters. */
+const endingPattern = /(?<=.{4})(ing|ed|es|e|(?<!s)s)$/
+
+/** Drops endings, so that "delete" finds "deleting", and "backups" finds "backup". Null for a word to ignore. */
+function stem(word: string): string | null {
   const lower = word.toLowerCase()
-  return fillerWords.has(lower) ? null : lower.replace(/(?<=.{4})(ing|ed|es|e|(?<!s)s)$/, '')
+  return fillerWords.has(lower) ? null : lower.replace(endingPattern, '')
 }
 
-export async function searchOf(sections: readonly ManualSection[]): Promise<Search> {
-  const index = new MiniSearch({ fields: ['title', 'heading', 'text'], tokenize: wordsOf, processTerm: termOf })
+export async function createSearch(sections: readonly ManualSection[]): Promise<Search> {
+  const index = new MiniSearch({ fields: ['title', 'heading', 'text'], tokenize: wordsOf, processTerm: stem })
   // A page's title is the heading of its introduction, so that a search for the title leads to the top of the page
   const documents = sections.map((section, id) => ({ ...section, heading: section.heading || section.title, id }))
   // Indexes in chunks, so that the page stays responsive while the user types
@@ -68,16 +71,20 @@ export async function searchOf(sections: readonly ManualSection[]): Promise<Sear
   }
 }
 
-/** @param terms consist of letters and digits, so they need no escaping. */
+/**
+ * The text around the first match, cut at spaces.
+ * @param terms consist of letters and digits, so they need no escaping.
+ */
 function excerptOf(text: string, query: string, terms: readonly string[]): string[] {
-  const match = new RegExp(`(?<![a-z0-9])((?:${terms.join('|')})[a-z]*)`, 'i')
+  // A word that begins with one of the terms
+  const matchingWord = new RegExp(`(?<![a-z0-9])((?:${terms.join('|')})[a-z]*)`, 'i')
   const verbatimAt = text.toLowerCase().indexOf(query)
-  const matchAt = verbatimAt >= 0 ? verbatimAt : text.search(match)
+  const matchAt = verbatimAt >= 0 ? verbatimAt : text.search(matchingWord)
 
   const start = text.lastIndexOf(' ', matchAt - excerptLeadLength) + 1
   const end = text.indexOf(' ', start + excerptLength)
   const excerpt = end < 0 ? text.slice(start) : `${text.slice(start, end)} …`
 
   // Splitting by a pattern with a group keeps the matches, at the odd indexes
-  return (start > 0 ? `… ${excerpt}` : excerpt).split(match)
+  return (start > 0 ? `… ${excerpt}` : excerpt).split(matchingWord)
 }

@@ -4,15 +4,20 @@ import { callApi } from '../../server/api.ts'
 import { useLoadState, type Loaded } from '../../server/load.ts'
 import type { Search } from './search-index.ts'
 
-let search: Search | null = null
+let cachedSearch: Search | null = null
 
 async function loadSearch(signal: AbortSignal): Promise<Search> {
-  const [{ searchOf }, sections] = await Promise.all([
+  const [{ createSearch }, sections] = await Promise.all([
     import('./search-index.ts'),
     callApi<readonly ManualSection[]>('manual/search.json', {}, signal),
   ])
-  return searchOf(sections.data)
+  return createSearch(sections.data)
+}
+
+async function loadSearchOnce(signal: AbortSignal): Promise<Search> {
+  cachedSearch ??= await loadSearch(signal)
+  return cachedSearch
 }
 
 export const useManualSearch = ({ isWanted }: Readonly<{ isWanted: boolean }>): Loaded<Search> =>
-  useLoadState(isWanted ? 'manual' : null, async (signal) => (search ??= await loadSearch(signal)))
+  useLoadState(isWanted ? 'manual' : null, loadSearchOnce)

@@ -44,6 +44,7 @@ type Props = Readonly<{
   lost: ReadonlyMap<string, DecisionResponse>
   /** The delivery attempts for all groups, the newest first. */
   deliveries: readonly DecisionResponse[]
+  /** The Alertmanager's alerts and silences, which explain a suppression. */
   known: Known
   reload: () => void
   isOpenFirst: boolean
@@ -54,16 +55,17 @@ type Props = Readonly<{
 /** The content is only rendered when the group is open, because it may have thousands of alerts. */
 export function Group({ group, alerts, flush, lost, deliveries, known, reload, isOpenFirst, onFlushed }: Props) {
   const [isOpen, setOpen] = useState(isOpenFirst)
-  // A failed notification about any of these alerts
-  const unreached = lost.get(alerts.find(({ fingerprint }) => lost.has(fingerprint))?.fingerprint ?? '')
-  const sent = deliveries.find(
-    (one) =>
-      one.decision === 'sent' &&
-      one.group === flush?.group &&
-      one.receiver?.startsWith(`${group.receiver.name}/`) === true,
+  const isToThisReceiver = ({ receiver }: DecisionResponse): boolean =>
+    receiver?.startsWith(`${group.receiver.name}/`) === true
+
+  const undeliveredAlert = alerts.find(({ fingerprint }) => lost.has(fingerprint))
+  const failure = undeliveredAlert && lost.get(undeliveredAlert.fingerprint)
+  const lastSent = deliveries.find(
+    (delivery) => delivery.decision === 'sent' && delivery.group === flush?.group && isToThisReceiver(delivery),
   )
-  const sentAt = sent?.lastAt ?? sent?.at
-  const common = { ...commonLabels(alerts.map(({ labels }) => labels)), ...group.labels }
+  const sentAt = lastSent?.lastAt ?? lastSent?.at
+
+  const sharedLabels = { ...commonLabels(alerts.map(({ labels }) => labels)), ...group.labels }
   return (
     <details class={classes('box', styles.group)} open={isOpen} onToggle={(event) => setOpen(event.currentTarget.open)}>
       <Summary>
@@ -72,11 +74,11 @@ export function Group({ group, alerts, flush, lost, deliveries, known, reload, i
         </b>
         {Object.keys(group.labels).length === 0 ? <span>All alerts together</span> : <Labels labels={group.labels} />}
         <span class="quiet small">{alerts.length === 1 ? '1 alert' : `${countText(alerts.length)} alerts`}</span>
-        {unreached?.receiver?.startsWith(`${group.receiver.name}/`) === true && <Unreached decision={unreached} />}
+        {failure !== undefined && isToThisReceiver(failure) && <Unreached decision={failure} />}
       </Summary>
       {isOpen && (
         <>
-          <CommonToAll labels={common} without={['alertname', 'severity', ...Object.keys(group.labels)]} />
+          <CommonLabels labels={sharedLabels} without={['alertname', 'severity', ...Object.keys(group.labels)]} />
           <AlertList isFlush>
             {alerts.slice(0, alertsMax).map((alert) => (
               <OneAlert
@@ -84,7 +86,7 @@ export function Group({ group, alerts, flush, lost, deliveries, known, reload, i
                 alert={alert}
                 known={known}
                 reload={reload}
-                without={Object.keys(common)}
+                without={Object.keys(sharedLabels)}
               />
             ))}
             {alerts.length > alertsMax && (
@@ -95,7 +97,7 @@ export function Group({ group, alerts, flush, lost, deliveries, known, reload, i
       )}
       {isOpen && flush !== undefined && (
         <div class={styles.foot}>
-          <Why group={flush.group} receiver={group.receiver.name} known={known} />
+          <CollapsedDecisions group={flush.group} receiver={group.receiver.name} known={known} />
           <span class={styles.check}>
             <span>
               {sentAt !== undefined && `Notified ${clockText(sentAt)} · `}
@@ -116,7 +118,7 @@ export function Group({ group, alerts, flush, lost, deliveries, known, reload, i
   )
 }
 
-const CommonToAll = ({ labels, without }: Readonly<{ labels: LabelSet; without: readonly string[] }>) =>
+const CommonLabels = ({ labels, without }: Readonly<{ labels: LabelSet; without: readonly string[] }>) =>
   Object.keys(labels).every((name) => without.includes(name)) ? null : (
     <p class={styles.common}>
       Common labels <Labels labels={labels} without={without} />
@@ -168,10 +170,10 @@ function OneAlert({
   )
 }
 
-type WhyProps = Readonly<{ group: string; receiver: string; known: Known }>
+type DecisionsProps = Readonly<{ group: string; receiver: string; known: Known }>
 
 /** Loads the reasons when the user opens it. */
-function Why(props: WhyProps) {
+function CollapsedDecisions(props: DecisionsProps) {
   const [isOpen, setOpen] = useState(false)
   return (
     <details onToggle={(event) => setOpen(event.currentTarget.open)}>
@@ -181,15 +183,15 @@ function Why(props: WhyProps) {
   )
 }
 
-function DecisionsOfGroup({ group, receiver, known }: WhyProps) {
+function DecisionsOfGroup({ group, receiver, known }: DecisionsProps) {
   const { answer } = useApi<DecisionsResponse>(alertmanagerPath('api/promhive/decisions'), {
     parameters: { group },
     everyMs: 10_000,
   })
   // Routes with the same matchers have the same group keys, so the response may include other receivers
   const decisions = (answer?.data.groups ?? [])
-    .flatMap((one) => one.decisions)
-    .filter((one) => one.receiver === undefined || one.receiver.startsWith(`${receiver}/`))
+    .flatMap((decidedGroup) => decidedGroup.decisions)
+    .filter((decision) => decision.receiver === undefined || decision.receiver.startsWith(`${receiver}/`))
   return (
     <>
       {answer !== null && decisions.length === 0 && (

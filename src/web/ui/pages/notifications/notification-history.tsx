@@ -11,12 +11,12 @@ import { Chips, Filter } from '../../design/choices.tsx'
 
 const kinds = ['sent', 'failed', 'silenced', 'inhibited', 'muted', 'deduplicated'] as const
 /** The default selection: notifications that were sent, or should have been. */
-const ordinary = ['sent', 'failed']
+const defaultKinds = ['sent', 'failed']
 
 /** @param known the current silences and alerts, by which reasons show names instead of ids. */
 export function History({ known }: { known: Known }) {
   const [search, setSearch] = useParameter('search')
-  const [chosen, choose] = useChoices('decision', ordinary)
+  const [chosen, choose] = useChoices('decision', defaultKinds)
   const { answer } = useApi<HistoryResponse>(alertmanagerPath('api/promhive/history'), {
     parameters: { decision: chosen, ...(search !== '' && { search }) },
     everyMs: 10_000,

@@ -11,7 +11,7 @@ import { alertmanagerPath } from '../../server/where-alertmanagers-are.ts'
 import { durationText } from '../../text.ts'
 import styles from './notifications.module.css'
 
-type Found = readonly Readonly<{
+type MatchingRoutes = readonly Readonly<{
   receiver: string
   /** The matchers of each route from the root down to the matching one. */
   way: readonly string[]
@@ -27,23 +27,25 @@ const example = 'alertname="DiskFull", severity="page"'
 
 export function RoutingTest() {
   const [text, setText] = useParameter('labels')
-  const read = readMatchers(text)
+  const labelMatchers = readMatchers(text)
   // The text is parsed as matchers, and is a set of labels if all of them use `=`
-  const isGood = read !== null && read.every(({ isEqual, isRegex }) => isEqual && !isRegex)
-  const labels = JSON.stringify(Object.fromEntries((isGood ? read : []).map(({ name, value }) => [name, value])))
-  const { answer } = useApi<Found>(alertmanagerPath('api/promhive/receivers'), { parameters: { labels } })
+  const isLabelSet = labelMatchers !== null && labelMatchers.every(({ isEqual, isRegex }) => isEqual && !isRegex)
+  const labels = JSON.stringify(
+    Object.fromEntries((isLabelSet ? labelMatchers : []).map(({ name, value }) => [name, value])),
+  )
+  const { answer } = useApi<MatchingRoutes>(alertmanagerPath('api/promhive/receivers'), { parameters: { labels } })
   return (
     <>
       <div class="bar">
         <Filter value={text} set={setText} what="routes by the labels of an alert" placeholder={example} isWide />
         <span class="hint" role="status">
-          {isGood ? 'Type the labels of an alert to see its routes.' : `Write labels as ${example}.`}
+          {isLabelSet ? 'Type the labels of an alert to see its routes.' : `Write labels as ${example}.`}
         </span>
       </div>
-      {answer !== null && isGood && (
+      {answer !== null && isLabelSet && (
         <List>
-          {answer.data.map((route, at) => (
-            <li key={at} class={styles.route}>
+          {answer.data.map((route, routeIndex) => (
+            <li key={routeIndex} class={styles.route}>
               <div class={styles.path}>
                 {route.way.map((matchers, i) => [
                   i === 0 ? <span class="quiet">Every alert</span> : <code>{matchers}</code>,

@@ -30,7 +30,9 @@ import styles from './notifications.module.css'
 
 export function Receivers() {
   const { answer, again } = useApi<DeliveriesResponse>(alertmanagerPath(deliveriesPath), { everyMs: 10_000 })
-  const receivers = Map.groupBy(answer?.data.integrations ?? [], (one) => JSON.stringify([one.owner, one.receiver]))
+  const receivers = Map.groupBy(answer?.data.integrations ?? [], ({ owner, receiver }) =>
+    JSON.stringify([owner, receiver]),
+  )
   if (answer === null) return null
   if (receivers.size === 0)
     return (
@@ -54,16 +56,20 @@ type Outcome = Readonly<{ kind: 'good' | 'bad' | 'waiting'; text: string }>
 
 function Receiver({ integrations, onTested }: Readonly<{ integrations: Integration[]; onTested: () => void }>) {
   const { receiver, owner } = integrations[0]!
+  // '' if the receiver belongs to no tenant
   const [tenant = ''] = Object.values(owner ?? {})
   const flags = useFlags()
   const mayTestFile = serves === 'alertmanager' ? may('admin') : takesOrders(flags)
+  // `tenantsWith` gives null if the right is not restricted to some tenants
   const mayTestSaved = editsRoutes(flags) && (tenantsWith('configure')?.includes(tenant) ?? true)
+  const mayTest = owner === undefined ? mayTestFile : mayTestSaved
   const [outcome, setOutcome] = useState<Outcome | null>(null)
 
-  const test = (): void => {
+  const sendTest = (): void => {
     const path = alertmanagerPath(owner === undefined ? receiverTestPath : savedReceiverTestPath)
     setOutcome({ kind: 'waiting', text: 'Sending…' })
-    exchange('POST', `${path}?${new URLSearchParams({ receiver }).toString()}`, null, tenantHeader(tenant))
+    const body = null
+    exchange('POST', `${path}?${new URLSearchParams({ receiver }).toString()}`, body, tenantHeader(tenant))
       .then((text) => setOutcome(outcomeOf(JSON.parse(text) as ReceiverTestResponse)))
       .catch((thrown: unknown) => setOutcome({ kind: 'bad', text: messageOf(thrown) }))
       .finally(onTested)
@@ -75,14 +81,14 @@ function Receiver({ integrations, onTested }: Readonly<{ integrations: Integrati
         <span>
           <b>{receiver}</b> {owner !== undefined && <small>{tenant === '' ? 'saved' : `saved by ${tenant}`}</small>}
         </span>
-        {(owner === undefined ? mayTestFile : mayTestSaved) && (
-          <Button isSmall icon={Send} disabled={outcome?.kind === 'waiting'} onClick={test}>
+        {mayTest && (
+          <Button isSmall icon={Send} disabled={outcome?.kind === 'waiting'} onClick={sendTest}>
             Send a test
           </Button>
         )}
       </header>
-      {integrations.map((one) => (
-        <LastDelivery key={one.integration} {...one} />
+      {integrations.map((status) => (
+        <LastDelivery key={status.integration} {...status} />
       ))}
       <div role="status">{outcome !== null && <State of={outcome.kind}>{outcome.text}</State>}</div>
     </li>

@@ -5,12 +5,12 @@ import { Problem } from '../../design/notice.tsx'
 import styles from './routes.module.css'
 
 /**
- * A first configuration for the editor. @param destinations the addresses to which saved receivers may send. The
- * example uses one without a wildcard.
+ * A first configuration for the editor.
+ * @param destinations the addresses to which saved receivers may send.
  */
 export function exampleParts(destinations: readonly string[]): SavedRoutesParts {
-  const origin =
-    destinations.find((one) => /^https?:[^*]*$/.test(one))?.replace(/\/$/, '') ?? 'https://hooks.example.org'
+  const urlWithoutWildcard = destinations.find((destination) => /^https?:[^*]*$/.test(destination))
+  const origin = urlWithoutWildcard?.replace(/\/$/, '') ?? 'https://hooks.example.org'
   const config = `route:
   receiver: team
   group_by: [alertname]
@@ -21,6 +21,9 @@ receivers:
 `
   return { alertmanager_config: config, template_files: {} }
 }
+
+/** The name and text of the file that is offered while there are no templates. */
+const emptyTemplateFile = ['team.tmpl', ''] as const
 
 type Props = Readonly<{
   parts: SavedRoutesParts
@@ -34,31 +37,33 @@ export function RoutesFields({ parts, isReadOnly, problem, change }: Props) {
   const area = useRef<HTMLTextAreaElement>(null)
   // A text area has no line numbers, so the line of the first problem is selected.
   useEffect(() => {
-    const line = /^alertmanager_config:(\d+)/.exec(problem)?.[1]
+    const [, line] = /^alertmanager_config:(\d+)/.exec(problem) ?? []
     if (line === undefined || area.current === null) return
-    const upToEnd = area.current.value.split('\n').slice(0, Number(line)).join('\n')
-    area.current.setSelectionRange(upToEnd.lastIndexOf('\n') + 1, upToEnd.length)
+
+    const textThroughLine = area.current.value.split('\n').slice(0, Number(line)).join('\n')
+    area.current.setSelectionRange(textThroughLine.lastIndexOf('\n') + 1, textThroughLine.length)
     area.current.focus()
   }, [problem])
+
   const files = Object.entries(parts.template_files)
-  const common = { spellcheck: false, readOnly: isReadOnly }
+  const areaProps = { spellcheck: false, readOnly: isReadOnly }
   return (
     <>
       <label>
         Configuration, as in alertmanager.yml
         <textarea
-          {...common}
+          {...areaProps}
           ref={area}
           class={styles.configuration}
           value={parts.alertmanager_config}
           onInput={({ currentTarget }) => change({ ...parts, alertmanager_config: currentTarget.value })}
         />
       </label>
-      {(files.length > 0 ? files : [['team.tmpl', ''] as const]).map(([name, text]) => (
+      {(files.length > 0 ? files : [emptyTemplateFile]).map(([name, text]) => (
         <label key={name}>
           Templates in {name}
           <textarea
-            {...common}
+            {...areaProps}
             value={text}
             onInput={({ currentTarget }) =>
               change({ ...parts, template_files: { ...parts.template_files, [name]: currentTarget.value } })

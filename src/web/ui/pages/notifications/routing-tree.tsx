@@ -54,9 +54,6 @@ const Branches = ({ routes, inherited }: Readonly<{ routes: readonly Route[]; in
     {routes.map((route, i) => {
       const matchers = matchersOf(route)
       const receiver = route.receiver ?? inherited
-      const own = settings.flatMap((name) =>
-        route[name] === undefined ? [] : [`${name}: ${[route[name]].flat().join(', ') || '[]'}`],
-      )
       return (
         <li key={i}>
           <div class={styles.node}>
@@ -64,9 +61,7 @@ const Branches = ({ routes, inherited }: Readonly<{ routes: readonly Route[]; in
             <b>
               <Icon of={ArrowRight} class="quiet" /> {receiver}
             </b>
-            <span class="quiet small">
-              {[...(route.continue === true ? ['continue: true'] : []), ...own].join(' · ')}
-            </span>
+            <span class="quiet small">{settingTexts(route).join(' · ')}</span>
           </div>
           {route.routes !== undefined && <Branches routes={route.routes} inherited={receiver} />}
         </li>
@@ -74,6 +69,16 @@ const Branches = ({ routes, inherited }: Readonly<{ routes: readonly Route[]; in
     })}
   </ul>
 )
+
+/** The settings that the route itself has, such as `group_wait: 30s`. */
+function settingTexts(route: Route): string[] {
+  const texts = route.continue === true ? ['continue: true'] : []
+  for (const name of settings) {
+    const value = route[name]
+    if (value !== undefined) texts.push(`${name}: ${[value].flat().join(', ') || '[]'}`)
+  }
+  return texts
+}
 
 function matchersOf({ matchers = [], match = {}, match_re: patterns = {} }: Route): readonly string[] {
   const textsOf = (labels: LabelSet, { isRegex }: Readonly<{ isRegex: boolean }>): string[] =>

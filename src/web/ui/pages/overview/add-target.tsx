@@ -1,6 +1,6 @@
 // Says how to add a target to this server, with the file and the kind of reload that it was started with.
 import { Summary } from '../../design/disclosure.tsx'
-import { useFlags } from '../../server/flags.ts'
+import { useFlags, type Flags } from '../../server/flags.ts'
 
 const example = `scrape_configs:
   - job_name: my-app
@@ -10,8 +10,7 @@ const example = `scrape_configs:
 export function AddTarget({ isOpen }: { isOpen: boolean }) {
   const flags = useFlags()
   if (flags === null) return null
-  const isAutomatic =
-    flags['config.auto-reload'] === 'true' || (flags['enable-feature'] ?? '').includes('auto-reload-config')
+
   return (
     <details class="box" open={isOpen}>
       <Summary>
@@ -31,18 +30,21 @@ export function AddTarget({ isOpen }: { isOpen: boolean }) {
       </p>
       <pre>{example}</pre>
       <p>
-        {isAutomatic ? (
-          `The server notices the change within ${flags['config.auto-reload-interval']}.`
-        ) : flags['web.enable-lifecycle'] === 'true' ? (
-          <>
-            Then reload: <code class="name">curl -X POST {new URL('-/reload', document.baseURI).href}</code>.
-          </>
-        ) : (
-          'Then send SIGHUP to the server, or restart it.'
-        )}{' '}
-        If there is no such file yet, <code>promhive init</code> writes one with the exporters of this machine; start
-        the server again with it.
+        <HowToReload flags={flags} /> If there is no such file yet, <code>promhive init</code> writes one with the
+        exporters of this machine; start the server again with it.
       </p>
     </details>
+  )
+}
+
+function HowToReload({ flags }: { flags: Flags }) {
+  const isAutomatic =
+    flags['config.auto-reload'] === 'true' || (flags['enable-feature'] ?? '').includes('auto-reload-config')
+  if (isAutomatic) return `The server notices the change within ${flags['config.auto-reload-interval']}.`
+  if (flags['web.enable-lifecycle'] !== 'true') return 'Then send SIGHUP to the server, or restart it.'
+  return (
+    <>
+      Then reload: <code class="name">curl -X POST {new URL('-/reload', document.baseURI).href}</code>.
+    </>
   )
 }

@@ -19,32 +19,40 @@ export type Change = Readonly<{
 }>
 
 /** Events of the same kind within this time are one entry, because one cause often produces many. */
-const togetherMs = 120_000
+const burstWindowMs = 120_000
 
 type Event = Readonly<{ atMs: number; isEnd: boolean; incident: ListedIncident }>
 
 export function alertChanges(incidents: readonly ListedIncident[], range: Range): Change[] {
-  // An event for the firing and one for the end, if they are in the range. An incident that never fired has neither
   const events = incidents
-    .flatMap((incident): Event[] =>
-      [incident.firedMs, incident.firedMs === null ? null : incident.endMs].flatMap((atMs, i) =>
-        atMs !== null && atMs >= range.startMs && atMs <= range.endMs ? [{ atMs, isEnd: i === 1, incident }] : [],
-      ),
-    )
+    .flatMap(eventsOf)
+    .filter(({ atMs }) => atMs >= range.startMs && atMs <= range.endMs)
     .sort((a, b) => b.atMs - a.atMs)
-  const kinds = Map.groupBy(
+  const eventsByKind = Map.groupBy(
     events,
     ({ isEnd, incident }) => `${isEnd ? stateOf(incident).word : 'fired'} ${incident.labels['alertname']}`,
   )
-  return [...kinds.values()].flatMap((some) => bursts(some).map((group) => changeOf(group, range)))
+  return [...eventsByKind.values()].flatMap((sameKind) => bursts(sameKind).map((group) => changeOf(group, range)))
 }
 
-/** Groups events that are close in time. @param events the latest first. */
+/** An event for the firing and one for the end. An incident that never fired has neither. */
+function eventsOf(incident: ListedIncident): Event[] {
+  const { firedMs, endMs } = incident
+  if (firedMs === null) return []
+
+  const firing = { atMs: firedMs, isEnd: false, incident }
+  return endMs === null ? [firing] : [firing, { atMs: endMs, isEnd: true, incident }]
+}
+
+/**
+ * Groups events that are close in time.
+ * @param events the latest first.
+ */
 export function bursts<T extends Readonly<{ atMs: number }>>(events: readonly T[]): T[][] {
   const groups: T[][] = []
   for (const event of events) {
     const group = groups.at(-1)
-    if (group !== undefined && group[0]!.atMs - event.atMs <= togetherMs) group.push(event)
+    if (group !== undefined && group[0]!.atMs - event.atMs <= burstWindowMs) group.push(event)
     else groups.push([event])
   }
   return groups
@@ -52,19 +60,23 @@ export function bursts<T extends Readonly<{ atMs: number }>>(events: readonly T[
 
 function changeOf(group: readonly Event[], range: Range): Change {
   const { atMs, isEnd, incident } = group[0]!
-  const { id, labels, firedMs, dataEnd } = incident
+  const { id, labels, firedMs } = incident
   const subject = labels['alertname'] ?? 'An alert'
-  const kind = !isEnd
-    ? ({ level: levelOf(labels), text: 'started firing' } as const)
-    : { level: stateOf(incident).of, text: dataEnd === undefined ? stateOf(incident).word : 'ended for lack of data' }
+  const description = isEnd ? describeEnd(incident) : { level: levelOf(labels), text: 'started firing' }
   if (group.length > 1) {
     const link = listLink({ search: `alertname=${JSON.stringify(subject)}`, ...rangeParameters(range) })
-    return { atMs, subject, ...kind, detail: `${countText(group.length)} alerts`, link }
+    return { atMs, subject, ...description, detail: `${countText(group.length)} alerts`, link }
   }
-  const others = Object.entries(labels).flatMap(([name, value]) =>
+
+  const otherLabelValues = Object.entries(labels).flatMap(([name, value]) =>
     name === 'alertname' || name === 'severity' ? [] : [value],
   )
-  const where = labels['instance'] ?? others.join(', ')
+  const where = labels['instance'] ?? otherLabelValues.join(', ')
   const detail = [where, isEnd ? `after ${roughly(atMs - firedMs!)}` : ''].filter((part) => part !== '').join(' · ')
-  return { atMs, subject, ...kind, detail, link: incidentLink(id) }
+  return { atMs, subject, ...description, detail, link: incidentLink(id) }
+}
+
+function describeEnd(incident: ListedIncident): Pick<Change, 'level' | 'text'> {
+  const { of: level, word } = stateOf(incident)
+  return { level, text: incident.dataEnd === undefined ? word : 'ended for lack of data' }
 }

@@ -28,8 +28,8 @@ import styles from './overview-blind-spots.module.css'
 import { OverviewSection } from './section.tsx'
 import { ShowMore } from './trends.tsx'
 
-const firstRows = 5
-const moreRows = 100
+const initialRowCount = 5
+const rowsPerClick = 100
 
 /** The application's addresses are relative, so that they work behind a prefix. */
 const relative = (path: string): string => path.slice(1)
@@ -51,6 +51,7 @@ const kinds: Readonly<Record<BlindSpotKind, Readonly<{ name: string; link: (labe
 export function useBlindSpots() {
   // A trial notifies nobody, and has no such list
   const loaded = useApiState<readonly BlindSpot[]>(relative(blindSpotsPath), { everyMs: 10_000, isEnabled: !isTrial })
+  // `omitted` counts the spots beyond the server's limit. `suggestedRule` is absent if a rule alerts on blind spots
   const { data: all = [], omitted = 0, suggestedRule } = (loaded.answer ?? {}) as Partial<BlindSpotsResponse>
   return { loaded, all, omitted, suggestedRule }
 }
@@ -66,23 +67,24 @@ export function BlindSpots({
   suggestedRule,
   hasRules,
 }: ReturnType<typeof useBlindSpots> & Readonly<{ hasRules: boolean }>) {
-  const [rowsMax, setRowsMax] = useState(firstRows)
-  const offered = !isTenant && (hasRules || all.length > 0) ? suggestedRule : undefined
-  if (all.length === 0 && offered === undefined) return <WithoutRows title="Blind spots" loaded={loaded} />
+  const [rowsMax, setRowsMax] = useState(initialRowCount)
+  const maySuggestRule = !isTenant && (hasRules || all.length > 0)
+  const offeredRule = maySuggestRule ? suggestedRule : undefined
+  if (all.length === 0 && offeredRule === undefined) return <WithoutRows title="Blind spots" loaded={loaded} />
 
   const shown = everyKindFirst(all).slice(0, rowsMax)
   return (
     <OverviewSection title="Blind spots" aside={<a href={manualLink('blind-spots')}>Manual</a>} of={[loaded]}>
       <List class={styles.list}>
         {shown.map((spot) => (
-          <Entry key={spot.id} spot={spot} dismissed={loaded.again} />
+          <Entry key={spot.id} spot={spot} onDismissed={loaded.again} />
         ))}
         {omitted > 0 && shown.length === all.length && (
           <li class="quiet">{countText(omitted)} more are beyond the limit of this list.</li>
         )}
-        {offered !== undefined && <RuleOffer rule={offered} />}
+        {offeredRule !== undefined && <RuleOffer rule={offeredRule} />}
       </List>
-      <ShowMore count={Math.min(moreRows, all.length - rowsMax)} show={() => setRowsMax(rowsMax + moreRows)} />
+      <ShowMore count={Math.min(rowsPerClick, all.length - rowsMax)} show={() => setRowsMax(rowsMax + rowsPerClick)} />
     </OverviewSection>
   )
 }
@@ -93,10 +95,11 @@ function everyKindFirst(all: readonly BlindSpot[]): BlindSpot[] {
   return [...byKind.map(([first]) => first!), ...byKind.flatMap((spots) => spots.slice(1))]
 }
 
-function Entry({ spot, dismissed }: Readonly<{ spot: BlindSpot; dismissed: () => void }>) {
+function Entry({ spot, onDismissed }: Readonly<{ spot: BlindSpot; onDismissed: () => void }>) {
   const { id, kind, labels, since, message } = spot
   const [isConfirming, setConfirming] = useState(false)
-  const { isUnderWay, problem, send } = useOrder(dismissed)
+  // `send` posts the dismissal to the server. `problem` is its error, or ''
+  const { isUnderWay, problem, send } = useOrder(onDismissed)
   return (
     <li class={styles.entry} data-state="bad">
       <div>

@@ -15,11 +15,16 @@ import { NoRows, OverviewSection } from './section.tsx'
 import { targetChanges } from './target-changes.ts'
 import { ShowMore } from './trends.tsx'
 
-const firstRows = 7
-const moreRows = 50
+const initialRowCount = 7
+const rowsPerClick = 50
 const incidentsMax = 200
 /** Changes of targets are searched for only in this many last hours, because finding them reads raw samples. */
 const targetHours = 3
+const hourMs = 3_600_000
+/** With this in place of an incident, `useNearby` finds the events of all targets. */
+const noIncident = { id: '', labels: {} }
+/** The lengths at which the parts of an entry are cut off. */
+const lengthsMax = { subject: 200, text: 300, detail: 200 }
 
 /** `chosen` is the range as the user wrote it, such as `now-1h`, and `range` is the same in ms. */
 type Props = Readonly<{ chosen: TimeRange; range: Range }>
@@ -31,24 +36,27 @@ export const Changes = (props: Props) => (
 )
 
 function ChangeList({ chosen, range }: Props) {
-  const ofTargets = { startMs: Math.max(range.startMs, range.endMs - targetHours * 3_600_000), endMs: range.endMs }
-  // `useNearby` finds the events around an incident. With no id and no labels, it finds those of all targets
-  const nearby = useNearby({ id: '', labels: {} }, [ofTargets], range.endMs)
+  const targetsRange = { startMs: Math.max(range.startMs, range.endMs - targetHours * hourMs), endMs: range.endMs }
+  const nearby = useNearby(noIncident, [targetsRange], range.endMs)
   // "Now" was rounded down to a whole second. One more second includes alerts that have started firing since
-  const ofAlerts = { startMs: range.startMs, endMs: range.endMs + (chosen.to === 'now' ? 1000 : 0) }
+  const alertsRange = { startMs: range.startMs, endMs: range.endMs + (chosen.to === 'now' ? 1000 : 0) }
   const incidents = useApi<IncidentList>(incidentsApi, {
     parameters: { limit: String(incidentsMax) },
-    liveParameters: inSeconds(ofAlerts),
+    liveParameters: inSeconds(alertsRange),
   })
-  const [rowsMax, setRowsMax] = useState(firstRows)
+  const [rowsMax, setRowsMax] = useState(initialRowCount)
+
+  // `notes` say which events were left out, and `gaps` are the server's warnings about missing data
   const { related = [], elsewhere = [], notes = [], gaps = [] } = nearby.answer ?? {}
   // Nearby events with a link are about alerts, which `alertChanges` lists already
-  const all = [
-    ...alertChanges(incidents.answer?.data.incidents ?? [], ofAlerts),
+  const changes = [
+    ...alertChanges(incidents.answer?.data.incidents ?? [], alertsRange),
     ...targetChanges([...related, ...elsewhere].filter(({ link }) => link === undefined)),
   ].sort((a, b) => b.atMs - a.atMs)
-  const limits = [
-    ...(ofTargets.startMs > range.startMs
+  const isComplete = isReliable(nearby) && gaps.length === 0 && isReliable(incidents)
+
+  const caveats = [
+    ...(targetsRange.startMs > range.startMs
       ? [`Changes of targets cover only the last ${targetHours} hours of the range.`]
       : []),
     ...(incidents.answer?.data.next ? [`Only the latest ${incidentsMax} incidents are included.`] : []),
@@ -56,19 +64,20 @@ function ChangeList({ chosen, range }: Props) {
   ]
   return (
     <>
-      {all.length > 0 ? (
+      {changes.length > 0 ? (
         <ol class={styles.changes}>
-          {all.slice(0, rowsMax).map((change, i) => (
+          {changes.slice(0, rowsMax).map((change, i) => (
             <Entry key={i} {...change} />
           ))}
         </ol>
       ) : (
-        isReliable(nearby) &&
-        gaps.length === 0 &&
-        isReliable(incidents) && <NoRows>No changes in this time range.</NoRows>
+        isComplete && <NoRows>No changes in this time range.</NoRows>
       )}
-      <ShowMore count={Math.min(moreRows, all.length - rowsMax)} show={() => setRowsMax(rowsMax + moreRows)} />
-      {limits.length > 0 && <p class="hint small">{limits.join(' ')}</p>}
+      <ShowMore
+        count={Math.min(rowsPerClick, changes.length - rowsMax)}
+        show={() => setRowsMax(rowsMax + rowsPerClick)}
+      />
+      {caveats.length > 0 && <p class="hint small">{caveats.join(' ')}</p>}
     </>
   )
 }
@@ -77,8 +86,8 @@ const Entry = ({ atMs, level, subject, text, detail, link }: Change) => (
   <li>
     <State of={level} icon={level === 'off' ? RefreshCw : undefined} children={null} />
     <div>
-      <a href={link}>{subject.slice(0, 200)}</a> {text.slice(0, 300)}
-      <small>{detail.slice(0, 200)}</small>
+      <a href={link}>{subject.slice(0, lengthsMax.subject)}</a> {text.slice(0, lengthsMax.text)}
+      <small>{detail.slice(0, lengthsMax.detail)}</small>
     </div>
     <time dateTime={new Date(atMs).toISOString()} title={timeText(atMs)}>
       {clockText(atMs)}

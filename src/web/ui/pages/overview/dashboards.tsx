@@ -12,30 +12,30 @@ const dashboardsMax = 12
 
 /** @param troubledJobs the jobs with a firing alert or a target that is down. */
 export function Dashboards({ troubledJobs }: { troubledJobs: readonly string[] }) {
-  const all = useApi<readonly ListedDashboard[]>('api/promhive/dashboards_with_data', { everyMs: 30_000 }).answer?.data
-  if (all === undefined) return null
-  if (all.length === 0) return <NoRows>Dashboards appear with the first samples.</NoRows>
+  const { answer } = useApi<readonly ListedDashboard[]>('api/promhive/dashboards_with_data', { everyMs: 30_000 })
+  const dashboards = answer?.data
+  if (dashboards === undefined) return null
+  if (dashboards.length === 0) return <NoRows>Dashboards appear with the first samples.</NoRows>
 
   // The server generates a dashboard for each job, with the uid `job:<name>`
-  const troubled = new Set(troubledJobs.map((job) => `job:${job}`))
-  const shown = all
-    .toSorted((a, b) => Number(troubled.has(b.uid)) - Number(troubled.has(a.uid)))
+  const troubledUids = new Set(troubledJobs.map((job) => `job:${job}`))
+  const shown = dashboards
+    .toSorted((a, b) => Number(troubledUids.has(b.uid)) - Number(troubledUids.has(a.uid)))
     .slice(0, dashboardsMax)
+  const iconOf = (uid: string) => {
+    if (troubledUids.has(uid)) return TriangleAlert
+    return uid.startsWith('job:') ? undefined : LayoutDashboard
+  }
   return (
     <div class={styles.shortcuts}>
       {shown.map(({ uid, title }) => (
-        <LinkButton
-          key={uid}
-          isSmall
-          icon={troubled.has(uid) ? TriangleAlert : uid.startsWith('job:') ? undefined : LayoutDashboard}
-          href={`dashboard?${formOf({ uid }).toString()}`}
-        >
+        <LinkButton key={uid} isSmall icon={iconOf(uid)} href={`dashboard?${formOf({ uid }).toString()}`}>
           {title}
         </LinkButton>
       ))}
-      {all.length > shown.length && (
+      {dashboards.length > shown.length && (
         <LinkButton kind="plain" isSmall href="dashboards">
-          {countText(all.length - shown.length)} more
+          {countText(dashboards.length - shown.length)} more
         </LinkButton>
       )}
     </div>

@@ -12,15 +12,18 @@ import { OverviewSection } from './section.tsx'
 
 const linesMax = 4
 
+const withoutUrl = (scrapeError: string): string => scrapeError.replace(/^Get "[^"]*": /, '')
+
 export function DownTargets({ loaded }: { loaded: LoadedApi<TargetsOverview> }) {
   const shown = (loaded.answer?.data.pools ?? [])
     .flatMap(({ name, targets }) => targets.map((target) => ({ pool: name, ...target })))
     .slice(0, linesMax)
   if (shown.length === 0) return <WithoutRows title="Targets" loaded={loaded} />
-  const more = loaded.answer!.data.counts.down - shown.length
+
+  const hiddenCount = loaded.answer!.data.counts.down - shown.length
   const links = (
     <>
-      {more > 0 && <a href="targets?health=down">{countText(more)} more down</a>}
+      {hiddenCount > 0 && <a href="targets?health=down">{countText(hiddenCount)} more down</a>}
       <a href="targets">All targets</a>
     </>
   )
@@ -33,7 +36,7 @@ export function DownTargets({ loaded }: { loaded: LoadedApi<TargetsOverview> }) 
             <a href={`targets?${formOf({ pool, health: 'down' }).toString()}`}>{labels['instance'] ?? scrapeUrl}</a>
             <span class="quiet">{labels['job'] ?? pool}</span>
             <span class={styles.error}>
-              <Long text={lastError.replace(/^Get "[^"]*": /, '')} most={150} />
+              <Long text={withoutUrl(lastError)} most={150} />
             </span>
           </li>
         ))}

@@ -19,8 +19,8 @@ import { NoRows, OverviewSection } from './section.tsx'
 const linesMax = 6
 
 /**
- * Loads the alerts of all rules. `known` has the Alertmanager's alerts and silences, and `sources` the states of the
- * requests for them.
+ * Loads the alerts of all rules. `all` has a row for each pending or firing alert. `known` has the Alertmanager's
+ * alerts and silences, and `sources` the states of the requests that load them.
  */
 export function useAlerts() {
   const loaded = useApiState<RulesData>('api/v1/rules', { parameters: { type: 'alert' }, everyMs: 10_000 })
@@ -38,13 +38,13 @@ export function Firing(alerts: Alerts) {
   const { loaded, sources, rules, all, firing } = alerts
   // The alerts of the first lines of the list. One line may fold many alerts of the same name
   const shown = useMemo(() => linesOf(firing, { isGrouped: true }).slice(0, linesMax).flat(), [firing])
-  const failing = rules.filter(({ health }) => health === 'err').length
+  const failingRuleCount = rules.filter(({ health }) => health === 'err').length
   const links = (
     <>
-      {failing > 0 && (
+      {failingRuleCount > 0 && (
         <a href="rules?health=err">
           <State of="bad">
-            {countText(failing)} of {countText(rules.length)} rules failing
+            {countText(failingRuleCount)} of {countText(rules.length)} rules failing
           </State>
         </a>
       )}
@@ -71,18 +71,20 @@ function Lines({ shown, loaded, rules, known, reload, firing }: Alerts & Readonl
   }).answer
   // By the fingerprint of an alert: its last notification, if that failed
   const lost = useMemo(() => lostMessages(history?.data), [history])
-  // This code is loaded while the requests are pending
+  // The list's code is loaded separately, while the requests are pending
   const AlertLines = useLater(async () => (await import('../alerts/alert-lines.tsx')).AlertLines)
   // A heartbeat such as `Watchdog` fires while everything works
-  const isCalm = firing.every(({ alert }) => isInformational(alert.labels))
+  const isOnlyInformational = firing.every(({ alert }) => isInformational(alert.labels))
+  const areRulesHealthy = rules.length > 0 && rules.every(({ health }) => health === 'ok')
+
   return (
     <>
       <DeadReceivers history={history?.data} />
-      {isCalm && isReliable(loaded) && (
+      {isOnlyInformational && isReliable(loaded) && (
         <NoRows>
           {/* A tenant sees a shared rule only while it has an alert of that rule */}
           {rules.length > 0 || isTenant ? (
-            <State of={rules.length > 0 && rules.every(({ health }) => health === 'ok') ? 'good' : 'off'}>
+            <State of={areRulesHealthy ? 'good' : 'off'}>
               {firing.length === 0 ? 'Nothing is firing.' : 'Only informational alerts are firing.'}
             </State>
           ) : (

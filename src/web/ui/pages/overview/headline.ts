@@ -34,32 +34,33 @@ export function headlineOf({
   machinesMissing,
   nodesUnresponsive,
 }: Health): Headline {
-  // Each entry has a count, its phrase, and whether it is bad rather than a warning
-  const problems = (
-    [
-      [alerts.length, `${counted(alerts.length, 'alert')} firing`, alerts.includes('bad')],
-      [targets.down, `${counted(targets.down, 'target')} down`, true],
-      [sites.down, `${counted(sites.down, 'site')} down`, true],
-      [nodesUnresponsive, `${counted(nodesUnresponsive, 'node')} unresponsive`, true],
-      [rules.failing, `${counted(rules.failing, 'rule')} failing`, true],
-      [blindSpots, counted(blindSpots, 'blind spot'), true],
-      [machinesMissing, `${counted(machinesMissing, 'machine')} without data`, false],
-      [sites.missing, `${counted(sites.missing, 'site')} without data`, false],
-    ] as const
-  ).filter(([count]) => count > 0)
+  // A problem that is not bad is a warning
+  const problems = [
+    { count: alerts.length, phrase: `${counted(alerts.length, 'alert')} firing`, isBad: alerts.includes('bad') },
+    { count: targets.down, phrase: `${counted(targets.down, 'target')} down`, isBad: true },
+    { count: sites.down, phrase: `${counted(sites.down, 'site')} down`, isBad: true },
+    { count: nodesUnresponsive, phrase: `${counted(nodesUnresponsive, 'node')} unresponsive`, isBad: true },
+    { count: rules.failing, phrase: `${counted(rules.failing, 'rule')} failing`, isBad: true },
+    { count: blindSpots, phrase: counted(blindSpots, 'blind spot'), isBad: true },
+    { count: machinesMissing, phrase: `${counted(machinesMissing, 'machine')} without data`, isBad: false },
+    { count: sites.missing, phrase: `${counted(sites.missing, 'site')} without data`, isBad: false },
+  ].filter(({ count }) => count > 0)
   if (problems.length > 0) {
-    const text = problems.map(([, phrase]) => phrase).join(', ')
+    const text = problems.map(({ phrase }) => phrase).join(', ')
     return {
-      level: problems.some(([, , isBad]) => isBad) ? 'bad' : 'warning',
+      level: problems.some(({ isBad }) => isBad) ? 'bad' : 'warning',
       text: data === 'uncertain' ? `${text}. Some data is missing or outdated` : text,
     }
   }
+
   if (data === 'loading') return { level: 'off', text: 'Checking …' }
   if (data === 'uncertain') return { level: 'warning', text: 'The state is unknown: some data is missing or outdated' }
   if (targets.unknown > 0) return { level: 'off', text: `${counted(targets.unknown, 'target')} not scraped yet` }
   if (rules.unevaluated > 0) return { level: 'off', text: `${counted(rules.unevaluated, 'rule')} not evaluated yet` }
-  const kinds = [...(targets.total > 0 ? ['targets'] : []), ...(sites.total > 0 ? ['sites'] : [])].join(' and ')
-  if (kinds === '')
+
+  // `targets`, `sites`, or `targets and sites`
+  const monitored = [...(targets.total > 0 ? ['targets'] : []), ...(sites.total > 0 ? ['sites'] : [])].join(' and ')
+  if (monitored === '')
     return { level: 'off', text: rules.total > 0 ? 'No targets, and no alerts firing' : 'No targets or alerts yet' }
-  return { level: 'good', text: rules.total > 0 ? `No alerts firing, all ${kinds} up` : `All ${kinds} up` }
+  return { level: 'good', text: rules.total > 0 ? `No alerts firing, all ${monitored} up` : `All ${monitored} up` }
 }

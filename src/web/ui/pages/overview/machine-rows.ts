@@ -9,13 +9,16 @@ import type { Row } from '../alerts/alert-rows.ts'
 import { combined, tag } from './combined-query.ts'
 
 /** Every node exporter has this series once, with only the labels of its target. */
-const marker = 'node_boot_time_seconds'
+const markerMetric = 'node_boot_time_seconds'
 const windowSeconds = 3600
 /** For each machine, the number of its scrapes in the window. */
-const seen = `count_over_time(${marker}[${windowSeconds}s])`
+const recentScrapes = `count_over_time(${markerMetric}[${windowSeconds}s])`
 const diskLabels = ['device', 'device_error', 'fstype', 'mountpoint']
 
-/** The expressions for each resource's usage, from 0 to 1. @param matcher selects some machines; '' for all. */
+/**
+ * The expressions for each resource's usage, from 0 to 1.
+ * @param matcher selects some machines; '' for all.
+ */
 export function usageExpressions(matcher: string): Readonly<Record<Resource, string>> {
   const disks = `{fstype!~"tmpfs|ramfs|overlay|squashfs|nsfs|iso9660", mountpoint!~"/(run|sys|proc)($|/.*)", ${matcher}}`
   return {
@@ -27,13 +30,13 @@ export function usageExpressions(matcher: string): Readonly<Record<Resource, str
 }
 
 const expressions = {
-  seen,
-  age: `time() - timestamp(${marker})`,
+  seen: recentScrapes,
+  age: `time() - timestamp(${markerMetric})`,
   // Node exporters that are down. One without the marker series in the window is recognized by port 9100, or else by
   // its job, unless that job also has other exporters
-  down: `up == 0 and on (job, instance) ${seen} or up{instance=~".+:9100"} == 0
-    or (up == 0 and on (job) ${seen} or up{job=~"(.*/)?node(s|.?exporter)?"} == 0)
-      unless on (job) (up == 1 unless on (job, instance) ${seen})`,
+  down: `up == 0 and on (job, instance) ${recentScrapes} or up{instance=~".+:9100"} == 0
+    or (up == 0 and on (job) ${recentScrapes} or up{job=~"(.*/)?node(s|.?exporter)?"} == 0)
+      unless on (job) (up == 1 unless on (job, instance) ${recentScrapes})`,
   name: 'node_uname_info',
   ...usageExpressions(''),
 }
@@ -44,14 +47,19 @@ export const machinesQuery = combined(expressions)
 export type MachineSample = Readonly<{ metric: LabelSet; value: WireSample }>
 
 /** From these ratios on, a resource is a warning, and then bad. They are those of the dashboard Machine. */
-const thresholds = { cpu: [0.8, 0.95], memory: [0.8, 0.92], disk: [0.8, 0.9] } as const
+const thresholds = {
+  cpu: { warning: 0.8, bad: 0.95 },
+  memory: { warning: 0.8, bad: 0.92 },
+  disk: { warning: 0.8, bad: 0.9 },
+}
 export type Resource = keyof typeof thresholds
 export const resources = ['cpu', 'memory', 'disk'] as const
 
 export type Usage = Readonly<{
   ratio: number
   level: 'good' | 'warning' | 'bad'
-  /** '' except for a disk. */ mountpoint: string
+  /** '' except for a disk. */
+  mountpoint: string
 }>
 
 export type Machine = {
@@ -68,9 +76,11 @@ export type Machine = {
   distinction: LabelSet
 }
 
-const otherLabels = new Set([tag, '__name__', '__type__', '__unit__', 'cpu', 'mode', ...diskLabels])
+const sampleValue = ({ value: [, text] }: MachineSample): number => Number(text)
+
+const nonTargetLabels = new Set([tag, '__name__', '__type__', '__unit__', 'cpu', 'mode', ...diskLabels])
 const targetLabels = (labels: LabelSet): LabelSet =>
-  Object.fromEntries(Object.entries(labels).filter(([name]) => !otherLabels.has(name)))
+  Object.fromEntries(Object.entries(labels).filter(([name]) => !nonTargetLabels.has(name)))
 export const keyOf = (labels: LabelSet): string => JSON.stringify(targetLabels(labels))
 const instanceOf = (labels: LabelSet): string => labels['instance'] ?? labels['job'] ?? ''
 
@@ -89,55 +99,60 @@ export const hostOf = (instance: string): string =>
 export function machinesOf(samples: readonly MachineSample[], firing: readonly Row[]): readonly Machine[] {
   const results = Map.groupBy(samples, ({ metric }) => metric[tag])
   const resultOf = (name: keyof typeof expressions): readonly MachineSample[] => results.get(name) ?? []
-  const machines = withStates(resultOf('seen'), resultOf('age'), resultOf('down'))
+  const machines = machinesWithStates(resultOf('seen'), resultOf('age'), resultOf('down'))
   for (const resource of resources)
     for (const sample of resultOf(resource)) {
       const machine = machines.get(keyOf(sample.metric))
-      if (machine?.state === 'up' && Number.isFinite(Number(sample.value[1])))
+      if (machine?.state === 'up' && Number.isFinite(sampleValue(sample)))
         machine.usage[resource] = usageOf(resource, sample)
     }
+
   const byInstance = Map.groupBy(machines.values(), ({ instance }) => instance)
   /** The machines with the `instance` in these labels. */
-  const ownersOf = (labels: LabelSet): readonly Machine[] => closest(byInstance.get(instanceOf(labels)) ?? [], labels)
+  const machinesWithInstance = (labels: LabelSet): readonly Machine[] =>
+    bestMatches(byInstance.get(instanceOf(labels)) ?? [], labels)
   for (const { metric } of resultOf('name'))
-    for (const machine of ownersOf(metric)) machine.hostname = metric['nodename'] ?? ''
+    for (const machine of machinesWithInstance(metric)) machine.hostname = metric['nodename'] ?? ''
+
   const byHost = Map.groupBy(machines.values(), ({ instance }) => hostOf(instance))
   const byHostname = Map.groupBy(machines.values(), ({ hostname }) => hostname.toLowerCase())
   /** The machines with the same host, for an alert about another port. */
-  const hostsOf = (labels: LabelSet): readonly Machine[] => {
+  const machinesWithHost = (labels: LabelSet): readonly Machine[] => {
     const host = hostOf(labels['instance'] ?? '')
-    const found = host === '' ? [] : closest(byHost.get(host) ?? byHostname.get(host) ?? [], labels)
+    const candidates = host === '' ? [] : bestMatches(byHost.get(host) ?? byHostname.get(host) ?? [], labels)
     // Several node exporters at one address are behind tunnels or a proxy, so the address identifies no machine
-    return found.every(({ instance }) => instance === found[0]!.instance) ? found : []
+    return candidates.every(({ instance }) => instance === candidates[0]!.instance) ? candidates : []
   }
   for (const row of firing) {
     const { labels } = row.alert
-    for (const machine of byInstance.has(instanceOf(labels)) ? ownersOf(labels) : hostsOf(labels))
-      machine.alerts.push(row)
+    const affected = byInstance.has(instanceOf(labels)) ? machinesWithInstance(labels) : machinesWithHost(labels)
+    for (const machine of affected) machine.alerts.push(row)
   }
-  // Machines with the same `instance` get the labels that tell them apart
-  for (const namesakes of byInstance.values()) {
-    if (namesakes.length === 1) continue
-    const common = commonLabels(namesakes.map(({ labels }) => labels))
-    const names = [...new Set(namesakes.flatMap(({ labels }) => Object.keys(labels)))].filter(
-      (name) => !(name in common),
-    )
-    for (const one of namesakes)
-      one.distinction = Object.fromEntries(names.map((name) => [name, one.labels[name] ?? '']))
-  }
+
+  for (const sameInstance of byInstance.values()) if (sameInstance.length > 1) setDistinctions(sameInstance)
+
   return Array.from(machines.values(), (machine) => ({ machine, urgency: urgencyOf(machine) }))
     .sort((a, b) => b.urgency - a.urgency || byName(a.machine, b.machine))
     .map(({ machine }) => machine)
 }
 
+/** Gives machines with the same `instance` the labels that tell them apart. */
+function setDistinctions(machines: readonly Machine[]): void {
+  const common = commonLabels(machines.map(({ labels }) => labels))
+  const names = new Set(machines.flatMap(({ labels }) => Object.keys(labels)))
+  const differingNames = [...names].filter((name) => !(name in common))
+  for (const machine of machines)
+    machine.distinction = Object.fromEntries(differingNames.map((name) => [name, machine.labels[name] ?? '']))
+}
+
 /** The machines by their keys, from the results of the expressions `seen`, `age` and `down`. */
-function withStates(
-  counts: readonly MachineSample[],
+function machinesWithStates(
+  scrapeCounts: readonly MachineSample[],
   ages: readonly MachineSample[],
   failures: readonly MachineSample[],
 ): ReadonlyMap<string, Machine> {
   const machines = new Map<string, Machine>()
-  const set = (metric: LabelSet, state: Machine['state']): void => {
+  const setMachine = (metric: LabelSet, state: Machine['state']): void => {
     const key = keyOf(metric)
     const labels = targetLabels(metric)
     machines.set(key, {
@@ -151,36 +166,44 @@ function withStates(
       distinction: {},
     })
   }
+
   // A sender that dies writes no staleness markers, so queries return its last values for another five minutes. So a
   // machine counts as missing once its newest sample is older than a minute and than three scrape intervals
-  const intervals = new Map(counts.map(({ metric, value }) => [keyOf(metric), windowSeconds / Number(value[1])]))
-  for (const { metric, value } of ages)
-    set(metric, Number(value[1]) > Math.max(60, 3 * (intervals.get(keyOf(metric)) ?? 0)) ? 'missing' : 'up')
-  for (const { metric } of failures) set(metric, 'down')
+  const intervals = new Map(scrapeCounts.map((count) => [keyOf(count.metric), windowSeconds / sampleValue(count)]))
+  for (const age of ages) {
+    const intervalSeconds = intervals.get(keyOf(age.metric)) ?? 0
+    const ageSecondsMax = Math.max(60, 3 * intervalSeconds)
+    setMachine(age.metric, sampleValue(age) > ageSecondsMax ? 'missing' : 'up')
+  }
+  for (const { metric } of failures) setMachine(metric, 'down')
+
   // A machine with samples in the window but none now is missing, unless it has only gained or lost a label
-  const current = Map.groupBy(machines.values(), ({ instance }) => instance)
-  for (const { metric } of counts) {
+  const currentByInstance = Map.groupBy(machines.values(), ({ instance }) => instance)
+  for (const { metric } of scrapeCounts) {
     const isSame = ({ labels }: Machine): boolean =>
       Object.entries(labels).every(([name, value]) => (metric[name] ?? value) === value)
-    if (!machines.has(keyOf(metric)) && !(current.get(instanceOf(metric)) ?? []).some(isSame)) set(metric, 'missing')
+    const sameInstance = currentByInstance.get(instanceOf(metric)) ?? []
+    if (!machines.has(keyOf(metric)) && !sameInstance.some(isSame)) setMachine(metric, 'missing')
   }
   return machines
 }
 
-function usageOf(resource: Resource, { metric, value }: MachineSample): Usage {
-  const ratio = Math.max(0, Math.min(1, Number(value[1])))
-  const [warning, bad] = thresholds[resource]
-  return {
-    ratio,
-    level: ratio >= bad ? 'bad' : ratio >= warning ? 'warning' : 'good',
-    mountpoint: metric['mountpoint'] ?? '',
-  }
+function usageOf(resource: Resource, sample: MachineSample): Usage {
+  const ratio = Math.max(0, Math.min(1, sampleValue(sample)))
+  return { ratio, level: usageLevel(resource, ratio), mountpoint: sample.metric['mountpoint'] ?? '' }
+}
+
+function usageLevel(resource: Resource, ratio: number): Usage['level'] {
+  const { warning, bad } = thresholds[resource]
+  if (ratio >= bad) return 'bad'
+  return ratio >= warning ? 'warning' : 'good'
 }
 
 /** The machines that fit these labels best. Equality would be too strict, because rules drop and replace labels. */
-function closest(machines: readonly Machine[], labels: LabelSet): readonly Machine[] {
-  const scores = machines.map((one) =>
-    Object.entries(one.labels).reduce((sum, [name, value]) => sum + (labels[name] === value ? 1 : -1), 0),
+function bestMatches(machines: readonly Machine[], labels: LabelSet): readonly Machine[] {
+  // Each equal label of a machine adds a point, and each other label takes one away
+  const scores = machines.map((machine) =>
+    Object.entries(machine.labels).reduce((sum, [name, value]) => sum + (labels[name] === value ? 1 : -1), 0),
   )
   const best = largest(scores)
   return machines.filter((_, i) => scores[i] === best)
@@ -192,10 +215,9 @@ export const alertLevel = ({ alert, fate }: Row): ReturnType<typeof levelOf> =>
 
 function urgencyOf({ state, usage, alerts }: Machine): number {
   const hasAlert = (level: string): boolean => alerts.some((row) => alertLevel(row) === level)
-  const hasUsage = (level: string): boolean => Object.values(usage).some((one) => one.level === level)
+  const hasUsage = (level: string): boolean => Object.values(usage).some((resource) => resource.level === level)
   // From the least to the most urgent. The last one that applies decides
   const causes = [
-    true,
     hasUsage('warning'),
     state === 'missing',
     hasUsage('bad'),
@@ -203,9 +225,11 @@ function urgencyOf({ state, usage, alerts }: Machine): number {
     hasAlert('bad'),
     state === 'down',
   ]
+  const causeRank = causes.lastIndexOf(true) + 1
+
   // Breaks ties by memory and disk in whole percent. CPU, or fractions, would change the order at every refresh
-  const fullest = Math.round(100 * Math.max(usage.memory?.ratio ?? 0, usage.disk?.ratio ?? 0))
-  return 1000 * causes.lastIndexOf(true) + fullest
+  const fullestPercent = Math.round(100 * Math.max(usage.memory?.ratio ?? 0, usage.disk?.ratio ?? 0))
+  return 1000 * causeRank + fullestPercent
 }
 
 const collator = new Intl.Collator('en', { numeric: true })

@@ -29,8 +29,8 @@ import styles from './overview-machines.module.css'
 import { NoRows, OverviewSection } from './section.tsx'
 import { ShowMore, sparklinesMax, Trend, TrendTable, useTrends } from './trends.tsx'
 
-const firstRows = 10
-const moreRows = 500
+const initialRowCount = 10
+const rowsPerClick = 500
 const alertsMax = 2
 const titles = { cpu: 'CPU', memory: 'Memory', disk: 'Fullest disk' } as const
 const stateNames = { down: 'Down', missing: 'No data', up: 'Up' }
@@ -48,16 +48,21 @@ export function Machines({ loaded, all, range }: ReturnType<typeof useMachines> 
   const [search, setSearch] = useParameter('search')
   const [states, chooseState] = useChoices('state')
   const [order, setOrder] = useParameter('sort')
-  const [rowsMax, setRowsMax] = useState(firstRows)
+  const [rowsMax, setRowsMax] = useState(initialRowCount)
   if (all.length === 0) return <WithoutRows title="Machines" loaded={loaded} />
-  const found = all.filter((machine) => matches(search, wordsOf(machine)))
-  const chosen = sorted(found, order).filter(({ state }) => states.length === 0 || states.includes(state))
-  const foundStates = found.map(({ state }) => state)
-  const chips = stateChips(stateNames, foundStates).filter(({ value, count }) => count !== 0 || states.includes(value))
+
+  const searched = all.filter((machine) => matches(search, searchableText(machine)))
+  const filtered = sorted(searched, order).filter(({ state }) => states.length === 0 || states.includes(state))
+  const searchedStates = searched.map(({ state }) => state)
+  const chips = stateChips(stateNames, searchedStates).filter(
+    ({ value, count }) => count !== 0 || states.includes(value),
+  )
   const upText = `${countText(all.filter(({ state }) => state === 'up').length)} of ${countText(all.length)} up`
+  const isFilteredOrSorted = search !== '' || order !== '' || states.length > 0
+
   return (
     <OverviewSection title="Machines" aside={isReliable(loaded) && upText} of={[loaded]}>
-      {(all.length > firstRows || search !== '' || order !== '' || states.length > 0) && (
+      {(all.length > initialRowCount || isFilteredOrSorted) && (
         <div class={styles.filters} data-undimmed>
           <Filter value={search} set={setSearch} what="machines" />
           <Chips chips={chips} chosen={states} choose={chooseState} />
@@ -69,17 +74,20 @@ export function Machines({ loaded, all, range }: ReturnType<typeof useMachines> 
           />
         </div>
       )}
-      {chosen.length > 0 ? (
-        <MachineTable machines={chosen.slice(0, rowsMax)} range={range} />
+      {filtered.length > 0 ? (
+        <MachineTable machines={filtered.slice(0, rowsMax)} range={range} />
       ) : (
         <NoRows>No machine matches the filter.</NoRows>
       )}
-      <ShowMore count={Math.min(moreRows, chosen.length - rowsMax)} show={() => setRowsMax(rowsMax + moreRows)} />
+      <ShowMore
+        count={Math.min(rowsPerClick, filtered.length - rowsMax)}
+        show={() => setRowsMax(rowsMax + rowsPerClick)}
+      />
     </OverviewSection>
   )
 }
 
-const wordsOf = ({ hostname, labels, alerts }: Machine): string =>
+const searchableText = ({ hostname, labels, alerts }: Machine): string =>
   [
     hostname,
     ...Object.entries(labels).map((pair) => pair.join('=')),
@@ -87,35 +95,40 @@ const wordsOf = ({ hostname, labels, alerts }: Machine): string =>
   ].join(' ')
 
 function sorted(machines: readonly Machine[], order: string): readonly Machine[] {
-  const resource = resources.find((one) => one === order)
-  if (resource !== undefined)
-    return machines.toSorted((a, b) => (b.usage[resource]?.ratio ?? -1) - (a.usage[resource]?.ratio ?? -1))
-  return order === 'name' ? machines.toSorted(byName) : machines
+  const resource = resources.find((name) => name === order)
+  if (resource === undefined) return order === 'name' ? machines.toSorted(byName) : machines
+
+  // Machines without a value come last
+  const ratioOf = ({ usage }: Machine): number => usage[resource]?.ratio ?? -1
+  return machines.toSorted((a, b) => ratioOf(b) - ratioOf(a))
 }
 
 function MachineTable({ machines, range }: { machines: readonly Machine[]; range: SampledRange }) {
   const instances = machines.slice(0, sparklinesMax).map(({ labels }) => labels['instance'] ?? '')
   // One range query for all sparklines. `trends(resource)` gives the series of one resource
   const trends = useTrends(usageExpressions(anyOf('instance', instances)), range)
-  const byMachine = resources.map((resource) => Map.groupBy(trends(resource), ({ metric }) => keyOf(metric)))
+  const columns = resources.map((resource) => ({
+    resource,
+    seriesByMachine: Map.groupBy(trends(resource), ({ metric }) => keyOf(metric)),
+  }))
   return (
     <TrendTable columns={['Machine', ...Object.values(titles)]}>
       {machines.map((machine) => (
         <tr key={machine.key}>
           <MachineName machine={machine} />
           {machine.state === 'up' ? (
-            resources.map((resource, i) => (
+            columns.map(({ resource, seriesByMachine }) => (
               <UsageCell
                 key={resource}
                 usage={machine.usage[resource]}
-                // The fullest disk may have been another one earlier, which is another series
-                points={byMachine[i]!.get(machine.key)?.flatMap(({ values = [] }) => values)}
+                // A machine has several series if its fullest disk has changed within the range
+                points={seriesByMachine.get(machine.key)?.flatMap(({ values = [] }) => values)}
                 range={range}
               />
             ))
           ) : (
             <td colSpan={resources.length}>
-              <Absence machine={machine} />
+              <NotUpBadge machine={machine} />
             </td>
           )}
         </tr>
@@ -124,7 +137,7 @@ function MachineTable({ machines, range }: { machines: readonly Machine[]; range
   )
 }
 
-const Absence = ({ machine: { state, instance } }: { machine: Machine }) =>
+const NotUpBadge = ({ machine: { state, instance } }: { machine: Machine }) =>
   state === 'down' ? (
     <a href={`targets?${formOf({ search: instance }).toString()}`} title="Show the error">
       <State of="bad" isBadge children="down" />
@@ -155,7 +168,7 @@ function MachineName({ machine: { instance, hostname, distinction, alerts } }: {
               <a href={alertLink(row.alert.labels)}>
                 <State of={alertLevel(row)}>
                   {row.alert.labels['alertname']}
-                  {sourceOf(row, instance)}
+                  {jobSuffix(row, instance)}
                   {row.fate !== 'active' && ` (${row.fate})`}
                 </State>
               </a>
@@ -175,8 +188,11 @@ function MachineName({ machine: { instance, hostname, distinction, alerts } }: {
 }
 
 /** Names the job of an alert from another port, so that `TargetDown` is not read as the state of the machine. */
-const sourceOf = ({ alert: { labels } }: Row, instance: string): string =>
-  (labels['instance'] ?? instance) === instance ? '' : ` in ${labels['job'] ?? labels['instance']!}`
+function jobSuffix({ alert: { labels } }: Row, machineInstance: string): string {
+  const { instance, job } = labels
+  if (instance === undefined || instance === machineInstance) return ''
+  return ` in ${job ?? instance}`
+}
 
 type CellProps = Readonly<{ usage: Usage | undefined; points: readonly Point[] | undefined; range: SampledRange }>
 

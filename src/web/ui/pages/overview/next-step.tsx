@@ -12,25 +12,26 @@ const steps = ['Monitor something', 'Add an alert', 'Get notified'] as const
 /**
  * @param targets the number of targets. A single one may be this server itself, so the names of the jobs are checked.
  */
-export function NextStep({ targets, hasRules }: { targets: number; hasRules: boolean }) {
+export function NextStep({ targets: targetCount, hasRules }: { targets: number; hasRules: boolean }) {
   const flags = useFlags()
-  const isEmbedded = hasAlertmanager(flags)
+  const hasEmbeddedAlertmanager = hasAlertmanager(flags)
   const jobs = useApi<readonly string[]>('api/v1/label/job/values', {
     parameters: { limit: '10' },
     everyMs: 30_000,
-    isEnabled: targets <= 1,
+    isEnabled: targetCount <= 1,
   }).answer?.data
   const external = useApi<{ activeAlertmanagers: readonly unknown[] }>('api/v1/alertmanagers', {
     everyMs: 30_000,
-    isEnabled: flags !== null && !isEmbedded,
+    isEnabled: flags !== null && !hasEmbeddedAlertmanager,
   }).answer?.data
   const routes = useApi<{ receivers: readonly object[] }>('alertmanager/api/promhive/routes', {
     everyMs: 60_000,
     isEnabled: showsAlertmanager(flags),
   }).answer?.data
-  if (targets <= 1 && jobs === undefined) return null
+
+  if (targetCount <= 1 && jobs === undefined) return null
   // Samples may also arrive by remote write, without any target
-  if (targets <= 1 && jobs!.every((job) => ownJobs.includes(job)))
+  if (targetCount <= 1 && jobs!.every((job) => ownJobs.includes(job)))
     return (
       <Step title="Monitor something">
         Run <code>promhive init</code> in an empty directory. It finds the exporters on this machine, writes the first
@@ -54,8 +55,7 @@ export function NextStep({ targets, hasRules }: { targets: number; hasRules: boo
         configuration.
       </Step>
     )
-  // No receiver has an integration, such as `slack_configs`
-  if (routes?.receivers.every((receiver) => Object.keys(receiver).every((key) => !key.endsWith('_configs'))) === true)
+  if (routes !== undefined && !routes.receivers.some(hasIntegration))
     return (
       <Step title="Get notified">
         No receiver in <code class="name">{flags!['alertmanager.config.file']}</code> sends anything. Give it an
@@ -65,8 +65,11 @@ export function NextStep({ targets, hasRules }: { targets: number; hasRules: boo
   return null
 }
 
+/** Whether a receiver's configuration has a key such as `slack_configs`. */
+const hasIntegration = (receiver: object): boolean => Object.keys(receiver).some((key) => key.endsWith('_configs'))
+
 function Step({ title, children }: { title: (typeof steps)[number]; children: ComponentChildren }) {
-  const at = steps.indexOf(title)
+  const currentIndex = steps.indexOf(title)
   return (
     <section class={styles.step}>
       <div>
@@ -75,8 +78,9 @@ function Step({ title, children }: { title: (typeof steps)[number]; children: Co
       </div>
       <ol aria-label="Setup">
         {steps.map((step, i) => (
-          <li key={step} aria-current={i === at ? 'step' : undefined}>
-            <span data-done={i < at || undefined}>{i < at ? <Icon of={Check} /> : i + 1}</span> {step}
+          <li key={step} aria-current={i === currentIndex ? 'step' : undefined}>
+            <span data-done={i < currentIndex || undefined}>{i < currentIndex ? <Icon of={Check} /> : i + 1}</span>{' '}
+            {step}
           </li>
         ))}
       </ol>

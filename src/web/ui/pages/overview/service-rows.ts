@@ -1,6 +1,6 @@
 // The services of the overview: jobs that count the requests which they serve, with the expressions for their rate,
 // errors and latency.
-import { metricsOf } from '../../../../../protocols/http/metric-types.ts'
+import { metricsOf, type Metric } from '../../../../../protocols/http/metric-types.ts'
 import type { WireSeries } from '../../../../../protocols/http/prometheus-responses.ts'
 import { countSuffix, durationSuffix, failures, requestRank } from '../../../../../protocols/http/request-metrics.ts'
 import { combined, tag } from './combined-query.ts'
@@ -19,6 +19,8 @@ const statusLabels = [
   'http_response_status_code',
 ]
 const isFailure = (status: string): boolean => new RegExp(`^(${failures})$`).test(status)
+/** A status of HTTP such as `200` or `5xx`, or gRPC's `OK`. */
+const statusPattern = /^([1-5](\d\d|xx)|OK)$/
 /** Limits the metrics that the query reads. */
 const sourcesMax = 20
 /** If a job's metric has more series, the job gets no sparklines or latency from that metric, to limit the cost. */
@@ -27,7 +29,10 @@ const seriesMax = 2_000
 const warningShare = 0.01
 const badShare = 0.05
 
-/** A metric that counts requests. Metrics with the same prefix are about the same requests. */
+/**
+ * A metric that counts requests. Metrics with the same prefix are about the same requests. `classic` and `native` are
+ * the two kinds of histograms.
+ */
 export type Source = Readonly<{ name: string; prefix: string; kind: 'counter' | 'summary' | 'classic' | 'native' }>
 
 /**
@@ -37,19 +42,27 @@ export type Source = Readonly<{ name: string; prefix: string; kind: 'counter' | 
 export function sourcesOf(names: readonly string[]): readonly Source[] {
   return metricsOf(names, {})
     .filter(({ name }) => requestRank(name) === 0 && /^[a-zA-Z_]\w*$/.test(name))
-    .flatMap(({ name, type }): Source[] => {
-      if (type === 'counter')
-        return countSuffix.test(name) ? [{ name, prefix: name.replace(countSuffix, ''), kind: 'counter' }] : []
-      // If a metric without a suffix is no native histogram, the functions for histograms return nothing
-      const kind = type === 'histogram' ? 'classic' : type === 'summary' ? type : 'native'
-      return durationSuffix.test(name) ? [{ name, prefix: name.replace(durationSuffix, ''), kind }] : []
-    })
+    .flatMap(({ name, type }) => sourceOf(name, type) ?? [])
     .sort((a, b) => a.prefix.length - b.prefix.length || Number(b.kind === 'counter') - Number(a.kind === 'counter'))
     .slice(0, sourcesMax)
 }
 
-function rateOf({ name, kind }: Source, matchers: string): string {
-  const rate = `rate(${name}${kind === 'classic' || kind === 'summary' ? '_count' : ''}{${matchers}}[5m])`
+/** Null if the metric's name has no suffix of a count or a duration. */
+function sourceOf(name: string, type: Metric['type']): Source | null {
+  if (type === 'counter')
+    return countSuffix.test(name) ? { name, prefix: name.replace(countSuffix, ''), kind: 'counter' } : null
+  if (!durationSuffix.test(name)) return null
+
+  const prefix = name.replace(durationSuffix, '')
+  if (type === 'histogram') return { name, prefix, kind: 'classic' }
+  if (type === 'summary') return { name, prefix, kind: 'summary' }
+  // Any other duration may be a native histogram. If it is not, the functions for histograms return nothing
+  return { name, prefix, kind: 'native' }
+}
+
+function rateExpression({ name, kind }: Source, matchers: string): string {
+  const suffix = kind === 'classic' || kind === 'summary' ? '_count' : ''
+  const rate = `rate(${name}${suffix}{${matchers}}[5m])`
   return kind === 'native' ? `histogram_count(${rate})` : rate
 }
 
@@ -61,8 +74,8 @@ export const servicesQuery = (sources: readonly Source[]): string =>
   combined(
     Object.fromEntries(
       sources.flatMap((source) => [
-        [source.name, `sum by (job, ${statusLabels.join()}) (${rateOf(source, 'job!=""')})`],
-        [`series ${source.name}`, `count by (job) (${rateOf(source, 'job!=""')})`],
+        [source.name, `sum by (job, ${statusLabels.join()}) (${rateExpression(source, 'job!=""')})`],
+        [`series ${source.name}`, `count by (job) (${rateExpression(source, 'job!=""')})`],
       ]),
     ),
   )
@@ -79,51 +92,66 @@ export type Service = Readonly<{
   expressions: Partial<Record<'rate' | 'errors' | 'latency', string>>
 }>
 
-/** The worst first. @param samples the result of `servicesQuery`. */
+const levelsWorstFirst = ['bad', 'warning', 'good']
+
+/**
+ * The worst first. Within a level, the jobs of the monitoring itself come last.
+ * @param samples the result of `servicesQuery`.
+ */
 export function servicesOf(sources: readonly Source[], samples: readonly WireSeries[]): readonly Service[] {
-  const rank = ({ level, job }: Service): number =>
-    2 * ['bad', 'warning', 'good'].indexOf(level) + Number(ownJobs.includes(job))
+  const levelRank = ({ level }: Service): number => levelsWorstFirst.indexOf(level)
+  const jobRank = ({ job }: Service): number => (ownJobs.includes(job) ? 1 : 0)
   return [...Map.groupBy(samples, ({ metric }) => metric['job']!)]
-    .flatMap(([job, own]) => serviceOf(job, sources, own) ?? [])
-    .sort((a, b) => rank(a) - rank(b) || a.job.localeCompare(b.job))
+    .flatMap(([job, jobSamples]) => serviceOf(job, sources, jobSamples) ?? [])
+    .sort((a, b) => levelRank(a) - levelRank(b) || jobRank(a) - jobRank(b) || a.job.localeCompare(b.job))
 }
+
+const sumOf = (samples: readonly WireSeries[]): number => samples.reduce((sum, { value }) => sum + Number(value![1]), 0)
 
 function serviceOf(job: string, sources: readonly Source[], samples: readonly WireSeries[]): Service | null {
   const resultOf = (name: string) => samples.filter(({ metric }) => metric[tag] === name)
-  const sumOf = (some: readonly WireSeries[]): number => some.reduce((sum, { value }) => sum + Number(value![1]), 0)
   /** The label that has a source's status codes; undefined if there is none. */
-  const statusOf = ({ name }: Source) =>
-    statusLabels.find((label) => resultOf(name).some(({ metric }) => /^([1-5](\d\d|xx)|OK)$/.test(metric[label] ?? '')))
-  const own = sources.filter(({ name }) => resultOf(name).length > 0)
+  const statusLabelOf = ({ name }: Source) =>
+    statusLabels.find((label) => resultOf(name).some(({ metric }) => statusPattern.test(metric[label] ?? '')))
+  const hasFewSeries = ({ name }: Source): boolean => sumOf(resultOf(`series ${name}`)) <= seriesMax
+
+  const jobSources = sources.filter(({ name }) => resultOf(name).length > 0)
   // A histogram counts its observations too, and may be the only metric with the status
-  const count = own.find((source) => statusOf(source) !== undefined) ?? own[0]
-  if (count === undefined) return null
-  const status = statusOf(count)
-  const perSecond = sumOf(resultOf(count.name))
-  const failed = resultOf(count.name).filter(({ metric }) => isFailure(metric[status ?? ''] ?? ''))
-  const errorShare = status === undefined || !(perSecond > 0) ? null : sumOf(failed) / perSecond
-  const isSmall = ({ name }: Source): boolean => sumOf(resultOf(`series ${name}`)) <= seriesMax
-  // The histogram about the same requests
-  const duration = own.find(({ prefix, kind }) => prefix === count.prefix && (kind === 'classic' || kind === 'native'))
-  const ofJob = `job=${JSON.stringify(job)}`
-  const rate = `sum(${rateOf(count, ofJob)})`
-  return {
-    job,
-    metric: count.name,
-    perSecond,
-    errorShare,
-    level: (errorShare ?? 0) >= badShare ? 'bad' : (errorShare ?? 0) >= warningShare ? 'warning' : 'good',
-    expressions: {
-      ...(isSmall(count) && { rate }),
-      // `or vector(0)`: a series for failed requests usually does not exist until the first failure
-      ...(isSmall(count) &&
-        status && { errors: `(sum(${rateOf(count, `${ofJob}, ${status}=~"${failures}"`)}) or vector(0)) / ${rate}` }),
-      ...(duration && isSmall(duration) && { latency: latencyOf(duration, ofJob) }),
-    },
+  const requests = jobSources.find((source) => statusLabelOf(source) !== undefined) ?? jobSources[0]
+  if (requests === undefined) return null
+
+  const statusLabel = statusLabelOf(requests)
+  const perSecond = sumOf(resultOf(requests.name))
+  let errorShare: number | null = null
+  if (statusLabel !== undefined && perSecond > 0) {
+    const failed = resultOf(requests.name).filter(({ metric }) => isFailure(metric[statusLabel] ?? ''))
+    errorShare = sumOf(failed) / perSecond
   }
+
+  const jobMatcher = `job=${JSON.stringify(job)}`
+  const expressions: Service['expressions'] = {}
+  if (hasFewSeries(requests)) {
+    expressions.rate = `sum(${rateExpression(requests, jobMatcher)})`
+    if (statusLabel !== undefined) {
+      const failureRate = rateExpression(requests, `${jobMatcher}, ${statusLabel}=~"${failures}"`)
+      // `or vector(0)`: a series for failed requests usually does not exist until the first failure
+      expressions.errors = `(sum(${failureRate}) or vector(0)) / ${expressions.rate}`
+    }
+  }
+  const histogram = jobSources.find(
+    ({ prefix, kind }) => prefix === requests.prefix && (kind === 'classic' || kind === 'native'),
+  )
+  if (histogram !== undefined && hasFewSeries(histogram)) expressions.latency = latencyExpression(histogram, jobMatcher)
+
+  return { job, metric: requests.name, perSecond, errorShare, level: errorLevel(errorShare ?? 0), expressions }
 }
 
-function latencyOf({ name, kind }: Source, matchers: string): string {
+function errorLevel(errorShare: number): Service['level'] {
+  if (errorShare >= badShare) return 'bad'
+  return errorShare >= warningShare ? 'warning' : 'good'
+}
+
+function latencyExpression({ name, kind }: Source, matchers: string): string {
   const buckets = `sum by (le) (rate(${name}${kind === 'classic' ? '_bucket' : ''}{${matchers}}[5m]))`
   return `histogram_quantile(0.9, ${buckets})${name.endsWith('_milliseconds') ? ' / 1000' : ''}`
 }

@@ -15,61 +15,71 @@ import { OverviewSection } from './section.tsx'
 import { namesSelector, servicesOf, servicesQuery, sourcesOf, type Service } from './service-rows.ts'
 import { figureText, secondsText, ShowMore, sparklinesMax, Trend, TrendTable, useTrends } from './trends.tsx'
 
-const firstRows = 5
+const initialRowCount = 5
 const everyMs = 30_000
+/** Only metrics with samples within this time count. */
+const recentSeconds = 600
 const rateText = (perSecond: number): string => `${figureText(perSecond)}/s`
 const shareText = (share: number): string => `${figureText(share * 100)}%`
 
 export function Services({ range }: { range: SampledRange }) {
-  // Only metrics with samples in the last ten minutes count
-  const start = String(Math.floor(useNow(60_000) / 1000) - 600)
-  const names = useApiState<readonly string[]>('api/v1/label/__name__/values', {
+  const start = String(Math.floor(useNow(60_000) / 1000) - recentSeconds)
+  const metricNames = useApiState<readonly string[]>('api/v1/label/__name__/values', {
     parameters: { 'match[]': namesSelector },
     liveParameters: {
       start,
     },
   })
   // The metrics among these that count requests
-  const sources = useMemo(() => sourcesOf(names.answer?.data ?? []), [names.answer])
+  const sources = useMemo(() => sourcesOf(metricNames.answer?.data ?? []), [metricNames.answer])
   const rates = useApiState<SeriesData>('api/v1/query', {
     parameters: { query: servicesQuery(sources) },
     everyMs,
     isEnabled: sources.length > 0,
   })
-  const all = useMemo(() => servicesOf(sources, rates.answer?.data.result ?? []), [sources, rates.answer])
-  const [rowsMax, setRowsMax] = useState(firstRows)
-  if (all.length === 0) return <WithoutRows title="Services" loaded={isReliable(names) ? rates : names} />
+  const services = useMemo(() => servicesOf(sources, rates.answer?.data.result ?? []), [sources, rates.answer])
+  const [rowsMax, setRowsMax] = useState(initialRowCount)
+  if (services.length === 0)
+    return <WithoutRows title="Services" loaded={isReliable(metricNames) ? rates : metricNames} />
   return (
-    <OverviewSection title="Services" aside="5-minute rates" of={[names, rates]}>
-      <ServiceTable services={all.slice(0, rowsMax)} range={range} />
-      <ShowMore count={all.length - rowsMax} show={() => setRowsMax(Infinity)} />
+    <OverviewSection title="Services" aside="5-minute rates" of={[metricNames, rates]}>
+      <ServiceTable services={services.slice(0, rowsMax)} range={range} />
+      <ShowMore count={services.length - rowsMax} show={() => setRowsMax(Infinity)} />
     </OverviewSection>
   )
 }
 
 function ServiceTable({ services, range }: { services: readonly Service[]; range: SampledRange }) {
+  // Each expression is named after its column and its job, such as `latency api`
   const expressions = services
     .slice(0, sparklinesMax)
-    .flatMap(({ job, expressions: own }) =>
-      Object.entries(own).map(([name, expr]) => [`${name} ${job}`, expr] as const),
+    .flatMap(({ job, expressions: jobExpressions }) =>
+      Object.entries(jobExpressions).map(([name, expr]) => [`${name} ${job}`, expr] as const),
     )
     .sort(([a], [b]) => a.localeCompare(b))
   const trends = useTrends(Object.fromEntries(expressions), range)
+
+  // Rates and errors are known already, but the current latencies need a query of their own
   const query = combined(Object.fromEntries(expressions.filter(([name]) => name.startsWith('latency'))))
-  const latencies =
-    useApi<SeriesData>('api/v1/query', { liveParameters: { query }, everyMs, isEnabled: query !== '' }).answer?.data
-      .result ?? []
+  const latencies = useApi<SeriesData>('api/v1/query', { liveParameters: { query }, everyMs, isEnabled: query !== '' })
+  /** NaN if the job has no latency. */
+  const latencySeconds = (job: string): number => {
+    const sample = latencies.answer?.data.result.find(({ metric }) => metric[tag] === `latency ${job}`)
+    const [, value] = sample?.value ?? []
+    return Number(value)
+  }
+
   return (
     <TrendTable columns={['Job', 'Requests', 'Errors', 'Latency, p90']}>
       {services.map(({ job, metric, perSecond, errorShare, level }) => {
-        const seconds = Number(latencies.find((one) => one.metric[tag] === `latency ${job}`)?.value?.[1])
-        const line = (
+        const seconds = latencySeconds(job)
+        const sparkline = (
           name: string,
           text: (value: number) => string,
-          more: Readonly<{ high?: number; level?: Service['level'] }> = {},
+          appearance: Readonly<{ high?: number; level?: Service['level'] }> = {},
         ) =>
           trends(`${name} ${job}`).map(({ values = [] }) => (
-            <Sparkline points={values} range={range} text={text} {...more} />
+            <Sparkline points={values} range={range} text={text} {...appearance} />
           ))
         return (
           <tr key={job}>
@@ -79,16 +89,16 @@ function ServiceTable({ services, range }: { services: readonly Service[]; range
               </a>
             </th>
             <td>
-              <Trend value={rateText(perSecond)}>{line('rate', rateText)}</Trend>
+              <Trend value={rateText(perSecond)}>{sparkline('rate', rateText)}</Trend>
             </td>
             <td>
               <Trend value={errorShare === null ? '–' : shareText(errorShare)} level={level}>
-                {line('errors', shareText, { high: 0.01, level })}
+                {sparkline('errors', shareText, { high: 0.01, level })}
               </Trend>
             </td>
             <td>
               <Trend value={Number.isFinite(seconds) ? secondsText(seconds) : '–'}>
-                {line('latency', secondsText)}
+                {sparkline('latency', secondsText)}
               </Trend>
             </td>
           </tr>

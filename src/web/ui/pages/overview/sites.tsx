@@ -1,4 +1,4 @@
-// Sites, from the probes of the blackbox exporter. A server without probes shows nothing.
+// The list of web sites that the blackbox exporter probes. A server without probes shows nothing.
 import { useMemo, useState } from 'preact/hooks'
 import { formOf } from '../../server/api.ts'
 import { List } from '../../design/list.tsx'
@@ -17,10 +17,10 @@ import { secondsText, ShowMore, sparklinesMax, Trend, useTrends } from './trends
 /** The second part finds sites that are no longer probed, for example because the exporter is down. */
 const query =
   '{__name__=~"probe_success|probe_http_status_code|probe_duration_seconds"} or on (job, instance) count_over_time(probe_success[1h])'
-/** The worst first. */
+/** The colour of each state of a site. Sites are sorted in this order. */
 const levels = { down: 'bad', 'no data': 'off', up: 'good' } as const
-const firstRows = 12
-const moreRows = 500
+const initialRowCount = 12
+const rowsPerClick = 500
 
 export type Site = Readonly<{
   labels: LabelSet
@@ -32,13 +32,14 @@ export type Site = Readonly<{
 }>
 
 /** Identifies a site by its labels, without the metric name and the label (`tag`) that `useTrends` adds. */
-const selectorOf = ({ __name__: _, [tag]: __, ...labels }: LabelSet): string => seriesText(labels)
+const selectorOf = ({ __name__: _name, [tag]: _expression, ...labels }: LabelSet): string => seriesText(labels)
 
 function siteOf([selector, samples]: readonly [string, readonly MachineSample[]]): Site {
   const valueOf = (name: string) => samples.find(({ metric }) => metric['__name__'] === name)?.value[1]
   const success = valueOf('probe_success')
   const status = valueOf('probe_http_status_code')
   const seconds = valueOf('probe_duration_seconds')
+
   const name = samples[0]!.metric['instance'] ?? selector
   // The dashboard has only HTTP probes
   const link =
@@ -46,6 +47,7 @@ function siteOf([selector, samples]: readonly [string, readonly MachineSample[]]
       ? queryLink(`probe_success${selector}`)
       : `dashboard?${formOf({ uid: 'promhive-sites', 'var-instance': name }).toString()}`
   const site = { labels: samples[0]!.metric, selector, name, link }
+
   if (success === undefined) return { ...site, state: 'no data', detail: '' }
   if (success === '0') return { ...site, state: 'down', detail: Number(status) > 0 ? `HTTP ${status}` : '' }
   return { ...site, state: 'up', detail: seconds === undefined ? '' : secondsText(Number(seconds)) }
@@ -67,12 +69,12 @@ export function useSites(isWanted = true) {
 
 /** @param range adds sparklines of the response times. */
 export function Sites({ loaded, all, range }: ReturnType<typeof useSites> & Readonly<{ range?: SampledRange }>) {
-  const [rowsMax, setRowsMax] = useState(firstRows)
+  const [rowsMax, setRowsMax] = useState(initialRowCount)
   if (all.length === 0) return <WithoutRows title="Sites" loaded={loaded} />
   return (
     <OverviewSection title="Sites" aside={range && 'Response time'} of={[loaded]}>
       <SiteList sites={all.slice(0, rowsMax)} range={range} />
-      <ShowMore count={Math.min(moreRows, all.length - rowsMax)} show={() => setRowsMax(rowsMax + moreRows)} />
+      <ShowMore count={Math.min(rowsPerClick, all.length - rowsMax)} show={() => setRowsMax(rowsMax + rowsPerClick)} />
     </OverviewSection>
   )
 }

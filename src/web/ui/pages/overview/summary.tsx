@@ -27,15 +27,15 @@ import styles from './overview-summary.module.css'
 import type { useSites } from './sites.tsx'
 import { useTrends } from './trends.tsx'
 
-const down = 'count(up) - sum(up)'
-const series = 'sum(scrape_samples_post_metric_relabeling)'
-const totalsQuery = combined({ targets: 'count(up)', down, series })
+const targetsDownExpr = 'count(up) - sum(up)'
+const scrapedSeriesExpr = 'sum(scrape_samples_post_metric_relabeling)'
+const totalsQuery = combined({ targets: 'count(up)', down: targetsDownExpr, series: scrapedSeriesExpr })
 const trendExpressions = {
   // Without alerts, the line is at zero while `up` has samples. Otherwise nothing is known, and it has a gap
   alerts: 'count by (severity) (ALERTS{alertstate="firing"}) or 0 * count(up)',
-  down,
+  down: targetsDownExpr,
   sites: 'count(probe_success) - sum(probe_success)',
-  series,
+  series: scrapedSeriesExpr,
 }
 
 type Props = Readonly<{
@@ -53,11 +53,17 @@ export function Summary(props: Props) {
   const hive = useApi<AlertCounts>('api/promhive/alert_counts', { everyMs: 10_000, isEnabled: isHive(useFlags()) })
   // One range query for all sparklines. `trends(name)` gives the series of one expression
   const trends = useTrends(trendExpressions, range)
+
   const health = healthOf(props, totals, hive)
   const { level, text } = headlineOf(health)
-  const pending = alerts.all.length - alerts.firing.length
-  const suppressed = health.alerts.filter((one) => one === 'suppressed').length
-  const scraped = totalOf(totals, 'series')
+  const pendingCount = alerts.all.length - alerts.firing.length
+  const suppressedCount = health.alerts.filter((state) => state === 'suppressed').length
+  const scrapedSeriesCount = totalOf(totals, 'series')
+  const alertNotes = [
+    suppressedCount > 0 && `(${countText(suppressedCount)} suppressed)`,
+    pendingCount > 0 && `+${countText(pendingCount)} pending`,
+  ].filter(Boolean)
+
   return (
     <section class={styles.summary} aria-label="Summary">
       <div class={styles.headline} data-state={level}>
@@ -70,12 +76,7 @@ export function Summary(props: Props) {
           title="Alerts firing"
           link={health.alerts.length > 0 ? 'alerts?state=firing' : 'alerts'}
           count={health.alerts.length}
-          note={[
-            suppressed > 0 && `(${countText(suppressed)} suppressed)`,
-            pending > 0 && `+${countText(pending)} pending`,
-          ]
-            .filter(Boolean)
-            .join(' ')}
+          note={alertNotes.join(' ')}
           level={health.alerts.includes('bad') ? 'bad' : 'warning'}
           source={alerts.loaded}
           points={sumOf(trends('alerts').filter(({ metric }) => !isInformational(metric)))}
@@ -84,7 +85,7 @@ export function Summary(props: Props) {
         <Tile
           title="Targets down"
           link={targetsLink(health.targets.down, targets)}
-          {...downAmong(health.targets, health.targets.unknown, 'not scraped yet')}
+          {...downCountAndNote(health.targets, health.targets.unknown, 'not scraped yet')}
           level="bad"
           source={targets}
           points={sumOf(trends('down'))}
@@ -94,18 +95,18 @@ export function Summary(props: Props) {
           <Tile
             title="Sites down"
             link={health.sites.down > 0 ? 'targets?health=down' : 'dashboard?uid=promhive-sites'}
-            {...downAmong(health.sites, health.sites.missing, 'without data')}
+            {...downCountAndNote(health.sites, health.sites.missing, 'without data')}
             level="bad"
             source={sites.loaded}
             points={sumOf(trends('sites'))}
             range={range}
           />
         )}
-        {scraped > 0 && (
+        {scrapedSeriesCount > 0 && (
           <Tile
             title="Series scraped"
             link="tsdb-status?view=series"
-            count={scraped}
+            count={scrapedSeriesCount}
             source={totals}
             points={sumOf(trends('series'))}
             range={range}
@@ -117,28 +118,33 @@ export function Summary(props: Props) {
 }
 
 /** Leaves unchecked targets or sites out of the total, because "0 of 2" would say that both are up. */
-function downAmong(
-  all: Readonly<{ down: number; total: number }>,
+function downCountAndNote(
+  counts: Readonly<{ down: number; total: number }>,
   unchecked: number,
   reason: string,
 ): Pick<TileProps, 'count' | 'note'> {
-  const checked = Math.max(all.down, all.total - unchecked)
-  if (unchecked === 0) return { count: all.down, note: `of ${countText(checked)}` }
-  const rest = `${countText(unchecked)} ${reason}`
+  const checked = Math.max(counts.down, counts.total - unchecked)
+  if (unchecked === 0) return { count: counts.down, note: `of ${countText(checked)}` }
+  const uncheckedText = `${countText(unchecked)} ${reason}`
   return checked === 0
-    ? { count: null, note: `(${rest})` }
-    : { count: all.down, note: `of ${countText(checked)} (+${rest})` }
+    ? { count: null, note: `(${uncheckedText})` }
+    : { count: counts.down, note: `of ${countText(checked)} (+${uncheckedText})` }
 }
 
-const totalOf = ({ answer }: LoadedApi<SeriesData>, name: string): number =>
-  Number(answer?.data.result.find(({ metric }) => metric[tag] === name)?.value?.[1] ?? 0)
+/** The value of one expression of `totalsQuery`; 0 if it has none. */
+function totalOf({ answer }: LoadedApi<SeriesData>, name: string): number {
+  const sample = answer?.data.result.find(({ metric }) => metric[tag] === name)
+  const [, value = 0] = sample?.value ?? []
+  return Number(value)
+}
 
 /** Where to see the `count` targets that are down. */
 function targetsLink(count: number, { answer }: LoadedApi<TargetsOverview>): string {
   if (count === 0) return 'targets'
   if (count <= (answer?.data.counts.down ?? 0)) return 'targets?health=down'
 
-  // Only a query finds the targets of agents. Its own range ends now, whereas the page's range may end in the past.
+  // Only a query finds the targets of agents. The link sets a range that ends now, because the page's range may end in
+  // the past.
   return `${queryLink('up == 0', 'table')}&g0.range_input=1h`
 }
 
@@ -147,16 +153,16 @@ function healthOf(
   totals: LoadedApi<SeriesData>,
   hive: LoadedApi<AlertCounts>,
 ): Health {
-  const count = <T,>(all: readonly T[], name: keyof T, value: string): number =>
-    all.filter((one) => one[name] === value).length
+  const countWhere = <T,>(items: readonly T[], field: keyof T, value: string): number =>
+    items.filter((item) => item[field] === value).length
   const { up = 0, down: failed = 0, unknown = 0 } = targets.answer?.data.counts ?? {}
   return {
     data: reliabilityOf([alerts.loaded, targets, blindSpots.loaded, sites.loaded, machines.loaded, totals, hive]),
     alerts: alertsOf(alerts),
     rules: {
       total: alerts.rules.length,
-      failing: count(alerts.rules, 'health', 'err'),
-      unevaluated: count(alerts.rules, 'health', 'unknown'),
+      failing: countWhere(alerts.rules, 'health', 'err'),
+      unevaluated: countWhere(alerts.rules, 'health', 'unknown'),
     },
     // The series `up` also has the targets of agents that send by remote write
     targets: {
@@ -166,17 +172,17 @@ function healthOf(
     },
     sites: {
       total: sites.all.length,
-      down: count(sites.all, 'state', 'down'),
-      missing: count(sites.all, 'state', 'no data'),
+      down: countWhere(sites.all, 'state', 'down'),
+      missing: countWhere(sites.all, 'state', 'no data'),
     },
     blindSpots: blindSpots.all.length + blindSpots.omitted,
-    machinesMissing: count(machines.all, 'state', 'missing'),
+    machinesMissing: countWhere(machines.all, 'state', 'missing'),
     nodesUnresponsive: hive.answer?.data.nodesSilent ?? 0,
   }
 }
 
 function reliabilityOf(sources: readonly Loaded<unknown>[]): Health['data'] {
-  const unreliable = sources.filter((one) => one.isWanted && !isReliable(one))
+  const unreliable = sources.filter((source) => source.isWanted && !isReliable(source))
   if (unreliable.length === 0) return 'reliable'
   return unreliable.every(({ state }) => state === 'loading') ? 'loading' : 'uncertain'
 }
@@ -191,9 +197,10 @@ function alertsOf({ firing }: Props['alerts']): Health['alerts'] {
     })
 }
 
-function sumOf(all: readonly WireSeries[]): readonly Point[] {
+/** Adds the series up to one line. */
+function sumOf(seriesList: readonly WireSeries[]): readonly Point[] {
   const byTime = Map.groupBy(
-    all.flatMap(({ values = [] }) => values),
+    seriesList.flatMap(({ values = [] }) => values),
     ([time]) => time,
   )
   return Array.from(byTime, ([time, points]) => [

@@ -14,13 +14,13 @@ export function targetChanges(events: readonly NearbyEvent[]): Change[] {
  * @param starts a burst of starts that are close in time. The `subject` of each is its instance, and `detail` its job.
  */
 function joinedStarts(starts: readonly Change[]): readonly Change[] {
-  const count = new Set(starts.map(({ subject, detail }) => `${subject} ${detail}`)).size
+  const processCount = new Set(starts.map(({ subject, detail }) => `${subject} ${detail}`)).size
   // Repeated starts of one process are a crash loop, whose name must stay visible
-  if (count === 1) return starts
+  if (processCount === 1) return starts
 
   const jobs = [...new Set(starts.map(({ detail }) => detail))].sort()
   const link = jobs.length === 1 ? targetsLink(jobs[0]!) : 'targets'
-  return [{ ...starts[0]!, subject: `${countText(count)} processes`, detail: jobs.join(', '), link }]
+  return [{ ...starts[0]!, subject: `${countText(processCount)} processes`, detail: jobs.join(', '), link }]
 }
 
 const targetsLink = (search: string): string => `targets?${new URLSearchParams({ search }).toString()}`

@@ -20,14 +20,9 @@ export const sparklinesMax = 30
  */
 export function useTrends(expressions: Readonly<Record<string, string>>, range: SampledRange | undefined) {
   const query = combined(expressions)
-  const { step, ...times } = range === undefined ? { step: '' } : timesOfQuery(range)
   const { answer } = useApi<SeriesData>('api/v1/query_range', {
-    liveParameters: {
-      query,
-      step,
-      ...times,
-    },
-    isEnabled: query !== '' && step !== '',
+    liveParameters: { query, ...(range && timesOfQuery(range)) },
+    isEnabled: query !== '' && range !== undefined,
   })
   const byName = Map.groupBy(answer?.data.result ?? [], ({ metric }) => metric[tag])
   return (name: string): readonly WireSeries[] => byName.get(name) ?? []
@@ -61,12 +56,16 @@ export const ShowMore = ({ count, show }: { count: number; show: () => void }) =
   )
 
 /** At most three digits, and no exponent. */
-export const figureText = (value: number): string =>
-  value >= 1000
-    ? shortNumber(value, 3)
-    : value > 0 && value < 0.01
-      ? '<0.01'
-      : String(Number(value.toFixed(value < 1 ? 2 : value < 100 ? 1 : 0)))
+export function figureText(value: number): string {
+  if (value >= 1000) return shortNumber(value, 3)
+  if (value > 0 && value < 0.01) return '<0.01'
+  return String(Number(value.toFixed(decimalsFor(value))))
+}
+
+function decimalsFor(value: number): number {
+  if (value < 1) return 2
+  return value < 100 ? 1 : 0
+}
 
 export const secondsText = (seconds: number): string =>
   seconds < 1 ? `${figureText(seconds * 1000)} ms` : `${figureText(seconds)} s`

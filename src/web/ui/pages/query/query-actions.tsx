@@ -33,7 +33,7 @@ type Props = Readonly<{
 }>
 
 /** The media query under which the style sheet hides the buttons. Their actions then move into the menu. */
-const narrow = '(width < 72rem)'
+const narrowScreen = '(width < 72rem)'
 
 export function Actions({ exprs, showsTree, set, format, remove }: Props) {
   const [dialog, setDialog] = useState<'saved' | 'dashboard' | null>(null)
@@ -42,21 +42,22 @@ export function Actions({ exprs, showsTree, set, format, remove }: Props) {
     dialog === 'dashboard',
     async () => (await import('../../dashboard/editing/add-panel.tsx')).AddPanel,
   )
-  const given = exprs.filter((expr) => expr.trim() !== '')
-  const [expr] = given
-  const edits = editsDashboards(useFlags())
-  const frequent = possible(
+  const nonEmptyExprs = exprs.filter((expr) => expr.trim() !== '')
+  const [expr] = nonEmptyExprs
+  const mayEditDashboards = editsDashboards(useFlags())
+
+  const frequent = availableActions(
     { text: 'Add expression', icon: Plus, act: () => set({ expr: [...exprs, ''] }) },
     { text: 'Saved queries', icon: Bookmark, act: () => setDialog('saved') },
     expr !== undefined &&
-      edits && { text: 'Add to dashboard', icon: LayoutDashboard, act: () => setDialog('dashboard') },
+      mayEditDashboards && { text: 'Add to dashboard', icon: LayoutDashboard, act: () => setDialog('dashboard') },
     expr !== undefined && {
       text: 'Draft an alert',
       icon: BellPlus,
       href: `draft?${new URLSearchParams({ expr }).toString()}`,
     },
   )
-  const rare = possible(
+  const rare = availableActions(
     expr !== undefined && { text: 'Format', icon: WandSparkles, act: format },
     {
       text: `${showsTree ? 'Hide' : 'Show'} query tree`,
@@ -65,6 +66,7 @@ export function Actions({ exprs, showsTree, set, format, remove }: Props) {
     },
     remove !== null && { text: 'Remove panel', icon: Trash2, act: remove },
   )
+
   return (
     <>
       <span class={styles.frequent}>
@@ -78,17 +80,28 @@ export function Actions({ exprs, showsTree, set, format, remove }: Props) {
       </span>
       <Menu label="More actions" button={{ kind: 'plain', icon: Ellipsis }}>
         {(close) =>
-          (matchMedia(narrow).matches ? [...frequent, ...rare] : rare).map(({ text, icon, href, act }) => (
-            <MenuItem key={text} icon={icon} href={href} onClick={() => (close(), act?.())} children={text} />
+          (matchMedia(narrowScreen).matches ? [...frequent, ...rare] : rare).map(({ text, icon, href, act }) => (
+            <MenuItem
+              key={text}
+              icon={icon}
+              href={href}
+              onClick={() => {
+                close()
+                act?.()
+              }}
+              children={text}
+            />
           ))
         }
       </Menu>
       {dialog === 'saved' && Saved !== null && (
         <Saved exprs={exprs} open={(saved) => set({ expr: saved })} close={() => setDialog(null)} />
       )}
-      {dialog === 'dashboard' && AddPanel !== null && <AddPanel exprs={given} close={() => setDialog(null)} />}
+      {dialog === 'dashboard' && AddPanel !== null && <AddPanel exprs={nonEmptyExprs} close={() => setDialog(null)} />}
     </>
   )
 }
 
-const possible = (...actions: readonly (Action | false)[]): Action[] => actions.filter((action) => action !== false)
+/** Drops the entries whose condition is false. */
+const availableActions = (...actions: readonly (Action | false)[]): Action[] =>
+  actions.filter((action) => action !== false)

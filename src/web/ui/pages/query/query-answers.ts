@@ -1,12 +1,12 @@
 // Runs the expressions of a panel, and repeats them if the server is unavailable; the previous results are kept until
 // then.
 import { useEffect, useRef, useState } from 'preact/hooks'
-import { retryAfterMs, callApi, isTransient, messageOf } from '../../server/api.ts'
+import { retryAfterMs, callApi, isTransient, messageOf, type Parameters } from '../../server/api.ts'
 import { nowMs, useClockOffset } from '../../server/clock.ts'
 import { columnOf } from '../../graphs/columns.ts'
 import type { QueryData, WireSeries } from '../../../../../protocols/http/prometheus-responses.ts'
 
-export type Asked = Readonly<{
+export type QueryRequest = Readonly<{
   exprs: readonly string[]
   isRange: boolean
   rangeMs: number
@@ -16,6 +16,8 @@ export type Asked = Readonly<{
   /** Also queries the range that lies this much earlier, for comparison; 0 for no comparison. */
   compareMs: number
 }>
+
+/** The result of one expression. */
 export type Answered = Readonly<{
   expr: string
   series: readonly WireSeries[]
@@ -42,114 +44,131 @@ const linesMax = 1000
 /** More rows need too much memory in a browser. */
 const rowsMax = 50_000
 
-/** Runs again whenever `asked` changes. `isPrevious` is true while the answers still belong to an earlier request. */
-export function useQueries(asked: Asked, { isOff = false } = {}) {
-  const { exprs, isRange, rangeMs, endMs, stepMs: step, compareMs } = asked
+type ResolvedRange = Pick<Answered, 'startMs' | 'rangeStartMs' | 'endMs' | 'stepMs' | 'isRange'>
+
+/** Puts the last point at the end of the range, independent of the step. */
+function resolveRange({ isRange, rangeMs, endMs, stepMs }: QueryRequest): ResolvedRange {
+  const lastPointMs = endMs ?? Math.floor(nowMs() / 1000) * 1000
+  return {
+    startMs: lastPointMs - Math.floor(rangeMs / stepMs) * stepMs,
+    endMs: isRange ? lastPointMs : (endMs ?? nowMs()),
+    stepMs,
+    isRange,
+    rangeStartMs: lastPointMs - rangeMs,
+  }
+}
+
+const seconds = (ms: number): string => String(ms / 1000)
+const isAboutTruncation = (warning: string): boolean => warning.includes('truncated')
+
+async function runExpression(
+  { expr, agoMs }: Pick<Answered, 'expr' | 'agoMs'>,
+  { isRange, rangeMs, endMs, stepMs }: QueryRequest,
+  range: ResolvedRange,
+  signal: AbortSignal,
+): Promise<Answered> {
+  const startMs = range.startMs - agoMs
+  const parameters: Parameters = isRange
+    ? {
+        query: expr,
+        start: seconds(startMs),
+        end: seconds(range.endMs - agoMs),
+        step: seconds(stepMs),
+        limit: String(linesMax),
+        // Asks for Promhive's compact format: one value for each step, without timestamps
+        columns: '1',
+      }
+    : { query: expr, limit: String(rowsMax), ...(endMs !== null && { time: seconds(endMs) }) }
+  const path = isRange ? 'api/v1/query_range' : 'api/v1/query'
+  const { data, warnings, infos, tookMs } = await callApi<QueryData>(path, parameters, signal)
+
+  const isSeries = ['vector', 'matrix', 'columns'].includes(data.resultType)
+  let series = isSeries ? (data.result as readonly WireSeries[]) : []
+  // Prometheus ignores the parameter `columns` and returns a matrix, which is converted to columns here
+  if (isRange && data.resultType === 'matrix') {
+    const pointCount = Math.floor(rangeMs / stepMs) + 1
+    series = series.map((line) =>
+      line.values === undefined ? line : { ...line, column: columnOf(line.values, startMs, stepMs, pointCount) },
+    )
+  }
+
+  return {
+    ...range,
+    agoMs,
+    expr,
+    series,
+    // The result of a scalar or a string is `[time, value]`
+    scalar: isSeries ? null : String(data.result[1]),
+    infos,
+    tookMs,
+    isCut: warnings.some(isAboutTruncation),
+    warnings: warnings.filter((text) => !isAboutTruncation(text)),
+  }
+}
+
+/** Runs again whenever `request` changes. `isPrevious` is true while the answers still belong to an earlier request. */
+export function useQueries(request: QueryRequest, { isOff = false } = {}) {
   const [state, setState] = useState<Readonly<{ answers: readonly Answered[]; problems: readonly string[] }>>({
     answers: [],
     problems: [],
   })
-  const key = JSON.stringify(asked)
-  /** The `key` of the request that gave the current answers; '' if older answers were kept after a failure. */
-  const [answeredKey, setAnsweredKey] = useState('')
+  const key = JSON.stringify(request)
+  /** The `key` of the request that gave the current answers; null if older answers were kept after a failure. */
+  const [answeredKey, setAnsweredKey] = useState<string | null>(null)
   const [isRunning, setRunning] = useState(false)
   /** An increase runs the same queries again. */
-  const [runs, setRuns] = useState(0)
-  const request = useRef<AbortController | null>(null)
+  const [runCount, setRunCount] = useState(0)
+  const runAgain = (): void => setRunCount((count) => count + 1)
+  const latestController = useRef<AbortController | null>(null)
   // The queries also run again if this computer's clock turns out to differ from the server's
-  const offset = useClockOffset()
+  const clockOffsetMs = useClockOffset()
+
   useEffect(() => {
-    const wanted = exprs.filter((expr) => expr.trim() !== '')
-    if (isOff || wanted.length === 0) {
+    const exprs = request.exprs.filter((expr) => expr.trim() !== '')
+    if (isOff || exprs.length === 0) {
       setRunning(false)
       return setState({ answers: [], problems: [] })
     }
-    const own = new AbortController()
-    request.current = own
+
+    const controller = new AbortController()
+    const { signal } = controller
+    latestController.current = controller
     setRunning(true)
-    // The last point is at the end of the range, independent of the step
-    const end = endMs ?? Math.floor(nowMs() / 1000) * 1000
-    const range = {
-      startMs: end - Math.floor(rangeMs / step) * step,
-      endMs: isRange ? end : (endMs ?? nowMs()),
-      stepMs: step,
-      isRange,
-    }
-    /**
-     * Runs one expression. `columns` asks for Promhive's compact format: one value for each step, without timestamps.
-     */
-    const one = async (expr: string, agoMs: number): Promise<Answered> => {
-      const seconds = (ms: number): string => String(ms / 1000)
-      const { data, warnings, infos, tookMs } = isRange
-        ? await callApi<QueryData>(
-            'api/v1/query_range',
-            {
-              query: expr,
-              start: seconds(range.startMs - agoMs),
-              end: seconds(end - agoMs),
-              step: seconds(step),
-              limit: String(linesMax),
-              columns: '1',
-            },
-            own.signal,
-          )
-        : await callApi<QueryData>(
-            'api/v1/query',
-            { query: expr, limit: String(rowsMax), ...(endMs !== null && { time: seconds(endMs) }) },
-            own.signal,
-          )
-      const isCut = warnings.some((text) => text.includes('truncated'))
-      const isSeries = ['vector', 'matrix', 'columns'].includes(data.resultType)
-      const found = isSeries ? (data.result as readonly WireSeries[]) : []
-      // Prometheus ignores the parameter `columns` and returns a matrix, which is converted to columns here
-      const count = Math.floor(rangeMs / step) + 1
-      const series =
-        isRange && data.resultType === 'matrix'
-          ? found.map((one) =>
-              one.values === undefined
-                ? one
-                : { ...one, column: columnOf(one.values, range.startMs - agoMs, step, count) },
-            )
-          : found
-      const scalar = isSeries ? null : String(data.result[1])
-      return {
-        ...range,
-        rangeStartMs: end - rangeMs,
-        agoMs,
-        expr,
-        series,
-        scalar,
-        infos,
-        tookMs,
-        isCut,
-        warnings: isCut ? warnings.filter((text) => !text.includes('truncated')) : warnings,
-      }
-    }
-    const times = isRange && compareMs > 0 ? [0, compareMs] : [0]
-    void Promise.allSettled(times.flatMap((agoMs) => wanted.map((expr) => one(expr, agoMs)))).then((results) => {
-      if (own.signal.aborted) return
-      const failed = results.flatMap((result) => (result.status === 'rejected' ? [result.reason as unknown] : []))
+
+    const range = resolveRange(request)
+    const shiftsMs = request.isRange && request.compareMs > 0 ? [0, request.compareMs] : [0]
+    const runs = shiftsMs.flatMap((agoMs) =>
+      exprs.map((expr) => runExpression({ expr, agoMs }, request, range, signal)),
+    )
+    void Promise.allSettled(runs).then((results) => {
+      if (signal.aborted) return
+
+      const errors = results.flatMap((result) => (result.status === 'rejected' ? [result.reason as unknown] : []))
       const answers = results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []))
-      // Keeps the previous results while the server is unavailable
-      const isKept = answers.length === 0 && failed.some(isTransient)
-      setAnsweredKey(isKept ? '' : key)
-      setState((before) => ({
-        answers: isKept ? before.answers : answers,
-        problems: [...new Set(failed.map((thrown) => messageOf(thrown)))],
+      const isServerUnavailable = errors.some(isTransient)
+      const keepsPrevious = answers.length === 0 && isServerUnavailable
+      setAnsweredKey(keepsPrevious ? null : key)
+      setState((previous) => ({
+        answers: keepsPrevious ? previous.answers : answers,
+        problems: [...new Set(errors.map((thrown) => messageOf(thrown)))],
       }))
       setRunning(false)
-      if (failed.some(isTransient))
-        window.setTimeout(() => own.signal.aborted || setRuns((count) => count + 1), retryAfterMs)
+
+      if (isServerUnavailable)
+        window.setTimeout(() => {
+          if (!signal.aborted) runAgain()
+        }, retryAfterMs)
     })
-    return () => own.abort()
-  }, [key, runs, isOff, offset])
+    return () => controller.abort()
+  }, [key, runCount, isOff, clockOffsetMs])
+
   return {
     ...state,
     isPrevious: state.answers.length > 0 && answeredKey !== key,
     isRunning,
-    again: () => setRuns((count) => count + 1),
+    again: runAgain,
     cancel: () => {
-      request.current?.abort()
+      latestController.current?.abort()
       setRunning(false)
     },
   }

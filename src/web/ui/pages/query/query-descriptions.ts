@@ -96,40 +96,57 @@ export function describePart(part: QueryPart): string {
 
 function descriptionOf(part: QueryPart): string | undefined {
   const { name, text, type } = part
-  if (name === text && type === 'vector') return 'Selects the latest sample of each matching series'
-  if (name === text) return type === 'matrix' ? 'Selects all samples in the range, for each matching series' : undefined
+  const isSelectorOrLiteral = name === text
+  if (isSelectorOrLiteral) {
+    if (type === 'vector') return 'Selects the latest sample of each matching series'
+    return type === 'matrix' ? 'Selects all samples in the range, for each matching series' : undefined
+  }
   if (name.startsWith('[')) return 'A subquery: evaluates its input at each step of the range'
-  const word = name.split(' ')[0]!
-  if (word.endsWith('_over_time')) {
-    const statistic = statistics.get(word.slice(0, -'_over_time'.length))
+
+  // The operation without its modifiers: `sum` of `sum by (job)`
+  const operation = name.split(' ')[0]!
+  if (operation.endsWith('_over_time')) {
+    const statistic = statistics.get(operation.slice(0, -'_over_time'.length))
     if (statistic !== undefined) return `${statistic} of the samples in the range, for each series`
   }
-  return functions.get(word) ?? aggregationText(word, name) ?? operatorText(word, part)
+  return functions.get(operation) ?? aggregationText(operation, name) ?? operatorText(operation, part)
 }
 
-function aggregationText(word: string, name: string): string | undefined {
-  const action = otherAggregations.get(word) ?? statistics.get(word)?.concat(' of the series')
-  const [, kind, labels = ''] = /^\w+ (by|without) \((.*?)\)/.exec(name) ?? []
-  if (action === undefined || kind === undefined) return action
-  if (kind === 'by') return `${action}, for each ${labels.includes(',') ? 'combination' : 'value'} of ${labels}`
+function aggregationText(operation: string, name: string): string | undefined {
+  const action = otherAggregations.get(operation) ?? statistics.get(operation)?.concat(' of the series')
+  const [, modifier, labels = ''] = /^\w+ (by|without) \((.*?)\)/.exec(name) ?? []
+  if (action === undefined || modifier === undefined) return action
+  if (modifier === 'by') return `${action}, for each ${labels.includes(',') ? 'combination' : 'value'} of ${labels}`
   return `${action}, for each combination of all labels${labels === '' ? '' : ` except ${labels}`}`
 }
 
-function operatorText(word: string, { name, text, parts }: QueryPart): string | undefined {
-  // Whether the text is only the operator and one operand, apart from parentheses, as in `-x`
-  const isUnary =
-    name === word && parts.length === 1 && text.replace(/[()]/g, '') === word + parts[0]!.text.replace(/[()]/g, '')
-  if (isUnary && (word === '-' || word === '+')) return word === '-' ? 'Negates each value' : undefined
-  const relation = comparisons.get(word)
-  const action =
-    relation === undefined
-      ? operators.get(word)
-      : name.startsWith(`${word} bool`)
-        ? `Returns 1 where the left side is ${relation} the right side, and otherwise 0`
-        : `Keeps the series where the left side is ${relation} the right side`
-  if (action === undefined || parts.filter(({ type }) => type === 'vector').length < 2) return action
-  const [, kind, labels = ''] = / (on|ignoring) \((.*?)\)/.exec(name) ?? []
-  if (kind === 'on')
+const withoutParentheses = (text: string): string => text.replace(/[()]/g, '')
+
+/** Whether the text is only the operator and one operand, apart from parentheses, as in `-x`. */
+function isUnary(operator: string, { name, text, parts }: QueryPart): boolean {
+  if (name !== operator || parts.length !== 1) return false
+  return withoutParentheses(text) === operator + withoutParentheses(parts[0]!.text)
+}
+
+function binaryOperatorText(operator: string, name: string): string | undefined {
+  const relation = comparisons.get(operator)
+  if (relation === undefined) return operators.get(operator)
+  return name.startsWith(`${operator} bool`)
+    ? `Returns 1 where the left side is ${relation} the right side, and otherwise 0`
+    : `Keeps the series where the left side is ${relation} the right side`
+}
+
+function operatorText(operator: string, part: QueryPart): string | undefined {
+  if (operator === '-' && isUnary(operator, part)) return 'Negates each value'
+  if (operator === '+' && isUnary(operator, part)) return undefined
+
+  const { name, parts } = part
+  const action = binaryOperatorText(operator, name)
+  const matchesSeries = parts.filter(({ type }) => type === 'vector').length >= 2
+  if (action === undefined || !matchesSeries) return action
+
+  const [, modifier, labels = ''] = / (on|ignoring) \((.*?)\)/.exec(name) ?? []
+  if (modifier === 'on')
     return `${action}. ${labels === '' ? 'All series match' : `Series match if they agree in ${labels}`}`
   return `${action}. Series match if they have the same labels${labels === '' ? '' : `, apart from ${labels}`}`
 }

@@ -42,57 +42,54 @@ function OneExpression({ expr, timeMs, range }: { expr: string } & Omit<ExplainP
   )
 }
 
-type Found = Readonly<{ count: number; tookMs: number; labels: readonly (readonly [name: string, values: number])[] }>
-/**
- * The maximum number of series that are loaded just to count them. The exact number of series comes from `count`. These
- * only give the numbers of label values.
- */
+type PartStatistics = Readonly<{
+  seriesCount: number
+  tookMs: number
+  labels: readonly (readonly [name: string, valueCount: number])[]
+}>
+type Vector = Readonly<{ result: readonly WireSeries[] }>
+
+/** At most this many series are loaded to count the values of their labels. The series themselves are all counted. */
 const sampledMax = 500
+const shownLabelsMax = 6
 
 function Part({ part, timeMs }: { part: QueryPart; timeMs: number | null }) {
   const { text, name, type, parts } = part
-  const load = async (signal: AbortSignal): Promise<Found> => {
-    const vector = type === 'matrix' ? `last_over_time(${text})` : text
+  const vectorExpr = type === 'matrix' ? `last_over_time(${text})` : text
+
+  const load = async (signal: AbortSignal): Promise<PartStatistics> => {
     const time: Readonly<Record<string, string>> = timeMs === null ? {} : { time: String(timeMs / 1000) }
-    const count = callApi<{ result: readonly WireSeries[] }>(
-      'api/v1/query',
-      { query: `count(${vector})`, partial_response: 'false', ...time },
-      signal,
-    )
-    const some = callApi<{ result: readonly WireSeries[] }>(
-      'api/v1/query',
-      { query: vector, limit: String(sampledMax), ...time },
-      signal,
-    )
-    const [counted, { data }] = await Promise.all([count, some])
-    return {
-      count: Number(counted.data.result[0]?.value?.[1] ?? 0),
-      tookMs: counted.tookMs,
-      labels: labelsOf(data.result),
-    }
+    const [counted, sampled] = await Promise.all([
+      callApi<Vector>('api/v1/query', { query: `count(${vectorExpr})`, partial_response: 'false', ...time }, signal),
+      callApi<Vector>('api/v1/query', { query: vectorExpr, limit: String(sampledMax), ...time }, signal),
+    ])
+    const [, count = 0] = counted.data.result[0]?.value ?? []
+    return { seriesCount: Number(count), tookMs: counted.tookMs, labels: labelValueCounts(sampled.data.result) }
   }
   // Numbers and strings have no series, so nothing is requested for them
-  const loaded = useLoadState(type === 'scalar' || type === 'string' ? null : `${timeMs} ${text}`, load)
-  const found = loaded.answer
+  const requestKey = type === 'scalar' || type === 'string' ? null : `${timeMs} ${text}`
+  const loaded = useLoadState(requestKey, load)
+  const statistics = loaded.answer
+
   const description = describePart(part)
   return (
     <li>
       <div class={styles.part}>
-        <a href={queryLink(type === 'matrix' ? `last_over_time(${text})` : text, 'table')} title={text}>
+        <a href={queryLink(vectorExpr, 'table')} title={text}>
           <code class="name">{name}</code>
         </a>
-        {found !== null && (
+        {statistics !== null && (
           <>
-            <State of={found.count === 0 ? 'bad' : 'good'} isBadge>
-              {found.count === 0 ? 'No series' : `${countText(found.count)} series`}
+            <State of={statistics.seriesCount === 0 ? 'bad' : 'good'} isBadge>
+              {statistics.seriesCount === 0 ? 'No series' : `${countText(statistics.seriesCount)} series`}
             </State>
             <span class={styles.labels}>
-              {found.labels.slice(0, 6).map(([label, values]) => (
+              {statistics.labels.slice(0, shownLabelsMax).map(([label, valueCount]) => (
                 <span key={label}>
-                  <b>{label}</b>: {values} {values === 1 ? 'value' : 'values'}
+                  <b>{label}</b>: {valueCount} {valueCount === 1 ? 'value' : 'values'}
                 </span>
               ))}
-              <span>took {durationText(found.tookMs)}</span>
+              <span>took {durationText(statistics.tookMs)}</span>
             </span>
           </>
         )}
@@ -111,5 +108,5 @@ function Part({ part, timeMs }: { part: QueryPart; timeMs: number | null }) {
 }
 
 /** The number of values of each label, the labels that distinguish most series first. */
-const labelsOf = (series: readonly WireSeries[]): ReturnType<typeof valueCounts> =>
+const labelValueCounts = (series: readonly WireSeries[]): ReturnType<typeof valueCounts> =>
   valueCounts(series.map(({ metric }) => metric)).filter(([name]) => name !== '__name__')

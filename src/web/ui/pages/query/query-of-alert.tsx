@@ -11,34 +11,34 @@ import { useApi } from '../../server/load.ts'
 import { countText } from '../../text.ts'
 
 const shownMax = 3
-const days = 30
+const lookbackDays = 30
+const daySeconds = 86_400
 
 export function OfAlert({ expr }: { expr: string }) {
-  const groups =
-    useApi<RulesData>('api/v1/rules', { parameters: { type: 'alert', exclude_alerts: 'true' } }).answer?.data.groups ??
-    []
-  const names = [
-    ...new Set(groups.flatMap((group) => group.rules).flatMap(({ query, name }) => (query === expr ? [name] : []))),
-  ]
-  const search = `{alertname=~${JSON.stringify(names.map(escapedRegex).join('|'))}}`
+  const { answer } = useApi<RulesData>('api/v1/rules', { parameters: { type: 'alert', exclude_alerts: 'true' } })
+  const rules = (answer?.data.groups ?? []).flatMap((group) => group.rules)
+  const alertNames = [...new Set(rules.filter(({ query }) => query === expr).map(({ name }) => name))]
+
+  const search = `{alertname=~${JSON.stringify(alertNames.map(escapedRegex).join('|'))}}`
   const now = useNow(30_000)
-  const start = String(Math.floor(now / 1000) - days * 86_400)
+  const start = String(Math.floor(now / 1000) - lookbackDays * daySeconds)
   const filter = { 'match[]': search, state: ['firing', 'resolved'] }
   const list = useApi<IncidentList>(incidentsApi, {
     parameters: filter,
     liveParameters: { start },
-    isEnabled: names.length > 0,
+    isEnabled: alertNames.length > 0,
   }).answer?.data
   if (list === undefined) return null
+
   // An incident is one occurrence of an alert. Its `endMs` is null while it lasts
   const firingFirst = list.incidents.toSorted((a, b) => Number(a.endMs !== null) - Number(b.endMs !== null))
   return (
     <>
       <Notice kind="info">
-        The alert <b class="name">{names.join(', ')}</b> has this expression.{' '}
-        {list.total === 0 && `It has no incidents in the last ${days} days.`}
+        The alert <b class="name">{alertNames.join(', ')}</b> has this expression.{' '}
+        {list.total === 0 && `It has no incidents in the last ${lookbackDays} days.`}
         {list.total > shownMax && (
-          <a href={listLink({ search, last: `${days}d` })}>All {countText(list.total)} incidents</a>
+          <a href={listLink({ search, last: `${lookbackDays}d` })}>All {countText(list.total)} incidents</a>
         )}
       </Notice>
       <IncidentRows incidents={firingFirst.slice(0, shownMax)} now={now} />

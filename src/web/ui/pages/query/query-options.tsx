@@ -30,25 +30,35 @@ const comparisons = [
   ['1w', '1 week earlier'],
 ] as const
 
+/** For changes of the display, which the browser's back button should skip. */
+const replacesHistoryEntry = true
+
 export function GraphOptions({ read, set }: Props) {
   const isStacked = isStackedIn(read)
   const lowest = lowestOf(read)
-  const compare = read('compare')
+  const comparison = read('compare')
   const showsExemplars = read('show_exemplars') === '1'
-  const changed = [
+  const changedCount = [
     isStacked,
     lowest !== null,
-    compare !== '',
+    comparison !== '',
     showsExemplars,
     resolutionText(readResolution(read)) !== '',
   ].filter(Boolean).length
-  const text = [<span class={styles.text}>Options</span>, changed > 0 && <b class={styles.count}>{changed}</b>]
+  // The URL may have a duration that is not among the usual choices
+  const comparisonOptions = comparisons.some(([ago]) => ago === comparison)
+    ? comparisons
+    : [...comparisons, [comparison, `${comparison} earlier`] as const]
+  const buttonText = [
+    <span class={styles.text}>Options</span>,
+    changedCount > 0 && <b class={styles.count}>{changedCount}</b>,
+  ]
   return (
     <Dropdown
       label="Graph options"
       align="end"
       button={{ icon: SlidersHorizontal, 'aria-label': 'Graph options' }}
-      text={text}
+      text={buttonText}
     >
       {() => (
         <div class={styles.options}>
@@ -58,7 +68,10 @@ export function GraphOptions({ read, set }: Props) {
               label="Display"
               value={isStacked ? 'stacked' : 'lines'}
               choose={(mode) =>
-                set({ stacked: null, display_mode: mode, ...(mode === 'stacked' && { compare: null }) }, true)
+                set(
+                  { stacked: null, display_mode: mode, ...(mode === 'stacked' && { compare: null }) },
+                  replacesHistoryEntry,
+                )
               }
               options={[
                 ['lines', 'Lines'],
@@ -70,20 +83,16 @@ export function GraphOptions({ read, set }: Props) {
           <label>
             Compare with
             <Choice
-              value={compare}
-              choose={(ago) => set({ compare: ago || null }, true)}
-              options={
-                comparisons.some(([ago]) => ago === compare)
-                  ? comparisons
-                  : [...comparisons, [compare, `${compare} earlier`]]
-              }
+              value={comparison}
+              choose={(ago) => set({ compare: ago || null }, replacesHistoryEntry)}
+              options={comparisonOptions}
             />
           </label>
           <label class={styles.check}>
             <input
               type="checkbox"
               checked={lowest !== null}
-              onChange={() => set({ y_axis_min: lowest === null ? '0' : null }, true)}
+              onChange={() => set({ y_axis_min: lowest === null ? '0' : null }, replacesHistoryEntry)}
             />
             Start the Y axis at {lowest ?? 0}
           </label>
@@ -91,7 +100,7 @@ export function GraphOptions({ read, set }: Props) {
             <input
               type="checkbox"
               checked={showsExemplars}
-              onChange={() => set({ show_exemplars: showsExemplars ? '0' : '1' }, true)}
+              onChange={() => set({ show_exemplars: showsExemplars ? '0' : '1' }, replacesHistoryEntry)}
             />
             Show exemplars
           </label>
@@ -101,7 +110,7 @@ export function GraphOptions({ read, set }: Props) {
   )
 }
 
-/** A number of points, or a fixed step. */
+/** The choice between a density of points and a fixed step. */
 function Resolution({ read, set }: Props) {
   const resolution = readResolution(read)
   /** Null while the field shows the step of the address. */

@@ -1,7 +1,7 @@
 // One panel of /query: its expressions, time range and results.
 //
-// The panel's state is in the URL. `exprs` are the expressions there, whose results are shown. `typed` are those in the
-// editors, which running writes into the URL.
+// The panel's state is in the URL. `exprs` are the expressions in the URL, whose results are shown. `typed` are the
+// texts in the editors. Running a query writes `typed` into the URL.
 import { ChartLine, CircleStop, ListTree, Play, Table2, X } from 'lucide'
 import type { ComponentProps } from 'preact'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
@@ -23,7 +23,7 @@ import { rangeBetween, useCarriedRange } from '../../time/range.ts'
 import { InstantPicker } from '../../time/instant-picker.tsx'
 import { TimePicker } from '../../time/time-picker.tsx'
 import { Actions } from './query-actions.tsx'
-import { useQueries, type Asked } from './query-answers.ts'
+import { useQueries, type QueryRequest } from './query-answers.ts'
 import type { ExplainProps } from './query-explain.tsx'
 import { GraphOptions, isStackedIn, lowestOf } from './query-options.tsx'
 import { defaultRange, queriedTimes, rangeValues, readRange, type PanelValues } from './query-range.ts'
@@ -40,7 +40,10 @@ const tabs = [
   ['explain', 'Explain', ListTree],
 ] as const
 type Tab = (typeof tabs)[number][0]
-const letterOf = (index: number): string => String.fromCharCode(65 + (index % 26))
+
+const letters = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ'
+/** The letter that names an expression in a panel with several. */
+const letterOf = (index: number): string => letters[index % letters.length]!
 
 type PanelProps = {
   parameters: URLSearchParams
@@ -58,16 +61,24 @@ type PanelProps = {
  */
 function tabOf(text: string, isEmpty: boolean): Tab {
   if (text === '1') return 'table'
-  return tabs.find(([tab]) => tab === text)?.[0] ?? (text === '' && isEmpty ? 'table' : 'graph')
+  if (text === '') return isEmpty ? 'table' : 'graph'
+  return tabs.map(([tab]) => tab).find((tab) => tab === text) ?? 'graph'
+}
+
+async function formatQuery(query: string): Promise<string> {
+  if (query.trim() === '') return ''
+  const { data } = await callApi<string>('api/v1/format_query', { query })
+  return data
 }
 
 export function Panel({ parameters, prefix, set, remove }: PanelProps) {
   const read = (name: string): string => parameters.get(prefix + name) ?? ''
-  const all = parameters.getAll(`${prefix}expr`)
-  const exprs = all.length === 0 ? [''] : all
+  const exprsInUrl = parameters.getAll(`${prefix}expr`)
+  // A panel always has at least one editor
+  const exprs = exprsInUrl.length === 0 ? [''] : exprsInUrl
   const isEmpty = exprs.every((expr) => expr.trim() === '')
   const tab = tabOf(read('tab'), isEmpty)
-  const { typed, version, write, replace, submit } = useTypedExpressions(prefix, exprs)
+  const { typed, version, editExpression, replace, submit } = useTypedExpressions(prefix, exprs)
 
   // Without a range in the URL, the one chosen on a previous page is carried over. Null if there is neither
   const [chosenRange, setRange] = useCarriedRange(readRange(read), (next, isReplaced) =>
@@ -75,21 +86,22 @@ export function Panel({ parameters, prefix, set, remove }: PanelProps) {
   )
   const range = chosenRange ?? defaultRange
   /** Counts repeated runs of the same expressions, so that each moves a relative range to the present. */
-  const [runs, setRuns] = useState(0)
+  const [runCount, setRunCount] = useState(0)
+  const clockOffsetMs = useClockOffset()
   // Memoized, because a range such as Today grows with the clock, and would start a query at each rendering. An `endMs`
   // of null means the time of the request
   const { rangeMs, endMs } = useMemo(
     () => queriedTimes(range, tab === 'graph', nowMs()),
-    [range.from, range.to, tab, exprs.join(), runs, useClockOffset()],
+    [range.from, range.to, tab, exprs.join(), runCount, clockOffsetMs],
   )
   const stepMs = stepOf(readResolution(read), rangeMs)
   // The range as a dashboard asks for it: aligned to the step
   const dashboardRange = useMemo(() => {
     const lastMs = Math.floor((endMs ?? nowMs()) / stepMs) * stepMs
     return { startMs: lastMs - Math.floor(rangeMs / stepMs) * stepMs, endMs: lastMs, stepMs }
-  }, [rangeMs, endMs, stepMs, runs])
+  }, [rangeMs, endMs, stepMs, runCount])
 
-  const asked: Asked = {
+  const request: QueryRequest = {
     exprs,
     isRange: tab === 'graph',
     rangeMs,
@@ -97,16 +109,18 @@ export function Panel({ parameters, prefix, set, remove }: PanelProps) {
     stepMs,
     compareMs: readDuration(read('compare')) ?? 0,
   }
-  // Sends the queries whenever `asked` changes, except on the Explain tab
-  const queries = useQueries(asked, { isOff: tab === 'explain' })
+  // Sends the queries whenever `request` changes, except on the Explain tab
+  const queries = useQueries(request, { isOff: tab === 'explain' })
   const isAnswered = queries.answers.length > 0 || queries.problems.length > 0
+  const hasSucceeded = isAnswered && queries.problems.length === 0 && tab !== 'explain'
+  const resultSummary = hasSucceeded ? answeredText(queries) : ''
 
   /** Changed expressions run by being written into the URL. Unchanged ones must be requested again explicitly. */
   const run = (): void => {
-    const { wanted, isChanged } = submit()
-    if (isOn('history')) for (const expr of wanted) noteQuery(expr)
-    if (isChanged) return set({ expr: wanted, tab })
-    setRuns(runs + 1)
+    const { submitted, isChanged } = submit()
+    if (isOn('history')) for (const expr of submitted) noteQuery(expr)
+    if (isChanged) return set({ expr: submitted, tab })
+    setRunCount(runCount + 1)
     queries.again()
   }
 
@@ -114,11 +128,7 @@ export function Panel({ parameters, prefix, set, remove }: PanelProps) {
   const showsTree = read('show_tree') === '1'
   const format = (): void => {
     setFormatError('')
-    Promise.all(
-      typed.map(async (query) =>
-        query.trim() === '' ? '' : (await callApi<string>('api/v1/format_query', { query })).data,
-      ),
-    ).then(replace, (thrown: unknown) => setFormatError(messageOf(thrown)))
+    Promise.all(typed.map(formatQuery)).then(replace, (thrown: unknown) => setFormatError(messageOf(thrown)))
   }
 
   return (
@@ -130,7 +140,7 @@ export function Panel({ parameters, prefix, set, remove }: PanelProps) {
             <Expression
               text={text}
               version={version}
-              set={(next) => write(i, next)}
+              set={(next) => editExpression(i, next)}
               run={run}
               cancel={queries.cancel}
               wantsEditor={isEmpty || isAnswered || tab === 'explain'}
@@ -165,25 +175,21 @@ export function Panel({ parameters, prefix, set, remove }: PanelProps) {
       <div class={styles.views}>
         <Segments label="Show as" isTabs value={tab} choose={(next) => set({ tab: next })} options={tabs} />
         <span class={styles.status} aria-live="polite">
-          {queries.isRunning
-            ? 'Running …'
-            : isAnswered && queries.problems.length === 0 && tab !== 'explain'
-              ? answeredText(queries)
-              : ''}
+          {queries.isRunning ? 'Running …' : resultSummary}
         </span>
         {tab === 'graph' && <GraphOptions read={read} set={set} />}
       </div>
       <Problem text={formatError} />
-      {queries.problems.length > 0 && <Variables {...asked} set={(expr) => set({ expr, tab })} />}
+      {queries.problems.length > 0 && <Variables {...request} set={(expr) => set({ expr, tab })} />}
       {queries.problems.map((text) => (
         <Problem key={text} text={text.replace(/^invalid parameter "query": /, '')} />
       ))}
       {queries.isPrevious && <Previous what="results" />}
       {tab === 'explain' ? (
-        <Explained exprs={exprs} timeMs={asked.endMs} range={dashboardRange} />
+        <LazyExplain exprs={exprs} timeMs={request.endMs} range={dashboardRange} />
       ) : (
         <Results
-          isRange={asked.isRange}
+          isRange={request.isRange}
           answers={queries.answers}
           isStacked={isStackedIn(read)}
           lowest={lowestOf(read)}
@@ -196,7 +202,7 @@ export function Panel({ parameters, prefix, set, remove }: PanelProps) {
       {showsTree && tab !== 'explain' && !isEmpty && (
         <>
           <h2>Query tree</h2>
-          <Explained exprs={exprs} timeMs={range.to === 'now' ? null : endMs} />
+          <LazyExplain exprs={exprs} timeMs={range.to === 'now' ? null : endMs} />
         </>
       )}
       {isEmpty && <Start open={(expr) => set({ expr, tab })} />}
@@ -204,15 +210,18 @@ export function Panel({ parameters, prefix, set, remove }: PanelProps) {
   )
 }
 
+/** Joins a panel's expressions to one text, which can be compared and stored. */
+const separator = '\0'
+
 /**
  * The expressions as the user has typed them, which are kept as a draft until they run.
- * @param exprs those in the URL.
+ * @param exprs the expressions in the URL.
  */
 function useTypedExpressions(prefix: string, exprs: readonly string[]) {
-  const inUrl = exprs.join('\0')
+  const inUrl = exprs.join(separator)
   /** The key of the draft that belongs to these expressions in this panel. */
   const draftKey = `${prefix}${inUrl}`
-  const [typed, setTyped] = useState<readonly string[]>(() => draft(draftKey)?.split('\0') ?? exprs)
+  const [typed, setTyped] = useState<readonly string[]>(() => draft(draftKey)?.split(separator) ?? exprs)
   /** An increase makes the editors take over `typed`. */
   const [version, setVersion] = useState(0)
   /**
@@ -224,14 +233,14 @@ function useTypedExpressions(prefix: string, exprs: readonly string[]) {
   const latest = useRef(typed)
   latest.current = typed
 
-  const write = (at: number, text: string): void => {
-    latest.current = latest.current.with(at, text)
+  const editExpression = (index: number, text: string): void => {
+    latest.current = latest.current.with(index, text)
     setTyped(latest.current)
-    const all = latest.current.join('\0')
-    keepDraft(draftKey, all === inUrl ? null : all)
+    const joined = latest.current.join(separator)
+    keepDraft(draftKey, joined === inUrl ? null : joined)
   }
 
-  /** Also replaces the text in the editors. */
+  /** Replaces all expressions, and makes the editors show the new texts. */
   const replace = (texts: readonly string[]): void => {
     setTyped(texts)
     setVersion((count) => count + 1)
@@ -242,20 +251,21 @@ function useTypedExpressions(prefix: string, exprs: readonly string[]) {
     if (lastWritten.current === inUrl) return
     lastWritten.current = inUrl
     const unsent = isFromHistory() ? draft(draftKey) : null
-    replace(unsent?.split('\0') ?? exprs)
+    replace(unsent?.split(separator) ?? exprs)
   }, [inUrl])
 
   /** Ends the draft. If the expressions have changed, the caller must write them into the URL. */
-  const submit = (): Readonly<{ wanted: readonly string[]; isChanged: boolean }> => {
-    const wanted = latest.current
-    const isChanged = wanted.join('\0') !== inUrl
+  const submit = (): Readonly<{ submitted: readonly string[]; isChanged: boolean }> => {
+    const submitted = latest.current
+    const joined = submitted.join(separator)
+    const isChanged = joined !== inUrl
     if (isChanged) {
-      lastWritten.current = wanted.join('\0')
+      lastWritten.current = joined
       keepDraft(draftKey, null)
     }
-    return { wanted, isChanged }
+    return { submitted, isChanged }
   }
-  return { typed, version, write, replace, submit }
+  return { typed, version, editExpression, replace, submit }
 }
 
 /** A notice about dashboard variables such as `$job` in a failed query. Its code is loaded only if there is a `$`. */
@@ -265,7 +275,7 @@ function Variables(props: ComponentProps<typeof DashboardVariables>) {
   return Notice === null ? null : <Notice {...props} />
 }
 
-function Explained(props: ExplainProps) {
+function LazyExplain(props: ExplainProps) {
   const Explain = useLater(async () => (await import('./query-explain.tsx')).Explain)
   return (
     Explain !== null && (
@@ -277,8 +287,10 @@ function Explained(props: ExplainProps) {
 }
 
 function answeredText({ answers }: ReturnType<typeof useQueries>): string {
-  const series = answers.reduce((sum, one) => sum + one.series.length + (one.scalar === null ? 0 : 1), 0)
+  // A scalar counts as one series
+  const seriesCount = answers.reduce((sum, { series, scalar }) => sum + series.length + (scalar === null ? 0 : 1), 0)
   const tookText = durationText(Math.max(0, largest(answers.map(({ tookMs }) => tookMs))))
   const [first] = answers
-  return `${countText(series)} series in ${tookText}${first?.isRange === true ? ` · step ${durationText(first.stepMs)}` : ''}`
+  const stepText = first?.isRange === true ? ` · step ${durationText(first.stepMs)}` : ''
+  return `${countText(seriesCount)} series in ${tookText}${stepText}`
 }

@@ -6,7 +6,7 @@
 import type { PlanNode, QueryPlan, Transfer } from '../../../../../protocols/http/query-plan.ts'
 import { useApi } from '../../server/load.ts'
 import { timesOfQuery, type SampledRange } from '../../graphs/sampled-range.ts'
-import { State } from '../../design/state.tsx'
+import { State, type StateKind } from '../../design/state.tsx'
 import { countText } from '../../text.ts'
 import styles from './query-tree.module.css'
 import { bytesText } from '../../parts/bytes-text.ts'
@@ -49,7 +49,7 @@ const matcherLengthMax = 80
 function NarrowedSelectors({ root }: { root: PlanNode }) {
   return (
     <>
-      {nodesOf(root).map(
+      {flattenPlan(root).map(
         ({ operation, narrowedBy }, i) =>
           narrowedBy !== undefined && (
             <p key={i} class="hint small">
@@ -65,7 +65,7 @@ function NarrowedSelectors({ root }: { root: PlanNode }) {
   )
 }
 
-const nodesOf = (node: PlanNode): PlanNode[] => [node, ...node.inputs.flatMap(nodesOf)]
+const flattenPlan = (node: PlanNode): PlanNode[] => [node, ...node.inputs.flatMap(flattenPlan)]
 
 export type GraphRange = Pick<SampledRange, 'startMs' | 'endMs' | 'stepMs'>
 
@@ -78,22 +78,31 @@ export function StepReuse({ expr, range }: { expr: string; range: GraphRange }) 
 }
 
 function reuseText(reuse: QueryPlan['reuse']): string {
-  const never = 'On a dashboard, each refresh evaluates all steps'
-  const usually = 'On a dashboard, a refresh evaluates only the steps that are new or have changed.'
-  if (reuse === undefined) return `${never}, because their reuse is turned off on this server.`
+  const noReuseText = 'On a dashboard, each refresh evaluates all steps'
+  const usualReuseText = 'On a dashboard, a refresh evaluates only the steps that are new or have changed.'
+  if (reuse === undefined) return `${noReuseText}, because their reuse is turned off on this server.`
 
   const { steps, reusableSteps, reason, isTemporary = false } = reuse
   if (reason === undefined)
-    return `${usually} Now ${countText(reusableSteps)} of ${countText(steps)} steps can be reused.`
-  return isTemporary ? `${usually} Now none can be reused, because ${reason}.` : `${never}, because ${reason}.`
+    return `${usualReuseText} Now ${countText(reusableSteps)} of ${countText(steps)} steps can be reused.`
+  return isTemporary
+    ? `${usualReuseText} Now none can be reused, because ${reason}.`
+    : `${noReuseText}, because ${reason}.`
 }
 
-function Operation({ node: { operation, runsOn, inputs, toShards, toCoordinator, reason } }: { node: PlanNode }) {
+/** Highlights an operation that has a `reason` why it cannot run on the shards. */
+function colorOf({ runsOn, reason }: PlanNode): StateKind {
+  if (runsOn === 'shards') return 'good'
+  return reason === undefined ? 'off' : 'waiting'
+}
+
+function Operation({ node }: { node: PlanNode }) {
+  const { operation, runsOn, inputs, toShards, toCoordinator, reason } = node
   return (
     <li>
       <div class={styles.part}>
         <code class="name">{operation}</code>
-        <State of={runsOn === 'shards' ? 'good' : reason === undefined ? 'off' : 'waiting'}>{runsOn}</State>
+        <State of={colorOf(node)}>{runsOn}</State>
         {toShards !== undefined && <span class="quiet small">receives {transferText(toShards)}</span>}
         {toCoordinator !== undefined && <span class="quiet small">returns {transferText(toCoordinator)}</span>}
         {reason !== undefined && <span class="quiet small">because {reason}</span>}

@@ -8,19 +8,28 @@ export type PanelValues = Readonly<Record<string, string | readonly string[] | n
 
 export const defaultRange: TimeRange = { from: 'now-1h', to: 'now' }
 
-/** Null if the panel has no range. @param read returns a parameter of the panel, or ''. */
+/**
+ * Null if the panel has no range.
+ * @param read returns a parameter of the panel, or ''.
+ */
 export function readRange(read: (name: string) => string): TimeRange | null {
   if (read('from') !== '') return { from: read('from'), to: read('to') || 'now' }
+
   const end = read('end_input') || read('moment_input')
   if (end === '' && read('range_input') === '') return null
+
+  // The end is in UTC, with or without the `Z`
   const parsedMs = Date.parse(end.endsWith('Z') ? end : `${end}Z`)
   const endMs = Number.isNaN(parsedMs) ? null : parsedMs
   return rangeOfLength(read('range_input'), endMs) ?? rangeOfLength('1h', endMs)
 }
 
-/** The length of a range that ends now, as it is written; undefined for other ranges. */
-const lengthOf = ({ from, to }: TimeRange): string | undefined =>
-  to === 'now' ? /^now-([1-9]\d*[smhdw])$/.exec(from)?.[1] : undefined
+/** `1h` for the range from `now-1h` to `now`; undefined for a range of any other form. */
+function relativeLength({ from, to }: TimeRange): string | undefined {
+  if (to !== 'now') return undefined
+  const [, length] = /^now-([1-9]\d*[smhdw])$/.exec(from) ?? []
+  return length
+}
 
 /** Both ends in whole seconds, as Prometheus' parameters have them. */
 function endsOf(range: TimeRange, nowMs: number): readonly [startMs: number, endMs: number] {
@@ -33,13 +42,14 @@ export const fixedRange = (range: TimeRange, nowMs: number): TimeRange => rangeB
 /** The parameters for a range. `moment_input` is an older name for the end, which is removed. */
 export function rangeValues(range: TimeRange, nowMs: number): PanelValues {
   const [startMs, endMs] = endsOf(range, nowMs)
-  const length = lengthOf(range)
-  const needsEnds = length === undefined && (range.from.startsWith('now') || range.to.startsWith('now'))
+  const length = relativeLength(range)
+  const isRelative = range.from.startsWith('now') || range.to.startsWith('now')
+  const needsFromAndTo = isRelative && length === undefined
   return {
     range_input: length ?? durationOf(endMs - startMs),
     end_input: range.to === 'now' ? null : inputTime(endMs),
     moment_input: null,
-    ...(needsEnds ? range : { from: null, to: null }),
+    ...(needsFromAndTo ? range : { from: null, to: null }),
   }
 }
 
@@ -53,6 +63,6 @@ export function queriedTimes(
   nowMs: number,
 ): Readonly<{ rangeMs: number; endMs: number | null }> {
   const [startMs, endMs] = endsOf(range, nowMs)
-  const followsClock = isGraph ? lengthOf(range) !== undefined : range.to === 'now'
+  const followsClock = isGraph ? relativeLength(range) !== undefined : range.to === 'now'
   return { rangeMs: endMs - startMs, endMs: followsClock ? null : endMs }
 }

@@ -39,11 +39,11 @@ export function Results(props: {
 
   const unit = useUnit(isRange ? [...new Set(answers.map(({ expr }) => expr))] : [])
   const first = answers[0]
-  const unshifted = answers.filter(({ agoMs }) => agoMs === 0)
+  const currentAnswers = answers.filter(({ agoMs }) => agoMs === 0)
   if (first === undefined) return null
   return (
     <>
-      {unshifted.map((answer) => (
+      {currentAnswers.map((answer) => (
         <Remarks key={answer.expr} answer={answer} />
       ))}
       {lines.length > 0 && Graph !== null && (
@@ -59,13 +59,13 @@ export function Results(props: {
           unit={unit}
         />
       )}
-      {unshifted.map((answer) => (
-        <OtherResults key={answer.expr} answer={answer} zoom={zoom} isNamed={unshifted.length > 1} Table={Table} />
+      {currentAnswers.map((answer) => (
+        <OtherResults key={answer.expr} answer={answer} zoom={zoom} isNamed={currentAnswers.length > 1} Table={Table} />
       ))}
       {showsExemplars &&
         first.isRange &&
         Exemplars !== null &&
-        unshifted.map((answer) => <Exemplars key={answer.expr} answer={answer} />)}
+        currentAnswers.map((answer) => <Exemplars key={answer.expr} answer={answer} />)}
       {!first.isRange && <p class="hint small">Evaluated at {timeText(first.endMs)}</p>}
     </>
   )
@@ -101,11 +101,12 @@ function TruncationNotice({ expr, timeMs, shown }: { expr: string; timeMs: numbe
       time: String(timeMs / 1000),
     },
   })
-  const count = answer === null ? 'the' : countText(Number(answer.data.result[0]?.value?.[1] ?? shown))
+  const [, total = shown] = answer?.data.result[0]?.value ?? []
+  const totalText = answer === null ? 'the' : countText(Number(total))
   return (
     <Notice>
-      Showing {countText(shown)} of {count} series. Use <code>topk(10, …)</code> or <code>sum by (…) (…)</code> to get
-      fewer.
+      Showing {countText(shown)} of {totalText} series. Use <code>topk(10, …)</code> or <code>sum by (…) (…)</code> to
+      get fewer.
     </Notice>
   )
 }
@@ -121,7 +122,10 @@ function NoData({ expr, timeMs, gaps }: { expr: string; timeMs: number; gaps: re
   )
 }
 
-/** Displays results other than lines. */
+/** Finds the functions and aggregations that determine the order of their results. */
+const sortingOperation = /\b(sort\w*\s*\(|topk\b|bottomk\b)/i
+
+/** Displays results other than lines. With `isNamed`, a table has its expression as a caption. */
 function OtherResults({
   answer,
   zoom,
@@ -136,36 +140,40 @@ function OtherResults({
   const { series, scalar, isRange, expr } = answer
   if (scalar !== null) return <p class={styles.scalar}>{scalar}</p>
   if (series.length === 0) return null
-  if (isRange)
-    return series.some(({ histograms }) => histograms !== undefined) ? <Heat answer={answer} zoom={zoom} /> : null
+  if (isRange) {
+    const hasHistograms = series.some(({ histograms }) => histograms !== undefined)
+    return hasHistograms ? <LazyHeatMap answer={answer} zoom={zoom} /> : null
+  }
+
   const histograms = series.filter(({ histogram }) => histogram !== undefined)
   return (
     <>
       {isNamed && <pre class={styles.expression}>{expr}</pre>}
-      {Table !== null && (
-        <Table key={expr} series={series} isOrdered={/\b(sort\w*\s*\(|topk\b|bottomk\b)/i.test(expr)} />
-      )}
-      {histograms.length > 0 && <Bars series={histograms} />}
+      {Table !== null && <Table key={expr} series={series} isOrdered={sortingOperation.test(expr)} />}
+      {histograms.length > 0 && <LazyBuckets series={histograms} />}
     </>
   )
 }
 
-function Bars(props: { series: readonly WireSeries[] }) {
+function LazyBuckets(props: { series: readonly WireSeries[] }) {
   const Buckets = useLater(async () => (await import('../../graphs/buckets.tsx')).Buckets)
   return Buckets === null ? null : <Buckets {...props} />
 }
 
-/** Loaded if there are histograms. */
-function Heat(props: { answer: Answered; zoom: Zoom }) {
+function LazyHeatMap(props: { answer: Answered; zoom: Zoom }) {
   const HeatMap = useLater(async () => (await import('../../graphs/heat-map.tsx')).HeatMap)
   return HeatMap !== null && <HeatMap {...props} />
 }
 
+/** With several expressions, these letters show which one a line belongs to. */
+const letters = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ'
+
+/** A series of floats has a `column`, with a value for each step. Series with only histograms get no line. */
 function linesOf(answers: readonly Answered[]): Line[] {
   const exprs = [...new Set(answers.map(({ expr }) => expr))]
   return answers.flatMap(({ expr, series, isRange, agoMs }) => {
     if (!isRange) return []
-    const letter = exprs.length > 1 ? 'ABCDEFGHIJKLMNOPQRSTUVWXYZ'[exprs.indexOf(expr) % 26]! : ''
+    const letter = exprs.length > 1 ? letters[exprs.indexOf(expr) % letters.length]! : ''
     return series.flatMap(({ metric, column }) => (column === undefined ? [] : [{ metric, letter, agoMs, column }]))
   })
 }

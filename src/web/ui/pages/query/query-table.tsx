@@ -14,10 +14,13 @@ import { valueText } from './query-value.ts'
 import type { WireSeries } from '../../../../../protocols/http/prometheus-responses.ts'
 
 /** Names of series, which are formatted on demand: of ten thousand rows, forty are visible. */
-const names = new WeakMap<WireSeries, string>()
+const cachedNames = new WeakMap<WireSeries, string>()
 function nameOf(series: WireSeries): string {
-  let name = names.get(series)
-  if (name === undefined) names.set(series, (name = seriesText(series.metric)))
+  let name = cachedNames.get(series)
+  if (name === undefined) {
+    name = seriesText(series.metric)
+    cachedNames.set(series, name)
+  }
   return name
 }
 
@@ -29,53 +32,72 @@ const presortedMax = 2_000
 /** The room that a column for a label needs, and the room that the rest of the page takes. */
 const labelPx = 150
 const restPx = 450
+/** Only the first series are examined for the order of labels. */
+const sampledSeriesMax = 1000
+/** The width of a label's column is proportional to its longest text, up to this length, plus some padding. */
+const labelCharsMax = 60
+const paddingChars = 6
 
 /** @param isOrdered whether the expression determines the order of its series. */
 export function ResultTable({ series, isOrdered }: { series: readonly WireSeries[]; isOrdered: boolean }) {
   const [filter, setFilter] = useState('')
   const [chosenOrder, setOrder] = useState<Order | null>(null)
   // Null keeps the order of the response
-  const order: Order | null =
-    chosenOrder ?? (isOrdered || series.length > presortedMax ? null : { by: 'series', direction: 'up' })
+  const defaultOrder: Order | null =
+    isOrdered || series.length > presortedMax ? null : { by: 'series', direction: 'up' }
+  const order = chosenOrder ?? defaultOrder
   const rows = useMemo(
-    () => sorted(filter === '' ? series : series.filter((one) => matches(filter, nameOf(one))), order),
+    () => sorted(filter === '' ? series : series.filter((row) => matches(filter, nameOf(row))), order),
     [series, filter, chosenOrder],
   )
-  const common = useMemo(() => commonOf(series), [series])
-  const hidden = new Set(Object.keys(common))
+
+  const common = useMemo(() => sharedLabels(series), [series])
+  const commonNames = new Set(Object.keys(common))
   // The order of labels in the names of a long list: those with the most different values come first
-  const first = useMemo(
-    () => (series.length > fewRows ? tellingLabels(series.slice(0, 1000).map(({ metric }) => metric)) : []),
+  const labelOrder = useMemo(
+    () => (series.length > fewRows ? tellingLabels(series.slice(0, sampledSeriesMax).map(({ metric }) => metric)) : []),
     [series],
   )
-  const labels = useMemo(() => labelLengths(series).filter(([name]) => !hidden.has(name)), [series])
+  const labels = useMemo(() => labelLengths(series).filter(([name]) => !commonNames.has(name)), [series])
   // The length of the longest value in characters; Infinity if a row has a histogram or a range of samples
   const valueLength = useMemo(() => largest(series.map(({ value }) => value?.[1].length ?? Infinity)), [series])
-  /** The sorting fields of a column. The first click sorts in the direction `atFirst`, and the next one reverses it. */
+
+  /** The sorting fields of a column. The first click sorts in `firstDirection`, and the next one reverses it. */
   const sortable = (
     by: Order['by'],
-    atFirst: Order['direction'] = 'up',
+    firstDirection: Order['direction'] = 'up',
   ): Pick<Column<WireSeries>, 'order' | 'sort'> => ({
     order: order?.by === by ? order.direction : '',
-    sort: () => setOrder({ by, direction: order?.by !== by ? atFirst : order.direction === 'up' ? 'down' : 'up' }),
+    sort: () => setOrder({ by, direction: order?.by === by ? opposite(order.direction) : firstDirection }),
   })
   const labelColumn = ([name, length]: (typeof labels)[number]): Column<WireSeries> => ({
     name: name === '__name__' ? 'Metric' : name,
-    width: `minmax(0, ${Math.min(60, Math.max(length, name.length)) + 6}fr)`,
+    width: `minmax(0, ${Math.min(labelCharsMax, Math.max(length, name.length)) + paddingChars}fr)`,
     ...sortable(`label ${name}`),
-    show: (one) => <code title={nameOf(one)}>{labelOf(one, name)}</code>,
+    show: (row) => <code title={nameOf(row)}>{labelOf(row, name)}</code>,
   })
   const seriesColumn: Column<WireSeries> = {
     name: 'Series',
     width: 'minmax(8rem, 1fr)',
     ...sortable('series'),
-    show: (one) => (
-      <span title={nameOf(one)}>
-        <SeriesName labels={one.metric} without={hidden} first={first} />
+    show: (row) => (
+      <span title={nameOf(row)}>
+        <SeriesName labels={row.metric} without={commonNames} first={labelOrder} />
       </span>
     ),
   }
-  const hasLabelColumns = series.length > 1 && labels.length > 0 && labels.length * labelPx + restPx <= innerWidth
+  const valueColumn: Column<WireSeries> = {
+    name: 'Value',
+    // A character is about half a rem wide
+    width: valueLength === Infinity ? 'minmax(5rem, 40%)' : `min(${Math.max(3.5, valueLength / 2)}rem, 45%)`,
+    isNumber: true,
+    ...sortable('value', 'down'),
+    show: (row) => <code title={valueText(row)}>{valueText(row)}</code>,
+  }
+  const doLabelsFit = labels.length * labelPx + restPx <= innerWidth
+  const hasLabelColumns = series.length > 1 && labels.length > 0 && doLabelsFit
+  const nameColumns = hasLabelColumns ? labels.map(labelColumn) : [seriesColumn]
+
   return (
     <>
       <div class={styles.tools}>
@@ -106,26 +128,15 @@ export function ResultTable({ series, isOrdered }: { series: readonly WireSeries
         </Button>
       </div>
       <CommonLabels labels={common} />
-      <LongTable
-        label="Result"
-        rows={rows}
-        columns={[
-          ...(hasLabelColumns ? labels.map(labelColumn) : [seriesColumn]),
-          {
-            name: 'Value',
-            width: valueLength === Infinity ? 'minmax(5rem, 40%)' : `min(${Math.max(3.5, valueLength / 2)}rem, 45%)`,
-            isNumber: true,
-            ...sortable('value', 'down'),
-            show: (one) => <code title={valueText(one)}>{valueText(one)}</code>,
-          },
-        ]}
-      />
+      <LongTable label="Result" rows={rows} columns={[...nameColumns, valueColumn]} />
     </>
   )
 }
 
+const opposite = (direction: Order['direction']): Order['direction'] => (direction === 'up' ? 'down' : 'up')
+
 /** The labels that all rows share, which are displayed once. The metric's name remains in each row. */
-function commonOf(series: readonly WireSeries[]): LabelSet {
+function sharedLabels(series: readonly WireSeries[]): LabelSet {
   const { __name__: _, ...common } = commonLabels(series.map(({ metric }) => metric))
   return common
 }
@@ -135,22 +146,36 @@ function labelLengths(series: readonly WireSeries[]): (readonly [name: string, l
   const lengths = new Map<string, number>()
   for (const { metric } of series)
     for (const name in metric) lengths.set(name, Math.max(lengths.get(name) ?? 0, metric[name]!.length))
-  return [...lengths].sort(([a], [b]) => Number(b === '__name__') - Number(a === '__name__') || compareTexts(a, b))
+
+  const rank = (name: string): number => (name === '__name__' ? 0 : 1)
+  return [...lengths].sort(([a], [b]) => rank(a) - rank(b) || compareTexts(a, b))
 }
 
 const labelOf = ({ metric }: WireSeries, name: string): string => (Object.hasOwn(metric, name) ? metric[name]! : '')
 
+/** The function that gives the text by which a row is sorted. */
+function sortTextGetter(by: Order['by']): (series: WireSeries) => string {
+  if (by === 'series') return nameOf
+  if (by === 'value') return valueText
+  const labelName = by.slice('label '.length)
+  return (series) => labelOf(series, labelName)
+}
+
 function sorted(rows: readonly WireSeries[], order: Order | null): readonly WireSeries[] {
   if (order === null) return rows
   const { by, direction } = order
-  const textOf =
-    by === 'series' ? nameOf : by === 'value' ? valueText : (one: WireSeries) => labelOf(one, by.slice('label '.length))
+  const textOf = sortTextGetter(by)
   const sign = direction === 'up' ? 1 : -1
   return rows.toSorted((a, b) => sign * compareTexts(textOf(a), textOf(b)))
 }
 
 /** Numbers, such as the values of `le`, are compared as numbers. */
-const compareTexts = (a: string, b: string): number => numberOf(a) - numberOf(b) || Number(a > b) - Number(a < b)
+function compareTexts(a: string, b: string): number {
+  if (a === b) return 0
+  return numberOf(a) - numberOf(b) || (a < b ? -1 : 1)
+}
+
+/** 0 for a text that is not a number. */
 const numberOf = (text: string): number => Number(text.replace('Inf', 'Infinity')) || 0
 
 /** CSV with a column for each label. */
@@ -158,6 +183,6 @@ function csvOf(rows: readonly WireSeries[]): string {
   const labels = [...new Set(rows.flatMap(({ metric }) => Object.keys(metric)))].sort()
   return csvText([
     [...labels, 'value'],
-    ...rows.map((one) => [...labels.map((name) => one.metric[name] ?? ''), valueText(one)]),
+    ...rows.map((row) => [...labels.map((name) => row.metric[name] ?? ''), valueText(row)]),
   ])
 }

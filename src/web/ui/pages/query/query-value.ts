@@ -3,8 +3,9 @@ import type { WireHistogram, WireSeries } from '../../../../../protocols/http/pr
 
 /** An instant vector has `value` or `histogram`, and a range vector has the lists. Each sample is `[time, value]`. */
 export function valueText({ value, histogram, values = [], histograms = [] }: WireSeries): string {
-  const only = value ?? histogram
-  if (only !== undefined) return sampleText(only[1])
+  const [, instantValue] = value ?? histogram ?? []
+  if (instantValue !== undefined) return sampleText(instantValue)
+
   return [...values, ...histograms]
     .sort(([a], [b]) => a - b)
     .map(([time, sample]) => `${sampleText(sample)} @${time}`)

@@ -1,14 +1,18 @@
-// Explains the variables in an expression that was copied from a dashboard, and offers durations in place of Grafana's
-// own.
+// Explains the variables in an expression that was copied from a dashboard. Offers to replace Grafana's built-in
+// variables, such as `$__rate_interval`, with durations.
 import { durationOf } from '../../time/times.ts'
 import { Button } from '../../design/button.tsx'
 import { Notice } from '../../design/notice.tsx'
 
-/**
- * Matches strings and comments, too, so that `"$1"` in them is skipped. A variable is `${name}`, `${name:format}` or
- * `$name`. The two groups capture the name with and without braces.
- */
-const variable = /"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|`[^`]*`|#.*|\$(?:\{(\w+)(?::\w+)?\}|(\w+))/g
+/** PromQL's strings in double quotes, single quotes and backticks, and its comments. */
+const stringOrComment = /"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|`[^`]*`|#.*/
+/** `${name}`, `${name:format}` or `$name`. The two groups capture the name with and without braces. */
+const variableReference = /\$(?:\{(\w+)(?::\w+)?\}|(\w+))/
+/** Matches strings and comments too, without capturing a name, so that a `$1` in them is skipped. */
+const variablePattern = new RegExp(`${stringOrComment.source}|${variableReference.source}`, 'g')
+
+const variableNames = (expr: string): string[] =>
+  [...expr.matchAll(variablePattern)].flatMap(([, braced, bare]) => braced ?? bare ?? [])
 
 /** Covers four scrapes at Prometheus' default interval. */
 const rateMsMin = 300_000
@@ -22,7 +26,7 @@ type Props = Readonly<{
 
 export function DashboardVariables({ exprs, rangeMs, stepMs, set }: Props) {
   const rateMs = Math.max(rateMsMin, 2 * stepMs)
-  const values = new Map([
+  const builtInValues = new Map([
     ['__rate_interval', durationOf(rateMs)],
     ['__rate_interval_ms', String(rateMs)],
     ['__interval', durationOf(stepMs)],
@@ -31,24 +35,24 @@ export function DashboardVariables({ exprs, rangeMs, stepMs, set }: Props) {
     ['__range_s', String(rangeMs / 1000)],
     ['__range_ms', String(rangeMs)],
   ])
-  const names = [
-    ...new Set(
-      exprs.flatMap((expr) => [...expr.matchAll(variable)].flatMap(([, braced, bare]) => braced ?? bare ?? [])),
-    ),
-  ]
+  const names = [...new Set(exprs.flatMap(variableNames))]
   if (names.length === 0) return null
-  const known = names.filter((name) => values.has(name))
-  const replaced = (expr: string): string =>
-    expr.replace(variable, (whole, braced?: string, bare?: string) => values.get(braced ?? bare ?? '') ?? whole)
+
+  const builtInNames = names.filter((name) => builtInValues.has(name))
+  const replaceBuiltIns = (expr: string): string =>
+    expr.replace(
+      variablePattern,
+      (whole, braced?: string, bare?: string) => builtInValues.get(braced ?? bare ?? '') ?? whole,
+    )
   return (
     <Notice kind="info">
       {names.map((name) => `$${name}`).join(', ')} {names.length === 1 ? 'is a variable' : 'are variables'} of
       dashboards, and not part of PromQL.{' '}
-      {known.length === 0 ? (
+      {builtInNames.length === 0 ? (
         'Write a value instead.'
       ) : (
-        <Button kind="link" onClick={() => set(exprs.map(replaced))}>
-          Replace {known.map((name) => `$${name} with ${values.get(name)!}`).join(', ')}
+        <Button kind="link" onClick={() => set(exprs.map(replaceBuiltIns))}>
+          Replace {builtInNames.map((name) => `$${name} with ${builtInValues.get(name)!}`).join(', ')}
         </Button>
       )}
     </Notice>

@@ -22,30 +22,34 @@ export function DraftSave({ rule, tenant, parameters, isTested }: Props) {
     name: rule.group || rule.name,
   })
   // The version of the saved group, and the position of the rule in it; null for a new rule
-  const replaced = version === null ? null : { version, index: Number(parameters.get('index')) }
+  const replacedRule = version === null ? null : { version, index: Number(parameters.get('index')) }
   const address = { tenant, namespace: namespace.trim(), name }
+
   const save = async (): Promise<void> => {
-    const saved = await saveRule(address, ruleGroup({ ...rule, group: name }), replaced)
+    const savedRule = await saveRule(address, ruleGroup({ ...rule, group: name }), replacedRule)
+
+    // The parameter `saved` makes the page confirm the save
+    const newValues = { tenant, namespace: address.namespace, group: name, ...savedRule, saved: 1 }
     const next = new URLSearchParams(parameters)
-    for (const [key, value] of Object.entries({
-      tenant,
-      namespace: address.namespace,
-      group: name,
-      ...saved,
-      saved: 1,
-    }))
-      next.set(key, String(value))
+    for (const [key, value] of Object.entries(newValues)) next.set(key, String(value))
     discard()
     go('draft', next, { replace: true })
   }
+
   if (!isTested) return <Button icon={Save} disabled title="Backtest the rule first" children="Save rule" />
   const form = (close: () => void) => (
-    <form class={styles.save} onSubmit={(event) => (event.preventDefault(), run(() => save().then(close)))}>
+    <form
+      class={styles.save}
+      onSubmit={(event) => {
+        event.preventDefault()
+        run(() => save().then(close))
+      }}
+    >
       <label>
         Namespace
         <input
           required
-          disabled={replaced !== null}
+          disabled={replacedRule !== null}
           value={namespace}
           onInput={(event) => change({ namespace: event.currentTarget.value })}
         />
@@ -54,12 +58,14 @@ export function DraftSave({ rule, tenant, parameters, isTested }: Props) {
         Group
         <input
           required
-          disabled={replaced !== null}
+          disabled={replacedRule !== null}
           value={name}
           onInput={(event) => change({ name: event.currentTarget.value })}
         />
       </label>
-      <span class="hint small">{replaced === null ? 'Adds the rule to this group.' : 'Replaces the saved rule.'}</span>
+      <span class="hint small">
+        {replacedRule === null ? 'Adds the rule to this group.' : 'Replaces the saved rule.'}
+      </span>
       <Problem text={problem} />
       <Button type="submit" kind="primary" disabled={isBusy}>
         Save
@@ -72,7 +78,7 @@ export function DraftSave({ rule, tenant, parameters, isTested }: Props) {
       <span class="quiet" role="status">
         {parameters.has('saved') && 'Saved: the rule runs.'}
       </span>
-      {replaced !== null && <a href={groupLink(address)}>Edit or delete the group</a>}
+      {replacedRule !== null && <a href={groupLink(address)}>Edit or delete the group</a>}
     </>
   )
 }

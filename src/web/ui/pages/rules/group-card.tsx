@@ -4,8 +4,8 @@
 // Promhive adds to Prometheus' data. A group's `owner` has the labels of the only series that it reads and writes, and
 // `saved` says where it is stored. A rule has `emptySelectors` if it cannot have a result for lack of series.
 //
-// Until `warmUpUntil`, alerts from before a downtime cannot end. In a cluster, `ownerReason` says which node evaluates
-// the group and why, if that is unusual.
+// After a downtime, a group warms up until `warmUpUntil`, and its earlier alerts cannot end meanwhile. In a hive,
+// `ownerReason` says which node evaluates the group and why, if the choice of that node is unusual.
 import { ChartLine, Ellipsis, FlaskConical, MessageSquareText, Pencil, Sigma } from 'lucide'
 import { Fragment } from 'preact'
 import { useState } from 'preact/hooks'
@@ -48,16 +48,18 @@ type Props = Readonly<{
   ordered: () => void
 }>
 
-export function GroupCard({ group, rules, opens, ordered }: Props) {
+const initialRuleCount = 100
+const rulesPerClick = 500
+
+export function GroupCard({ group, rules, opens, ordered: onOrderDone }: Props) {
   const { name, file, owner, saved, interval, evaluationTime, lastEvaluation, pausedUntil, warmUpUntil } = group
   const flags = useFlags()
-  const { isUnderWay, problem, send } = useOrder(ordered)
-  // The first 100 rules, and a button for 500 more
-  const [shown, more] = useFirst(rules, 100, 500)
+  const { isUnderWay, problem, send } = useOrder(onOrderDone)
+  const [shownRules, showMoreButton] = useFirst(rules, initialRuleCount, rulesPerClick)
 
-  const address = { group: name, file }
-  const broken = rules.filter(isBroken).length
-  const firing = rules.filter((rule) => isInState(rule, 'firing')).length
+  const groupParameters = { group: name, file }
+  const brokenCount = rules.filter(isBroken).length
+  const firingCount = rules.filter((rule) => isInState(rule, 'firing')).length
 
   const isEditable = saved !== undefined && savesRules(flags, saved.tenant)
   const actions = (isEditable || takesOrders(flags)) && (
@@ -80,8 +82,8 @@ export function GroupCard({ group, rules, opens, ordered }: Props) {
           {(close) => (
             <OrderItems
               runText="Evaluate now"
-              run={() => send('api/promhive/rules/evaluate', address)}
-              pause={(duration) => send('api/promhive/rules/pause', { ...address, duration })}
+              run={() => send('api/promhive/rules/evaluate', groupParameters)}
+              pause={(duration) => send('api/promhive/rules/pause', { ...groupParameters, duration })}
               isPaused={pausedUntil !== undefined}
               close={close}
             />
@@ -100,14 +102,14 @@ export function GroupCard({ group, rules, opens, ordered }: Props) {
         actions={actions}
         aside={
           <>
-            {broken > 0 && (
+            {brokenCount > 0 && (
               <State of="bad" isBadge>
-                {countText(broken)} failing
+                {countText(brokenCount)} failing
               </State>
             )}
-            {firing > 0 && (
+            {firingCount > 0 && (
               <State of="bad" isBadge>
-                {countText(firing)} firing
+                {countText(firingCount)} firing
               </State>
             )}
             {evaluationTime > interval && (
@@ -139,11 +141,11 @@ export function GroupCard({ group, rules, opens, ordered }: Props) {
         {() => (
           <>
             <List>
-              {shown.map((rule, i) => (
+              {shownRules.map((rule, i) => (
                 <RuleRow key={`${i} ${rule.name}`} group={group} rule={rule} />
               ))}
             </List>
-            {more !== null && <CardNote>{more}</CardNote>}
+            {showMoreButton !== null && <CardNote>{showMoreButton}</CardNote>}
           </>
         )}
       </FoldCard>
@@ -152,7 +154,7 @@ export function GroupCard({ group, rules, opens, ordered }: Props) {
 }
 
 function RuleRow({ group, rule }: Readonly<{ group: Group; rule: Rule }>) {
-  const [showsAnnotations, showAnnotations] = useState(false)
+  const [showsAnnotations, setShowsAnnotations] = useState(false)
   const annotations = rule.type === 'alerting' ? Object.entries(rule.annotations) : []
   return (
     <li class={styles.rule} data-state={isBroken(rule) ? 'bad' : undefined}>
@@ -179,7 +181,7 @@ function RuleRow({ group, rule }: Readonly<{ group: Group; rule: Rule }>) {
             icon={MessageSquareText}
             label="Annotations"
             aria-expanded={showsAnnotations}
-            onClick={() => showAnnotations(!showsAnnotations)}
+            onClick={() => setShowsAnnotations(!showsAnnotations)}
           />
         )}
         <CopyButton text={rule.query} label="Copy the expression" />
@@ -218,7 +220,7 @@ function RuleRow({ group, rule }: Readonly<{ group: Group; rule: Rule }>) {
 /** A rule that fails keeps its alerts, so it can have two states. */
 function RuleState({ of: rule }: { of: Rule }) {
   const alerts = rule.type === 'alerting' ? (rule.alerts ?? []) : []
-  const firing = alerts.filter(({ state }) => state === 'firing').length
+  const firingCount = alerts.filter(({ state }) => state === 'firing').length
   return (
     <>
       {rule.health === 'err' && (
@@ -243,8 +245,8 @@ function RuleState({ of: rule }: { of: Rule }) {
       )}
       {alerts.length > 0 && (
         <a href={`alerts?${new URLSearchParams({ search: rule.name }).toString()}`}>
-          <State of={firing > 0 ? levelOf(rule.labels) : 'waiting'} isBadge>
-            {firing > 0 ? `${countText(firing)} firing` : `${countText(alerts.length)} pending`}
+          <State of={firingCount > 0 ? levelOf(rule.labels) : 'waiting'} isBadge>
+            {firingCount > 0 ? `${countText(firingCount)} firing` : `${countText(alerts.length)} pending`}
           </State>
         </a>
       )}

@@ -26,35 +26,41 @@ export const groupLink = ({ tenant, namespace, name }: GroupAddress): string =>
   `rule-group?${formOf({ tenant, namespace, name }).toString()}`
 
 /** A path in the API that is compatible with Mimir's ruler. */
-const ruler = (...names: string[]): string => `config/v1/rules/${names.map(encodeURIComponent).join('/')}`
+const rulerPath = (...names: string[]): string => `config/v1/rules/${names.map(encodeURIComponent).join('/')}`
 /** A path in Promhive's own API, which adds versions and the saving of single rules. */
-const own = (...names: string[]): string => `api/promhive/saved_rules/${names.map(encodeURIComponent).join('/')}`
-const dataOf = <T>(text: string): T => (JSON.parse(text) as Readonly<{ data: T }>).data
+const savedRulesPath = (...names: string[]): string =>
+  `api/promhive/saved_rules/${names.map(encodeURIComponent).join('/')}`
+const parseData = <T>(text: string): T => (JSON.parse(text) as Readonly<{ data: T }>).data
 /**
  * Headers with which the server refuses the change if the group is no longer at this version.
  * @param version '' for a new group.
  */
-const replacing = (version: string): Record<string, string> =>
+const preconditionHeaders = (version: string): Record<string, string> =>
   version === '' ? { 'If-None-Match': '*' } : { 'If-Match': `"${version}"` }
 
+const noBody = null
+
 export const versionsOf = async ({ tenant, namespace, name }: GroupAddress): Promise<readonly VersionData[]> =>
-  dataOf(await exchange('GET', own(namespace, name), null, tenantHeader(tenant)))
+  parseData(await exchange('GET', savedRulesPath(namespace, name), noBody, tenantHeader(tenant)))
 
 export const textOf = ({ tenant, namespace, name }: GroupAddress, version: string): Promise<string> =>
-  exchange('GET', `${own(namespace, name)}?version=${version}`, null, tenantHeader(tenant))
+  exchange('GET', `${savedRulesPath(namespace, name)}?version=${version}`, noBody, tenantHeader(tenant))
 
 export const saveGroup = ({ tenant, namespace }: Namespace, text: string, version: string): Promise<string> =>
-  exchange('POST', ruler(namespace), text, { ...tenantHeader(tenant), ...replacing(version) })
+  exchange('POST', rulerPath(namespace), text, { ...tenantHeader(tenant), ...preconditionHeaders(version) })
 
 export const deleteGroup = ({ tenant, namespace, name }: GroupAddress, version: string): Promise<string> =>
-  exchange('DELETE', ruler(namespace, name), null, { ...tenantHeader(tenant), ...replacing(version) })
+  exchange('DELETE', rulerPath(namespace, name), noBody, { ...tenantHeader(tenant), ...preconditionHeaders(version) })
 
-/** @param text a group with one rule. @param replaced null adds the rule. */
+/**
+ * @param text a group with one rule.
+ * @param replaced the position of the rule to replace; null adds the rule.
+ */
 export async function saveRule(
   { tenant, namespace }: Namespace,
   text: string,
   replaced: SavedRuleData | null,
 ): Promise<SavedRuleData> {
-  const headers = { ...tenantHeader(tenant), ...(replaced !== null && replacing(replaced.version)) }
-  return dataOf(await exchange('POST', `${own(namespace)}?index=${replaced?.index ?? ''}`, text, headers))
+  const headers = { ...tenantHeader(tenant), ...(replaced !== null && preconditionHeaders(replaced.version)) }
+  return parseData(await exchange('POST', `${savedRulesPath(namespace)}?index=${replaced?.index ?? ''}`, text, headers))
 }

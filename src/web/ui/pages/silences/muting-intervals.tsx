@@ -34,10 +34,10 @@ function mutingIntervalsOf(groups: readonly SentGroup[]): MutingInterval[] {
   )
   return Array.from(
     Map.groupBy(muted, ({ name }) => name),
-    ([name, all]) => ({
+    ([name, mutedAlerts]) => ({
       name,
-      receivers: [...new Set(all.map(({ receiver }) => receiver))],
-      alertCount: new Set(all.map(({ fingerprint }) => fingerprint)).size,
+      receivers: [...new Set(mutedAlerts.map(({ receiver }) => receiver))],
+      alertCount: new Set(mutedAlerts.map(({ fingerprint }) => fingerprint)).size,
     }),
   )
 }

@@ -22,9 +22,9 @@ async function recordedNotifications(matchers: readonly Matcher[], signal: Abort
   const { data, warnings } = await callApi<NotificationCount>(`${incidentsApi}/notifications`, filter, signal)
   if (data.lastMs === null) return ''
 
-  const bound = data.isComplete && warnings.length === 0 ? '' : 'At least '
-  const counted = data.count === 1 ? '1 notification was' : `${countText(data.count)} notifications were`
-  return `${bound}${counted} sent for such alerts in the last week, the last at ${clockText(data.lastMs)}.`
+  const atLeastText = data.isComplete && warnings.length === 0 ? '' : 'At least '
+  const subjectText = data.count === 1 ? '1 notification was' : `${countText(data.count)} notifications were`
+  return `${atLeastText}${subjectText} sent for such alerts in the last week, the last at ${clockText(data.lastMs)}.`
 }
 
 /**

@@ -31,19 +31,19 @@ export function RecurrenceInputs({ repeat, fields, change, children }: Props) {
   const { days, timezone } = fields
   const zones = useMemo(() => [...new Set([timezone, 'UTC', ...Intl.supportedValuesOf('timeZone')])].sort(), [])
   /** The props that connect an input to one of the fields. */
-  const bound = (name: 'time' | 'cron' | 'firstDay' | 'lastDay') => ({
+  const inputProps = (name: 'time' | 'cron' | 'firstDay' | 'lastDay') => ({
     value: fields[name],
     onInput: (event: Readonly<{ currentTarget: HTMLInputElement }>) => change({ [name]: event.currentTarget.value }),
   })
-  const toggle = (day: string): void =>
-    change({ days: days.includes(day) ? days.filter((one) => one !== day) : [...days, day] })
+  const toggleDay = (day: string): void =>
+    change({ days: days.includes(day) ? days.filter((chosenDay) => chosenDay !== day) : [...days, day] })
 
   return (
     <>
       {repeat === 'weekly' && (
         <div class={styles.days} role="group" aria-label="Days">
           {weekdays.map((day) => (
-            <Button key={day} aria-pressed={days.includes(day)} onClick={() => toggle(day)} children={day} />
+            <Button key={day} aria-pressed={days.includes(day)} onClick={() => toggleDay(day)} children={day} />
           ))}
         </div>
       )}
@@ -51,12 +51,12 @@ export function RecurrenceInputs({ repeat, fields, change, children }: Props) {
         {repeat === 'cron' ? (
           <label class={styles.wide}>
             Cron expression
-            <input {...bound('cron')} placeholder="0 2 * * SUN" spellcheck={false} autocapitalize="off" />
+            <input {...inputProps('cron')} placeholder="0 2 * * SUN" spellcheck={false} autocapitalize="off" />
           </label>
         ) : (
           <label class={styles.picked}>
             Start
-            <input {...bound('time')} type="time" />
+            <input {...inputProps('time')} type="time" />
           </label>
         )}
         {children}
@@ -69,11 +69,11 @@ export function RecurrenceInputs({ repeat, fields, change, children }: Props) {
       <div class={styles.fields}>
         <label class={styles.picked}>
           First day (optional)
-          <input {...bound('firstDay')} type="date" />
+          <input {...inputProps('firstDay')} type="date" />
         </label>
         <label class={styles.picked}>
           Last day (optional)
-          <input {...bound('lastDay')} type="date" />
+          <input {...inputProps('lastDay')} type="date" />
         </label>
       </div>
     </>
@@ -92,13 +92,13 @@ export function usePreview(recurrence: Recurrence | null): LoadedApi<SchedulePre
   })
 }
 
-export function Preview({ of, timezone }: Readonly<{ of: ReturnType<typeof usePreview>; timezone: string }>) {
+export function Preview({ of: preview, timezone }: Readonly<{ of: ReturnType<typeof usePreview>; timezone: string }>) {
   // `isWanted` is false while the request is disabled, when an earlier response would be misleading
-  const windows = of.isWanted ? (of.answer?.data.next ?? []) : []
+  const windows = preview.isWanted ? (preview.answer?.data.next ?? []) : []
   return (
     <>
-      <Problem text={of.problem} />
-      {of.isWanted && <Warnings warnings={of.answer?.data.warnings} />}
+      <Problem text={preview.problem} />
+      {preview.isWanted && <Warnings warnings={preview.answer?.data.warnings} />}
       <div class={styles.preview} role="status">
         {windows.length > 0 && <b>Next times</b>}
         {windows.map((window) => (

@@ -8,6 +8,8 @@ export type Repeat = 'once' | 'daily' | 'weekly' | 'cron'
 
 export const weekdays = ['Mon', 'Tue', 'Wed', 'Thu', 'Fri', 'Sat', 'Sun'] as const
 
+const dayMs = 86_400_000
+
 /** The inputs of the form. A text is '' until the user fills it in. */
 export type RecurrenceFields = Readonly<{
   /** `02:00`. */
@@ -23,10 +25,10 @@ export type RecurrenceFields = Readonly<{
 /** '' while a field is missing. */
 export function cronOf(repeat: Repeat, { time, days, cron }: RecurrenceFields): string {
   if (repeat === 'cron') return cron.trim()
-  const chosen = repeat === 'weekly' ? weekdays.filter((day) => days.includes(day)).join(',') : '*'
-  if (time === '' || chosen === '') return ''
+  const weekdayField = repeat === 'weekly' ? weekdays.filter((day) => days.includes(day)).join(',') : '*'
+  if (time === '' || weekdayField === '') return ''
   const [hour, minute] = time.split(':').map(Number)
-  return `${minute} ${hour} * * ${chosen.toUpperCase()}`
+  return `${minute} ${hour} * * ${weekdayField.toUpperCase()}`
 }
 
 /** The choices of the form that result in a schedule. */
@@ -34,7 +36,8 @@ export function fieldsOf(recurrence: Recurrence): Readonly<{ repeat: Repeat; fie
   const { cron, timezone = 'UTC', firstDay = '', lastDay = '' } = recurrence
   const simple = parseSimpleCron(cron)
   const fields = { time: '02:00', days: [], ...simple, cron, timezone, firstDay, lastDay }
-  return { repeat: simple === null ? 'cron' : simple.days.length === 0 ? 'daily' : 'weekly', fields }
+  if (simple === null) return { repeat: 'cron', fields }
+  return { repeat: simple.days.length === 0 ? 'daily' : 'weekly', fields }
 }
 
 /** `Every Sat, Sun at 02:00`; null for an expression that the simple choices cannot make. */
@@ -45,11 +48,13 @@ export function cronText(cron: Recurrence['cron']): string | null {
 
 /** Parses an expression for one time of day; null for any other. `days` is empty if it applies every day. */
 function parseSimpleCron(cron: Recurrence['cron']): Pick<RecurrenceFields, 'time' | 'days'> | null {
-  const [, minute = '', hour = '', list] = /^(\d\d?) (\d\d?) \* \* (\S+)$/.exec(cron) ?? []
-  if (list === undefined) return null
-  const names = list === '*' ? [] : list.toUpperCase().split(',')
+  const [, minute = '', hour = '', weekdayField] = /^(\d\d?) (\d\d?) \* \* (\S+)$/.exec(cron) ?? []
+  if (weekdayField === undefined) return null
+
+  const names = weekdayField === '*' ? [] : weekdayField.toUpperCase().split(',')
   const days = names.flatMap((name) => weekdays.find((day) => day.toUpperCase() === name) ?? [])
-  return days.length < names.length ? null : { time: `${hour.padStart(2, '0')}:${minute.padStart(2, '0')}`, days }
+  const hasUnknownName = days.length < names.length
+  return hasUnknownName ? null : { time: `${hour.padStart(2, '0')}:${minute.padStart(2, '0')}`, days }
 }
 
 /** `Sun 2027-03-07 02:00 – 04:00`, in the time zone of the schedule. */
@@ -58,18 +63,20 @@ export function windowText({ startsAt, endsAt }: WindowTimes, timeZone: string):
   if (zoneNamed(timeZone) === null) return `${windowText({ startsAt, endsAt }, 'UTC')} UTC`
 
   const partsOf = (time: string): Readonly<{ weekday: string; date: string; clock: string }> => {
-    const at = new Date(time)
+    const instant = new Date(time)
     return {
-      weekday: at.toLocaleDateString('en', { timeZone, weekday: 'short' }),
+      weekday: instant.toLocaleDateString('en', { timeZone, weekday: 'short' }),
       // The Swedish locale writes dates and times in this form
-      date: at.toLocaleDateString('sv-SE', { timeZone }),
-      clock: at.toLocaleTimeString('sv-SE', { timeZone, timeStyle: 'short' }),
+      date: instant.toLocaleDateString('sv-SE', { timeZone }),
+      clock: instant.toLocaleTimeString('sv-SE', { timeZone, timeStyle: 'short' }),
     }
   }
   const start = partsOf(startsAt)
   const end = partsOf(endsAt)
-  const days = (Date.parse(end.date) - Date.parse(start.date)) / 86_400_000
+  const daysApart = (Date.parse(end.date) - Date.parse(start.date)) / dayMs
+
   // The end names its day only if that differs from the start's: by weekday within a week, and otherwise by date
-  const endDay = days === 0 ? '' : days < 7 ? `${end.weekday} ` : `${end.date} `
+  const dayName = daysApart < 7 ? end.weekday : end.date
+  const endDay = daysApart === 0 ? '' : `${dayName} `
   return `${start.weekday} ${start.date} ${start.clock} – ${endDay}${end.clock}`
 }

@@ -53,18 +53,20 @@ export function ScheduleList({ schedules, run }: Props) {
 function ScheduleRow({ schedule, ask }: Readonly<{ schedule: ScheduleResponse; ask: (question: Question) => void }>) {
   const { id, matchers, cron, duration, timezone, lastDay, comment, createdBy, next, skipped = [] } = schedule
   // `next` has the first three windows that are not over. Later ones are listed only if they are skipped
-  const windows = [...next, ...skipped.filter(({ startsAt }) => !next.some((one) => one.startsAt === startsAt))]
+  const laterSkipped = skipped.filter(({ startsAt }) => !next.some((window) => window.startsAt === startsAt))
+  const windows = [...next, ...laterSkipped]
   const formLink = (action: 'edit' | 'copy'): string =>
     `silences?${new URLSearchParams({ new: '1', [action]: id }).toString()}`
   const isMuting = next.some(({ state }) => state === 'active')
-  const skip = (window: WindowResponse): void =>
+
+  const askToSkip = (window: WindowResponse): void =>
     ask({
       action: 'Skip window',
       text: `“${comment}” will not mute on ${windowText(window, timezone)}. This cannot be undone.`,
       send: () =>
         sendChange('POST', alertmanagerPath(scheduleSkipPath(id)), { startsAt: window.startsAt } satisfies SkipRequest),
     })
-  const end = (): void =>
+  const askToEnd = (): void =>
     ask({
       action: 'End schedule',
       text: `“${comment}” will ${isMuting ? 'stop muting now, and ' : ''}never mute again. This cannot be undone.`,
@@ -114,7 +116,13 @@ function ScheduleRow({ schedule, ask }: Readonly<{ schedule: ScheduleResponse; a
             <div key={window.silenceID}>
               {text}
               {may('silence') && (
-                <Button kind="plain" isSmall aria-label={`Skip ${text}`} onClick={() => skip(window)} children="Skip" />
+                <Button
+                  kind="plain"
+                  isSmall
+                  aria-label={`Skip ${text}`}
+                  onClick={() => askToSkip(window)}
+                  children="Skip"
+                />
               )}
             </div>
           )
@@ -125,7 +133,7 @@ function ScheduleRow({ schedule, ask }: Readonly<{ schedule: ScheduleResponse; a
           <>
             <LinkButton icon={Pencil} isSmall href={formLink('edit')} children="Edit" />
             <LinkButton icon={Copy} isSmall href={formLink('copy')} children="Copy" />
-            <Button icon={CircleStop} isSmall onClick={end} children="End" />
+            <Button icon={CircleStop} isSmall onClick={askToEnd} children="End" />
           </>
         )}
       </div>

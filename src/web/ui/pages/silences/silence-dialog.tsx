@@ -15,23 +15,28 @@ import type { LabelSet } from '../../text.ts'
 import { SilenceForm } from './silence-form.tsx'
 
 export function SilenceDialog({ labels, close }: { labels: LabelSet; close: () => void }) {
-  /** The id of the silence or schedule that the form has created; '' until then. */
-  const [made, setMade] = useState('')
+  /** The id of the silence or schedule that the form has created; null until then. */
+  const [createdId, setCreatedId] = useState<string | null>(null)
   const [problem, setProblem] = useState('')
   const filter = matchersText(equalMatchers(labels))
   const undo = (): void => {
-    sendChange('DELETE', alertmanagerPath(`api/v2/silence/${made}`)).then(close, (thrown: unknown) =>
+    sendChange('DELETE', alertmanagerPath(`api/v2/silence/${createdId}`)).then(close, (thrown: unknown) =>
       setProblem(messageOf(thrown)),
     )
   }
+  /** The form reports the id '' if the user has cancelled it. */
+  const onFormDone = (id: string): void => (id === '' ? close() : setCreatedId(id))
+
   return (
     <RowDialog title="New silence" close={close}>
       <Problem text={problem} />
       <div role="status">
-        {made !== '' && <Notice kind="good">The {isScheduleId(made) ? 'schedule' : 'silence'} is set.</Notice>}
+        {createdId !== null && (
+          <Notice kind="good">The {isScheduleId(createdId) ? 'schedule' : 'silence'} is set.</Notice>
+        )}
       </div>
-      {made === '' ? (
-        <SilenceForm edited={null} filter={filter} comment="" done={(id) => (id === '' ? close() : setMade(id))} />
+      {createdId === null ? (
+        <SilenceForm edited={null} filter={filter} comment="" done={onFormDone} />
       ) : (
         <DialogActions>
           <Button onClick={undo}>Undo</Button>

@@ -52,6 +52,13 @@ const repeats: readonly (readonly [Repeat, string])[] = [
   ['cron', 'Cron'],
 ]
 
+/** What the user must fill in for each kind of schedule. */
+const recurrenceInputNames = { daily: 'a start', weekly: 'days and a start', cron: 'a cron expression' }
+
+/** What `rankOf` gives for the highest severity. */
+const criticalRank = 0
+const dayMs = 86_400_000
+
 const noRecurrence: RecurrenceFields = { time: '02:00', days: [], cron: '', timezone: '', firstDay: '', lastDay: '' }
 
 /** A schedule to start from. A schedule cannot change, so an edit adds a new one and then ends this one. */
@@ -68,10 +75,13 @@ type Props = Readonly<{
   done: (id: string) => void
 }>
 
+/** For `done`, when there is nothing new to undo. */
+const nothingCreated = ''
+
 export function SilenceForm({ edited, template, filter, comment, done }: Props) {
+  /** The schedule or silence that fills the form at first. */
   const source = template?.schedule ?? edited
-  const initialMatchers =
-    source === null ? matchersText(readMatchers(filter) ?? []) || filter : matchersText(source.matchers)
+  const initialMatchers = source === null ? normalizeMatchers(filter) : matchersText(source.matchers)
   const initial =
     template === undefined ? { repeat: 'once' as Repeat, fields: noRecurrence } : fieldsOf(template.schedule)
   // The fields survive a reload until `discard`. `text` has the matchers, `why` the comment, and `timeChanges` only the
@@ -88,12 +98,12 @@ export function SilenceForm({ edited, template, filter, comment, done }: Props) 
 
   /** The existing silence that is being changed; null if the form creates one. */
   const stored = edited?.id === '' ? null : edited
-  const { start, duration: span } = { ...timeFieldsOf(stored, nowMs()), ...timeChanges }
+  const { start, duration } = { ...timeFieldsOf(stored, nowMs()), ...timeChanges }
   const times = silenceTimes(stored, timeChanges, nowMs())
   const invalidField = 'invalidField' in times ? times.invalidField : null
   // A user who is signed in cannot choose another name
   const author = caller === null ? fields.author : caller.name || 'anonymous'
-  const leave = (createdId: string): void => {
+  const close = (createdId: string): void => {
     discard()
     done(createdId)
   }
@@ -101,16 +111,16 @@ export function SilenceForm({ edited, template, filter, comment, done }: Props) 
   const [problem, setProblem] = useState('')
   const [isSending, setSending] = useState(false)
   const matchers = readMatchers(text)
-  const spanMs = readDuration(span)
+  const durationMs = readDuration(duration)
   const matches = useMatches(text)
-  const { found } = matches
 
   const isOnce = repeat === 'once'
   const { timezone, firstDay, lastDay } = recurrenceFields
   const cron = cronOf(repeat, recurrenceFields)
-  const recurrence: Recurrence = { cron, duration: span.trim(), timezone, firstDay, lastDay }
-  const preview = usePreview(isOnce || cron === '' || spanMs === null ? null : recurrence)
-  const changeTimes = (some: Partial<TimeFields>): void => change({ timeChanges: { ...timeChanges, ...some } })
+  const recurrence: Recurrence = { cron, duration: duration.trim(), timezone, firstDay, lastDay }
+  const preview = usePreview(isOnce || cron === '' || durationMs === null ? null : recurrence)
+
+  const changeTimes = (changes: Partial<TimeFields>): void => change({ timeChanges: { ...timeChanges, ...changes } })
   const chooseRepeat = (chosen: Repeat): void =>
     change({
       repeat: chosen,
@@ -122,47 +132,51 @@ export function SilenceForm({ edited, template, filter, comment, done }: Props) 
       },
     })
 
-  const subject = { matchers, createdBy: author, comment: why, annotations: source?.annotations }
+  const commonFields = { matchers, createdBy: author, comment: why, annotations: source?.annotations }
   /** Returns the id for `done`. */
   const saveSilence = async (): Promise<string> => {
     // Calculated again, because the start may have passed since the last rendering
-    const current = silenceTimes(stored, timeChanges, nowMs())
-    if ('invalidField' in current) throw new Error('The start has passed. Leave it empty to start now.')
+    const currentTimes = silenceTimes(stored, timeChanges, nowMs())
+    if ('invalidField' in currentTimes) throw new Error('The start has passed. Leave it empty to start now.')
 
     const id = edited?.id ?? ''
-    const body = { ...(id !== '' && { id }), ...subject, ...current }
+    const body = { ...(id !== '' && { id }), ...commonFields, ...currentTimes }
     const saved = await sendChange<Readonly<{ silenceID: string }>>('POST', alertmanagerPath('api/v2/silences'), body)
-    return id === '' ? saved.silenceID : ''
+    return id === '' ? saved.silenceID : nothingCreated
   }
 
   const send = async (): Promise<void> => {
     setSending(true)
     try {
       remember('author', author)
-      leave(await (isOnce ? saveSilence() : saveSchedule({ ...subject, ...recurrence }, template)))
+      const createdId = isOnce ? await saveSilence() : await saveSchedule({ ...commonFields, ...recurrence }, template)
+      close(createdId)
     } catch (thrown) {
       setProblem(messageOf(thrown))
       setSending(false)
     }
   }
 
+  const isDurationInvalid = isOnce ? invalidField === 'duration' : durationMs === null
   // Descriptions of the fields that are still empty or invalid, for the hint below the form
   const missing = [
     (matchers === null || matchers.length === 0) && 'matchers',
-    !isOnce &&
-      cron === '' &&
-      (repeat === 'cron' ? 'a cron expression' : repeat === 'weekly' ? 'days and a start' : 'a start'),
-    isOnce &&
-      invalidField === 'start' &&
-      `a start in the future, such as ${timeText(nowMs() + 86_400_000).slice(0, 16)}`,
-    (isOnce ? invalidField === 'duration' : spanMs === null) && 'a duration such as 2h',
+    !isOnce && cron === '' && recurrenceInputNames[repeat],
+    isOnce && invalidField === 'start' && `a start in the future, such as ${exampleStart()}`,
+    isDurationInvalid && 'a duration such as 2h',
     author === '' && 'your name',
     why === '' && 'a comment',
-  ].filter((what) => what !== false)
-  const offeredRepeats = repeats.filter(([one]) => one !== 'once' || !template?.isReplaced)
+  ].filter((description) => description !== false)
   const isReady = missing.length === 0
-  // Rank 0 is the highest severity
-  const critical = found?.filter(({ labels }) => rankOf(labels) === 0).length ?? 0
+
+  // Only another schedule can replace a schedule
+  const offeredRepeats = repeats.filter(([choice]) => choice !== 'once' || !template?.isReplaced)
+  const criticalCount = matches.matchedAlerts?.filter(({ labels }) => rankOf(labels) === criticalRank).length ?? 0
+  const submitText = (): string => {
+    if (template?.isReplaced) return 'Replace schedule'
+    if (!isOnce) return 'Add schedule'
+    return durationMs === null ? 'Silence' : `Silence for ${durationText(durationMs)}`
+  }
 
   return (
     <form
@@ -175,15 +189,15 @@ export function SilenceForm({ edited, template, filter, comment, done }: Props) 
       {stored === null && <Segments label="Repeat" value={repeat} choose={chooseRepeat} options={offeredRepeats} />}
       <MatchersInput text={text} startsAsText={text !== initialMatchers} set={(next) => change({ text: next })} />
       {isOnce ? (
-        <TimeInputs start={start} duration={span} times={times} change={changeTimes} />
+        <TimeInputs start={start} duration={duration} times={times} change={changeTimes} />
       ) : (
         <>
           <RecurrenceInputs
             repeat={repeat}
             fields={recurrenceFields}
-            change={(some) => change({ recurrenceFields: { ...recurrenceFields, ...some } })}
+            change={(changes) => change({ recurrenceFields: { ...recurrenceFields, ...changes } })}
           >
-            <DurationInput duration={span} change={changeTimes} />
+            <DurationInput duration={duration} change={changeTimes} />
           </RecurrenceInputs>
           <Preview of={preview} timezone={timezone} />
         </>
@@ -210,28 +224,29 @@ export function SilenceForm({ edited, template, filter, comment, done }: Props) 
         </label>
       </div>
       <Matches {...matches} />
-      {critical > 0 && (
+      {criticalCount > 0 && (
         <Notice>
-          This silence stops the notifications of {critical === 1 ? 'a critical alert' : `${critical} critical alerts`}.
+          This silence stops the notifications of{' '}
+          {criticalCount === 1 ? 'a critical alert' : `${criticalCount} critical alerts`}.
         </Notice>
       )}
       <Problem text={problem} />
       <DialogActions>
-        <Button onClick={() => leave('')}>Cancel</Button>
+        <Button onClick={() => close(nothingCreated)}>Cancel</Button>
         <Button type="submit" kind="primary" disabled={!isReady || isSending}>
-          {template?.isReplaced
-            ? 'Replace schedule'
-            : !isOnce
-              ? 'Add schedule'
-              : spanMs === null
-                ? 'Silence'
-                : `Silence for ${durationText(spanMs)}`}
+          {submitText()}
         </Button>
       </DialogActions>
       {!isReady && <p class={styles.missing}>Still missing: {missing.join(', ')}.</p>}
     </form>
   )
 }
+
+/** Prints matchers in their usual form. A text that cannot be parsed stays as it is. */
+const normalizeMatchers = (text: string): string => matchersText(readMatchers(text) ?? []) || text
+
+/** This time tomorrow, without seconds. */
+const exampleStart = (): string => timeText(nowMs() + dayMs).slice(0, 16)
 
 /** Returns the id for `done`. */
 async function saveSchedule(body: Recurrence, template: ScheduleTemplate | undefined): Promise<string> {
@@ -241,7 +256,7 @@ async function saveSchedule(body: Recurrence, template: ScheduleTemplate | undef
   await sendChange('DELETE', alertmanagerPath(schedulePath(template.schedule.id))).catch((thrown: unknown) => {
     throw new Error(`The new schedule is set, but the old one could not be ended: ${messageOf(thrown)}`)
   })
-  return ''
+  return nothingCreated
 }
 
 type MatchersProps = Readonly<{ text: string; startsAsText: boolean; set: (text: string) => void }>
@@ -255,12 +270,15 @@ function MatchersInput({ text, startsAsText, set }: MatchersProps) {
   const frame = useRef<HTMLDivElement>(null)
   const [clicks, setClicks] = useState(0)
   // A clicked button disappears and loses the focus, so each click moves the focus to the first remaining control
-  useEffect(() => void (clicks > 0 && frame.current?.querySelector<HTMLElement>('textarea, button')?.focus()), [clicks])
-  const keep = (kept: readonly Matcher[], asText = kept.length === 0): void => {
-    set(matchersText(kept))
+  useEffect(() => {
+    if (clicks > 0) frame.current?.querySelector<HTMLElement>('textarea, button')?.focus()
+  }, [clicks])
+  const update = (remaining: readonly Matcher[], { asText = remaining.length === 0 } = {}): void => {
+    set(matchersText(remaining))
     setIsText(asText)
     setClicks(clicks + 1)
   }
+
   return (
     <div ref={frame}>
       {isText || matchers === null ? (
@@ -279,19 +297,19 @@ function MatchersInput({ text, startsAsText, set }: MatchersProps) {
       ) : (
         <div class={styles.chips} role="group" aria-label="Matchers">
           <div>Matchers</div>
-          {matchers.map((one, i) => (
+          {matchers.map((matcher, i) => (
             <span key={i}>
-              <Label name={one.name} operator={operatorOf(one)} value={one.value} />
+              <Label name={matcher.name} operator={operatorOf(matcher)} value={matcher.value} />
               <Button
                 kind="plain"
                 isSmall
                 icon={X}
-                label={`Remove ${matcherText(one)}`}
-                onClick={() => keep(matchers.toSpliced(i, 1))}
+                label={`Remove ${matcherText(matcher)}`}
+                onClick={() => update(matchers.toSpliced(i, 1))}
               />
             </span>
           ))}
-          <Button kind="plain" isSmall icon={Pencil} onClick={() => keep(matchers, true)}>
+          <Button kind="plain" isSmall icon={Pencil} onClick={() => update(matchers, { asText: true })}>
             Edit or add
           </Button>
         </div>
@@ -313,31 +331,35 @@ function useMatches(text: string) {
     everyMs: 10_000,
     isEnabled: filter.length > 0,
   })
-  const sent = useLoadState(filter.join() || null, (signal) => pastNotifications(matchers, signal))
-  return { found: alerts.answer?.data ?? null, notifications: sent.answer ?? '', sources: [alerts, sent] }
+  const history = useLoadState(filter.join() || null, (signal) => pastNotifications(matchers, signal))
+  return {
+    /** Null until they are loaded. */
+    matchedAlerts: alerts.answer?.data ?? null,
+    notificationsText: history.answer ?? '',
+    requests: [alerts, history],
+  }
 }
 
 const listedMax = 5
 
-function Matches({ found, notifications, sources }: ReturnType<typeof useMatches>) {
+function matchCountText(count: number): string {
+  if (count === 0) return 'It matches no alert now.'
+  return count === 1 ? 'It matches one alert now:' : `It matches ${count} alerts now:`
+}
+
+function Matches({ matchedAlerts, notificationsText, requests }: ReturnType<typeof useMatches>) {
+  const unlistedCount = (matchedAlerts?.length ?? 0) - listedMax
   return (
     <div class={styles.matches}>
-      <LoadBoundary of={sources} />
-      <p role="status">
-        {found !== null &&
-          (found.length === 0
-            ? 'It matches no alert now.'
-            : found.length === 1
-              ? 'It matches one alert now:'
-              : `It matches ${found.length} alerts now:`)}
-      </p>
-      {found?.slice(0, listedMax).map((alert) => (
+      <LoadBoundary of={requests} />
+      <p role="status">{matchedAlerts !== null && matchCountText(matchedAlerts.length)}</p>
+      {matchedAlerts?.slice(0, listedMax).map((alert) => (
         <p key={alert.fingerprint}>
           <b class="name">{alert.labels['alertname']}</b> <Labels labels={alert.labels} without={['alertname']} />
         </p>
       ))}
-      {found !== null && found.length > listedMax && <p class="hint">and {found.length - listedMax} more</p>}
-      {notifications !== '' && <p class="hint">{notifications}</p>}
+      {unlistedCount > 0 && <p class="hint">and {unlistedCount} more</p>}
+      {notificationsText !== '' && <p class="hint">{notificationsText}</p>}
     </div>
   )
 }

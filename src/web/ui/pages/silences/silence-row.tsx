@@ -15,32 +15,42 @@ import styles from './silences.module.css'
 /** `parseOccurrenceId(id)` is null, unless the silence is one repetition of a schedule. */
 export type Silence = Draft & Readonly<{ id: string; status: Readonly<{ state: 'active' | 'pending' | 'expired' }> }>
 
+const stateKinds = { active: 'good', pending: 'waiting', expired: 'off' } as const
+
+const untilText = (time: string): string => roughly(Math.max(1_000, Date.parse(time) - nowMs()))
+
+function relativeTimeText({ status, startsAt, endsAt }: Silence): string {
+  if (status.state === 'expired') return agoText(endsAt)
+  if (status.state === 'pending') return `starts in ${untilText(startsAt)}`
+  return `${untilText(endsAt)} left`
+}
+
+const acknowledgementText = (note: string): string => (note === '' ? 'Acknowledged' : `Acknowledged: ${note}`)
+
 /** @param silenced the number of alerts; undefined while it is unknown. */
 export function SilenceRow({
   silence,
-  silenced,
+  silenced: silencedCount,
   expire,
 }: Readonly<{ silence: Silence; silenced: number | undefined; expire: () => void }>) {
   const { id, status, matchers, comment, createdBy, startsAt, endsAt } = silence
   const { state } = status
   // An acknowledgement of an alert is a silence with a special comment. `note` is undefined for all other silences
   const note = parseAcknowledgementComment(comment)?.note
-  const untilText = (time: string): string => roughly(Math.max(1_000, Date.parse(time) - nowMs()))
-  const alertsLink = `notifications?${new URLSearchParams({ filter: matchersText(matchers), silenced: 'true' }).toString()}`
+  const activeIcon = note === undefined ? BellOff : UserCheck
+  const alertsFilter = new URLSearchParams({ filter: matchersText(matchers), silenced: 'true' })
+  const alertsLink = `notifications?${alertsFilter.toString()}`
+
   return (
     <li class={styles.row}>
       <div class={styles.state}>
-        <State
-          of={state === 'active' ? 'good' : state === 'pending' ? 'waiting' : 'off'}
-          icon={state !== 'active' ? undefined : note === undefined ? BellOff : UserCheck}
-          isBadge
-        >
+        <State of={stateKinds[state]} icon={state === 'active' ? activeIcon : undefined} isBadge>
           {state}
         </State>
       </div>
       <div class={styles.subject}>
         <b>
-          <Long text={note === undefined ? comment : `Acknowledged${note === '' ? '' : `: ${note}`}`} />
+          <Long text={note === undefined ? comment : acknowledgementText(note)} />
         </b>{' '}
         <span class="quiet">
           {parseOccurrenceId(id) !== null && 'scheduled '}by {createdBy}
@@ -53,19 +63,15 @@ export function SilenceRow({
       </div>
       <div class={styles.effect}>
         {state === 'active' &&
-          silenced !== undefined &&
-          (silenced === 0 ? (
+          silencedCount !== undefined &&
+          (silencedCount === 0 ? (
             <span class="quiet">Matches no alerts</span>
           ) : (
-            <a href={alertsLink}>Silences {silenced === 1 ? '1 alert' : `${countText(silenced)} alerts`}</a>
+            <a href={alertsLink}>Silences {silencedCount === 1 ? '1 alert' : `${countText(silencedCount)} alerts`}</a>
           ))}
       </div>
       <div class={styles.time} title={`${timeText(Date.parse(startsAt))} – ${timeText(Date.parse(endsAt))}`}>
-        {state === 'expired'
-          ? agoText(endsAt)
-          : state === 'pending'
-            ? `starts in ${untilText(startsAt)}`
-            : `${untilText(endsAt)} left`}
+        {relativeTimeText(silence)}
         <span>until {clockText(endsAt)}</span>
       </div>
       <div class={styles.actions}>

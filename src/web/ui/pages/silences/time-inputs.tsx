@@ -12,6 +12,9 @@ type Change = (fields: Partial<TimeFields>) => void
 /** `times` has the start and end that result from the fields, or names the invalid field. */
 type Props = TimeFields & Readonly<{ times: ReturnType<typeof silenceTimes>; change: Change }>
 
+/** `2026-12-21 03:02`. */
+const minuteText = (ms: number): string => timeText(ms).slice(0, 16)
+
 export function TimeInputs({ start, duration, times, change }: Props) {
   const invalidField = 'invalidField' in times ? times.invalidField : null
   return (
@@ -23,10 +26,10 @@ export function TimeInputs({ start, duration, times, change }: Props) {
           label="Usual lengths"
           value={duration}
           choose={(chosen) => change({ duration: chosen })}
-          options={['1h', '2h', '4h', '1d', '1w'].map((one) => [one, one] as const)}
+          options={['1h', '2h', '4h', '1d', '1w'].map((length) => [length, length] as const)}
         />
       </div>
-      {'endsAt' in times && <p class="hint small">Ends at {timeText(Date.parse(times.endsAt)).slice(0, 16)}</p>}
+      {'endsAt' in times && <p class="hint small">Ends at {minuteText(Date.parse(times.endsAt))}</p>}
     </>
   )
 }
@@ -34,7 +37,7 @@ export function TimeInputs({ start, duration, times, change }: Props) {
 /** A text field, so that times can be pasted, with a button that opens the browser's date picker. */
 function StartInput({ start, isInvalid, change }: Readonly<{ start: string; isInvalid: boolean; change: Change }>) {
   const picker = useRef<HTMLInputElement>(null)
-  const pickerValue = (ms: number): string => timeText(ms).slice(0, 16).replace(' ', 'T')
+  const pickerValue = (ms: number): string => minuteText(ms).replace(' ', 'T')
   return (
     <label class={styles.wide}>
       Start

@@ -38,45 +38,48 @@ const rowsMax = 10
 const panelsMax = 3
 
 export function QueryCosts() {
-  const [by, setBy] = useParameter('by', 'dashboard')
+  const [grouping, setGrouping] = useParameter('by', 'dashboard')
   const [range, setRange] = useParameter('range', '1h')
   const data = useApi<QueryCostsData>(queryCostsApi, {
-    parameters: { by, range, limit: String(rowsMax) },
+    parameters: { by: grouping, range, limit: String(rowsMax) },
     everyMs: 10_000,
   }).answer?.data
   return (
     <section>
       <h2>Who loads the server?</h2>
       <div class={styles.controls}>
-        <Choice aria-label="Group the costs" value={by} choose={setBy} options={groupings} />
+        <Choice aria-label="Group the costs" value={grouping} choose={setGrouping} options={groupings} />
         <Segments label="Range of the costs" value={range} choose={setRange} options={ranges} />
       </div>
-      {data !== undefined && <Costs by={by} data={data} />}
+      {data !== undefined && <Costs grouping={grouping} data={data} />}
     </section>
   )
 }
 
-function Costs({ by, data: { since, total, isApproximate, result } }: Readonly<{ by: string; data: QueryCostsData }>) {
+function Costs({
+  grouping,
+  data: { since, total, isApproximate, result },
+}: Readonly<{ grouping: string; data: QueryCostsData }>) {
   // Grafana does not send its address, so the user enters it once
-  const [grafana, setGrafana] = useState(remembered('grafana') ?? '')
+  const [grafanaUrl, setGrafanaUrl] = useState(remembered('grafana') ?? '')
   const enterGrafana = (address: string): void => {
     remember('grafana', address || null)
-    setGrafana(address)
+    setGrafanaUrl(address)
   }
 
   return (
     <>
-      {result.length === 0 && <p class="box hint">No query has come from a {by.replace('_', ' ')}.</p>}
+      {result.length === 0 && <p class="box hint">No query has come from a {grouping.replace('_', ' ')}.</p>}
       <List class={styles.costs}>
         {result.map((row) => (
           <li key={JSON.stringify([row.tenant, row.kind, row.file, row.name])}>
             <CostLine cost={row} totalSeconds={total.seconds}>
-              <RowName by={by} row={row} grafana={grafana} />
-              {by !== 'tenant' && row.tenant !== '' && <Detail text={`tenant ${row.tenant}`} />}
+              <RowName grouping={grouping} row={row} grafanaUrl={grafanaUrl} />
+              {grouping !== 'tenant' && row.tenant !== '' && <Detail text={`tenant ${row.tenant}`} />}
             </CostLine>
             {row.panels?.slice(0, panelsMax).map((panel) => (
               <CostLine key={panel.name} cost={panel} totalSeconds={total.seconds} isPanel>
-                <OptionalLink href={dashboardLink(row, grafana, panel)}>
+                <OptionalLink href={dashboardLink(row, grafanaUrl, panel)}>
                   {panel.title ?? `Panel ${panel.name}`}
                 </OptionalLink>
               </CostLine>
@@ -93,7 +96,7 @@ function Costs({ by, data: { since, total, isApproximate, result } }: Readonly<{
           Address of Grafana, for links to its panels
           <input
             type="url"
-            value={grafana}
+            value={grafanaUrl}
             placeholder="https://grafana.example.com"
             onInput={(event) => enterGrafana(event.currentTarget.value)}
           />
@@ -126,13 +129,13 @@ function CostLine({ cost: { queries, seconds, samples, missedSeconds }, totalSec
  * `kind` is `grafana` or `promhive` for a dashboard, and `user`, `token`, `address` or `server` for a caller. `isCut`
  * means that `name` has only the beginning of the query.
  */
-function RowName({ by, row, grafana }: Readonly<{ by: string; row: CostRow; grafana: string }>) {
+function RowName({ grouping, row, grafanaUrl }: Readonly<{ grouping: string; row: CostRow; grafanaUrl: string }>) {
   const { name, title, kind = '', file = '', isCut } = row
-  switch (by) {
+  switch (grouping) {
     case 'dashboard':
       return (
         <>
-          <OptionalLink href={dashboardLink(row, grafana)}>{title ?? name}</OptionalLink>
+          <OptionalLink href={dashboardLink(row, grafanaUrl)}>{title ?? name}</OptionalLink>
           {kind === 'grafana' && <Detail text="in Grafana" />}
         </>
       )
@@ -169,9 +172,9 @@ const Detail = ({ text }: Readonly<{ text: string }>) => <span class="quiet smal
 const queriesText = (count: number): string => `${countText(count)} ${count === 1 ? 'query' : 'queries'}`
 
 /** Null for a dashboard in Grafana while its address is not known. */
-function dashboardLink({ kind, name: uid }: CostRow, grafana: string, panel?: CostOfPanel): string | null {
+function dashboardLink({ kind, name: uid }: CostRow, grafanaUrl: string, panel?: CostOfPanel): string | null {
   const view = panel === undefined ? {} : { viewPanel: panel.name }
   if (kind === 'promhive') return `dashboard?${formOf({ uid, ...view }).toString()}`
-  if (webLink(grafana) === null) return null
-  return `${grafana.replace(/\/+$/, '')}/d/${encodeURIComponent(uid)}?${formOf(view).toString()}`
+  if (webLink(grafanaUrl) === null) return null
+  return `${grafanaUrl.replace(/\/+$/, '')}/d/${encodeURIComponent(uid)}?${formOf(view).toString()}`
 }

@@ -4,9 +4,9 @@ import { State } from '../../design/state.tsx'
 import { Highlighted } from '../../parts/source-code.tsx'
 import { tag } from '../overview/combined-query.ts'
 
-/** The link leads to the whole query. */
+/** Longer queries are cut off. The lists link to the whole query. */
 const queryLengthMax = 200
-const ownLengthMax = 50
+const generatedLengthMax = 50
 
 /** Queries that the pages generate are labelled and kept short, so that those of users stand out. */
 export function QueryText({ query }: Readonly<{ query: string }>) {
@@ -17,7 +17,7 @@ export function QueryText({ query }: Readonly<{ query: string }>) {
         <State of="off" icon={AppWindow} isBadge>
           Promhive UI
         </State>{' '}
-        <code class="quiet">{query.slice(0, ownLengthMax)} …</code>
+        <code class="quiet">{query.slice(0, generatedLengthMax)} …</code>
       </>
     )
   return (

@@ -13,11 +13,11 @@ import { counted, dayMs, minuteText } from './outlook.ts'
 import { KindName } from './space-card.tsx'
 
 /** Shorter blocks count as this long: they are mostly index, and their rate would flatten all other bars. */
-const scaledMsMin = 3_600_000
+const periodMsMin = 3_600_000
 const ticks = [0, 0.25, 0.5, 0.75, 1]
 
 const bytesPerDay = ({ bytes, startMs, endMs }: BlockPeriod): number =>
-  (bytes * dayMs) / Math.max(scaledMsMin, endMs - startMs)
+  (bytes * dayMs) / Math.max(periodMsMin, endMs - startMs)
 
 const describe = ({ startMs, endMs, blocks, bytes }: Omit<BlockPeriod, 'denseBytes'>): string =>
   `${counted(blocks, 'block')} with ${bytesText(bytes)}, from ${minuteText(startMs)} to ${minuteText(endMs)}`
@@ -27,16 +27,18 @@ export function BlockTimeline({ data: { periods, nowMs } }: { data: StorageData 
   const [pointedMs, setPointedMs] = useState<number | null>(null)
   if (periods.length === 0) return null
 
-  const all = {
+  const total = {
     startMs: periods[0]!.startMs,
     endMs: periods.at(-1)!.endMs,
     blocks: periods.reduce((sum, { blocks }) => sum + blocks, 0),
     bytes: periods.reduce((sum, { bytes }) => sum + bytes, 0),
   }
-  const lengthMs = Math.max(nowMs, all.endMs) - all.startMs
-  const highest = largest(periods.map(bytesPerDay))
+  const lengthMs = Math.max(nowMs, total.endMs) - total.startMs
+  const highestBytesPerDay = largest(periods.map(bytesPerDay))
   const percent = (part: number, whole: number): string => `${(100 * part) / whole}%`
-  const tickText = (ms: number): string => (lengthMs > 4 * dayMs ? timeText(ms).slice(0, 10) : clockText(ms))
+  const dateText = (ms: number): string => timeText(ms).slice(0, 10)
+  const tickText = (ms: number): string => (lengthMs > 4 * dayMs ? dateText(ms) : clockText(ms))
+
   return (
     <div class="box">
       <div class={styles.title}>
@@ -47,7 +49,7 @@ export function BlockTimeline({ data: { periods, nowMs } }: { data: StorageData 
           </span>
         )}
       </div>
-      <div class={styles.axis}>{bytesText(highest)} a day</div>
+      <div class={styles.axis}>{bytesText(highestBytesPerDay)} a day</div>
       <div
         class={styles.timeline}
         role="img"
@@ -58,12 +60,12 @@ export function BlockTimeline({ data: { periods, nowMs } }: { data: StorageData 
           <div
             key={period.startMs}
             style={{
-              left: percent(period.startMs - all.startMs, lengthMs),
+              left: percent(period.startMs - total.startMs, lengthMs),
               width: percent(period.endMs - period.startMs, lengthMs),
             }}
             onMouseEnter={() => setPointedMs(period.startMs)}
           >
-            <div style={{ height: percent(bytesPerDay(period), highest) }}>
+            <div style={{ height: percent(bytesPerDay(period), highestBytesPerDay) }}>
               <i class={styles.fill} data-space="blocks" style={{ flexGrow: period.bytes - period.denseBytes }} />
               <i class={styles.fill} data-space="denseBlocks" style={{ flexGrow: period.denseBytes }} />
             </div>
@@ -72,10 +74,10 @@ export function BlockTimeline({ data: { periods, nowMs } }: { data: StorageData 
       </div>
       <div class={classes(styles.axis, styles.ticks)}>
         {ticks.map((tick) => (
-          <span key={tick}>{tickText(all.startMs + tick * lengthMs)}</span>
+          <span key={tick}>{tickText(total.startMs + tick * lengthMs)}</span>
         ))}
       </div>
-      <p class="hint small">{describe(periods.find(({ startMs }) => startMs === pointedMs) ?? all)}.</p>
+      <p class="hint small">{describe(periods.find(({ startMs }) => startMs === pointedMs) ?? total)}.</p>
     </div>
   )
 }

@@ -39,18 +39,21 @@ type Props = Readonly<{
 
 export function CountList(props: Props) {
   const { title, what, unit = 'Series', rows, scopeOf, note, format = countText, shownFirst = 10 } = props
-  const [shown, more] = useFirst(rows, shownFirst, rows.length)
+  const [shownRows, showMoreButton] = useFirst(rows, shownFirst, rows.length)
   if (rows.length === 0) return null
+
   const hasGrowth = rows[0]!.added !== undefined
-  const most = largest(rows.map(({ value, added }) => added ?? value))
+  const longestBar = largest(rows.map(({ value, added }) => added ?? value))
+  // The column of bars has no title. A leading `#` marks a column of numbers
+  const columns = hasGrowth ? [what, '', '#Before', '#New', '#Now'] : [what, '', `#${unit}`]
   return (
     <section class={styles.counts}>
       <div class={styles.listTitle}>
         <h3>{title}</h3>
-        {more}
+        {showMoreButton}
       </div>
-      <Table columns={hasGrowth ? [what, '', '#Before', '#New', '#Now'] : [what, '', `#${unit}`]}>
-        {shown.map(({ name, value, added }) => (
+      <Table columns={columns}>
+        {shownRows.map(({ name, value, added }) => (
           <tr key={name}>
             <td>
               {scopeOf === undefined || name === '' ? (
@@ -63,7 +66,7 @@ export function CountList(props: Props) {
               {note?.(name)}
             </td>
             <td class={styles.share}>
-              <ShareBar shares={[['plain', added ?? value]]} total={most} />
+              <ShareBar shares={[['plain', added ?? value]]} total={longestBar} />
             </td>
             {added !== undefined && <td class="number">{countText(value - added)}</td>}
             {added !== undefined && <td class="number">+{countText(added)}</td>}

@@ -12,60 +12,71 @@ import styles from './delete-samples.module.css'
 import { deletionOf } from './deletion.ts'
 import { useForm } from '../../browser/drafts.ts'
 
-/** An admin request that awaits confirmation. `action` labels the button, and `done` is the message after success. */
-type Order = Readonly<{ question: string; action: string; path: string; done: string }>
+/** A request to the admin API that awaits confirmation. `action` labels the button that confirms it. */
+type AdminRequest = Readonly<{ question: string; action: string; path: string; successText: string }>
 
 /** Series are counted up to this number. */
 const countedMax = 1000
 
-const cleaning: Order = {
+const cleanTombstones: AdminRequest = {
   question:
     'Blocks with deleted samples are rewritten without them. This can take minutes, and needs free space for the largest block.',
   action: 'Free the space',
   path: 'api/v1/admin/tsdb/clean_tombstones',
-  done: 'No block has deleted samples any more.',
+  successText: 'No block has deleted samples any more.',
 }
 
 export function DeleteSamples() {
   const [{ selector, from, until }, change] = useForm('deletion', { selector: '', from: '', until: '' })
-  const [order, setOrder] = useState<Order | null>(null)
-  const [isUnderWay, setUnderWay] = useState(false)
-  const [remark, setRemark] = useState('')
+  const [unconfirmed, setUnconfirmed] = useState<AdminRequest | null>(null)
+  const [isBusy, setBusy] = useState(false)
+  const [statusText, setStatusText] = useState('')
   const [problem, setProblem] = useState('')
-  const attempt = (work: () => Promise<void>): void => {
-    setUnderWay(true)
-    setRemark('')
+
+  /** Runs a step while the buttons are disabled, and shows its error. */
+  const runStep = (work: () => Promise<void>): void => {
+    setBusy(true)
+    setStatusText('')
     setProblem('')
     work()
       .catch((thrown: unknown) => setProblem(messageOf(thrown)))
-      .finally(() => setUnderWay(false))
+      .finally(() => setBusy(false))
   }
-  const prepare = async (): Promise<void> => {
-    const chosen = deletionOf(selector, from, until)
-    if ('problem' in chosen) return setProblem(chosen.problem)
+
+  /** Counts the matching series, and asks the user to confirm their deletion. */
+  const askToDelete = async (): Promise<void> => {
+    const deletion = deletionOf(selector, from, until)
+    if ('problem' in deletion) return setProblem(deletion.problem)
+
     const { data, warnings } = await callApi<readonly unknown[]>('api/v1/series', {
-      ...chosen.parameters,
+      ...deletion.parameters,
       limit: String(countedMax),
     })
     // A warning that some data could not be read, so that the count may be too low
-    const [gap] = gapsIn(warnings)
-    if (data.length === 0 && gap === undefined) return setRemark('No series matches this selector in this time range.')
+    const [missingDataWarning] = gapsIn(warnings)
+    if (data.length === 0 && missingDataWarning === undefined)
+      return setStatusText('No series matches this selector in this time range.')
+
     const count = `${data.length === countedMax ? 'At least ' : ''}${countText(data.length)} series`
-    setProblem(gap ?? '')
-    setOrder({
-      question: `${gap === undefined ? count : 'An unknown number of series'} of ${selector.trim()}: ${chosen.what} will be deleted, and cannot be brought back.`,
+    const seriesText = missingDataWarning === undefined ? count : 'An unknown number of series'
+    setProblem(missingDataWarning ?? '')
+    setUnconfirmed({
+      question: `${seriesText} of ${selector.trim()}: ${deletion.what} will be deleted, and cannot be brought back.`,
       action: 'Delete the samples',
-      path: `api/v1/admin/tsdb/delete_series?${formOf(chosen.parameters).toString()}`,
-      done: 'The samples are deleted. Blocks on the disk become smaller when they are compacted, or with the button below.',
+      path: `api/v1/admin/tsdb/delete_series?${formOf(deletion.parameters).toString()}`,
+      successText:
+        'The samples are deleted. Blocks on the disk become smaller when they are compacted, or with the button below.',
     })
   }
-  const act = ({ path, done }: Order): void =>
-    attempt(async () => {
+
+  const send = ({ path, successText }: AdminRequest): void =>
+    runStep(async () => {
       // The response is empty unless it names nodes that are down
       const response = await sendChange<'' | Readonly<{ warnings: readonly string[] }>>('POST', path)
-      if (response === '') setRemark(done)
+      if (response === '') setStatusText(successText)
       else setProblem(response.warnings.join('. '))
     })
+
   return (
     <section data-undimmed>
       <h3>Delete samples</h3>
@@ -73,7 +84,13 @@ export function DeleteSamples() {
         <p class="hint">
           Deleted samples cannot be restored. You will see how many series match before anything is deleted.
         </p>
-        <form class={styles.fields} onSubmit={(event) => (event.preventDefault(), attempt(prepare))}>
+        <form
+          class={styles.fields}
+          onSubmit={(event) => {
+            event.preventDefault()
+            runStep(askToDelete)
+          }}
+        >
           <label>
             Series
             <input
@@ -100,22 +117,22 @@ export function DeleteSamples() {
               onInput={(event) => change({ until: event.currentTarget.value })}
             />
           </label>
-          <Button type="submit" kind="danger" icon={Trash2} disabled={isUnderWay}>
+          <Button type="submit" kind="danger" icon={Trash2} disabled={isBusy}>
             Delete …
           </Button>
         </form>
         <Problem text={problem} />
-        <p role="status">{isUnderWay ? 'Working …' : remark}</p>
+        <p role="status">{isBusy ? 'Working …' : statusText}</p>
         <div class={styles.space}>
           <span class="hint">Deleted samples take up disk space until their blocks are compacted.</span>
-          <Button disabled={isUnderWay} onClick={() => setOrder(cleaning)}>
+          <Button disabled={isBusy} onClick={() => setUnconfirmed(cleanTombstones)}>
             Free the space …
           </Button>
         </div>
       </div>
-      {order !== null && (
-        <Sure action={order.action} act={() => act(order)} close={() => setOrder(null)}>
-          {order.question}
+      {unconfirmed !== null && (
+        <Sure action={unconfirmed.action} act={() => send(unconfirmed)} close={() => setUnconfirmed(null)}>
+          {unconfirmed.question}
         </Sure>
       )}
     </section>

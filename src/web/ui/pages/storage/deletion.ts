@@ -10,20 +10,23 @@ export function deletionOf(
   from: string,
   until: string,
 ): Readonly<{ parameters: Parameters; what: string } | { problem: string }> {
-  const start = from.trim() === '' ? null : readTime(from)
-  const end = until.trim() === '' ? null : readTime(until)
-  for (const [text, ms] of [
-    [from, start],
-    [until, end],
-  ] as const)
-    if (text.trim() !== '' && ms === null) return { problem: `“${text}” is not a time such as ${timeText(nowMs())}.` }
-  if (start !== null && end !== null && start > end) return { problem: 'The end is before the beginning.' }
+  // An empty field leaves that end of the range open
+  const hasStart = from.trim() !== ''
+  const hasEnd = until.trim() !== ''
+  const startMs = hasStart ? readTime(from) : null
+  const endMs = hasEnd ? readTime(until) : null
+  if (hasStart && startMs === null) return { problem: notATimeText(from) }
+  if (hasEnd && endMs === null) return { problem: notATimeText(until) }
+  if (startMs !== null && endMs !== null && startMs > endMs) return { problem: 'The end is before the beginning.' }
+
   const parameters = {
     'match[]': selector.trim(),
-    ...(start !== null && { start: String(start / 1000) }),
-    ...(end !== null && { end: String(end / 1000) }),
+    ...(startMs !== null && { start: String(startMs / 1000) }),
+    ...(endMs !== null && { end: String(endMs / 1000) }),
   }
-  const begins = start === null ? '' : ` from ${timeText(start)}`
-  const ends = end === null ? '' : ` until ${timeText(end)}`
-  return { parameters, what: `${begins + ends === '' ? 'all ' : ''}samples${begins}${ends}` }
+  const fromText = startMs === null ? '' : ` from ${timeText(startMs)}`
+  const untilText = endMs === null ? '' : ` until ${timeText(endMs)}`
+  return { parameters, what: hasStart || hasEnd ? `samples${fromText}${untilText}` : 'all samples' }
 }
+
+const notATimeText = (text: string): string => `“${text}” is not a time such as ${timeText(nowMs())}.`

@@ -18,8 +18,8 @@ import styles from './disk-usage.module.css'
 import { counted, spanText } from './outlook.ts'
 
 /**
- * The size of the plain blocks now, and as dense blocks. Null if there are too few samples, and undefined while it is
- * not loaded.
+ * The present size of the plain blocks, and the size that they would have as dense blocks. Null if there are too few
+ * samples for an estimate, and undefined while it is not loaded.
  */
 type Estimate = StorageContentsData['dense'] | undefined
 
@@ -80,7 +80,7 @@ function Saving({ estimate }: { estimate: Estimate }) {
 function Progress({ conversion, estimate }: Readonly<{ conversion: ConversionProgress; estimate: Estimate }>) {
   const { afterMs, denseBlocks, pendingBlocks, pendingBytes, savedBytes, holds } = conversion
   const blocks = denseBlocks + pendingBlocks
-  const shrinking = estimate
+  const shrinkText = estimate
     ? `, and will shrink to about ${bytesText((pendingBytes * estimate.denseBytes) / estimate.plainBytes)}`
     : ''
   return (
@@ -92,13 +92,13 @@ function Progress({ conversion, estimate }: Readonly<{ conversion: ConversionPro
             <b>
               {denseBlocks} of {counted(blocks, 'block')}
             </b>{' '}
-            converted. {pendingBlocks > 0 && `${bytesText(pendingBytes)} are left${shrinking}.`}
+            converted. {pendingBlocks > 0 && `${bytesText(pendingBytes)} are left${shrinkText}.`}
           </p>
         </>
       )}
-      {holds.map(({ why, blocks: held }) => (
+      {holds.map(({ why, blocks: heldBlocks }) => (
         <Notice key={why} manual={manualTopics.denseBlocks}>
-          {counted(held, 'block')} waiting: {sentence(why)}
+          {counted(heldBlocks, 'block')} waiting: {sentence(why)}
         </Notice>
       ))}
       <p class="hint small">

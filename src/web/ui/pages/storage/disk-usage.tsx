@@ -23,9 +23,9 @@ const refreshMs = 15_000
 /** The children are further ways to free space. */
 export function DiskUsage({ children }: { children: ComponentChildren }) {
   const usage = useApiState<StorageData>('api/promhive/storage', { everyMs: refreshMs })
-  const sampled = useContents()
+  const loadedContents = useContents()
   const data = usage.answer?.data
-  const contents = sampled.answer?.data
+  const contents = loadedContents.answer?.data
   return (
     <>
       <section>
@@ -44,7 +44,9 @@ export function DiskUsage({ children }: { children: ComponentChildren }) {
         </LoadBoundary>
       </section>
       <section>
-        <LoadBoundary of={[sampled]}>{contents !== undefined && <Largest contents={contents} />}</LoadBoundary>
+        <LoadBoundary of={[loadedContents]}>
+          {contents !== undefined && <LargestMetricsAndJobs contents={contents} />}
+        </LoadBoundary>
       </section>
       <section>
         <h2>What can go?</h2>
@@ -58,12 +60,14 @@ export function DiskUsage({ children }: { children: ComponentChildren }) {
 
 /** A tenant sees only the size of its own series. */
 export function TenantDiskUsage() {
-  const sampled = useContents()
-  const contents = sampled.answer?.data
+  const loadedContents = useContents()
+  const contents = loadedContents.answer?.data
   return (
     <section>
       {contents !== undefined && contents.sampledSeries > 0 && <h2>What takes the space?</h2>}
-      <LoadBoundary of={[sampled]}>{contents !== undefined && <Largest contents={contents} />}</LoadBoundary>
+      <LoadBoundary of={[loadedContents]}>
+        {contents !== undefined && <LargestMetricsAndJobs contents={contents} />}
+      </LoadBoundary>
     </section>
   )
 }
@@ -76,12 +80,18 @@ function Summary({ data }: { data: StorageData }) {
   // Retention rules keep some series for their own time. The entry with a null `match` stands for all other series
   const hasRules = rules.some(({ match }) => match !== null)
   const { kind, title, detail } = outlookOf(data)
-  // A limit of 0 is no limit. Without a time limit, the retention needs as much as its size limit allows
-  const neededBytes = forecast?.neededBytes ?? (retention.timeMs > 0 ? null : retention.sizeBytes || null)
-  const limits = [
-    hasRules ? 'with its rules' : retention.timeMs > 0 && `for ${spanText(retention.timeMs)}`,
-    retention.sizeBytes > 0 && `limited to ${bytesText(retention.sizeBytes)}`,
+
+  // A limit of 0 is no limit
+  const hasTimeLimit = retention.timeMs > 0
+  const hasSizeLimit = retention.sizeBytes > 0
+  // Without a time limit, the retention needs as much as its size limit allows
+  const isLimitedOnlyBySize = hasSizeLimit && !hasTimeLimit
+  const neededBytes = forecast?.neededBytes ?? (isLimitedOnlyBySize ? retention.sizeBytes : null)
+  const limitTexts = [
+    hasRules ? 'with its rules' : hasTimeLimit && `for ${spanText(retention.timeMs)}`,
+    hasSizeLimit && `limited to ${bytesText(retention.sizeBytes)}`,
   ]
+
   return (
     <>
       <Notice kind={kind} manual={manualTopics.diskForecast}>
@@ -90,7 +100,7 @@ function Summary({ data }: { data: StorageData }) {
       {isInHive && (
         <p class="hint">
           These figures are for the disk of this node. See <a href="cluster">all nodes</a>.
-          {retention.sizeBytes > 0 && ' The fullest node with this size limit ends the history for all of them.'}
+          {hasSizeLimit && ' The fullest node with this size limit ends the history for all of them.'}
         </p>
       )}
       <KeyFigures>
@@ -104,25 +114,30 @@ function Summary({ data }: { data: StorageData }) {
         >
           {oldestMs !== null && minuteText(oldestMs)}
         </KeyFigure>
-        <KeyFigure name="Growth in a day" {...estimated(forecast?.bytesPerDay ?? null)}>
+        <KeyFigure name="Growth in a day" {...estimateProps(forecast?.bytesPerDay ?? null)}>
           {forecast === null ? 'too little data' : `${forecast.bytesPerSample.toFixed(2)} bytes a sample`}
         </KeyFigure>
-        <KeyFigure name="Retention needs" {...estimated(neededBytes)}>
-          {limits.filter(Boolean).join(', ')}
+        <KeyFigure name="Retention needs" {...estimateProps(neededBytes)}>
+          {limitTexts.filter(Boolean).join(', ')}
         </KeyFigure>
       </KeyFigures>
     </>
   )
 }
 
-const estimated = (bytes: number | null) =>
+const estimateProps = (bytes: number | null) =>
   bytes === null ? { value: '–' } : { value: bytesText(bytes), suffix: 'estimated' }
 
-/** The sizes are estimated from a sample of the series. `skippedBlocks` could not be read for it. */
-function Largest({ contents: { metrics, jobs, sampledSeries, skippedBlocks } }: { contents: StorageContentsData }) {
-  if (sampledSeries + skippedBlocks === 0) return null
-  const list = (all: readonly NamedBytes[]) => ({
-    rows: all.map(({ name, bytes }) => ({ name, value: bytes })),
+/** The sizes are estimated from a sample of the series. `skippedBlocks` counts blocks that were left out. */
+function LargestMetricsAndJobs({
+  contents: { metrics, jobs, sampledSeries, skippedBlocks },
+}: {
+  contents: StorageContentsData
+}) {
+  if (sampledSeries === 0 && skippedBlocks === 0) return null
+
+  const listProps = (sizes: readonly NamedBytes[]) => ({
+    rows: sizes.map(({ name, bytes }) => ({ name, value: bytes })),
     unit: 'Estimated size',
     shownFirst: 5,
     format: bytesText,
@@ -134,13 +149,13 @@ function Largest({ contents: { metrics, jobs, sampledSeries, skippedBlocks } }: 
           title="Metrics with the most bytes"
           what="Metric"
           scopeOf={(metric) => ({ job: '', metric, label: '' })}
-          {...list(metrics)}
+          {...listProps(metrics)}
         />
         <CountList
           title="Jobs with the most bytes"
           what="Job"
           scopeOf={(job) => ({ job, metric: '', label: '' })}
-          {...list(jobs)}
+          {...listProps(jobs)}
         />
       </div>
       {skippedBlocks > 0 && (

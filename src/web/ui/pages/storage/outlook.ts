@@ -19,7 +19,10 @@ export const minuteText = (ms: number): string => timeText(ms).slice(0, 16)
 /** Turns a warning into a sentence. Only a plain first word is capitalized, so a file name keeps its spelling. */
 export const warningText = (text: string): string => sentence(/^[a-z]+ /.test(text) ? capitalized(text) : text)
 
-/** A duration in one unit, because most are estimates. */
+/**
+ * A duration in one unit, because most are estimates. A unit is used for two or more of it, or for exactly one. So 36
+ * hours are not rounded to days.
+ */
 export function spanText(ms: number): string {
   if (ms >= 10 * yearMs) return counted(Math.round(ms / yearMs), 'year')
   if (ms >= 2 * yearMs || ms === yearMs) return counted(Number((ms / yearMs).toFixed(1)), 'year')
@@ -51,51 +54,57 @@ export function outlookOf({ disk, forecast, retention, hasBucket, rules }: Outlo
 
   // The entry with a null `match` is no retention rule, but stands for the series without one
   const hasRules = rules.some(({ match }) => match !== null)
-  const subject = hasRules ? 'The retention with its rules' : `The retention of ${spanText(retention.timeMs)}`
-  const need = neededBytes === null ? '' : `${subject} needs about ${bytesText(neededBytes)}. `
-  const room = hasRules ? bytesText(roomBytes) : `${bytesText(roomBytes)}, or ${roughSpanText(fitsMs)}`
+  const retentionText = hasRules ? 'The retention with its rules' : `The retention of ${spanText(retention.timeMs)}`
+  const needText = neededBytes === null ? '' : `${retentionText} needs about ${bytesText(neededBytes)}. `
+  const roomText = hasRules ? bytesText(roomBytes) : `${bytesText(roomBytes)}, or ${roughSpanText(fitsMs)}`
   if (fullInMs !== null) {
     const fitsLater = neededBytes !== null && neededBytes <= roomBytes
     return {
       kind: fullInMs < urgentMs ? 'bad' : 'warning',
       title: `The disk will be full in ${roughSpanText(fullInMs)}.`,
       detail: fitsLater
-        ? `${need}That fits, but old samples go too late. Free some space until then.`
-        : `${need}There is room for ${room}. Lower the retention, or enlarge the disk.`,
+        ? `${needText}That fits, but old samples go too late. Free some space until then.`
+        : `${needText}There is room for ${roomText}. Lower the retention, or enlarge the disk.`,
     }
   }
 
-  const bucket = hasBucket ? ' Older samples are read from the bucket.' : ''
+  const bucketText = hasBucket ? ' Older samples are read from the bucket.' : ''
   if (limit !== 'size')
     return {
       kind: 'good',
-      title: `${subject} fits.`,
+      title: `${retentionText} fits.`,
       detail: hasRules
-        ? `There is room for ${room}.`
-        : `At the present growth, there is room for ${roughSpanText(fitsMs)}.${bucket}`,
+        ? `There is room for ${roomText}.`
+        : `At the present growth, there is room for ${roughSpanText(fitsMs)}.${bucketText}`,
     }
 
   // The size limit removes samples before their retention time is over, and no bucket has a copy
   const losesSamples = retention.timeMs > 0 && !hasBucket
   // The history varies between `fitsMs` and `keepsMsMax`. That is mentioned only if they differ by a quarter
-  const most = keepsMsMax === null || keepsMsMax < 1.25 * fitsMs ? null : roughSpanText(keepsMsMax)
-  const swing = most === null ? '' : `Blocks are removed whole, so at times it keeps ${most}. `
+  const longestHistoryText = keepsMsMax === null || keepsMsMax < 1.25 * fitsMs ? null : roughSpanText(keepsMsMax)
+  const variationText =
+    longestHistoryText === null ? '' : `Blocks are removed whole, so at times it keeps ${longestHistoryText}. `
+  const advice = losesSamples
+    ? `${needText}Raise the limit to keep all of it.`
+    : `The disk has room for it.${bucketText}`
   return {
     kind: losesSamples ? 'warning' : 'good',
     title: `The size limit of ${bytesText(retention.sizeBytes)} keeps ${roughSpanText(fitsMs)}.`,
-    detail: swing + (losesSamples ? `${need}Raise the limit to keep all of it.` : `The disk has room for it.${bucket}`),
+    detail: variationText + advice,
   }
 }
 
-/** Compares the space that tried rules will need with that of the server's own retention. */
+/** Compares the space that the rules in the editor would need with the space that the present retention needs. */
 export function savingText({ forecast, presentForecast }: RetentionPreviewData): string {
   const neededBytes = forecast?.neededBytes ?? null
   const presentBytes = presentForecast?.neededBytes ?? null
   if (neededBytes === null) return ''
 
-  const need = `These rules need about ${bytesText(neededBytes)}`
-  if (presentBytes === null) return `${need}.`
+  const needText = `These rules need about ${bytesText(neededBytes)}`
+  if (presentBytes === null) return `${needText}.`
   const savedBytes = presentBytes - neededBytes
-  if (Math.abs(savedBytes) < 0.01 * presentBytes) return `${need}, as much as the present retention.`
-  return `${need}, ${bytesText(Math.abs(savedBytes))} ${savedBytes > 0 ? 'less' : 'more'} than the present retention.`
+  const isAboutEqual = Math.abs(savedBytes) < 0.01 * presentBytes
+  if (isAboutEqual) return `${needText}, as much as the present retention.`
+  const lessOrMore = savedBytes > 0 ? 'less' : 'more'
+  return `${needText}, ${bytesText(Math.abs(savedBytes))} ${lessOrMore} than the present retention.`
 }

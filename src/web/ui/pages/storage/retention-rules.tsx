@@ -18,6 +18,7 @@ import { RuleTable } from './rule-table.tsx'
 export function RetentionRules({ data }: { data: StorageData }) {
   const { nowMs, hasBucket, rules, rulesStatus, rulesText } = data
   const [isTrying, setTrying] = useState(false)
+  // Retention rules are not available with a bucket
   if (hasBucket) return null
   return (
     <section>
@@ -81,6 +82,7 @@ function Status({
 
 /** @param blocks how many blocks wait; null if all do. */
 function holdTitle(reason: RetentionHoldReason, blocks: number | null): string {
+  // The file differs from the loaded rules, which only pauses the delay before changed rules take effect
   if (reason === 'file') return 'The delay pauses:'
   return blocks === null ? 'The rules remove nothing for now:' : `${counted(blocks, 'block')} waiting:`
 }

@@ -30,20 +30,20 @@ const example = `rules:
 export function RuleEditor({ data, initial }: Readonly<{ data: StorageData; initial: string | null }>) {
   const [{ text }, change, discard] = useForm('retention rules', { text: initial ?? example })
   // The text at the last pause in typing, which is what the preview is for
-  const [tried, setTried] = useState(text)
+  const [previewedText, setPreviewedText] = useState(text)
   useEffect(() => {
-    const timer = window.setTimeout(() => setTried(text), typingPauseMs)
+    const timer = window.setTimeout(() => setPreviewedText(text), typingPauseMs)
     return () => window.clearTimeout(timer)
   }, [text])
 
   // With a constant `subject`, the previous preview stays visible while the next one loads
   const loaded = useLoadState(
-    tried,
-    (signal) => callApi<RetentionPreviewData>('api/promhive/storage/preview', { rules: tried }, signal),
+    previewedText,
+    (signal) => callApi<RetentionPreviewData>('api/promhive/storage/preview', { rules: previewedText }, signal),
     { subject: 'preview' },
   )
   const preview = loaded.answer?.data
-  const isValid = loaded.state === 'current' && tried === text && preview?.problems.length === 0
+  const isValid = loaded.state === 'current' && previewedText === text && preview?.problems.length === 0
   return (
     <div class={styles.editor}>
       <div data-undimmed>

@@ -15,7 +15,7 @@ const columns = ['Rule', 'Kept for', '#Series', '#Size', '#Will need', 'Oldest s
  * the next removal, which happens at `atMs` and takes the samples before `untilMs`.
  */
 export function RuleTable({ rules, nowMs }: Readonly<{ rules: readonly RulePreview[]; nowMs: number }>) {
-  const others = rules.length > 1 ? 'All other series' : 'All series'
+  const withoutSelectorText = rules.length > 1 ? 'All other series' : 'All series'
   return (
     <>
       <Table columns={columns} class={styles.rules}>
@@ -23,7 +23,7 @@ export function RuleTable({ rules, nowMs }: Readonly<{ rules: readonly RulePrevi
           <tr key={i}>
             <td>
               {match === null || match === '' ? (
-                others
+                withoutSelectorText
               ) : (
                 <code>
                   <Long text={match} most={120} />

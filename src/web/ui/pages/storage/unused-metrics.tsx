@@ -35,7 +35,8 @@ export function UnusedMetrics() {
     <section>
       <h3>Unused metrics</h3>
       <LoadBoundary of={[loaded]}>
-        {answer && (answer.data.metrics.length === 0 ? <NoneFound {...answer.data} /> : <List data={answer.data} />)}
+        {answer &&
+          (answer.data.metrics.length === 0 ? <NoneFound {...answer.data} /> : <MetricList data={answer.data} />)}
       </LoadBoundary>
     </section>
   )
@@ -52,41 +53,51 @@ function NoneFound({ observedMs, observedMsMin }: UnusedMetricsData) {
   )
 }
 
-function List({ data }: { data: UnusedMetricsData }) {
+function MetricList({ data }: { data: UnusedMetricsData }) {
   const { metrics, observedMs } = data
   const [filter, setFilter] = useState('')
-  const [selected, setSelected] = useState<ReadonlySet<string>>(new Set())
+  const [selectedNames, setSelectedNames] = useState<ReadonlySet<string>>(new Set())
   const shown = useMemo(() => metrics.filter(({ name }) => matches(filter, name)), [metrics, filter])
-  const unusedMs = metrics.reduce((least, metric) => Math.min(least, metric.unusedMs), Infinity)
-  const chosen = metrics.filter(({ name }) => selected.has(name))
-  const toggle = (name: string): void =>
-    setSelected(new Set(selected.has(name) ? [...selected].filter((other) => other !== name) : [...selected, name]))
+  const shortestUnusedMs = metrics.reduce((least, metric) => Math.min(least, metric.unusedMs), Infinity)
+  const chosen = metrics.filter(({ name }) => selectedNames.has(name))
+  const toggle = (name: string): void => {
+    const next = new Set(selectedNames)
+    if (next.has(name)) next.delete(name)
+    else next.add(name)
+    setSelectedNames(next)
+  }
 
   return (
     <>
       <p>
-        Reads have been observed for {daysText(observedMs)}. For at least {daysText(unusedMs)}, no query, rule,
+        Reads have been observed for {daysText(observedMs)}. For at least {daysText(shortestUnusedMs)}, no query, rule,
         dashboard, federation or remote read has used <b>{metricsText(metrics)}</b> with about{' '}
         {bytesText(totalBytes(metrics))}. Reports that run less often, and readers of other servers, may still need
         them. <a href={manualLink(manualTopics.unusedMetrics)}>Manual</a>
       </p>
       <div class={styles.tools}>
         <Filter value={filter} set={setFilter} what="unused metrics" />
-        <Button onClick={() => setSelected(new Set([...selected, ...shown.map(({ name }) => name)]))}>
+        <Button onClick={() => setSelectedNames(new Set([...selectedNames, ...shown.map(({ name }) => name)]))}>
           Select {filter === '' ? 'all' : 'these'}
         </Button>
-        {chosen.length > 0 && <Button onClick={() => setSelected(new Set())}>Clear</Button>}
+        {chosen.length > 0 && <Button onClick={() => setSelectedNames(new Set())}>Clear</Button>}
       </div>
-      <LongTable label="Unused metrics" rows={shown} columns={columnsOf(selected, toggle)} />
-      {chosen.length > 0 && <Offers chosen={chosen} shortRetentionDays={data.shortRetentionDays} />}
+      <LongTable label="Unused metrics" rows={shown} columns={columnsOf(selectedNames, toggle)} />
+      {chosen.length > 0 && <SuggestedRules chosen={chosen} shortRetentionDays={data.shortRetentionDays} />}
     </>
   )
 }
 
-function columnsOf(selected: ReadonlySet<string>, toggle: (name: string) => void): Column<UnusedMetric>[] {
+/** A narrow screen hides the columns that have `isExtra`. */
+function columnsOf(selectedNames: ReadonlySet<string>, toggle: (name: string) => void): Column<UnusedMetric>[] {
   const metric = ({ name, names }: UnusedMetric) => (
     <span class={styles.metric}>
-      <input type="checkbox" aria-label={`Select ${name}`} checked={selected.has(name)} onChange={() => toggle(name)} />
+      <input
+        type="checkbox"
+        aria-label={`Select ${name}`}
+        checked={selectedNames.has(name)}
+        onChange={() => toggle(name)}
+      />
       <ScopeLink to={{ job: '', metric: names[0]!, label: '' }}>
         <MetricName name={names.length > 1 ? `${name}*` : name} />
       </ScopeLink>
@@ -101,12 +112,15 @@ function columnsOf(selected: ReadonlySet<string>, toggle: (name: string) => void
   ]
 }
 
-function Offers({
+/** The rules that would shorten the retention of the chosen metrics, or drop them. */
+function SuggestedRules({
   chosen,
   shortRetentionDays: days,
 }: Readonly<{ chosen: readonly UnusedMetric[] } & Pick<UnusedMetricsData, 'shortRetentionDays'>>) {
-  const namesOf = (some: readonly UnusedMetric[]): string[] => some.flatMap(({ names }) => names)
-  const { recorded = [], scraped = [] } = Object.groupBy(chosen, (one) => (one.isRecorded ? 'recorded' : 'scraped'))
+  const namesOf = (metrics: readonly UnusedMetric[]): string[] => metrics.flatMap(({ names }) => names)
+  const { recorded = [], scraped = [] } = Object.groupBy(chosen, ({ isRecorded }) =>
+    isRecorded ? 'recorded' : 'scraped',
+  )
   // `days` is null if the server has a bucket, or if its general retention is already as short
   const rule = days === null ? null : retentionRule(namesOf(chosen), days)
   return (

@@ -12,6 +12,9 @@ import { useApi } from '../../server/load.ts'
 import { countText, matches, type LabelSet } from '../../text.ts'
 import styles from './discovered-targets.module.css'
 
+const initialRowCount = 50
+const rowsPerClick = 200
+
 /**
  * Loads the targets of one pool, because all pools together may have a hundred thousand.
  * @param state which targets to show: `active`, `dropped`, or all if it is empty.
@@ -22,15 +25,17 @@ export function DiscoveredTargets({
   state,
 }: Readonly<{ pool: string; search: string; state: readonly string[] }>) {
   const { answer } = useApi<TargetsData>('api/v1/targets', { parameters: { scrapePool: pool }, everyMs: 30_000 })
-  const wants = (kind: string): boolean => state.length === 0 || state.includes(kind)
-  const found = answer?.data
-  const all = [
-    ...(wants('dropped') ? (found?.droppedTargets ?? []).map((one) => ({ ...one, labels: null })) : []),
-    ...(wants('active') ? (found?.activeTargets ?? []) : []),
-  ].filter(({ discoveredLabels, labels }) =>
-    matches(search, `${pool} ${textOf(discoveredLabels)} ${textOf(labels ?? {})}`),
+  const droppedTargets = answer?.data.droppedTargets ?? []
+  const activeTargets = answer?.data.activeTargets ?? []
+
+  const showsState = (name: string): boolean => state.length === 0 || state.includes(name)
+  const dropped = showsState('dropped') ? droppedTargets.map((target) => ({ ...target, labels: null })) : []
+  const active = showsState('active') ? activeTargets : []
+  const targets = [...dropped, ...active].filter(({ discoveredLabels, labels }) =>
+    matches(search, `${pool} ${searchableText(discoveredLabels)} ${searchableText(labels ?? {})}`),
   )
-  const [shown, more] = useFirst(all, 50, 200)
+  const [shown, showMoreButton] = useFirst(targets, initialRowCount, rowsPerClick)
+
   return (
     <>
       <List>
@@ -38,12 +43,12 @@ export function DiscoveredTargets({
           <Row key={JSON.stringify(discoveredLabels)} pool={pool} discovered={discoveredLabels} labels={labels} />
         ))}
       </List>
-      {answer !== null && all.length === 0 && (
+      {answer !== null && targets.length === 0 && (
         <CardNote>No target was found{search === '' ? '' : ' that matches the filter'}.</CardNote>
       )}
-      {more !== null && (
+      {showMoreButton !== null && (
         <CardNote>
-          {more} {countText(shown.length)} of {countText(all.length)} targets are shown.
+          {showMoreButton} {countText(shown.length)} of {countText(targets.length)} targets are shown.
         </CardNote>
       )}
     </>
@@ -51,7 +56,7 @@ export function DiscoveredTargets({
 }
 
 /** The text that the filter searches, the same as on the server. */
-const textOf = (labels: LabelSet): string =>
+const searchableText = (labels: LabelSet): string =>
   Object.entries(labels)
     .map((pair) => pair.join('='))
     .join(' ')
@@ -123,9 +128,11 @@ function Steps({ pool, labels }: { pool: string; labels: LabelSet }) {
       {answer !== null && steps.length === 0 && <p class="hint">The pool has no relabel_configs.</p>}
       <ol>
         {steps.map(({ rule, output, keep }, i) => {
-          const before = i === 0 ? labels : steps[i - 1]!.output
-          const changed = Object.fromEntries(Object.entries(output).filter(([name, value]) => before[name] !== value))
-          const gone = Object.keys(before).filter((name) => !(name in output))
+          const input = i === 0 ? labels : steps[i - 1]!.output
+          const changedLabels = Object.fromEntries(
+            Object.entries(output).filter(([name, value]) => input[name] !== value),
+          )
+          const removedNames = Object.keys(input).filter((name) => !(name in output))
           return (
             <li key={i}>
               <pre>
@@ -133,8 +140,10 @@ function Steps({ pool, labels }: { pool: string; labels: LabelSet }) {
               </pre>
               {keep ? (
                 <span class="quiet">
-                  <Labels labels={changed} />{' '}
-                  {gone.length > 0 ? `removes ${gone.join(', ')}` : Object.keys(changed).length === 0 && 'no change'}
+                  <Labels labels={changedLabels} />{' '}
+                  {removedNames.length > 0
+                    ? `removes ${removedNames.join(', ')}`
+                    : Object.keys(changedLabels).length === 0 && 'no change'}
                 </span>
               ) : (
                 <State of="bad" isBadge>
@@ -152,8 +161,13 @@ function Steps({ pool, labels }: { pool: string; labels: LabelSet }) {
 /** Defaults of relabel rules, which are not displayed. */
 const defaults: Readonly<Record<string, unknown>> = { separator: ';', replacement: '$1', regex: '(.*)' }
 
+function isWorthShowing(name: string, value: unknown): boolean {
+  const isEmpty = String(value) === '' || value === 0 || value === null
+  return !isEmpty && value !== defaults[name]
+}
+
 const ruleText = (rule: Readonly<Record<string, unknown>>): string =>
   Object.entries(rule)
-    .filter(([name, value]) => String(value) !== '' && value !== 0 && value !== null && defaults[name] !== value)
+    .filter(([name, value]) => isWorthShowing(name, value))
     .map(([name, value]) => `${name}: ${typeof value === 'string' ? value : JSON.stringify(value)}`)
     .join('\n')

@@ -32,7 +32,10 @@ export const healthShares = ({ up, down, unknown }: Counts): readonly Share[] =>
   ['bad', down],
 ]
 
-const menu = { button: { kind: 'plain', isSmall: true, icon: Ellipsis }, align: 'end' } as const
+const initialRowCount = 20
+const rowsPerClick = 200
+
+const menuProps = { button: { kind: 'plain', isSmall: true, icon: Ellipsis }, align: 'end' } as const
 
 type Props = Readonly<{
   pool: Pool
@@ -48,19 +51,27 @@ type Props = Readonly<{
 
 export function PoolCard({ pool, deadSites, opens, showAlone, ordered }: Props) {
   const { name, up, down, unknown, targets } = pool
-  const [shown, more] = useFirst(targets, 20, 200)
-  const unlisted = sizeOf(pool) - targets.length
+  const [shown, showMoreButton] = useFirst(targets, initialRowCount, rowsPerClick)
+  // The server counts all targets of a pool, but may list only some
+  const unlistedCount = sizeOf(pool) - targets.length
+
   const jobs = new Set(targets.map(({ labels }) => labels['job']))
-  // This pool's dead sites by `instance`. Their targets count as up, because the exporter responds. So a pool with any
-  // says "scraped" instead of "up"
-  const dead = Map.groupBy(
+  const deadSitesByInstance = Map.groupBy(
     deadSites.filter(({ labels }) => jobs.has(labels['job'])),
     (site) => site.name,
   )
-  const isDead = ({ labels }: Target): boolean =>
-    dead
-      .get(labels['instance'] ?? '')
-      ?.some((site) => Object.keys(labels).every((key) => labels[key] === site.labels[key])) === true
+  const probesDeadSite = ({ labels }: Target): boolean => {
+    const candidates = deadSitesByInstance.get(labels['instance'] ?? '') ?? []
+    return candidates.some((site) => Object.keys(labels).every((key) => labels[key] === site.labels[key]))
+  }
+  // The target of a dead site counts as up, because the exporter responds. So a pool with dead sites says "scraped"
+  // instead of "up", and shows no share as good
+  const hasDeadSites = deadSitesByInstance.size > 0
+  const neutralShares: readonly Share[] = [
+    ['off', up + unknown],
+    ['bad', down],
+  ]
+
   return (
     <FoldCard
       title={name}
@@ -81,25 +92,22 @@ export function PoolCard({ pool, deadSites, opens, showAlone, ordered }: Props) 
       }
       figures={
         <>
-          {countText(up)} of {countText(sizeOf(pool))} {dead.size > 0 ? 'scraped' : 'up'}
-          <ShareBar
-            shares={
-              dead.size > 0
-                ? [
-                    ['off', up + unknown],
-                    ['bad', down],
-                  ]
-                : healthShares(pool)
-            }
-          />
+          {countText(up)} of {countText(sizeOf(pool))} {hasDeadSites ? 'scraped' : 'up'}
+          <ShareBar shares={hasDeadSites ? neutralShares : healthShares(pool)} />
         </>
       }
       actions={
-        <Menu label={`Actions for the pool ${name}`} {...menu}>
+        <Menu label={`Actions for the pool ${name}`} {...menuProps}>
           {(close) => (
             <>
               {showAlone !== null && (
-                <MenuItem icon={Funnel} onClick={() => (close(), showAlone())}>
+                <MenuItem
+                  icon={Funnel}
+                  onClick={() => {
+                    close()
+                    showAlone()
+                  }}
+                >
                   Show only this pool
                 </MenuItem>
               )}
@@ -119,24 +127,24 @@ export function PoolCard({ pool, deadSites, opens, showAlone, ordered }: Props) 
                 key={target.scrapeUrl + JSON.stringify(target.labels)}
                 pool={name}
                 target={target}
-                isSiteDown={isDead(target)}
+                isSiteDown={probesDeadSite(target)}
                 ordered={ordered}
               />
             ))}
           </List>
-          {more !== null ? (
+          {showMoreButton !== null ? (
             <CardNote>
-              {more} {countText(shown.length)} of {countText(sizeOf(pool))} targets are shown.
+              {showMoreButton} {countText(shown.length)} of {countText(sizeOf(pool))} targets are shown.
             </CardNote>
           ) : (
-            unlisted > 0 && (
+            unlistedCount > 0 && (
               <CardNote>
                 {showAlone !== null && (
                   <Button isSmall onClick={showAlone}>
                     Show only this pool
                   </Button>
                 )}
-                {countText(unlisted)} more: filter to see them.
+                {countText(unlistedCount)} more: filter to see them.
               </CardNote>
             )
           )}
@@ -148,13 +156,15 @@ export function PoolCard({ pool, deadSites, opens, showAlone, ordered }: Props) 
 
 type RowProps = Readonly<{ pool: string; target: Target; isSiteDown: boolean }> & Pick<Props, 'ordered'>
 
-/** In a cluster, `target.ownerReason` says which node scrapes the target and why, if that is unusual. */
+const healthKinds = { up: 'good', down: 'bad', unknown: 'off' } as const
+
+/** In a hive, `target.ownerReason` says which node scrapes the target and why, if the choice is unusual. */
 function TargetRow({ pool, target, isSiteDown, ordered }: RowProps) {
   const { scrapeUrl, labels, health, lastScrape, lastScrapeDuration, lastError, pausedUntil } = target
   const { isUnderWay, problem, send } = useOrder(() => ordered?.())
-  const hasSamples = useFlags()?.['agent'] !== 'true'
-  const address = { scrapePool: pool, scrapeUrl }
-  const state = health === 'down' || isSiteDown ? 'bad' : health === 'up' ? 'good' : 'off'
+  const storesSamples = useFlags()?.['agent'] !== 'true'
+  const targetParameters = { scrapePool: pool, scrapeUrl }
+  const state = isSiteDown ? 'bad' : healthKinds[health]
   const hint = isTenant ? null : targetHint(scrapeUrl, lastError)
   return (
     <li class={styles.target} data-state={state}>
@@ -177,10 +187,10 @@ function TargetRow({ pool, target, isSiteDown, ordered }: RowProps) {
         <span>{Date.parse(lastScrape) > 0 && `took ${durationText(lastScrapeDuration * 1000)}`}</span>
       </span>
       <span class={styles.menu}>
-        <Menu label={`Actions for ${labels['instance'] ?? scrapeUrl}`} {...menu}>
+        <Menu label={`Actions for ${labels['instance'] ?? scrapeUrl}`} {...menuProps}>
           {(close) => (
             <>
-              {hasSamples && (
+              {storesSamples && (
                 <MenuItem icon={ChartLine} href={queryLink(seriesText({ ...labels, __name__: 'up' }))}>
                   Graph availability
                 </MenuItem>
@@ -196,7 +206,13 @@ function TargetRow({ pool, target, isSiteDown, ordered }: RowProps) {
                   Open endpoint
                 </MenuItem>
               )}
-              <MenuItem icon={Copy} onClick={() => (close(), void copyText(scrapeUrl))}>
+              <MenuItem
+                icon={Copy}
+                onClick={() => {
+                  close()
+                  void copyText(scrapeUrl)
+                }}
+              >
                 Copy URL
               </MenuItem>
               <MenuItem
@@ -210,8 +226,8 @@ function TargetRow({ pool, target, isSiteDown, ordered }: RowProps) {
                   <MenuRule />
                   <OrderItems
                     runText="Scrape now"
-                    run={() => send('api/promhive/targets/scrape', address)}
-                    pause={(duration) => send('api/promhive/targets/pause', { ...address, duration })}
+                    run={() => send('api/promhive/targets/scrape', targetParameters)}
+                    pause={(duration) => send('api/promhive/targets/pause', { ...targetParameters, duration })}
                     isPaused={pausedUntil !== undefined}
                     close={close}
                   />
@@ -222,7 +238,7 @@ function TargetRow({ pool, target, isSiteDown, ordered }: RowProps) {
         </Menu>
       </span>
       {target.ownerReason !== undefined && <div class={styles.owner}>{target.ownerReason}</div>}
-      {lastError + problem !== '' && (
+      {(lastError !== '' || problem !== '') && (
         <div class={styles.error}>
           {/* The URL is removed from the error, because it is displayed above */}
           <Long text={lastError.replace(/^Get "[^"]*": /, '')} />

@@ -18,14 +18,17 @@ type Props = Readonly<{
   opens?: boolean
 }>
 
-export function RemarkCard({ title, all, theirUrl = '', opens = false }: Props) {
-  const [shownMax, showAtMost] = useState(6)
-  if (all.length === 0) return null
+const initialRowCount = 6
+const rowsPerClick = 500
+
+export function RemarkCard({ title, all: remarks, theirUrl = '', opens = false }: Props) {
+  const [shownMax, setShownMax] = useState(initialRowCount)
+  if (remarks.length === 0) return null
   return (
-    <FoldCard title={title} figures={countText(all.length)} opens={opens}>
+    <FoldCard title={title} figures={countText(remarks.length)} opens={opens}>
       {() => (
         <ul class={styles.remarks}>
-          {all.slice(0, shownMax).map(({ subject, name, detail, remedy, links, ...basis }, i) => (
+          {remarks.slice(0, shownMax).map(({ subject, name, detail, remedy, links, ...basis }, i) => (
             <li key={i}>
               <div>
                 {name}
@@ -51,11 +54,11 @@ export function RemarkCard({ title, all, theirUrl = '', opens = false }: Props) 
               </div>
             </li>
           ))}
-          {all.length > shownMax && (
+          {remarks.length > shownMax && (
             <li>
               <div>
-                <Button kind="link" onClick={() => showAtMost(shownMax + 500)}>
-                  Show {Math.min(500, all.length - shownMax)} more
+                <Button kind="link" onClick={() => setShownMax(shownMax + rowsPerClick)}>
+                  Show {Math.min(rowsPerClick, remarks.length - shownMax)} more
                 </Button>
               </div>
             </li>
