@@ -48,7 +48,7 @@ const section = discoverySection('aws', {
     ...credentials,
     refresh_interval: field(duration()),
     port: field(int()),
-    ...httpClientFields({ followRedirects: false, enableHttp2: false }),
+    ...httpDefaultsOff(),
     filters: field(nullableList(filter, '[]*aws.Filter', 'empty or null section in filters')),
     clusters: field(nullableList(text(), '[]string')),
   },
@@ -91,6 +91,12 @@ const section = discoverySection('aws', {
 })
 
 export const awsDiscovery = { ...section, open }
+
+/** The HTTP client's keys. `follow_redirects` and `enable_http2` are false by default, and are printed last. */
+function httpDefaultsOff() {
+  const { follow_redirects, enable_http2, ...rest } = httpClientFields({ followRedirects: false, enableHttp2: false })
+  return { ...rest, follow_redirects, enable_http2 }
+}
 
 function open({ role }: OptionsOf<typeof section>, configName: string, ports: DiscoveryPorts): Mechanism {
   const openRole = roles[role.kind].open as (options: Role, configName: string, ports: DiscoveryPorts) => Mechanism
