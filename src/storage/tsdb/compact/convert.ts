@@ -1,8 +1,8 @@
-// Rewrites one block as a dense one. Unlike a merge, this preserves everything that identifies the block: its sources,
-// which show what is uploaded, its hints, its key, and its precedence over overlapping blocks.
-//
-// A dense block has floats in Promhive's own smaller encoding. The key (../block/key.ts) identifies a block for imports
-// and restores. The precedence, which is part of its name, decides between samples of the same time.
+// Rewrites one block as a dense one, which has floats in Promhive's own smaller encoding. Unlike a merge, this
+// preserves everything that identifies the block:
+// - its sources and hints in meta.json. The sources show whether its samples are uploaded;
+// - its key (../block/key.ts), by which imports and restores recognize it;
+// - the first 20 letters of its ULID, which decide which of two overlapping blocks wins for samples of the same time.
 import type { Steps } from '../../../core/base/steps.ts'
 import type { Disk } from '../../../core/ports/disk.ts'
 import { segmentBytesDefault } from '../block/chunk-segments.ts'
@@ -35,7 +35,10 @@ export function* convertBlock(
   })
 }
 
-/** Names and describes a block that takes the place of another. @param change tells different rewrites apart. */
+/**
+ * Names and describes a block that takes the place of another.
+ * @param change is hashed into the name, so that different rewrites of one block get different names.
+ */
 export function successorOf(
   disk: Disk,
   parent: string,
@@ -44,7 +47,7 @@ export function successorOf(
 ): Readonly<{ ulid: string; description: BlockDescriptionToWrite }> {
   const { minTime, maxTime, shard } = meta
   let ulid = derivedUlid(meta.ulid, `${change} ${meta.stats.numTombstones}`)
-  // Only six letters are new, and the writer would replace a block of the same name
+  // The hash has only six letters, so the name may be taken. The writer would replace that block, so hash again
   while (disk.exists(`${parent}/${ulid}`)) ulid = derivedUlid(ulid, '')
 
   const compaction: BlockCompaction = {

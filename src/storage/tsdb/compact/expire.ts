@@ -1,11 +1,11 @@
 // Finds the samples of a block that retention rules no longer keep, and writes the block again without them.
 //
-// A series' cutoff (`fromMs`) is the time before which its samples have expired. `Cutoffs` has one list of rules for
-// each set of rules. In a list, the first rule that matches a series applies.
+// A series' cutoff (`fromMs`) is the time before which its samples have expired. Several sets of rules may be in force
+// at once, so `Cutoffs` is a list of lists of rules. In each list, the first rule that matches a series applies.
 import { PromhiveError } from '../../../core/base/errors.ts'
 import type { Steps } from '../../../core/base/steps.ts'
 import type { Histogram } from '../../../core/model/histogram.ts'
-import { printLabels } from '../../../core/model/labels.ts'
+import { printLabels, type Labels } from '../../../core/model/labels.ts'
 import { compileMatchers } from '../../../core/model/matching.ts'
 import { cutoffFinder, cutoffsKey, type Cutoffs } from '../../../core/model/retention/cutoffs.ts'
 import { ruleFinder } from '../../../core/model/retention-rules.ts'
@@ -38,36 +38,38 @@ const seriesPerStep = 256
 /** Reads only the series that the rules select. Throws if the block is damaged. */
 export function* findExpired(block: BlockReader, cutoffs: Cutoffs): Steps<ExpiredPart> {
   const { minTime, maxTime } = block.meta
-  const cutoffOf = cutoffFinder(cutoffs)
+  const findCutoffMs = cutoffFinder(cutoffs)
   // A series expires only if each list of rules in `cutoffs` has a rule for it, so the first list finds all such series
-  const list = cutoffs[0] ?? []
-  const ruleOf = ruleFinder(list)
+  const rules = cutoffs[0] ?? []
+  const findRuleIndex = ruleFinder(rules)
   let visited = 0
-  // The series that expire wholly, those that lose only older samples, and the sum of the shares that these lose
-  let whole = 0
-  let cut = 0
-  let cutShares = 0
+  let whollyExpired = 0
+  let partlyExpired = 0
+  // The sum, over the partly expired series, of the share of the block's time that each loses
+  let partialShares = 0
 
-  for (const [index, rule] of list.entries()) {
+  for (const [index, rule] of rules.entries()) {
     if (rule.fromMs <= minTime) continue
     for (const ref of selectPostings(block.index, compileMatchers(rule.matchers))) {
-      if (++visited % seriesPerStep === 0) yield
+      visited++
+      if (visited % seriesPerStep === 0) yield
       const labels = block.labelsOf(ref)
       // An earlier rule matches the series too, so it is not counted again
-      if (ruleOf(labels) !== index) continue
+      if (findRuleIndex(labels) !== index) continue
 
-      const fromMs = cutoffOf(labels)
-      if (fromMs >= maxTime) whole++
+      const fromMs = findCutoffMs(labels)
+      if (fromMs >= maxTime) whollyExpired++
       else if (fromMs > minTime && block.chunksOf(ref, minTime, fromMs - 1).length > 0) {
-        cut++
-        cutShares += (fromMs - minTime) / (maxTime - minTime)
+        partlyExpired++
+        partialShares += (fromMs - minTime) / (maxTime - minTime)
       }
     }
   }
 
-  if (whole + cut === 0) return nothingExpired
-  const all = block.allSeries().length
-  return { series: whole + cut, share: (whole + cutShares) / all, isAll: whole === all }
+  const series = whollyExpired + partlyExpired
+  if (series === 0) return nothingExpired
+  const seriesCount = block.allSeries().length
+  return { series, share: (whollyExpired + partialShares) / seriesCount, isAll: whollyExpired === seriesCount }
 }
 
 /**
@@ -81,10 +83,11 @@ export function* writeUnexpired(
   { cutoffs, segmentBytesMax }: Readonly<{ cutoffs: Cutoffs; segmentBytesMax: number }>,
 ): Steps<BlockMeta | null> {
   const { minTime, maxTime, format = 'plain' } = block.meta
-  const cutoffOf = cutoffFinder(cutoffs)
+  const findCutoffMs = cutoffFinder(cutoffs)
+  const keepsSomeSamples = (labels: Labels): boolean => findCutoffMs(labels) < maxTime
   const series = function* (): Generator<SeriesChunks> {
-    for (const { labels, chunks } of mergedSeries([block], minTime, maxTime, (one) => cutoffOf(one) < maxTime)) {
-      const fromMs = cutoffOf(labels)
+    for (const { labels, chunks } of mergedSeries([block], minTime, maxTime, keepsSomeSamples)) {
+      const fromMs = findCutoffMs(labels)
       yield { labels, chunks: chunks.flatMap((chunk) => chunksFrom(fromMs, chunk, () => printLabels(labels))) }
     }
   }
@@ -104,44 +107,50 @@ const original = new SampleColumns()
 const encoded = new SampleColumns()
 
 /**
- * A chunk that spans the cutoff is encoded again. The later comparison of the block starts from that result, so the
- * encoding is checked here.
+ * Removes the samples before the cutoff from a chunk. A chunk that spans the cutoff is encoded again, and checked here:
+ * the later comparison of the whole block takes this function's result for the original, so it would miss an error.
  */
 function chunksFrom(fromMs: number, chunk: ChunkData, printSeries: () => string): readonly ChunkData[] {
   if (chunk.minTime >= fromMs) return [chunk]
   if (chunk.maxTime < fromMs) return []
 
-  const rest = withoutDeleted(chunk, [{ minTime: -Infinity, maxTime: fromMs - 1 }])
+  const unexpired = withoutDeleted(chunk, [{ minTime: -Infinity, maxTime: fromMs - 1 }])
   original.clear()
   decodeChunk(chunk.encoding, chunk.bytes, fromMs, Infinity, original)
   encoded.clear()
-  for (const { encoding, bytes } of rest) decodeChunk(encoding, bytes, -Infinity, Infinity, encoded)
+  for (const { encoding, bytes } of unexpired) decodeChunk(encoding, bytes, -Infinity, Infinity, encoded)
 
-  let isSame = original.length === encoded.length
-  for (let i = 0; isSame && i < original.length; i++) {
-    const a = original.histograms?.[i] ?? null
-    const b = encoded.histograms?.[i] ?? null
-    isSame = isSameSample(original, i, encoded, i) && (a === null || b === null ? a === b : isSameHistogram(a, b))
-  }
-  if (isSame) return rest
+  if (areSameColumns(original, encoded)) return unexpired
   throw new PromhiveError('INTERNAL', `the new block differs from its original in the series ${printSeries()}`)
+}
+
+function areSameColumns(left: SampleColumns, right: SampleColumns): boolean {
+  if (left.length !== right.length) return false
+  for (let i = 0; i < left.length; i++) {
+    if (!isSameSample(left, i, right, i)) return false
+    const a = left.histograms?.[i] ?? null
+    const b = right.histograms?.[i] ?? null
+    const areHistogramsEqual = a === null || b === null ? a === b : isSameHistogram(a, b)
+    if (!areHistogramsEqual) return false
+  }
+  return true
 }
 
 /** Leaves out the hint about counter resets, which describes the previous sample. */
 function isSameHistogram(a: Histogram, b: Histogram): boolean {
-  const numbersOf = (one: Histogram): number[] => [
-    Number(one.isFloat),
-    one.schema,
-    one.zeroThreshold,
-    one.zeroCount,
-    one.count,
-    one.sum,
-    ...[...one.positiveSpans, ...one.negativeSpans].flatMap(({ offset, length }) => [offset, length]),
-    ...one.positiveBuckets,
-    ...one.negativeBuckets,
-    ...(one.customBounds ?? []),
+  const listNumbers = (histogram: Histogram): number[] => [
+    Number(histogram.isFloat),
+    histogram.schema,
+    histogram.zeroThreshold,
+    histogram.zeroCount,
+    histogram.count,
+    histogram.sum,
+    ...[...histogram.positiveSpans, ...histogram.negativeSpans].flatMap(({ offset, length }) => [offset, length]),
+    ...histogram.positiveBuckets,
+    ...histogram.negativeBuckets,
+    ...(histogram.customBounds ?? []),
   ]
-  const left = numbersOf(a)
-  const right = numbersOf(b)
+  const left = listNumbers(a)
+  const right = listNumbers(b)
   return left.length === right.length && left.every((number, i) => Object.is(number, right[i]))
 }

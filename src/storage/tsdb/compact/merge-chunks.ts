@@ -11,6 +11,8 @@ import { decodeChunk } from '../chunks/decode.ts'
 /** Buffers that all calls reuse. */
 const decoded = new SampleColumns()
 const merged = new SampleColumns()
+/** The index from which a function works on all samples of a buffer. */
+const fromFirstSample = 0
 
 /**
  * @param chunks chunks of all blocks. If two blocks have a sample for the same time, the first block's counts
@@ -18,22 +20,26 @@ const merged = new SampleColumns()
  */
 export function mergeChunks(chunks: readonly ChunkData[]): ChunkData[] {
   // Fast path: blocks of successive times
-  if (chunks.every((chunk, i) => i === 0 || chunks[i - 1]!.maxTime < chunk.minTime)) return [...chunks]
+  const areSuccessive = chunks.every((chunk, i) => i === 0 || chunks[i - 1]!.maxTime < chunk.minTime)
+  if (areSuccessive) return [...chunks]
+
   // `rank` remembers the order of the blocks, which decides between samples of the same time
-  const order = chunks.map((chunk, rank) => ({ chunk, rank }))
-  order.sort((a, b) => a.chunk.minTime - b.chunk.minTime || a.chunk.maxTime - b.chunk.maxTime || a.rank - b.rank)
+  const byTime = chunks.map((chunk, rank) => ({ chunk, rank }))
+  byTime.sort((a, b) => a.chunk.minTime - b.chunk.minTime || a.chunk.maxTime - b.chunk.maxTime || a.rank - b.rank)
+
   const out: ChunkData[] = []
-  for (let i = 0; i < order.length;) {
+  for (let i = 0; i < byTime.length;) {
     // Collects the chunks that overlap, directly or through others. Identical copies are dropped.
-    const group = [order[i]!]
-    let end = order[i]!.chunk.maxTime
+    const group = [byTime[i]!]
+    let groupEndMs = byTime[i]!.chunk.maxTime
     let next = i + 1
-    for (; next < order.length && order[next]!.chunk.minTime <= end; next++) {
-      const item = order[next]!
-      if (group.some(({ chunk }) => isSameChunk(chunk, item.chunk))) continue
-      group.push(item)
-      end = Math.max(end, item.chunk.maxTime)
+    for (; next < byTime.length && byTime[next]!.chunk.minTime <= groupEndMs; next++) {
+      const candidate = byTime[next]!
+      if (group.some(({ chunk }) => isSameChunk(chunk, candidate.chunk))) continue
+      group.push(candidate)
+      groupEndMs = Math.max(groupEndMs, candidate.chunk.maxTime)
     }
+
     if (group.length === 1) out.push(group[0]!.chunk)
     else {
       group.sort((a, b) => a.rank - b.rank)
@@ -54,9 +60,9 @@ export function withoutDeleted(chunk: ChunkData, deleted: readonly Interval[]): 
   if (covers(deleted, chunk.minTime, chunk.maxTime)) return []
   decoded.clear()
   decodeChunk(chunk.encoding, chunk.bytes, -Infinity, Infinity, decoded)
-  const before = decoded.length
-  dropDeleted(decoded, 0, deleted)
-  return decoded.length === before ? [chunk] : encodeChunks(decoded)
+  const countBefore = decoded.length
+  dropDeleted(decoded, fromFirstSample, deleted)
+  return decoded.length === countBefore ? [chunk] : encodeChunks(decoded)
 }
 
 /** Sorts all samples into `merged`. Of samples with the same time, that of the first chunk counts. */
@@ -64,12 +70,14 @@ function mergeSamples(chunks: readonly ChunkData[]): void {
   decoded.clear()
   for (const chunk of chunks) decodeChunk(chunk.encoding, chunk.bytes, -Infinity, Infinity, decoded)
   const { times } = decoded
-  const order = Uint32Array.from({ length: decoded.length }, (_, i) => i).sort((a, b) => times[a]! - times[b]! || a - b)
+  const indexes = Uint32Array.from({ length: decoded.length }, (_, i) => i)
+  indexes.sort((a, b) => times[a]! - times[b]! || a - b)
+
   merged.clear()
-  for (const i of order) {
-    if (merged.length > 0 && merged.times[merged.length - 1] === times[i]) continue
-    copySample(decoded, i, merged)
+  for (const i of indexes) {
+    const isRepeatedTime = merged.length > 0 && merged.times[merged.length - 1] === times[i]
+    if (!isRepeatedTime) copySample(decoded, i, merged)
   }
   // The histograms' hints about counter resets referred to their former neighbours
-  forgetResets(merged, 0)
+  forgetResets(merged, fromFirstSample)
 }

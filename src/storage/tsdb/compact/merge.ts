@@ -1,5 +1,5 @@
-// Merges several blocks into one, series by series. Memory holds one series, and a few numbers for each series and
-// symbol.
+// Merges several blocks into one, series by series. Memory holds the chunks of only one series at a time, besides a few
+// numbers for each series and each symbol of the index.
 import { appendAll } from '../../../core/base/append-all.ts'
 import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
 import type { Steps } from '../../../core/base/steps.ts'
@@ -18,7 +18,10 @@ import { mergeChunks, withoutDeleted } from './merge-chunks.ts'
 import { mergedDescription } from './plan.ts'
 import { writeReplacement, type SeriesChunks } from './replacement.ts'
 
-/** Makes a compaction leave out the series that a split has given to other shards. `shard` is that of the new block. */
+/**
+ * After a shard was split, makes a compaction leave out the series that now belong to other shards. `shard` is the new
+ * block's shard.
+ */
 export type SeriesFilter = Readonly<{ shard: BlockShard; keeps: (labels: Labels) => boolean }>
 
 /**
@@ -44,23 +47,23 @@ export function* compactBlocks(
   const metas = sorted.map((block) => block.meta)
   const description = { ...mergedDescription(metas), ...(filter !== undefined && { shard: filter.shard }) }
   // The `generation` changes with each split, so a filtered block gets another name than an unfiltered one
-  const filtered = filter === undefined ? '' : `/${filter.shard.generation}`
+  const nameSuffix = filter === undefined ? '' : `/${filter.shard.generation}`
   const ulid = compactedUlid(
     description.maxTime,
-    metas.map((meta) => `${meta.ulid}+${meta.stats.numTombstones}${filtered}`),
+    metas.map((meta) => `${meta.ulid}+${meta.stats.numTombstones}${nameSuffix}`),
   )
+
   // Of samples with the same time, that of the first block in this order counts
-  const winning = sorted.toSorted((a, b) => byPrecedence(a.meta, b.meta))
+  const inPrecedence = sorted.toSorted((a, b) => byPrecedence(a.meta, b.meta))
   // The new block is dense (in Promhive's own encoding of floats) if any old one is
   const format = mergedFormat(blocks)
   const series = function* (): Generator<SeriesChunks> {
-    for (const { labels, chunks } of mergedSeries(winning, description.minTime, description.maxTime, filter?.keeps))
+    const { minTime, maxTime } = description
+    for (const { labels, chunks } of mergedSeries(inPrecedence, minTime, maxTime, filter?.keeps)) {
       // The dense encoding joins chunks itself
-      yield {
-        labels,
-        chunks:
-          format === 'dense' ? chunks : joinChunks(chunks, 'pack joined', floats, samplesPerChunk, joinedBytesMax),
-      }
+      if (format === 'dense') yield { labels, chunks }
+      else yield { labels, chunks: joinChunks(chunks, 'pack joined', floats, samplesPerChunk, joinedBytesMax) }
+    }
   }
   // A block that lists a source is assumed to have all its samples, for example to decide what counts as uploaded.
   // So a block that is made from the readable rest of a damaged one lists only itself
@@ -71,18 +74,14 @@ export function* compactBlocks(
 
   try {
     const meta = yield* writeReplacement(disk, parent, { ulid, format, segmentBytesMax, series, describe })
-    if (meta === null) {
-      for (const block of sorted)
-        block.rewriteMeta({ ...block.meta, compaction: { ...block.meta.compaction, deletable: true } })
-    }
+    if (meta === null) markBlocks(sorted, { deletable: true })
     return meta
   } catch (thrown) {
     const isTemporary =
       thrown instanceof PromhiveError && (thrown.code === 'STORAGE_FULL' || thrown.code === 'UNAVAILABLE')
     const damaged = sorted.filter(({ path }) => damagedFileOf(thrown)?.startsWith(`${path}/`))
-    if (!isTemporary)
-      for (const block of damaged.length > 0 ? damaged : sorted)
-        block.rewriteMeta({ ...block.meta, compaction: { ...block.meta.compaction, failed: true } })
+    if (!isTemporary) markBlocks(damaged.length > 0 ? damaged : sorted, { failed: true })
+
     const code = thrown instanceof PromhiveError ? thrown.code : 'INTERNAL'
     const names = metas.map((meta) => meta.ulid)
     throw new PromhiveError(
@@ -92,6 +91,11 @@ export function* compactBlocks(
       thrown,
     )
   }
+}
+
+/** Sets a flag in the meta.json of each block. */
+function markBlocks(blocks: readonly BlockReader[], flag: { deletable: true } | { failed: true }): void {
+  for (const block of blocks) block.rewriteMeta({ ...block.meta, compaction: { ...block.meta.compaction, ...flag } })
 }
 
 /**
@@ -106,55 +110,65 @@ export function* mergedSeries(
 ): Generator<{ labels: Labels; chunks: ChunkData[] }> {
   const cursors = blocks.map((block) => new SeriesCursor(block))
   for (;;) {
+    // The next series is the one with the smallest labels among the cursors
     let labels: Labels | null = null
     for (const { current } of cursors) {
-      if (current !== null && (labels === null || compareLabels(current, labels) < 0)) labels = current
+      if (current === null) continue
+      if (labels === null || compareLabels(current, labels) < 0) labels = current
     }
     if (labels === null) return
+
     const chunks: ChunkData[] = []
-    let sources = 0
+    let blocksWithSeries = 0
     const isKept = keeps?.(labels) ?? true
     for (const cursor of cursors) {
       if (cursor.current === null || compareLabels(cursor.current, labels) !== 0) continue
-      sources++
+      blocksWithSeries++
       if (isKept) appendAll(chunks, cursor.chunks(minTime, maxTime))
       cursor.advance()
     }
     if (!isKept) yield { labels, chunks }
-    else if (chunks.length > 0) yield { labels, chunks: sources === 1 ? chunks : mergeChunks(chunks) }
+    else if (chunks.length > 0) yield { labels, chunks: blocksWithSeries === 1 ? chunks : mergeChunks(chunks) }
   }
 }
 
 /** Reads all series of a block, sorted by labels. */
 class SeriesCursor {
+  /** Null after the last series. */
   current: Labels | null = null
   readonly #block: BlockReader
   readonly #refs: Uint32Array
-  #at = -1
+  #refIndex = -1
+
   constructor(block: BlockReader) {
     this.#block = block
     this.#refs = block.allSeries()
     this.advance()
   }
+
   advance(): void {
-    this.#at++
-    this.current = this.#at < this.#refs.length ? this.#block.labelsOf(this.#refs[this.#at]!) : null
+    this.#refIndex++
+    this.current = this.#refIndex < this.#refs.length ? this.#block.labelsOf(this.#refs[this.#refIndex]!) : null
   }
+
+  /** The current series' chunks in [minTime, maxTime), without deleted samples. */
   chunks(minTime: number, maxTime: number): ChunkData[] {
     const block = this.#block
-    const ref = this.#refs[this.#at]!
+    const ref = this.#refs[this.#refIndex]!
     const deleted: readonly Interval[] = block.tombstones.of(ref)
-    const outside: Interval[] = [
+    const outsideRange: Interval[] = [
       { minTime: -Infinity, maxTime: minTime - 1 },
       { minTime: maxTime, maxTime: Infinity },
     ]
-    const without = deleted.length === 0 ? outside : [...outside, ...deleted]
-    // `decodeAt` adds the block's path to an error of the decoder
-    return decodeAt(`${block.path}/chunks`, 0, () => {
+    const excluded = deleted.length === 0 ? outsideRange : [...outsideRange, ...deleted]
+
+    // `decodeAt` adds the block's path and an offset to an error of the decoder
+    const unknownOffset = 0
+    return decodeAt(`${block.path}/chunks`, unknownOffset, () => {
       const chunks = block.chunksOf(ref, minTime, maxTime - 1)
-      const isWhole =
+      const losesNoSample =
         deleted.length === 0 && chunks.every((chunk) => chunk.minTime >= minTime && chunk.maxTime < maxTime)
-      return isWhole ? chunks : chunks.flatMap((chunk) => withoutDeleted(chunk, without))
+      return losesNoSample ? chunks : chunks.flatMap((chunk) => withoutDeleted(chunk, excluded))
     })
   }
 }

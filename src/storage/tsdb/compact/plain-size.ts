@@ -16,52 +16,64 @@ import type { ChunkData } from '../chunks/encode.ts'
 /** The time [minTime, maxTime). */
 type Range = Readonly<{ minTime: number; maxTime: number }>
 
-const sampledSeriesMax = 256
+const probesMax = 256
 /** About what a chunk takes besides its data: length, encoding, checksum and its entry in the index. */
 const chunkOverheadBytes = 12
 /**
- * Chooses the series to sample. Its multiples spread evenly, so the choice does not follow a repeating pattern in the
- * list of series, such as the modes of each CPU.
+ * Chooses the series to probe. The fractions of its multiples spread evenly, so the choice does not follow a repeating
+ * pattern in the list of series, such as the modes of each CPU.
  */
 const goldenRatio = (Math.sqrt(5) - 1) / 2
+/** `decodeAt` names a file and an offset in its errors, but a chunk's offset is not known here. */
+const unknownOffset = 0
 
-/** The size of the samples that these blocks have in a range, by default of all. Throws if it meets damage. */
+/** Estimates the plain size of the blocks' samples in a range; without one, of all. Throws if a block is damaged. */
 export function* plainBytes(disk: Disk, blocks: readonly BlockReader[], range?: Range): Steps<number> {
   let bytes = 0
   for (const block of blocks) {
     const share = shareWithin(block.meta, range ?? block.meta)
-    if (!isDense(block.meta)) bytes += share * block.sizeBytes
-    else bytes += share * disk.stat(`${block.path}/index`).sizeBytes + (yield* chunkBytes(block, range ?? block.meta))
+    if (isDense(block.meta)) {
+      const indexBytes = share * disk.stat(`${block.path}/index`).sizeBytes
+      const chunksBytes = yield* plainChunkBytes(block, range ?? block.meta)
+      bytes += indexBytes + chunksBytes
+    } else bytes += share * block.sizeBytes
   }
   return Math.ceil(bytes)
 }
 
-/** Estimates the size of the converted chunks from a sample of series. It converts one chunk of each. */
-function* chunkBytes(block: BlockReader, range: Range): Steps<number> {
+/** Estimates the size of the converted chunks from a few series, the probes. It converts one chunk of each. */
+function* plainChunkBytes(block: BlockReader, range: Range): Steps<number> {
   const refs = block.allSeries()
-  const count = Math.min(refs.length, sampledSeriesMax)
-  const seriesPerSample = refs.length / count
+  const probeCount = Math.min(refs.length, probesMax)
+  const seriesPerProbe = refs.length / probeCount
   let bytes = 0
-  for (let i = 0; i < count; i++) {
+  for (let i = 0; i < probeCount; i++) {
     const fraction = (i * goldenRatio) % 1
-    const ref = refs[Math.floor((i + fraction) * seriesPerSample)]!
+    const ref = refs[Math.floor((i + fraction) * seriesPerProbe)]!
     const chunks = block.chunksOf(ref, range.minTime, range.maxTime - 1)
     const chunk = chunks[Math.floor(fraction * chunks.length)]
     if (chunk === undefined) continue
 
-    const plain = decodeAt(`${block.path}/chunks`, 0, () => inPrometheusEncodings([chunk]))
-    const bytesPerSample = sum(plain, (one) => one.bytes.length + chunkOverheadBytes) / samplesOf(chunk)
-    const samples = sum(chunks, (one) => samplesOf(one) * shareWithin({ ...one, maxTime: one.maxTime + 1 }, range))
-    bytes += bytesPerSample * samples * seriesPerSample
+    const plain = decodeAt(`${block.path}/chunks`, unknownOffset, () => inPrometheusEncodings([chunk]))
+    const bytesPerSample = sumOver(plain, storedBytes) / countSamples(chunk)
+    const samples = sumOver(chunks, (seriesChunk) => samplesWithin(seriesChunk, range))
+    bytes += bytesPerSample * samples * seriesPerProbe
     yield
   }
   return bytes
 }
 
-const sum = (chunks: readonly ChunkData[], of: (chunk: ChunkData) => number): number =>
-  chunks.reduce((total, chunk) => total + of(chunk), 0)
+const sumOver = (chunks: readonly ChunkData[], measure: (chunk: ChunkData) => number): number =>
+  chunks.reduce((total, chunk) => total + measure(chunk), 0)
 
-const samplesOf = ({ encoding, bytes }: ChunkData): number => Math.max(1, sampleCount(encoding, bytes))
+const storedBytes = ({ bytes }: ChunkData): number => bytes.length + chunkOverheadBytes
+
+/** At least 1, so that it can be a divisor. */
+const countSamples = ({ encoding, bytes }: ChunkData): number => Math.max(1, sampleCount(encoding, bytes))
+
+/** Assumes evenly spaced samples. A chunk's `maxTime` is inclusive, unlike that of a `Range`. */
+const samplesWithin = (chunk: ChunkData, range: Range): number =>
+  countSamples(chunk) * shareWithin({ minTime: chunk.minTime, maxTime: chunk.maxTime + 1 }, range)
 
 /** The share of a block's or chunk's time that lies within the range, from 0 to 1. */
 function shareWithin({ minTime, maxTime }: Range, range: Range): number {

@@ -6,18 +6,22 @@
 import { largest, smallest } from '../../../core/base/extremes.ts'
 import { type BlockMeta, blockHints, isOfStaleSeries } from '../block/meta.ts'
 
+const rangeCountMax = 10
+/** A long block is rewritten without its deleted samples when it has more than so many tombstones per series. */
+const tombstoneShareMax = 0.05
+
 /** Lengths of blocks: the shortest, then each three times as long as the previous one, up to the longest allowed. */
 export function blockRanges(minRangeMs: number, maxRangeMs: number): number[] {
-  const ranges: number[] = []
-  for (let i = 0, range = minRangeMs; i < 10 && (i === 0 || range <= maxRangeMs); i++, range *= 3) ranges.push(range)
+  const ranges = [minRangeMs]
+  for (let range = minRangeMs * 3; range <= maxRangeMs && ranges.length < rangeCountMax; range *= 3) ranges.push(range)
   return ranges
 }
 
 const cutoffStepMsMax = 31 * 86_400_000
 
 /**
- * The steps in which the cutoff of a retention rule advances: the longest length of blocks within a tenth of its time.
- * That is how the general retention sizes blocks too.
+ * The step by which the cutoff of a retention rule advances: the longest length of blocks that is at most a tenth of
+ * the time for which the rule keeps samples. The general retention limits the length of blocks in the same way.
  */
 export function cutoffStepMs(ruleTimeMs: number, minRangeMs: number): number {
   return blockRanges(minRangeMs, Math.min(ruleTimeMs / 10, cutoffStepMsMax)).at(-1)!
@@ -44,30 +48,31 @@ export function blockGroups(metas: readonly BlockMeta[]): BlockMeta[][] {
  * Blocks with a part of the head (stale or selected series) are compacted only among themselves, so that the new block
  * has the same hint.
  * `ranges` are the lengths of blocks, from `blockRanges`.
- * @param overlapping false: does not compact blocks because they overlap.
- * @param ruleTimesMs the times of retention rules. Until a rule's cutoff has passed them, blocks are not merged beyond
- * its step, because a longer block would be rewritten at every step.
+ * @param mergesOverlapping whether an overlap of blocks is a reason to compact them.
+ * @param ruleTimesMs for how long each retention rule keeps samples. Blocks that a rule's cutoff has not passed yet are
+ * not merged into one longer than `cutoffStepMs`, which would be rewritten each time that the cutoff advances.
  */
 export function planCompaction(
   group: readonly BlockMeta[],
   ranges: readonly number[],
-  overlapping = true,
+  mergesOverlapping = true,
   ruleTimesMs: readonly number[] = [],
 ): BlockMeta[] {
   const newestMs = largest(group.map(({ maxTime }) => maxTime))
   const mayMerge: MergeTest = (range, endMs) =>
     ruleTimesMs.every((timeMs) => {
       const stepMs = cutoffStepMs(timeMs, ranges[0]!)
-      return range <= stepMs || endMs + stepMs <= newestMs - timeMs
+      const hasCutoffPassed = endMs + stepMs <= newestMs - timeMs
+      return range <= stepMs || hasCutoffPassed
     })
 
   const stale = group.filter(isOfStaleSeries)
   const selected = group.filter(
     (meta) => !stale.includes(meta) && meta.compaction.hints.includes(blockHints.selectedSeries),
   )
-  const rest = group.filter((meta) => !stale.includes(meta) && !selected.includes(meta))
-  for (const part of [rest, stale, selected]) {
-    const plan = planClass(part, ranges, overlapping, mayMerge)
+  const ordinary = group.filter((meta) => !stale.includes(meta) && !selected.includes(meta))
+  for (const blocksOfKind of [ordinary, stale, selected]) {
+    const plan = planAmong(blocksOfKind, ranges, mergesOverlapping, mayMerge)
     if (plan.length > 0) return plan
   }
   return []
@@ -76,32 +81,35 @@ export function planCompaction(
 /** Whether blocks that end at this time may be merged into one of this length. */
 type MergeTest = (range: number, endMs: number) => boolean
 
-/**
- * Chooses, in this order: overlapping blocks (if `merges`), blocks that fill a longer range, or one block with many
- * tombstones.
- */
-function planClass(
+/** Chooses, in this order: overlapping blocks, blocks that fill a longer range, or one block with many tombstones. */
+function planAmong(
   metas: readonly BlockMeta[],
   ranges: readonly number[],
-  merges: boolean,
+  mergesOverlapping: boolean,
   mayMerge: MergeTest,
 ): BlockMeta[] {
   const sorted = [...metas].sort(byStart)
-  const overlapping = merges ? overlappingRuns(sorted).find(isMergeable) : undefined
+  const overlapping = mergesOverlapping ? overlappingRuns(sorted).find(isMergeable) : undefined
   if (overlapping !== undefined) return overlapping
+
   // The newest block waits, because more data for its time may still arrive
-  const settled = sorted.slice(0, -1)
-  const leveled = leveledPlan(settled, ranges, mayMerge)
-  if (leveled.length > 0) return leveled
-  for (const meta of settled.toReversed()) {
+  const olderBlocks = sorted.slice(0, -1)
+  const leveled = leveledPlan(olderBlocks, ranges, mayMerge)
+  return leveled.length > 0 ? leveled : tombstonePlan(olderBlocks, ranges)
+}
+
+/** The newest block that is worth rewriting for its tombstones, if any. The search ends at the first short block. */
+function tombstonePlan(sorted: readonly BlockMeta[], ranges: readonly number[]): BlockMeta[] {
+  const middleRangeMs = ranges[Math.floor(ranges.length / 2)]!
+  for (const meta of sorted.toReversed()) {
     if (meta.compaction.failed) continue
-    // A short block is rewritten only if it has as many tombstones as series, and a long one from 5% on
     const { numTombstones, numSeries } = meta.stats
-    if (meta.maxTime - meta.minTime < ranges[Math.floor(ranges.length / 2)]!) {
-      if (numTombstones > 0 && numTombstones >= numSeries) return [meta]
-      break
+    const isShort = meta.maxTime - meta.minTime < middleRangeMs
+    if (isShort) {
+      const hasTombstonePerSeries = numTombstones > 0 && numTombstones >= numSeries
+      return hasTombstonePerSeries ? [meta] : []
     }
-    if (numTombstones / (numSeries + 1) > 0.05) return [meta]
+    if (numTombstones / (numSeries + 1) > tombstoneShareMax) return [meta]
   }
   return []
 }
@@ -132,18 +140,19 @@ function leveledPlan(sorted: readonly BlockMeta[], ranges: readonly number[], ma
   const newest = sorted.at(-1)
   if (newest === undefined) return []
   for (const range of ranges.slice(1)) {
-    for (const part of partsOf(sorted, range)) {
+    for (const part of groupByRange(sorted, range)) {
       if (!isMergeable(part)) continue
       const start = part[0]!.minTime
       const end = part.at(-1)!.maxTime
-      if ((end - start === range || end <= newest.minTime) && mayMerge(range, end)) return part
+      const isComplete = end - start === range || end <= newest.minTime
+      if (isComplete && mayMerge(range, end)) return part
     }
   }
   return []
 }
 
 /** Groups blocks by the aligned range of this length that they are in. Blocks that cross a boundary are left out. */
-function partsOf(sorted: readonly BlockMeta[], range: number): BlockMeta[][] {
+function groupByRange(sorted: readonly BlockMeta[], range: number): BlockMeta[][] {
   const parts: BlockMeta[][] = []
   for (let i = 0; i < sorted.length;) {
     const end = (Math.floor(sorted[i]!.minTime / range) + 1) * range
@@ -152,7 +161,7 @@ function partsOf(sorted: readonly BlockMeta[], range: number): BlockMeta[][] {
       continue
     }
     const part: BlockMeta[] = []
-    while (i < sorted.length && sorted[i]!.maxTime <= end) part.push(sorted[i++]!)
+    for (; i < sorted.length && sorted[i]!.maxTime <= end; i++) part.push(sorted[i]!)
     parts.push(part)
   }
   return parts
@@ -162,20 +171,23 @@ function partsOf(sorted: readonly BlockMeta[], range: number): BlockMeta[][] {
 export function mergedDescription(
   parents: readonly BlockMeta[],
 ): Pick<BlockMeta, 'minTime' | 'maxTime' | 'compaction' | 'shard'> {
-  const has = (hint: string) => (meta: BlockMeta) => meta.compaction.hints.includes(hint)
+  const hasHint = (hint: string) => (meta: BlockMeta) => meta.compaction.hints.includes(hint)
   const hints: string[] = []
   // A block with some in-order data is not marked as out of order. The other hints are kept if any of the blocks has
   // them
-  if (parents.every(has(blockHints.outOfOrder))) hints.push(blockHints.outOfOrder)
-  for (const hint of [blockHints.selectedSeries, blockHints.staleSeries]) if (parents.some(has(hint))) hints.push(hint)
+  if (parents.every(hasHint(blockHints.outOfOrder))) hints.push(blockHints.outOfOrder)
+  for (const hint of [blockHints.selectedSeries, blockHints.staleSeries]) {
+    if (parents.some(hasHint(hint))) hints.push(hint)
+  }
+
   const [first] = parents
-  const sameShard = parents.every(
+  const isOneShard = parents.every(
     ({ shard }) => shard?.shard === first?.shard?.shard && shard?.generation === first?.shard?.generation,
   )
   return {
     minTime: smallest(parents.map((meta) => meta.minTime)),
     maxTime: largest(parents.map((meta) => meta.maxTime)),
-    shard: sameShard ? (first?.shard ?? null) : null,
+    shard: isOneShard ? (first?.shard ?? null) : null,
     compaction: {
       level: largest(parents.map((meta) => meta.compaction.level)) + 1,
       sources: [...new Set(parents.flatMap((meta) => meta.compaction.sources))].sort(),
@@ -225,15 +237,17 @@ export function planRetention(
     .sort((a, b) => b.meta.maxTime - a.meta.maxTime || (a.meta.ulid < b.meta.ulid ? -1 : 1))
   const deletable = sorted.filter(({ meta }) => meta.compaction.deletable).map(({ meta }) => meta.ulid)
   const { retentionMs, nowMs, maxBytes, headBytes } = limits
-  const newest = Math.min(nowMs, sorted[0]?.meta.maxTime ?? 0)
+
   // The newest block never expires by time
-  const beyondTime =
-    retentionMs <= 0
-      ? []
-      : sorted.filter(({ meta }, i) => i > 0 && newest - meta.maxTime >= retentionMs).map(({ meta }) => meta.ulid)
+  const [newest, ...older] = sorted
+  const newestMs = Math.min(nowMs, newest?.meta.maxTime ?? 0)
+  const expired = retentionMs <= 0 ? [] : older.filter(({ meta }) => newestMs - meta.maxTime >= retentionMs)
+  const beyondTime = expired.map(({ meta }) => meta.ulid)
+
   let roomFromMs = limits.roomFromMs ?? -Infinity
   let bytes = headBytes
-  for (const { meta, sizeBytes } of maxBytes <= 0 ? [] : sorted) {
+  const limitedBySize = maxBytes <= 0 ? [] : sorted
+  for (const { meta, sizeBytes } of limitedBySize) {
     bytes += sizeBytes
     if (bytes <= maxBytes) continue
     roomFromMs = Math.max(roomFromMs, meta.maxTime)
@@ -244,12 +258,12 @@ export function planRetention(
 }
 
 /**
- * The end by which retention judges a block. Stale series stay as long as the other series of their time, or sums would
- * lack them.
+ * The end by which retention judges a block. A block of stale series takes the latest end among the blocks that overlap
+ * it. So its series stay as long as the others of their time, and sums do not lack them.
  */
-function retainedEnd(meta: BlockMeta, ofShard: readonly BlockMeta[]): number {
+function retainedEnd(meta: BlockMeta, shardBlocks: readonly BlockMeta[]): number {
   if (!isOfStaleSeries(meta)) return meta.maxTime
-  return ofShard.reduce(
+  return shardBlocks.reduce(
     (end, { minTime, maxTime }) => (minTime < meta.maxTime ? Math.max(end, maxTime) : end),
     meta.maxTime,
   )

@@ -33,9 +33,10 @@ export type Replacement = Readonly<{
 /** A step ends at either limit. Steps are so short that queries of the same worker do not notice it. */
 const seriesPerStep = 64
 const samplesPerStep = 100_000
+/** The page cache for reading the new block back. */
 const cacheBytes = 1 << 20
 
-/** Returns null if there are no samples. Leaves no files then, nor after an error or `return()`. */
+/** Returns null if there are no samples. Leaves no files then, nor after an error, nor if the steps are abandoned. */
 export function* writeReplacement(disk: Disk, parent: string, replacement: Replacement): Steps<BlockMeta | null> {
   const { ulid, format, segmentBytesMax, series, describe, isCompared = format === 'dense' } = replacement
   const check = isCompared ? (path: string) => compareBlock(disk, path, series()) : undefined
@@ -76,16 +77,17 @@ export function* compareBlock(disk: Disk, path: string, expected: Iterable<Serie
 }
 
 /** Calls `visit` for each series that has chunks, with pauses. */
-function* visitSeries(all: Iterable<SeriesChunks>, visit: (series: SeriesChunks) => void): Steps {
-  let series = 0
-  let samples = 0
-  for (const one of all) {
-    if (one.chunks.length > 0) visit(one)
+function* visitSeries(allSeries: Iterable<SeriesChunks>, visit: (series: SeriesChunks) => void): Steps {
+  let seriesInStep = 0
+  let samplesInStep = 0
+  for (const series of allSeries) {
+    if (series.chunks.length > 0) visit(series)
 
-    series++
-    for (const { encoding, bytes } of one.chunks) samples += sampleCount(encoding, bytes)
-    if (series < seriesPerStep && samples < samplesPerStep) continue
-    series = samples = 0
+    seriesInStep++
+    for (const { encoding, bytes } of series.chunks) samplesInStep += sampleCount(encoding, bytes)
+    if (seriesInStep < seriesPerStep && samplesInStep < samplesPerStep) continue
+    seriesInStep = 0
+    samplesInStep = 0
     yield
   }
 }

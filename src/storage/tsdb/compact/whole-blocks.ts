@@ -27,8 +27,8 @@ export type WholeBlock = Readonly<{
    */
   parts: readonly string[]
   /**
-   * Its source in `meta.json`, where several servers write the same window under names of their own. Default: the block
-   * itself.
+   * The source that `meta.json` lists; by default, the block itself. It is set if several servers write the same window
+   * under different names.
    */
   source?: string
 }>
@@ -37,6 +37,8 @@ export type WholeBlockPlan = Readonly<{ missing: readonly WholeBlock[]; obsolete
 
 const cacheBytes = 8 << 20
 const seriesPerStep = 64
+/** An owner is the external labels of a server, as text. It is empty without labels, and in older versions. */
+const noOwner = ''
 
 /**
  * The name follows from the window and the owner, so that servers that upload to the same bucket do not use the same
@@ -44,7 +46,10 @@ const seriesPerStep = 64
  */
 export function wholeUlid(startMs: number, endMs: number, owner: string): string {
   // A copy has neither a shard nor a sequence number, so both are 0
-  return blockUlid(0, startMs, endMs, owner === '' ? 'whole' : `whole ${owner}`, 0)
+  const shard = 0
+  const sequence = 0
+  const kind = owner === noOwner ? 'whole' : `whole ${owner}`
+  return blockUlid(shard, startMs, endMs, kind, sequence)
 }
 
 /**
@@ -66,32 +71,33 @@ export function planWholeBlocks(
   // A window may have a copy under another name, written before the external labels were changed.
   // It may be in the bucket already, so no second copy is written.
   // The time in a copy's name is the end of its window.
-  const written = new Set(Array.from(present, ulidTimeMs))
+  const writtenEndsMs = new Set(Array.from(present, ulidTimeMs))
   // The sidecar of the Prometheus that used this directory before has uploaded that server's blocks.
   // They have no shard, and their windows get no copy.
-  const others = blocks.filter(({ shard }) => shard === null)
-  const own = blocks.filter(({ shard }) => shard !== null).sort(byPrecedence)
-  for (const { minTime, maxTime } of own) {
-    for (
-      let startMs = Math.floor(minTime / rangeMs) * rangeMs;
-      startMs < Math.min(maxTime, headFromMs);
-      startMs += rangeMs
-    ) {
+  const prometheusBlocks = blocks.filter(({ shard }) => shard === null)
+  const shardBlocks = blocks.filter(({ shard }) => shard !== null).sort(byPrecedence)
+
+  for (const { minTime, maxTime } of shardBlocks) {
+    const firstStartMs = Math.floor(minTime / rangeMs) * rangeMs
+    const untilMs = Math.min(maxTime, headFromMs)
+    for (let startMs = firstStartMs; startMs < untilMs; startMs += rangeMs) {
       const endMs = startMs + rangeMs
       const ulid = wholeUlid(startMs, endMs, owner)
-      if (endMs > headFromMs || missing.has(startMs) || written.has(endMs)) continue
+      if (endMs > headFromMs || missing.has(startMs) || writtenEndsMs.has(endMs)) continue
       const overlaps = (meta: BlockMeta): boolean => meta.minTime < endMs && meta.maxTime > startMs
-      if (!others.some(overlaps))
-        missing.set(startMs, { ulid, startMs, endMs, parts: own.filter(overlaps).map((meta) => meta.ulid) })
+      if (prometheusBlocks.some(overlaps)) continue
+      const parts = shardBlocks.filter(overlaps).map((meta) => meta.ulid)
+      missing.set(startMs, { ulid, startMs, endMs, parts })
     }
   }
-  const oldest = blocks.reduce((from, { minTime }) => Math.min(from, minTime), Infinity)
+
+  const oldestMs = blocks.reduce((from, { minTime }) => Math.min(from, minTime), Infinity)
   const isObsolete = (ulid: string): boolean => {
     const endMs = ulidTimeMs(ulid)
-    // Older versions wrote names without an owner
-    return (
-      blocks.length > 0 && endMs <= oldest && ['', owner].some((one) => ulid === wholeUlid(endMs - rangeMs, endMs, one))
-    )
+    const isBeforeAllBlocks = blocks.length > 0 && endMs <= oldestMs
+    if (!isBeforeAllBlocks) return false
+    // Only copies that this server has written are removed
+    return [noOwner, owner].some((writer) => ulid === wholeUlid(endMs - rangeMs, endMs, writer))
   }
   return {
     missing: [...missing.values()].sort((a, b) => a.startMs - b.startMs),
@@ -111,36 +117,38 @@ export function wholeBlockNames(disk: Disk, directory: string): ReadonlySet<stri
  */
 export function* writeWholeBlocks(
   disk: Disk,
-  from: string,
-  to: string,
+  blocksDirectory: string,
+  copiesDirectory: string,
   plan: WholeBlockPlan,
   segmentBytesMax: number,
 ): Steps {
-  sweepUnfinished(disk, to)
-  for (const ulid of plan.obsolete) deleteBlock(disk, to, ulid)
-  for (const whole of plan.missing) yield* writeWholeBlock(disk, from, to, whole, segmentBytesMax)
+  sweepUnfinished(disk, copiesDirectory)
+  for (const ulid of plan.obsolete) deleteBlock(disk, copiesDirectory, ulid)
+  for (const whole of plan.missing)
+    yield* writeWholeBlock(disk, blocksDirectory, copiesDirectory, whole, segmentBytesMax)
 }
 
 /** Writes one copy in steps. Throws PromhiveError. */
 export function* writeWholeBlock(
   disk: Disk,
-  from: string,
-  to: string,
+  blocksDirectory: string,
+  copiesDirectory: string,
   { ulid, startMs, endMs, parts, source = ulid }: WholeBlock,
   segmentBytesMax: number,
 ): Steps {
   const blocks: BlockReader[] = []
-  const writer = new BlockWriter(disk, to, ulid, segmentBytesMax)
-  let finished = false
+  const writer = new BlockWriter(disk, copiesDirectory, ulid, segmentBytesMax)
+  let isFinished = false
   try {
     const cache = new PageCache(cacheBytes)
-    for (const part of parts) blocks.push(BlockReader.open(disk, cache, `${from}/${part}`))
-    yield* checkSpaceForRange(disk, blocks, { minTime: startMs, maxTime: endMs }, to)
+    for (const part of parts) blocks.push(BlockReader.open(disk, cache, `${blocksDirectory}/${part}`))
+    yield* checkSpaceForRange(disk, blocks, { minTime: startMs, maxTime: endMs }, copiesDirectory)
 
-    let series = 0
+    let seriesCount = 0
     for (const { labels, chunks } of mergedSeries(blocks, startMs, endMs)) {
       writer.add(labels, joinChunks(inCommonEncodings(chunks)))
-      if (++series % seriesPerStep === 0) yield
+      seriesCount++
+      if (seriesCount % seriesPerStep === 0) yield
     }
     // Written like a block that a Prometheus has cut, because Thanos uploads only blocks of the first level
     yield* writer.finishing(() => ({
@@ -149,12 +157,13 @@ export function* writeWholeBlock(
       compaction: newCompaction(source),
       shard: null,
     }))
-    finished = true
+    isFinished = true
   } catch (thrown) {
     const code = thrown instanceof PromhiveError ? thrown.code : 'INTERNAL'
-    throw new PromhiveError(code, `cannot write the whole block ${to}/${ulid}: ${messageOf(thrown)}`, { ulid }, thrown)
+    const message = `cannot write the whole block ${copiesDirectory}/${ulid}: ${messageOf(thrown)}`
+    throw new PromhiveError(code, message, { ulid }, thrown)
   } finally {
     for (const block of blocks) block.close()
-    if (!finished) writer.abort()
+    if (!isFinished) writer.abort()
   }
 }

@@ -16,20 +16,22 @@ export type Cardinality = Readonly<{
   seriesCountByLabelValuePair: readonly NameCount[]
   seriesCountByFocusLabelValue: readonly NameCount[]
 }>
-/**
- * `series`: how many were counted. `fingerprints`: for each label name, those of its pairs, if requested. Nodes of
- * older versions send neither, nor the list of the focus label.
- */
+/** The response of one head. Nodes of older versions send neither of these fields, nor the list of the focus label. */
 export type HeadCardinality = Cardinality &
-  Readonly<{ series?: number; fingerprints?: readonly (readonly [name: string, pairs: Float64Array])[] }>
-/**
- * Requests the `limit` largest entries of each list, leaving out those with values below `least`. If `of` is set, it
- * requests the values of exactly the entries named there instead.
- */
+  Readonly<{
+    /** How many series were counted. */
+    series?: number
+    /** If requested: for each label name, the fingerprints of its pairs. */
+    fingerprints?: readonly (readonly [name: string, pairs: Float64Array])[]
+  }>
+type EntryNames = Readonly<Record<keyof Cardinality, readonly string[]>>
 export type CardinalityRequest = Readonly<{
+  /** How many of the largest entries of each list are wanted. */
   limit: number
+  /** For each list, the smallest value of a wanted entry. */
   least?: Readonly<Partial<Record<keyof Cardinality, number>>>
-  of?: Readonly<Record<keyof Cardinality, readonly string[]>>
+  /** If set, exactly the entries with these names are wanted, instead of the largest. */
+  of?: EntryNames
   withFingerprints?: boolean
   scope?: CardinalityScope
 }>
@@ -46,7 +48,7 @@ export type CardinalityScope = Readonly<{
 /** The number of series, and of those that have a label pair. */
 type Counts = Readonly<{ series: number; count: (pair: number) => number }>
 
-const everything: CardinalityScope = { matchers: [], focusLabel: '' }
+const allSeries: CardinalityScope = { matchers: [], focusLabel: '' }
 
 /**
  * Sorts each list by falling value, then by name. Among equal values at the end of a list, the ones found first are
@@ -58,10 +60,11 @@ export function cardinality(
   request: CardinalityRequest,
   shards: Uint8Array | null = null,
 ): HeadCardinality {
-  const { limit, least = {}, of, withFingerprints = false, scope = everything } = request
+  const { limit, least = {}, of: wantedNames, withFingerprints = false, scope = allSeries } = request
   const { pairs } = head
-  const postings = countsOf(head, scope, shards)
-  if (of !== undefined) return valuesOf(head, postings, of, scope.focusLabel)
+  const seriesCounts = countSeries(head, scope, shards)
+  if (wantedNames !== undefined) return countNamedEntries(head, seriesCounts, wantedNames, scope.focusLabel)
+
   const metrics = new Largest(limit, least.seriesCountByMetricName)
   const valueCounts = new Largest(limit, least.labelValueCountByLabelName)
   const memory = new Largest(limit, least.memoryInBytesByLabelName)
@@ -72,7 +75,7 @@ export function cardinality(
     let values = 0
     let bytes = 0
     for (const pair of pairs.pairsOf(name)) {
-      const count = postings.count(pair)
+      const count = seriesCounts.count(pair)
       if (count === 0) continue
       values++
       bytes += pairs.prometheusBytes(pair) * count
@@ -84,32 +87,34 @@ export function cardinality(
     valueCounts.add(index, values)
     memory.add(index, bytes)
   })
+
   return {
     seriesCountByMetricName: metrics.named((pair) => pairs.value(pair)),
     labelValueCountByLabelName: valueCounts.named((index) => names[index]!),
     memoryInBytesByLabelName: memory.named((index) => names[index]!),
     seriesCountByLabelValuePair: pairCounts.named((pair) => `${pairs.name(pair)}=${pairs.value(pair)}`),
     seriesCountByFocusLabelValue: focused.named((pair) => pairs.value(pair)),
-    series: postings.series,
+    series: seriesCounts.series,
     ...(withFingerprints && {
-      fingerprints: names.map((name) => [name, fingerprintsOf(head, postings, name)] as const),
+      fingerprints: names.map((name) => [name, collectFingerprints(head, seriesCounts, name)] as const),
     }),
   }
 }
 
-function fingerprintsOf({ pairs }: Head, postings: Counts, name: string): Float64Array {
-  const all = pairs.pairsOf(name)
-  const out = new Float64Array(all.length)
-  let n = 0
-  for (const pair of all) if (postings.count(pair) > 0) out[n++] = pairs.fingerprint(pair)
+function collectFingerprints({ pairs }: Head, seriesCounts: Counts, name: string): Float64Array {
+  const pairIds = pairs.pairsOf(name)
+  const out = new Float64Array(pairIds.length)
+  let length = 0
+  for (const pair of pairIds) if (seriesCounts.count(pair) > 0) out[length++] = pairs.fingerprint(pair)
   // A copy, because a view would take its whole buffer to the main thread
-  return out.slice(0, n)
+  return out.slice(0, length)
 }
 
-function countsOf(head: Head, { matchers, createdFromMs }: CardinalityScope, shards: Uint8Array | null): Counts {
-  if (shards === null && matchers.length === 0 && createdFromMs === undefined)
-    // Without a restriction, the lengths of the posting lists are the counts
-    return { series: head.live, count: (pair) => head.postings.count(pair) }
+function countSeries(head: Head, { matchers, createdFromMs }: CardinalityScope, shards: Uint8Array | null): Counts {
+  const countsAll = shards === null && matchers.length === 0 && createdFromMs === undefined
+  // Without a restriction, the lengths of the posting lists are the counts
+  if (countsAll) return { series: head.live, count: (pair) => head.postings.count(pair) }
+
   const counts = new Uint32Array(head.pairs.count)
   const isCounted = new Uint8Array(head.count)
   // The head has creation times in microseconds
@@ -126,37 +131,32 @@ function countsOf(head: Head, { matchers, createdFromMs }: CardinalityScope, sha
   return { series: total, count: (pair) => counts[pair]! }
 }
 
-/** The values of exactly the entries that `of` names. Those that are 0 are left out. */
-function valuesOf(
-  { pairs }: Head,
-  postings: Counts,
-  of: Readonly<Record<keyof Cardinality, readonly string[]>>,
-  focusLabel: string,
-): Cardinality {
+/** The values of exactly the named entries. Entries with the value 0 are left out. */
+function countNamedEntries({ pairs }: Head, seriesCounts: Counts, wanted: EntryNames, focusLabel: string): Cardinality {
   const list = (names: readonly string[], valueOf: (name: string) => number): NameCount[] =>
     names.map((name) => ({ name, value: valueOf(name) })).filter(({ value }) => value > 0)
   const countOf = (name: string, value: string): number => {
     const pair = pairs.find(name, value)
-    return pair < 0 ? 0 : postings.count(pair)
+    return pair < 0 ? 0 : seriesCounts.count(pair)
   }
-  const sumOver = (name: string, of: (pair: number) => number): number =>
-    pairs.pairsOf(name).reduce((sum, pair) => sum + of(pair), 0)
+  const sumOver = (name: string, measure: (pair: number) => number): number =>
+    pairs.pairsOf(name).reduce((sum, pair) => sum + measure(pair), 0)
+  // Nodes of older versions have no focus label, and do not name entries of its list
+  const focusValues = focusLabel === '' ? [] : wanted.seriesCountByFocusLabelValue
+
   return {
-    seriesCountByMetricName: list(of.seriesCountByMetricName, (name) => countOf('__name__', name)),
-    // Nodes of older versions do not ask for this list
-    seriesCountByFocusLabelValue: list(focusLabel === '' ? [] : of.seriesCountByFocusLabelValue, (value) =>
-      countOf(focusLabel, value),
+    seriesCountByMetricName: list(wanted.seriesCountByMetricName, (name) => countOf('__name__', name)),
+    seriesCountByFocusLabelValue: list(focusValues, (value) => countOf(focusLabel, value)),
+    labelValueCountByLabelName: list(wanted.labelValueCountByLabelName, (name) =>
+      sumOver(name, (pair) => (seriesCounts.count(pair) > 0 ? 1 : 0)),
     ),
-    labelValueCountByLabelName: list(of.labelValueCountByLabelName, (name) =>
-      sumOver(name, (pair) => Math.sign(postings.count(pair))),
+    memoryInBytesByLabelName: list(wanted.memoryInBytesByLabelName, (name) =>
+      sumOver(name, (pair) => pairs.prometheusBytes(pair) * seriesCounts.count(pair)),
     ),
-    memoryInBytesByLabelName: list(of.memoryInBytesByLabelName, (name) =>
-      sumOver(name, (pair) => pairs.prometheusBytes(pair) * postings.count(pair)),
-    ),
-    seriesCountByLabelValuePair: list(of.seriesCountByLabelValuePair, (text) => {
+    seriesCountByLabelValuePair: list(wanted.seriesCountByLabelValuePair, (text) => {
       // A label name may itself contain `=`, so each one is tried as the separator
-      for (let at = text.indexOf('='); at >= 0; at = text.indexOf('=', at + 1)) {
-        const count = countOf(text.slice(0, at), text.slice(at + 1))
+      for (let separator = text.indexOf('='); separator >= 0; separator = text.indexOf('=', separator + 1)) {
+        const count = countOf(text.slice(0, separator), text.slice(separator + 1))
         if (count > 0) return count
       }
       return 0
@@ -167,32 +167,33 @@ function valuesOf(
 /** Collects the largest of many numbers, each with a key. Holds up to four times as many as are wanted, or 256. */
 class Largest {
   readonly #limit: number
-  #found: { key: number; value: number }[] = []
+  #entries: { key: number; value: number }[] = []
   /** Values up to this one are too small to be among the largest. */
-  #below: number
+  #tooSmall: number
 
   constructor(limit: number, least = 0) {
     this.#limit = limit
-    this.#below = least - 1
+    this.#tooSmall = least - 1
   }
 
   add(key: number, value: number): void {
-    if (value <= this.#below) return
-    this.#found.push({ key, value })
-    if (this.#found.length >= Math.max(this.#limit * 4, 256)) this.#cut()
+    if (value <= this.#tooSmall) return
+    this.#entries.push({ key, value })
+    if (this.#entries.length >= Math.max(this.#limit * 4, 256)) this.#keepLargest()
   }
 
-  #cut(): void {
-    if (this.#found.length <= this.#limit) return
+  #keepLargest(): void {
+    if (this.#entries.length <= this.#limit) return
     // The sort is stable, so the first of equal values stay
-    this.#found.sort((a, b) => b.value - a.value)
-    this.#found.length = this.#limit
-    this.#below = Math.max(this.#below, this.#found.at(-1)?.value ?? 0)
+    this.#entries.sort((a, b) => b.value - a.value)
+    this.#entries.length = this.#limit
+    this.#tooSmall = Math.max(this.#tooSmall, this.#entries.at(-1)?.value ?? 0)
   }
 
+  /** The largest entries, each with the name for its key. */
   named(name: (key: number) => string): NameCount[] {
-    this.#cut()
-    return this.#found.map(({ key, value }) => ({ name: name(key), value })).sort(byValue)
+    this.#keepLargest()
+    return this.#entries.map(({ key, value }) => ({ name: name(key), value })).sort(byValue)
   }
 }
 
@@ -210,23 +211,33 @@ export function byValue(a: NameCount, b: NameCount): number {
  * @returns labelPairs: the number of different pairs; null if there is only one head.
  */
 export async function cardinalityOfAll(
-  ask: (request: CardinalityRequest) => Promise<readonly HeadCardinality[]>,
+  askAllHeads: (request: CardinalityRequest) => Promise<readonly HeadCardinality[]>,
   limit: number,
 ): Promise<Cardinality & Readonly<{ labelPairs: number | null; series: number }>> {
-  const first = await ask({ limit })
-  const series = first.reduce((sum, head) => sum + (head.series ?? 0), 0)
-  if (first.length === 1) return { ...first[0]!, labelPairs: null, series }
-  const lists = Object.keys(merges) as (keyof Cardinality)[]
-  const each = <T>(of: (list: keyof Cardinality) => T): Record<keyof Cardinality, T> =>
-    Object.fromEntries(lists.map((list) => [list, of(list)])) as Record<keyof Cardinality, T>
-  const least = each((list) => Math.ceil((merged(first, list, limit).at(limit - 1)?.value ?? 0) / first.length))
-  const candidates = await ask({ limit: candidatesMax, least, withFingerprints: true })
-  const of = each((list) => merged(candidates, list, candidatesMax).map(({ name }) => name))
-  const all = await ask({ limit, of })
+  const largestByHead = await askAllHeads({ limit })
+  const series = largestByHead.reduce((sum, head) => sum + (head.series ?? 0), 0)
+  if (largestByHead.length === 1) return { ...largestByHead[0]!, labelPairs: null, series }
+
+  const least = mapLists((list) => {
+    const threshold = mergeList(largestByHead, list, limit).at(limit - 1)?.value ?? 0
+    return Math.ceil(threshold / largestByHead.length)
+  })
+  const candidates = await askAllHeads({ limit: candidatesMax, least, withFingerprints: true })
+
+  const candidateNames = mapLists((list) => mergeList(candidates, list, candidatesMax).map(({ name }) => name))
+  const exactValues = await askAllHeads({ limit, of: candidateNames })
+
   const valueCounts = distinctValues(candidates)
-  const counted = { ...each(() => []), labelValueCountByLabelName: valueCounts }
+  // The exact numbers of label values are merged like one more response. They win, because they are the largest
+  const counted = { ...mapLists(() => []), labelValueCountByLabelName: valueCounts }
   const labelPairs = valueCounts.reduce((sum, { value }) => sum + value, 0)
-  return { ...each((list) => merged([...all, counted], list, limit)), labelPairs, series }
+  return { ...mapLists((list) => mergeList([...exactValues, counted], list, limit)), labelPairs, series }
+}
+
+/** Makes an object with a value for each list of `Cardinality`. */
+function mapLists<T>(valueFor: (list: keyof Cardinality) => T): Record<keyof Cardinality, T> {
+  const lists = Object.keys(combiners) as (keyof Cardinality)[]
+  return Object.fromEntries(lists.map((list) => [list, valueFor(list)])) as Record<keyof Cardinality, T>
 }
 
 /** For each label name, the number of different values in all heads. */
@@ -236,15 +247,15 @@ function distinctValues(heads: readonly HeadCardinality[]): NameCount[] {
     ([name]) => name,
   )
   return Array.from(byName, ([name, lists]) => {
-    const all = new Float64Array(lists.reduce((sum, [, list]) => sum + list.length, 0))
+    const fingerprints = new Float64Array(lists.reduce((sum, [, list]) => sum + list.length, 0))
     let end = 0
     for (const [, list] of lists) {
-      all.set(list, end)
+      fingerprints.set(list, end)
       end += list.length
     }
-    all.sort()
+    fingerprints.sort()
     let value = 0
-    for (let i = 0; i < all.length; i++) if (i === 0 || all[i] !== all[i - 1]) value++
+    for (let i = 0; i < fingerprints.length; i++) if (i === 0 || fingerprints[i] !== fingerprints[i - 1]) value++
     return { name, value }
   }).filter(({ value }) => value > 0)
 }
@@ -254,7 +265,7 @@ const candidatesMax = 10_000
 
 const add = (a: number, b: number): number => a + b
 /** How the values of two heads are combined. A head's number of label values is only a lower bound for all heads. */
-const merges: Readonly<Record<keyof Cardinality, (a: number, b: number) => number>> = {
+const combiners: Readonly<Record<keyof Cardinality, (a: number, b: number) => number>> = {
   seriesCountByMetricName: add,
   labelValueCountByLabelName: Math.max,
   memoryInBytesByLabelName: add,
@@ -262,12 +273,13 @@ const merges: Readonly<Record<keyof Cardinality, (a: number, b: number) => numbe
   seriesCountByFocusLabelValue: add,
 }
 
-function merged(responses: readonly Partial<Cardinality>[], list: keyof Cardinality, limit: number): NameCount[] {
+/** Combines one list of all responses, and returns its largest entries. */
+function mergeList(responses: readonly Partial<Cardinality>[], list: keyof Cardinality, limit: number): NameCount[] {
   const byName = new Map<string, number>()
   for (const response of responses) {
     for (const { name, value } of response[list] ?? []) {
-      const known = byName.get(name)
-      byName.set(name, known === undefined ? value : merges[list](known, value))
+      const earlier = byName.get(name)
+      byName.set(name, earlier === undefined ? value : combiners[list](earlier, value))
     }
   }
   return Array.from(byName, ([name, value]) => ({ name, value }))

@@ -1,14 +1,17 @@
 // Full chunks of the head. Their bytes are in segments of 1 MiB: the newest in memory,
 // older ones in files, from which single chunks are read (segments/segment-pool.ts).
 //
-//   chunk in a segment, at a multiple of 16   ┌ encoding <u8> │ length, bits 16–23 <u8> │ length <u16 LE> │ data ┐    the CRC is the segment's
-//   table, one entry per full chunk           minTimes f64 │ spans u32 │ places u32 (segment << 16 | offset / 16) │ previous u32 (entry + 1, 0 = none)
+//   A chunk in a segment, at a multiple of 16. It has no CRC, because the segment's file has one:
+//     ┌ encoding <u8> │ length, bits 16–23 <u8> │ length <u16 LE> │ data ┐
+//   The table, with one entry per full chunk:
+//     minTimes f64 │ spans u32 │ places u32 (segment << 16 | offset / 16) │ previous u32 (a link)
 //
 // A segment belongs to one shard, so that a shard can be moved to another node. Its file is ‹directory›/‹file number, 8
 // digits›.
 //
 // The table's columns are the typed arrays of the class, and an entry is an index into them. `spans` has the time from
-// a chunk's first to its last sample. `previous` links the chunks of a series, from the newest to the oldest.
+// a chunk's first to its last sample. `previous` links the chunks of a series, from the newest to the oldest. A link is
+// an entry + 1, so that 0 (`noLink`) can end a list.
 //
 // Of a segment's `used` bytes, `saved` are durable. A segment is spilled if it has left memory for an unsynced `.tmp`
 // file, and lost if its file is damaged. Head snapshots refer to the files, so a file outlives its segment until
@@ -21,6 +24,7 @@ import type { SampleColumns } from '../../../core/model/samples.ts'
 import { isDamage } from '../block/corrupt.ts'
 import { chunkEncoding, decodeChunk } from '../chunks/decode.ts'
 import { lookAheadBytes } from '../chunks/xor.ts'
+import { noLink, placeOffsetBits, placeOffsetMask, uncounted } from './chunk-table.ts'
 import { nextCapacity } from './columns.ts'
 import { DecodedChunks } from './decoded-chunks.ts'
 import { SegmentReader } from './segments/segment-files.ts'
@@ -29,8 +33,15 @@ import { Segment, type Bytes } from './segments/segment.ts'
 
 const segmentBytesDefault = 1 << 20
 /** Chunks are aligned to this many bytes. */
-const unit = 16
+const alignBytes = 16
 const headerBytes = 4
+const segmentIndexMax = 0xffff
+/** What an entry takes in the five columns together. */
+const entryBytes = 22
+const decodedChunksMax = 1 << 12
+/** So many of the newest snapshots of a shard are kept, with the files that they name. */
+const snapshotsKept = 2
+const segmentFileName = /^\d{8}$/
 /** The size of the buffers from which `data` cuts its copies. */
 const copiesBytes = 64 << 10
 /** The longest time from the first to the last sample of a chunk, as `spans` has 32 bits: 49.7 days. */
@@ -66,32 +77,32 @@ export class ChunkStore {
   places = new Uint32Array(firstCapacity)
   previous = new Uint32Array(firstCapacity)
   /**
-   * The number of samples of each chunk, so that they can be counted without its bytes. 0: it is unknown,
-   * or there are staleness markers or histograms among them.
+   * The number of samples of each chunk, so that queries can count them without its bytes. It is `uncounted` if it is
+   * unknown, or if there are staleness markers or histograms among them.
    */
   samples = new Uint16Array(firstCapacity)
   /** Number of entries in use. */
   live = 0
   /** Number of entries ever allocated, including released ones. */
   #count = 0
-  /** The first released entry + 1, or 0. Released entries are linked through `previous`. */
-  #free = 0
+  /** The start of the list of released entries, which are linked through `previous`. */
+  #freeLink = noLink
   /** Indexed by the segment numbers in `places`. Null marks a free index. */
   readonly #segments: (Segment | null)[] = []
   /** By shard: the index of the segment that takes new chunks. */
   readonly #openSegments = new Map<number, number>()
   /** By shard: the file number of its next segment. */
   readonly #nextFile = new Map<number, number>()
-  /** Files that no segment uses. `snapshots` counts the snapshots taken since, which no longer name the file. */
+  /** Files that no segment uses. `snapshots` counts the snapshots that were taken after a file became unused. */
   #unusedFiles: { shard: number; path: string; snapshots: number }[] = []
   readonly #disk: Disk
   readonly #directoryOf: (shard: number) => string
   readonly #segmentBytes: number
   readonly #pool: SegmentPool
   /** Caches the samples of XOR chunks that queries read repeatedly. */
-  readonly #decoded = new DecodedChunks(1 << 12)
-  /** Where the chunk that `#find` found last begins, and the length of its data. */
-  #foundAt = 0
+  readonly #decoded = new DecodedChunks(decodedChunksMax)
+  /** `#locate` sets these, so that it need not allocate a result: the start of the header, and the data's length. */
+  #foundOffset = 0
   #foundLength = 0
   /** Unused memory for the results of `data`. */
   #copies = new Uint8Array(0)
@@ -119,7 +130,7 @@ export class ChunkStore {
       onLost: (segment, path, why) => {
         this.segmentsLost++
         this.chunksLost += segment.chunks
-        onProblem({ shard: segment.shard, path, chunks: segment.chunks, why, lost: this.#timesOf(segment) })
+        onProblem({ shard: segment.shard, path, chunks: segment.chunks, why, lost: this.#timeRange(segment) })
       },
       onWriteFailed: ({ shard }, path, why) => {
         this.failedWrites++
@@ -129,9 +140,9 @@ export class ChunkStore {
   }
 
   /**
-   * Copies a chunk into the store, and returns its entry + 1.
-   * @param previous entry + 1 of the series' previous chunk.
-   * @param samples their number; 0 if it is unknown, or if there are staleness markers among them.
+   * Copies a chunk into the store, and returns the link to it.
+   * @param previous the link to the series' previous chunk.
+   * @param samples the number of its samples.
    */
   add(
     shard: number,
@@ -140,45 +151,46 @@ export class ChunkStore {
     minTime: number,
     maxTime: number,
     previous: number,
-    samples = 0,
+    samples = uncounted,
   ): number {
     let entry: number
-    if (this.#free !== 0) {
-      entry = this.#free - 1
-      this.#free = this.previous[entry]!
+    if (this.#freeLink !== noLink) {
+      entry = this.#freeLink - 1
+      this.#freeLink = this.previous[entry]!
     } else {
       entry = this.#count++
       if (entry >= this.places.length) this.#grow(nextCapacity(this.places.length, this.#count))
     }
 
-    const size = Math.ceil((bytes.length + 4) / unit) * unit
+    const size = Math.ceil((bytes.length + headerBytes) / alignBytes) * alignBytes
     let index = this.#openSegments.get(shard)
     if (index === undefined || this.#segments[index]!.used + size > this.#segmentBytes)
       index = this.#newSegment(shard, size)
 
     const segment = this.#segments[index]!
-    const at = segment.used
+    const position = segment.used
     const out = segment.memory!.bytes
-    out[at] = encoding
-    out[at + 1] = bytes.length >>> 16
-    out[at + 2] = bytes.length & 0xff
-    out[at + 3] = bytes.length >>> 8
-    out.set(bytes, at + 4)
+    out[position] = encoding
+    out[position + 1] = bytes.length >>> 16
+    out[position + 2] = bytes.length & 0xff
+    out[position + 3] = bytes.length >>> 8
+    out.set(bytes, position + headerBytes)
     segment.used += size
     segment.chunks++
     this.live++
 
     this.minTimes[entry] = minTime
     this.spans[entry] = maxTime - minTime
-    this.places[entry] = ((index << 16) | (at / unit)) >>> 0
+    this.places[entry] = ((index << placeOffsetBits) | (position / alignBytes)) >>> 0
     this.previous[entry] = previous
     this.samples[entry] = samples
     return entry + 1
   }
 
-  /** The number of a chunk's samples if none is a staleness marker; 0 if that is unknown, or the chunk is lost. */
+  /** The number of a chunk's samples, or `uncounted`. A lost chunk is `uncounted` too. */
   countedSamples(entry: number): number {
-    return this.#segments[this.places[entry]! >>> 16]!.lost ? 0 : this.samples[entry]!
+    const segment = this.#segments[this.places[entry]! >>> placeOffsetBits]!
+    return segment.lost ? uncounted : this.samples[entry]!
   }
 
   /**
@@ -186,19 +198,21 @@ export class ChunkStore {
    * not in memory.
    */
   isLost(entry: number): boolean {
-    return this.#find(entry) === null
+    return this.#locate(entry) === null
   }
 
   encoding(entry: number): number {
-    return this.#find(entry)?.bytes[this.#foundAt] ?? emptyEncoding
+    return this.#locate(entry)?.bytes[this.#foundOffset] ?? emptyEncoding
   }
 
   /** The chunk's data, which is valid until the next chunk is added. */
   data(entry: number): Uint8Array {
-    const source = this.#find(entry)
+    const source = this.#locate(entry)
     if (source === null) return emptyChunk
-    const data = source.bytes.subarray(this.#foundAt + headerBytes, this.#foundAt + headerBytes + this.#foundLength)
+    const start = this.#foundOffset + headerBytes
+    const data = source.bytes.subarray(start, start + this.#foundLength)
     if (!(source instanceof SegmentReader)) return data
+
     // The next read overwrites the reader's bytes. A buffer for each copy would cost more than the read
     if (this.#copies.length < data.length) this.#copies = new Uint8Array(Math.max(copiesBytes, data.length))
     const copy = this.#copies.subarray(0, data.length)
@@ -209,17 +223,20 @@ export class ChunkStore {
 
   /** Appends the samples of a chunk in [startMs, endMs]. */
   read(entry: number, startMs: number, endMs: number, into: SampleColumns): void {
-    // A full chunk is cached whole or not at all, so no least number of samples is asked for
-    if (this.#decoded.find(entry, 0, startMs, endMs, into)) return
-    const source = this.#find(entry)
+    // A full chunk is cached whole or not at all, so any number of cached samples will do
+    const cachedSamplesMin = 0
+    if (this.#decoded.find(entry, cachedSamplesMin, startMs, endMs, into)) return
+
+    const source = this.#locate(entry)
     if (source === null) return
     const { bytes, view } = source
-    const start = this.#foundAt + headerBytes
+    const start = this.#foundOffset + headerBytes
     const length = this.#foundLength
+    const encoding = bytes[this.#foundOffset]!
     // Fast path: decodes in place. That decoder reads a few bytes beyond the chunk, so they must exist
-    if (bytes[this.#foundAt] === chunkEncoding.xor && start + length + lookAheadBytes <= bytes.length)
+    if (encoding === chunkEncoding.xor && start + length + lookAheadBytes <= bytes.length)
       this.#decoded.read(entry, bytes, view, start, length, startMs, endMs, into)
-    else decodeChunk(bytes[this.#foundAt]!, bytes.subarray(start, start + length), startMs, endMs, into)
+    else decodeChunk(encoding, bytes.subarray(start, start + length), startMs, endMs, into)
   }
 
   /** To be called now and then: frees the cache of decoded chunks if no query uses it. */
@@ -238,8 +255,9 @@ export class ChunkStore {
    */
   *verify(shard: number): Generator<number> {
     for (const segment of this.#segments) {
-      if (segment?.shard !== shard || segment.lost || (segment.saved === 0 && !segment.isSpilled)) continue
-      yield this.#pool.verify(segment)
+      if (segment?.shard !== shard || segment.lost) continue
+      const hasFile = segment.saved > 0 || segment.isSpilled
+      if (hasFile) yield this.#pool.verify(segment)
     }
   }
 
@@ -250,9 +268,9 @@ export class ChunkStore {
   /** Frees a chunk's entry. Its bytes stay until the segment has no chunks left, and takes no new ones. */
   release(entry: number): void {
     this.#decoded.forget(entry)
-    const index = this.places[entry]! >>> 16
-    this.previous[entry] = this.#free
-    this.#free = entry + 1
+    const index = this.places[entry]! >>> placeOffsetBits
+    this.previous[entry] = this.#freeLink
+    this.#freeLink = entry + 1
     this.live--
     this.#segments[index]!.chunks--
     this.#dropIfUnused(index)
@@ -299,14 +317,16 @@ export class ChunkStore {
   /** Takes over a segment that a snapshot names, and returns its index for `restore` or `restoreAll`. */
   adopt(shard: number, file: number, used: number): number {
     const index = this.#freeSegmentIndex()
-    const segment = (this.#segments[index] = new Segment(shard, file))
-    segment.used = segment.saved = used
+    const segment = new Segment(shard, file)
+    segment.used = used
+    segment.saved = used
+    this.#segments[index] = segment
     this.#nextFile.set(shard, Math.max(this.#nextFile.get(shard) ?? 0, file + 1))
     return index
   }
 
   /** Adds the chunks of many series from a snapshot, each series' oldest first. */
-  restoreAll(given: {
+  restoreAll(snapshot: {
     /** By series: the number of its chunks. */
     counts: Uint32Array
     /** By chunk: the time of its first sample. */
@@ -316,49 +336,57 @@ export class ChunkStore {
     samples: Uint16Array
     /** The indexes that `adopt` has returned. */
     segments: readonly number[]
-    /** Receives the newest entry + 1 of each series, from index `first` on. */
+    /** Receives the link to the newest chunk of each series, from index `first` on. */
     newest: Uint32Array
     first: number
   }): void {
-    const { counts, times, places, newest, first } = given
-    const segments = Uint32Array.from(given.segments)
+    const { counts, times, places, newest, first } = snapshot
+    const segments = Uint32Array.from(snapshot.segments)
     const chunksPerSegment = new Uint32Array(segments.length)
-    const n = times.length
+    const chunkCount = times.length
     const start = this.#count
 
-    this.reserve(n)
-    this.#count += n
-    this.live += n
+    this.reserve(chunkCount)
+    this.#count += chunkCount
+    this.live += chunkCount
     this.minTimes.set(times, start)
-    this.samples.set(given.samples, start)
+    this.samples.set(snapshot.samples, start)
 
     const spans = this.spans
-    const ownPlaces = this.places
+    const tablePlaces = this.places
     const previous = this.previous
-    for (let i = 0, entry = start, from = 0; i < counts.length; i++) {
-      let link = 0
-      for (const end = entry + counts[i]!; entry < end; from += 3) {
-        const segment = places[from + 1]!
+    let entry = start
+    let readIndex = 0
+    for (let series = 0; series < counts.length; series++) {
+      let link = noLink
+      for (const end = entry + counts[series]!; entry < end; entry++) {
+        const span = places[readIndex++]!
+        const segment = places[readIndex++]!
+        const unitOffset = places[readIndex++]!
         chunksPerSegment[segment]!++
-        spans[entry] = places[from]!
-        ownPlaces[entry] = (segments[segment]! << 16) | places[from + 2]!
+        spans[entry] = span
+        tablePlaces[entry] = (segments[segment]! << placeOffsetBits) | unitOffset
         previous[entry] = link
-        link = ++entry
+        link = entry + 1
       }
-      newest[first + i] = link
+      newest[first + series] = link
     }
-    for (let i = 0; i < chunksPerSegment.length; i++) this.#segments[segments[i]!]!.chunks += chunksPerSegment[i]!
+
+    for (let i = 0; i < chunksPerSegment.length; i++) {
+      const segment = this.#segments[segments[i]!]!
+      segment.chunks += chunksPerSegment[i]!
+    }
   }
 
-  /** Adds a chunk that is in an adopted segment. */
+  /** Adds a chunk that is in an adopted segment, and returns the link to it. */
   restore(segment: number, unitOffset: number, minTime: number, span: number, previous: number): number {
     const entry = this.#count++
     if (entry >= this.places.length) this.#grow(nextCapacity(this.places.length, this.#count))
     this.minTimes[entry] = minTime
     this.spans[entry] = span
-    this.places[entry] = ((segment << 16) | unitOffset) >>> 0
+    this.places[entry] = ((segment << placeOffsetBits) | unitOffset) >>> 0
     this.previous[entry] = previous
-    this.samples[entry] = 0
+    this.samples[entry] = uncounted
     this.#segments[segment]!.chunks++
     this.live++
     return entry + 1
@@ -367,13 +395,13 @@ export class ChunkStore {
   /**
    * To be called when a snapshot of the shard is durable. Removes the files that neither this snapshot nor the previous
    * one names.
-   * @param isAgain the snapshot has replaced the newest one, so the previous one is the same as before.
+   * @param replacesNewest the snapshot has replaced the newest one, so the previous one is the same as before.
    */
-  snapshotTaken(shard: number, isAgain = false): void {
+  snapshotTaken(shard: number, replacesNewest = false): void {
     this.#unusedFiles = this.#unusedFiles.filter((file) => {
       if (file.shard !== shard) return true
-      file.snapshots = isAgain ? Math.max(1, file.snapshots) : file.snapshots + 1
-      if (file.snapshots < 2) return true
+      file.snapshots = replacesNewest ? Math.max(1, file.snapshots) : file.snapshots + 1
+      if (file.snapshots < snapshotsKept) return true
       this.#disk.remove(file.path)
       return false
     })
@@ -387,7 +415,7 @@ export class ChunkStore {
     // The snapshot may name an empty segment, which was open then. No call of `release` would ever drop that segment
     for (const [index, segment] of this.#segments.entries()) if (segment?.shard === shard) this.#dropIfUnused(index)
 
-    const owned = new Set(
+    const usedPaths = new Set(
       this.#segments.flatMap((segment) =>
         segment?.shard === shard ? [this.#pool.path(segment), this.#pool.currentPath(segment)] : [],
       ),
@@ -395,9 +423,9 @@ export class ChunkStore {
     const directory = this.#directoryOf(shard)
     for (const name of this.#disk.list(directory)) {
       const path = `${directory}/${name}`
-      if (name.endsWith('.tmp') && !owned.has(path)) this.#disk.remove(path)
-      if (!/^\d{8}$/.test(name)) continue
-      if (!owned.has(path)) this.#unusedFiles.push({ shard, path, snapshots: 0 })
+      if (name.endsWith('.tmp') && !usedPaths.has(path)) this.#disk.remove(path)
+      if (!segmentFileName.test(name)) continue
+      if (!usedPaths.has(path)) this.#unusedFiles.push({ shard, path, snapshots: 0 })
       this.#nextFile.set(shard, Math.max(this.#nextFile.get(shard) ?? 0, Number(name) + 1))
     }
   }
@@ -412,8 +440,7 @@ export class ChunkStore {
 
   get residentBytes(): number {
     const checksums = this.#segments.reduce((sum, segment) => sum + (segment?.checksums?.byteLength ?? 0), 0)
-    // An entry takes 22 bytes in the five columns
-    return this.#pool.residentBytes + checksums + this.places.length * 22
+    return this.#pool.residentBytes + checksums + this.places.length * entryBytes
   }
 
   /** Size of all chunks, in memory and in files. */
@@ -423,7 +450,9 @@ export class ChunkStore {
 
   #freeSegmentIndex(): number {
     const free = this.#segments.indexOf(null)
-    return free === -1 ? this.#segments.push(null) - 1 : free
+    if (free !== -1) return free
+    this.#segments.push(null)
+    return this.#segments.length - 1
   }
 
   /** Adds no more chunks to the shard's open segment, so that it may leave memory, and is freed once empty. */
@@ -437,38 +466,39 @@ export class ChunkStore {
 
   /**
    * Replaces the shard's open segment. Returns the new segment's index.
-   * @param need size of the first chunk. If it is larger than a segment, it gets a segment of its own.
+   * @param firstChunkBytes a chunk that is larger than a segment gets a segment of its own.
    */
-  #newSegment(shard: number, need: number): number {
+  #newSegment(shard: number, firstChunkBytes: number): number {
     const index = this.#freeSegmentIndex()
-    if (index > 0xffff)
+    if (index > segmentIndexMax)
       throw new PromhiveError(
         'STORAGE_FULL',
         `cannot keep another chunk: ${index} segments of ${this.#segmentBytes} bytes are in use`,
       )
     const file = this.#nextFile.get(shard) ?? 0
     this.#nextFile.set(shard, file + 1)
-    const segment = (this.#segments[index] = new Segment(shard, file))
+    const segment = new Segment(shard, file)
+    this.#segments[index] = segment
     this.endSegment(shard)
     this.#openSegments.set(shard, index)
-    this.#pool.allocate(segment, Math.max(this.#segmentBytes, need))
+    this.#pool.allocate(segment, Math.max(this.#segmentBytes, firstChunkBytes))
     return index
   }
 
-  /** The bytes that hold a chunk, from `#foundAt` on; null if its file is damaged. */
-  #find(entry: number): Bytes | null {
+  /** Returns the buffer that holds a chunk, and sets `#foundOffset` and `#foundLength`. Null if its file is damaged. */
+  #locate(entry: number): Bytes | null {
     const place = this.places[entry]!
-    const segment = this.#segments[place >>> 16]!
+    const segment = this.#segments[place >>> placeOffsetBits]!
     if (segment.lost) return null
-    const offset = (place & 0xffff) * unit
+    const offset = (place & placeOffsetMask) * alignBytes
     try {
       const source = segment.memory ?? segment.reader ?? this.#pool.open(segment)
       const { reader } = segment
       // From a file, the header is loaded first, for the length. `load` returns the position in the reader's buffer
-      const at = reader === null ? offset : reader.load(offset, headerBytes)
+      const position = reader === null ? offset : reader.load(offset, headerBytes)
       const { bytes } = source
-      this.#foundLength = bytes[at + 2]! | (bytes[at + 3]! << 8) | (bytes[at + 1]! << 16)
-      this.#foundAt = reader === null ? offset : reader.load(offset, headerBytes + this.#foundLength)
+      this.#foundLength = bytes[position + 2]! | (bytes[position + 3]! << 8) | (bytes[position + 1]! << 16)
+      this.#foundOffset = reader === null ? offset : reader.load(offset, headerBytes + this.#foundLength)
       return source
     } catch (thrown) {
       if (!isDamage(thrown)) throw thrown
@@ -478,14 +508,14 @@ export class ChunkStore {
   }
 
   /** The time range of a segment's chunks. */
-  #timesOf(segment: Segment): Readonly<{ startMs: number; endMs: number }> {
+  #timeRange(segment: Segment): Readonly<{ startMs: number; endMs: number }> {
     const index = this.#segments.indexOf(segment)
     // Released entries keep their places
     const isFree = new Uint8Array(this.#count)
-    for (let link = this.#free; link !== 0; link = this.previous[link - 1]!) isFree[link - 1] = 1
+    for (let link = this.#freeLink; link !== noLink; link = this.previous[link - 1]!) isFree[link - 1] = 1
     const times = { startMs: Infinity, endMs: -Infinity }
     for (let entry = 0; entry < this.#count; entry++) {
-      if (isFree[entry] === 1 || this.places[entry]! >>> 16 !== index) continue
+      if (isFree[entry] === 1 || this.places[entry]! >>> placeOffsetBits !== index) continue
       times.startMs = Math.min(times.startMs, this.minTimes[entry]!)
       times.endMs = Math.max(times.endMs, this.maxTime(entry))
     }

@@ -1,7 +1,7 @@
-// Gives the chunks of a series in the head, for a block. The open chunk is the one that still takes samples. For
-// floats, `xor.counts` has the number of its samples, and `firstTimes` and `xor.times` their range.
+// Lists the chunks of a series in the head, for a block: the full ones, and the open one, which still takes samples.
 import type { ChunkData } from '../chunks/encode.ts'
 import { chunkEncoding } from '../chunks/decode.ts'
+import { noLink } from './chunk-table.ts'
 import type { Head } from './head.ts'
 
 /**
@@ -11,21 +11,20 @@ import type { Head } from './head.ts'
 export function headChunks(head: Head, series: number, startMs: number, endMs: number): ChunkData[] {
   const { chunks } = head
   const out: ChunkData[] = []
-  const open = head.openHistogram(series)
-  if (open !== undefined) {
-    if (open.minTime <= endMs && open.maxTime >= startMs) {
-      out.push({ encoding: open.encoding, minTime: open.minTime, maxTime: open.maxTime, bytes: open.bytes() })
-    }
-  } else if (head.xor.counts[series]! > 0 && head.firstTimes[series]! <= endMs && head.xor.times[series]! >= startMs) {
-    out.push({
-      encoding: chunkEncoding.xor,
-      minTime: head.firstTimes[series]!,
-      maxTime: head.xor.times[series]!,
-      bytes: head.openChunk(series),
-    })
+  const openHistograms = head.openHistogram(series)
+  const hasOpenFloats = head.xor.counts[series]! > 0
+  if (openHistograms !== undefined) {
+    const { encoding, minTime, maxTime } = openHistograms
+    if (minTime <= endMs && maxTime >= startMs) out.push({ encoding, minTime, maxTime, bytes: openHistograms.bytes() })
+  } else if (hasOpenFloats) {
+    const minTime = head.firstTimes[series]!
+    const maxTime = head.xor.times[series]!
+    if (minTime <= endMs && maxTime >= startMs)
+      out.push({ encoding: chunkEncoding.xor, minTime, maxTime, bytes: head.openChunk(series) })
   }
-  // Full chunks form a list, newest first. A link is an entry of the chunk store + 1, and 0 is the end.
-  for (let link = head.newestChunk[series]!; link !== 0; link = chunks.previous[link - 1]!) {
+
+  // Full chunks form a linked list, newest first. A link is an entry of the chunk store + 1
+  for (let link = head.newestChunk[series]!; link !== noLink; link = chunks.previous[link - 1]!) {
     const entry = link - 1
     const maxTime = chunks.maxTime(entry)
     if (maxTime < startMs) break

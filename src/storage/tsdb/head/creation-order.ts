@@ -9,9 +9,9 @@ import type { Head } from './head.ts'
 export function byCreation(head: Head, found: Uint32Array): Uint32Array {
   const { created } = head
   const n = found.length
-  let ordered = 1
-  while (ordered < n && created[found[ordered - 1]!]! <= created[found[ordered]!]!) ordered++
-  if (ordered >= n) return found
+  const isSorted = runEnd(found, created, 0) >= n
+  if (isSorted) return found
+
   let to = found
   let from = byShard(head.shards, found)
   // Merges neighbouring sorted runs two by two, until there is only one
@@ -33,21 +33,35 @@ export function byCreation(head: Head, found: Uint32Array): Uint32Array {
  * shards; reused numbers of removed series add a few.
  */
 function byShard(shards: Uint16Array, found: Uint32Array): Uint32Array {
-  let last = 0
-  for (let i = 0; i < found.length; i++) last = Math.max(last, shards[found[i]!]!)
+  let lastShard = 0
+  for (let i = 0; i < found.length; i++) lastShard = Math.max(lastShard, shards[found[i]!]!)
+
   // A counting sort: counts the series of each shard, adds these up to each shard's start, and places the series
-  const starts = new Uint32Array(last + 2)
-  for (let i = 0; i < found.length; i++) starts[shards[found[i]!]! + 1]!++
-  for (let shard = 1; shard <= last; shard++) starts[shard]! += starts[shard - 1]!
+  const starts = new Uint32Array(lastShard + 2)
+  for (let i = 0; i < found.length; i++) {
+    const shard = shards[found[i]!]!
+    starts[shard + 1]!++
+  }
+  for (let shard = 1; shard <= lastShard; shard++) starts[shard]! += starts[shard - 1]!
   const out = new Uint32Array(found.length)
-  for (let i = 0; i < found.length; i++) out[starts[shards[found[i]!]!]!++] = found[i]!
+  for (let i = 0; i < found.length; i++) {
+    const series = found[i]!
+    const shard = shards[series]!
+    out[starts[shard]!] = series
+    starts[shard]!++
+  }
   return out
 }
 
 /** The end of the run that begins at `from`, in which creation times do not fall. */
 function runEnd(series: Uint32Array, created: Float64Array, from: number): number {
   let end = from + 1
-  while (end < series.length && created[series[end - 1]!]! <= created[series[end]!]!) end++
+  for (; end < series.length; end++) {
+    const previous = series[end - 1]!
+    const current = series[end]!
+    const isInOrder = created[previous]! <= created[current]!
+    if (!isInOrder) break
+  }
   return end
 }
 
@@ -65,8 +79,10 @@ function mergeRuns(
 ): void {
   let a = start
   let b = middle
-  for (let at = start; at < end; at++) {
-    const next = b >= end || (a < middle && created[from[a]!]! <= created[from[b]!]!) ? a++ : b++
-    to[at] = from[next]!
+  for (let i = start; i < end; i++) {
+    const areBothLeft = a < middle && b < end
+    const takesFirstRun = areBothLeft ? created[from[a]!]! <= created[from[b]!]! : a < middle
+    if (takesFirstRun) to[i] = from[a++]!
+    else to[i] = from[b++]!
   }
 }

@@ -4,7 +4,8 @@
 // need not be stored.
 //
 // The slot of a chunk is its number modulo the number of slots. A slot has the bits of up to 120 values, two u32 each.
-// Memory is allocated in pages of 256 slots, when one of them is first used.
+// Memory is allocated in pages of 256 slots, when one of them is first used. An open chunk is one that still takes
+// samples. A miss is a read of a chunk other than the owner of its slot.
 import { SampleColumns } from '../../../core/model/samples.ts'
 import { decodeXorWithin, type XorPlace } from '../chunks/xor.ts'
 
@@ -12,18 +13,22 @@ const slotsPerPage = 256
 /** Larger chunks are not kept. */
 const samplesMax = 120
 /**
- * A chunk loses its slot after so many reads of other chunks between two of its own.
- * So some chunks stay kept when queries read several times more chunks than there are slots.
+ * A chunk keeps its slot through so many misses between two of its own reads.
+ * So some chunks stay cached when queries read several times more chunks than there are slots.
  */
-const patience = 4
+const missesMax = 4
+const wordsPerSlot = samplesMax * 2
+/** About what a slot takes, with its entries in all columns. */
+const slotBytes = 1024
+const noChunk = 0
 
 type Slots = Readonly<{
-  /** Number of the chunk + 1; 0: free. */
+  /** The number of the cached chunk + 1, or `noChunk`. */
   owners: Uint32Array
   /** Like `owners`: the chunk that gets the slot if it is read once more. */
   candidates: Uint32Array
-  /** How many more reads of other chunks the slot resists before one of them becomes the candidate. */
-  patience: Uint8Array
+  /** When this is 0, the next chunk that misses becomes the candidate. */
+  missesLeft: Uint8Array
   /** The number of cached samples. */
   counts: Uint8Array
   firstTimes: Float64Array
@@ -42,7 +47,7 @@ let slotsMax = Infinity
 
 /** Limits the size of each cache that this thread creates from now on. */
 export function limitDecodedChunks(bytes: number): void {
-  slotsMax = Math.max(slotsPerPage, 2 ** Math.floor(Math.log2(bytes / 1024)))
+  slotsMax = Math.max(slotsPerPage, 2 ** Math.floor(Math.log2(bytes / slotBytes)))
 }
 
 export class DecodedChunks {
@@ -60,28 +65,32 @@ export class DecodedChunks {
   }
 
   /**
-   * Appends the samples in [startMs, endMs] of a chunk with at least `count` samples. Returns false if not all of them
-   * are here.
+   * Appends the cached samples of a chunk in [startMs, endMs]. Returns false, and appends nothing, unless at least
+   * `count` samples of the chunk are cached.
    */
   find(chunk: number, count: number, startMs: number, endMs: number, into: SampleColumns): boolean {
     const slots = this.#slots
     const slot = chunk & this.#mask
     if (slots === null || slots.owners[slot] !== chunk + 1 || slots.counts[slot]! < count) return false
-    slots.patience[slot] = patience
+    slots.missesLeft[slot] = missesMax
     this.#isUsed = true
+
+    // Calculates which samples, [from, to), lie in the range
     const first = slots.firstTimes[slot]!
     const step = slots.steps[slot]!
     let from = 0
     let to = slots.counts[slot]!
     if (first < startMs) from = step === 0 ? to : Math.min(to, Math.ceil((startMs - first) / step))
-    if (first + (to - 1) * step > endMs) to = first > endMs ? 0 : Math.floor((endMs - first) / step) + 1
+    const last = first + (to - 1) * step
+    if (last > endMs) to = first > endMs ? 0 : Math.floor((endMs - first) / step) + 1
     if (from >= to) return true
+
     into.reserve(to - from)
-    const { times, bits: own, length } = into
+    const { times, bits: intoBits, length } = into
     const bits = slots.pages[Math.floor(slot / slotsPerPage)]!
-    const base = (slot % slotsPerPage) * samplesMax * 2
+    const base = (slot % slotsPerPage) * wordsPerSlot
     const end = length + to - from
-    own.set(bits.subarray(base + from * 2, base + to * 2), length * 2)
+    intoBits.set(bits.subarray(base + from * 2, base + to * 2), length * 2)
     for (let n = length, time = first + from * step; n < end; n++, time += step) times[n] = time
     into.length = end
     if (into.histograms !== null) for (let i = length; i < end; i++) into.histograms[i] = null
@@ -104,44 +113,58 @@ export class DecodedChunks {
     into: SampleColumns,
   ): void {
     this.#isUsed = true
+    // A chunk begins with the number of its samples
     const count = (bytes[start]! << 8) | bytes[start + 1]!
-    if (count > 0 && count <= samplesMax && this.#takesSlot(chunk)) {
-      this.#extend(this.#slots!, chunk, bytes, view, start, length)
+    const fitsSlot = count > 0 && count <= samplesMax
+    if (fitsSlot && this.#claimSlot(chunk)) {
+      this.#cacheNewSamples(this.#slots!, chunk, bytes, view, start, length)
       if (this.find(chunk, count, startMs, endMs, into)) return
     }
     decodeXorWithin(bytes, view, start, length, startMs, endMs, into)
   }
 
-  /** Whether the chunk has its slot, or gets it now. */
-  #takesSlot(chunk: number): boolean {
-    const { owners, candidates, patience: left } = (this.#slots ??= newSlots(this.#mask + 1))
+  /** Returns true if the chunk is the owner or the candidate of its slot. Otherwise it counts a miss. */
+  #claimSlot(chunk: number): boolean {
+    this.#slots ??= newSlots(this.#mask + 1)
+    const { owners, candidates, missesLeft } = this.#slots
     const slot = chunk & this.#mask
     if (owners[slot] === chunk + 1 || candidates[slot] === chunk + 1) return true
-    if (left[slot]! > 0) left[slot]!--
+    if (missesLeft[slot]! > 0) missesLeft[slot]!--
     else {
       candidates[slot] = chunk + 1
-      left[slot] = patience
+      missesLeft[slot] = missesMax
     }
     return false
   }
 
-  /** Decodes and keeps the samples that are not here yet. */
-  #extend(slots: Slots, chunk: number, bytes: Uint8Array, view: DataView, start: number, length: number): void {
+  /** Decodes the samples of a chunk that are not cached yet, and adds them to its slot. */
+  #cacheNewSamples(
+    slots: Slots,
+    chunk: number,
+    bytes: Uint8Array,
+    view: DataView,
+    start: number,
+    length: number,
+  ): void {
     const { owners, counts, firstTimes, steps, positions, windows, pages } = slots
     const slot = chunk & this.#mask
-    const page = (pages[Math.floor(slot / slotsPerPage)] ??= new Uint32Array(slotsPerPage * samplesMax * 2))
-    const base = (slot % slotsPerPage) * samplesMax * 2
-    const known = owners[slot] === chunk + 1 ? counts[slot]! : 0
-    owners[slot] = 0 // in case the chunk is damaged
-    slots.patience[slot] = patience
+    const pageIndex = Math.floor(slot / slotsPerPage)
+    pages[pageIndex] ??= new Uint32Array(slotsPerPage * wordsPerSlot)
+    const page = pages[pageIndex]
+    const base = (slot % slotsPerPage) * wordsPerSlot
+    const cachedCount = owners[slot] === chunk + 1 ? counts[slot]! : 0
+    // The slot has no owner until the end, because the decoder throws if the chunk is damaged
+    owners[slot] = noChunk
+    slots.missesLeft[slot] = missesMax
+
     const columns = this.#columns
     const place = this.#place
     columns.clear()
-    place.samples = known
-    if (known > 0) {
+    place.samples = cachedCount
+    if (cachedCount > 0) {
       // Decoding continues after the last sample
-      const last = base + (known - 1) * 2
-      columns.times[0] = firstTimes[slot]! + (known - 1) * steps[slot]!
+      const last = base + (cachedCount - 1) * 2
+      columns.times[0] = firstTimes[slot]! + (cachedCount - 1) * steps[slot]!
       columns.bits[0] = page[last]!
       columns.bits[1] = page[last + 1]!
       columns.length = 1
@@ -151,14 +174,18 @@ export class DecodedChunks {
       place.trailing = windows[slot]! & 0xff
     }
     decodeXorWithin(bytes, view, start, length, -Infinity, Infinity, columns, place)
+
     const { times, bits } = columns
-    if (known === 0) firstTimes[slot] = times[0]!
-    const step = known > 1 ? steps[slot]! : columns.length > 1 ? times[1]! - times[0]! : 0
+    if (cachedCount === 0) firstTimes[slot] = times[0]!
+    let step = 0
+    if (cachedCount > 1) step = steps[slot]!
+    else if (columns.length > 1) step = times[1]! - times[0]!
     // A chunk with uneven times is not kept: the slot stays without an owner
     for (let i = 1; i < columns.length; i++) if (times[i]! - times[i - 1]! !== step) return
-    // Skips the two words of the last known sample, which is in the page already
-    const skipped = known > 0 ? 2 : 0
-    for (let i = skipped, at = base + known * 2; i < columns.length * 2; i++) page[at++] = bits[i]!
+
+    // Skips the two words of the last cached sample, which is in the page already
+    const skipped = cachedCount > 0 ? 2 : 0
+    for (let i = skipped, word = base + cachedCount * 2; i < columns.length * 2; i++) page[word++] = bits[i]!
     steps[slot] = step
     counts[slot] = place.samples
     positions[slot] = place.position
@@ -171,8 +198,8 @@ export class DecodedChunks {
     const slots = this.#slots
     const slot = chunk & this.#mask
     if (slots === null) return
-    if (slots.owners[slot] === chunk + 1) slots.owners[slot] = 0
-    if (slots.candidates[slot] === chunk + 1) slots.candidates[slot] = 0
+    if (slots.owners[slot] === chunk + 1) slots.owners[slot] = noChunk
+    if (slots.candidates[slot] === chunk + 1) slots.candidates[slot] = noChunk
   }
 
   /** To be called now and then: frees all memory if no chunk has been read since the last call. */
@@ -186,7 +213,7 @@ function newSlots(count: number): Slots {
   return {
     owners: new Uint32Array(count),
     candidates: new Uint32Array(count),
-    patience: new Uint8Array(count),
+    missesLeft: new Uint8Array(count),
     counts: new Uint8Array(count),
     firstTimes: new Float64Array(count),
     steps: new Float64Array(count),

@@ -8,43 +8,50 @@ import { selectSeries } from './select.ts'
 
 type Deletion = Readonly<{ matchers: readonly Matcher[]; startMs: number; endMs: number }>
 
+/** With this lower bound, no appended histogram is too old. */
+const noMinValidMs = -Infinity
+
 /** Returns the number of series that were rewritten. */
 export function deleteSamples(head: Head, shard: number, deletion: Deletion): number {
   // Paused queries must learn that their data is about to move
   head.views.beforeRemoval()
+
   // Selects only this shard's series: the array has a 1 for each wanted shard
-  const mine = new Uint8Array(shard + 1)
-  mine[shard] = 1
-  const kept = new SampleColumns()
-  let changed = 0
-  for (const series of selectSeries(head, compileMatchers(deletion.matchers), mine).slice()) {
+  const wantedShards = new Uint8Array(shard + 1)
+  wantedShards[shard] = 1
+  const samples = new SampleColumns()
+  let rewritten = 0
+  const matching = selectSeries(head, compileMatchers(deletion.matchers), wantedShards).slice()
+  for (const series of matching) {
     // For a series from an HA pair, records up to when its samples were deleted
     head.replicas.noteDeletion(series, deletion.endMs)
     head.outOfOrder.delete(series, deletion.startMs, deletion.endMs)
-    kept.clear()
-    readInOrder(head, series, -Infinity, Infinity, kept)
-    let touched = false
-    for (let i = 0; i < kept.length && !touched; i++)
-      touched = kept.times[i]! >= deletion.startMs && kept.times[i]! <= deletion.endMs
-    if (!touched) continue
-    changed++
-    // The time of the series' newest sample
-    const last = head.xor.times[series]!
+
+    samples.clear()
+    readInOrder(head, series, -Infinity, Infinity, samples)
+    let losesSamples = false
+    for (let i = 0; i < samples.length && !losesSamples; i++)
+      losesSamples = samples.times[i]! >= deletion.startMs && samples.times[i]! <= deletion.endMs
+    if (!losesSamples) continue
+
+    // Empties the series, and appends the samples outside of the range again
+    rewritten++
+    const newestMs = head.xor.times[series]!
     head.clearSamples(series)
-    for (let i = 0; i < kept.length; i++) {
-      const time = kept.times[i]!
+    for (let i = 0; i < samples.length; i++) {
+      const time = samples.times[i]!
       if (time >= deletion.startMs && time <= deletion.endMs) continue
-      const histogram = kept.histograms?.[i] ?? null
-      // With −Infinity as the lower bound, no histogram is too old
-      if (histogram !== null) head.appendHistogram(series, time, histogram, -Infinity)
-      else head.append(series, kept.times, kept.bits, i)
+      const histogram = samples.histograms?.[i] ?? null
+      if (histogram !== null) head.appendHistogram(series, time, histogram, noMinValidMs)
+      else head.append(series, samples.times, samples.bits, i)
     }
-    // the series keeps its newest timestamp, so that deleted samples are rejected if they are sent again; the open
-    // chunk ends at an earlier one, so it is closed
-    if (head.xor.times[series] !== last) {
+
+    // The series keeps its newest timestamp, so that deleted samples are rejected if they are sent again. The open
+    // chunk now ends earlier, and would continue from the wrong time, so it is closed
+    if (head.xor.times[series] !== newestMs) {
       head.closeChunk(series)
-      head.xor.times[series] = last
+      head.xor.times[series] = newestMs
     }
   }
-  return changed
+  return rewritten
 }

@@ -5,13 +5,36 @@ import { compareLabels, hasRepeatedName, labelsEqual, type Labels } from '../../
 export type Exemplar = Readonly<{ labels: Labels; value: number; timeMs: number }>
 type Entry = Readonly<{ series: number; exemplar: Exemplar }>
 
+/** What the ring knows about the exemplars of one series. */
+type SeriesHistory = {
+  newest: Exemplar
+  /** Whether the newest exemplar came with a timestamp. */
+  newestHasTime?: boolean
+  /** The times of all its exemplars, by which a repeated late one is recognized. */
+  readonly times: Set<number>
+}
+
+/** With this out-of-order window, no exemplar is rejected as too old. */
+const unlimitedWindowMs = Infinity
+
+function hasSameValueAndLabels(a: Exemplar, b: Exemplar): boolean {
+  return Object.is(a.value, b.value) && labelsEqual(a.labels, b.labels)
+}
+
+/**
+ * Orders exemplars by time, then by value and labels. If equal times were in any order, each scrape of a native
+ * histogram would store all its exemplars again.
+ */
+function compareExemplars(a: Exemplar, b: Exemplar): number {
+  return a.timeMs - b.timeMs || a.value - b.value || compareLabels(a.labels, b.labels)
+}
+
 export class ExemplarRing {
   #entries: (Entry | undefined)[]
   /** The index that the next exemplar takes, which is that of the oldest one in a full ring. */
   #next = 0
   #size = 0
-  /** The newest exemplar of each series, and the times of all, by which a repeated late one is recognized. */
-  readonly #bySeries = new Map<number, { newest: Exemplar; newestHasTime?: boolean; readonly times: Set<number> }>()
+  readonly #bySeries = new Map<number, SeriesHistory>()
   /** The numbers of stored exemplars, and of those that were rejected as out of order. */
   appended = 0
   outOfOrder = 0
@@ -46,90 +69,73 @@ export class ExemplarRing {
    */
   add(
     series: number,
-    given: Readonly<{ labels: Labels; value: number; timeMs: number; hasTime: boolean }>,
+    input: Readonly<{ labels: Labels; value: number; timeMs: number; hasTime: boolean }>,
     nowMs: number,
     windowMs = 0,
   ): boolean {
     if (this.#entries.length === 0) return true
     // An exemplar without a time of its own gets the caller's `timeMs` or, if that is 0, `nowMs`
-    const exemplar: Exemplar = {
-      labels: given.labels,
-      value: given.value,
-      timeMs: given.hasTime ? given.timeMs : given.timeMs || nowMs,
-    }
-    const known = this.#bySeries.get(series)
-    if (known !== undefined) {
-      const { newest, newestHasTime, times } = known
-      if (
-        newest.timeMs === exemplar.timeMs &&
-        Object.is(newest.value, exemplar.value) &&
-        labelsEqual(newest.labels, exemplar.labels)
-      )
-        return true
+    const timeMs = input.hasTime ? input.timeMs : input.timeMs || nowMs
+    const exemplar: Exemplar = { labels: input.labels, value: input.value, timeMs }
+
+    const history = this.#bySeries.get(series)
+    if (history !== undefined) {
+      const { newest, newestHasTime, times } = history
       // An exemplar without a time is scraped again and again until its value changes
-      if (
-        !given.hasTime &&
-        !newestHasTime &&
-        Object.is(newest.value, exemplar.value) &&
-        labelsEqual(newest.labels, exemplar.labels)
-      )
-        return true
-      const isLate = exemplar.timeMs < newest.timeMs && exemplar.timeMs > newest.timeMs - windowMs
-      if (isLate && times.has(exemplar.timeMs)) return true
-      // Exemplars with the same time are ordered by value and labels. Otherwise each scrape of a native histogram would
-      // store them all again
-      if (
-        !isLate &&
-        (exemplar.timeMs - newest.timeMs ||
-          exemplar.value - newest.value ||
-          compareLabels(exemplar.labels, newest.labels)) < 0
-      ) {
+      const bothLackTime = !input.hasTime && !newestHasTime
+      const mayBeRepeated = newest.timeMs === exemplar.timeMs || bothLackTime
+      if (mayBeRepeated && hasSameValueAndLabels(newest, exemplar)) return true
+
+      const isLateWithinWindow = exemplar.timeMs < newest.timeMs && exemplar.timeMs > newest.timeMs - windowMs
+      if (isLateWithinWindow && times.has(exemplar.timeMs)) return true
+      if (!isLateWithinWindow && compareExemplars(exemplar, newest) < 0) {
         this.outOfOrder++
         return false
       }
     }
     if (hasRepeatedName(exemplar.labels)) return true
+
     const replaced = this.#entries[this.#next]
     if (replaced === undefined) this.#size++
     else {
-      const ofReplaced = this.#bySeries.get(replaced.series)
-      if (ofReplaced?.newest === replaced.exemplar) this.#bySeries.delete(replaced.series)
-      else ofReplaced?.times.delete(replaced.exemplar.timeMs)
+      const replacedHistory = this.#bySeries.get(replaced.series)
+      if (replacedHistory?.newest === replaced.exemplar) this.#bySeries.delete(replaced.series)
+      else replacedHistory?.times.delete(replaced.exemplar.timeMs)
     }
-    this.#push({ series, exemplar }, given.hasTime)
+    this.#push({ series, exemplar }, input.hasTime)
     this.appended++
     return true
   }
 
   /**
-   * Adds exemplars from snapshots by time. Otherwise a full ring would first drop those of the first shard, however
-   * new.
+   * Adds the exemplars of several shards' snapshots, oldest first. If they were added shard by shard, a full ring would
+   * drop the first shard's exemplars, however new they are.
    */
   restore(entries: readonly Entry[]): void {
-    for (const { series, exemplar } of entries.toSorted((a, b) => a.exemplar.timeMs - b.exemplar.timeMs))
-      // With an infinite window, none is rejected as too old
-      this.add(series, { ...exemplar, hasTime: true }, exemplar.timeMs, Infinity)
+    const oldestFirst = entries.toSorted((a, b) => a.exemplar.timeMs - b.exemplar.timeMs)
+    for (const { series, exemplar } of oldestFirst)
+      this.add(series, { ...exemplar, hasTime: true }, exemplar.timeMs, unlimitedWindowMs)
   }
 
   #push(entry: Entry, hasTime = false): void {
     const { series, exemplar } = entry
     this.#entries[this.#next] = entry
     this.#next = (this.#next + 1) % this.#entries.length
-    const known = this.#bySeries.get(series) ?? { newest: exemplar, times: new Set<number>() }
-    if (exemplar.timeMs >= known.newest.timeMs) {
-      known.newest = exemplar
-      known.newestHasTime = hasTime
+    const history = this.#bySeries.get(series) ?? { newest: exemplar, times: new Set<number>() }
+    if (exemplar.timeMs >= history.newest.timeMs) {
+      history.newest = exemplar
+      history.newestHasTime = hasTime
     }
-    known.times.add(exemplar.timeMs)
-    this.#bySeries.set(series, known)
+    history.times.add(exemplar.timeMs)
+    this.#bySeries.set(series, history)
   }
 
   /** Exemplars of the wanted series in [startMs, endMs], by series, oldest first. */
   select(wanted: ReadonlySet<number>, startMs: number, endMs: number): Map<number, Exemplar[]> {
     const out = new Map<number, Exemplar[]>()
-    const n = this.#entries.length
-    for (let i = 0; i < n; i++) {
-      const entry = this.#entries[(this.#next + i) % n]
+    const capacity = this.#entries.length
+    for (let i = 0; i < capacity; i++) {
+      const entry = this.#entries[(this.#next + i) % capacity]
       if (entry === undefined || !wanted.has(entry.series)) continue
       const { exemplar } = entry
       if (exemplar.timeMs < startMs || exemplar.timeMs > endMs) continue
@@ -143,9 +149,9 @@ export class ExemplarRing {
 
   /** All exemplars with their series, in the order of their arrival, for snapshots. */
   *entries(): Generator<Entry> {
-    const n = this.#entries.length
-    for (let i = 0; i < n; i++) {
-      const entry = this.#entries[(this.#next + i) % n]
+    const capacity = this.#entries.length
+    for (let i = 0; i < capacity; i++) {
+      const entry = this.#entries[(this.#next + i) % capacity]
       if (entry !== undefined) yield entry
     }
   }
@@ -158,18 +164,16 @@ export class ExemplarRing {
       this.#entries[i] = undefined
       this.#size--
     }
-    for (const one of series) this.#bySeries.delete(one)
+    for (const removed of series) this.#bySeries.delete(removed)
   }
 
   /** Keeps as many of the newest exemplars as fit. */
   resize(capacity: number): void {
-    // With a capacity of 0, `slice(Infinity)` keeps none; `slice(-0)` would keep all
-    const entries = [...this.entries()].slice(-Math.max(0, capacity) || Infinity)
+    const entries = capacity > 0 ? [...this.entries()].slice(-capacity) : []
     this.#entries = new Array<Entry | undefined>(Math.max(0, capacity))
     this.#next = 0
     this.#size = entries.length
     this.#bySeries.clear()
-    if (capacity <= 0) return
     for (const entry of entries) this.#push(entry)
   }
 }

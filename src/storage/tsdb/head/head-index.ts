@@ -18,12 +18,19 @@ import { Postings } from './postings.ts'
 import type { ReadViews } from './read-view.ts'
 import { SeriesTable } from './series-table.ts'
 
+/** What searches return in place of a pair's id or a series' number. */
+const notFound = -1
+const hashSeed = 0
+const openBrace = 0x7b
+const comma = 0x2c
+const closeBrace = 0x7d
+
 export abstract class HeadIndex {
   readonly pairs = new LabelPairs()
   readonly postings = new Postings()
-  /** Length of the columns that is in use, including entries of removed series. */
+  /** All series numbers, also those of removed series, are below this. */
   count = 0
-  /** Number of series. */
+  /** The number of series that exist now. */
   live = 0
   /** How many series were ever added. */
   seriesCreated = 0
@@ -46,11 +53,12 @@ export abstract class HeadIndex {
    * The start of a linked list of free series numbers: a number + 1, or 0 if the list is empty. A free number's entry
    * in `hashes` has the link to the next one.
    */
-  #freeSeries = 0
+  #freeLink = 0
   protected readonly table = new SeriesTable()
   /** Whether `index` has been called. */
   #isIndexed = false
-  readonly #pairScratch: number[] = []
+  /** The pairs of the last call of `series`. */
+  readonly #previousPairs: number[] = []
   /** The bytes that `series` was last called with, which most callers use again, and a view of them. */
   #labelBytes: Uint8Array = new Uint8Array(0)
   #labelView = viewOf(this.#labelBytes)
@@ -63,12 +71,12 @@ export abstract class HeadIndex {
 
   /** The series with these canonical label bytes. Creates it on this shard if it is new. */
   series(bytes: Uint8Array, from: number, to: number, shard: number, createdUs = 0): number {
-    if (bytes !== this.#labelBytes) this.#labelView = viewOf((this.#labelBytes = bytes))
+    if (bytes !== this.#labelBytes) this.#setLabelBytes(bytes)
     const view = this.#labelView
-    const hash = hashRange(view, from, to, 0) >>> 0
-    // The array still has the pairs of the previous call, which are tried first. New series arrive target by target, so
-    // most pairs are the same
-    const pairs = this.#pairScratch
+    const hash = hashRange(view, from, to, hashSeed) >>> 0
+
+    // The pairs of the previous call are tried first. New series arrive target by target, so most pairs are the same
+    const pairs = this.#previousPairs
     let n = 0
     for (let i = from; i < to; n++) {
       const end = labelEnd(bytes, i)
@@ -77,8 +85,9 @@ export abstract class HeadIndex {
       i = end
     }
     if (pairs.length !== n) pairs.length = n
-    const known = this.table.find(hash, pairs, this, shard)
-    if (known >= 0) return known
+
+    const existing = this.table.find(hash, pairs, this, shard)
+    if (existing >= 0) return existing
     return this.#create(hash, pairs, shard, createdUs)
   }
 
@@ -88,17 +97,26 @@ export abstract class HeadIndex {
    * are tried first.
    */
   find(bytes: Uint8Array, from: number, to: number, pairs: number[]): number {
-    if (bytes !== this.#labelBytes) this.#labelView = viewOf((this.#labelBytes = bytes))
+    if (bytes !== this.#labelBytes) this.#setLabelBytes(bytes)
     const view = this.#labelView
     let n = 0
     for (let i = from; i < to; n++) {
       const end = labelEnd(bytes, i)
-      if (n === pairs.length || pairs[n]! < 0 || !this.pairs.isPair(pairs[n]!, view, i, end))
-        pairs[n] = this.pairs.findBytes(bytes, i, end)
+      const hasPrevious = n < pairs.length && pairs[n]! >= 0
+      const isUnchanged = hasPrevious && this.pairs.isPair(pairs[n]!, view, i, end)
+      if (!isUnchanged) pairs[n] = this.pairs.findBytes(bytes, i, end)
       i = end
     }
     if (pairs.length !== n) pairs.length = n
-    return pairs.includes(-1) ? -1 : this.table.find(hashRange(view, from, to, 0) >>> 0, pairs, this)
+
+    if (pairs.includes(notFound)) return notFound
+    const hash = hashRange(view, from, to, hashSeed) >>> 0
+    return this.table.find(hash, pairs, this)
+  }
+
+  #setLabelBytes(bytes: Uint8Array): void {
+    this.#labelBytes = bytes
+    this.#labelView = viewOf(bytes)
   }
 
   labels(series: number): Labels {
@@ -120,8 +138,8 @@ export abstract class HeadIndex {
     const start = this.labelLists.start(series)
     const end = start + page[start]!
     const out: string[] = []
-    for (let at = start + 1; at <= end; at++) {
-      const pair = page[at]!
+    for (let i = start + 1; i <= end; i++) {
+      const pair = page[i]!
       if (wanted[this.pairs.nameId(pair)] === 1) out.push(this.pairs.name(pair), this.pairs.value(pair))
     }
     return trimmed(out)
@@ -132,8 +150,8 @@ export abstract class HeadIndex {
     const page = this.labelLists.page(series)
     const start = this.labelLists.start(series)
     const end = start + page[start]!
-    for (let at = start + 1; at <= end; at++) if (this.pairs.nameId(page[at]!) === nameId) return page[at]!
-    return -1
+    for (let i = start + 1; i <= end; i++) if (this.pairs.nameId(page[i]!) === nameId) return page[i]!
+    return notFound
   }
 
   /** Pair ids of a series, sorted by name, as a view. */
@@ -152,29 +170,29 @@ export abstract class HeadIndex {
     const page = this.labelLists.page(series)
     const start = this.labelLists.start(series)
     const end = start + 1 + page[start]!
-    // 123, 44 and 125 are the characters { , and }
-    into.byte(123)
+    into.byte(openBrace)
     for (let k = start + 1; k < end; k++) {
-      if (k > start + 1) into.byte(44)
+      if (k > start + 1) into.byte(comma)
       this.pairs.writeJson(page[k]!, into)
     }
-    into.byte(125)
+    into.byte(closeBrace)
   }
 
   protected removeFromIndex(removed: ReadonlySet<number>): void {
     const keep = new Uint8Array(this.count).fill(1)
-    const pairsTouched = new Set<number>()
+    const affectedPairs = new Set<number>()
     for (const series of removed) {
       keep[series] = 0
-      for (const pair of this.pairsOf(series)) pairsTouched.add(pair)
+      for (const pair of this.pairsOf(series)) affectedPairs.add(pair)
     }
-    for (const pair of pairsTouched) this.postings.filter(pair, keep)
-    this.pairs.release([...pairsTouched].filter((pair) => this.postings.count(pair) === 0))
+    for (const pair of affectedPairs) this.postings.filter(pair, keep)
+    this.pairs.release([...affectedPairs].filter((pair) => this.postings.count(pair) === 0))
+
     for (const series of removed) {
       this.labelLists.release(series)
       this.alive[series] = 0
-      this.hashes[series] = this.#freeSeries
-      this.#freeSeries = series + 1
+      this.hashes[series] = this.#freeLink
+      this.#freeLink = series + 1
     }
     this.live -= removed.size
     this.seriesRemoved += removed.size
@@ -183,12 +201,13 @@ export abstract class HeadIndex {
   }
 
   #create(hash: number, pairs: readonly number[], shard: number, createdUs: number): number {
-    let series = this.#freeSeries - 1
-    if (series >= 0) this.#freeSeries = this.hashes[series]!
+    let series = this.#freeLink - 1
+    if (series >= 0) this.#freeLink = this.hashes[series]!
     else {
       series = this.count++
-      if (series >= this.alive.length) this.#grow(series + 1)
+      if (series >= this.alive.length) this.#grow(nextCapacity(this.alive.length, series + 1))
     }
+
     this.labelLists.set(series, pairs)
     for (const pair of pairs) this.postings.add(pair, series)
     this.alive[series] = 1
@@ -208,18 +227,18 @@ export abstract class HeadIndex {
     this.table.rebuild(this.live, this.count, this.alive, this.hashes)
   }
 
-  #grow(need: number, n = nextCapacity(this.alive.length, need)): void {
-    this.alive = lengthen(this.alive, n)
-    this.created = lengthen(this.created, n)
-    this.shards = lengthen(this.shards, n)
-    this.hashes = lengthen(this.hashes, n)
-    this.growSamples(n)
-    this.labelLists.grow(n)
+  #grow(capacity: number): void {
+    this.alive = lengthen(this.alive, capacity)
+    this.created = lengthen(this.created, capacity)
+    this.shards = lengthen(this.shards, capacity)
+    this.hashes = lengthen(this.hashes, capacity)
+    this.growSamples(capacity)
+    this.labelLists.grow(capacity)
   }
 
   /** Makes room for this number of series at once. */
   reserve(series: number): void {
-    if (this.count + series > this.alive.length) this.#grow(this.count + series, this.count + series)
+    if (this.count + series > this.alive.length) this.#grow(this.count + series)
   }
 
   /**

@@ -11,7 +11,7 @@
 // result depends only on the batches.
 //
 // A publisher is a writer of the log, and a ref is the number by which it names a series. A link to a full chunk is its
-// entry in the chunk store + 1, and 0 ends a list.
+// entry in the chunk store + 1. A chunk is open while it takes samples, and full afterwards.
 import { assert } from '../../../core/base/assert.ts'
 import { firstCapacity, lengthen } from '../../../core/base/grow-column.ts'
 import type { Steps } from '../../../core/base/steps.ts'
@@ -21,6 +21,7 @@ import { highAt, isStale, isStaleAt, staleHigh, staleLow } from '../../../core/m
 import { chunkEncoding } from '../chunks/decode.ts'
 import { chunkTimeMax } from '../chunks/xor-append.ts'
 import { chunkWindowMs, type ChunkStore } from './chunk-store.ts'
+import { noLink, uncounted } from './chunk-table.ts'
 import { PairRows } from '../../../ingest/ha-pairs/series-state.ts'
 import { HeadIndex } from './head-index.ts'
 import { OpenFloats, type RefSamples } from './open-floats.ts'
@@ -45,6 +46,11 @@ export type HeadOptions = Readonly<{
 /** Memory of a head in bytes. */
 export type HeadMemory = Readonly<Record<'series' | 'labels' | 'postings' | 'open_chunks' | 'full_chunks', number>>
 
+/** Number of series handled between two pauses. */
+const seriesPerStep = 8192
+/** The bytes of one series in all columns: 19 in `HeadIndex` and its label lists, 17 here, and 37 in `OpenFloats`. */
+const columnBytesPerSeries = 73
+
 export class Head extends HeadIndex {
   readonly chunks: ChunkStore
   /** Late samples: those older than the newest sample of their series. */
@@ -64,20 +70,20 @@ export class Head extends HeadIndex {
 
   /** The time of the first sample in each open float chunk. */
   firstTimes = new Float64Array(firstCapacity)
-  readonly #open = new OpenFloats(firstCapacity)
+  readonly #openFloats = new OpenFloats(firstCapacity)
   /**
    * States of the open chunks. `times` always has the newest time of a series; `values` has the bits of its newest
    * float, also when its chunk has closed.
    */
-  readonly xor = this.#open.xor
+  readonly xor = this.#openFloats.xor
   /** Number of refs that publishers and others have to each series. Only series without refs are removed. */
   holders = new Uint32Array(firstCapacity)
   /** The link to each series' newest full chunk. */
   newestChunk = new Uint32Array(firstCapacity)
   /** 1 if the open float chunk of a series may have staleness markers. */
-  marked = new Uint8Array(firstCapacity)
+  mayHaveStaleMarkers = new Uint8Array(firstCapacity)
   /** Memory of open float chunks. */
-  readonly arena = this.#open.arena
+  readonly arena = this.#openFloats.arena
   readonly histograms: OpenHistograms
   readonly #windowMs: number
 
@@ -91,7 +97,7 @@ export class Head extends HeadIndex {
       samplesPerChunk: options.samplesPerChunk,
       windowMs: this.#windowMs,
       onClosed: (series, chunk) =>
-        this.#keepChunk(series, chunk.encoding, chunk.data(), chunk.minTime, chunk.maxTime, 0),
+        this.#storeFullChunk(series, chunk.encoding, chunk.data(), chunk.minTime, chunk.maxTime, uncounted),
     })
   }
 
@@ -107,30 +113,31 @@ export class Head extends HeadIndex {
   append(series: number, times: Float64Array, bits: Uint32Array, index: number, isWithinBounds = true): Outcome {
     const { xor } = this
     const time = times[index]!
-    const open = xor.counts[series]!
-    const last = xor.times[series]!
-    if (time <= last) {
+    const openSamples = xor.counts[series]!
+    const newestMs = xor.times[series]!
+
+    if (time <= newestMs) {
       // `xor.values` has the upper half first, unlike `bits`
       const isSame = xor.values[series * 2 + 1] === bits[index * 2] && xor.values[series * 2] === highAt(bits, index)
-      if (time === last && isSame && !this.histograms.slots.has(series)) return outcome.unchanged
+      if (time === newestMs && isSame && !this.histograms.slots.has(series)) return outcome.unchanged
       if (!isWithinBounds) return outcome.outOfBounds
-      return time === last ? outcome.duplicate : outcome.outOfOrder
+      return time === newestMs ? outcome.duplicate : outcome.outOfOrder
     }
-    if (!isWithinBounds || !(Math.abs(time) < chunkTimeMax)) return outcome.outOfBounds
-    if (open === 0) this.histograms.close(series)
-    if (
-      open > 0 &&
-      (open >= this.options.samplesPerChunk ||
-        this.#open.isFull(series) ||
-        this.#leavesWindow(this.firstTimes[series]!, time))
-    )
-      this.closeChunk(series)
+    const isEncodableTime = Math.abs(time) < chunkTimeMax
+    if (!isWithinBounds || !isEncodableTime) return outcome.outOfBounds
+
+    if (openSamples === 0) this.histograms.close(series)
+    else {
+      const isFull = openSamples >= this.options.samplesPerChunk || this.#openFloats.isFull(series)
+      if (isFull || this.#leavesWindow(this.firstTimes[series]!, time)) this.closeChunk(series)
+    }
+
     if (xor.counts[series] === 0) {
       this.firstTimes[series] = time
-      this.marked[series] = 0
+      this.mayHaveStaleMarkers[series] = 0
     }
-    if (bits[index * 2] === staleLow && isStaleAt(bits, index)) this.marked[series] = 1
-    this.#open.append(series, times, bits, index)
+    if (bits[index * 2] === staleLow && isStaleAt(bits, index)) this.mayHaveStaleMarkers[series] = 1
+    this.#openFloats.append(series, times, bits, index)
     if (time < this.minTime) this.minTime = time
     if (time > this.maxTime) this.maxTime = time
     return outcome.appended
@@ -144,23 +151,25 @@ export class Head extends HeadIndex {
   appendRun(series: number, times: Float64Array, bits: Uint32Array, from: number, to: number): number {
     const { samplesPerChunk } = this.options
     const end = Math.min(to, from + samplesPerChunk - this.xor.counts[series]!)
+    // The first two samples of a chunk have encodings of their own
     if (end <= from || this.xor.counts[series]! < 2) return from
+
     const windowEndMs = (Math.floor(this.firstTimes[series]! / this.#windowMs) + 1) * this.#windowMs
-    const next = this.#open.appendRun(series, times, bits, from, end, Math.min(windowEndMs, chunkTimeMax))
+    const next = this.#openFloats.appendRun(series, times, bits, from, end, Math.min(windowEndMs, chunkTimeMax))
     if (next > from && times[next - 1]! > this.maxTime) this.maxTime = times[next - 1]!
     return next
   }
 
   /**
    * Does the same as `appendRun` for samples of one time and different series.
-   * @param seriesOf by ref: the series + 1, or 0.
+   * @param seriesByRef has the number of a series + 1, or 0 for a ref without a series.
    */
-  appendAcross(seriesOf: Uint32Array, samples: RefSamples, from: number): number {
+  appendAcross(seriesByRef: Uint32Array, samples: RefSamples, from: number): number {
     const { samplesPerChunk } = this.options
     const time = samples.times[from]!
     if (!(time < chunkTimeMax)) return from
     const windowStartMs = Math.floor(time / this.#windowMs) * this.#windowMs
-    const next = this.#open.appendAcross(seriesOf, samples, from, {
+    const next = this.#openFloats.appendAcross(seriesByRef, samples, from, {
       firstTimes: this.firstTimes,
       samplesMax: samplesPerChunk,
       windowStartMs,
@@ -171,18 +180,22 @@ export class Head extends HeadIndex {
 
   /** @param minValidMs older samples are out of bounds. */
   appendHistogram(series: number, time: number, histogram: Histogram, minValidMs: number): Outcome {
-    const last = this.xor.times[series]!
-    const stale = isStale(histogram.sum)
-    if (time === last && (stale ? this.isStaleSeries(series) : this.openHistogram(series)?.load().endsWith(histogram)))
-      return outcome.unchanged
-    if (time < minValidMs || !(Math.abs(time) < chunkTimeMax)) return outcome.outOfBounds
-    if (time <= last) return time === last ? outcome.duplicate : outcome.outOfOrder
+    const newestMs = this.xor.times[series]!
+    const isMarker = isStale(histogram.sum)
+    if (time === newestMs) {
+      const isSame = isMarker ? this.isStaleSeries(series) : this.openHistogram(series)?.load().endsWith(histogram)
+      if (isSame) return outcome.unchanged
+    }
+    const isEncodableTime = Math.abs(time) < chunkTimeMax
+    if (time < minValidMs || !isEncodableTime) return outcome.outOfBounds
+    if (time <= newestMs) return time === newestMs ? outcome.duplicate : outcome.outOfOrder
+
     if (this.xor.counts[series]! > 0) this.closeChunk(series)
     this.histograms.append(series, time, histogram)
     // Keeps the bits by which isStaleSeries recognizes the staleness marker
     this.xor.times[series] = time
-    this.xor.values[series * 2] = stale ? staleHigh : 0
-    this.xor.values[series * 2 + 1] = stale ? staleLow : 0
+    this.xor.values[series * 2] = isMarker ? staleHigh : 0
+    this.xor.values[series * 2 + 1] = isMarker ? staleLow : 0
     if (time < this.minTime) this.minTime = time
     if (time > this.maxTime) this.maxTime = time
     return outcome.appended
@@ -193,12 +206,10 @@ export class Head extends HeadIndex {
    * histogram.
    */
   isHistogram(series: number): boolean {
-    return (
-      this.histograms.slots.has(series) ||
-      (this.xor.counts[series] === 0 &&
-        this.newestChunk[series] !== 0 &&
-        this.chunks.encoding(this.newestChunk[series]! - 1) !== chunkEncoding.xor)
-    )
+    if (this.histograms.slots.has(series)) return true
+    if (this.xor.counts[series] !== 0) return false
+    const link = this.newestChunk[series]!
+    return link !== noLink && this.chunks.encoding(link - 1) !== chunkEncoding.xor
   }
 
   /** True if the newest sample of the series is a staleness marker. */
@@ -209,9 +220,9 @@ export class Head extends HeadIndex {
   /** Moves the open chunk, if there is one, to the chunk store. */
   closeChunk(series: number): void {
     if (this.xor.counts[series] === 0) return this.histograms.close(series)
-    // The chunk store takes 0 for "unknown", which a chunk with staleness markers must be
-    const samples = this.marked[series] === 1 ? 0 : this.xor.counts[series]!
-    this.#keepChunk(
+    // Queries use this number instead of decoding the chunk, and must not count staleness markers
+    const samples = this.mayHaveStaleMarkers[series] === 1 ? uncounted : this.xor.counts[series]!
+    this.#storeFullChunk(
       series,
       chunkEncoding.xor,
       this.openChunk(series),
@@ -219,25 +230,25 @@ export class Head extends HeadIndex {
       this.xor.times[series]!,
       samples,
     )
-    this.#open.release(series)
+    this.#openFloats.release(series)
     this.xor.counts[series] = 0
   }
 
   /** Bytes of the open XOR chunk with its sample count, as a view that is valid until the next sample of the series. */
   openChunk(series: number): Uint8Array {
-    return this.#open.bytes(series)
+    return this.#openFloats.bytes(series)
   }
 
   /** Appends the samples of the open XOR chunk in [startMs, endMs]. */
   readOpen(series: number, startMs: number, endMs: number, into: SampleColumns): void {
-    this.#open.read(series, startMs, endMs, into)
+    this.#openFloats.read(series, startMs, endMs, into)
   }
 
   openHistogram(series: number): HistogramSlot | undefined {
     return this.histograms.slots.get(series)
   }
 
-  #keepChunk(
+  #storeFullChunk(
     series: number,
     encoding: number,
     bytes: Uint8Array,
@@ -263,7 +274,7 @@ export class Head extends HeadIndex {
     return Math.floor(from / this.#windowMs) !== Math.floor(time / this.#windowMs)
   }
 
-  // ---- collection
+  // ---- removal of chunks and series
 
   /** Drops the chunks of a shard that end before `beforeMs`, including open ones. */
   *dropChunks(shard: number, beforeMs: number): Steps {
@@ -274,8 +285,8 @@ export class Head extends HeadIndex {
         this.views.beforeRemoval()
       }
       if (this.alive[series] === 0 || this.shards[series] !== shard) continue
-      if (this.#hasOpen(series) && this.xor.times[series]! < beforeMs) this.closeChunk(series)
-      this.#dropChunks(series, beforeMs)
+      if (this.#hasOpenChunk(series) && this.xor.times[series]! < beforeMs) this.closeChunk(series)
+      this.#dropFullChunks(series, beforeMs)
       // Late samples stay in the head longer than the others, and may still need their start times
       if (!this.starts.isEmpty && !this.outOfOrder.has(series)) this.starts.drop(series, beforeMs)
     }
@@ -289,7 +300,7 @@ export class Head extends HeadIndex {
     const removed = new Set<number>()
     for (let series = 0; series < this.count; series++) {
       if (this.alive[series] === 0 || this.shards[series] !== shard) continue
-      if (this.newestChunk[series] !== 0 || this.#hasOpen(series)) continue
+      if (this.newestChunk[series] !== noLink || this.#hasOpenChunk(series)) continue
       if (this.holders[series] === 0 && !this.outOfOrder.has(series)) removed.add(series)
     }
     this.#removeAll(removed)
@@ -326,23 +337,24 @@ export class Head extends HeadIndex {
   /** Time of the oldest sample of a series; Infinity if it has none. */
   oldestTime(series: number): number {
     let oldest = this.openFrom(series)
-    for (let link = this.newestChunk[series]!; link !== 0; link = this.chunks.previous[link - 1]!)
+    for (let link = this.newestChunk[series]!; link !== noLink; link = this.chunks.previous[link - 1]!)
       oldest = this.chunks.minTimes[link - 1]!
     return oldest
   }
 
   /** Time of the newest sample of a series, apart from late ones; −Infinity if it has none. */
   newestTime(series: number): number {
-    if (this.#hasOpen(series)) return this.xor.times[series]!
-    return this.newestChunk[series] === 0 ? -Infinity : this.chunks.maxTime(this.newestChunk[series]! - 1)
+    if (this.#hasOpenChunk(series)) return this.xor.times[series]!
+    const link = this.newestChunk[series]!
+    return link === noLink ? -Infinity : this.chunks.maxTime(link - 1)
   }
 
   /** Drops all samples of a series, as if it had just been created. */
   clearSamples(series: number): void {
     this.views.beforeRemoval()
     this.histograms.drop(series)
-    if (this.xor.counts[series]! > 0) this.#open.release(series)
-    this.#dropChunks(series, Infinity)
+    if (this.xor.counts[series]! > 0) this.#openFloats.release(series)
+    this.#dropFullChunks(series, Infinity)
     this.xor.clear(series)
     this.xor.times[series] = -Infinity
   }
@@ -351,28 +363,30 @@ export class Head extends HeadIndex {
   rewind(series: number, nowMs: number): void {
     this.closeChunk(series)
     this.outOfOrder.adopt(this.shards[series]!, series, this.newestChunk[series]!)
-    this.newestChunk[series] = 0
+    this.newestChunk[series] = noLink
     this.clearSamples(series)
     this.starts.truncate(series, nowMs)
     this.replicas.clear(series)
   }
 
-  #hasOpen(series: number): boolean {
+  #hasOpenChunk(series: number): boolean {
     return this.xor.counts[series]! > 0 || this.histograms.slots.has(series)
   }
 
-  #dropChunks(series: number, beforeMs: number): void {
+  #dropFullChunks(series: number, beforeMs: number): void {
     // The list is sorted by time, newest first, so all chunks behind the first old one are old too
     let link = this.newestChunk[series]!
-    let newer = 0
-    while (link !== 0 && this.chunks.maxTime(link - 1) >= beforeMs) {
+    let newer = noLink
+    while (link !== noLink && this.chunks.maxTime(link - 1) >= beforeMs) {
       newer = link
       link = this.chunks.previous[link - 1]!
     }
-    if (link === 0) return
-    if (newer === 0) this.newestChunk[series] = 0
-    else this.chunks.previous[newer - 1] = 0
-    while (link !== 0) {
+    if (link === noLink) return
+
+    // Cuts the list before the first old chunk, and releases the old ones
+    if (newer === noLink) this.newestChunk[series] = noLink
+    else this.chunks.previous[newer - 1] = noLink
+    while (link !== noLink) {
       const previous = this.chunks.previous[link - 1]!
       this.chunks.release(link - 1)
       this.chunksRemoved++
@@ -384,15 +398,15 @@ export class Head extends HeadIndex {
     this.xor.clear(series)
     this.xor.times[series] = -Infinity
     this.holders[series] = 0
-    this.newestChunk[series] = 0
+    this.newestChunk[series] = noLink
   }
 
-  protected growSamples(n: number): void {
-    this.firstTimes = lengthen(this.firstTimes, n)
-    this.#open.grow(n)
-    this.holders = lengthen(this.holders, n)
-    this.newestChunk = lengthen(this.newestChunk, n)
-    this.marked = lengthen(this.marked, n)
+  protected growSamples(capacity: number): void {
+    this.firstTimes = lengthen(this.firstTimes, capacity)
+    this.#openFloats.grow(capacity)
+    this.holders = lengthen(this.holders, capacity)
+    this.newestChunk = lengthen(this.newestChunk, capacity)
+    this.mayHaveStaleMarkers = lengthen(this.mayHaveStaleMarkers, capacity)
   }
 
   /** Whether a series is stale and has neither refs nor late samples, so that it may be removed. */
@@ -409,10 +423,9 @@ export class Head extends HeadIndex {
    * Memory of all columns, lists and arenas in bytes, by purpose. Includes room to grow, but not the JavaScript heap.
    */
   get memory(): HeadMemory {
-    // The bytes of one series in all columns together
-    const perSeries = 1 + 8 + 2 + 4 + 8 + 32 + 4 + 4 + 1 + 4 + 1 + 4
+    const columnBytes = this.alive.length * columnBytesPerSeries
     return {
-      series: this.alive.length * perSeries + this.table.byteLength + this.starts.byteLength + this.replicas.byteLength,
+      series: columnBytes + this.table.byteLength + this.starts.byteLength + this.replicas.byteLength,
       labels: this.labelLists.byteLength + this.pairs.byteLength,
       postings: this.postings.byteLength,
       open_chunks: this.arena.byteLength + this.histograms.byteLength,
@@ -424,8 +437,9 @@ export class Head extends HeadIndex {
 
   /** Address of the open chunk in `arena`. Valid until the function that `holdOpenChunks` returned is called. */
   openChunkAt(series: number): number {
-    return this.#open.address(series)
+    return this.#openFloats.address(series)
   }
+
   /** Memory of open chunks that close or move from now on is not used again before the returned function is called. */
   holdOpenChunks(): () => void {
     return this.arena.hold()
@@ -436,15 +450,12 @@ export class Head extends HeadIndex {
    * begin with `first`, have been restored before.
    */
   restoreOpenChunks(first: number, words: Uint32Array): void {
-    this.#open.restore(first, this.count, words)
+    this.#openFloats.restore(first, this.count, words)
   }
 
   /** To be called now and then: frees what is kept for queries if there are none. */
   trim(): void {
     this.chunks.trim()
-    this.#open.trim()
+    this.#openFloats.trim()
   }
 }
-
-/** Number of series handled between two pauses. */
-const seriesPerStep = 8192

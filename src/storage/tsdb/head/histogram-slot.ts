@@ -14,19 +14,31 @@ import { atBuckets, atCount, atZeroCount, HistogramSamples } from '../chunks/his
 import { hasShrunk, isFloatChunk, isFullChunk, OpenHistogramChunk } from '../chunks/open-histogram.ts'
 import { PackedNumbers } from '../chunks/packed-numbers.ts'
 
+/** The parts of a slot's size, in bytes. */
+const slotCost = { fixed: 512, integerBucket: 16, floatBucket: 64, customBound: 12 }
+const slotAlignBytes = 128
+
 /**
  * Room for about twenty samples in which all buckets change. A staleness marker needs none, because it ends the chunk.
  */
 export function slotBytesFor(histogram: Histogram): number {
   if (isStale(histogram.sum)) return 0
   const buckets = histogram.positiveBuckets.length + histogram.negativeBuckets.length
-  const bytes = 512 + buckets * (isFloatChunk(histogram) ? 64 : 16) + (histogram.customBounds?.length ?? 0) * 12
-  return Math.ceil(bytes / 128) * 128
+  const bucketBytes = isFloatChunk(histogram) ? slotCost.floatBucket : slotCost.integerBucket
+  const customBounds = histogram.customBounds?.length ?? 0
+  const bytes = slotCost.fixed + buckets * bucketBytes + customBounds * slotCost.customBound
+  return Math.ceil(bytes / slotAlignBytes) * slotAlignBytes
 }
 
-/** The encoders and cursors that all slots share. */
-const chunks = { integer: new OpenHistogramChunk(false, false), float: new OpenHistogramChunk(true, false) }
+function emptyChunk(kind: 'integer' | 'float'): OpenHistogramChunk {
+  const withStartTimes = false
+  return new OpenHistogramChunk(kind === 'float', withStartTimes)
+}
+
+/** All slots share these. `load` fills one of the chunks, and `appendInPlace` needs only an encoder of samples. */
+const sharedChunks = { integer: emptyChunk('integer'), float: emptyChunk('float') }
 const encoders = { integer: new HistogramSamples(), float: new FloatHistogramSamples() }
+/** Cursors that write to a scratch buffer, and read from a slot. `at` is their position in bytes. */
 const packing = new PackedNumbers()
 const unpacking = new PackedNumbers()
 const noMemory = new DataView(new ArrayBuffer(0))
@@ -42,7 +54,7 @@ export class HistogramSlot {
   #isGauge = false
   #endsStale = false
   /** Where the chunk's bytes begin in the slot. */
-  #chunkAt = 0
+  #chunkOffset = 0
   /** The length of the chunk in bits. */
   #chunkBits = 0
   #memory = noMemory
@@ -62,7 +74,7 @@ export class HistogramSlot {
 
   /** The chunk's data, as a view that is valid until the slot changes. */
   data(): Uint8Array {
-    return new Uint8Array(this.#memory.buffer, this.#chunkAt, bytesOfBits(this.#chunkBits))
+    return new Uint8Array(this.#memory.buffer, this.#chunkOffset, bytesOfBits(this.#chunkBits))
   }
 
   /** A copy of the chunk's data. */
@@ -71,15 +83,16 @@ export class HistogramSlot {
   }
 
   isFull(samplesMax: number): boolean {
-    return isFullChunk(this.#memory.getUint16(this.#chunkAt), bytesOfBits(this.#chunkBits), samplesMax)
+    const sampleCount = this.#memory.getUint16(this.#chunkOffset)
+    return isFullChunk(sampleCount, bytesOfBits(this.#chunkBits), samplesMax)
   }
 
   /** The shared encoder with this chunk, valid until any slot is loaded. */
   load(): OpenHistogramChunk {
-    const chunk = this.isFloat ? chunks.float : chunks.integer
+    const chunk = this.isFloat ? sharedChunks.float : sharedChunks.integer
     const { minTime, maxTime } = this
-    const layout = unpackLayout(this.#readLayout())
-    chunk.unpack(this.#readState(), {
+    const layout = unpackLayout(this.#seekLayout())
+    chunk.unpack(this.#seekState(), {
       data: this.data(),
       bits: this.#chunkBits,
       layout,
@@ -94,13 +107,17 @@ export class HistogramSlot {
   store(chunk: OpenHistogramChunk, slotBytes: number, size: 'may exceed' | 'must fit'): boolean {
     packing.at = 0
     packLayout(packing, chunk.layout)
-    const chunkAt = packing.at
+    const chunkOffset = packing.at
     chunk.pack(packing)
     if (packing.at > slotBytes && size === 'must fit') return false
+
     const length = Math.max(slotBytes, packing.at)
-    if (length !== this.byteLength) this.#memory = new DataView(new ArrayBuffer((this.byteLength = length)))
+    if (length !== this.byteLength) {
+      this.byteLength = length
+      this.#memory = new DataView(new ArrayBuffer(length))
+    }
     copyRange(packing.view, 0, this.#memory, 0, packing.at)
-    this.#chunkAt = chunkAt
+    this.#chunkOffset = chunkOffset
     this.#chunkBits = chunk.bitLength
     this.#isGauge = chunk.isGauge
     this.#endsStale = chunk.endsStale
@@ -122,47 +139,56 @@ export class HistogramSlot {
     const memory = this.#memory
     const { writer } = encoder
     const fullBytes = this.#chunkBits >>> 3
-    const tailAt = this.#chunkAt + fullBytes
+    const tailOffset = this.#chunkOffset + fullBytes
+
     // The writer gets only the chunk's last, unfinished byte, and continues from there
-    writer.loadByte(memory.getUint8(tailAt), this.#chunkBits & 7)
+    writer.loadByte(memory.getUint8(tailOffset), this.#chunkBits & 7)
     packing.at = 0
-    if (this.isFloat || !encoders.integer.nextPacked(this.#readState(), packing, this.maxTime, time, histogram)) {
-      encoder.unpack(this.#readState(), this.buckets, this.maxTime)
+    // `nextPacked` encodes most integer samples straight from the packed state, and writes the new state to `packing`
+    const isEncoded =
+      !this.isFloat && encoders.integer.nextPacked(this.#seekState(), packing, this.maxTime, time, histogram)
+    if (!isEncoded) {
+      encoder.unpack(this.#seekState(), this.buckets, this.maxTime)
       if (!this.#isGauge && isReset(encoder.last, histogram)) return false
-      encoder.next(time, histogram, false)
+      const isStaleMarker = false
+      encoder.next(time, histogram, isStaleMarker)
       packing.at = 0
       encoder.pack(packing, this.buckets)
     }
+
+    // The new bits and the new state replace the chunk's last byte and the old state
     const tailBytes = bytesOfBits(writer.position)
-    if (tailAt + tailBytes + packing.at > this.byteLength) return false
-    copyRange(writer.view, 0, memory, tailAt, tailBytes)
-    copyRange(packing.view, 0, memory, tailAt + tailBytes, packing.at)
+    if (tailOffset + tailBytes + packing.at > this.byteLength) return false
+    copyRange(writer.view, 0, memory, tailOffset, tailBytes)
+    copyRange(packing.view, 0, memory, tailOffset + tailBytes, packing.at)
     // A chunk begins with the number of its samples
-    memory.setUint16(this.#chunkAt, memory.getUint16(this.#chunkAt) + 1)
+    memory.setUint16(this.#chunkOffset, memory.getUint16(this.#chunkOffset) + 1)
     this.#chunkBits = fullBytes * 8 + writer.position
     this.maxTime = time
     return true
   }
 
+  /** Whether the chunk can take the histogram without a change of its type, its buckets or its slot's size. */
   #hasShapeOf(histogram: Histogram): boolean {
+    const isGauge = histogram.counterReset === counterReset.gauge
     return (
       !this.#endsStale &&
       slotBytesFor(histogram) === this.byteLength &&
       isFloatChunk(histogram) === this.isFloat &&
-      (histogram.counterReset === counterReset.gauge) === this.#isGauge &&
-      hasPackedLayout(this.#readLayout(), histogram)
+      isGauge === this.#isGauge &&
+      hasPackedLayout(this.#seekLayout(), histogram)
     )
   }
 
-  #readLayout(): PackedNumbers {
+  #seekLayout(): PackedNumbers {
     unpacking.view = this.#memory
     unpacking.at = 0
     return unpacking
   }
 
-  #readState(): PackedNumbers {
+  #seekState(): PackedNumbers {
     unpacking.view = this.#memory
-    unpacking.at = this.#chunkAt + bytesOfBits(this.#chunkBits)
+    unpacking.at = this.#chunkOffset + bytesOfBits(this.#chunkBits)
     return unpacking
   }
 }
@@ -171,11 +197,14 @@ function bytesOfBits(bits: number): number {
   return (bits + 7) >>> 3
 }
 
-/** @param last the numbers of the previous sample, which has the same buckets. */
+/**
+ * Whether the histogram follows a counter reset.
+ * @param last the numbers of the previous sample, which has the same buckets. The `at…` constants are indexes in it.
+ */
 function isReset(last: Float64Array, histogram: Histogram): boolean {
   const { count, zeroCount, positiveBuckets, negativeBuckets } = histogram
-  if (histogram.counterReset === counterReset.reset || count < last[atCount]! || zeroCount < last[atZeroCount]!)
-    return true
+  if (histogram.counterReset === counterReset.reset) return true
+  if (count < last[atCount]! || zeroCount < last[atZeroCount]!) return true
   return (
     hasShrunk(last, atBuckets, positiveBuckets) || hasShrunk(last, atBuckets + positiveBuckets.length, negativeBuckets)
   )

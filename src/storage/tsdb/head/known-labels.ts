@@ -17,8 +17,8 @@ const setBytes = { fixed: 128, perText: 8 }
 export class KnownLabels {
   readonly #head: Series
   readonly #sets = new Map<number, Labels>()
-  /** Number of series that had been removed when the first set was kept. Numbers of removed series are used again. */
-  #removed = 0
+  /** The head's count of removed series. The cache is emptied when it changes, because their numbers are used again. */
+  #seriesRemoved = 0
   #bytes = 0
 
   constructor(head: Series) {
@@ -27,14 +27,17 @@ export class KnownLabels {
 
   of(series: number): Labels {
     const { seriesRemoved } = this.#head
-    if (this.#removed !== seriesRemoved || this.#sets.size > knownLabelsMax || this.#bytes > labelTexts.bytesMax) {
+    const isFull = this.#sets.size > knownLabelsMax || this.#bytes > labelTexts.bytesMax
+    if (this.#seriesRemoved !== seriesRemoved || isFull) {
       this.#bytes = 0
       this.#sets.clear()
       labelTexts.clear()
-      this.#removed = seriesRemoved
+      this.#seriesRemoved = seriesRemoved
     }
-    const known = this.#sets.get(series)
-    if (known !== undefined) return known
+
+    const cached = this.#sets.get(series)
+    if (cached !== undefined) return cached
+
     const labels = this.#head.labels(series)
     this.#sets.set(series, labels)
     this.#bytes += setBytes.fixed + labels.length * setBytes.perText

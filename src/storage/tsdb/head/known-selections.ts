@@ -6,14 +6,16 @@ import { matchersKey } from '../../../core/model/matcher.ts'
 import type { CompiledMatcher } from '../../../core/model/matching.ts'
 import { byCreation } from './creation-order.ts'
 import type { Head } from './head.ts'
-import { selectSeries } from './select.ts'
+import { allShards, selectSeries } from './select.ts'
 
 /** Larger selections are not kept. */
 const seriesMax = 1 << 14
 /** Selectors with more characters are not kept. */
-const selectorMax = 1 << 12
+const selectorLengthMax = 1 << 12
 /** Limit of the numbers of series, labels and characters in all selections together: about 2 MB. */
 const entriesMax = 1 << 18
+/** What the objects of a selection count towards that limit. */
+const entriesPerSelection = 16
 
 export type Selection = Readonly<{
   /** The numbers of the series in the head. Never changed. */
@@ -22,26 +24,29 @@ export type Selection = Readonly<{
   id?: number | undefined
   isInCreationOrder: boolean
   /**
-   * Functions that give some of the labels of a series, by the names of these labels; null if the selection is not
-   * kept.
+   * The results of `KnownSelections.someLabels`, with the wanted label names as the key. Null if the selection is not
+   * cached.
    */
   someLabels: Map<string, (index: number) => Labels> | null
 }>
 
-const ofHeads = new WeakMap<Head, KnownSelections>()
+const cacheByHead = new WeakMap<Head, KnownSelections>()
 
 export function knownSelections(head: Head): KnownSelections {
-  let known = ofHeads.get(head)
-  if (known === undefined) ofHeads.set(head, (known = new KnownSelections(head)))
-  return known
+  let cache = cacheByHead.get(head)
+  if (cache === undefined) {
+    cache = new KnownSelections(head)
+    cacheByHead.set(head, cache)
+  }
+  return cache
 }
 
 class KnownSelections {
   readonly #head: Head
   readonly #selections = new Map<string, Selection & Readonly<{ version: number }>>()
   #entries = 0
-  /** Number of series that had been removed when the first selection was kept. */
-  #removed = 0
+  /** The head's count of removed series. The cache is emptied when it changes. */
+  #seriesRemoved = 0
 
   constructor(head: Head) {
     this.#head = head
@@ -52,41 +57,45 @@ class KnownSelections {
    * @param shards 1 for each shard whose series are wanted; null: all.
    */
   find(matchers: readonly CompiledMatcher[], inAnyOrder: boolean, shards: Uint8Array | null = null): Selection {
-    const all = this.#ofAllShards(matchers, inAnyOrder)
-    if (shards === null) return all
+    const unfiltered = this.#findInAllShards(matchers, inAnyOrder)
+    if (shards === null) return unfiltered
     // Tested each time, because a split moves series to another shard
     const shardOf = this.#head.shards
-    const series = new Uint32Array(all.series.length)
+    const series = new Uint32Array(unfiltered.series.length)
     let count = 0
-    for (const one of all.series) if (shards[shardOf[one]!] === 1) series[count++] = one
-    if (count === series.length) return all
-    return { series: series.subarray(0, count), isInCreationOrder: all.isInCreationOrder, someLabels: null }
+    for (const candidate of unfiltered.series) if (shards[shardOf[candidate]!] === 1) series[count++] = candidate
+    if (count === series.length) return unfiltered
+    return { series: series.subarray(0, count), isInCreationOrder: unfiltered.isInCreationOrder, someLabels: null }
   }
 
-  #ofAllShards(matchers: readonly CompiledMatcher[], inAnyOrder: boolean): Selection {
+  #findInAllShards(matchers: readonly CompiledMatcher[], inAnyOrder: boolean): Selection {
     const head = this.#head
-    if (head.seriesRemoved !== this.#removed) {
+    if (head.seriesRemoved !== this.#seriesRemoved) {
       this.#clear()
-      this.#removed = head.seriesRemoved
+      this.#seriesRemoved = head.seriesRemoved
     }
+
     const key = matchersKey(matchers)
-    const known = this.#selections.get(key)
+    const cached = this.#selections.get(key)
     const version = this.#versionOf(matchers)
-    if (known?.version === version) return known
-    const found = selectSeries(head, matchers, null)
-    const isKept = found.length <= seriesMax && key.length <= selectorMax
-    const isInCreationOrder = isKept || !inAnyOrder
-    // A copy, because the found series may be the beginning of a much longer array
-    const series = isInCreationOrder ? byCreation(head, isKept ? found.slice() : found) : found
+    if (cached?.version === version) return cached
+
+    const found = selectSeries(head, matchers, allShards)
+    const isCacheable = found.length <= seriesMax && key.length <= selectorLengthMax
+    const isInCreationOrder = isCacheable || !inAnyOrder
+    // The cache gets a copy, because the found series may be the beginning of a much longer array
+    const unsorted = isCacheable ? found.slice() : found
+    const series = isInCreationOrder ? byCreation(head, unsorted) : unsorted
     const selection = {
       series,
-      id: isKept ? newSelectionId() : undefined,
+      id: isCacheable ? newSelectionId() : undefined,
       isInCreationOrder,
-      someLabels: isKept ? new Map() : null,
+      someLabels: isCacheable ? new Map() : null,
       version,
     }
-    if (isKept) {
-      this.#count(series.length + key.length + 16)
+
+    if (isCacheable) {
+      this.#addEntries(series.length + key.length + entriesPerSelection)
       this.#selections.set(key, selection)
     }
     return selection
@@ -104,28 +113,30 @@ class KnownSelections {
 
   /**
    * Returns a function that gives the labels with these names for an index in the selection, cached if possible.
-   * @param make creates a function that reads them for a series. That should return the same object for equal labels.
+   * @param makeReader creates a function that reads these labels of a series. The reader should return the same object
+   * for equal labels.
    */
   someLabels(
     { series, someLabels }: Selection,
     names: readonly string[],
-    make: () => (series: number) => Labels,
+    makeReader: () => (series: number) => Labels,
   ): (index: number) => Labels {
     const key = labelsKey(names)
-    let labels = someLabels?.get(key)
-    if (labels === undefined) {
-      const read = make()
-      if (someLabels === null) return (index) => read(series[index]!)
-      const found: Labels[] = []
-      labels = (index) => (found[index] ??= read(series[index]!))
-      this.#count(series.length * 2)
-      someLabels.set(key, labels)
-    }
-    return labels
+    const cached = someLabels?.get(key)
+    if (cached !== undefined) return cached
+
+    const read = makeReader()
+    if (someLabels === null) return (index) => read(series[index]!)
+
+    const labelsByIndex: Labels[] = []
+    const readOnce = (index: number): Labels => (labelsByIndex[index] ??= read(series[index]!))
+    this.#addEntries(series.length * 2)
+    someLabels.set(key, readOnce)
+    return readOnce
   }
 
   /** Adds to the size of the cache, and first empties it if that would exceed the limit. */
-  #count(entries: number): void {
+  #addEntries(entries: number): void {
     if (this.#entries + entries > entriesMax) this.#clear()
     this.#entries += entries
   }

@@ -2,9 +2,11 @@
 // ids, and each posting list belongs to a pair id. A pair is stored and found by its canonical label bytes, without
 // making a string.
 //
-//   arena    Uint8Array   pair bytes one after the other          starts, lengths  Uint32Array[pairs]; length 0 = the id is free
-//   table    Uint32Array  open addressing: pair id + 1, 0 = free  hashes           Uint32Array[pairs]
-//   names    one entry per label name, with the ids of its pairs
+//   arena             the bytes of the pairs, one after the other
+//   starts, lengths   by pair id: where its bytes are in the arena. A length of 0 means that the id is free
+//   hashes            by pair id: the hash of its bytes
+//   table             a hash table with open addressing. A slot has a pair id + 1, or 0 if it is free
+//   names             one entry per label name, with the ids of its pairs
 //
 // Pairs that no series has any more are removed, so that changing values (pods, versions) do not accumulate.
 //
@@ -24,6 +26,26 @@ const deadBytesMin = 1 << 16
 
 /** The memory of a string, besides its characters. */
 const stringBytes = 24
+/** A smaller length takes one byte as a varint. In a longer varint, all bytes but the last are at least this. */
+const oneByteLimit = 128
+/** A compacted arena has at least an eighth more room than its pairs need. */
+const arenaHeadroom = 1.125
+/** Differs from the seed of `#hashes`, so that the second hash adds bits to a fingerprint. */
+const fingerprintSeed = 1
+const recentSlots = 256
+
+const quote = 0x22
+const colon = 0x3a
+const backslash = 0x5c
+/** Smaller bytes are control characters, which JSON must escape. */
+const space = 0x20
+/** Four quotes and a colon. */
+const jsonPunctuationBytes = 5
+
+/** The size of a text in a label set of Prometheus, where its length takes one byte, or four from 255 on. */
+function prometheusTextBytes(length: number): number {
+  return length + (length < 255 ? 1 : 4)
+}
 
 export class LabelPairs {
   /** The memory of the strings that were put into `#values` since it was last emptied. */
@@ -32,9 +54,9 @@ export class LabelPairs {
   count = 0
   #arena = new Uint8Array(firstCapacity * 8)
   #view = viewOf(this.#arena)
-  #used = 0
+  #usedBytes = 0
   /** Bytes of the arena that belong to removed pairs. */
-  #dead = 0
+  #deadBytes = 0
   #starts = new Uint32Array(firstCapacity)
   #lengths = new Uint32Array(firstCapacity)
   #hashes = new Uint32Array(firstCapacity)
@@ -49,35 +71,36 @@ export class LabelPairs {
    * The start of a linked list of free ids: an id + 1, or 0 if the list is empty. A free id's entry in `#hashes` has
    * the link to the next one.
    */
-  #freePair = 0
+  #freeLink = 0
   readonly #freeNames: number[] = []
   readonly #key = new ByteWriter(256)
   /**
    * A cache that finds the id of a name without making a string. The index is a hash of the name's length, first byte
    * and last byte. The entry is the id + 1 of a pair that probably has this name, or 0.
    */
-  readonly #recent = new Uint32Array(256)
+  readonly #recentPairs = new Uint32Array(recentSlots)
 
   /** Number of pairs. */
   size = 0
 
   /** Memory of this table in bytes, without strings. */
   get byteLength(): number {
-    return this.#arena.length + (this.#hashes.length * 4 + this.#table.length) * 4
+    const columnBytes = this.#starts.byteLength + this.#lengths.byteLength + this.#hashes.byteLength
+    return this.#arena.length + columnBytes + this.#nameIds.byteLength + this.#table.byteLength
   }
 
   /** Size of all names and values. */
   get textBytes(): number {
-    return this.#used - this.#dead
+    return this.#usedBytes - this.#deadBytes
   }
 
   /** The id of the pair in bytes[from, to). Adds the pair if it is new. */
   intern(bytes: Uint8Array, from: number, to: number): number {
     const hash = hashBytes(bytes, from, to)
     const mask = this.#table.length - 1
-    let slot = hash & mask
-    for (let entry = this.#table[slot]!; entry !== 0; entry = this.#table[(slot = (slot + 1) & mask)]!) {
-      if (this.#hashes[entry - 1] === hash && this.#has(entry - 1, bytes, from, to)) return entry - 1
+    for (let slot = hash & mask; this.#table[slot] !== 0; slot = (slot + 1) & mask) {
+      const pair = this.#table[slot]! - 1
+      if (this.#hashes[pair] === hash && this.#equalsBytes(pair, bytes, from, to)) return pair
     }
     return this.#add(hash, bytes, from, to)
   }
@@ -95,9 +118,9 @@ export class LabelPairs {
   findBytes(bytes: Uint8Array, from: number, to: number): number {
     const hash = hashBytes(bytes, from, to)
     const mask = this.#table.length - 1
-    let slot = hash & mask
-    for (let entry = this.#table[slot]!; entry !== 0; entry = this.#table[(slot = (slot + 1) & mask)]!) {
-      if (this.#hashes[entry - 1] === hash && this.#has(entry - 1, bytes, from, to)) return entry - 1
+    for (let slot = hash & mask; this.#table[slot] !== 0; slot = (slot + 1) & mask) {
+      const pair = this.#table[slot]! - 1
+      if (this.#hashes[pair] === hash && this.#equalsBytes(pair, bytes, from, to)) return pair
     }
     return -1
   }
@@ -133,7 +156,7 @@ export class LabelPairs {
   value(pair: number): string {
     let value = this.#values[pair]
     if (value === undefined) {
-      value = utf8Text(this.#arena.subarray(this.#valueAt(pair), this.#starts[pair]! + this.#lengths[pair]!))
+      value = utf8Text(this.#arena.subarray(this.#valueOffset(pair), this.#starts[pair]! + this.#lengths[pair]!))
       this.#valueBytes += stringBytes + value.length
       if (this.#valueBytes > threadCaches.labelValueBytesMax) {
         this.#values.fill(undefined)
@@ -145,39 +168,42 @@ export class LabelPairs {
   }
 
   /** The index of the value's text in the arena: after the name, and after the value's length. */
-  #valueAt(pair: number): number {
+  #valueOffset(pair: number): number {
     const arena = this.#arena
-    let at = this.#starts[pair]! + this.#names[this.#nameIds[pair]!]!.bytes
-    while (arena[at]! >= 0x80) at++
-    return at + 1
+    const nameId = this.#nameIds[pair]!
+    let offset = this.#starts[pair]! + this.#names[nameId]!.bytes
+    while (arena[offset]! >= oneByteLimit) offset++
+    return offset + 1
   }
 
   /** Orders pairs by name, then by value, without making strings. */
   compare(a: number, b: number): number {
     if (this.#nameIds[a] !== this.#nameIds[b]) return compareText(this.name(a), this.name(b))
-    const i = this.#valueAt(a)
-    const j = this.#valueAt(b)
-    const ofA = this.#starts[a]! + this.#lengths[a]! - i
-    const ofB = this.#starts[b]! + this.#lengths[b]! - j
-    const same = commonPrefix(this.#view, i, this.#view, j, Math.min(ofA, ofB))
-    return same === ofA || same === ofB ? ofA - ofB : this.#arena[i + same]! - this.#arena[j + same]!
+    const i = this.#valueOffset(a)
+    const j = this.#valueOffset(b)
+    const lengthA = this.#starts[a]! + this.#lengths[a]! - i
+    const lengthB = this.#starts[b]! + this.#lengths[b]! - j
+    const prefixLength = commonPrefix(this.#view, i, this.#view, j, Math.min(lengthA, lengthB))
+    if (prefixLength === lengthA || prefixLength === lengthB) return lengthA - lengthB
+    return this.#arena[i + prefixLength]! - this.#arena[j + prefixLength]!
   }
 
-  /** Size of the pair in a label set of Prometheus, where the length of a text takes one byte, or four from 255 on. */
+  /** Size of the pair in a label set of Prometheus. */
   prometheusBytes(pair: number): number {
     const start = this.#starts[pair]!
     const length = this.#lengths[pair]!
-    if (length < 128) return length
+    if (length < oneByteLimit) return length
     const reader = new ByteReader(this.#arena, start, start + length)
-    const name = reader.raw(reader.uvarint()).length
-    const value = reader.uvarint()
-    return name + (name < 255 ? 1 : 4) + value + (value < 255 ? 1 : 4)
+    const nameLength = reader.raw(reader.uvarint()).length
+    const valueLength = reader.uvarint()
+    return prometheusTextBytes(nameLength) + prometheusTextBytes(valueLength)
   }
 
   /** A hash of 53 bits that is the same on every thread and node. */
   fingerprint(pair: number): number {
     const start = this.#starts[pair]!
-    return (hashBytes(this.#arena, start, start + this.#lengths[pair]!, 1) >>> 11) * 2 ** 32 + this.#hashes[pair]!
+    const high21Bits = hashBytes(this.#arena, start, start + this.#lengths[pair]!, fingerprintSeed) >>> 11
+    return high21Bits * 2 ** 32 + this.#hashes[pair]!
   }
 
   /** All label names, in no particular order. */
@@ -199,44 +225,47 @@ export class LabelPairs {
   /** Appends `"name":"value"`, taken directly from the pair's bytes. */
   writeJson(pair: number, into: JsonBytes): void {
     const arena = this.#arena
-    const nameAt = this.#starts[pair]! + 1
-    const end = nameAt - 1 + this.#lengths[pair]!
-    const nameLength = arena[nameAt - 1]!
-    const valueAt = nameAt + nameLength + 1
-    // Nearly all pairs have lengths of one byte, and need no escaping.
-    // 34, 58 and 92 are the quote, the colon and the backslash. Bytes below 32 need escaping too.
-    if (nameLength < 128 && arena[valueAt - 1]! < 128) {
-      into.room(end - nameAt + 5)
+    const nameStart = this.#starts[pair]! + 1
+    const end = nameStart - 1 + this.#lengths[pair]!
+    const nameLength = arena[nameStart - 1]!
+    const valueStart = nameStart + nameLength + 1
+
+    // Fast path: nearly all pairs have lengths of one byte, and need no escaping. The copy stops at a byte that does.
+    // `into.at` moves only if the whole pair was copied, so otherwise the last three lines overwrite the attempt
+    if (nameLength < oneByteLimit && arena[valueStart - 1]! < oneByteLimit) {
+      into.room(end - nameStart + jsonPunctuationBytes)
       const { bytes } = into
-      let at = into.at
-      bytes[at++] = 34
-      let i = nameAt
-      for (; i < valueAt - 1; i++) {
+      let offset = into.at
+      bytes[offset++] = quote
+      let i = nameStart
+      for (; i < valueStart - 1; i++) {
         const byte = arena[i]!
-        if (byte < 32 || byte === 34 || byte === 92) break
-        bytes[at++] = byte
+        if (byte < space || byte === quote || byte === backslash) break
+        bytes[offset++] = byte
       }
-      if (i === valueAt - 1) {
-        bytes[at++] = 34
-        bytes[at++] = 58
-        bytes[at++] = 34
-        for (i = valueAt; i < end; i++) {
+      if (i === valueStart - 1) {
+        bytes[offset++] = quote
+        bytes[offset++] = colon
+        bytes[offset++] = quote
+        for (i = valueStart; i < end; i++) {
           const byte = arena[i]!
-          if (byte < 32 || byte === 34 || byte === 92) break
-          bytes[at++] = byte
+          if (byte < space || byte === quote || byte === backslash) break
+          bytes[offset++] = byte
         }
         if (i === end) {
-          bytes[at++] = 34
-          into.at = at
+          bytes[offset++] = quote
+          into.at = offset
           return
         }
       }
     }
+
     into.string(this.name(pair))
-    into.byte(58)
+    into.byte(colon)
     into.string(this.value(pair))
   }
 
+  /** The length of a pair's canonical bytes. */
   bytesOf(pair: number): number {
     return this.#lengths[pair]!
   }
@@ -250,7 +279,7 @@ export class LabelPairs {
   }
 
   /** Like `isPair`, for bytes without a view. */
-  #has(pair: number, bytes: Uint8Array, from: number, to: number): boolean {
+  #equalsBytes(pair: number, bytes: Uint8Array, from: number, to: number): boolean {
     const start = this.#starts[pair]!
     if (this.#lengths[pair] !== to - from) return false
     const arena = this.#arena
@@ -260,9 +289,10 @@ export class LabelPairs {
 
   #add(hash: number, bytes: Uint8Array, from: number, to: number): number {
     const length = to - from
-    if (this.#used + length > this.#arena.length) this.#compact(length)
-    let pair = this.#freePair - 1
-    if (pair >= 0) this.#freePair = this.#hashes[pair]!
+    if (this.#usedBytes + length > this.#arena.length) this.#compact(length)
+
+    let pair = this.#freeLink - 1
+    if (pair >= 0) this.#freeLink = this.#hashes[pair]!
     else pair = this.count++
     this.size++
     if (pair >= this.#hashes.length) {
@@ -271,34 +301,41 @@ export class LabelPairs {
       this.#hashes = lengthen(this.#hashes, pair * 2)
       this.#nameIds = lengthen(this.#nameIds, pair * 2)
     }
-    this.#arena.set(bytes.subarray(from, to), this.#used)
-    this.#starts[pair] = this.#used
+
+    this.#arena.set(bytes.subarray(from, to), this.#usedBytes)
+    this.#starts[pair] = this.#usedBytes
     this.#lengths[pair] = length
-    this.#used += length
+    this.#usedBytes += length
     this.#hashes[pair] = hash
-    const nameId = this.#nameOf(pair, bytes, from, to)
+    const nameId = this.#internName(pair, bytes, from, to)
     this.#nameIds[pair] = nameId
     this.#names[nameId]!.pairs.push(pair)
+
+    // The table stays at most half full
     if (this.count * 2 > this.#table.length) this.#rehash(this.#table.length * 2)
-    else this.#place(pair)
+    else this.#insertIntoTable(pair)
     return pair
   }
 
   /** The id of a new pair's name. Adds the name if it is new. */
-  #nameOf(pair: number, bytes: Uint8Array, from: number, to: number): number {
+  #internName(pair: number, bytes: Uint8Array, from: number, to: number): number {
     const length = bytes[from]!
-    if (length < 128) {
-      const slot = (length * 31 + bytes[from + 1]! * 7 + bytes[from + length]!) & 255
-      const known = this.#recent[slot]! - 1
-      if (known >= 0 && length < this.#lengths[known]!) {
+    // Fast path: compares the name, with its length, to that of a recent pair
+    if (length < oneByteLimit) {
+      const firstByte = bytes[from + 1]!
+      const lastByte = bytes[from + length]!
+      const slot = (length * 31 + firstByte * 7 + lastByte) & (recentSlots - 1)
+      const recentPair = this.#recentPairs[slot]! - 1
+      if (recentPair >= 0 && length < this.#lengths[recentPair]!) {
         const arena = this.#arena
-        const start = this.#starts[known]!
+        const start = this.#starts[recentPair]!
         let i = 0
         while (i <= length && bytes[from + i] === arena[start + i]) i++
-        if (i > length) return this.#nameIds[known]!
+        if (i > length) return this.#nameIds[recentPair]!
       }
-      this.#recent[slot] = pair + 1
+      this.#recentPairs[slot] = pair + 1
     }
+
     const reader = new ByteReader(bytes, from, to)
     const name = utf8Text(reader.raw(reader.uvarint()))
     let nameId = this.#nameIndex.get(name)
@@ -313,34 +350,40 @@ export class LabelPairs {
   /** Removes pairs that no series has any more. Their ids will be used again. */
   release(pairs: readonly number[]): void {
     if (pairs.length === 0) return
-    const touched = new Set<number>()
-    this.#recent.fill(0) // their ids may soon belong to other pairs
+    const affectedNameIds = new Set<number>()
+    // The cached ids may soon belong to other pairs
+    this.#recentPairs.fill(0)
     for (const pair of pairs) {
       assert(this.#lengths[pair] !== 0, `label pair ${pair} is given back twice`)
-      this.#dead += this.#lengths[pair]!
+      this.#deadBytes += this.#lengths[pair]!
       this.#lengths[pair] = 0
       if (this.#values[pair] !== undefined) this.#values[pair] = undefined
-      this.#hashes[pair] = this.#freePair
-      this.#freePair = pair + 1
+      this.#hashes[pair] = this.#freeLink
+      this.#freeLink = pair + 1
       this.size--
-      touched.add(this.#nameIds[pair]!)
+      affectedNameIds.add(this.#nameIds[pair]!)
     }
-    for (const id of touched) {
+
+    // Removes the freed ids from the lists of their names, and frees the names that have no pair left
+    for (const id of affectedNameIds) {
       const entry = this.#names[id]!
-      let kept = 0
-      for (const pair of entry.pairs) if (this.#lengths[pair] !== 0) entry.pairs[kept++] = pair
-      entry.pairs.length = kept
-      if (kept > 0) continue
+      let remaining = 0
+      for (const pair of entry.pairs) if (this.#lengths[pair] !== 0) entry.pairs[remaining++] = pair
+      entry.pairs.length = remaining
+      if (remaining > 0) continue
       this.#nameIndex.delete(entry.name)
       this.#freeNames.push(id)
     }
+
     this.#rehash(this.#table.length)
-    if (this.#dead > deadBytesMin && this.#dead * 2 > this.#used) this.#compact(0)
+    const isMostlyDead = this.#deadBytes * 2 > this.#usedBytes
+    if (this.#deadBytes > deadBytesMin && isMostlyDead) this.#compact()
   }
 
   /** Moves the pairs to a new arena with room to grow, without the gaps that removed ones have left. */
-  #compact(moreBytes: number): void {
-    const arena = new Uint8Array(2 ** Math.ceil(Math.log2((this.textBytes + moreBytes) * 1.125 + 1)))
+  #compact(moreBytes = 0): void {
+    const bytesMin = (this.textBytes + moreBytes) * arenaHeadroom + 1
+    const arena = new Uint8Array(2 ** Math.ceil(Math.log2(bytesMin)))
     const view = viewOf(arena)
     let used = 0
     for (let pair = 0; pair < this.count; pair++) {
@@ -353,12 +396,12 @@ export class LabelPairs {
     freeColumn(this.#arena)
     this.#arena = arena
     this.#view = view
-    this.#used = used
-    this.#dead = 0
+    this.#usedBytes = used
+    this.#deadBytes = 0
   }
 
   /** Enters a pair in the hash table. */
-  #place(pair: number): void {
+  #insertIntoTable(pair: number): void {
     const mask = this.#table.length - 1
     let slot = this.#hashes[pair]! & mask
     while (this.#table[slot] !== 0) slot = (slot + 1) & mask
@@ -367,6 +410,6 @@ export class LabelPairs {
 
   #rehash(size: number): void {
     this.#table = size === this.#table.length ? this.#table.fill(0) : new Uint32Array(size)
-    for (let pair = 0; pair < this.count; pair++) if (this.#lengths[pair] !== 0) this.#place(pair)
+    for (let pair = 0; pair < this.count; pair++) if (this.#lengths[pair] !== 0) this.#insertIntoTable(pair)
   }
 }

@@ -11,7 +11,13 @@ import { SampleColumns } from '../../../core/model/samples.ts'
 /** A float as bits, so that the staleness marker survives, or a histogram. */
 export type LateValue = Readonly<{ high: number; low: number; histogram: Histogram | null }>
 
-/** A list is the index of its first entry. Index 0 is not used, and ends a list. */
+/** Index 0 is never allocated. It ends a list, and so also stands for an empty one. */
+export const noEntry = 0
+const firstEntry = 1
+const growthFactor = 1.25
+const growthEntriesMin = 64
+
+/** An entry is an index in the columns, and a list is named by its first entry. */
 export class LateLists {
   #times = new Float64Array(0)
   /** Two words for each entry: the lower and the upper half of its value. */
@@ -20,17 +26,18 @@ export class LateLists {
   #next = new Uint32Array(0)
   readonly #histograms = new Map<number, Histogram>()
   /** The first entry that was never used. */
-  #end = 1
-  /** The start of the list of released entries; 0 if there is none. */
-  #free = 0
+  #firstUnused = firstEntry
+  /** The list of released entries. */
+  #free = noEntry
   /** The number of entries in use. When it falls to 0, the columns are freed. */
-  #live = 0
+  #liveEntries = 0
   readonly #columns = new SampleColumns()
 
   /** Whether a list has a sample in the closed range. */
   has(list: number, startMs: number, endMs: number): boolean {
-    while (list !== 0 && this.#times[list]! > endMs) list = this.#next[list]!
-    return list !== 0 && this.#times[list]! >= startMs
+    let entry = list
+    while (entry !== noEntry && this.#times[entry]! > endMs) entry = this.#next[entry]!
+    return entry !== noEntry && this.#times[entry]! >= startMs
   }
 
   /** Returns the list with the new sample. Its first entry may have changed. */
@@ -41,20 +48,30 @@ export class LateLists {
     this.#bits[entry * 2 + 1] = high
     // `unpooled` copies the buckets out of memory that is going to be reused
     if (histogram !== null) this.#histograms.set(entry, unpooled(histogram))
-    let newer = 0
+
+    // Finds the two neighbours between which the entry belongs
+    let newer = noEntry
     let older = list
-    for (; older !== 0 && this.#times[older]! > time; older = this.#next[older]!) newer = older
+    while (older !== noEntry && this.#times[older]! > time) {
+      newer = older
+      older = this.#next[older]!
+    }
     this.#next[entry] = older
-    if (newer === 0) return entry
+    if (newer === noEntry) return entry
     this.#next[newer] = entry
     return list
   }
 
   #allocate(): number {
-    this.#live++
-    const entry = this.#free || this.#end++
-    if (entry === this.#free) this.#free = this.#next[entry]!
-    else if (entry >= this.#next.length) this.#grow(Math.ceil(entry * 1.25) + 64)
+    this.#liveEntries++
+    const released = this.#free
+    if (released !== noEntry) {
+      this.#free = this.#next[released]!
+      return released
+    }
+
+    const entry = this.#firstUnused++
+    if (entry >= this.#next.length) this.#grow(Math.ceil(entry * growthFactor) + growthEntriesMin)
     return entry
   }
 
@@ -67,35 +84,40 @@ export class LateLists {
   /** The samples of a list, oldest first. Valid until the next call. */
   read(list: number): SampleColumns {
     this.#columns.clear()
-    this.#push(list, this.#columns)
+    this.#appendOldestFirst(list, this.#columns)
     return this.#columns
   }
 
   /** The recursion is shallow, because lists have at most 32 entries. */
-  #push(entry: number, into: SampleColumns): void {
-    if (entry === 0) return
-    this.#push(this.#next[entry]!, into)
+  #appendOldestFirst(entry: number, into: SampleColumns): void {
+    if (entry === noEntry) return
+    this.#appendOldestFirst(this.#next[entry]!, into)
     const histogram = this.#histograms.get(entry) ?? null
     // Readers find a histogram's staleness marker in the column of values
     into.push(this.#times[entry]!, histogram?.sum ?? 0, histogram)
     if (histogram !== null) return
-    into.bits[into.length * 2 - 2] = this.#bits[entry * 2]!
-    into.bits[into.length * 2 - 1] = this.#bits[entry * 2 + 1]!
+    // A float gets its value as bits, in place of the 0
+    const index = into.length - 1
+    into.bits[index * 2] = this.#bits[entry * 2]!
+    into.bits[index * 2 + 1] = this.#bits[entry * 2 + 1]!
   }
 
   release(list: number): void {
-    for (let entry = list, next = 0; entry !== 0; entry = next) {
-      next = this.#next[entry]!
+    let entry = list
+    while (entry !== noEntry) {
+      const next = this.#next[entry]!
       this.#histograms.delete(entry)
       this.#next[entry] = this.#free
       this.#free = entry
-      this.#live--
+      this.#liveEntries--
+      entry = next
     }
-    if (this.#live > 0) return
+    if (this.#liveEntries > 0) return
+
     this.#times = new Float64Array(0)
     this.#bits = new Uint32Array(0)
     this.#next = new Uint32Array(0)
-    this.#end = 1
-    this.#free = 0
+    this.#firstUnused = firstEntry
+    this.#free = noEntry
   }
 }

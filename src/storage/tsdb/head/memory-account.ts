@@ -4,8 +4,8 @@
 // ended are retired to make room.
 //
 // An exact figure takes a pass over the head. So new series are added with their highest possible cost, and the pass is
-// made only when this upper bound reaches the reserve. When that happens is part of the state, which follows from the
-// log alone and is kept in snapshots.
+// made only when this upper bound reaches the reserve. All replicas must make it at the same record, so the account
+// depends on the log alone, and is kept in snapshots.
 //
 // Kept series are those that count for the memory: a writer still has a ref to them, or their newest sample is recent
 // (series-usage.ts). To retire series means to write them to blocks early, so that they cease to count.
@@ -26,10 +26,10 @@ type Growth = Readonly<{ bytes: number; wasRefused: boolean }>
 
 /** The fraction of the memory at which the reserve begins. */
 export const reserveFrom = 0.9
-/** Within the reserve, the upper bound may be too high by this part of the memory. */
-const unsureMax = 0.01
+/** Within the reserve, the memory is counted again if the upper bound may be too high by more than this share. */
+const unsureShareMax = 0.01
 /** Series are retired only if that frees this part of the memory, because each retirement writes blocks. */
-const retiredMin = 0.02
+const retiredShareMin = 0.02
 /**
  * Limits the rate of retirements, in multiples of the memory limit: they may free `burst` at once, and then `perAge`
  * for each call of `age`. Without this bound, a target that replaces its series every few scrapes would never be
@@ -59,7 +59,7 @@ export class MemoryAccount {
   /** The memory limit that came with the newest record. */
   bytesMax: number
 
-  constructor(usage: SeriesUsage, state: MemoryState | null) {
+  constructor(usage: SeriesUsage, state?: MemoryState) {
     this.#usage = usage
     this.#bytes = state?.bytes ?? usage.keptBytes()
     this.#unsureBytes = state?.unsureBytes ?? 0
@@ -88,7 +88,7 @@ export class MemoryAccount {
     return Math.max(0, this.#bytes - this.#unsureBytes)
   }
 
-  /** Whether new series may soon need the memory of a window that is not cut yet. */
+  /** Whether memory is so short that the head's oldest window of time should be cut into a block as early as it can. */
   get awaitsCut(): boolean {
     return this.freeBytes < this.bytesMax / 2
   }
@@ -97,33 +97,39 @@ export class MemoryAccount {
     return this.bytesMax - this.#bytes - this.#leavingBytes
   }
 
-  /** Whether the reserve is reached, so that `admits` must be asked. */
+  /** Whether the reserve is reached, so that `admits` must be asked. It may count the memory again, to be sure. */
   reachesReserve(): boolean {
     const reserveBytes = this.bytesMax * (1 - reserveFrom)
-    if (!(this.freeBytes < reserveBytes)) return false
-    if (this.#unsureBytes > this.bytesMax * unsureMax) this.#recount()
+    const mayBeReached = this.freeBytes < reserveBytes
+    if (!mayBeReached) return false
+    if (this.#unsureBytes > this.bytesMax * unsureShareMax) this.#recount()
     return this.freeBytes < reserveBytes
   }
 
-  /** Whether retirements are within their bound. Version 1 of the accounting rules has none. */
+  /** Whether `retiredMax` allows another retirement. Version 1 of the accounting rules never retires series. */
   get mayRetire(): boolean {
     return this.#usage.accounting > 1 && this.#retiredBytes < this.bytesMax * retiredMax.burst
   }
 
   /**
-   * Decides whether to retire series, and updates the account if so. Returns the memory that this frees; 0 if they are
-   * not to be retired.
+   * Decides whether to retire series, and updates the account if so. Returns the memory that this frees; null if they
+   * are not to be retired.
    */
-  retire(retirement: Retirement): number {
-    if (!this.mayRetire || this.#releasedBytes < this.bytesMax * unsureMax) return 0
+  retire(retirement: Retirement): number | null {
+    // The pass over the head is worthwhile only if enough series may have ended since the last one
+    const haveFewEnded = this.#releasedBytes < this.bytesMax * unsureShareMax
+    if (!this.mayRetire || haveFewEnded) return null
+
     this.#releasedBytes = 0
-    const leftBytes = this.#usage.keptBytes(retirement)
-    const freedBytes = this.#bytes + this.#leavingBytes - leftBytes
+    const remainingBytes = this.#usage.keptBytes(retirement)
+    const freedBytes = this.#bytes + this.#leavingBytes - remainingBytes
+    if (freedBytes < this.bytesMax * retiredShareMin) return null
     // In a flood, most series have ended after a single sample, and making room would only admit more of them
-    if (freedBytes < this.bytesMax * retiredMin || this.#usage.isFlood(retirement)) return 0
+    if (this.#usage.isFlood(retirement)) return null
+
     this.#retiredBytes += freedBytes
     this.#leavingBytes = 0
-    this.#recount(leftBytes)
+    this.#recount(remainingBytes)
     return freedBytes
   }
 
@@ -134,24 +140,24 @@ export class MemoryAccount {
 
   /** Takes a retired series off its job's growth: a job that only replaces its series does not grow. */
   refund(job: string, bytes: number): void {
-    const before = this.#growth.get(job)
-    if (before === undefined) return
-    if (before.bytes <= bytes) this.#growth.delete(job)
-    else this.#growth.set(job, { ...before, bytes: before.bytes - bytes })
+    const growth = this.#growth.get(job)
+    if (growth === undefined) return
+    if (growth.bytes <= bytes) this.#growth.delete(job)
+    else this.#growth.set(job, { ...growth, bytes: growth.bytes - bytes })
   }
 
   /** Notes that a series has lost its last ref. */
-  released(bytes: number): void {
+  noteReleased(bytes: number): void {
     this.#releasedBytes += bytes
   }
 
-  /** Decides whether a job may take more of the reserve. */
+  /** Decides whether a job may take more of the reserve, and records the outcome in the job's growth. */
   admits(job: string | null, bytes: number): boolean {
-    const before = this.#growth.get(job) ?? { bytes: 0, wasRefused: false }
+    const growth = this.#growth.get(job) ?? { bytes: 0, wasRefused: false }
     // Growth is the sum of highest possible costs, about twice the real ones, so a job gets about half of what was left
-    const isAdmitted = before.bytes + bytes <= 2 * this.freeBytes
-    if (isAdmitted) this.#growth.set(job, { ...before, bytes: before.bytes + bytes })
-    else if (!before.wasRefused && before.bytes > 0) this.#growth.set(job, { ...before, wasRefused: true })
+    const isAdmitted = growth.bytes + bytes <= 2 * this.freeBytes
+    if (isAdmitted) this.#growth.set(job, { ...growth, bytes: growth.bytes + bytes })
+    else if (!growth.wasRefused && growth.bytes > 0) this.#growth.set(job, { ...growth, wasRefused: true })
     return isAdmitted
   }
 
@@ -161,7 +167,10 @@ export class MemoryAccount {
     this.#unsureBytes += bytesAtMost
   }
 
-  /** Notes that about `bytes` no longer count, which makes the upper bound less exact. The default means "unknown". */
+  /**
+   * Notes that about `bytes` no longer count; by default, an unknown amount. The upper bound stays as it is until the
+   * memory is counted again, so it only becomes less exact.
+   */
   remove(bytes = Infinity): void {
     this.#unsureBytes += bytes
   }
@@ -180,14 +189,14 @@ export class MemoryAccount {
   /**
    * Runs `advance`, after which the series of the oldest window no longer count. Their memory stays taken until the
    * next `age`.
-   * @param isAfterOutage whether the shard has had no samples since that window. Its series are then about to return,
-   * and must not count twice.
+   * @param isAfterOutage whether the shard has had no samples since that window. The same series are then about to be
+   * added again, so they must not also count as leaving.
    */
   passWindow(advance: () => void, isAfterOutage: boolean): void {
-    const before = isAfterOutage ? 0 : this.#usage.keptBytes()
+    const bytesBefore = isAfterOutage ? 0 : this.#usage.keptBytes()
     advance()
     this.#recount()
-    this.#leavingBytes = Math.max(0, before - this.#bytes)
+    this.#leavingBytes = Math.max(0, bytesBefore - this.#bytes)
     this.#releasedBytes = Infinity
   }
 

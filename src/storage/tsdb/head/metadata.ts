@@ -1,23 +1,35 @@
 // Lists the label names, label values and series of a head.
 //
 // A pair is the id of a label name with a value, and its posting list has the series with that label.
-// `knownSelections(head).find(matchers, true)` returns the matching series, cached and in any order.
 import type { CompiledMatcher } from '../../../core/model/matching.ts'
 import type { JsonBytes } from '../../../core/model/json-bytes.ts'
+import { noLink } from './chunk-table.ts'
 import type { Head } from './head.ts'
 import { knownLabelsMax } from './known-labels.ts'
 import { knownSelections } from './known-selections.ts'
-import { selectSeries } from './select.ts'
+import { allShards, selectSeries } from './select.ts'
+
+const noSeries = new Uint32Array(0)
+const openBracket = 0x5b
+const comma = 0x2c
+const closeBracket = 0x5d
+
+/** The series that pass the matchers, from the cache if possible, and in any order. */
+function matchingSeries(head: Head, matchers: readonly CompiledMatcher[]): Uint32Array {
+  const inAnyOrder = true
+  return knownSelections(head).find(matchers, inAnyOrder).series
+}
 
 /** True if the series has a chunk that overlaps [startMs, endMs]. */
 export function overlaps(head: Head, series: number, startMs: number, endMs: number): boolean {
-  // Looks at the open histogram chunk, the open float chunk (`xor`), the full chunks, and the late samples
+  // The open chunk, which still takes samples, has either histograms or floats (`xor`)
   const open = head.openHistogram(series)
   if (open !== undefined && open.maxTime >= startMs && open.minTime <= endMs) return true
-  if (head.xor.counts[series]! > 0 && head.xor.times[series]! >= startMs && head.firstTimes[series]! <= endMs)
-    return true
-  // Full chunks form a list, newest first. A link is an entry of the chunk store + 1, and 0 is the end.
-  for (let link = head.newestChunk[series]!; link !== 0; link = head.chunks.previous[link - 1]!) {
+  const hasOpenFloats = head.xor.counts[series]! > 0
+  if (hasOpenFloats && head.xor.times[series]! >= startMs && head.firstTimes[series]! <= endMs) return true
+
+  // Full chunks form a linked list, newest first. A link is an entry of the chunk store + 1
+  for (let link = head.newestChunk[series]!; link !== noLink; link = head.chunks.previous[link - 1]!) {
     if (head.chunks.maxTime(link - 1) < startMs) break
     if (head.chunks.minTimes[link - 1]! <= endMs) return true
   }
@@ -33,23 +45,25 @@ export function seriesInRange(
   startMs: number,
   endMs: number,
 ): Uint32Array {
-  if (head.minTime > endMs || head.maxTime < startMs) return none
-  const { series } = knownSelections(head).find(selectors[0] ?? [], true)
-  const one = new Uint32Array(series.length)
-  let n = 0
-  for (let i = 0; i < one.length; i++) if (overlaps(head, series[i]!, startMs, endMs)) one[n++] = series[i]!
-  const first = one.subarray(0, n)
-  if (selectors.length < 2) return first
-  const picked = new Set(first)
+  if (head.minTime > endMs || head.maxTime < startMs) return noSeries
+
+  const series = matchingSeries(head, selectors[0] ?? [])
+  const overlapping = new Uint32Array(series.length)
+  let count = 0
+  for (let i = 0; i < series.length; i++) {
+    if (overlaps(head, series[i]!, startMs, endMs)) overlapping[count++] = series[i]!
+  }
+  const ofFirstSelector = overlapping.subarray(0, count)
+  if (selectors.length < 2) return ofFirstSelector
+
+  const picked = new Set(ofFirstSelector)
   for (const matchers of selectors.slice(1)) {
-    for (const series of selectSeries(head, matchers, null)) {
+    for (const series of selectSeries(head, matchers, allShards)) {
       if (!picked.has(series) && overlaps(head, series, startMs, endMs)) picked.add(series)
     }
   }
   return Uint32Array.from(picked).sort()
 }
-
-const none = new Uint32Array(0)
 
 export function labelNames(
   head: Head,
@@ -64,20 +78,21 @@ export function labelNames(
       if (head.pairs.pairsOf(name).some((pair) => head.postings.count(pair) > 0)) names.add(name)
     return names
   }
+
   const { pairs, labelLists } = head
   const isFound = new Uint8Array(pairs.nameCount)
   for (const matchers of selectors) {
-    const { series } = knownSelections(head).find(matchers, true)
+    const series = matchingSeries(head, matchers)
     for (let i = 0; i < series.length; i++) {
       // A series' list has its length, followed by the ids of its label pairs
       const page = labelLists.page(series[i]!)
       const start = labelLists.start(series[i]!)
-      for (let at = start + 1; at <= start + page[start]!; at++) {
-        const nameId = pairs.nameId(page[at]!)
+      for (let entry = start + 1; entry <= start + page[start]!; entry++) {
+        const nameId = pairs.nameId(page[entry]!)
         if (isFound[nameId] === 1) continue
         if (!overlaps(head, series[i]!, startMs, endMs)) break
         isFound[nameId] = 1
-        names.add(pairs.name(page[at]!))
+        names.add(pairs.name(page[entry]!))
       }
     }
   }
@@ -115,14 +130,16 @@ function pairsInRange(
   endMs: number,
 ): number[] {
   const { pairs, postings } = head
-  const { series } = knownSelections(head).find(matchers, true)
-  const ofName = pairs.pairsOf(name)
+  const series = matchingSeries(head, matchers)
+  const pairsWithName = pairs.pairsOf(name)
 
   // With many series, it is faster to look for one of them in the posting list of each value
-  if (series.length * entriesPerSeries > head.live && series.length > ofName.length * 2) {
+  const selectsMuchOfHead = series.length * entriesPerSeries > head.live
+  const hasFewValues = series.length > pairsWithName.length * 2
+  if (selectsMuchOfHead && hasFewValues) {
     const isSelected = new Uint8Array(head.count)
     for (let i = 0; i < series.length; i++) isSelected[series[i]!] = 1
-    return ofName.filter((pair) => {
+    return pairsWithName.filter((pair) => {
       const list = postings.list(pair)
       for (let i = 0; i < list.length; i++)
         if (isSelected[list[i]!] === 1 && overlaps(head, list[i]!, startMs, endMs)) return true
@@ -134,7 +151,8 @@ function pairsInRange(
   const found = new Set<number>()
   for (let i = 0; i < series.length; i++) {
     const pair = head.pairWithName(series[i]!, nameId)
-    if (pair !== -1 && !found.has(pair) && overlaps(head, series[i]!, startMs, endMs)) found.add(pair)
+    const hasLabel = pair !== -1
+    if (hasLabel && !found.has(pair) && overlaps(head, series[i]!, startMs, endMs)) found.add(pair)
   }
   return [...found]
 }
@@ -148,14 +166,13 @@ export function writeSeriesJson(
 ): boolean {
   const found = seriesInRange(head, selectors, startMs, endMs)
   const shown = limit > 0 ? Math.min(limit, found.length) : found.length
-  // 91, 44 and 93 are the characters [ , and ]
-  into.byte(91)
+  into.byte(openBracket)
   for (let i = 0; i < shown; i++) {
-    if (i > 0) into.byte(44)
+    if (i > 0) into.byte(comma)
     // Label sets come from a cache, unless there are more than it holds
     if (found.length <= knownLabelsMax) into.labels(head.knownLabels.of(found[i]!))
     else head.writeLabelsJson(found[i]!, into)
   }
-  into.byte(93)
+  into.byte(closeBracket)
   return shown < found.length
 }

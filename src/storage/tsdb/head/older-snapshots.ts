@@ -11,6 +11,7 @@ import { PromhiveError } from '../../../core/base/errors.ts'
 import { HistogramSlot, slotBytesFor } from './histogram-slot.ts'
 import type { LimiterState } from './series-limiter.ts'
 import {
+  checksumBytes,
   sectionsOf,
   snapshotHeadBytes,
   uint16s,
@@ -25,8 +26,12 @@ export type AnyMeta = Omit<SnapshotMeta, AddedLater> & Partial<Pick<SnapshotMeta
 
 /** From this version on, the header has the numbers of series and chunks. */
 export const versionWithSizes = 2
-/** The indexes of some sections. */
-const at = { hashes: 2, counts: 4, positions: 5, open: 10, chunkTimes: 12 }
+const version1HeadBytes = 8
+/** Version 1 does not pad the end of a section. */
+const version1SectionAlignBytes = 1
+const openChunkAlignBytes = 4
+/** The positions of some sections in the list of all. */
+const sectionIndex = { hashes: 2, counts: 4, positions: 5, open: 10, chunkTimes: 12 }
 
 export function checksumOf(bytes: Uint8Array, version: number): number {
   return version === 1 ? crc32c(bytes) : crc32(bytes)
@@ -34,21 +39,30 @@ export function checksumOf(bytes: Uint8Array, version: number): number {
 
 /** The sections of version 1 or 2. Throws PromhiveError. */
 export function olderSections(bytes: Uint8Array, version: number): Uint8Array[] {
-  if (version !== 1) return sectionsOf(new ByteReader(bytes, snapshotHeadBytes, bytes.length - 4))
-  const [meta, ...sections] = sectionsOf(new ByteReader(bytes, 8, bytes.length - 4), 1)
-  const open = sections[at.open]
-  if (open !== undefined)
-    sections[at.open] = withGaps(open, uint16s(sections[at.counts]!), uint32s(sections[at.positions]!))
+  const end = bytes.length - checksumBytes
+  if (version !== 1) return sectionsOf(new ByteReader(bytes, snapshotHeadBytes, end))
+
+  const [meta, ...sections] = sectionsOf(new ByteReader(bytes, version1HeadBytes, end), version1SectionAlignBytes)
+  const open = sections[sectionIndex.open]
+  if (open !== undefined) {
+    const counts = uint16s(sections[sectionIndex.counts]!)
+    const positions = uint32s(sections[sectionIndex.positions]!)
+    sections[sectionIndex.open] = withPadding(open, counts, positions)
+  }
   return meta === undefined ? [] : [...sections, meta]
 }
 
 /** Pads each open chunk of version 1 to a multiple of 4 bytes. `positions` are the chunks' lengths in bits. */
-function withGaps(open: Uint8Array, counts: Uint16Array, positions: Uint32Array): Uint8Array {
-  const out = new ByteWriter(open.length + 4 * counts.length)
+function withPadding(open: Uint8Array, counts: Uint16Array, positions: Uint32Array): Uint8Array {
+  const out = new ByteWriter(open.length + openChunkAlignBytes * counts.length)
   let from = 0
   positions.forEach((position, i) => {
-    if (counts[i] !== 0) out.raw(open.subarray(from, (from += xorBytes(position))))
-    out.align(4)
+    if (counts[i] !== 0) {
+      const to = from + xorBytes(position)
+      out.raw(open.subarray(from, to))
+      from = to
+    }
+    out.align(openChunkAlignBytes)
   })
   if (from !== open.length)
     throw new PromhiveError('STORAGE_CORRUPT', 'cannot restore a snapshot: its parts do not fit (open chunks)')
@@ -60,32 +74,42 @@ function withGaps(open: Uint8Array, counts: Uint16Array, positions: Uint32Array)
  * yet.
  */
 export function withNewerParts(meta: AnyMeta, sections: Uint8Array[]): SnapshotParts {
-  // A series' hash takes 4 bytes, and a chunk's time 8
-  const series = (sections[at.hashes]?.length ?? 0) >> 2
-  // Without newer fields, the log begins at offset 1, numbers of samples are unknown (0), and any open chunk may have
-  // staleness markers (`marked`)
-  const all = (): number[] => Array.from({ length: series }, (_, i) => i)
+  const seriesCount = countEntries(sections[sectionIndex.hashes], Uint32Array.BYTES_PER_ELEMENT)
+  const chunkCount = countEntries(sections[sectionIndex.chunkTimes], Float64Array.BYTES_PER_ELEMENT)
+  const allSeries = (): number[] => Array.from({ length: seriesCount }, (_, i) => i)
+  // Each series' number within the shard replaces a missing creation time
+  const madeUpCreationTimes = (): Uint8Array => new Uint8Array(Float64Array.from(allSeries()).buffer)
+  const hasCreationTimes = meta.dated === true
+
   return {
     meta: {
+      // The offset at which the log begins
       log: 1,
       arrivals: { from: meta.applied, offsets: [], oldestMs: [] },
       ...meta,
       dated: true,
-      samples: meta.samples ?? new Uint16Array((sections[at.chunkTimes]?.length ?? 0) >> 3),
-      marked: meta.marked ?? all(),
-      ...(meta.histograms.length > 0 && { slotBytes: meta.slotBytes ?? slotBytesOf(meta, series) }),
+      // Zeros say that the chunks' numbers of samples are unknown
+      samples: meta.samples ?? new Uint16Array(chunkCount),
+      // Any open chunk may have staleness markers
+      marked: meta.marked ?? allSeries(),
+      ...(meta.histograms.length > 0 && { slotBytes: meta.slotBytes ?? calculateSlotBytes(meta, seriesCount) }),
       ...(meta.limiter !== undefined && { limiter: withRetirement(meta.limiter) }),
     },
-    // The order within the shard replaces missing creation times
-    sections: meta.dated === true ? sections : [...sections, new Uint8Array(Float64Array.from(all()).buffer)],
+    sections: hasCreationTimes ? sections : [...sections, madeUpCreationTimes()],
   }
 }
 
+function countEntries(section: Uint8Array | undefined, entryBytes: number): number {
+  return Math.floor((section?.length ?? 0) / entryBytes)
+}
+
 /** The memory of each series' open histogram chunk, which follows from its newest sample. */
-function slotBytesOf({ histograms }: AnyMeta, count: number): Uint32Array {
+function calculateSlotBytes({ histograms }: AnyMeta, count: number): Uint32Array {
   const column = new Uint32Array(count)
-  for (const { series, isFloat, bytes } of histograms)
-    column[series] = slotBytesFor(HistogramSlot.of(isFloat, bytes).load().last())
+  for (const { series, isFloat, bytes } of histograms) {
+    const chunk = HistogramSlot.of(isFloat, bytes).load()
+    column[series] = slotBytesFor(chunk.last())
+  }
   return column
 }
 

@@ -3,6 +3,9 @@
 //
 // An open chunk is the one that still takes samples. In `xor`, by series: `counts` has the number of its samples,
 // `positions` its length in bits, and `deltas` the time between its two newest samples.
+//
+// A sample is steady if it repeats the previous value after the same interval. `append` takes any sample. `appendRun`
+// and `appendAcross` are fast paths for the usual ones, which ../chunks/xor-run.ts defines.
 import { assert } from '../../../core/base/assert.ts'
 import { lengthen } from '../../../core/base/grow-column.ts'
 import { highAt } from '../../../core/model/staleness.ts'
@@ -16,6 +19,8 @@ import { DecodedChunks } from './decoded-chunks.ts'
 /** Bits of a sample that repeats the previous delta and value, and of a second sample that repeats the value. */
 const steadySampleBits = 2
 const secondSampleBits = 49
+const smallestSizeClass = 0
+const decodedChunksMax = 1 << 12
 
 /** Floats in columns, whose series are named by refs: the numbers that their writer has given them. */
 export type RefSamples = Readonly<{ refs: Uint32Array; times: Float64Array; bits: Uint32Array; length: number }>
@@ -30,7 +35,7 @@ export class OpenFloats {
   #addresses: Uint32Array
   /** By series: the size class of its range. Class 0 is the smallest, and each next one is twice as large. */
   #classes: Uint8Array
-  readonly #decoded = new DecodedChunks(1 << 12)
+  readonly #decoded = new DecodedChunks(decodedChunksMax)
 
   constructor(capacity: number) {
     this.xor = new XorStates(capacity)
@@ -55,23 +60,24 @@ export class OpenFloats {
   /** Appends the float at `index` of the columns. The chunk must not be full. Starts a chunk if the series has none. */
   append(series: number, times: Float64Array, bits: Uint32Array, index: number): void {
     const { xor } = this
-    const n = xor.counts[series]!
-    if (n === 0) {
-      this.#addresses[series] = this.arena.allocate(0)
-      this.#classes[series] = 0
+    const count = xor.counts[series]!
+    if (count === 0) {
+      this.#addresses[series] = this.arena.allocate(smallestSizeClass)
+      this.#classes[series] = smallestSizeClass
       xor.clear(series)
       this.#decoded.forget(series)
     } else {
-      // A sample of a steady series needs two bits. So the chunk must not grow to make room for a sample of the largest
-      // size. All three conditions are evaluated from the second sample on: if one were first reached at the third
-      // sample, V8 would discard its optimized code.
-      const sameHigh = xor.values[series * 2] === highAt(bits, index)
-      const sameLow = xor.values[series * 2 + 1] === bits[index * 2]
-      const sameStep = times[index]! - xor.times[series]! === xor.deltas[series]
-      const steady = sameHigh && sameLow && (n === 1 || sameStep)
-      const need = steady ? (n === 1 ? secondSampleBits : steadySampleBits) : xorSampleBytesMax * 8
+      // A steady sample needs two bits, so its range is not enlarged to make room for a sample of the largest size.
+      // All three conditions are evaluated from the second sample on: if one were first reached at the third sample, V8
+      // would discard its optimized code.
+      const isSameHigh = xor.values[series * 2] === highAt(bits, index)
+      const isSameLow = xor.values[series * 2 + 1] === bits[index * 2]
+      const isSameStep = times[index]! - xor.times[series]! === xor.deltas[series]
+      const isSteady = isSameHigh && isSameLow && (count === 1 || isSameStep)
+      const bitsIfSteady = count === 1 ? secondSampleBits : steadySampleBits
+      const neededBits = isSteady ? bitsIfSteady : xorSampleBytesMax * 8
       const sizeClass = this.#classes[series]!
-      if (xor.positions[series]! + need > classBytes(sizeClass) * 8) this.#enlarge(series, sizeClass)
+      if (xor.positions[series]! + neededBits > classBytes(sizeClass) * 8) this.#enlarge(series, sizeClass)
     }
     const address = this.#addresses[series]!
     appendXor(xor, series, this.arena.page(address), this.arena.offset(address), times, bits, index)
@@ -109,10 +115,10 @@ export class OpenFloats {
 
   /**
    * Appends samples from `from` on as long as they are usual and have the time of the first, as those of a scrape do.
-   * @param seriesOf by ref: the series + 1, or 0.
+   * @param seriesByRef has the number of a series + 1, or 0 for a ref without a series.
    * @returns the index of the first sample that was not appended.
    */
-  appendAcross(seriesOf: Uint32Array, samples: RefSamples, from: number, bounds: ChunkBounds): number {
+  appendAcross(seriesByRef: Uint32Array, samples: RefSamples, from: number, bounds: ChunkBounds): number {
     const { refs, times, bits, length } = samples
     const { counts, positions, times: lastTimes, deltas, values } = this.xor
     const { firstTimes, samplesMax, windowStartMs } = bounds
@@ -122,18 +128,23 @@ export class OpenFloats {
     const time = times[from]!
     let i = from
     for (; i < length && times[i] === time; i++) {
-      const series = (seriesOf[refs[i]!] ?? 0) - 1
+      const series = (seriesByRef[refs[i]!] ?? 0) - 1
       if (series < 0) break
       const count = counts[series]!
       if (count < 2 || count >= samplesMax || firstTimes[series]! < windowStartMs) break
+
       const position = positions[series]! + steadySampleBits
-      const isSame = values[series * 2] === bits[i * 2 + 1] && values[series * 2 + 1] === bits[i * 2]
-      if (!isSame || time - lastTimes[series]! !== deltas[series] || position > classBytes(classes[series]!) * 8) {
-        if (this.appendRun(series, times, bits, i, i + 1, chunkTimeMax) === i) break
+      // `values` has the upper half of a float first, and `bits` the lower
+      const isSameValue = values[series * 2] === bits[i * 2 + 1] && values[series * 2 + 1] === bits[i * 2]
+      const isSteady = isSameValue && time - lastTimes[series]! === deltas[series]
+      if (!isSteady || position > classBytes(classes[series]!) * 8) {
+        const next = this.appendRun(series, times, bits, i, i + 1, chunkTimeMax)
+        if (next === i) break
         continue
       }
-      // Most series have the same value in every scrape.
-      // Such a sample is encoded as zero bits, and the unused bits of a range are zero, so only the count is written
+
+      // Most samples of a scrape are steady. Their two bits are 00, and the unused bits of a range are zero already. So
+      // only the count of samples, in the chunk's first two bytes, is written
       const page = arena.page(addresses[series]!)
       const base = arena.offset(addresses[series]!)
       page[base] = (count + 1) >>> 8
@@ -147,14 +158,13 @@ export class OpenFloats {
 
   #enlarge(series: number, sizeClass: number): void {
     assert(classBytes(sizeClass) < arenaBytesMax, `an open chunk needs more than ${arenaBytesMax} bytes`)
-    const from = this.#addresses[series]!
-    const to = this.arena.allocate(sizeClass + 1)
-    const start = this.arena.offset(from)
-    this.arena
-      .page(to)
-      .set(this.arena.page(from).subarray(start, start + this.xor.byteLength(series)), this.arena.offset(to))
-    this.arena.release(from, sizeClass)
-    this.#addresses[series] = to
+    const oldAddress = this.#addresses[series]!
+    const newAddress = this.arena.allocate(sizeClass + 1)
+    const start = this.arena.offset(oldAddress)
+    const chunk = this.arena.page(oldAddress).subarray(start, start + this.xor.byteLength(series))
+    this.arena.page(newAddress).set(chunk, this.arena.offset(newAddress))
+    this.arena.release(oldAddress, sizeClass)
+    this.#addresses[series] = newAddress
     this.#classes[series] = sizeClass + 1
   }
 
@@ -173,9 +183,10 @@ export class OpenFloats {
     const offset = arena.offset(address)
     const length = this.xor.byteLength(series)
     // The decoder reads a little beyond a chunk, so one at the end of its page is decoded from a copy
-    if (offset + length + lookAheadBytes > page.length) decodeXor(this.bytes(series), startMs, endMs, into)
-    else if (!this.#decoded.find(series, this.xor.counts[series]!, startMs, endMs, into))
-      this.#decoded.read(series, page, arena.view(address), offset, length, startMs, endMs, into)
+    if (offset + length + lookAheadBytes > page.length) return decodeXor(this.bytes(series), startMs, endMs, into)
+
+    const wasCached = this.#decoded.find(series, this.xor.counts[series]!, startMs, endMs, into)
+    if (!wasCached) this.#decoded.read(series, page, arena.view(address), offset, length, startMs, endMs, into)
   }
 
   /** To be called now and then: frees what is kept for queries if there are none. */
@@ -202,13 +213,13 @@ export class OpenFloats {
     for (let series = first, from = 0; series < end; series++) {
       if (xor.counts[series] === 0) continue
       const bytes = xor.byteLength(series)
-      let sizeClass = 0
+      let sizeClass = smallestSizeClass
       while (classBytes(sizeClass) < bytes) sizeClass++
       const address = arena.allocate(sizeClass)
       const page = arena.words(address)
-      const last = from + ((bytes + 3) >>> 2)
-      // a view for each of a million chunks would cost more
-      for (let at = arena.offset(address) >>> 2; from < last; at++) page[at] = words[from++]!
+      const wordsEnd = from + ((bytes + 3) >>> 2)
+      // Copies word by word, because making a view for each of a million chunks would take longer
+      for (let word = arena.offset(address) >>> 2; from < wordsEnd; word++) page[word] = words[from++]!
       this.#addresses[series] = address
       this.#classes[series] = sizeClass
     }

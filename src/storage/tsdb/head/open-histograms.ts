@@ -16,11 +16,16 @@ export type OpenHistogramsDependencies = Readonly<{
   onClosed: (series: number, chunk: HistogramSlot) => void
 }>
 
+/** What `slotBytesFor` gives for a staleness marker. */
+const staleMarkerSlotBytes = 0
+const noPreviousChunk = null
+
 export class OpenHistograms {
   readonly #deps: OpenHistogramsDependencies
   readonly #slots = new Map<number, HistogramSlot>()
   /**
-   * By series: `slotBytesFor` its newest histogram. It outlasts the slot, which replicas close at different moments.
+   * By series: the slot size for its newest histogram. It stays when the chunk is closed, because replicas close chunks
+   * at different moments, but must charge a series the same memory.
    */
   #slotBytes = new Uint32Array(0)
   /** The memory of all slots. */
@@ -47,35 +52,44 @@ export class OpenHistograms {
     this.#setSlotBytes(series, slotBytes)
     let slot = this.#slots.get(series)
     if (slot === undefined) {
-      this.#slots.set(series, (slot = new HistogramSlot()))
-      slot.store(OpenHistogramChunk.start(time, histogram, null), slotBytes, 'may exceed')
+      slot = new HistogramSlot()
+      this.#slots.set(series, slot)
+      slot.store(OpenHistogramChunk.start(time, histogram, noPreviousChunk), slotBytes, 'may exceed')
     } else {
       if (this.beforeChange.size > 0) for (const notify of this.beforeChange) notify(series, slot)
       this.byteLength -= slot.byteLength
-      const next = this.#extend(slot, time, histogram, slotBytes)
+      const next = this.#appendOrStartNext(slot, time, histogram, slotBytes)
       if (next !== null) {
         this.#deps.onClosed(series, slot)
         slot.store(next, slotBytes, 'may exceed')
       }
     }
     this.byteLength += slot.byteLength
-    if (slotBytes === 0) this.close(series)
+    if (slotBytes === staleMarkerSlotBytes) this.close(series)
   }
 
   /** Adds the sample to the slot's chunk and returns null, or returns the next chunk, which begins with the sample. */
-  #extend(slot: HistogramSlot, time: number, histogram: Histogram, slotBytes: number): OpenHistogramChunk | null {
+  #appendOrStartNext(
+    slot: HistogramSlot,
+    time: number,
+    histogram: Histogram,
+    slotBytes: number,
+  ): OpenHistogramChunk | null {
     const { samplesPerChunk, windowMs } = this.#deps
     const leavesWindow = Math.floor(slot.minTime / windowMs) !== Math.floor(time / windowMs)
     if (leavesWindow || slot.isFull(samplesPerChunk) || slot.isFloat !== isFloatChunk(histogram))
       return OpenHistogramChunk.start(time, histogram, slot.load())
     if (slot.appendInPlace(time, histogram)) return null
+
     const open = slot.load()
+    // Returns a new chunk if this one cannot take the sample, for example after a counter reset
     const next = open.append(time, histogram)
     if (next !== open) return next
-    // A chunk that outgrows its slot is not stored: the slot still has it without this sample, which begins the next
-    return slot.store(open, slotBytes, slotBytes === 0 ? 'may exceed' : 'must fit')
-      ? null
-      : OpenHistogramChunk.start(time, histogram, slot.load())
+
+    const isStored = slot.store(open, slotBytes, slotBytes === staleMarkerSlotBytes ? 'may exceed' : 'must fit')
+    if (isStored) return null
+    // The chunk has outgrown its slot. The slot still has the chunk without this sample, which begins the next one
+    return OpenHistogramChunk.start(time, histogram, slot.load())
   }
 
   /** Passes the series' open chunk, if it has one, to `onClosed`. */

@@ -7,32 +7,40 @@
 // If two samples have the same time, the first one to arrive wins, no matter when chunks are closed.
 // Cutting a block freezes the chunks, and drops them once the block is written. Source: prometheus tsdb/ooo_head.go.
 //
-// A link to a chunk is its entry in the chunk store + 1; `previous` has the link to the next older one, and 0 ends a
-// list. A list of open samples is 0 if it is empty.
+// A link to a chunk is its entry in the chunk store + 1, and `previous` has the link to the next older one. A variable
+// named `newest` is the link to the newest chunk of a list.
 import type { Histogram } from '../../../core/model/histogram.ts'
 import { forgetResets } from '../../../core/model/histogram-reset.ts'
 import { SampleColumns } from '../../../core/model/samples.ts'
 import { decodeChunk } from '../chunks/decode.ts'
 import { copySample, encodeChunks } from '../chunks/encode.ts'
 import { chunkSpanMsMax, type ChunkStore } from './chunk-store.ts'
-import { LateLists, type LateValue } from './late-lists.ts'
+import { noLink } from './chunk-table.ts'
+import { LateLists, noEntry, type LateValue } from './late-lists.ts'
 
 /** How many late samples Prometheus keeps open for a series. */
 const outOfOrderSamplesMax = 32
 
 /** Memory in bytes, with the room that columns keep for growth. */
-const lateCost = { series: 110, sample: 25, chunk: 30, histogram: 700 } as const
+const lateCost = { series: 110, sample: 25, chunk: 30, histogram: 700, bucket: 8 } as const
 
 function sampleBytes(histogram: Histogram | null): number {
-  return histogram === null
-    ? lateCost.sample
-    : lateCost.histogram + 8 * (histogram.positiveBuckets.length + histogram.negativeBuckets.length)
+  if (histogram === null) return lateCost.sample
+  const buckets = histogram.positiveBuckets.length + histogram.negativeBuckets.length
+  return lateCost.histogram + lateCost.bucket * buckets
 }
 
-/** `open`: its list of open samples. `newest`: its newest chunk (entry + 1). */
-type Late = { readonly shard: number; open: number; openLength: number; newest: number; bytes: number }
+type LateSeries = {
+  readonly shard: number
+  /** Its list in `LateLists`, with the samples that are not in a chunk yet. */
+  open: number
+  openLength: number
+  newest: number
+  /** Its estimated memory. */
+  bytes: number
+}
 
-/** Chunks that are being cut into blocks: for each series, the newest of them (entry + 1). */
+/** Chunks that are being cut into blocks: for each series, the link to the newest of them. */
 export type FrozenChunks = ReadonlyMap<number, number>
 
 /** The late samples of a series in a snapshot. */
@@ -46,7 +54,7 @@ export type LateState = Readonly<{
 
 export class OutOfOrder {
   readonly #chunks: ChunkStore
-  readonly #series = new Map<number, Late>()
+  readonly #series = new Map<number, LateSeries>()
   readonly #lists = new LateLists()
   /** By shard: the estimated memory of its late samples. */
   readonly #bytes: number[] = []
@@ -54,7 +62,7 @@ export class OutOfOrder {
   readonly #newChunks: number[] = []
   readonly #scratch = new SampleColumns()
   readonly #sorted = new SampleColumns()
-  readonly #before = new SampleColumns()
+  readonly #inOrder = new SampleColumns()
 
   constructor(chunks: ChunkStore) {
     this.#chunks = chunks
@@ -70,27 +78,27 @@ export class OutOfOrder {
   }
 
   /** Returns false if an open sample has the same time; the new sample is then dropped. */
-  insert(shard: number, series: number, time: number, given: LateValue): boolean {
-    const late = this.#series.get(series) ?? this.#add(shard, series, 0)
+  insert(shard: number, series: number, time: number, value: LateValue): boolean {
+    const late = this.#series.get(series) ?? this.#addSeries(shard, series, noLink)
     if (this.#lists.has(late.open, time, time)) return false
-    if (late.openLength >= outOfOrderSamplesMax) this.#close(late)
-    late.open = this.#lists.insert(late.open, time, given)
+    if (late.openLength >= outOfOrderSamplesMax) this.#encodeOpenSamples(late)
+    late.open = this.#lists.insert(late.open, time, value)
     late.openLength++
-    this.#charge(late, sampleBytes(given.histogram))
+    this.#addBytes(late, sampleBytes(value.histogram))
     return true
   }
 
-  #add(shard: number, series: number, newest: number): Late {
-    const late = { shard, open: 0, openLength: 0, newest, bytes: 0 }
+  #addSeries(shard: number, series: number, newest: number): LateSeries {
+    const late = { shard, open: noEntry, openLength: 0, newest, bytes: 0 }
     this.#series.set(series, late)
-    this.#charge(late, lateCost.series + this.#chunkBytes(newest))
+    this.#addBytes(late, lateCost.series + this.#chunkBytes(newest))
     return late
   }
 
-  #remove(series: number, late: Late): void {
-    this.#release(late.newest)
-    if (late.open !== 0) this.#lists.release(late.open)
-    this.#charge(late, -late.bytes)
+  #removeSeries(series: number, late: LateSeries): void {
+    this.#releaseChunks(late.newest)
+    if (late.open !== noEntry) this.#lists.release(late.open)
+    this.#addBytes(late, -late.bytes)
     this.#series.delete(series)
   }
 
@@ -106,30 +114,30 @@ export class OutOfOrder {
     return this.#newChunks[shard] ?? 0
   }
 
-  #charge(late: Late, bytes: number): void {
+  #addBytes(late: LateSeries, bytes: number): void {
     late.bytes += bytes
     this.#bytes[late.shard] = this.bytesOf(late.shard) + bytes
   }
 
   #chunkBytes(newest: number): number {
     let bytes = 0
-    for (let link = newest; link !== 0; link = this.#chunks.previous[link - 1]!) bytes += lateCost.chunk
+    for (let link = newest; link !== noLink; link = this.#chunks.previous[link - 1]!) bytes += lateCost.chunk
     return bytes
   }
 
   /**
-   * Takes over a list of in-order chunks. They go behind the series' late chunks, because in-order samples count first.
-   * @param newest entry + 1; 0: none.
+   * Takes over a list of in-order chunks. They become the oldest of the series' list, because an in-order sample wins
+   * over a late one of the same time.
    */
   adopt(shard: number, series: number, newest: number): void {
-    if (newest === 0) return
-    const late = this.#series.get(series) ?? this.#add(shard, series, 0)
-    this.#charge(late, this.#chunkBytes(newest))
-    if (late.newest === 0) late.newest = newest
+    if (newest === noLink) return
+    const late = this.#series.get(series) ?? this.#addSeries(shard, series, noLink)
+    this.#addBytes(late, this.#chunkBytes(newest))
+    if (late.newest === noLink) late.newest = newest
     else {
       const { previous } = this.#chunks
       let oldest = late.newest
-      while (previous[oldest - 1] !== 0) oldest = previous[oldest - 1]!
+      while (previous[oldest - 1] !== noLink) oldest = previous[oldest - 1]!
       previous[oldest - 1] = newest
     }
   }
@@ -138,8 +146,10 @@ export class OutOfOrder {
   overlaps(series: number, startMs: number, endMs: number): boolean {
     const late = this.#series.get(series)
     if (late === undefined) return false
-    if (this.#lists.has(late.open, startMs, Infinity) && this.#lists.has(late.open, -Infinity, endMs)) return true
-    for (let link = late.newest; link !== 0; link = this.#chunks.previous[link - 1]!) {
+    // Like a chunk, the open samples count for all the time from their first to their last
+    const overlapsOpen = this.#lists.has(late.open, startMs, Infinity) && this.#lists.has(late.open, -Infinity, endMs)
+    if (overlapsOpen) return true
+    for (let link = late.newest; link !== noLink; link = this.#chunks.previous[link - 1]!) {
       if (this.#chunks.minTimes[link - 1]! <= endMs && this.#chunks.maxTime(link - 1) >= startMs) return true
     }
     return false
@@ -157,22 +167,26 @@ export class OutOfOrder {
   ): void {
     const late = this.#series.get(series)
     if (late === undefined) return
-    const more = this.#read(late.newest, late.open, range)
-    if (more.length === 0) return
-    const before = this.#before
-    before.clear()
-    for (let i = from; i < into.length; i++) copySample(into, i, before)
+    const lateSamples = this.#readSorted(late.newest, late.open, range)
+    if (lateSamples.length === 0) return
+
+    // Moves the in-order samples aside, and merges both lists back into `into`
+    const inOrder = this.#inOrder
+    inOrder.clear()
+    for (let i = from; i < into.length; i++) copySample(into, i, inOrder)
     into.length = from
     if (into.histograms !== null) into.histograms.length = from
+
     let i = 0
     let j = 0
-    while (i < before.length || j < more.length) {
-      const a = i < before.length ? before.times[i]! : Infinity
-      const b = j < more.length ? more.times[j]! : Infinity
-      if (a <= b) {
-        copySample(before, i++, into)
-        if (a === b) j++
-      } else copySample(more, j++, into)
+    while (i < inOrder.length || j < lateSamples.length) {
+      const inOrderMs = i < inOrder.length ? inOrder.times[i]! : Infinity
+      const lateMs = j < lateSamples.length ? lateSamples.times[j]! : Infinity
+      if (inOrderMs <= lateMs) {
+        copySample(inOrder, i++, into)
+        // The in-order sample wins over a late one of the same time
+        if (inOrderMs === lateMs) j++
+      } else copySample(lateSamples, j++, into)
     }
     forgetResets(into, from)
   }
@@ -181,7 +195,7 @@ export class OutOfOrder {
    * Frozen late samples of a series in the closed range, sorted and without duplicate times. Valid until the next call.
    */
   frozen(newest: number, range: Readonly<{ startMs: number; endMs: number }>): SampleColumns {
-    return this.#read(newest, 0, range)
+    return this.#readSorted(newest, noEntry, range)
   }
 
   /** Encodes the open samples, and returns all chunks of a shard for a block. */
@@ -189,8 +203,8 @@ export class OutOfOrder {
     const out = new Map<number, number>()
     for (const [series, late] of this.#series) {
       if (late.shard !== shard) continue
-      if (late.open !== 0) this.#close(late)
-      if (late.newest !== 0) out.set(series, late.newest)
+      if (late.open !== noEntry) this.#encodeOpenSamples(late)
+      if (late.newest !== noLink) out.set(series, late.newest)
     }
     this.#newChunks[shard] = 0
     return out
@@ -201,7 +215,7 @@ export class OutOfOrder {
     const starts = new Set<number>()
     const startOf = (timeMs: number): number => Math.floor(timeMs / windowMs) * windowMs
     for (const newest of frozen.values())
-      for (let link = newest; link !== 0; link = this.#chunks.previous[link - 1]!) {
+      for (let link = newest; link !== noLink; link = this.#chunks.previous[link - 1]!) {
         const first = startOf(this.#chunks.minTimes[link - 1]!)
         const last = startOf(this.#chunks.maxTime(link - 1))
         starts.add(first).add(last)
@@ -219,10 +233,10 @@ export class OutOfOrder {
   /** Time of the oldest late sample of a shard; Infinity if there is none. */
   oldestTime(shard: number): number {
     let oldest = Infinity
-    for (const { shard: own, open, newest } of this.#series.values()) {
-      if (own !== shard) continue
-      if (open !== 0) oldest = Math.min(oldest, this.#lists.read(open).times[0]!)
-      for (let link = newest; link !== 0; link = this.#chunks.previous[link - 1]!)
+    for (const { shard: seriesShard, open, newest } of this.#series.values()) {
+      if (seriesShard !== shard) continue
+      if (open !== noEntry) oldest = Math.min(oldest, this.#lists.read(open).times[0]!)
+      for (let link = newest; link !== noLink; link = this.#chunks.previous[link - 1]!)
         oldest = Math.min(oldest, this.#chunks.minTimes[link - 1]!)
     }
     return oldest
@@ -234,10 +248,10 @@ export class OutOfOrder {
    */
   newestTime(shard: number): number {
     let time = -Infinity
-    for (const { shard: own, open, openLength, newest } of this.#series.values()) {
-      if (own !== shard) continue
-      if (open !== 0) time = Math.max(time, this.#lists.read(open).times[openLength - 1]!)
-      for (let link = newest; link !== 0; link = this.#chunks.previous[link - 1]!)
+    for (const { shard: seriesShard, open, openLength, newest } of this.#series.values()) {
+      if (seriesShard !== shard) continue
+      if (open !== noEntry) time = Math.max(time, this.#lists.read(open).times[openLength - 1]!)
+      for (let link = newest; link !== noLink; link = this.#chunks.previous[link - 1]!)
         time = Math.max(time, this.#chunks.maxTime(link - 1))
     }
     return time
@@ -248,16 +262,18 @@ export class OutOfOrder {
     for (const [series, newest] of frozen) {
       const late = this.#series.get(series)
       if (late === undefined) continue
-      if (late.newest === newest) late.newest = 0
+
+      // Chunks that were added after the freeze are at the start of the list, and stay
+      if (late.newest === newest) late.newest = noLink
       else {
         let link = late.newest
-        while (link !== 0 && this.#chunks.previous[link - 1] !== newest) link = this.#chunks.previous[link - 1]!
-        if (link === 0) continue // the series was deleted meanwhile
-        this.#chunks.previous[link - 1] = 0
+        while (link !== noLink && this.#chunks.previous[link - 1] !== newest) link = this.#chunks.previous[link - 1]!
+        if (link === noLink) continue // the series was deleted meanwhile
+        this.#chunks.previous[link - 1] = noLink
       }
-      this.#charge(late, -this.#chunkBytes(newest))
-      this.#release(newest)
-      if (late.newest === 0 && late.open === 0) this.#remove(series, late)
+      this.#addBytes(late, -this.#chunkBytes(newest))
+      this.#releaseChunks(newest)
+      if (late.newest === noLink && late.open === noEntry) this.#removeSeries(series, late)
     }
   }
 
@@ -265,22 +281,28 @@ export class OutOfOrder {
   delete(series: number, startMs: number, endMs: number): boolean {
     if (!this.overlaps(series, startMs, endMs)) return false
     const late = this.#series.get(series)!
-    const all = this.#read(late.newest, late.open, { startMs: -Infinity, endMs: Infinity })
-    const kept = new SampleColumns(all.length)
-    for (let i = 0; i < all.length; i++) if (all.times[i]! < startMs || all.times[i]! > endMs) copySample(all, i, kept)
-    if (kept.length === all.length) return false
-    this.#remove(series, late)
-    for (let i = 0; i < kept.length; i++) {
-      const given = { high: kept.bits[i * 2 + 1]!, low: kept.bits[i * 2]!, histogram: kept.histograms?.[i] ?? null }
-      this.insert(late.shard, series, kept.times[i]!, given)
+    const samples = this.#readSorted(late.newest, late.open, { startMs: -Infinity, endMs: Infinity })
+    const remaining = new SampleColumns(samples.length)
+    for (let i = 0; i < samples.length; i++)
+      if (samples.times[i]! < startMs || samples.times[i]! > endMs) copySample(samples, i, remaining)
+    if (remaining.length === samples.length) return false
+
+    this.#removeSeries(series, late)
+    for (let i = 0; i < remaining.length; i++) {
+      const value = {
+        high: remaining.bits[i * 2 + 1]!,
+        low: remaining.bits[i * 2]!,
+        histogram: remaining.histograms?.[i] ?? null,
+      }
+      this.insert(late.shard, series, remaining.times[i]!, value)
     }
     return true
   }
 
   /** Series of a shard with the newest of their chunks, for snapshots. */
   *entries(shard: number): Generator<{ newest: number; state: LateState }> {
-    for (const [series, { shard: own, open: list, newest }] of this.#series) {
-      if (own !== shard) continue
+    for (const [series, { shard: seriesShard, open: list, newest }] of this.#series) {
+      if (seriesShard !== shard) continue
       const open = this.#lists.read(list)
       const times = [...open.times.subarray(0, open.length)]
       const bits = [...open.bits.subarray(0, open.length * 2)]
@@ -291,9 +313,9 @@ export class OutOfOrder {
 
   /** Restores the late samples of a series from a snapshot. */
   restore(shard: number, { series, times, bits, histograms }: LateState, newest: number): void {
-    // All its chunks were lost to damage. No cut would ever remove an empty entry
-    if (newest === 0 && times.length === 0) return
-    this.#add(shard, series, newest)
+    // The series is empty if all its chunks were lost to damage. It gets no entry, because no cut would remove that
+    if (newest === noLink && times.length === 0) return
+    this.#addSeries(shard, series, newest)
     times.forEach((time, i) =>
       this.insert(shard, series, time, {
         low: bits[i * 2]!,
@@ -304,7 +326,7 @@ export class OutOfOrder {
   }
 
   /** Encodes the open samples of a series as chunks. */
-  #close(late: Late): void {
+  #encodeOpenSamples(late: LateSeries): void {
     const open = this.#lists.read(late.open)
     const { times, length } = open
     // With a long out-of-order window, the samples may be further apart than one chunk can span
@@ -312,17 +334,18 @@ export class OutOfOrder {
       while (to < length && times[to]! - times[from]! <= chunkSpanMsMax) to++
       for (const { encoding, minTime, maxTime, bytes } of encodeChunks(open, from, to)) {
         late.newest = this.#chunks.add(late.shard, encoding, bytes, minTime, maxTime, late.newest)
-        this.#charge(late, lateCost.chunk)
+        this.#addBytes(late, lateCost.chunk)
         this.#newChunks[late.shard] = this.newChunksOf(late.shard) + 1
       }
     }
-    for (let i = 0; i < length; i++) this.#charge(late, -sampleBytes(open.histograms?.[i] ?? null))
+    for (let i = 0; i < length; i++) this.#addBytes(late, -sampleBytes(open.histograms?.[i] ?? null))
     this.#lists.release(late.open)
-    late.open = late.openLength = 0
+    late.open = noEntry
+    late.openLength = 0
   }
 
-  #release(newest: number): void {
-    for (let link = newest; link !== 0;) {
+  #releaseChunks(newest: number): void {
+    for (let link = newest; link !== noLink;) {
       const previous = this.#chunks.previous[link - 1]!
       this.#chunks.release(link - 1)
       link = previous
@@ -330,29 +353,42 @@ export class OutOfOrder {
   }
 
   /** The samples of the chunks from `newest` on and of an open list, sorted. Valid until the next call. */
-  #read(newest: number, list: number, { startMs, endMs }: Readonly<{ startMs: number; endMs: number }>): SampleColumns {
-    const all = this.#scratch
-    all.clear()
+  #readSorted(
+    newest: number,
+    list: number,
+    { startMs, endMs }: Readonly<{ startMs: number; endMs: number }>,
+  ): SampleColumns {
+    const samples = this.#scratch
+    samples.clear()
     const entries: number[] = []
-    for (let link = newest; link !== 0; link = this.#chunks.previous[link - 1]!) {
+    for (let link = newest; link !== noLink; link = this.#chunks.previous[link - 1]!) {
       if (this.#chunks.minTimes[link - 1]! <= endMs && this.#chunks.maxTime(link - 1) >= startMs) entries.push(link - 1)
     }
     for (const entry of entries.reverse())
-      decodeChunk(this.#chunks.encoding(entry), this.#chunks.data(entry), startMs, endMs, all)
+      decodeChunk(this.#chunks.encoding(entry), this.#chunks.data(entry), startMs, endMs, samples)
+
     if (this.#lists.has(list, startMs, endMs)) {
       const open = this.#lists.read(list)
       for (let i = 0; i < open.length; i++)
-        if (open.times[i]! >= startMs && open.times[i]! <= endMs) copySample(open, i, all)
+        if (open.times[i]! >= startMs && open.times[i]! <= endMs) copySample(open, i, samples)
     }
-    const { times } = all
-    let sorted = true
-    for (let i = 1; i < all.length && sorted; i++) sorted = times[i]! > times[i - 1]!
-    if (sorted) return all
-    const order = Uint32Array.from({ length: all.length }, (_, i) => i).sort((a, b) => times[a]! - times[b]! || a - b)
+
+    const { times } = samples
+    let isSorted = true
+    for (let i = 1; i < samples.length && isSorted; i++) isSorted = times[i]! > times[i - 1]!
+    if (isSorted) return samples
+
+    // Of samples with the same time, the one that was read first, and so arrived first, wins
+    const order = Uint32Array.from({ length: samples.length }, (_, i) => i)
+    order.sort((a, b) => times[a]! - times[b]! || a - b)
     const out = this.#sorted
     out.clear()
-    for (const i of order) if (out.length === 0 || out.times[out.length - 1] !== times[i]) copySample(all, i, out)
-    forgetResets(out, 0)
+    for (const i of order) {
+      const isRepeatedTime = out.length > 0 && out.times[out.length - 1] === times[i]
+      if (!isRepeatedTime) copySample(samples, i, out)
+    }
+    const fromFirstSample = 0
+    forgetResets(out, fromFirstSample)
     return out
   }
 }

@@ -22,24 +22,24 @@ import type { SeriesCaps } from './series-caps.ts'
 export class ReadViews {
   readonly #open = new Set<ReadView>()
   readonly #copyNewestTimes: () => Float64Array
-  /** Shared by all views that were frozen since the last record was applied. */
+  /** The copy of the newest times, shared by all views that were frozen since the last record was applied. */
   #caps: Float64Array | null = null
   #changedFromMs = Infinity
 
-  /** @param newest copies the newest time of every series. */
-  constructor(newest: () => Float64Array) {
-    this.#copyNewestTimes = newest
+  /** @param copyNewestTimes copies the newest time of every series. */
+  constructor(copyNewestTimes: () => Float64Array) {
+    this.#copyNewestTimes = copyNewestTimes
   }
 
-  /** @param hidden lower caps that hide appends which not all shards have applied yet. They apply from the start. */
-  open(hidden: SeriesCaps | null = null): ReadView {
+  /** @param lowerCaps hide appends that not all shards have applied yet. They apply even before the view is frozen. */
+  open(lowerCaps: SeriesCaps | null = null): ReadView {
     const view = new ReadView(
       () => (this.#caps ??= this.#copyNewestTimes()),
       (caps) => {
         this.#open.delete(view)
         this.#freeUnused(caps)
       },
-      hidden,
+      lowerCaps,
     )
     this.#open.add(view)
     return view
@@ -98,16 +98,20 @@ export class ReadView {
   removals = 0
   readonly #currentCaps: () => Float64Array
   readonly #onClose: (caps: Float64Array | null) => void
-  readonly #hidden: SeriesCaps | null
+  readonly #lowerCaps: SeriesCaps | null
   #set: ViewSet | null = null
   /** The view that must also learn of removals; see `reportRemovalsTo`. */
-  #holder: ReadView | null = null
+  #mainView: ReadView | null = null
   #isOpen = true
 
-  constructor(freeze: () => Float64Array, closed: (caps: Float64Array | null) => void, hidden: SeriesCaps | null) {
-    this.#currentCaps = freeze
-    this.#onClose = closed
-    this.#hidden = hidden
+  constructor(
+    currentCaps: () => Float64Array,
+    onClose: (caps: Float64Array | null) => void,
+    lowerCaps: SeriesCaps | null,
+  ) {
+    this.#currentCaps = currentCaps
+    this.#onClose = onClose
+    this.#lowerCaps = lowerCaps
   }
 
   /** The newest time that the query sees of a series. A series beyond `caps` was created later, and is hidden. */
@@ -115,7 +119,7 @@ export class ReadView {
     const { caps } = this
     let frozenMs = Infinity
     if (caps !== null) frozenMs = series < caps.length ? caps[series]! : -Infinity
-    return this.#hidden === null ? frozenMs : Math.min(frozenMs, this.#hidden.get(series))
+    return this.#lowerCaps === null ? frozenMs : Math.min(frozenMs, this.#lowerCaps.get(series))
   }
 
   /** Hides all newer samples from now on. To be called before the query pauses. */
@@ -134,24 +138,25 @@ export class ReadView {
   }
 
   /**
-   * For the view of a second head, such as that for records which have bypassed the log during an outage of NATS. The
-   * query's merged set belongs to `holder`, the view of the main head, and must also be selected again after a removal
-   * in the second head.
+   * Is called on a query's view of a second head, such as the one for records that bypass the log while NATS is down.
+   * The view of the main head holds the series of both heads, so it must also select again after a removal in the
+   * second.
    */
-  reportRemovalsTo(holder: ReadView): void {
-    this.#holder = holder
+  reportRemovalsTo(mainView: ReadView): void {
+    this.#mainView = mainView
   }
 
   beforeRemoval(): void {
     this.removals++
-    this.#set?.keep()
-    this.#holder?.beforeRemoval()
+    this.#set?.detach()
+    this.#mainView?.beforeRemoval()
   }
 
   removed(series: Iterable<number>): void {
     const { caps } = this
+    if (caps === null) return
     // Hides all samples of the series that get these numbers next
-    if (caps !== null) for (const one of series) if (one < caps.length) caps[one] = -Infinity
+    for (const number of series) if (number < caps.length) caps[number] = -Infinity
   }
 
   close(): void {
@@ -166,9 +171,9 @@ export class ReadView {
  * What identifies the selected series after a removal: their labels (`sets`, with texts interned in `ids`) and creation
  * times, by their index in the first selection.
  */
-type KeptSeries = Readonly<{ ids: LabelIds; sets: LabelSets; createdUs: readonly (number | null)[] }>
-/** Memory of a kept series besides its labels: its creation time and its place. */
-const keptSeriesBytes = 12
+type SeriesIdentities = Readonly<{ ids: LabelIds; sets: LabelSets; createdUs: readonly (number | null)[] }>
+/** The memory of a series' identity besides its labels: its creation time, and its entry in `#places`. */
+const identityBytes = 12
 
 /** Selects the series again when their data has been moved or removed. The series and their numbers stay the same. */
 class ViewSet implements SeriesSet {
@@ -179,8 +184,8 @@ class ViewSet implements SeriesSet {
   /** The current selection; null from a removal until the next read. */
   #selection: PartSet | null
   /** Null until data is removed. */
-  #kept: KeptSeries | null = null
-  /** Why `keep` could not copy the labels, such as the query's memory limit. */
+  #identities: SeriesIdentities | null = null
+  /** Why `detach` could not copy the labels, such as the query's memory limit. */
   #failure: Readonly<{ thrown: unknown }> | null = null
   /** For each series, its index + 1 in the set that was selected again; 0: it is not there. */
   #places: Uint32Array | null = null
@@ -194,30 +199,33 @@ class ViewSet implements SeriesSet {
   }
 
   labels(index: number): Labels {
-    return this.#kept === null ? this.#original().labels(index) : this.#kept.sets.labels(index)
+    return this.#identities === null ? this.#firstSelection().labels(index) : this.#identities.sets.labels(index)
   }
 
   createdUs(index: number): number | null {
-    return this.#kept === null ? (this.#original().createdUs?.(index) ?? null) : this.#kept.createdUs[index]!
+    if (this.#identities !== null) return this.#identities.createdUs[index]!
+    return this.#firstSelection().createdUs?.(index) ?? null
   }
 
   read(index: number, into: SampleColumns): void {
-    if (this.#kept === null) this.#original().read(index, into)
-    else this.#readAnew(index, into)
+    if (this.#identities === null) this.#firstSelection().read(index, into)
+    else this.#readAfterRemoval(index, into)
   }
 
   close(): void {
     this.#selection?.close?.()
-    this.#selection = this.#kept = this.#places = null
+    this.#selection = null
+    this.#identities = null
+    this.#places = null
   }
 
   /**
    * Copies the labels of the series, and drops the selection. Runs within the removal, which must go on even if this
    * fails. The query then gets the error at its next read.
    */
-  keep(): void {
+  detach(): void {
     try {
-      if (this.#selection !== null) this.#kept ??= this.#copy()
+      if (this.#selection !== null) this.#identities ??= this.#copyIdentities()
     } catch (thrown) {
       this.#failure = { thrown }
     }
@@ -225,18 +233,18 @@ class ViewSet implements SeriesSet {
     this.#places = null
   }
 
-  #original(): PartSet {
+  #firstSelection(): PartSet {
     if (this.#failure !== null) throw this.#failure.thrown
     return this.#selection!
   }
 
-  #copy(): KeptSeries {
+  #copyIdentities(): SeriesIdentities {
     const ids = new LabelIds()
     const sets = new LabelSets(ids)
-    const reader = this.#original().idReader(ids)
+    const reader = this.#firstSelection().idReader(ids)
     const list = new IdList()
     for (let index = 0; index < this.length; index++) {
-      this.#reservePeak(ids.sizeBytes + sets.sizeBytes + this.length * keptSeriesBytes)
+      this.#reservePeak(ids.sizeBytes + sets.sizeBytes + this.length * identityBytes)
       list.length = 0
       reader(index, list)
       sets.add(list)
@@ -245,23 +253,24 @@ class ViewSet implements SeriesSet {
     return { ids, sets, createdUs: Array.from({ length: this.length }, (_, i) => this.createdUs(i)) }
   }
 
-  /** Reads a series after a removal. The first such read selects again, and finds the kept series by their labels. */
-  #readAnew(index: number, into: SampleColumns): void {
+  /** Reads a series after a removal. The first such read selects again, and finds the series by their labels. */
+  #readAfterRemoval(index: number, into: SampleColumns): void {
     if (this.#selection === null || this.#places === null) {
-      const { ids, sets } = this.#kept!
-      const inner = this.#select()
+      const { ids, sets } = this.#identities!
+      const selection = this.#select()
       const places = new Uint32Array(this.length)
-      const reader = inner.idReader(ids)
+      const reader = selection.idReader(ids)
       const list = new IdList()
-      for (let i = 0; i < inner.length; i++) {
+      for (let i = 0; i < selection.length; i++) {
         list.length = 0
         reader(i, list)
-        const known = sets.find(list)
-        if (known !== -1) places[known] = i + 1
+        const originalIndex = sets.find(list)
+        if (originalIndex !== -1) places[originalIndex] = i + 1
       }
-      this.#selection = inner
+      this.#selection = selection
       this.#places = places
     }
+
     const place = this.#places[index]!
     if (place === 0) into.clear()
     else this.#selection.read(place - 1, into)

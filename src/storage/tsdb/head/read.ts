@@ -1,14 +1,18 @@
 // Reads the samples of a series in the head, oldest first: full chunks from the chunk store, then the open chunk.
 //
 // `head.xor` has the open float chunks. By series, `counts` has the number of their samples, and `times` and `values`
-// the newest sample. Full chunks form a linked list from `newestChunk`, where a link is an entry of the chunk store +
-// 1, and 0 is the end. Late samples (`outOfOrder`) and start times (`starts`) are stored apart.
+// the newest sample. Full chunks form a linked list from `newestChunk`, where a link is an entry of the chunk store
+// plus 1. Late samples (`outOfOrder`) and start times (`starts`) are stored apart.
 import type { SampleColumns } from '../../../core/model/samples.ts'
 import { decodeChunk, holdsFloats } from '../chunks/decode.ts'
+import { noLink, uncounted } from './chunk-table.ts'
 import type { Head } from './head.ts'
 
 /** Reused by `readInOrder`: the full chunks to read, newest first. */
 const chunksToRead: number[] = []
+/** In place of a number of samples that only decoding would give. */
+const unknownCount = -1
+const placeholderValue = 0
 
 /**
  * Appends the samples of a series within [startMs, endMs] to `into`.
@@ -42,26 +46,28 @@ export function readNewest(
 ): void {
   const { xor } = head
   const time = xor.times[series]!
-  if (time > endMs || time > capMs || head.outOfOrder.size > 0)
-    return readSeries(head, series, startMs, endMs, into, capMs)
+  const isNewestHidden = time > endMs || time > capMs
+  if (isNewestHidden || head.outOfOrder.size > 0) return readSeries(head, series, startMs, endMs, into, capMs)
 
   if (xor.counts[series] === 0) {
-    // The first histogram of a chunk does not know whether it follows a reset, so it comes with the one before
+    // There is no open float chunk. The newest histogram alone is enough, unless it is the first of its chunk: then it
+    // does not show whether it follows a counter reset, and the earlier samples are read too
     const open = head.openHistogram(series)
-    const isEnough = open?.maxTime === time && open.minTime < time
-    return readSeries(head, series, isEnough ? Math.max(startMs, time) : startMs, endMs, into, capMs)
+    const isNewestEnough = open?.maxTime === time && open.minTime < time
+    const fromMs = isNewestEnough ? Math.max(startMs, time) : startMs
+    return readSeries(head, series, fromMs, endMs, into, capMs)
   }
 
   if (time < startMs) return
   into.reserve(1)
-  const n = into.length++
-  into.times[n] = time
+  const index = into.length++
+  into.times[index] = time
   // Copied as bits, so that a staleness marker survives. The head has the high word first
-  into.bits[n * 2] = xor.values[series * 2 + 1]!
-  into.bits[n * 2 + 1] = xor.values[series * 2]!
-  if (into.histograms !== null) into.histograms[n] = null
-  if (into.startTimes !== null) into.startTimes[n] = 0
-  if (!head.starts.isEmpty) head.starts.fill(series, into, n)
+  into.bits[index * 2] = xor.values[series * 2 + 1]!
+  into.bits[index * 2 + 1] = xor.values[series * 2]!
+  if (into.histograms !== null) into.histograms[index] = null
+  if (into.startTimes !== null) into.startTimes[index] = 0
+  if (!head.starts.isEmpty) head.starts.fill(series, into, index)
 }
 
 /**
@@ -76,33 +82,38 @@ export function readCount(
   into: SampleColumns,
   capMs = Infinity,
 ): void {
-  const count = head.outOfOrder.size > 0 ? -1 : countWhole(head, series, startMs, Math.min(endMs, capMs))
-  if (count < 0) return readSeries(head, series, startMs, endMs, into, capMs)
+  const hasLateSamples = head.outOfOrder.size > 0
+  const count = hasLateSamples ? unknownCount : countWithoutDecoding(head, series, startMs, Math.min(endMs, capMs))
+  if (count === unknownCount) return readSeries(head, series, startMs, endMs, into, capMs)
   if (count === 0) return
-  into.push(Math.min(endMs, head.xor.times[series]!), 0)
+  into.push(Math.min(endMs, head.xor.times[series]!), placeholderValue)
   into.omitted += count - 1
 }
 
-/** The number of samples within [startMs, endMs]; −1 if it is not known without decoding a chunk. */
-function countWhole(head: Head, series: number, startMs: number, endMs: number): number {
+/** The number of samples within [startMs, endMs], or `unknownCount`. */
+function countWithoutDecoding(head: Head, series: number, startMs: number, endMs: number): number {
   const { chunks, xor, firstTimes } = head
   let count = 0
-  if (head.openHistogram(series) !== undefined) return -1
-  if (xor.counts[series]! > 0 && xor.times[series]! >= startMs && firstTimes[series]! <= endMs) {
-    // A marked chunk may have staleness markers, which must not be counted
-    if (head.marked[series] === 1 || firstTimes[series]! < startMs || xor.times[series]! > endMs) return -1
+  if (head.openHistogram(series) !== undefined) return unknownCount
+  const hasOpenFloats = xor.counts[series]! > 0
+  if (hasOpenFloats && xor.times[series]! >= startMs && firstTimes[series]! <= endMs) {
+    // Staleness markers must not be counted
+    if (head.mayHaveStaleMarkers[series] === 1) return unknownCount
+    const isPartlyOutside = firstTimes[series]! < startMs || xor.times[series]! > endMs
+    if (isPartlyOutside) return unknownCount
     count = xor.counts[series]!
   }
 
-  for (let link = head.newestChunk[series]!; link !== 0; link = chunks.previous[link - 1]!) {
+  for (let link = head.newestChunk[series]!; link !== noLink; link = chunks.previous[link - 1]!) {
     const entry = link - 1
     const maxTime = chunks.maxTime(entry)
     if (maxTime < startMs) break
     const minTime = chunks.minTimes[entry]!
     if (minTime > endMs) continue
-    // 0 means unknown: the range cuts the chunk, or the store has no count for it
-    const samples = minTime < startMs || maxTime > endMs ? 0 : chunks.countedSamples(entry)
-    if (samples === 0) return -1
+    const isPartlyOutside = minTime < startMs || maxTime > endMs
+    if (isPartlyOutside) return unknownCount
+    const samples = chunks.countedSamples(entry)
+    if (samples === uncounted) return unknownCount
     count += samples
   }
   return count
@@ -112,10 +123,10 @@ function countWhole(head: Head, series: number, startMs: number, endMs: number):
 export function hasOnlyFloats(head: Head, series: number, startMs: number): boolean {
   if (head.openHistogram(series) !== undefined || head.outOfOrder.has(series)) return false
   const { chunks } = head
-  for (let link = head.newestChunk[series]!; link !== 0; link = chunks.previous[link - 1]!) {
+  for (let link = head.newestChunk[series]!; link !== noLink; link = chunks.previous[link - 1]!) {
     if (chunks.maxTime(link - 1) < startMs) break
     // Only float chunks have a sample count. It is tested first, since the encoding may have to be read from a file
-    if (chunks.countedSamples(link - 1) === 0 && !holdsFloats(chunks.encoding(link - 1))) return false
+    if (chunks.countedSamples(link - 1) === uncounted && !holdsFloats(chunks.encoding(link - 1))) return false
   }
   return true
 }
@@ -125,7 +136,7 @@ export function readInOrder(head: Head, series: number, startMs: number, endMs: 
   const { chunks } = head
   const from = into.length
   chunksToRead.length = 0
-  for (let link = head.newestChunk[series]!; link !== 0; link = chunks.previous[link - 1]!) {
+  for (let link = head.newestChunk[series]!; link !== noLink; link = chunks.previous[link - 1]!) {
     const entry = link - 1
     if (chunks.maxTime(entry) < startMs) break
     if (chunks.minTimes[entry]! <= endMs) chunksToRead.push(entry)
@@ -135,8 +146,9 @@ export function readInOrder(head: Head, series: number, startMs: number, endMs: 
   const open = head.openHistogram(series)
   if (open !== undefined) {
     if (open.maxTime >= startMs && open.minTime <= endMs) decodeChunk(open.encoding, open.data(), startMs, endMs, into)
-  } else if (head.xor.counts[series]! > 0 && head.xor.times[series]! >= startMs && head.firstTimes[series]! <= endMs) {
-    head.readOpen(series, startMs, endMs, into)
+  } else if (head.xor.counts[series]! > 0) {
+    const overlapsRange = head.xor.times[series]! >= startMs && head.firstTimes[series]! <= endMs
+    if (overlapsRange) head.readOpen(series, startMs, endMs, into)
   }
   if (!head.starts.isEmpty) head.starts.fill(series, into, from)
 }

@@ -5,11 +5,24 @@ import type { CompiledMatcher } from '../../../core/model/matching.ts'
 import type { Head } from './head.ts'
 import { intersect } from './postings.ts'
 
-/**
- * A matcher that is tested for each series. `passes` is by pair id; `absent`: whether a series without the label
- * passes.
- */
-type SeriesTest = Readonly<{ name: string; passes: Uint8Array; absent: boolean }>
+/** For `selectSeries`, in place of a choice of shards. */
+export const allShards = null
+
+/** What the head returns for an unknown label name or pair. */
+const notFound = -1
+const noSeries = new Uint32Array(0)
+/** Testing the labels of a series costs about as much as joining this many entries of posting lists. */
+const entriesPerSeries = 8
+
+/** A matcher that is tested for each series. */
+type SeriesTest = Readonly<{
+  name: string
+  /** Has a 1 at the id of each pair that passes. */
+  passes: Uint8Array
+  passesWithoutLabel: boolean
+}>
+/** Pairs of which a series must have one, and the total length of their posting lists. */
+type Requirement = Readonly<{ pairs: readonly number[]; count: number }>
 
 /**
  * The series that pass all matchers, ascending, as a new list.
@@ -22,31 +35,33 @@ export function selectSeries(head: Head, matchers: readonly CompiledMatcher[], s
   const tests: SeriesTest[] = []
   for (const matcher of matchers) {
     if (matcher.isAllMatch) continue
-    if (!matcher.isEmptyMatch && head.pairs.findName(matcher.name) === -1) return none
+    if (!matcher.isEmptyMatch && head.pairs.findName(matcher.name) === notFound) return noSeries
     if (matcher.isEmptyMatch || matcher.isNegative) tests.push(seriesTest(head, matcher))
     else required.push(passingPairs(head, matcher))
   }
-  return seriesWith(head, required, tests, shards)
+  return applyRequirements(head, required, tests, shards)
 }
 
 function seriesTest({ pairs }: Head, matcher: CompiledMatcher): SeriesTest {
-  const ofName = pairs.pairsOf(matcher.name)
-  const count = ofName.length
+  const pairsWithName = pairs.pairsOf(matcher.name)
+  const count = pairsWithName.length
   const passes = new Uint8Array(count === 0 ? 0 : pairs.count)
-  for (let i = 0; i < count; i++) if (matcher.matches(pairs.value(ofName[i]!))) passes[ofName[i]!] = 1
-  return { name: matcher.name, passes, absent: matcher.isEmptyMatch }
+  for (let i = 0; i < count; i++) {
+    if (matcher.matches(pairs.value(pairsWithName[i]!))) passes[pairsWithName[i]!] = 1
+  }
+  return { name: matcher.name, passes, passesWithoutLabel: matcher.isEmptyMatch }
 }
 
 /** The series that have a pair of each required list, and pass the tests. It has no matchers, so it cannot pause. */
-function seriesWith(
+function applyRequirements(
   head: Head,
   required: readonly (readonly number[])[],
   allTests: readonly SeriesTest[],
   shards: Uint8Array | null,
 ): Uint32Array {
   const tests = allTests
-    .map(({ name, passes, absent }) => ({ nameId: head.pairs.findName(name), passes, absent }))
-    .filter(({ nameId }) => nameId !== -1)
+    .map(({ name, passes, passesWithoutLabel }) => ({ nameId: head.pairs.findName(name), passes, passesWithoutLabel }))
+    .filter(({ nameId }) => nameId !== notFound)
 
   const bySize = required.map((pairs) => ({
     pairs,
@@ -54,10 +69,10 @@ function seriesWith(
   }))
   bySize.sort((a, b) => a.count - b.count)
   let found: Uint32Array
-  const first = bySize[0]
-  if (first === undefined) found = allSeries(head)
+  const shortest = bySize[0]
+  if (shortest === undefined) found = allSeries(head)
   else {
-    found = union(head, first.pairs, first.count)
+    found = union(head, shortest.pairs, shortest.count)
     for (let k = 1; k < bySize.length && found.length > 0; k++) found = narrow(head, found, bySize[k]!)
   }
 
@@ -70,7 +85,7 @@ function seriesWith(
     if (shards !== null && shards[head.shards[series]!] !== 1) continue
     for (const test of tests) {
       const pair = head.pairWithName(series, test.nameId)
-      const passes = pair === -1 ? test.absent : test.passes[pair] === 1
+      const passes = pair === notFound ? test.passesWithoutLabel : test.passes[pair] === 1
       if (!passes) continue outer
     }
     found[n++] = series
@@ -78,16 +93,16 @@ function seriesWith(
   return found.subarray(0, n)
 }
 
-const none = new Uint32Array(0)
-
 function passingPairs(head: Head, matcher: CompiledMatcher): readonly number[] {
   const { pairs } = head
   // The matcher names a finite set of values, so these are looked up instead of testing all
   if (matcher.setMatches !== null) {
     const out: number[] = []
     for (const value of matcher.setMatches) {
-      const pair = value === '' ? -1 : pairs.find(matcher.name, value)
-      if (pair !== -1) out.push(pair)
+      // An empty value is never stored
+      if (value === '') continue
+      const pair = pairs.find(matcher.name, value)
+      if (pair !== notFound) out.push(pair)
     }
     return out
   }
@@ -115,12 +130,17 @@ function union(head: Head, pairs: readonly number[], count: number): Uint32Array
   return out
 }
 
-/** Keeps, in place, the series that have one of `by.pairs`. `by.count` is the total length of their posting lists. */
-function narrow(head: Head, found: Uint32Array, by: { pairs: readonly number[]; count: number }): Uint32Array {
-  if (by.pairs.length === 1) return found.subarray(0, intersect(found, head.postings.list(by.pairs[0]!), found))
-  if (by.count <= found.length * 8) return found.subarray(0, intersect(found, union(head, by.pairs, by.count), found))
+/** Keeps, in place, the series that have one of the required pairs. */
+function narrow(head: Head, found: Uint32Array, required: Requirement): Uint32Array {
+  const hasOneList = required.pairs.length === 1
+  if (hasOneList || required.count <= found.length * entriesPerSeries) {
+    const postings = hasOneList ? head.postings.list(required.pairs[0]!) : union(head, required.pairs, required.count)
+    const commonCount = intersect(found, postings, found)
+    return found.subarray(0, commonCount)
+  }
+
   // The posting lists are far longer than `found`, so it is faster to test the labels of each series
-  const wanted = new Set(by.pairs)
+  const wanted = new Set(required.pairs)
   let n = 0
   for (let i = 0; i < found.length; i++) {
     const pairs = head.pairsOf(found[i]!)

@@ -2,9 +2,9 @@
 // limits come with the record that announces a series, so all replicas and every replay refuse the same ones, whatever
 // files and memory their nodes have.
 //
-// Limits apply to the series per value of a label, to all series, and to memory. The shard enforces its share of each,
-// and a `seriesMax` of 0 means no limit. An active series counts for the limits on numbers, and a kept series for
-// memory. A series is both while a publisher (a writer) has a ref to it, or its newest sample is recent enough.
+// Limits apply to the series per value of a label, to all series, and to memory. The shard enforces its share of each.
+// An active series counts for the limits on numbers, and a kept series for memory. A series is both while a publisher
+// (a writer) has a ref to it, or its newest sample is recent enough. A ref is the publisher's number for the series.
 //
 // The last tenth of the memory is a reserve, of which each job may take only a part (memory-account.ts). Before it is
 // used, ended series are retired: they cease to count, and move to blocks. `accounting` is the version of the rules for
@@ -40,15 +40,14 @@ import {
   type Resumption,
 } from './series-usage.ts'
 
-/**
- * What a snapshot keeps. `staleCutMs` and `idleCutMs` are the times of `usage.retirement`, which decide the retired
- * series. `resumed` has retired series that returned with older samples, and `refused` each publisher's refused refs.
- */
+/** What a snapshot keeps. */
 export type LimiterState = Readonly<{
+  /** The two times of `usage.retirement`, which decide which series are retired. */
   staleCutMs: number
   idleCutMs: number
   accounting: Accounting
   unusedBytes: number
+  /** Retired series that have returned with older samples. */
   resumed: readonly (readonly [key: string, Resumption])[]
   memory: MemoryState | null
   refused: readonly (readonly [publisher: number, refs: Uint32Array])[]
@@ -56,32 +55,41 @@ export type LimiterState = Readonly<{
 
 /** A limit for each value of the label `by`, with other limits in `except`. No value's share is below `shareMin`. */
 type Rule = Readonly<{ by: string; seriesMax: number; except: ReadonlyMap<string, number>; shareMin: number }>
-/** A limit that has refused series: `series` counts them, and `sample` has the labels of some recent ones. */
-type Refusing = {
+/** A limit that has refused series. */
+type Refusals = {
   seriesMax: number
+  /** How many series it has refused. */
   series: number
   readonly by: string
   readonly value: string
-  readonly sample: Labels[]
+  /** The labels of some recently refused series. */
+  readonly examples: Labels[]
 }
 
 /** Jobs with fewer series in the shard share one part of the reserve, so that inventing jobs gains nothing. */
 const ownReserveSeriesMin = 10
-/** A limit keeps the labels of this many refused series. After the first ones, it takes one in `sampleEvery`. */
-const sampleLength = 32
-const sampleEvery = 61
+/** A limit keeps the labels of this many refused series. After the first ones, it takes one in `exampleEvery`. */
+const examplesMax = 32
+const exampleEvery = 61
 const shownValueLengthMax = 200
 /** Series that no longer count are removed from the head when they take this part of the memory. */
-const unusedMax = 0.03
+const unusedShareMax = 0.03
 /**
  * Even in a full head, out-of-order samples may take this part of the memory or this size, whichever is more. With
  * less, a backlog would make tiny blocks.
  */
-const lateLeast = { part: 0.05, bytes: 256 << 10 }
+const lateMemoryMin = { part: 0.05, bytes: 256 << 10 }
 /** Marks a refused ref whose cause is not known, because snapshots do not keep causes. */
-const forgotten = 0xffffffff
+const unknownCause = 0xffffffff
 /** The label name `job` in canonical bytes: its length, then its characters. */
-const jobName = [3, 106, 111, 98]
+const jobNameBytes = [3, ...Array.from('job', (letter) => letter.charCodeAt(0))]
+/** In place of the number of a cause. */
+const admitted = 0
+/** The `seriesMax` that does not limit the number of series. */
+const noLimit = 0
+const infinityIfUnlimited = (seriesMax: number): number => seriesMax || Infinity
+/** The label value in a cause that is not about one value, and the job of a series without that label. */
+const noValue = ''
 
 export class SeriesLimiter {
   readonly usage: SeriesUsage
@@ -92,9 +100,9 @@ export class SeriesLimiter {
   #rules: readonly Rule[] = []
   /** The time of the shard's newest sample after the previous record. */
   #maxTimeMs = -Infinity
-  /** By publisher, then by ref: the number of the cause for which the series was refused, or 0. */
-  readonly #refused = new Map<number, Uint32Array>()
-  readonly #causes = new CauseTable<Refusing>()
+  /** By publisher, then by ref: the number of the cause for which the series was refused, or `admitted`. */
+  readonly #refusalCauses = new Map<number, Uint32Array>()
+  readonly #causes = new CauseTable<Refusals>()
   /** The label pairs of the series that is being judged; −1 for those that the head lacks. */
   readonly #judgedPairs: number[] = []
   /** The estimated memory of series that are in the head although they no longer count. Differs between replicas. */
@@ -107,7 +115,7 @@ export class SeriesLimiter {
   /** False for that temporary head, which therefore cannot retire series. */
   writesBlocks = true
   /** In that temporary head: an upper bound for the memory of announced series that the main head lacks. */
-  #besideMainBytes = 0
+  #bytesBeyondMain = 0
 
   constructor(head: Head, shard: number) {
     this.#head = head
@@ -118,16 +126,21 @@ export class SeriesLimiter {
   begin(limits: ShardLimits | null): void {
     this.#limits = limits
     this.#rules = (limits?.labels ?? []).map(({ by, seriesMax, except }) => {
-      const lowest = except.reduce((least, [, its]) => Math.min(least, its || Infinity), seriesMax || Infinity)
-      return { by, seriesMax, except: new Map(except), shareMin: shardShare(lowest, limits!.shards) }
+      let lowestMax = infinityIfUnlimited(seriesMax)
+      for (const [, exceptionMax] of except) lowestMax = Math.min(lowestMax, infinityIfUnlimited(exceptionMax))
+      return { by, seriesMax, except: new Map(except), shareMin: shardShare(lowestMax, limits!.shards) }
     })
 
     const accounting = limits?.accounting ?? 1
     // Replicas that were upgraded at different moments begin the new accounting from the same state
     if (accounting !== this.usage.accounting) this.#memory = null
     this.usage.accounting = accounting
+
     if (limits === null || limits.headBytesMax === Infinity) this.#memory = null
-    else (this.#memory ??= new MemoryAccount(this.usage, null)).bytesMax = limits.headBytesMax
+    else {
+      this.#memory ??= new MemoryAccount(this.usage)
+      this.#memory.bytesMax = limits.headBytesMax
+    }
   }
 
   /**
@@ -137,22 +150,25 @@ export class SeriesLimiter {
    * always admitted.
    */
   admits(publisher: number, ref: number, bytes: Uint8Array, from: number, to: number, isExempt: boolean): boolean {
-    const cause = isExempt || this.#limits === null ? 0 : this.#judge(this.#limits, bytes, from, to)
+    const cause = isExempt || this.#limits === null ? admitted : this.#judge(this.#limits, bytes, from, to)
     this.#setRefusal(publisher, ref, cause)
-    return cause === 0
+    return cause === admitted
   }
 
-  /** Returns the number of the cause for which a series is refused, or 0 to admit it. */
+  /** Returns the number of the cause for which a series is refused, or `admitted`. */
   #judge({ seriesMax, shards }: ShardLimits, bytes: Uint8Array, from: number, to: number): number {
-    if (!this.addBesideMain(bytes, from, to)) return this.#refuse(byMemory, '', 0, bytes.subarray(from, to))
+    const fitsBesideMain = this.addBesideMain(bytes, from, to)
+    if (!fitsBesideMain) return this.#refuse(byMemory, noValue, noLimit, bytes.subarray(from, to))
+
     const isInReserve = this.#memory?.reachesReserve() ?? false
-    if (!isInReserve && seriesMax === 0 && this.#rules.length === 0) return 0
+    const limitsNumbers = seriesMax !== noLimit || this.#rules.length > 0
+    if (!isInReserve && !limitsNumbers) return admitted
 
     const { usage } = this
     const { pairs, postings, live } = this.#head
     // The number of the series, negative if the head lacks it. The search also fills `#judgedPairs`
-    const known = this.#head.find(bytes, from, to, this.#judgedPairs)
-    if (known >= 0 && usage.isActive(known)) return 0
+    const existing = this.#head.find(bytes, from, to, this.#judgedPairs)
+    if (existing >= 0 && usage.isActive(existing)) return admitted
 
     // The limits per label value
     for (const rule of this.#rules) {
@@ -166,14 +182,20 @@ export class SeriesLimiter {
 
     // The limit on all series
     const share = shardShare(seriesMax, shards)
-    if (live >= share && usage.count() >= share) return this.#refuse(byTotal, '', seriesMax, bytes.subarray(from, to))
+    if (live >= share && usage.count() >= share)
+      return this.#refuse(byTotal, noValue, seriesMax, bytes.subarray(from, to))
 
     // The limit on memory
-    if (!isInReserve || (known >= 0 && usage.isKept(known))) return 0
-    if (this.#retireEnded(this.#memory!) && !this.#memory!.reachesReserve()) return 0
-    const job = this.#job(bytes, from, to)
-    if (this.#memory!.admits(job, SeriesUsage.bytesAtMost(this.#judgedPairs.length, to - from))) return 0
-    return this.#refuse(byMemory, job ?? '', 0, bytes.subarray(from, to))
+    if (!isInReserve) return admitted
+    if (existing >= 0 && usage.isKept(existing)) return admitted
+    const memory = this.#memory!
+    const hasRetired = this.#retireEnded(memory)
+    if (hasRetired && !memory.reachesReserve()) return admitted
+
+    const job = this.#judgedJob(bytes, from, to)
+    const bytesAtMost = SeriesUsage.bytesAtMost(this.#judgedPairs.length, to - from)
+    if (memory.admits(job, bytesAtMost)) return admitted
+    return this.#refuse(byMemory, job ?? noValue, noLimit, bytes.subarray(from, to))
   }
 
   /** Retires the series that have ended, if the memory account finds that worthwhile. Returns whether it did. */
@@ -181,14 +203,17 @@ export class SeriesLimiter {
     const { usage } = this
     const { pairs } = this.#head
     const retirement = endedBy(this.#maxTimeMs)
-    const freedBytes = this.writesBlocks ? memory.retire(retirement) : 0
-    if (freedBytes === 0) return false
+    const freedBytes = this.writesBlocks ? memory.retire(retirement) : null
+    if (freedBytes === null) return false
 
     // Jobs that have taken memory from the reserve are credited for their retired series
-    for (const series of memory.hasGrowth ? usage.retirable(retirement) : []) {
-      const job = this.#pairNamed('job', this.#head.pairsOf(series))
-      memory.refund(job < 0 ? '' : pairs.value(job), usage.bytesAtMostOf(series))
+    const credited = memory.hasGrowth ? usage.retirable(retirement) : []
+    for (const series of credited) {
+      const jobPair = this.#pairNamed('job', this.#head.pairsOf(series))
+      const job = jobPair < 0 ? noValue : pairs.value(jobPair)
+      memory.refund(job, usage.bytesAtMostOf(series))
     }
+
     usage.retirement = retirement
     usage.forgetCounts()
     this.unusedBytes += freedBytes
@@ -201,9 +226,12 @@ export class SeriesLimiter {
    */
   addBesideMain(bytes: Uint8Array, from: number, to: number): boolean {
     const { main } = this
-    if (main === null || main.#memory === null || main.#head.find(bytes, from, to, main.#judgedPairs) >= 0) return true
-    this.#besideMainBytes += SeriesUsage.bytesAtMost(main.#judgedPairs.length, to - from)
-    return this.#besideMainBytes <= main.#memory.freeBytes
+    if (main === null || main.#memory === null) return true
+    const isInMainHead = main.#head.find(bytes, from, to, main.#judgedPairs) >= 0
+    if (isInMainHead) return true
+
+    this.#bytesBeyondMain += SeriesUsage.bytesAtMost(main.#judgedPairs.length, to - from)
+    return this.#bytesBeyondMain <= main.#memory.freeBytes
   }
 
   /** The id of the label pair with this name; −1 if there is none. */
@@ -214,14 +242,14 @@ export class SeriesLimiter {
     return -1
   }
 
-  /** The job of the series that is being judged: '' if it has none, null if the job has hardly any series. */
-  #job(bytes: Uint8Array, from: number, to: number): string | null {
+  /** The job of the series that is being judged: `noValue` if it has none, null if the job has hardly any series. */
+  #judgedJob(bytes: Uint8Array, from: number, to: number): string | null {
     const pair = this.#pairNamed('job')
     if (pair >= 0) return this.usage.count(pair) >= ownReserveSeriesMin ? this.#head.pairs.value(pair) : null
     // The series may still have a job that the head does not know yet
-    for (let at = from; at < to; at = labelEnd(bytes, at))
-      if (jobName.every((byte, i) => bytes[at + i] === byte)) return null
-    return ''
+    for (let offset = from; offset < to; offset = labelEnd(bytes, offset))
+      if (jobNameBytes.every((byte, i) => bytes[offset + i] === byte)) return null
+    return noValue
   }
 
   /** Counts a refusal, and returns the number of its cause. */
@@ -231,39 +259,40 @@ export class SeriesLimiter {
       value: value.slice(0, shownValueLengthMax),
       seriesMax,
       series: 0,
-      sample: [],
+      examples: [],
     }))
-    const refusing = this.#causes.get(id)!
-    const n = refusing.series++
-    refusing.seriesMax = seriesMax
-    if (n < sampleLength || n % sampleEvery === 0)
-      refusing.sample[n % sampleLength] = decodeLabels(labels).map((text) => text.slice(0, shownValueLengthMax))
+    const refusals = this.#causes.get(id)!
+    const earlierRefusals = refusals.series++
+    refusals.seriesMax = seriesMax
+    if (earlierRefusals < examplesMax || earlierRefusals % exampleEvery === 0)
+      refusals.examples[earlierRefusals % examplesMax] = decodeLabels(labels).map((text) =>
+        text.slice(0, shownValueLengthMax),
+      )
     return id
   }
 
   #setRefusal(publisher: number, ref: number, cause: number): void {
-    let column = this.#refused.get(publisher)
+    let column = this.#refusalCauses.get(publisher)
     if (column === undefined || ref >= column.length) {
-      if (cause === 0) return
-      this.#refused.set(
-        publisher,
-        (column = growTo(column ?? new Uint32Array(0), nextCapacity(column?.length ?? 0, ref + 1))),
-      )
+      if (cause === admitted) return
+      const shorter = column ?? new Uint32Array(0)
+      column = growTo(shorter, nextCapacity(shorter.length, ref + 1))
+      this.#refusalCauses.set(publisher, column)
     }
     column[ref] = cause
   }
 
   /** The number of the cause for which a ref was refused; 0 if it was not. */
   refusalOf(publisher: number, ref: number): number {
-    return this.#refused.get(publisher)?.[ref] ?? 0
+    return this.#refusalCauses.get(publisher)?.[ref] ?? admitted
   }
 
   /** Describes a cause for the writer. `source` is the metric to which most of the refused series belong. */
   cause(id: number): LimitCause {
-    const refusing = this.#causes.get(id)
-    if (refusing === undefined) return forgottenCause
-    const { by, value, seriesMax, sample } = refusing
-    return { by, value, seriesMax, source: sourceOf(sample) }
+    const refusals = this.#causes.get(id)
+    if (refusals === undefined) return forgottenCause
+    const { by, value, seriesMax, examples } = refusals
+    return { by, value, seriesMax, source: sourceOf(examples) }
   }
 
   /** Adds a ref to a series. @param labelBytes the length of its canonical label bytes. */
@@ -274,10 +303,13 @@ export class SeriesLimiter {
     // came from
     if (holders[series] === 0 && usage.mayBeRemoved(series) && !usage.hasResumed(series))
       this.#head.replicas.clear(series)
-    if (!usage.isActive(series)) usage.change(series, 1)
-    // A series' label list begins with the number of its labels
-    if (!usage.isKept(series))
-      this.#memory?.add(SeriesUsage.bytesAtMost(labelLists.page(series)[labelLists.start(series)]!, labelBytes))
+
+    if (!usage.isActive(series)) usage.addToCounts(series, 1)
+    if (!usage.isKept(series) && this.#memory !== null) {
+      // A series' label list begins with the number of its labels
+      const labelCount = labelLists.page(series)[labelLists.start(series)]!
+      this.#memory.add(SeriesUsage.bytesAtMost(labelCount, labelBytes))
+    }
     holders[series]!++
   }
 
@@ -289,9 +321,9 @@ export class SeriesLimiter {
 
     const bytesAtMost = usage.bytesAtMostOf(series)
     // Frees nothing yet: the account only learns that a retirement may now be worthwhile
-    this.#memory?.released(bytesAtMost + usage.histogramBytes(series))
+    this.#memory?.noteReleased(bytesAtMost + usage.histogramBytes(series))
     if (usage.isActive(series)) return
-    usage.change(series, -1)
+    usage.addToCounts(series, -1)
     if (usage.isKept(series)) return
     this.#memory?.remove(usage.accounting === 1 ? seriesCost.series : bytesAtMost)
     this.unusedBytes += seriesCost.series
@@ -300,7 +332,7 @@ export class SeriesLimiter {
   /** Removes all refs of a publisher. @param refs by ref: the series + 1, or 0. */
   releaseAll(publisher: number, refs: Uint32Array): void {
     for (const entry of refs) if (entry > 0) this.release(entry - 1)
-    this.#refused.delete(publisher)
+    this.#refusalCauses.delete(publisher)
   }
 
   /** Must be called before a native histogram is appended, because such a series takes much more memory. */
@@ -317,12 +349,15 @@ export class SeriesLimiter {
   advance(maxTimeMs: number): void {
     const { usage } = this
     const keptFromMs = usage.keptFrom(maxTimeMs)
-    // Both branches advance `usage`. In the first, the oldest block window ceases to count, so memory is recounted; the
-    // last argument says that the shard has had no samples since that window. In the second, every few minutes, the
-    // jobs' charges to the reserve fade
-    if (this.#memory !== null && keptFromMs > usage.keptFromMs)
-      this.#memory.passWindow(() => usage.advance(maxTimeMs), this.#maxTimeMs < keptFromMs)
-    else if (usage.advance(maxTimeMs)) this.#memory?.age()
+    if (this.#memory !== null && keptFromMs > usage.keptFromMs) {
+      // The series of the oldest block window cease to count, so the memory is counted again
+      const isAfterOutage = this.#maxTimeMs < keptFromMs
+      this.#memory.passWindow(() => usage.advance(maxTimeMs), isAfterOutage)
+    } else {
+      // This is true every few minutes. Then the jobs' charges to the reserve fade
+      const hasMoved = usage.advance(maxTimeMs)
+      if (hasMoved) this.#memory?.age()
+    }
     this.#maxTimeMs = maxTimeMs
   }
 
@@ -342,7 +377,8 @@ export class SeriesLimiter {
    */
   cutStaleSeries(maxTimeMs: number): void {
     this.usage.retirement = maxTimeMs === -Infinity ? noRetirement : { ...this.usage.retirement, staleMs: maxTimeMs }
-    this.samplesRemoved(0)
+    const deletedSeries = 0
+    this.samplesRemoved(deletedSeries)
   }
 
   /** Whether the oldest window should be cut as early as possible. */
@@ -355,7 +391,7 @@ export class SeriesLimiter {
    * sample, for example because their scrape failed.
    */
   get hasManyUnused(): boolean {
-    return this.unusedBytes > (this.#memory?.bytesMax ?? Infinity) * unusedMax
+    return this.unusedBytes > (this.#memory?.bytesMax ?? Infinity) * unusedShareMax
   }
 
   /**
@@ -367,12 +403,13 @@ export class SeriesLimiter {
   }
 
   /**
-   * The memory for late samples: what the series leave free, but at least `lateLeast`. Late samples never cause the
-   * refusal of a series, because their memory differs between replicas.
+   * The memory for late samples: what the series leave free, but at least `lateMemoryMin`. Late samples never cause
+   * the refusal of a series, because their memory differs between replicas.
    */
   get lateBytesMax(): number {
     const memory = this.#memory
-    return memory === null ? Infinity : Math.max(memory.freeBytes, memory.bytesMax * lateLeast.part, lateLeast.bytes)
+    if (memory === null) return Infinity
+    return Math.max(memory.freeBytes, memory.bytesMax * lateMemoryMin.part, lateMemoryMin.bytes)
   }
 
   /**
@@ -383,10 +420,9 @@ export class SeriesLimiter {
     if (this.#memory === null) return 0
     const { usage } = this
     const retirement = endedBy(this.#maxTimeMs)
-    return (
-      usage.countUnused() +
-      (this.#memory.mayRetire && !usage.isFlood(retirement) ? usage.retirable(retirement).length : 0)
-    )
+    const unused = usage.countUnused()
+    const canRetire = this.#memory.mayRetire && !usage.isFlood(retirement)
+    return canRetire ? unused + usage.retirable(retirement).length : unused
   }
 
   /** A lower bound for the memory that counts for the limit. */
@@ -398,9 +434,10 @@ export class SeriesLimiter {
   state(): LimiterState | null {
     const { accounting, retirement } = this.usage
     const { staleMs: staleCutMs, idleMs: idleCutMs } = retirement
-    if (this.#memory === null && this.#refused.size === 0 && staleCutMs === -Infinity) return null
-    const refused = Array.from(this.#refused, ([publisher, column]) => {
-      return [publisher, column.map((_, ref) => ref).filter((ref) => column[ref] !== 0)] as const
+    if (this.#memory === null && this.#refusalCauses.size === 0 && staleCutMs === -Infinity) return null
+    const refused = Array.from(this.#refusalCauses, ([publisher, column]) => {
+      const allRefs = column.map((_, ref) => ref)
+      return [publisher, allRefs.filter((ref) => column[ref] !== admitted)] as const
     })
     return {
       staleCutMs,
@@ -414,13 +451,16 @@ export class SeriesLimiter {
   }
 
   restore(state: LimiterState | undefined, maxTimeMs: number): void {
-    this.usage.advance((this.#maxTimeMs = maxTimeMs))
+    this.#maxTimeMs = maxTimeMs
+    this.usage.advance(maxTimeMs)
     if (state === undefined) return
+
     this.usage.retirement = { staleMs: state.staleCutMs, idleMs: state.idleCutMs }
     this.usage.accounting = state.accounting
     this.usage.resumed = new Map(state.resumed)
     this.unusedBytes = state.unusedBytes
     this.#memory = state.memory === null ? null : new MemoryAccount(this.usage, state.memory)
-    for (const [publisher, refs] of state.refused) for (const ref of refs) this.#setRefusal(publisher, ref, forgotten)
+    for (const [publisher, refs] of state.refused)
+      for (const ref of refs) this.#setRefusal(publisher, ref, unknownCause)
   }
 }

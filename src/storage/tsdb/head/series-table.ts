@@ -7,6 +7,9 @@ import type { LabelLists } from './label-lists.ts'
 
 type SeriesColumns = Readonly<{ hashes: Uint32Array; labelLists: LabelLists; shards: ArrayLike<number> }>
 
+const anyShard = -1
+const emptySlot = 0
+
 export class SeriesTable {
   #slots = new Uint32Array(firstCapacity)
 
@@ -17,19 +20,22 @@ export class SeriesTable {
   /**
    * The series with this hash and these pairs; −1 if there is none.
    * @param shard limits the search to one shard, because a shard that has yet to split has the same series as its
-   * child. −1: any shard.
+   * child.
    */
-  find(hash: number, pairs: readonly number[], { hashes, labelLists, shards }: SeriesColumns, shard = -1): number {
+  find(
+    hash: number,
+    pairs: readonly number[],
+    { hashes, labelLists, shards }: SeriesColumns,
+    shard = anyShard,
+  ): number {
     const slots = this.#slots
     const mask = slots.length - 1
-    let slot = hash & mask
-    for (let entry = slots[slot]!; entry !== 0; entry = slots[(slot = (slot + 1) & mask)]!)
-      if (
-        hashes[entry - 1] === hash &&
-        labelLists.equals(entry - 1, pairs) &&
-        (shard < 0 || shards[entry - 1] === shard)
-      )
-        return entry - 1
+    for (let slot = hash & mask; slots[slot] !== emptySlot; slot = (slot + 1) & mask) {
+      const series = slots[slot]! - 1
+      const hasSameLabels = hashes[series] === hash && labelLists.equals(series, pairs)
+      if (!hasSameLabels) continue
+      if (shard === anyShard || shards[series] === shard) return series
+    }
     return -1
   }
 
@@ -42,7 +48,7 @@ export class SeriesTable {
     const slots = this.#slots
     const mask = slots.length - 1
     let slot = hash & mask
-    while (slots[slot] !== 0) slot = (slot + 1) & mask
+    while (slots[slot] !== emptySlot) slot = (slot + 1) & mask
     slots[slot] = series + 1
   }
 
@@ -51,9 +57,11 @@ export class SeriesTable {
    * the length of the columns, which also have entries of removed series.
    */
   rebuild(live: number, count: number, alive: Uint8Array, hashes: Uint32Array): void {
-    this.#slots = this.hasRoomFor(live + 1)
-      ? this.#slots.fill(0)
-      : new Uint32Array(2 ** Math.ceil(Math.log2((live + 1) * 2)))
+    if (this.hasRoomFor(live + 1)) this.#slots.fill(emptySlot)
+    else {
+      const slotsMin = (live + 1) * 2
+      this.#slots = new Uint32Array(2 ** Math.ceil(Math.log2(slotsMin)))
+    }
     for (let series = 0; series < count; series++) if (alive[series] === 1) this.add(series, hashes[series]!)
   }
 }

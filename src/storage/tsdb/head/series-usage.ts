@@ -59,25 +59,25 @@ export type Resumption = Readonly<{ timeMs: number; slotBytes: number }>
 /** A series counts for this long after its last sample, or for half of a block's window if that is shorter. */
 const activeMsMax = 3_600_000
 /** `activeFromMs` does not advance continuously, but in this many steps per such period. */
-const steps = 12
+const stepsPerPeriod = 12
 /** The count of a pair is cached if its posting list has at least this length. */
-const cachedFrom = 64
+const cachedListLengthMin = 64
 /** In place of a pair id: all series. */
-const all = -1
+const allSeries = -1
 
 /**
  * An estimate of the memory that all series of a head take. Unlike `SeriesUsage.keptBytes`, it needs no pass over them.
  */
 export function headBytes({ live, pairs, labelLists, histograms }: Head): number {
   const { series, label, pair, histogram } = seriesCost
-  const ofHistograms = histograms.slots.size * histogram + histograms.byteLength
-  return live * series + labelLists.total * label + pairs.size * pair + pairs.textBytes + ofHistograms
+  const allHistogramBytes = histograms.slots.size * histogram + histograms.byteLength
+  return live * series + labelLists.total * label + pairs.size * pair + pairs.textBytes + allHistogramBytes
 }
 
 export class SeriesUsage {
   readonly #head: Head
   readonly #shard: number
-  /** The step that the shard's newest sample is in (see `steps`). */
+  /** The step that the shard's newest sample is in (see `stepsPerPeriod`). */
   #step = -Infinity
   #activeFromMs = -Infinity
   keptFromMs = -Infinity
@@ -103,19 +103,21 @@ export class SeriesUsage {
   advance(maxTimeMs: number): boolean {
     const { chunkRangeMs } = this.#head.options
     const activeMs = Math.min(activeMsMax, chunkRangeMs / 2)
-    const step = Math.floor((maxTimeMs * steps) / activeMs)
+    const step = Math.floor((maxTimeMs * stepsPerPeriod) / activeMs)
     const keptFromMs = this.keptFrom(maxTimeMs)
     if (step === this.#step && keptFromMs === this.keptFromMs) return false
+
     this.#step = step
     this.keptFromMs = keptFromMs
-    this.#activeFromMs = Math.max(keptFromMs, (step * activeMs) / steps - activeMs)
+    const stepStartMs = (step * activeMs) / stepsPerPeriod
+    this.#activeFromMs = Math.max(keptFromMs, stepStartMs - activeMs)
     for (const [key, { timeMs }] of this.resumed)
       if (timeMs < keptFromMs || timeMs > maxTimeMs) this.resumed.delete(key)
     this.forgetCounts()
     return true
   }
 
-  /** The start of the oldest window that no replica can have cut. */
+  /** The start of the oldest window of time that no replica can have cut from its head into a block. */
   keptFrom(maxTimeMs: number): number {
     const { chunkRangeMs } = this.#head.options
     return Math.floor((maxTimeMs - chunkRangeMs / 2) / chunkRangeMs) * chunkRangeMs
@@ -135,12 +137,14 @@ export class SeriesUsage {
 
   #hasSampleFrom(series: number, fromMs: number): boolean {
     const newestMs = this.#newestMs(series)
-    return newestMs >= fromMs && newestMs > -Infinity && !this.#endsBefore(series, newestMs, this.retirement)
+    const hasRecentSample = newestMs >= fromMs && newestMs > -Infinity
+    return hasRecentSample && !this.#isCoveredBy(series, newestMs, this.retirement)
   }
 
   /** Whether the retirement covers a series with this newest sample. */
-  #endsBefore(series: number, newestMs: number, { staleMs, idleMs }: Retirement): boolean {
-    return newestMs <= idleMs || (newestMs <= staleMs && this.#head.isStaleSeries(series) && !this.hasResumed(series))
+  #isCoveredBy(series: number, newestMs: number, { staleMs, idleMs }: Retirement): boolean {
+    if (newestMs <= idleMs) return true
+    return newestMs <= staleMs && this.#head.isStaleSeries(series) && !this.hasResumed(series)
   }
 
   #newestMs(series: number): number {
@@ -148,9 +152,8 @@ export class SeriesUsage {
   }
 
   #resumptionOf(series: number): Resumption | undefined {
-    return this.resumed.size === 0 || !this.#head.isStaleSeries(series)
-      ? undefined
-      : this.resumed.get(this.#keyOf(series))
+    if (this.resumed.size === 0 || !this.#head.isStaleSeries(series)) return undefined
+    return this.resumed.get(this.#keyOf(series))
   }
 
   /**
@@ -168,7 +171,8 @@ export class SeriesUsage {
 
   /** Whether a sample that is out of order here may be in order on a replica that has removed the series. */
   isInOrderElsewhere(series: number, timeMs: number): boolean {
-    return this.mayBeRemoved(series) && (!this.hasResumed(series) || timeMs >= this.#newestMs(series))
+    if (!this.mayBeRemoved(series)) return false
+    return !this.hasResumed(series) || timeMs >= this.#newestMs(series)
   }
 
   /** Notes a sample for which `isInOrderElsewhere` is true. It must be within bounds. */
@@ -180,14 +184,17 @@ export class SeriesUsage {
     if (timeMs === this.#resumptionOf(series)?.timeMs) return
     const isMarker = histogram === null ? high === staleHigh && low === staleLow : isStale(histogram.sum)
     if (isMarker || timeMs <= this.retirement.idleMs) this.resumed.delete(this.#keyOf(series))
-    else this.resumed.set(this.#keyOf(series), { timeMs, slotBytes: histogram === null ? 0 : slotBytesFor(histogram) })
+    else {
+      const slotBytes = histogram === null ? 0 : slotBytesFor(histogram)
+      this.resumed.set(this.#keyOf(series), { timeMs, slotBytes })
+    }
   }
 
   /** Whether a series has samples, and is to be written to a block. */
   isRetired(series: number, retirement = this.retirement): boolean {
     if (this.#head.holders[series]! > 0) return false
     const newestMs = this.#newestMs(series)
-    return newestMs > -Infinity && this.#endsBefore(series, newestMs, retirement)
+    return newestMs > -Infinity && this.#isCoveredBy(series, newestMs, retirement)
   }
 
   /**
@@ -196,25 +203,19 @@ export class SeriesUsage {
    */
   mayBeRemoved(series: number): boolean {
     const newestMs = this.#head.xor.times[series]!
-    return (
-      this.accounting > 1 &&
-      newestMs > -Infinity &&
-      (this.#endsBefore(series, newestMs, this.retirement) || this.hasResumed(series))
-    )
+    const isCandidate = this.accounting > 1 && newestMs > -Infinity
+    if (!isCandidate) return false
+    return this.#isCoveredBy(series, newestMs, this.retirement) || this.hasResumed(series)
   }
 
   /** The series that count for the memory now, and would not after this retirement. Takes a pass over the head. */
   retirable(retirement: Retirement): number[] {
     const { alive, shards, count } = this.#head
     const found: number[] = []
-    for (let series = 0; series < count; series++)
-      if (
-        shards[series] === this.#shard &&
-        alive[series] === 1 &&
-        this.isRetired(series, retirement) &&
-        this.hasKeptSample(series)
-      )
-        found.push(series)
+    for (let series = 0; series < count; series++) {
+      const isOfShard = shards[series] === this.#shard && alive[series] === 1
+      if (isOfShard && this.isRetired(series, retirement) && this.hasKeptSample(series)) found.push(series)
+    }
     return found
   }
 
@@ -229,16 +230,21 @@ export class SeriesUsage {
     const isValue = (i: number): boolean =>
       i >= 0 && !isStaleAt(samples.bits, i) && !isStale(samples.histograms?.[i]?.sum ?? 0)
     const isVisibleAt = (i: number, timeMs: number): boolean => isValue(i) && timeMs - samples.times[i]! < lookbackMs
-    let single = 0
+
+    let withSingleSample = 0
     for (const series of retirable) {
       const endMs = this.#newestMs(series)
       if (endMs <= retirement.idleMs) continue
+
+      // The series ends with a staleness marker. Reads the samples before that
+      const startMs = Math.max(this.keptFromMs, endMs - 2 * lookbackMs)
       samples.clear()
-      readInOrder(this.#head, series, Math.max(this.keptFromMs, endMs - 2 * lookbackMs), endMs - 1, samples)
+      readInOrder(this.#head, series, startMs, endMs - 1, samples)
       const last = samples.length - 1
-      if (isVisibleAt(last, endMs) && !isVisibleAt(last - 1, samples.times[last]!)) single++
+      const hasOnlyLast = isVisibleAt(last, endMs) && !isVisibleAt(last - 1, samples.times[last]!)
+      if (hasOnlyLast) withSingleSample++
     }
-    return single > retirable.length / 2
+    return withSingleSample > retirable.length / 2
   }
 
   /** The extra memory of a series that is a native histogram; 0 for other series. */
@@ -248,21 +254,22 @@ export class SeriesUsage {
     return this.accounting === 1 ? flatHistogramBytes : histogramBytes(this.#head.histograms.slotBytes(series))
   }
 
-  /** The number of active series with a label pair, or of all. */
-  count(pair = all): number {
-    const known = this.#counts.get(pair)
-    if (known !== undefined) return known
+  /** The number of active series with a label pair, or of all. Large counts are cached, and kept up to date. */
+  count(pair = allSeries): number {
+    const cached = this.#counts.get(pair)
+    if (cached !== undefined) return cached
     const count = this.countOnce(pair)
-    if (pair === all || this.#head.postings.count(pair) >= cachedFrom) this.#counts.set(pair, count)
+    if (pair === allSeries || this.#head.postings.count(pair) >= cachedListLengthMin) this.#counts.set(pair, count)
     return count
   }
 
   /** Like `count`, but does not keep the number up to date, which would slow down every new series. */
-  countOnce(pair = all): number {
+  countOnce(pair = allSeries): number {
     const { alive, shards, postings, count: end } = this.#head
-    const list = pair === all ? null : postings.list(pair)
+    const list = pair === allSeries ? null : postings.list(pair)
+    const length = list?.length ?? end
     let count = 0
-    for (let i = 0, length = list?.length ?? end; i < length; i++) {
+    for (let i = 0; i < length; i++) {
       const series = list === null ? i : list[i]!
       if (shards[series] === this.#shard && alive[series] === 1 && this.isActive(series)) count++
     }
@@ -282,10 +289,10 @@ export class SeriesUsage {
   }
 
   /** Must be called when a series becomes active (1) or ceases to be (−1) through a ref. */
-  change(series: number, by: 1 | -1): void {
+  addToCounts(series: number, by: 1 | -1): void {
     const counts = this.#counts
     if (counts.size === 0) return
-    if (counts.has(all)) counts.set(all, counts.get(all)! + by)
+    if (counts.has(allSeries)) counts.set(allSeries, counts.get(allSeries)! + by)
     for (const pair of this.#head.pairsOf(series)) if (counts.has(pair)) counts.set(pair, counts.get(pair)! + by)
   }
 
@@ -298,27 +305,24 @@ export class SeriesUsage {
    * The memory of the kept series, or of those left after a retirement. Each label pair counts once. Takes a pass over
    * the head.
    */
-  keptBytes(after = noRetirement): number {
+  keptBytes(retirement = noRetirement): number {
     const head = this.#head
     const { alive, shards, labelLists, pairs, count } = head
-    const seen = new Uint8Array(pairs.count)
+    const isPairCounted = new Uint8Array(pairs.count)
     let bytes = 0
     for (let series = 0; series < count; series++) {
-      if (
-        shards[series] !== this.#shard ||
-        alive[series] === 0 ||
-        !this.isKept(series) ||
-        this.isRetired(series, after)
-      )
-        continue
+      if (shards[series] !== this.#shard || alive[series] === 0) continue
+      if (!this.isKept(series) || this.isRetired(series, retirement)) continue
+
       // A series' list has its length, followed by the ids of its pairs
       const page = labelLists.page(series)
       const start = labelLists.start(series)
-      bytes += seriesCost.series + page[start]! * seriesCost.label + this.histogramBytes(series)
-      for (let at = start + page[start]!; at > start; at--) {
-        const pair = page[at]!
-        if (seen[pair] === 0) bytes += seriesCost.pair + pairs.bytesOf(pair)
-        seen[pair] = 1
+      const labelCount = page[start]!
+      bytes += seriesCost.series + labelCount * seriesCost.label + this.histogramBytes(series)
+      for (let entry = start + labelCount; entry > start; entry--) {
+        const pair = page[entry]!
+        if (isPairCounted[pair] === 0) bytes += seriesCost.pair + pairs.bytesOf(pair)
+        isPairCounted[pair] = 1
       }
     }
     return bytes

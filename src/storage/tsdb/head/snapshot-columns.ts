@@ -9,8 +9,14 @@ import { growTo } from '../../../core/base/grow-column.ts'
 import { freeColumn, type ShortLivedColumns } from '../../../core/base/short-lived-columns.ts'
 import type { ByteArena } from './columns.ts'
 import type { ChunkStore } from './chunk-store.ts'
+import { noLink, placeOffsetBits, placeOffsetMask } from './chunk-table.ts'
 import type { Head } from './head.ts'
 import { xorBytes } from './snapshot.ts'
+
+/** For the first sizes of the buffers of `LabelColumns`, which grow as needed. */
+const initialPairBytes = 1 << 16
+const expectedEntriesPerSeries = 8
+const spareEntries = 256
 
 /** Columns that are filled series by series. The members of a snapshot are the series of its shard. */
 export type MemberColumns = Readonly<{
@@ -39,11 +45,11 @@ export class SeriesColumns {
   readonly deltas: Float64Array
   readonly windows: Uint16Array
   readonly values: Uint32Array
-  /** Entry + 1 of the newest full chunk of each series. */
+  /** The link to each series' newest full chunk. A link is an entry of the chunk store + 1. */
   readonly newest: Uint32Array
   /** Series whose open float chunks may have staleness markers. */
   readonly marked: number[] = []
-  /** Addresses of the open chunks. */
+  /** The addresses of the open chunks in the head's arena. */
   readonly places: Uint32Array
 
   constructor(head: Head, members: Uint32Array, memory: ShortLivedColumns) {
@@ -76,30 +82,31 @@ export class SeriesColumns {
     this.values[i * 2 + 1] = xor.values[series * 2 + 1]!
     this.newest[i] = head.newestChunk[series]!
     this.places[i] = head.openChunkAt(series)
-    if (xor.counts[series]! > 0 && head.marked[series] === 1) this.marked.push(i)
+    if (xor.counts[series]! > 0 && head.mayHaveStaleMarkers[series] === 1) this.marked.push(i)
   }
 }
 
 /** By series: its number within the shard + 1, or 0 if it belongs to another shard. */
 export function localNumbers(members: Uint32Array, count: number, memory: ShortLivedColumns): Uint32Array {
-  const localOf = memory.add(new Uint32Array(count))
-  for (let i = 0; i < members.length; i++) localOf[members[i]!] = i + 1
-  return localOf
+  const localBySeries = memory.add(new Uint32Array(count))
+  for (let i = 0; i < members.length; i++) localBySeries[members[i]!] = i + 1
+  return localBySeries
 }
 
 /** Replaces each entry, a series' number in the head + 1, by its number within the shard + 1. An entry of 0 stays. */
-export function renumberRefs(refs: Uint32Array, localOf: Uint32Array): void {
-  for (let i = 0; i < refs.length; i++) if (refs[i] !== 0) refs[i] = localOf[refs[i]! - 1]!
+export function renumberRefs(refs: Uint32Array, localBySeries: Uint32Array): void {
+  for (let i = 0; i < refs.length; i++) if (refs[i] !== 0) refs[i] = localBySeries[refs[i]! - 1]!
 }
 
 /**
  * Label lists with local pair numbers, which are assigned in the order in which pairs occur, and the pairs themselves.
  */
 export class LabelColumns implements MemberColumns {
-  readonly pairs = new ByteWriter(1 << 16)
+  readonly pairs = new ByteWriter(initialPairBytes)
   pairCount = 0
   readonly #head: Head
   readonly #members: Uint32Array
+  /** By the head's id of a pair: its local number + 1, or 0 if it has not occurred yet. */
   readonly #localPair: Uint32Array
   #lists: Uint32Array
   #length = 0
@@ -108,7 +115,7 @@ export class LabelColumns implements MemberColumns {
     this.#head = head
     this.#members = members
     this.#localPair = memory.add(new Uint32Array(head.pairs.count))
-    this.#lists = new Uint32Array(members.length * 8 + 256)
+    this.#lists = new Uint32Array(members.length * expectedEntriesPerSeries + spareEntries)
   }
 
   get lists(): Uint32Array {
@@ -120,27 +127,32 @@ export class LabelColumns implements MemberColumns {
     const series = this.#members[i]!
     const page = labelLists.page(series)
     const start = labelLists.start(series)
-    const end = start + page[start]!
-    if (this.#length + end - start >= this.#lists.length)
-      this.#lists = growTo(this.#lists, Math.ceil((this.#length + end - start + 1) * 1.5))
+    // A series' list has its length, followed by the ids of its pairs
+    const pairCount = page[start]!
+    const newLength = this.#length + 1 + pairCount
+    if (newLength > this.#lists.length) this.#lists = growTo(this.#lists, Math.ceil(newLength * 1.5))
+
     const lists = this.#lists
-    let at = this.#length
-    lists[at++] = end - start
-    // `#localPair` has the local number + 1, or 0 for a pair that is met for the first time
-    for (let k = start + 1; k <= end; k++) lists[at++] = (this.#localPair[page[k]!]! || this.#addPair(page[k]!)) - 1
-    this.#length = at
+    let index = this.#length
+    lists[index++] = pairCount
+    for (let k = 1; k <= pairCount; k++) {
+      const pair = page[start + k]!
+      if (this.#localPair[pair] === 0) this.#addPair(pair)
+      lists[index++] = this.#localPair[pair]! - 1
+    }
+    this.#length = index
   }
 
-  /** Gives the local number + 1 of a pair. */
-  #addPair(pair: number): number {
+  /** Copies a pair's bytes, and gives it the next local number. */
+  #addPair(pair: number): void {
     const { pairs } = this.#head
     const { bytes } = this.pairs
     this.pairs.uvarint(pairs.bytesOf(pair))
     pairs.write(pair, this.pairs)
     // The writer has moved to a larger buffer, so the old one is freed
     if (this.pairs.bytes !== bytes) freeColumn(bytes)
-    this.#localPair[pair] = ++this.pairCount
-    return this.pairCount
+    this.pairCount++
+    this.#localPair[pair] = this.pairCount
   }
 }
 
@@ -151,23 +163,23 @@ export class LabelColumns implements MemberColumns {
 export class FullChunkColumns implements MemberColumns {
   readonly counter: FullChunkCounter
   times = new Float64Array(0)
-  /** Three numbers for each chunk: span, segment, unit. */
+  /** Three numbers for each chunk: its span of time, its segment, and its offset there in units of 16 bytes. */
   places = new Uint32Array(0)
   samples = new Uint16Array(0)
   readonly #chunks: ChunkStore
   readonly #newest: Uint32Array
-  readonly #segmentOf: ReadonlyMap<number, number>
+  readonly #snapshotSegments: ReadonlyMap<number, number>
   #end = 0
 
   /**
-   * `newest` has the entry + 1 of each series' newest chunk. `segmentOf` maps the store's index of a segment to that in
-   * the snapshot, and lacks lost segments.
+   * @param newest the link to each series' newest chunk.
+   * @param snapshotSegments maps the store's index of a segment to its index in the snapshot. It lacks lost segments.
    */
-  constructor(chunks: ChunkStore, newest: Uint32Array, segmentOf: ReadonlyMap<number, number>) {
+  constructor(chunks: ChunkStore, newest: Uint32Array, snapshotSegments: ReadonlyMap<number, number>) {
     this.#chunks = chunks
     this.#newest = newest
-    this.#segmentOf = segmentOf
-    this.counter = new FullChunkCounter(chunks, newest, segmentOf)
+    this.#snapshotSegments = snapshotSegments
+    this.counter = new FullChunkCounter(chunks, newest, snapshotSegments)
   }
 
   get counts(): Uint32Array {
@@ -175,7 +187,7 @@ export class FullChunkColumns implements MemberColumns {
   }
 
   /** Allocates the columns, after the counter has seen all series. */
-  counted(): void {
+  allocate(): void {
     this.times = new Float64Array(this.counter.total)
     this.places = new Uint32Array(this.counter.total * 3)
     this.samples = new Uint16Array(this.counter.total)
@@ -183,19 +195,19 @@ export class FullChunkColumns implements MemberColumns {
 
   add(i: number): void {
     const { previous, places, minTimes, spans, samples } = this.#chunks
+    // The list begins with the newest chunk, so the series' part of the columns is filled from its end
     this.#end += this.counts[i]!
-    let at = this.#end
-    for (let link = this.#newest[i]!; link !== 0; link = previous[link - 1]!) {
-      // A place is segment << 16 | the chunk's offset in units of 16 bytes
+    let index = this.#end
+    for (let link = this.#newest[i]!; link !== noLink; link = previous[link - 1]!) {
       const place = places[link - 1]!
-      const segment = this.#segmentOf.get(place >>> 16)
+      const segment = this.#snapshotSegments.get(place >>> placeOffsetBits)
       if (segment === undefined) continue
-      at--
-      this.times[at] = minTimes[link - 1]!
-      this.places[at * 3] = spans[link - 1]!
-      this.places[at * 3 + 1] = segment
-      this.places[at * 3 + 2] = place & 0xffff
-      this.samples[at] = samples[link - 1]!
+      index--
+      this.times[index] = minTimes[link - 1]!
+      this.places[index * 3] = spans[link - 1]!
+      this.places[index * 3 + 1] = segment
+      this.places[index * 3 + 2] = place & placeOffsetMask
+      this.samples[index] = samples[link - 1]!
     }
   }
 }
@@ -205,20 +217,20 @@ class FullChunkCounter implements MemberColumns {
   total = 0
   readonly #chunks: ChunkStore
   readonly #newest: Uint32Array
-  readonly #segmentOf: ReadonlyMap<number, number>
+  readonly #snapshotSegments: ReadonlyMap<number, number>
 
-  constructor(chunks: ChunkStore, newest: Uint32Array, segmentOf: ReadonlyMap<number, number>) {
+  constructor(chunks: ChunkStore, newest: Uint32Array, snapshotSegments: ReadonlyMap<number, number>) {
     this.#chunks = chunks
     this.#newest = newest
-    this.#segmentOf = segmentOf
+    this.#snapshotSegments = snapshotSegments
     this.counts = new Uint32Array(newest.length)
   }
 
   add(i: number): void {
     const { previous, places } = this.#chunks
     let count = 0
-    for (let link = this.#newest[i]!; link !== 0; link = previous[link - 1]!)
-      if (this.#segmentOf.has(places[link - 1]! >>> 16)) count++
+    for (let link = this.#newest[i]!; link !== noLink; link = previous[link - 1]!)
+      if (this.#snapshotSegments.has(places[link - 1]! >>> placeOffsetBits)) count++
     this.counts[i] = count
     this.total += count
   }
@@ -233,39 +245,43 @@ export class OpenChunkBytes implements MemberColumns {
   readonly #bytes: Uint8Array
   readonly #arena: ByteArena
   readonly #columns: SeriesColumns
-  #to = 0
+  #wordsWritten = 0
 
   constructor(arena: ByteArena, columns: SeriesColumns, memory: ShortLivedColumns) {
     this.#arena = arena
     this.#columns = columns
-    this.words = memory.add(new Uint32Array(wordsOf(columns)))
+    this.words = memory.add(new Uint32Array(countOpenChunkWords(columns)))
     this.#bytes = new Uint8Array(this.words.buffer)
   }
 
   add(i: number): void {
     const count = this.#columns.counts[i]!
     if (count === 0) return
+
+    // Copies the chunk in whole words of four bytes
     const position = this.#columns.positions[i]!
-    const place = this.#columns.places[i]!
-    const page = this.#arena.words(place)
-    const from = this.#arena.offset(place) >>> 2
-    const first = this.#to * 4
+    const address = this.#columns.places[i]!
+    const page = this.#arena.words(address)
+    const from = this.#arena.offset(address) >>> 2
+    const firstByte = this.#wordsWritten * 4
     const length = xorBytes(position)
     const end = from + ((length + 3) >>> 2)
-    let to = this.#to
-    for (let at = from; at < end; at++) this.words[to++] = page[at]!
-    this.#to = to
+    let to = this.#wordsWritten
+    for (let index = from; index < end; index++) this.words[to++] = page[index]!
+    this.#wordsWritten = to
+
     const bytes = this.#bytes
-    bytes[first] = count >>> 8
-    bytes[first + 1] = count & 0xff
+    bytes[firstByte] = count >>> 8
+    bytes[firstByte + 1] = count & 0xff
+
     // Clears the bits and bytes after the recorded end
-    const spare = length * 8 - position
-    if (spare > 0 && spare < 8) bytes[first + length - 1]! &= 0xff << spare
-    for (let at = first + length; at < to * 4; at++) bytes[at] = 0
+    const spareBits = length * 8 - position
+    if (spareBits > 0 && spareBits < 8) bytes[firstByte + length - 1]! &= 0xff << spareBits
+    for (let index = firstByte + length; index < to * 4; index++) bytes[index] = 0
   }
 }
 
-function wordsOf({ counts, positions }: SeriesColumns): number {
+function countOpenChunkWords({ counts, positions }: SeriesColumns): number {
   let words = 0
   for (let i = 0; i < counts.length; i++) if (counts[i]! > 0) words += (xorBytes(positions[i]!) + 3) >>> 2
   return words

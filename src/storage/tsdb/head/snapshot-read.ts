@@ -6,6 +6,7 @@
 import { ByteReader } from '../../../core/base/bytes.ts'
 import { PromhiveError } from '../../../core/base/errors.ts'
 import { freeColumn } from '../../../core/base/short-lived-columns.ts'
+import { noLink, placeOffsetMask } from './chunk-table.ts'
 import { arenaBytesMax } from './columns.ts'
 import type { Head } from './head.ts'
 import { HistogramSlot } from './histogram-slot.ts'
@@ -13,6 +14,7 @@ import { labelPageEntries } from './label-lists.ts'
 import { unpackPieces } from './snapshot-pack.ts'
 import { checksumOf, olderSections, versionWithSizes, withNewerParts, type AnyMeta } from './older-snapshots.ts'
 import {
+  checksumBytes,
   columnSections,
   float64s,
   sectionsOf,
@@ -20,36 +22,82 @@ import {
   snapshotHeadBytes,
   snapshotMagic,
   snapshotVersion,
+  uint16s,
+  uint32s,
+  xorBytes,
+  type LateSnapshot,
+  type ShardState,
+  type SnapshotMeta,
+  type SnapshotParts,
 } from './snapshot.ts'
-import { uint16s, uint32s, xorBytes, type ShardState, type SnapshotParts } from './snapshot.ts'
+
+/** The sections of a snapshot, apart from `meta`. */
+type Columns = Readonly<{
+  pairBytes: Uint8Array
+  labels: Uint32Array
+  hashes: Uint32Array
+  /** From here to `values`: the state of each series' open float chunk, the one that still takes samples. */
+  firstTimes: Float64Array
+  counts: Uint16Array
+  positions: Uint32Array
+  times: Float64Array
+  deltas: Float64Array
+  windows: Uint16Array
+  values: Uint32Array
+  openBytes: Uint8Array
+  /** These three describe the full chunks. */
+  chunkCounts: Uint32Array
+  chunkTimes: Float64Array
+  chunkPlaces: Uint32Array
+  refsByPublisher: readonly Uint32Array[]
+  created: Float64Array
+}>
+/** Makes the error for a part that contradicts the others. */
+type UnfitError = (what: string) => PromhiveError
+
+const headerOffsets = { magic: 0, version: 4, series: 8, chunks: 12 }
+const littleEndian = true
+/** `LateSnapshot.chunks` has these four numbers for each chunk. */
+const lateChunkField = { minTime: 0, span: 1, segment: 2, offset: 3 }
+const lateChunkLength = 4
+/** A smaller length takes one byte as a varint. */
+const oneByteLimit = 128
+
+function readU32(bytes: Uint8Array, offset: number): number {
+  return new DataView(bytes.buffer, bytes.byteOffset).getUint32(offset, littleEndian)
+}
 
 /**
  * Reads the size of a snapshot from its first bytes, before anything is checked; null if they are not those of a
  * snapshot.
  */
-export function snapshotSize(head: Uint8Array): Readonly<{ series: number; chunks: number }> | null {
-  if (head.length < snapshotHeadBytes) return null
-  const view = new DataView(head.buffer, head.byteOffset, head.byteLength)
-  if (view.getUint32(0, true) !== snapshotMagic || view.getUint32(4, true) < versionWithSizes) return null
-  return { series: view.getUint32(8, true), chunks: view.getUint32(12, true) }
+export function snapshotSize(header: Uint8Array): Readonly<{ series: number; chunks: number }> | null {
+  if (header.length < snapshotHeadBytes) return null
+  if (readU32(header, headerOffsets.magic) !== snapshotMagic) return null
+  if (readU32(header, headerOffsets.version) < versionWithSizes) return null
+  return { series: readU32(header, headerOffsets.series), chunks: readU32(header, headerOffsets.chunks) }
 }
 
 /** Returns null if the bytes are a complete snapshot, otherwise the reason why not. */
 export function checkSnapshot(bytes: Uint8Array): string | null {
   if (bytes.length < snapshotHeadBytes) return `it has ${bytes.length} bytes`
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
-  if (view.getUint32(0, true) !== snapshotMagic) return 'it is not a snapshot'
-  const version = view.getUint32(4, true)
+  if (readU32(bytes, headerOffsets.magic) !== snapshotMagic) return 'it is not a snapshot'
+  const version = readU32(bytes, headerOffsets.version)
   if (version < 1 || version > snapshotVersion) return `version ${version} is not supported`
-  return view.getUint32(bytes.length - 4, true) === checksumOf(bytes.subarray(0, -4), version)
-    ? null
-    : 'checksum does not match'
+
+  const end = bytes.length - checksumBytes
+  const isIntact = readU32(bytes, end) === checksumOf(bytes.subarray(0, end), version)
+  return isIntact ? null : 'checksum does not match'
 }
 
-/** Returns views of `unpacked`, or of the given bytes if that is null. Throws PromhiveError STORAGE_CORRUPT. */
+/**
+ * Divides a snapshot into its parts. The sections are views of `unpacked`, its decompressed content. Older versions are
+ * not compressed: then `unpacked` is null, and they are views of `bytes`. Throws PromhiveError STORAGE_CORRUPT.
+ */
 export function partsOf(bytes: Uint8Array): SnapshotParts & Readonly<{ unpacked: Uint8Array | null }> {
-  const version = new DataView(bytes.buffer, bytes.byteOffset).getUint32(4, true)
-  const unpacked = version === snapshotVersion ? unpackPieces(bytes, snapshotHeadBytes, bytes.length - 4) : null
+  const version = readU32(bytes, headerOffsets.version)
+  const end = bytes.length - checksumBytes
+  const unpacked = version === snapshotVersion ? unpackPieces(bytes, snapshotHeadBytes, end) : null
   const sections = unpacked === null ? olderSections(bytes, version) : sectionsOf(new ByteReader(unpacked))
   const meta = sections.pop()
   if (meta === undefined) throw new PromhiveError('STORAGE_CORRUPT', 'cannot restore a snapshot: it has no sections')
@@ -71,114 +119,58 @@ export function restoreSnapshot(head: Head, bytes: Uint8Array, shard?: number): 
   return state
 }
 
-function restoreParts(head: Head, { meta, sections }: SnapshotParts, shard: number): ShardState {
-  const { series: n } = meta
-  const unfit = (what: string): PromhiveError =>
+function restoreParts(head: Head, parts: SnapshotParts, shard: number): ShardState {
+  const { meta } = parts
+  const unfitError = (what: string): PromhiveError =>
     new PromhiveError('STORAGE_CORRUPT', `cannot restore snapshot of shard ${shard}: its parts do not fit (${what})`)
-  const createdBytes = sections.pop()
-  if (sections.length !== columnSections + meta.publishers.length) throw unfit(`${sections.length} sections`)
-  const [
-    pairBytes,
-    labelBytes,
-    hashBytes,
-    firstBytes,
-    countBytes,
-    positionBytes,
-    timeBytes,
-    deltaBytes,
-    windowBytes,
-    valueBytes,
-  ] = sections
-  const [openBytes, chunkCountBytes, chunkTimeBytes, chunkPlaceBytes, ...refBytes] = sections.slice(10)
-  const labels = uint32s(labelBytes!)
-  const hashes = uint32s(hashBytes!)
-  const created = float64s(createdBytes!)
-  const firstTimes = float64s(firstBytes!)
-  const counts = uint16s(countBytes!)
-  const positions = uint32s(positionBytes!)
-  const times = float64s(timeBytes!)
-  const deltas = float64s(deltaBytes!)
-  const windows = uint16s(windowBytes!)
-  const values = uint32s(valueBytes!)
-  const chunkCounts = uint32s(chunkCountBytes!)
-  const chunkTimes = float64s(chunkTimeBytes!)
-  const chunkPlaces = uint32s(chunkPlaceBytes!)
-  const refsOf = refBytes.map(uint32s)
+
   // Everything is checked before anything is added to the head, because half a shard would give wrong answers
-  for (const column of [hashes, created, firstTimes, counts, positions, times, deltas, windows, chunkCounts])
-    if (column.length !== n) throw unfit(`${column.length} entries for ${n} series`)
-  if (values.length !== n * 2) throw unfit('values')
-  if (!chunksFit(chunkCounts, chunkTimes, chunkPlaces, meta.segments.length)) throw unfit('full chunks')
-  const uses = pairUses(labels, n, meta.pairs)
-  if (uses === null) throw unfit('labels')
-  if (!openFit(counts, positions, openBytes!.length)) throw unfit('open chunks')
-  if (!pairsFit(pairBytes!, meta.pairs)) throw unfit('label pairs')
-  for (const refs of refsOf) if (!allBelow(refs, n + 1)) throw unfit('refs')
-  const isMember = (series: number): boolean => Number.isInteger(series) && series >= 0 && series < n
-  const late = meta.outOfOrder ?? []
-  if (![...meta.histograms, ...late, ...meta.exemplars].every(({ series }) => isMember(series)))
-    throw unfit('numbers of series')
-  // A chunk of late samples is four numbers: its first time, its span, its segment, and its offset there
-  if (late.some(({ chunks }) => chunks.some((x, i) => i % 4 === 2 && !(x >= 0 && x < meta.segments.length))))
-    throw unfit('late chunks')
-  if (meta.samples.length !== chunkTimes.length) throw unfit('samples of chunks')
-  if (!meta.marked.every(isMember)) throw unfit('staleness markers')
-  const { starts } = meta
-  if (starts !== undefined && !(allBelow(starts.series, n) && starts.earlier.every(([series]) => isMember(series))))
-    throw unfit('start times')
-  if (meta.replicas !== undefined && !allBelow(meta.replicas.series, n)) throw unfit('replicas')
-  if ((meta.slotBytes?.length ?? n) !== n) throw unfit('sizes of histograms')
-  const histograms = meta.histograms.map(({ series, isFloat, bytes: data }) => ({
+  const columns = viewColumns(parts, unfitError)
+  const pairUseCounts = checkColumns(columns, meta, unfitError)
+  checkMeta(meta, columns.chunkTimes.length, unfitError)
+  const histograms = meta.histograms.map(({ series, isFloat, bytes }) => ({
     series,
-    slot: HistogramSlot.of(isFloat, data),
+    slot: HistogramSlot.of(isFloat, bytes),
   }))
 
-  const pairs = internPairs(head, pairBytes!, meta.pairs)
+  const pairs = internPairs(head, columns.pairBytes, meta.pairs)
   const segments = meta.segments.map(({ file, used }) => head.chunks.adopt(shard, file, used))
   // Series i of the snapshot gets the number `first` + i in the head
-  const first = head.restoreSeries(shard, hashes, labels, pairs, uses)
+  const first = head.restoreSeries(shard, columns.hashes, columns.labels, pairs, pairUseCounts)
+
   const { xor } = head
-  head.firstTimes.set(firstTimes, first)
-  head.created.set(created, first)
-  xor.counts.set(counts, first)
-  xor.positions.set(positions, first)
-  xor.times.set(times, first)
-  xor.deltas.set(deltas, first)
-  xor.windows.set(windows, first)
-  xor.values.set(values, first * 2)
-  for (const series of meta.marked) head.marked[first + series] = 1
-  head.restoreOpenChunks(first, uint32s(openBytes!))
+  head.firstTimes.set(columns.firstTimes, first)
+  head.created.set(columns.created, first)
+  xor.counts.set(columns.counts, first)
+  xor.positions.set(columns.positions, first)
+  xor.times.set(columns.times, first)
+  xor.deltas.set(columns.deltas, first)
+  xor.windows.set(columns.windows, first)
+  xor.values.set(columns.values, first * 2)
+  for (const series of meta.marked) head.mayHaveStaleMarkers[first + series] = 1
+  head.restoreOpenChunks(first, uint32s(columns.openBytes))
+
   head.chunks.restoreAll({
-    counts: chunkCounts,
-    times: chunkTimes,
-    places: chunkPlaces,
+    counts: columns.chunkCounts,
+    times: columns.chunkTimes,
+    places: columns.chunkPlaces,
     samples: meta.samples,
     segments,
     newest: head.newestChunk,
     first,
   })
   head.histograms.restore(first, histograms, meta.slotBytes)
-  if (starts !== undefined) head.starts.restore(first, starts)
+  if (meta.starts !== undefined) head.starts.restore(first, meta.starts)
   if (meta.replicas !== undefined) head.replicas.restore(first, meta.replicas)
-  for (const { chunks, ...state } of late) {
-    let newest = 0
-    for (let i = 0; i < chunks.length; i += 4) {
-      newest = head.chunks.restore(segments[chunks[i + 2]!]!, chunks[i + 3]!, chunks[i]!, chunks[i + 1]!, newest)
-      head.minTime = Math.min(head.minTime, chunks[i]!)
-    }
-    head.minTime = Math.min(head.minTime, state.times[0] ?? Infinity)
-    head.outOfOrder.restore(shard, { ...state, series: first + state.series }, newest)
-  }
+
+  const lateSeries = meta.outOfOrder ?? []
+  for (const late of lateSeries) restoreLateSamples(head, shard, { ...late, series: first + late.series }, segments)
+  const newestLateMs = lateSeries.length === 0 ? -Infinity : head.outOfOrder.newestTime(shard)
   head.minTime = Math.min(head.minTime, meta.minTime)
-  head.maxTime = Math.max(head.maxTime, meta.maxTime, late.length === 0 ? -Infinity : head.outOfOrder.newestTime(shard))
+  head.maxTime = Math.max(head.maxTime, meta.maxTime, newestLateMs)
+
   const publishers = meta.publishers.map(({ id, lastSequence, replicas }, i) => {
-    const refs = refsOf[i]!.slice()
-    const { holders } = head
-    for (let ref = 0; ref < refs.length; ref++) {
-      if (refs[ref] === 0) continue
-      refs[ref]! += first
-      holders[refs[ref]! - 1]!++
-    }
+    const refs = restoreRefs(head, columns.refsByPublisher[i]!, first)
     return { id, lastSequence, refs, replicas: replicas?.slice() }
   })
   return {
@@ -199,11 +191,112 @@ function restoreParts(head: Head, { meta, sections }: SnapshotParts, shard: numb
   }
 }
 
+/** Names the sections, and views each with its type. */
+function viewColumns({ meta, sections }: SnapshotParts, unfitError: UnfitError): Columns {
+  const created = sections.pop()
+  if (sections.length !== columnSections + meta.publishers.length) throw unfitError(`${sections.length} sections`)
+
+  let index = 0
+  const nextSection = (): Uint8Array => sections[index++]!
+  // The fields are in the order of the file
+  return {
+    pairBytes: nextSection(),
+    labels: uint32s(nextSection()),
+    hashes: uint32s(nextSection()),
+    firstTimes: float64s(nextSection()),
+    counts: uint16s(nextSection()),
+    positions: uint32s(nextSection()),
+    times: float64s(nextSection()),
+    deltas: float64s(nextSection()),
+    windows: uint16s(nextSection()),
+    values: uint32s(nextSection()),
+    openBytes: nextSection(),
+    chunkCounts: uint32s(nextSection()),
+    chunkTimes: float64s(nextSection()),
+    chunkPlaces: uint32s(nextSection()),
+    refsByPublisher: sections.slice(columnSections).map(uint32s),
+    created: float64s(created!),
+  }
+}
+
+/** Throws unless the columns agree with each other and with `meta`. Returns how many series have each pair. */
+function checkColumns(columns: Columns, meta: SnapshotMeta, unfitError: UnfitError): Uint32Array {
+  const { hashes, created, firstTimes, counts, positions, times, deltas, windows, chunkCounts } = columns
+  const seriesCount = meta.series
+  for (const column of [hashes, created, firstTimes, counts, positions, times, deltas, windows, chunkCounts])
+    if (column.length !== seriesCount) throw unfitError(`${column.length} entries for ${seriesCount} series`)
+  if (columns.values.length !== seriesCount * 2) throw unfitError('values')
+  if (!chunksFit(chunkCounts, columns.chunkTimes, columns.chunkPlaces, meta.segments.length))
+    throw unfitError('full chunks')
+
+  const pairUseCounts = countPairUses(columns.labels, seriesCount, meta.pairs)
+  if (pairUseCounts === null) throw unfitError('labels')
+  if (!openChunksFit(counts, positions, columns.openBytes.length)) throw unfitError('open chunks')
+  if (!pairsFit(columns.pairBytes, meta.pairs)) throw unfitError('label pairs')
+  for (const refs of columns.refsByPublisher) if (!allBelow(refs, seriesCount + 1)) throw unfitError('refs')
+  return pairUseCounts
+}
+
+/** Throws unless `meta` refers only to series, chunks and segments that the snapshot has. */
+function checkMeta(meta: SnapshotMeta, chunkCount: number, unfitError: UnfitError): void {
+  const { series: seriesCount, starts, replicas } = meta
+  const lateSeries = meta.outOfOrder ?? []
+  const isSeries = (series: number): boolean => Number.isInteger(series) && series >= 0 && series < seriesCount
+  const isSegment = (segment: number): boolean => segment >= 0 && segment < meta.segments.length
+  const hasValidSegments = ({ chunks }: LateSnapshot): boolean =>
+    chunks.every((number, i) => i % lateChunkLength !== lateChunkField.segment || isSegment(number))
+
+  if (![...meta.histograms, ...lateSeries, ...meta.exemplars].every(({ series }) => isSeries(series)))
+    throw unfitError('numbers of series')
+  if (!lateSeries.every(hasValidSegments)) throw unfitError('late chunks')
+  if (meta.samples.length !== chunkCount) throw unfitError('samples of chunks')
+  if (!meta.marked.every(isSeries)) throw unfitError('staleness markers')
+  if (starts !== undefined) {
+    const areValid = allBelow(starts.series, seriesCount) && starts.earlier.every(([series]) => isSeries(series))
+    if (!areValid) throw unfitError('start times')
+  }
+  if (replicas !== undefined && !allBelow(replicas.series, seriesCount)) throw unfitError('replicas')
+  if ((meta.slotBytes?.length ?? seriesCount) !== seriesCount) throw unfitError('sizes of histograms')
+}
+
+/**
+ * Restores the late (out-of-order) samples of one series, which has its number in the head already.
+ * @param segments the chunk store's index of each segment of the snapshot.
+ */
+function restoreLateSamples(head: Head, shard: number, late: LateSnapshot, segments: readonly number[]): void {
+  const { chunks, ...state } = late
+  let newestLink = noLink
+  for (let i = 0; i < chunks.length; i += lateChunkLength) {
+    const minTime = chunks[i + lateChunkField.minTime]!
+    const span = chunks[i + lateChunkField.span]!
+    const segment = chunks[i + lateChunkField.segment]!
+    const offset = chunks[i + lateChunkField.offset]!
+    newestLink = head.chunks.restore(segments[segment]!, offset, minTime, span, newestLink)
+    head.minTime = Math.min(head.minTime, minTime)
+  }
+  head.minTime = Math.min(head.minTime, state.times[0] ?? Infinity)
+  head.outOfOrder.restore(shard, state, newestLink)
+}
+
+/** Returns a publisher's refs with the head's numbers of series, and counts them in `holders`. */
+function restoreRefs({ holders }: Head, savedRefs: Uint32Array, firstSeries: number): Uint32Array {
+  const refs = savedRefs.slice()
+  for (let ref = 0; ref < refs.length; ref++) {
+    if (refs[ref] === 0) continue
+    refs[ref]! += firstSeries
+    const series = refs[ref]! - 1
+    holders[series]!++
+  }
+  return refs
+}
+
 /** Whether the bytes have this number of pairs, each with a name and a value. */
 function pairsFit(bytes: Uint8Array, pairs: number): boolean {
   const reader = new ByteReader(bytes)
   for (let i = 0; i < pairs; i++) {
-    const end = reader.uvarint() + reader.position
+    const pairLength = reader.uvarint()
+    const end = reader.position + pairLength
+    // Skips the name and the value
     reader.raw(reader.uvarint())
     reader.raw(reader.uvarint())
     if (reader.position !== end) return false
@@ -215,40 +308,40 @@ function pairsFit(bytes: Uint8Array, pairs: number): boolean {
 function internPairs(head: Head, bytes: Uint8Array, count: number): Uint32Array {
   const pairs = new Uint32Array(count)
   const reader = new ByteReader(bytes)
-  for (let i = 0, at = 0; i < count; i++) {
-    let length = bytes[at]!
-    if (length < 128) at++
+  for (let i = 0, offset = 0; i < count; i++) {
+    let length = bytes[offset]!
+    if (length < oneByteLimit) offset++
     else {
-      reader.position = at
+      reader.position = offset
       length = reader.uvarint()
-      at = reader.position
+      offset = reader.position
     }
-    pairs[i] = head.pairs.intern(bytes, at, at + length)
-    at += length
+    pairs[i] = head.pairs.intern(bytes, offset, offset + length)
+    offset += length
   }
   return pairs
 }
 
 /**
- * The number of series that have each pair; null if the list does not consist of `n` times a count and that many pair
- * numbers.
+ * The number of series that have each pair; null unless `labels` has, for each series, a count and that many valid
+ * pair numbers.
  */
-function pairUses(labels: Uint32Array, n: number, pairs: number): Uint32Array | null {
-  const uses = new Uint32Array(pairs)
+function countPairUses(labels: Uint32Array, seriesCount: number, pairs: number): Uint32Array | null {
+  const pairUseCounts = new Uint32Array(pairs)
   const { length } = labels
-  let at = 0
-  for (let i = 0; i < n; i++) {
-    if (at >= length) return null
-    const count = labels[at]!
-    const end = at + 1 + count
+  let offset = 0
+  for (let i = 0; i < seriesCount; i++) {
+    if (offset >= length) return null
+    const count = labels[offset]!
+    const end = offset + 1 + count
     if (end > length || count >= labelPageEntries) return null
-    for (at++; at < end; at++) {
-      const pair = labels[at]!
+    for (offset++; offset < end; offset++) {
+      const pair = labels[offset]!
       if (pair >= pairs) return null
-      uses[pair]!++
+      pairUseCounts[pair]!++
     }
   }
-  return at === length ? uses : null
+  return offset === length ? pairUseCounts : null
 }
 
 /** `places` has three numbers for each chunk: its span, its segment, and its offset there. */
@@ -256,18 +349,22 @@ function chunksFit(counts: Uint32Array, times: Float64Array, places: Uint32Array
   let chunks = 0
   for (let i = 0; i < counts.length; i++) chunks += counts[i]!
   if (chunks !== times.length || places.length !== chunks * 3) return false
-  for (let i = 0; i < places.length; i += 3) if (places[i + 1]! >= segments || places[i + 2]! > 0xffff) return false
+  for (let i = 0; i < places.length; i += 3) {
+    const segment = places[i + 1]!
+    const offset = places[i + 2]!
+    if (segment >= segments || offset > placeOffsetMask) return false
+  }
   return true
 }
 
 /** Whether the open chunks of all series have this length in total, each rounded up to a multiple of 4. */
-function openFit(counts: Uint16Array, positions: Uint32Array, length: number): boolean {
+function openChunksFit(counts: Uint16Array, positions: Uint32Array, length: number): boolean {
   let bytes = 0
   for (let i = 0; i < counts.length; i++) {
     if (counts[i] === 0) continue
-    const own = xorBytes(positions[i]!)
-    if (own > arenaBytesMax) return false
-    bytes += (own + 3) & -4
+    const chunkBytes = xorBytes(positions[i]!)
+    if (chunkBytes > arenaBytesMax) return false
+    bytes += Math.ceil(chunkBytes / 4) * 4
   }
   return bytes === length
 }

@@ -12,6 +12,8 @@
 import { ByteWriter } from '../../../core/base/bytes.ts'
 import { ShortLivedColumns } from '../../../core/base/short-lived-columns.ts'
 import type { Steps } from '../../../core/base/steps.ts'
+import type { ChunkStore } from './chunk-store.ts'
+import { noLink, placeOffsetBits, placeOffsetMask } from './chunk-table.ts'
 import type { Head } from './head.ts'
 import type { HistogramSlot } from './histogram-slot.ts'
 import {
@@ -35,26 +37,29 @@ import {
   type SnapshotMeta,
 } from './snapshot.ts'
 
-/** Number of series handled, and of bytes written, between two pauses. */
+/** How much is handled between two pauses. */
 const seriesPerStep = 4096
+const histogramsPerStep = 256
 const bytesPerStep = 256 << 10
+const sectionAlignBytes = 8
 
 /**
  * Calls `write` with the bytes of the file, without the checksum, part by part; a part is valid during the call.
  * Also saves the segments of the chunk store, so that everything that the snapshot names is on disk. Returns the number
  * of series. No sample or series of the shard may be removed between two steps.
- * @param packs whether to spend time on a smaller file.
+ * @param shouldPack whether to spend time on a smaller file.
  */
 export function* encodeSnapshot(
   head: Head,
   state: ShardState,
   write: (bytes: Uint8Array) => void,
-  packs = true,
+  shouldPack = true,
 ): Steps<number> {
+  // The first step copies what the next record may change
   const { shard } = state
   const memory = new ShortLivedColumns()
   const members = membersOf(head, shard, memory)
-  const n = members.length
+  const seriesCount = members.length
   const columns = new SeriesColumns(head, members, memory)
   const publishers = state.publishers.map((publisher) => ({
     ...publisher,
@@ -65,67 +70,72 @@ export function* encodeSnapshot(
   const starts = head.starts.isEmpty ? undefined : head.starts.state(members)
   const replicas = head.replicas.state(members)
   const slotBytes = head.histograms.state(members)
-  // The open histogram chunks that have not been copied yet
-  const waiting = new Map<number, HistogramSlot>()
-  for (const [series, open] of head.histograms.slots) if (head.shards[series] === shard) waiting.set(series, open)
+
+  // Each open histogram chunk is copied before its next change, or else near the end
+  const uncopiedHistograms = new Map<number, HistogramSlot>()
+  for (const [series, open] of head.histograms.slots)
+    if (head.shards[series] === shard) uncopiedHistograms.set(series, open)
   const histograms: { series: number; isFloat: boolean; bytes: Uint8Array }[] = []
-  const encodeHistogram = (series: number, open: HistogramSlot): void => {
-    if (waiting.get(series) !== open) return
-    waiting.delete(series)
+  const copyHistogram = (series: number, open: HistogramSlot): void => {
+    if (uncopiedHistograms.get(series) !== open) return
+    uncopiedHistograms.delete(series)
     histograms.push({ series, isFloat: open.isFloat, bytes: open.bytes() })
   }
-  head.histograms.beforeChange.add(encodeHistogram)
-  const release = head.holdOpenChunks()
+  head.histograms.beforeChange.add(copyHistogram)
+
+  const releaseOpenChunks = head.holdOpenChunks()
   const { count } = head
   try {
     const segments = yield* head.chunks.save(shard)
     yield
-    const localOf = localNumbers(members, count, memory)
+    const localBySeries = localNumbers(members, count, memory)
     yield
+
     // Maps the chunk store's index of a segment to its index in the snapshot
-    const segmentOf = new Map(segments.map((segment, i) => [segment.index, i]))
-    const chunks = new FullChunkColumns(head.chunks, columns.newest, segmentOf)
-    yield* inSteps(n, chunks.counter)
-    chunks.counted()
-    yield* inSteps(n, chunks)
-    const start = new ByteWriter(snapshotHeadBytes)
-    for (const word of [snapshotMagic, snapshotVersion, n, chunks.times.length]) start.u32(word)
-    write(start.written())
-    const packer = new PiecePacker(write, packs, memory)
+    const snapshotSegments = new Map(segments.map((segment, i) => [segment.index, i]))
+    const chunks = new FullChunkColumns(head.chunks, columns.newest, snapshotSegments)
+    yield* addInSteps(seriesCount, chunks.counter)
+    chunks.allocate()
+    yield* addInSteps(seriesCount, chunks)
+
+    const header = new ByteWriter(snapshotHeadBytes)
+    for (const word of [snapshotMagic, snapshotVersion, seriesCount, chunks.times.length]) header.u32(word)
+    write(header.written())
+
+    // The sections, in the order of the format
+    const packer = new PiecePacker(write, shouldPack, memory)
     const put = (bytes: Uint8Array): void => packer.put(bytes)
     const labels = new LabelColumns(head, members, memory)
-    yield* inSteps(n, labels)
-    yield* section(memory.add(labels.pairs.written()), put)
-    yield* section(memory.add(labels.lists), put)
+    yield* addInSteps(seriesCount, labels)
+    yield* writeSection(memory.add(labels.pairs.written()), put)
+    yield* writeSection(memory.add(labels.lists), put)
     const { hashes, firstTimes, counts, positions, times, deltas, windows, values } = columns
     for (const column of [hashes, firstTimes, counts, positions, times, deltas, windows, values])
-      yield* section(column, put)
+      yield* writeSection(column, put)
     const open = new OpenChunkBytes(head.arena, columns, memory)
-    yield* inSteps(n, open)
-    yield* section(open.words, put)
-    yield* section(chunks.counts, put)
-    yield* section(chunks.times, put)
-    yield* section(chunks.places, put)
+    yield* addInSteps(seriesCount, open)
+    yield* writeSection(open.words, put)
+    yield* writeSection(chunks.counts, put)
+    yield* writeSection(chunks.times, put)
+    yield* writeSection(chunks.places, put)
     for (const { refs } of publishers) {
-      renumberRefs(refs, localOf)
-      yield* section(refs, put)
+      renumberRefs(refs, localBySeries)
+      yield* writeSection(refs, put)
     }
-    yield* section(columns.created, put)
-    for (const [series, histogram] of waiting) {
-      encodeHistogram(series, histogram)
-      if (histograms.length % 256 === 0) yield
+    yield* writeSection(columns.created, put)
+
+    // The last section, `meta`, has all that is not a column
+    for (const [series, histogram] of uncopiedHistograms) {
+      copyHistogram(series, histogram)
+      if (histograms.length % histogramsPerStep === 0) yield
     }
-    const outOfOrder = late.map(({ newest: link, state: kept }): LateSnapshot => {
-      // Four numbers for each chunk, oldest first. A place is segment << 16 | offset; lost segments are left out.
-      const list: number[] = []
-      for (let at = link; at !== 0; at = head.chunks.previous[at - 1]!) {
-        const place = head.chunks.places[at - 1]!
-        const segment = segmentOf.get(place >>> 16)
-        if (segment !== undefined)
-          list.unshift(head.chunks.minTimes[at - 1]!, head.chunks.spans[at - 1]!, segment, place & 0xffff)
-      }
-      return { ...kept, series: localOf[kept.series]! - 1, chunks: list }
-    })
+    // `localBySeries` has the local number + 1, so a series of another shard gets −1
+    const localNumber = (series: number): number => localBySeries[series]! - 1
+    const outOfOrder = late.map(({ newest, state: lateState }): LateSnapshot => ({
+      ...lateState,
+      series: localNumber(lateState.series),
+      chunks: describeLateChunks(head.chunks, newest, snapshotSegments),
+    }))
     const meta: SnapshotMeta = {
       ...state,
       ...(outOfOrder.length > 0 && { outOfOrder }),
@@ -139,7 +149,7 @@ export function* encodeSnapshot(
         ...(byRef !== undefined && { replicas: byRef }),
       })),
       exemplars: state.exemplars.flatMap(({ series, exemplar }) =>
-        localOf[series]! > 0 ? [{ series: localOf[series]! - 1, exemplar }] : [],
+        localNumber(series) >= 0 ? [{ series: localNumber(series), exemplar }] : [],
       ),
       dated: true,
       samples: chunks.samples,
@@ -147,45 +157,67 @@ export function* encodeSnapshot(
       segments: segments.map(({ file, used }) => ({ file, used })),
       // Sorted, so that the file does not depend on when they were encoded
       histograms: histograms
-        .map((one) => ({ ...one, series: localOf[one.series]! - 1 }))
+        .map((histogram) => ({ ...histogram, series: localNumber(histogram.series) }))
         .sort((a, b) => a.series - b.series),
-      series: n,
+      series: seriesCount,
       pairs: labels.pairCount,
     }
-    yield* section(snapshotCodec.pack(meta), put)
+    yield* writeSection(snapshotCodec.pack(meta), put)
     packer.end()
-    return n
+    return seriesCount
   } finally {
-    head.histograms.beforeChange.delete(encodeHistogram)
-    release()
+    head.histograms.beforeChange.delete(copyHistogram)
+    releaseOpenChunks()
     memory.free()
   }
 }
 
-/** Adds the series 0 … n − 1 of the shard. */
-function* inSteps(n: number, to: MemberColumns): Steps {
-  for (let from = 0; from < n; from += seriesPerStep) {
+/**
+ * Four numbers for each chunk of a list, oldest first: its first time, its span, its segment, and its offset there.
+ * Chunks in lost segments are left out.
+ * @param newest the link to the list's newest chunk. A link is an entry of the store + 1.
+ */
+function describeLateChunks(
+  store: ChunkStore,
+  newest: number,
+  snapshotSegments: ReadonlyMap<number, number>,
+): number[] {
+  const numbers: number[] = []
+  for (let link = newest; link !== noLink; link = store.previous[link - 1]!) {
+    const entry = link - 1
+    const place = store.places[entry]!
+    const segment = snapshotSegments.get(place >>> placeOffsetBits)
+    if (segment === undefined) continue
+    numbers.unshift(store.minTimes[entry]!, store.spans[entry]!, segment, place & placeOffsetMask)
+  }
+  return numbers
+}
+
+/** Adds all series of the shard to the columns. */
+function* addInSteps(seriesCount: number, columns: MemberColumns): Steps {
+  for (let from = 0; from < seriesCount; from += seriesPerStep) {
     if (from > 0) yield
-    addRange(to, from, Math.min(n, from + seriesPerStep))
+    addRange(columns, from, Math.min(seriesCount, from + seriesPerStep))
   }
 }
 
-function addRange(to: MemberColumns, from: number, end: number): void {
-  for (let i = from; i < end; i++) to.add(i)
+function addRange(columns: MemberColumns, from: number, end: number): void {
+  for (let i = from; i < end; i++) columns.add(i)
 }
 
 /** Writes a column with its length before it, padded to a multiple of 8 bytes. */
-function* section(
+function* writeSection(
   column: Uint8Array | Uint16Array | Uint32Array | Float64Array,
   put: (bytes: Uint8Array) => void,
 ): Steps {
   const bytes = new Uint8Array(column.buffer, column.byteOffset, column.byteLength)
-  const frame = new Uint32Array(2)
-  frame[0] = bytes.length
+  const lengthPadding = 0
+  const frame = Uint32Array.of(bytes.length, lengthPadding)
   put(new Uint8Array(frame.buffer))
   for (let from = 0; from < bytes.length; from += bytesPerStep) {
     put(bytes.subarray(from, from + bytesPerStep))
     yield
   }
-  if (bytes.length % 8 !== 0) put(new Uint8Array(8 - (bytes.length % 8)))
+  const excessBytes = bytes.length % sectionAlignBytes
+  if (excessBytes !== 0) put(new Uint8Array(sectionAlignBytes - excessBytes))
 }

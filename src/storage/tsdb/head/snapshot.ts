@@ -33,7 +33,12 @@ export const snapshotCodec = msgpackCodec()
 
 export const snapshotMagic = 0x4e534850
 export const snapshotVersion = 3
+/** The four numbers before the sections. */
 export const snapshotHeadBytes = 16
+export const checksumBytes = 4
+const sectionAlignBytes = 8
+/** A chunk has at least the two bytes with its number of samples. */
+const xorHeaderBytes = 2
 /** The number of sections before those with refs. */
 export const columnSections = 14
 
@@ -41,6 +46,7 @@ export type PublisherState = Readonly<{
   id: number
   /** The number of the publisher's last applied record, by which duplicates are dropped. */
   lastSequence: number
+  /** By ref: the number of its series in the head + 1, or 0 if the ref is not in use. */
   refs: Uint32Array
   /** By ref: the server of an HA pair that sends the series; 0 for none. */
   replicas?: Uint32Array | undefined
@@ -71,13 +77,13 @@ export type ShardState = Readonly<{
   cutUntil: number
   /** The shard's counters of samples, by their outcome (src/storage/shards/shared/counts.ts). */
   totals: readonly number[]
-  /** Each publisher's `refs` maps a ref to the number of its series in the head + 1, or to 0. */
   publishers: readonly PublisherState[]
   exemplars: readonly Readonly<{ series: number; exemplar: Exemplar }>[]
 }>
 
 export type SnapshotMeta = Omit<ShardState, 'publishers'> &
   Readonly<{
+    /** Here `refs` is only the length of the publisher's section of refs. */
     publishers: readonly Readonly<{ id: number; lastSequence: number; refs: number; replicas?: Uint32Array }>[]
     segments: readonly Readonly<{ file: number; used: number }>[]
     /** Says that there is a section with the creation times of series. */
@@ -101,43 +107,47 @@ export type SnapshotMeta = Omit<ShardState, 'publishers'> &
   }>
 
 /**
- * Late samples of a series, with its number within the shard, and its chunks, oldest first: minTime, span, segment and
- * unit of each.
+ * The late (out-of-order) samples of a series. `series` is its local number. `chunks` has four numbers for each chunk,
+ * oldest first: its first time, its span, its segment, and its offset there.
  */
 export type LateSnapshot = LateState & Readonly<{ chunks: readonly number[] }>
 
 /** `sections` are all but that of `meta`. Their lengths are not checked yet. */
 export type SnapshotParts = Readonly<{ meta: SnapshotMeta; sections: Uint8Array[] }>
 
-/** @param unit each section is padded to a multiple of this. */
-export function sectionsOf(reader: ByteReader, unit = 8): Uint8Array[] {
+/** Reads all remaining sections. @param endAlignBytes the end of each section is padded to a multiple of this. */
+export function sectionsOf(reader: ByteReader, endAlignBytes = sectionAlignBytes): Uint8Array[] {
   const sections: Uint8Array[] = []
   while (reader.remaining() > 0) {
     const length = reader.u32()
-    reader.align(8)
+    reader.align(sectionAlignBytes)
     sections.push(reader.raw(length))
-    reader.align(unit)
+    reader.align(endAlignBytes)
   }
   return sections
 }
 
 /** Number of bytes of an open chunk that ends at this bit. */
 export function xorBytes(position: number): number {
-  return Math.max(2, (position + 7) >>> 3)
+  return Math.max(xorHeaderBytes, (position + 7) >>> 3)
 }
 
+/** These three view a section as numbers. They copy it only if it is not aligned in memory. */
 export function uint32s(bytes: Uint8Array): Uint32Array {
   const { buffer, byteOffset } = aligned(bytes, 4)
   return new Uint32Array(buffer, byteOffset, bytes.length >> 2)
 }
+
 export function uint16s(bytes: Uint8Array): Uint16Array {
   const { buffer, byteOffset } = aligned(bytes, 2)
   return new Uint16Array(buffer, byteOffset, bytes.length >> 1)
 }
+
 export function float64s(bytes: Uint8Array): Float64Array {
   const { buffer, byteOffset } = aligned(bytes, 8)
   return new Float64Array(buffer, byteOffset, bytes.length >> 3)
 }
+
 function aligned(bytes: Uint8Array, unit: number): Uint8Array {
   return bytes.byteOffset % unit === 0 ? bytes : bytes.slice()
 }

@@ -16,8 +16,14 @@ export type StartState = Readonly<{
   earlier: readonly (readonly [series: number, runs: readonly number[]])[]
 }>
 
+/** The start time of a sample that has none. */
+const unknownStart = 0
+/** In a list of runs, each takes two entries: its `since`, then its start time. */
+const runEntries = 2
+const capacityMin = 256
+
 export class StartRuns {
-  /** Newest start time of each series; 0: unknown. */
+  /** The newest start time of each series. */
   #starts = new Float64Array(0)
   #since = new Float64Array(0)
   readonly #earlier = new Map<number, number[]>()
@@ -28,7 +34,8 @@ export class StartRuns {
   }
 
   has(series: number): boolean {
-    return series < this.#starts.length && (this.#starts[series] !== 0 || this.#earlier.has(series))
+    if (series >= this.#starts.length) return false
+    return this.#starts[series] !== unknownStart || this.#earlier.has(series)
   }
 
   get byteLength(): number {
@@ -37,18 +44,19 @@ export class StartRuns {
 
   /** Records the start time of a series' newest sample, which is at `index` of the columns. */
   append(series: number, times: Float64Array, startTimes: Float64Array | null, index: number): void {
-    const start = startTimes === null ? 0 : startTimes[index]!
-    if (start !== (series < this.#starts.length ? this.#starts[series] : 0)) this.change(series, times[index]!, start)
+    const start = startTimes === null ? unknownStart : startTimes[index]!
+    const previousStart = series < this.#starts.length ? this.#starts[series] : unknownStart
+    if (start !== previousStart) this.change(series, times[index]!, start)
   }
 
   /** Records that the start time of a series changes with this sample, its newest. */
   change(series: number, time: number, start: number): void {
     if (series >= this.#starts.length) this.#grow(series)
-    const before = this.#starts[series]!
-    if (start === before) return
+    const previousStart = this.#starts[series]!
+    if (start === previousStart) return
     const earlier = this.#earlier.get(series)
-    if (earlier !== undefined) earlier.push(this.#since[series]!, before)
-    else if (before !== 0) this.#earlier.set(series, [this.#since[series]!, before])
+    if (earlier !== undefined) earlier.push(this.#since[series]!, previousStart)
+    else if (previousStart !== unknownStart) this.#earlier.set(series, [this.#since[series]!, previousStart])
     this.#starts[series] = start
     this.#since[series] = time
   }
@@ -57,14 +65,18 @@ export class StartRuns {
   insert(series: number, time: number, start: number): void {
     if (this.at(series, time) === start) return
     if (series >= this.#starts.length) this.#grow(series)
+
     // Inserts a run for this millisecond, and another after it that restores the previous start time
-    const next = this.at(series, time + 1)
+    const nextStart = this.at(series, time + 1)
     const runs = [...(this.#earlier.get(series) ?? []), this.#since[series]!, this.#starts[series]!]
     let place = 0
-    while (place < runs.length && runs[place]! < time) place += 2
-    const isReplaced = runs[place] === time
-    runs.splice(place, isReplaced ? 2 : 0, time, start)
-    if (runs[place + 2] !== time + 1) runs.splice(place + 2, 0, time + 1, next)
+    while (place < runs.length && runs[place]! < time) place += runEntries
+    const replacedEntries = runs[place] === time ? runEntries : 0
+    runs.splice(place, replacedEntries, time, start)
+    const nextPlace = place + runEntries
+    if (runs[nextPlace] !== time + 1) runs.splice(nextPlace, 0, time + 1, nextStart)
+
+    // The last run of the list is the newest, and belongs in the columns
     this.#starts[series] = runs.pop()!
     this.#since[series] = runs.pop()!
     this.#earlier.set(series, runs)
@@ -72,12 +84,15 @@ export class StartRuns {
 
   /** The start time of a sample; 0 if it is unknown. */
   at(series: number, time: number): number {
-    if (series >= this.#starts.length) return 0
+    if (series >= this.#starts.length) return unknownStart
     if (time >= this.#since[series]!) return this.#starts[series]!
     const earlier = this.#earlier.get(series)
-    if (earlier === undefined) return 0
-    for (let i = earlier.length - 2; i >= 0; i -= 2) if (earlier[i]! <= time) return earlier[i + 1]!
-    return 0
+    if (earlier === undefined) return unknownStart
+    for (let i = earlier.length - runEntries; i >= 0; i -= runEntries) {
+      const since = earlier[i]!
+      if (since <= time) return earlier[i + 1]!
+    }
+    return unknownStart
   }
 
   /**
@@ -87,7 +102,8 @@ export class StartRuns {
   fill(series: number, columns: SampleColumns, from: number): void {
     if (!this.has(series) || columns.length === from) return
     const { times, length } = columns
-    const startTimes = (columns.startTimes ??= new Float64Array(times.length))
+    columns.startTimes ??= new Float64Array(times.length)
+    const { startTimes } = columns
     const since = this.#since[series]!
     const start = this.#starts[series]!
     for (let i = from; i < length; i++) startTimes[i] = times[i]! >= since ? start : this.at(series, times[i]!)
@@ -97,11 +113,14 @@ export class StartRuns {
   drop(series: number, beforeMs: number): void {
     const earlier = this.#earlier.get(series)
     if (earlier === undefined) return
-    let gone = 0
-    // A run ends where the next one begins
-    while (gone < earlier.length && (earlier[gone + 2] ?? this.#since[series]!) <= beforeMs) gone += 2
-    if (gone === earlier.length) this.#earlier.delete(series)
-    else if (gone > 0) earlier.splice(0, gone)
+    let droppedLength = 0
+    for (; droppedLength < earlier.length; droppedLength += runEntries) {
+      // A run ends where the next one begins
+      const runEndMs = earlier[droppedLength + runEntries] ?? this.#since[series]!
+      if (runEndMs > beforeMs) break
+    }
+    if (droppedLength === earlier.length) this.#earlier.delete(series)
+    else if (droppedLength > 0) earlier.splice(0, droppedLength)
   }
 
   /** Forgets the runs that begin after this time, so that new runs stay in ascending order. */
@@ -119,22 +138,23 @@ export class StartRuns {
   /** Forgets a removed series, whose number will be used again. */
   clear(series: number): void {
     if (series >= this.#starts.length) return
-    this.#starts[series] = 0
+    this.#starts[series] = unknownStart
     this.#since[series] = 0
     this.#earlier.delete(series)
   }
 
   /** The start times of these series for a snapshot; undefined if there are none. */
   state(members: Uint32Array): StartState | undefined {
-    const found: number[] = []
-    members.forEach((series, local) => void (this.has(series) && found.push(local)))
-    if (found.length === 0) return undefined
-    const of = (column: Float64Array) => Float64Array.from(found, (local) => column[members[local]!]!)
-    const earlier = found.flatMap((local): [number, number[]][] => {
+    const localNumbers: number[] = []
+    for (let local = 0; local < members.length; local++) if (this.has(members[local]!)) localNumbers.push(local)
+    if (localNumbers.length === 0) return undefined
+
+    const pick = (column: Float64Array) => Float64Array.from(localNumbers, (local) => column[members[local]!]!)
+    const earlier = localNumbers.flatMap((local): [number, number[]][] => {
       const runs = this.#earlier.get(members[local]!)
       return runs === undefined ? [] : [[local, runs.slice()]]
     })
-    return { series: Uint32Array.from(found), starts: of(this.#starts), since: of(this.#since), earlier }
+    return { series: Uint32Array.from(localNumbers), starts: pick(this.#starts), since: pick(this.#since), earlier }
   }
 
   /** Restores start times from a snapshot. @param first number of the snapshot's first series. */
@@ -148,7 +168,7 @@ export class StartRuns {
   }
 
   #grow(series: number): void {
-    const capacity = nextCapacity(Math.max(256, this.#starts.length), series + 1)
+    const capacity = nextCapacity(Math.max(capacityMin, this.#starts.length), series + 1)
     this.#starts = growTo(this.#starts, capacity)
     this.#since = growTo(this.#since, capacity)
   }

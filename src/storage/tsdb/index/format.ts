@@ -12,8 +12,15 @@
 // A length does not include itself or the CRC. Label indices are neither written nor read any more.
 export const indexMagic = 0xbaaad700
 export const indexHeaderBytes = 5
-export const tocBytes = 6 * 8 + 4
+export const crcBytes = 4
+const tocEntries = 6
+export const tocEntryBytes = 8
+export const tocBytes = tocEntries * tocEntryBytes + crcBytes
 export const seriesAlign = 16
+/** The posting list of all series has this as its label name and as its value. */
+export const allSeriesKey = ''
+/** What the postings table gives, in place of an offset, for a label pair that it lacks. */
+export const noPostings = -1
 /** The version that is written. Versions 1 and 3 can be read as well. */
 export const indexVersion = 2
 /**

@@ -26,11 +26,11 @@ const selectionBytes = 256
 /** The results of one selector, by the id of the index. */
 type ByIndex = Map<string, IndexSelection>
 const bySelector = new Map<string, ByIndex>()
-let indexes = 0
+let nextIndexId = 0
 
 export class KnownPostings {
   readonly #index: IndexReader
-  readonly #id = String(indexes++)
+  readonly #id = String(nextIndexId++)
 
   constructor(index: IndexReader) {
     this.#index = index
@@ -40,21 +40,17 @@ export class KnownPostings {
     const { selections } = threadCaches
     const key = matchersKey(matchers)
     const byIndex = bySelector.get(key) ?? selections.keep<ByIndex>(bySelector, key, new Map(), selectionBytes)
-    const known = byIndex.get(this.#id)
-    if (known !== undefined) return known
+    const cached = byIndex.get(this.#id)
+    if (cached !== undefined) return cached
 
     // Null if the cached posting lists of single label pairs do not settle the result
-    const decided = selectByShortLists(this.#index, this.#id, matchers)
-    if (decided?.length === 0) return noSeries
-    const refs = decided ?? selectPostings(this.#index, matchers)
+    const fromShortLists = selectByShortLists(this.#index, this.#id, matchers)
+    if (fromShortLists?.length === 0) return noSeries
+    const refs = fromShortLists ?? selectPostings(this.#index, matchers)
     if (refs.length > knownPostingsMax) return { refs }
     if (refs.length === 0) return selections.keep(byIndex, this.#id, noSeries)
     // A copy, because the found series may be the beginning of a much longer array
-    return selections.keep(
-      byIndex,
-      this.#id,
-      { refs: refs.slice(), id: newSelectionId() },
-      selectionBytes + refs.byteLength,
-    )
+    const selection = { refs: refs.slice(), id: newSelectionId() }
+    return selections.keep(byIndex, this.#id, selection, selectionBytes + refs.byteLength)
   }
 }

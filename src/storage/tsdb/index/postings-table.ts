@@ -9,15 +9,19 @@ import { compareBytes, Cursor } from '../block/cursor.ts'
 import { corrupt } from '../block/corrupt.ts'
 import type { PagedFile } from '../block/pages.ts'
 import { SectionStream } from '../block/section-stream.ts'
+import { allSeriesKey, noPostings } from './format.ts'
 import { tableText } from './symbols.ts'
 
-const stride = 32
+const entriesPerGroup = 32
+const keysPerEntry = 2
+const u32Bytes = 4
+const uvarintBytesMax = 10
 /** Memory of a cached value, in addition to its text. */
 const cachedValueBytes = 100
 
 /** Where the entries of one label name are in the file. Each of its `count` values has one. */
 interface NameEntries {
-  /** File offsets of the entries 0, 32, 64, … of a name. */
+  /** The file offset of each group: of the entries 0, 32, 64, … of the name. */
   places: number[]
   count: number
   /** Size of its entries in the file. */
@@ -37,25 +41,26 @@ export class PostingsTable {
   /** Reads and checks the section once. Throws STORAGE_CORRUPT. */
   constructor(file: PagedFile, version: number, offset: number) {
     // The section begins with its length and the number of entries
-    const head = file.read(offset, 8)
-    const view = new DataView(head.buffer, head.byteOffset, 8)
+    const head = file.read(offset, 2 * u32Bytes)
+    const view = new DataView(head.buffer, head.byteOffset, 2 * u32Bytes)
     const length = view.getUint32(0)
-    const count = view.getUint32(4)
+    const count = view.getUint32(u32Bytes)
     this.#file = file
     this.#unsorted = version === 1 ? new Map() : null
 
-    // The stream includes that number, because the checksum covers it. `ensure(n)` buffers the next n bytes, and `blob`
-    // reads bytes that are prefixed with their length
-    const stream = new SectionStream(file, offset + 4, offset + 4 + length)
-    stream.ensure(4).skip(4)
+    // The stream includes the number of entries, because the checksum covers it. `ensure(n)` buffers the next n bytes,
+    // and `blob` reads bytes that are prefixed with their length
+    const start = offset + u32Bytes
+    const stream = new SectionStream(file, start, start + length)
+    stream.ensure(u32Bytes).skip(u32Bytes)
+
     let lastName: Uint8Array = new Uint8Array(0)
     let entry: NameEntries = { places: [], count: 0, bytes: 0 }
-    // The empty name stands for the posting list of all series
-    this.#names.set('', entry)
+    this.#names.set(allSeriesKey, entry)
     for (let i = 0; i < count; i++) {
       const position = stream.position
       const keys = stream.ensure(1).u8()
-      if (keys !== 2) throw corrupt(file.path, position, `a postings table entry has ${keys} keys`)
+      if (keys !== keysPerEntry) throw corrupt(file.path, position, `a postings table entry has ${keys} keys`)
       const name = stream.blob()
       if (compareBytes(name, lastName) !== 0) {
         const text = tableText(stream.cursor, name)
@@ -65,13 +70,17 @@ export class PostingsTable {
       }
 
       const valueBytes = stream.blob()
-      const value = this.#unsorted === null ? '' : tableText(stream.cursor, valueBytes)
-      const offsetOfList = stream.ensure(10).uvarint()
       if (this.#unsorted !== null) {
+        const value = tableText(stream.cursor, valueBytes)
+        const offsetOfList = stream.ensure(uvarintBytesMax).uvarint()
         const text = tableText(stream.cursor, lastName)
         const values = this.#unsorted.get(text) ?? new Map<string, number>()
         this.#unsorted.set(text, values.set(value, offsetOfList))
-      } else if (entry.count % stride === 0) entry.places.push(position)
+      } else {
+        // Skips the offset of the list
+        stream.ensure(uvarintBytesMax).uvarint()
+        if (entry.count % entriesPerGroup === 0) entry.places.push(position)
+      }
       entry.count++
       entry.bytes += stream.position - position
     }
@@ -80,7 +89,7 @@ export class PostingsTable {
 
   /** Label names, sorted by their bytes. */
   names(): string[] {
-    const names = [...this.#names.keys()].filter((name) => name !== '')
+    const names = [...this.#names.keys()].filter((name) => name !== allSeriesKey)
     return this.#unsorted === null ? names : names.sort((a, b) => compareBytes(utf8Bytes(a), utf8Bytes(b)))
   }
 
@@ -89,27 +98,29 @@ export class PostingsTable {
     return this.#names.get(name)?.count ?? 0
   }
 
-  /** File offset of the posting list of a pair; −1 if there is none. */
+  /** File offset of the posting list of a pair, or `noPostings`. */
   find(name: string, value: string): number {
-    if (this.#unsorted !== null) return this.#unsorted.get(name)?.get(value) ?? -1
+    if (this.#unsorted !== null) return this.#unsorted.get(name)?.get(value) ?? noPostings
     const entry = this.#names.get(name)
-    if (entry === undefined || entry.count === 0) return -1
+    if (entry === undefined || entry.count === 0) return noPostings
 
-    const wanted = bytesOf(value)
+    const wanted = encodeValue(value)
     const { places } = entry
     // A binary search finds the last group of 32 entries that begins at or before the value. That group is scanned
     let low = 0
     for (let high = places.length - 1; low < high;) {
       const middle = (low + high + 1) >>> 1
-      if (compareNext(this.#group(entry, middle), wanted) <= 0) low = middle
+      if (compareNext(this.#seekGroup(entry, middle), wanted) <= 0) low = middle
       else high = middle - 1
     }
-    for (const cursor = this.#group(entry, low); cursor.remaining > 0;) {
+
+    const cursor = this.#seekGroup(entry, low)
+    while (cursor.remaining > 0) {
       const order = compareNext(cursor, wanted)
       const offset = cursor.uvarint()
-      if (order >= 0) return order === 0 ? offset : -1
+      if (order >= 0) return order === 0 ? offset : noPostings
     }
-    return -1
+    return noPostings
   }
 
   /**
@@ -122,7 +133,8 @@ export class PostingsTable {
     if (entry === undefined || entry.count === 0) return []
     const sizeBytes = entry.count * cachedValueBytes + entry.bytes
     // `decoded` caches the list in the page cache, and returns null if it is too large for that
-    return this.#file.decoded(name, sizeBytes, () => Array.from(this.#readValues(entry))) ?? this.#readValues(entry)
+    const cached = this.#file.decoded(name, sizeBytes, () => Array.from(this.#readValues(entry)))
+    return cached ?? this.#readValues(entry)
   }
 
   *#readValues(entry: NameEntries): Generator<TableValue> {
@@ -133,12 +145,12 @@ export class PostingsTable {
       stream.ensure(1).u8()
       stream.blob()
       const value = tableText(stream.cursor, stream.blob())
-      yield [value, stream.ensure(10).uvarint()]
+      yield [value, stream.ensure(uvarintBytesMax).uvarint()]
     }
   }
 
-  /** Sets the cursor to the entries from one of a name's places up to the next. */
-  #group({ places, bytes }: NameEntries, index: number): Cursor {
+  /** Sets the cursor to one group of a name's entries. */
+  #seekGroup({ places, bytes }: NameEntries, index: number): Cursor {
     const start = places[index]!
     const end = index + 1 < places.length ? places[index + 1]! : places[0]! + bytes
     return this.#file.seek(this.#cursor, start, end - start)
@@ -159,14 +171,17 @@ function compareNext(cursor: Cursor, wanted: Uint8Array): number {
 }
 
 const encodedValues = new Map<string, Uint8Array>()
+/** The estimated memory of an entry of that cache, in bytes. */
+const encodedValueCost = { fixed: 200, perCharacter: 3 }
 
 /**
- * A value in UTF-8. It is cached, with an estimate of its memory, because a selector looks for the same values in each
- * block, and encoding one takes longer than finding it.
+ * A value in UTF-8. It is cached, because a selector looks for the same values in each block, and encoding one takes
+ * longer than finding it.
  */
-function bytesOf(value: string): Uint8Array {
-  return (
-    encodedValues.get(value) ??
-    threadCaches.selections.keep(encodedValues, value, utf8Bytes(value), 200 + 3 * value.length)
-  )
+function encodeValue(value: string): Uint8Array {
+  const cached = encodedValues.get(value)
+  if (cached !== undefined) return cached
+  const memoryBytes = encodedValueCost.fixed + encodedValueCost.perCharacter * value.length
+  // `keep` adds the value to the Map, within the thread's budget for caches, and returns it
+  return threadCaches.selections.keep(encodedValues, value, utf8Bytes(value), memoryBytes)
 }

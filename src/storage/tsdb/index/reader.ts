@@ -10,12 +10,16 @@ import { corrupt } from '../block/corrupt.ts'
 import { Cursor } from '../block/cursor.ts'
 import type { PagedFile } from '../block/pages.ts'
 import {
+  allSeriesKey,
+  crcBytes,
   denseIndexVersion,
   indexHeaderBytes,
   indexMagic,
   indexVersion,
+  noPostings,
   seriesAlign,
   tocBytes,
+  tocEntryBytes,
   type Toc,
 } from './format.ts'
 import type { IdList, LabelIds } from '../../../core/model/label-ids.ts'
@@ -27,6 +31,13 @@ import { Symbols } from './symbols.ts'
  * the table of contents follows all entries.
  */
 const lengthBytesMax = 5
+/** A posting list consists of such numbers: its length in bytes, its number of series, and their references. */
+const u32Bytes = 4
+const magicOffset = 0
+const versionOffset = 4
+const newestVersion = 3
+/** A chunk has three varints in the entry of its series. */
+const chunkBytesMin = 3
 
 /** One series of the index. The same object is filled by every read. */
 export class SeriesEntry {
@@ -71,14 +82,18 @@ export class IndexReader {
   constructor(file: PagedFile) {
     this.#file = file
     const { path, size } = file
-    if (size < indexHeaderBytes + tocBytes) throw corrupt(path, 0, `the file has ${size} bytes`)
-    const header = file.read(0, indexHeaderBytes)
-    sharedCursor.reset(header, path, 0)
+    if (size < indexHeaderBytes + tocBytes) throw corrupt(path, magicOffset, `the file has ${size} bytes`)
+
+    const header = file.read(magicOffset, indexHeaderBytes)
+    sharedCursor.reset(header, path, magicOffset)
     const magic = sharedCursor.u32be()
-    if (magic !== indexMagic) throw corrupt(path, 0, `magic is 0x${magic.toString(16)}`)
-    this.isOfDenseBlock = header[4] === denseIndexVersion
-    this.version = this.isOfDenseBlock ? indexVersion : header[4]!
-    if (this.version < 1 || this.version > 3) throw corrupt(path, 4, `index version ${this.version} is not supported`)
+    if (magic !== indexMagic) throw corrupt(path, magicOffset, `magic is 0x${magic.toString(16)}`)
+
+    const storedVersion = header[versionOffset]!
+    this.isOfDenseBlock = storedVersion === denseIndexVersion
+    this.version = this.isOfDenseBlock ? indexVersion : storedVersion
+    if (this.version < 1 || this.version > newestVersion)
+      throw corrupt(path, versionOffset, `index version ${this.version} is not supported`)
     this.toc = this.#readToc()
   }
 
@@ -87,36 +102,39 @@ export class IndexReader {
   }
 
   get symbols(): Symbols {
-    return (this.#symbols ??= new Symbols(this.#file, this.version, this.toc.symbols))
+    this.#symbols ??= new Symbols(this.#file, this.version, this.toc.symbols)
+    return this.#symbols
   }
 
   get table(): PostingsTable {
-    return (this.#table ??= new PostingsTable(this.#file, this.version, this.toc.postingsTable))
+    this.#table ??= new PostingsTable(this.#file, this.version, this.toc.postingsTable)
+    return this.#table
   }
 
   /** Frees the memory of the tables. They are read again when they are needed. */
   forgetTables(): void {
-    this.#symbols = this.#table = null
+    this.#symbols = null
+    this.#table = null
   }
 
   /** Length of a posting list, from its header. Not checked by the CRC, so it is only for planning. */
   postingsCount(offset: number): number {
-    return this.#file.seek(sharedCursor, offset + 4, 4).u32be()
+    return this.#file.seek(sharedCursor, offset + u32Bytes, u32Bytes).u32be()
   }
 
   /** The series of a posting list, ascending, as a new array. */
   postings(offset: number): Uint32Array<ArrayBuffer> {
-    const { view, at, remaining } = this.#listAt(offset)
-    const out = new Uint32Array(remaining / 4)
-    for (let i = 0; i < out.length; i++) out[i] = view.getUint32(at + i * 4)
+    const { view, at, remaining } = this.#seekList(offset)
+    const out = new Uint32Array(remaining / u32Bytes)
+    for (let i = 0; i < out.length; i++) out[i] = view.getUint32(at + i * u32Bytes)
     return out
   }
 
   /** Intersects the ascending `series` with a posting list. The list is searched in place instead of being decoded. */
   postingsAmong(offset: number, series: Uint32Array): Uint32Array {
-    const { view, at, remaining } = this.#listAt(offset)
+    const { view, at, remaining } = this.#seekList(offset)
     const end = at + remaining
-    const found = new Uint32Array(Math.min(series.length, remaining / 4))
+    const found = new Uint32Array(Math.min(series.length, remaining / u32Bytes))
     let count = 0
     let position = at
     for (let i = 0; i < series.length; i++) {
@@ -129,7 +147,7 @@ export class IndexReader {
 
   /** Whether a posting list has any of the ascending series. Each list skips ahead to the next entry of the other. */
   postingsContainAny(offset: number, series: Uint32Array): boolean {
-    const { view, at, remaining } = this.#listAt(offset)
+    const { view, at, remaining } = this.#seekList(offset)
     const end = at + remaining
     for (let i = 0, position = at; i < series.length;) {
       position = seekPosting(view, position, end, series[i]!)
@@ -142,43 +160,46 @@ export class IndexReader {
   }
 
   /** Checks a posting list, and sets the cursor to its series. */
-  #listAt(offset: number): Cursor {
-    const header = this.#file.seek(sharedCursor, offset, 8)
+  #seekList(offset: number): Cursor {
+    const header = this.#file.seek(sharedCursor, offset, 2 * u32Bytes)
     const length = header.u32be()
     const count = header.u32be()
-    if (length !== 4 + count * 4)
+    if (length !== u32Bytes + count * u32Bytes)
       throw corrupt(this.path, offset, `a posting list of ${length} bytes claims ${count} series`)
-    const cursor = this.#checked(offset + 4, length, 'posting list')
-    cursor.skip(4)
+    const cursor = this.#seekChecked(offset + u32Bytes, length, 'posting list')
+    // Skips the number of series, which the checksum covers too
+    cursor.skip(u32Bytes)
     return cursor
   }
 
   /** All series, sorted by labels. */
   allPostings(): Uint32Array {
-    // The empty name and value stand for the list of all series; −1 means that there is no such list
-    const offset = this.table.find('', '')
-    return offset === -1 ? new Uint32Array(0) : this.postings(offset)
+    const offset = this.table.find(allSeriesKey, allSeriesKey)
+    return offset === noPostings ? new Uint32Array(0) : this.postings(offset)
   }
 
   /** The series of a label pair. */
   postingsOf(name: string, value: string): Uint32Array {
     const offset = this.table.find(name, value)
-    return offset === -1 ? new Uint32Array(0) : this.postings(offset)
+    return offset === noPostings ? new Uint32Array(0) : this.postings(offset)
   }
 
   /** Reads one series into `into`, with those of its chunks that overlap the closed range. Throws STORAGE_CORRUPT. */
   series(reference: number, into: SeriesEntry, startMs = -Infinity, endMs = Infinity): void {
     this.seriesLabels(reference, into)
     const cursor = sharedCursor
-    const chunks = cursor.uvarint()
-    // A chunk takes at least three bytes, so a damaged count is caught before memory is allocated for it
-    if (chunks * 3 > cursor.remaining) throw cursor.fail(`${chunks} chunks in ${cursor.remaining} bytes`)
-    into.reserveChunks(chunks)
+    const chunkCount = cursor.uvarint()
+    // Catches a damaged count before memory is allocated for it
+    if (chunkCount * chunkBytesMin > cursor.remaining)
+      throw cursor.fail(`${chunkCount} chunks in ${cursor.remaining} bytes`)
+    into.reserveChunks(chunkCount)
+
+    // The first chunk has its start and its reference in full. The others have differences from the chunk before
     const { minTimes, maxTimes, chunkRefs } = into
     let count = 0
     let maxTime = 0
     let chunkRef = 0
-    for (let i = 0; i < chunks; i++) {
+    for (let i = 0; i < chunkCount; i++) {
       const minTime = i === 0 ? cursor.varint() : maxTime + cursor.uvarint()
       // Times are stored as unsigned differences, so all further chunks are later
       if (minTime > endMs) break
@@ -194,21 +215,22 @@ export class IndexReader {
 
   /** Reads only the labels of a series. Leaves `sharedCursor` at its chunks, where `series` continues. */
   seriesLabels(reference: number, into: SeriesEntry): void {
-    const cursor = this.#entryOf(reference)
-    const labels = cursor.uvarint()
-    if (labels * 2 > cursor.remaining) throw cursor.fail(`${labels} labels in ${cursor.remaining} bytes`)
-    into.reserveLabels(labels)
-    into.labelCount = labels
+    const cursor = this.#seekSeries(reference)
+    const labelCount = cursor.uvarint()
+    if (labelCount * 2 > cursor.remaining) throw cursor.fail(`${labelCount} labels in ${cursor.remaining} bytes`)
+    into.reserveLabels(labelCount)
+    into.labelCount = labelCount
     into.chunkCount = 0
-    for (let i = 0; i < labels * 2; i++) into.symbols[i] = cursor.uvarint()
+    for (let i = 0; i < labelCount * 2; i++) into.symbols[i] = cursor.uvarint()
   }
 
   /** Checks the entry of a series, and sets the cursor to its content. */
-  #entryOf(reference: number): Cursor {
+  #seekSeries(reference: number): Cursor {
     const offset = this.version === 1 ? reference : reference * seriesAlign
     const header = this.#file.seek(sharedCursor, offset, lengthBytesMax)
     const length = header.uvarint()
-    return this.#checked(offset + lengthBytesMax - header.remaining, length, 'series')
+    const lengthBytes = lengthBytesMax - header.remaining
+    return this.#seekChecked(offset + lengthBytes, length, 'series')
   }
 
   labels(entry: SeriesEntry): Labels {
@@ -223,19 +245,20 @@ export class IndexReader {
     // In version 1, references to symbols are file offsets, which cannot index an array of the symbols
     if (this.version === 1) return (entry, into) => this.labels(entry).forEach((text) => into.push(ids.of(text)))
     // The id of each symbol, or 0 until it has been looked up
-    const known = new Uint32Array(symbols.count)
+    const idBySymbol = new Uint32Array(symbols.count)
     return ({ labelCount, symbols: references }, into) => {
       for (let i = 0; i < labelCount * 2; i++) {
         const reference = references[i]!
-        into.push(known[reference]! || (known[reference] = ids.of(symbols.lookup(reference))))
+        idBySymbol[reference] ||= ids.of(symbols.lookup(reference))
+        into.push(idBySymbol[reference])
       }
     }
   }
 
   /** Sets the cursor to some bytes of the file, and compares their CRC with the four bytes behind them. */
-  #checked(offset: number, length: number, what: string): Cursor {
-    const cursor = this.#file.seek(sharedCursor, offset, length + 4)
-    cursor.end -= 4
+  #seekChecked(offset: number, length: number, what: string): Cursor {
+    const cursor = this.#file.seek(sharedCursor, offset, length + crcBytes)
+    cursor.end -= crcBytes
     const { view } = cursor
     if (crc32cOfView(view, cursor.at, cursor.end) !== view.getUint32(cursor.end))
       throw corrupt(this.path, offset, `checksum of the ${what} does not match`)
@@ -244,17 +267,29 @@ export class IndexReader {
 
   #readToc(): Toc {
     const start = this.#file.size - tocBytes
-    const cursor = this.#checked(start, tocBytes - 4, 'table of contents')
-    const [symbols, series, labelIndices, labelIndicesTable, postings, postingsTable] = Array.from(
-      { length: 6 },
-      (_, i) => {
-        const offset = cursor.u32be() * 4294967296 + cursor.u32be()
-        if (offset > start)
-          throw corrupt(this.path, start + i * 8, `section ${i} is said to start at ${offset}, behind the end`)
-        return offset
-      },
-    ) as [number, number, number, number, number, number]
-    return { symbols, series, labelIndices, labelIndicesTable, postings, postingsTable }
+    const cursor = this.#seekChecked(start, tocBytes - crcBytes, 'table of contents')
+    let section = 0
+    const nextOffset = (): number => {
+      const high = cursor.u32be()
+      const low = cursor.u32be()
+      const offset = high * 2 ** 32 + low
+      if (offset > start) {
+        const why = `section ${section} is said to start at ${offset}, behind the end`
+        throw corrupt(this.path, start + section * tocEntryBytes, why)
+      }
+      section++
+      return offset
+    }
+
+    // The fields are in the order of the file
+    return {
+      symbols: nextOffset(),
+      series: nextOffset(),
+      labelIndices: nextOffset(),
+      labelIndicesTable: nextOffset(),
+      postings: nextOffset(),
+      postingsTable: nextOffset(),
+    }
   }
 }
 
@@ -265,13 +300,14 @@ export class IndexReader {
 function seekPosting(view: DataView, from: number, end: number, ref: number): number {
   let low = from
   let high = from
-  for (let stride = 4; high < end && view.getUint32(high) < ref; stride *= 2) {
-    low = high + 4
+  for (let stride = u32Bytes; high < end && view.getUint32(high) < ref; stride *= 2) {
+    low = high + u32Bytes
     high = Math.min(end, high + stride)
   }
   while (low < high) {
-    const middle = low + ((high - low) >>> 3) * 4
-    if (view.getUint32(middle) < ref) low = middle + 4
+    const entries = (high - low) >>> 2
+    const middle = low + (entries >>> 1) * u32Bytes
+    if (view.getUint32(middle) < ref) low = middle + u32Bytes
     else high = middle
   }
   return low

@@ -2,13 +2,17 @@
 // Matchers that would need many lists are tested on the remaining series instead.
 //
 // A posting list is identified by its offset in the index file. A matcher has `setMatches` if it names a finite set of
-// values, and `isEmptyMatch` if a series without the label passes it.
+// values, `isEmptyMatch` if a series without the label passes it, and `isAllMatch` if every series does.
 import type { CompiledMatcher } from '../../../core/model/matching.ts'
 import { intersect } from '../head/postings.ts'
+import { noPostings } from './format.ts'
 import { type IndexReader, SeriesEntry } from './reader.ts'
 
 /** Reading a series costs about as much as reading this many values or posting entries. */
 const entriesPerSeries = 8
+const noSeries = new Uint32Array(0)
+/** Receives the labels of the series that is being tested. */
+const entry = new SeriesEntry()
 
 /**
  * References of the series that pass all matchers, ascending. Uses posting lists, and reads series only if that is
@@ -21,61 +25,59 @@ export function selectPostings(index: IndexReader, matchers: readonly CompiledMa
   for (const matcher of matchers) {
     if (matcher.isAllMatch) continue
     if (matcher.isEmptyMatch || matcher.isNegative || matcher.setMatches === null) {
-      if (!matcher.isEmptyMatch && index.table.valueCount(matcher.name) === 0) return none
+      const needsMissingLabel = !matcher.isEmptyMatch && countValues(index, matcher) === 0
+      if (needsMissingLabel) return noSeries
       tests.push(matcher)
       continue
     }
     const offsets = listsOfValues(index, matcher.name, matcher.setMatches)
-    if (offsets.length === 0) return none
+    if (offsets.length === 0) return noSeries
     lists.push({ matcher, offsets, count: totalPostings(index, offsets) })
   }
   lists.sort((a, b) => a.count - b.count)
   // Labels with the fewest values come first, because a matcher is tested on each value of its label
-  tests.sort((a, b) => cost(index, a) - cost(index, b))
+  tests.sort((a, b) => countValues(index, a) - countValues(index, b))
 
   // The candidates come from those lists, or else from the cheapest test that requires its label
   let series: Uint32Array
-  const perSeries: CompiledMatcher[] = []
+  const testedPerSeries: CompiledMatcher[] = []
   if (lists.length > 0) {
-    series = union(index, lists[0]!.offsets)
-    for (const { matcher, offsets, count } of lists.slice(1)) {
-      if (series.length === 0) return none
+    const [shortest, ...longer] = lists
+    series = union(index, shortest!.offsets)
+    for (const { matcher, offsets, count } of longer) {
+      if (series.length === 0) return noSeries
       // A single list is searched, but several have to be decoded and sorted
-      if (offsets.length > 1 && count > series.length * entriesPerSeries) perSeries.push(matcher)
-      else series = within(index, series, offsets)
+      if (offsets.length > 1 && count > series.length * entriesPerSeries) testedPerSeries.push(matcher)
+      else series = keepListed(index, series, offsets)
     }
   } else {
-    const first = tests.findIndex((test) => !test.isEmptyMatch)
-    if (first === -1) series = index.allPostings()
-    else series = union(index, passingLists(index, tests.splice(first, 1)[0]!))
+    const firstRequiring = tests.findIndex((test) => !test.isEmptyMatch)
+    if (firstRequiring === -1) series = index.allPostings()
+    else {
+      const [cheapest] = tests.splice(firstRequiring, 1)
+      series = union(index, passingLists(index, cheapest!))
+    }
   }
 
   // Each remaining test uses posting lists, unless reading the labels of the candidates is cheaper
   for (const test of tests) {
-    if (series.length === 0) return none
-    const values = index.table.valueCount(test.name)
-    if (values > series.length * entriesPerSeries) {
-      perSeries.push(test)
+    if (series.length === 0) return noSeries
+    const costOfReadingSeries = series.length * entriesPerSeries
+    if (countValues(index, test) > costOfReadingSeries) {
+      testedPerSeries.push(test)
       continue
     }
+
     // Series without the label are in none of its lists. If they pass, the failing series are subtracted instead
-    if (test.isEmptyMatch) {
-      const offsets = failingLists(index, test)
-      if (totalPostings(index, offsets) > series.length * entriesPerSeries) perSeries.push(test)
-      else series = without(series, union(index, offsets))
-    } else {
-      const offsets = passingLists(index, test)
-      if (totalPostings(index, offsets) > series.length * entriesPerSeries) perSeries.push(test)
-      else series = within(index, series, offsets)
-    }
+    const offsets = test.isEmptyMatch ? failingLists(index, test) : passingLists(index, test)
+    if (totalPostings(index, offsets) > costOfReadingSeries) testedPerSeries.push(test)
+    else if (test.isEmptyMatch) series = without(series, union(index, offsets))
+    else series = keepListed(index, series, offsets)
   }
-  return perSeries.length === 0 ? series : filterSeries(index, series, perSeries)
+  return testedPerSeries.length === 0 ? series : filterSeries(index, series, testedPerSeries)
 }
 
-const none = new Uint32Array(0)
-const entry = new SeriesEntry()
-
-function cost(index: IndexReader, matcher: CompiledMatcher): number {
+function countValues(index: IndexReader, matcher: CompiledMatcher): number {
   return index.table.valueCount(matcher.name)
 }
 
@@ -89,8 +91,10 @@ function totalPostings(index: IndexReader, offsets: readonly number[]): number {
 function listsOfValues(index: IndexReader, name: string, values: readonly string[]): number[] {
   const offsets: number[] = []
   for (const value of values) {
-    const offset = value === '' ? -1 : index.table.find(name, value)
-    if (offset !== -1) offsets.push(offset)
+    // An empty value means that the label is absent, which no list records
+    if (value === '') continue
+    const offset = index.table.find(name, value)
+    if (offset !== noPostings) offsets.push(offset)
   }
   return offsets
 }
@@ -116,20 +120,20 @@ function failingLists(index: IndexReader, matcher: CompiledMatcher): number[] {
 
 /** Joins posting lists of the same label name, which have no series in common. */
 function union(index: IndexReader, offsets: readonly number[]): Uint32Array {
-  if (offsets.length === 0) return none
+  if (offsets.length === 0) return noSeries
   if (offsets.length === 1) return index.postings(offsets[0]!)
   const lists = offsets.map((offset) => index.postings(offset))
   const out = new Uint32Array(lists.reduce((sum, list) => sum + list.length, 0))
-  let at = 0
+  let length = 0
   for (const list of lists) {
-    out.set(list, at)
-    at += list.length
+    out.set(list, length)
+    length += list.length
   }
   return out.sort()
 }
 
 /** The series that are in one of these posting lists. */
-function within(index: IndexReader, series: Uint32Array, offsets: readonly number[]): Uint32Array {
+function keepListed(index: IndexReader, series: Uint32Array, offsets: readonly number[]): Uint32Array {
   if (offsets.length === 1) return index.postingsAmong(offsets[0]!, series)
   const others = union(index, offsets)
   const out = new Uint32Array(Math.min(series.length, others.length))
@@ -166,11 +170,15 @@ function filterSeries(index: IndexReader, series: Uint32Array, tests: readonly C
 
 /** Whether the series in `entry` passes. `verdicts` caches the results by the symbol of the value. */
 function passes(index: IndexReader, test: CompiledMatcher, verdicts: Map<number, boolean>): boolean {
+  // A symbol is the index's number for a text. Each label has two: its name and its value
   for (let k = 0; k < entry.labelCount * 2; k += 2) {
     if (index.symbols.lookup(entry.symbols[k]!) !== test.name) continue
     const symbol = entry.symbols[k + 1]!
     let verdict = verdicts.get(symbol)
-    if (verdict === undefined) verdicts.set(symbol, (verdict = test.matches(index.symbols.lookup(symbol))))
+    if (verdict === undefined) {
+      verdict = test.matches(index.symbols.lookup(symbol))
+      verdicts.set(symbol, verdict)
+    }
     return verdict
   }
   return test.isEmptyMatch

@@ -7,6 +7,7 @@ import { threadCaches } from '../../../core/base/memory/thread-caches.ts'
 import { keyPart } from '../../../core/model/labels.ts'
 import type { Matcher } from '../../../core/model/matcher.ts'
 import { intersect } from '../head/postings.ts'
+import { noPostings } from './format.ts'
 import type { IndexReader } from './reader.ts'
 
 /** Longer lists are not kept. */
@@ -19,11 +20,11 @@ type Lists = Map<string, Uint32Array | null>
 type Pair = Readonly<{ name: string; value: string; lists: Lists }>
 
 const byPair = new Map<string, Lists>()
-const none = new Uint32Array(0)
+const noSeries = new Uint32Array(0)
 /** Scratch space for intersections. */
-const common = new Uint32Array(shortListMax)
-/** The last result of `pairsOf`, because a query passes the same matchers to one block after the other. */
-let last: Readonly<{ matchers: readonly Matcher[]; pairs: readonly Pair[] }> | null = null
+const intersection = new Uint32Array(shortListMax)
+/** The last result of `resolvePairs`, because a query passes the same matchers to one block after the other. */
+let lastResolved: Readonly<{ matchers: readonly Matcher[]; pairs: readonly Pair[] }> | null = null
 
 /**
  * The series that pass all matchers, ascending, if short lists alone decide that; otherwise null. The result must not
@@ -36,47 +37,46 @@ export function selectByShortLists(
 ): Uint32Array | null {
   let series: Uint32Array | null = null
   // An empty intersection settles the result at once. Any other counts only if every matcher had a short list.
-  let applied = 0
-  for (const pair of pairsOf(matchers)) {
-    const list = listOf(index, indexId, pair)
+  let matchersApplied = 0
+  for (const pair of resolvePairs(matchers)) {
+    const list = readShortList(index, indexId, pair)
     if (list === null) continue
-    series = series === null ? list : inBoth(series, list)
-    if (series.length === 0) return none
-    applied++
+    series = series === null ? list : intersectShort(series, list)
+    if (series.length === 0) return noSeries
+    matchersApplied++
   }
-  return applied === matchers.length ? series : null
+  return matchersApplied === matchers.length ? series : null
 }
 
-function inBoth(a: Uint32Array, b: Uint32Array): Uint32Array {
-  const count = intersect(a, b, common)
-  if (count === 0) return none
-  return count === a.length ? a : common.slice(0, count)
+function intersectShort(a: Uint32Array, b: Uint32Array): Uint32Array {
+  const count = intersect(a, b, intersection)
+  if (count === 0) return noSeries
+  return count === a.length ? a : intersection.slice(0, count)
 }
 
 /** The label pairs of the matchers that test for equality, each with its cached lists. */
-function pairsOf(matchers: readonly Matcher[]): readonly Pair[] {
-  if (last?.matchers === matchers) return last.pairs
+function resolvePairs(matchers: readonly Matcher[]): readonly Pair[] {
+  if (lastResolved?.matchers === matchers) return lastResolved.pairs
   const pairs = matchers
     .filter(({ kind, value }) => kind === '=' && value !== '')
     .map(({ name, value }) => {
+      // `keyPart` escapes the separator, \xff, within the name
       const key = `${keyPart(name)}\xff${value}`
-      return {
-        name,
-        value,
-        lists: byPair.get(key) ?? threadCaches.selections.keep<Lists>(byPair, key, new Map(), objectBytes),
-      }
+      const lists = byPair.get(key) ?? threadCaches.selections.keep<Lists>(byPair, key, new Map(), objectBytes)
+      return { name, value, lists }
     })
-  last = { matchers, pairs }
+  lastResolved = { matchers, pairs }
   return pairs
 }
 
-function listOf(index: IndexReader, indexId: string, { name, value, lists }: Pair): Uint32Array | null {
-  const known = lists.get(indexId)
-  if (known !== undefined) return known
+/** The posting list of a pair, from the cache if possible; null if it is too long. */
+function readShortList(index: IndexReader, indexId: string, { name, value, lists }: Pair): Uint32Array | null {
+  const cached = lists.get(indexId)
+  if (cached !== undefined) return cached
 
   const { selections } = threadCaches
   const offset = index.table.find(name, value)
-  if (offset === -1) return selections.keep(lists, indexId, none)
+  if (offset === noPostings) return selections.keep(lists, indexId, noSeries)
   if (index.postingsCount(offset) > shortListMax) return selections.keep(lists, indexId, null)
   const list = index.postings(offset)
   return selections.keep(lists, indexId, list, objectBytes + list.byteLength)

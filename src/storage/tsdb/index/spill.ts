@@ -21,9 +21,11 @@ export class Spill {
     this.#memoryLeft = memoryBytes
   }
 
-  /** Stores a copy of the bytes. `get` returns them for the result. */
+  /** Stores a copy of the bytes, and returns the handle that `get` takes. */
   put(bytes: Uint8Array): Page {
-    if ((this.#memoryLeft -= bytes.length) >= 0) return bytes.slice()
+    this.#memoryLeft -= bytes.length
+    if (this.#memoryLeft >= 0) return bytes.slice()
+
     const page = { position: this.#size, length: bytes.length }
     this.#file ??= this.#disk.open(this.#path, 'create')
     this.#file.write(bytes, page.position)
@@ -34,7 +36,8 @@ export class Spill {
   get(page: Page): Uint8Array {
     if (page instanceof Uint8Array) return page
     const bytes = new Uint8Array(page.length)
-    assert(this.#file!.read(bytes, page.position) === page.length, 'spill file is shorter than written')
+    const bytesRead = this.#file!.read(bytes, page.position)
+    assert(bytesRead === page.length, 'spill file is shorter than written')
     return bytes
   }
 

@@ -16,8 +16,17 @@ import { SpilledList, type Spill } from './spill.ts'
 /** Memory of a recent symbol, in addition to its text. */
 const symbolBytes = 100
 const symbolsPerStep = 2048
+const surrogate = /[\ud800-\udfff]/
 
 type RunEntry = Readonly<{ id: number; text: Uint8Array }>
+/** A page of the sorted list. It has the ranks [firstRank, endRank). */
+type SortedPage = Readonly<{
+  firstRank: number
+  endRank: number
+  bytes: Uint8Array
+  /** The offset of each symbol in `bytes`, and then the end of the last one. */
+  starts: readonly number[]
+}>
 
 export class SymbolSorter {
   /** After `sort`: the entries of the symbol table. */
@@ -28,9 +37,9 @@ export class SymbolSorter {
   readonly #runs: SpilledList[] = []
   readonly #recent = new Map<string, number>()
   #recentBytes = 0
-  #ids = 0
-  /** The page of `sorted` that `copy` has used last, and where its symbols begin. */
-  #page: Readonly<{ firstRank: number; bytes: Uint8Array; starts: readonly number[] }> | null = null
+  #nextId = 0
+  /** The page that `copy` has used last. */
+  #page: SortedPage | null = null
 
   constructor(spill: Spill, runBytes: number) {
     this.#spill = spill
@@ -40,22 +49,24 @@ export class SymbolSorter {
 
   /** Returns a provisional id, which `sort` maps to a rank. A symbol that occurs in several runs has several ids. */
   idOf(symbol: string): number {
-    const known = this.#recent.get(symbol)
-    if (known !== undefined) return known
+    const recentId = this.#recent.get(symbol)
+    if (recentId !== undefined) return recentId
     if (this.#recentBytes >= this.#runBytes) this.#endRun()
-    this.#recent.set(symbol, this.#ids)
+    this.#recent.set(symbol, this.#nextId)
     this.#recentBytes += symbolBytes + symbol.length
-    return this.#ids++
+    return this.#nextId++
   }
 
   /** Returns, for each id, the rank of its symbol in the order of UTF-8 bytes. */
   *sort(): Steps<Uint32Array> {
     this.#endRun()
     const { sorted } = this
-    const ranks = new Uint32Array(this.#ids)
+    const ranks = new Uint32Array(this.#nextId)
     let previous: Uint8Array | null = null
-    let done = 0
-    for (const { id, text } of merged(this.#runs.splice(0))) {
+    let mergedCount = 0
+    // Empties the list, so that the runs' memory is freed after the merge
+    const runs = this.#runs.splice(0)
+    for (const { id, text } of mergeRuns(runs)) {
       if (previous === null || compareBytes(previous, text) !== 0) {
         sorted.buffer.uvarint(text.length)
         sorted.buffer.raw(text)
@@ -63,7 +74,8 @@ export class SymbolSorter {
       }
       previous = text
       ranks[id] = sorted.count - 1
-      if (++done % symbolsPerStep === 0) yield
+      mergedCount++
+      if (mergedCount % symbolsPerStep === 0) yield
     }
     return ranks
   }
@@ -71,23 +83,34 @@ export class SymbolSorter {
   /** After `sort`: appends a symbol with its length. Quick for ascending ranks. */
   copy(rank: number, into: ByteWriter): void {
     let page = this.#page
-    if (page === null || rank < page.firstRank || rank >= page.firstRank + page.starts.length - 1) {
-      const index = lastAtMost(this.sorted.pageStarts, rank)
-      const bytes = this.sorted.page(index)
-      const starts = [0]
-      for (const reader = new ByteReader(bytes); reader.remaining() > 0; starts.push(reader.position)) {
-        const length = reader.uvarint()
-        reader.position += length
-      }
-      page = this.#page = { firstRank: this.sorted.pageStarts[index]!, bytes, starts }
+    if (page === null || rank < page.firstRank || rank >= page.endRank) {
+      page = this.#loadPageWith(rank)
+      this.#page = page
     }
-    into.part(page.bytes, page.starts[rank - page.firstRank]!, page.starts[rank - page.firstRank + 1]!)
+    const index = rank - page.firstRank
+    into.part(page.bytes, page.starts[index]!, page.starts[index + 1]!)
+  }
+
+  #loadPageWith(rank: number): SortedPage {
+    const pageIndex = lastAtMost(this.sorted.pageStarts, rank)
+    const bytes = this.sorted.page(pageIndex)
+    const reader = new ByteReader(bytes)
+    const starts = [0]
+    while (reader.remaining() > 0) {
+      const length = reader.uvarint()
+      reader.position += length
+      starts.push(reader.position)
+    }
+    const firstRank = this.sorted.pageStarts[pageIndex]!
+    return { firstRank, endRank: firstRank + starts.length - 1, bytes, starts }
   }
 
   #endRun(): void {
     const symbols = [...this.#recent.keys()]
     // JavaScript's own order is quicker, and differs from that of UTF-8 only for surrogates
-    symbols.sort(symbols.some((symbol) => /[\ud800-\udfff]/.test(symbol)) ? compareText : undefined)
+    if (symbols.some((symbol) => surrogate.test(symbol))) symbols.sort(compareText)
+    else symbols.sort()
+
     const run = new SpilledList(this.#spill)
     for (const symbol of symbols) {
       run.buffer.uvarint(this.#recent.get(symbol)!)
@@ -100,22 +123,29 @@ export class SymbolSorter {
   }
 }
 
-function* entriesOf(run: SpilledList): Generator<RunEntry, undefined> {
+function* readRun(run: SpilledList): Generator<RunEntry, undefined> {
   for (const page of run.pages())
     for (const reader = new ByteReader(page); reader.remaining() > 0;)
       yield { id: reader.uvarint(), text: reader.raw(reader.uvarint()) }
 }
 
-function* merged(runs: readonly SpilledList[]): Generator<RunEntry, undefined> {
-  if (runs.length === 1) return yield* entriesOf(runs[0]!)
-  const left = merged(runs.slice(0, runs.length >>> 1))
-  const right = merged(runs.slice(runs.length >>> 1))
-  let next = right.next().value
-  for (const entry of left) {
-    for (; next !== undefined && compareBytes(next.text, entry.text) < 0; next = right.next().value) yield next
-    yield entry
+/** Merges each half of the runs, and then the two results. */
+function* mergeRuns(runs: readonly SpilledList[]): Generator<RunEntry, undefined> {
+  if (runs.length === 1) return yield* readRun(runs[0]!)
+  const left = mergeRuns(runs.slice(0, runs.length >>> 1))
+  const right = mergeRuns(runs.slice(runs.length >>> 1))
+  let rightEntry = right.next().value
+  for (const leftEntry of left) {
+    while (rightEntry !== undefined && compareBytes(rightEntry.text, leftEntry.text) < 0) {
+      yield rightEntry
+      rightEntry = right.next().value
+    }
+    yield leftEntry
   }
-  for (; next !== undefined; next = right.next().value) yield next
+  while (rightEntry !== undefined) {
+    yield rightEntry
+    rightEntry = right.next().value
+  }
 }
 
 /** The index of the last number that is at most `value`, in an ascending list. */

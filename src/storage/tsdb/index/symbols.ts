@@ -12,7 +12,11 @@ import type { PagedFile } from '../block/pages.ts'
 import { ReadBuffer } from '../block/read-buffers.ts'
 import { SectionStream } from '../block/section-stream.ts'
 
-const stride = 32
+const symbolsPerGroup = 32
+/** The size of the length, and of the count. */
+const u32Bytes = 4
+/** If a read ends before the symbol does, the next one is so many times as long. */
+const readGrowth = 8
 /** Enough for most symbols of version 1, whose end is not known. */
 const lookAheadBytes = 2048
 /** Shared by all tables. */
@@ -25,27 +29,28 @@ export class Symbols {
   readonly #start: number
   readonly #end: number
   /** File offsets of symbols 0, 32, 64, … and of the end, relative to #start. */
-  readonly #places: Uint32Array
+  readonly #groupOffsets: Uint32Array
   /** The recently used symbols, by reference. The page cache limits and empties this map. */
-  readonly #remembered: Map<number, string>
+  readonly #cached: Map<number, string>
 
   /** Reads and checks the section once. Throws STORAGE_CORRUPT. */
   constructor(file: PagedFile, version: number, offset: number) {
-    const head = file.read(offset, 8)
-    const view = new DataView(head.buffer, head.byteOffset, 8)
+    const head = file.read(offset, 2 * u32Bytes)
+    const view = new DataView(head.buffer, head.byteOffset, 2 * u32Bytes)
     const length = view.getUint32(0)
-    this.count = view.getUint32(4)
+    this.count = view.getUint32(u32Bytes)
     this.#file = file
-    this.#remembered = file.symbols
+    this.#cached = file.symbols
     this.#version = version
-    this.#start = offset + 4
-    this.#end = offset + 4 + length
+    this.#start = offset + u32Bytes
+    this.#end = this.#start + length
     if (this.count > length) throw corrupt(file.path, offset, `${this.count} symbols in ${length} bytes`)
-    this.#places = new Uint32Array(Math.ceil(this.count / stride) + 1).fill(length)
-    const stream = new SectionStream(file, this.#start, this.#end)
-    stream.ensure(4).skip(4)
+
+    const groupCount = Math.ceil(this.count / symbolsPerGroup)
+    this.#groupOffsets = new Uint32Array(groupCount + 1).fill(length)
+    const stream = this.#streamSymbols()
     for (let i = 0; i < this.count; i++) {
-      if (i % stride === 0) this.#places[i / stride] = stream.position - this.#start
+      if (i % symbolsPerGroup === 0) this.#groupOffsets[i / symbolsPerGroup] = stream.position - this.#start
       stream.skipBlob()
     }
     stream.verify('symbol table')
@@ -53,42 +58,52 @@ export class Symbols {
 
   /** @param reference index of the symbol; in version 1 its file offset. */
   lookup(reference: number): string {
-    const known = this.#remembered.get(reference)
-    if (known !== undefined) return known
+    const cached = this.#cached.get(reference)
+    if (cached !== undefined) return cached
     const text = this.#read(reference)
-    this.#file.cache.symbols.add(this.#remembered, reference, text)
+    this.#file.cache.symbols.add(this.#cached, reference, text)
     return text
   }
 
   /** The texts of some symbols, sorted by their bytes. References have the same order, also in version 1. */
   sortedTexts(references: Iterable<number>): string[] {
-    return Array.from(Uint32Array.from(references).sort(), (reference) => this.lookup(reference))
+    const sorted = Uint32Array.from(references).sort()
+    return Array.from(sorted, (reference) => this.lookup(reference))
   }
 
   *all(): Generator<string> {
+    const stream = this.#streamSymbols()
+    for (let i = 0; i < this.count; i++) yield this.#decode(stream.blob(), stream.position)
+  }
+
+  /** A stream at the first symbol. It passes over the count, because the checksum covers that too. */
+  #streamSymbols(): SectionStream {
     const stream = new SectionStream(this.#file, this.#start, this.#end)
-    stream.ensure(4).skip(4)
-    for (let i = 0; i < this.count; i++) yield this.#text(stream.blob(), stream.position)
+    stream.ensure(u32Bytes).skip(u32Bytes)
+    return stream
   }
 
   #read(reference: number): string {
     if (this.#version === 1) {
-      if (reference < this.#start + 4 || reference >= this.#end)
+      if (reference < this.#start + u32Bytes || reference >= this.#end)
         throw corrupt(this.#file.path, reference, 'no symbol lies there')
-      return this.#at(reference, 0, lookAheadBytes)
+      const skipNone = 0
+      return this.#readAfter(reference, skipNone, lookAheadBytes)
     }
+
     if (reference >= this.count)
       throw corrupt(this.#file.path, this.#start, `symbol ${reference} of ${this.count} does not exist`)
-    const group = Math.floor(reference / stride)
-    const start = this.#places[group]!
-    return this.#at(this.#start + start, reference % stride, this.#places[group + 1]! - start)
+    const group = Math.floor(reference / symbolsPerGroup)
+    const start = this.#groupOffsets[group]!
+    const groupBytes = this.#groupOffsets[group + 1]! - start
+    return this.#readAfter(this.#start + start, reference % symbolsPerGroup, groupBytes)
   }
 
   /** The symbol that is `skip` entries behind the one at a file offset. */
-  #at(offset: number, skip: number, expectedBytes: number): string {
+  #readAfter(offset: number, skip: number, expectedBytes: number): string {
     // Reads more and more bytes until they hold the whole symbol
-    for (let size = expectedBytes; ; size *= 8) {
-      const bytes = this.#bytes(offset, Math.min(size, this.#end - offset))
+    for (let size = expectedBytes; ; size *= readGrowth) {
+      const bytes = this.#readBytes(offset, Math.min(size, this.#end - offset))
       const text = this.#scan(bytes, skip, offset)
       if (text !== null) return text
       if (offset + bytes.length >= this.#end)
@@ -100,33 +115,37 @@ export class Symbols {
    * Bypasses the page cache if the table is much larger than the cache. Series refer to symbols in random order, so
    * each lookup would otherwise load a whole page.
    */
-  #bytes(offset: number, length: number): Uint8Array {
+  #readBytes(offset: number, length: number): Uint8Array {
     const file = this.#file
-    if (this.#end - this.#start <= 2 * file.cache.budgetBytes) return file.read(offset, length)
+    const usesPageCache = this.#end - this.#start <= 2 * file.cache.budgetBytes
+    if (usesPageCache) return file.read(offset, length)
+
     if (!buffer.has(file, offset, length)) buffer.fill(file, offset, length)
     return buffer.bytes.subarray(offset - buffer.start, offset - buffer.start + length)
   }
 
-  /** Null if the bytes end before the symbol does. */
+  /** Skips `skip` symbols, and decodes the next. Null if the bytes end before it does. `offset` is for errors. */
   #scan(bytes: Uint8Array, skip: number, offset: number): string | null {
-    let at = 0
-    for (let left = skip; ; left--) {
+    let position = 0
+    for (let toSkip = skip; ; toSkip--) {
+      // Reads the symbol's length, a varint
       let length = 0
       let scale = 1
       let byte: number
       do {
-        if (at >= bytes.length) return null
-        byte = bytes[at++]!
+        if (position >= bytes.length) return null
+        byte = bytes[position++]!
         length += (byte & 0x7f) * scale
         scale *= 128
       } while (byte >= 0x80)
-      if (at + length > bytes.length) return null
-      if (left === 0) return this.#text(bytes.subarray(at, at + length), offset + at)
-      at += length
+
+      if (position + length > bytes.length) return null
+      if (toSkip === 0) return this.#decode(bytes.subarray(position, position + length), offset + position)
+      position += length
     }
   }
 
-  #text(bytes: Uint8Array, offset: number): string {
+  #decode(bytes: Uint8Array, offset: number): string {
     const text = textOf(bytes)
     if (text === null) throw corrupt(this.#file.path, offset, 'a symbol is not UTF-8')
     return text

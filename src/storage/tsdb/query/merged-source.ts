@@ -49,15 +49,24 @@ export interface SeriesPart {
   outline?(matchers: readonly CompiledMatcher[], startMs: number): SeriesOutline
 }
 
-/**
- * `view`: lets a query that pauses see the data as of its first pause. `shards`: only series of the shards marked with
- * 1; null: all.
- * `fromMs`: leaves out older samples of the storage.
- */
-export type SourceScope = Readonly<{ view?: ReadView | null; shards?: Uint8Array | null; fromMs?: number }>
+export type SourceScope = Readonly<{
+  /** Lets a query that pauses see the data as of its first pause. */
+  view?: ReadView | null
+  /** Has a 1 at the index of each shard whose series are wanted; null: all shards. */
+  shards?: Uint8Array | null
+  /** Leaves out older samples of the storage. */
+  fromMs?: number
+}>
 
 /** Appends samples of one series of the head. `capMs` is the newest time that the query's view shows of it. */
-type HeadReader = (...given: Required<Parameters<typeof readSeries>>) => void
+type HeadReader = (
+  head: Head,
+  series: number,
+  startMs: number,
+  endMs: number,
+  into: SampleColumns,
+  capMs: number,
+) => void
 const readLate: HeadReader = (head, series, startMs, endMs, into) => {
   const from = into.length
   head.outOfOrder.mergeInto(series, { startMs, endMs }, from, into)
@@ -81,8 +90,12 @@ export function headPart(
     maxTime: head.maxTime,
     view,
     outline: (matchers, startMs) => {
-      const { series } = knownSelections(head).find(matchers, true, shards)
-      return { series: series.length, hasOnlyFloats: series.every((one) => hasOnlyFloats(head, one, startMs)) }
+      const inAnyOrder = true
+      const { series } = knownSelections(head).find(matchers, inAnyOrder, shards)
+      return {
+        series: series.length,
+        hasOnlyFloats: series.every((candidate) => hasOnlyFloats(head, candidate, startMs)),
+      }
     },
     select: (
       matchers,
@@ -97,21 +110,23 @@ export function headPart(
       else if (countsOnly) read = readCount
       else if (newestOnly) read = readNewest
 
-      const selection = selected(head, matchers, shards, inAnyOrder, only === 'late')
+      const selection = selectInHead(head, matchers, shards, inAnyOrder, only === 'late')
       const { series: found, isInCreationOrder } = selection
       const usesLabelCache = found.length <= knownLabelsMax
       const allLabels = (index: number): Labels =>
         usesLabelCache ? head.knownLabels.of(found[index]!) : head.labels(found[index]!)
+      const labels =
+        names === null
+          ? allLabels
+          : knownSelections(head).someLabels(selection, names, () => sharedLabelsReader(head, names))
+
       return {
         length: found.length,
         selectionId: selection.id,
         isInCreationOrder,
         createdUs: (index) => head.created[found[index]!]!,
-        labels:
-          names === null
-            ? allLabels
-            : knownSelections(head).someLabels(selection, names, () => sharedLabels(head, names)),
-        idReader: (ids) => (found.length <= fewSeries ? labelIdReader(allLabels, ids) : headIds(head, found, ids)),
+        labels,
+        idReader: (ids) => (found.length <= fewSeries ? labelIdReader(allLabels, ids) : headIdReader(head, found, ids)),
         read: (index, into) => {
           into.clear()
           const series = found[index]!
@@ -122,77 +137,87 @@ export function headPart(
   }
 }
 
-/** The head's series that match. The selection is cached, unless it is only of series with late samples (`isLate`). */
-function selected(
+/** The head's series that match. The selection is cached, unless only the series with late samples are wanted. */
+function selectInHead(
   head: Head,
   matchers: readonly CompiledMatcher[],
   shards: Uint8Array | null,
   inAnyOrder: boolean,
-  isLate: boolean,
+  onlyLate: boolean,
 ): Selection {
-  if (!isLate) return knownSelections(head).find(matchers, inAnyOrder, shards)
-  const series = selectSeries(head, matchers, shards).filter((one) => head.outOfOrder.has(one))
+  if (!onlyLate) return knownSelections(head).find(matchers, inAnyOrder, shards)
+  const series = selectSeries(head, matchers, shards).filter((candidate) => head.outOfOrder.has(candidate))
   return { series: inAnyOrder ? series : byCreation(head, series), isInCreationOrder: !inAnyOrder, someLabels: null }
 }
 
 /**
  * Gives the labels with these names. Series that have the same ones get the same object, so they can be grouped by it.
  */
-function sharedLabels(head: Head, names: readonly string[]): (series: number) => Labels {
+function sharedLabelsReader(head: Head, names: readonly string[]): (series: number) => Labels {
   const wanted = head.pairs.nameMask(names)
-  const found: Labels[] = []
+  // `sets` numbers the distinct lists of wanted pairs, and this has the labels for each number
+  const labelsBySet: Labels[] = []
   const sets = new LabelSets(new LabelIds())
   const pairs = new IdList()
   return (series) => {
     pairs.length = 0
     // A series' list has its length, followed by the ids of its label pairs
     const page = head.labelLists.page(series)
-    const start = head.labelLists.start(series) + 1
-    for (let at = start; at < start + page[start - 1]!; at++)
-      if (wanted[head.pairs.nameId(page[at]!)] === 1) pairs.push(page[at]!)
-    return (found[sets.add(pairs)] ??= head.someLabels(series, wanted))
+    const start = head.labelLists.start(series)
+    const pairCount = page[start]!
+    for (let k = 1; k <= pairCount; k++) {
+      const pair = page[start + k]!
+      if (wanted[head.pairs.nameId(pair)] === 1) pairs.push(pair)
+    }
+    const setNumber = sets.add(pairs)
+    labelsBySet[setNumber] ??= head.someLabels(series, wanted)
+    return labelsBySet[setNumber]
   }
 }
 
 /** Looks up each name and value once for all series that have it. */
-function headIds(head: Head, found: Uint32Array, ids: LabelIds): (index: number, into: IdList) => void {
+function headIdReader(head: Head, found: Uint32Array, ids: LabelIds): (index: number, into: IdList) => void {
   const { pairs } = head
-  const names = new Uint32Array(pairs.nameCount)
-  const values = new Uint32Array(pairs.count)
+  // The ids in `ids`, by the head's numbers for names and pairs; 0 until they have been looked up
+  const nameIds = new Uint32Array(pairs.nameCount)
+  const valueIds = new Uint32Array(pairs.count)
   return (index, into) => {
     for (const pair of head.pairsOf(found[index]!)) {
       const name = pairs.nameId(pair)
-      into.push((names[name] ||= ids.of(pairs.name(pair))))
-      into.push((values[pair] ||= ids.of(pairs.value(pair))))
+      const nameId = nameIds[name] || ids.of(pairs.name(pair))
+      const valueId = valueIds[pair] || ids.of(pairs.value(pair))
+      nameIds[name] = nameId
+      valueIds[pair] = valueId
+      into.push(nameId)
+      into.push(valueId)
     }
   }
 }
 
 /**
  * @param parts returns all parts except the head. It is called for every select, so that new and compacted blocks are
- * used. Of samples with the same time, that of the last part wins, which must be the first in the log.
+ * used. Of samples with the same time, that of the last part wins, so the part that arrived first must be the last.
  */
 export function mergedSource(head: Head, parts: () => readonly SeriesPart[], scope: SourceScope = {}): SeriesSource {
   const { view = null, fromMs = -Infinity } = scope
   const select = (query: SelectQuery, compiled: readonly CompiledMatcher[], reservePeak: ReservePeak): PartSet => {
     const { endMs, inAnyOrder } = query
-    const startOf = ({ isElsewhere = false }: SeriesPart): number =>
+    const startMsFor = ({ isElsewhere = false }: SeriesPart): number =>
       isElsewhere ? query.startMs : Math.max(query.startMs, fromMs)
     const sets: PartSet[] = []
     let setBytes = 0
-    const others = parts().filter((part) => part.minTime <= endMs && part.maxTime >= startOf(part))
-    if (view !== null) for (const part of others) part.view?.reportRemovalsTo(view)
+    const otherParts = parts().filter((part) => part.minTime <= endMs && part.maxTime >= startMsFor(part))
+    if (view !== null) for (const part of otherParts) part.view?.reportRemovalsTo(view)
     // Parts may have samples with the same times, so their counts cannot simply be added
-    const hints = query.countsOnly === true && others.length > 0 ? { ...query, countsOnly: false } : query
+    const hints = query.countsOnly === true && otherParts.length > 0 ? { ...query, countsOnly: false } : query
 
-    for (const part of inMergeOrder(head, others, scope)) {
-      const startMs = startOf(part)
+    for (const part of inMergeOrder(head, otherParts, scope)) {
+      const startMs = startMsFor(part)
       if (part.minTime > endMs || part.maxTime < startMs) continue
       const set = part.select(compiled, startMs, endMs, hints)
       if (set.length > 0) sets.push(set)
-      setBytes +=
-        set.length *
-        (startMs <= part.minTime && endMs >= part.maxTime ? selectedBytes.ofWholePart : selectedBytes.ofRange)
+      const coversPart = startMs <= part.minTime && endMs >= part.maxTime
+      setBytes += set.length * (coversPart ? selectedBytes.ofWholePart : selectedBytes.ofRange)
       if (sets.length > 1) reservePeak(setBytes)
     }
 
@@ -216,26 +241,28 @@ export function mergedSource(head: Head, parts: () => readonly SeriesPart[], sco
         const inRange = [...parts(), headPart(head, scope)].filter(
           ({ minTime, maxTime }) => minTime <= query.endMs && maxTime >= query.startMs,
         )
-        if (view !== null) for (const part of inRange) if (part.view !== view) part.view?.reportRemovalsTo(view)
-        return outlineOf(inRange, compiled, query.startMs)
+        for (const part of inRange) {
+          if (view !== null && part.view !== view) part.view?.reportRemovalsTo(view)
+        }
+        return combineOutlines(inRange, compiled, query.startMs)
       }),
   }
 }
 
 /** Parts may have the same series, so the largest of their counts is taken. Null if any part cannot tell. */
-function outlineOf(
+function combineOutlines(
   parts: readonly SeriesPart[],
   matchers: readonly CompiledMatcher[],
   startMs: number,
 ): SeriesOutline | null {
-  const whole = { series: 0, hasOnlyFloats: true }
+  const combined = { series: 0, hasOnlyFloats: true }
   for (const part of parts) {
     const outline = part.outline?.(matchers, startMs)
     if (outline === undefined) return null
-    whole.series = Math.max(whole.series, outline.series)
-    whole.hasOnlyFloats &&= outline.hasOnlyFloats
+    combined.series = Math.max(combined.series, outline.series)
+    combined.hasOnlyFloats &&= outline.hasOnlyFloats
   }
-  return whole
+  return combined
 }
 
 /**
@@ -243,10 +270,10 @@ function outlineOf(
  * the merge takes that of the last part. So the parts are in the reverse order of arrival. The head is divided where
  * necessary, because its late samples arrived after those in blocks.
  */
-function inMergeOrder(head: Head, others: readonly SeriesPart[], scope: SourceScope): SeriesPart[] {
-  const pending = others.filter(({ isPending }) => isPending === true)
-  const retired = others.filter(({ isRetired }) => isRetired === true)
-  const stored = others.filter(({ isPending, isRetired }) => isPending !== true && isRetired !== true)
+function inMergeOrder(head: Head, otherParts: readonly SeriesPart[], scope: SourceScope): SeriesPart[] {
+  const pending = otherParts.filter(({ isPending }) => isPending === true)
+  const retired = otherParts.filter(({ isRetired }) => isRetired === true)
+  const stored = otherParts.filter(({ isPending, isRetired }) => isPending !== true && isRetired !== true)
   const storedAndHead =
     stored.length > 0 && head.outOfOrder.size > 0
       ? [headPart(head, scope, 'late'), ...stored, headPart(head, scope, 'timely')]
@@ -272,7 +299,8 @@ function summarized(set: PartSet): PartSet {
     labels: (index) => set.labels(index),
     idReader: (ids) => set.idReader(ids),
     read: (index, into) => {
-      if (set.readSummary!(index, into) && !into.hasPlainFloats) set.read(index, into)
+      const mayOmitSamples = set.readSummary!(index, into)
+      if (mayOmitSamples && !into.hasPlainFloats) set.read(index, into)
     },
   }
 }
@@ -295,18 +323,24 @@ function mergeSets(sets: readonly PartSet[], isSummarized: boolean, reservePeak:
     scratch ??= takeColumns()
     scratch.reusedBuckets = into.reusedBuckets
     let hasSummary = false
+    let setIndex = 0
     // The first entry is read straight into the result. Later ones are read into `scratch`, and merged
-    for (let entry = first[index]!, setIndex = 0, target = into; ; entry = next[entry]!, target = scratch) {
-      setIndex = setOf(starts, entry, setIndex)
+    let target = into
+    for (let entry = first[index]!; ; entry = next[entry]!) {
+      setIndex = findSetIndex(starts, entry, setIndex)
       const set = sets[setIndex]!
-      if (form === 'summaries' && set.readSummary !== undefined)
-        hasSummary = set.readSummary(entry - starts[setIndex]!, target) || hasSummary
-      else set.read(entry - starts[setIndex]!, target)
+      const indexInSet = entry - starts[setIndex]!
+      if (form === 'summaries' && set.readSummary !== undefined) {
+        const mayOmitSamples = set.readSummary(indexInSet, target)
+        hasSummary ||= mayOmitSamples
+      } else set.read(indexInSet, target)
+
       if (target === scratch) {
         if (hasSummary && !follows(into, scratch)) return false
         mergeInto(into, scratch)
       }
       if (entry === last[index]!) return !hasSummary || into.hasPlainFloats
+      target = scratch
     }
   }
 
@@ -316,19 +350,25 @@ function mergeSets(sets: readonly PartSet[], isSummarized: boolean, reservePeak:
     ...(sets.every(({ createdUs }) => createdUs !== undefined) && {
       createdUs: (index: number) => {
         const entry = first[index]!
-        const setIndex = setOf(starts, entry, 0)
+        const setIndex = findSetIndex(starts, entry)
         return sets[setIndex]!.createdUs!(entry - starts[setIndex]!)
       },
     }),
     labels: (index) => merged.labels(index),
-    idReader: (others) => {
-      const known = new Uint32Array(ids.count + 1)
+    idReader: (targetIds) => {
+      // Translates the union's ids into those of the caller's dictionary; 0 until an id has been looked up
+      const targetIdById = new Uint32Array(ids.count + 1)
       return (index, into) => {
-        for (const id of merged.idsOf(index)) into.push((known[id] ||= others.of(ids.text(id))))
+        for (const id of merged.idsOf(index)) {
+          const targetId = targetIdById[id] || targetIds.of(ids.text(id))
+          targetIdById[id] = targetId
+          into.push(targetId)
+        }
       }
     },
     read: (index, into) => {
-      if (!isSummarized || !read(index, into, 'summaries')) read(index, into, 'samples')
+      const isRead = isSummarized && read(index, into, 'summaries')
+      if (!isRead) read(index, into, 'samples')
     },
     close: () => {
       if (scratch !== null) returnColumns(scratch)
@@ -339,7 +379,8 @@ function mergeSets(sets: readonly PartSet[], isSummarized: boolean, reservePeak:
 
 function inCreationOrder(set: PartSet): PartSet {
   const created = Float64Array.from({ length: set.length }, (_, i) => set.createdUs!(i)!)
-  const order = Uint32Array.from(created, (_, i) => i).sort((a, b) => created[a]! - created[b]! || a - b)
+  const order = Uint32Array.from(created, (_, i) => i)
+  order.sort((a, b) => created[a]! - created[b]! || a - b)
   return {
     length: set.length,
     createdUs: (index) => created[order[index]!]!,
@@ -354,7 +395,7 @@ function inCreationOrder(set: PartSet): PartSet {
 }
 
 /** The set of an entry. The search begins at set `from`. */
-function setOf(starts: Uint32Array, entry: number, from: number): number {
+function findSetIndex(starts: Uint32Array, entry: number, from = 0): number {
   let low = from
   let high = starts.length - 1
   while (low < high) {
@@ -365,55 +406,59 @@ function setOf(starts: Uint32Array, entry: number, from: number): number {
   return low
 }
 
-/** Whether all samples of `more` are later than those of `earlier`. */
-function follows(earlier: SampleColumns, more: SampleColumns): boolean {
-  return earlier.length === 0 || more.length === 0 || more.times[0]! > earlier.times[earlier.length - 1]!
+/** Whether all samples of `added` are later than those of `earlier`. */
+function follows(earlier: SampleColumns, added: SampleColumns): boolean {
+  return earlier.length === 0 || added.length === 0 || added.times[0]! > earlier.times[earlier.length - 1]!
 }
 
 /**
- * Merges the samples of `more` into `into`. They are usually all later; a sample with the same time replaces the one in
+ * Merges the `added` samples into `into`. They are usually all later; a sample with the same time replaces the one in
  * `into`.
  */
-export function mergeInto(into: SampleColumns, more: SampleColumns): void {
-  if (more.length === 0) return
-  if (follows(into, more)) return appendAll(into, more)
+export function mergeInto(into: SampleColumns, added: SampleColumns): void {
+  if (added.length === 0) return
+  if (follows(into, added)) return appendAll(into, added)
 
-  const before = new SampleColumns(into.length + more.length)
-  appendAll(before, into)
+  const existing = new SampleColumns(into.length + added.length)
+  appendAll(existing, into)
   into.clear()
   let i = 0
   let j = 0
-  while (i < before.length || j < more.length) {
-    const a = i < before.length ? before.times[i]! : Infinity
-    const b = j < more.length ? more.times[j]! : Infinity
-    if (b <= a) {
-      copySample(into, more, j++)
-      if (a === b) i++
-    } else copySample(into, before, i++)
+  while (i < existing.length || j < added.length) {
+    const existingMs = i < existing.length ? existing.times[i]! : Infinity
+    const addedMs = j < added.length ? added.times[j]! : Infinity
+    if (addedMs <= existingMs) {
+      copySample(into, added, j++)
+      if (existingMs === addedMs) i++
+    } else copySample(into, existing, i++)
   }
-  forgetResets(into, 0)
+
+  // The histograms' hints about counter resets referred to their former neighbours
+  const fromFirstSample = 0
+  forgetResets(into, fromFirstSample)
 }
 
 /** For fewer samples, the views that a bulk copy needs cost more than they save. */
 const bulkSamplesMin = 16
 
-function appendAll(into: SampleColumns, more: SampleColumns): void {
+function appendAll(into: SampleColumns, added: SampleColumns): void {
   // The counts of what summaries have left out
-  into.omitted += more.omitted
-  into.omittedChanges += more.omittedChanges
-  if (more.length >= bulkSamplesMin && more.hasPlainFloats && into.hasPlainFloats) {
-    into.reserve(more.length)
-    into.times.set(more.times.subarray(0, more.length), into.length)
-    into.bits.set(more.bits.subarray(0, more.length * 2), into.length * 2)
-    into.length += more.length
-  } else for (let i = 0; i < more.length; i++) copySample(into, more, i)
+  into.omitted += added.omitted
+  into.omittedChanges += added.omittedChanges
+  if (added.length >= bulkSamplesMin && added.hasPlainFloats && into.hasPlainFloats) {
+    into.reserve(added.length)
+    into.times.set(added.times.subarray(0, added.length), into.length)
+    into.bits.set(added.bits.subarray(0, added.length * 2), into.length * 2)
+    into.length += added.length
+  } else for (let i = 0; i < added.length; i++) copySample(into, added, i)
 }
 
 function copySample(into: SampleColumns, from: SampleColumns, i: number): void {
   into.push(from.times[i]!, from.values[i]!, from.histograms?.[i] ?? null, from.startTimes?.[i] ?? 0)
   // Copied as bits, so that the staleness marker survives
-  const at = (into.length - 1) * 2
-  into.bits[at] = from.bits[i * 2]!
-  into.bits[at + 1] = from.bits[i * 2 + 1]!
+  const word = (into.length - 1) * 2
+  into.bits[word] = from.bits[i * 2]!
+  into.bits[word + 1] = from.bits[i * 2 + 1]!
+  // A weight is the number of raw samples that this one stands for
   into.weigh(into.length - 1, from.weights?.[i] ?? 1)
 }

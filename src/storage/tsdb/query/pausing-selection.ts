@@ -9,7 +9,7 @@ import type { SelectQuery } from '../../../core/model/samples.ts'
 import type { ReadView } from '../head/read-view.ts'
 
 /** A match of a pattern costs as much as this many reads of samples. */
-const workOfPattern = 16
+const workPerMatch = 16
 /**
  * After this many attempts, a selection no longer pauses, so that frequent removals cannot starve a query. It can still
  * be cancelled.
@@ -18,7 +18,11 @@ const pausingAttemptsMax = 2
 
 class RemovedDuringPause extends Error {}
 
-/** Without `tick`, the query never pauses. @param view counts removals; null if there are none during the query. */
+/**
+ * Calls `select` with matchers that may pause, and again if data was removed during a pause. The query's `tick` counts
+ * work, and pauses when there has been enough. A query without `tick` never pauses.
+ * @param view counts removals; null if there are none during the query.
+ */
 export function selectWithPauses<T>(
   { matchers, tick }: SelectQuery,
   view: ReadView | null,
@@ -28,16 +32,15 @@ export function selectWithPauses<T>(
   if (tick === undefined) return select(compiled)
 
   for (let attempt = 0; ; attempt++) {
-    const removals = view?.removals
+    const removalsAtStart = view?.removals
     const mayPause = attempt < pausingAttemptsMax
     const beforeMatch = (): void => {
-      // Reports work to the query, which may pause within this call
-      tick(workOfPattern, mayPause)
-      if (view?.removals !== removals) throw new RemovedDuringPause()
+      tick(workPerMatch, mayPause)
+      if (view?.removals !== removalsAtStart) throw new RemovedDuringPause()
     }
 
     try {
-      return select(compiled.map((matcher) => counted(matcher, beforeMatch)))
+      return select(compiled.map((matcher) => withPauses(matcher, beforeMatch)))
     } catch (thrown) {
       if (!(thrown instanceof RemovedDuringPause)) throw thrown
     }
@@ -45,7 +48,7 @@ export function selectWithPauses<T>(
 }
 
 /** Adds `beforeMatch` to a matcher, unless it lists its values: these are looked up, not tested, and need no pauses. */
-function counted(matcher: CompiledMatcher, beforeMatch: () => void): CompiledMatcher {
+function withPauses(matcher: CompiledMatcher, beforeMatch: () => void): CompiledMatcher {
   if (matcher.setMatches !== null && !matcher.isNegative) return matcher
   const matches = (value: string): boolean => {
     beforeMatch()

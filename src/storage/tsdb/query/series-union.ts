@@ -51,6 +51,7 @@ export function seriesUnion(sets: readonly PartSet[], reservePeak: ReservePeak):
 
   const isFirstUse = cached === undefined
   const union = buildUnion(sets, reservePeak)
+  // `keep` adds a value to the Map, within the thread's budget for caches
   if (isFirstUse && union.next.length <= smallEntriesMax) threadCaches.selections.keep(unions, key, null)
   else threadCaches.selections.keep(unions, key, union, sizeOf(union))
   return union
@@ -69,23 +70,23 @@ function sizeOf({ ids, merged, starts, first, last, next }: SeriesUnion): number
 }
 
 function buildUnion(sets: readonly PartSet[], reservePeak: ReservePeak): SeriesUnion {
-  let total = 0
-  for (const set of sets) total += set.length
+  let entryCount = 0
+  for (const set of sets) entryCount += set.length
   const seriesMin = sets.reduce((most, { length }) => Math.max(most, length), 0)
   // Reserves the least possible size first, so that a union that cannot fit fails before it allocates anything
-  reservePeak(total * Uint32Array.BYTES_PER_ELEMENT + seriesMin * seriesBytesMin)
+  reservePeak(entryCount * Uint32Array.BYTES_PER_ELEMENT + seriesMin * seriesBytesMin)
 
   const ids = new LabelIds()
   const merged = new LabelSets(ids)
   const starts = new Uint32Array(sets.length)
-  const next = new Uint32Array(total)
+  const next = new Uint32Array(entryCount)
   let first = new Uint32Array(firstCapacity)
   let last = new Uint32Array(firstCapacity)
   const list = new IdList()
 
   let entry = 0
-  sets.forEach((set, s) => {
-    starts[s] = entry
+  sets.forEach((set, setIndex) => {
+    starts[setIndex] = entry
     const reader = set.idReader(ids)
     for (let i = 0; i < set.length; i++, entry++) {
       if (entry % entriesPerReservation === 0) reservePeak(sizeOf({ ids, merged, starts, first, last, next }))
@@ -94,8 +95,9 @@ function buildUnion(sets: readonly PartSet[], reservePeak: ReservePeak): SeriesU
 
       const countBefore = merged.count
       const series = merged.add(list)
-      // Appends the entry to the list of a known series, or begins the list of a new one
-      if (series < countBefore) next[last[series]!] = entry
+      const isNewSeries = series >= countBefore
+      // Appends the entry to the list of its series, or begins that list
+      if (!isNewSeries) next[last[series]!] = entry
       else {
         if (series === first.length) {
           first = growTo(first, series * 2)

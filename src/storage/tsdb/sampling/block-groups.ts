@@ -1,8 +1,8 @@
 // Measures each group of series (groups.ts) in a block. The number of series comes from the index. The other figures
 // are estimated by reading some of them.
 //
-// A group is the series of one metric, or those that match one selector of a list first. The figures are those of
-// `GroupPart`. `denseBytes` is the size in the dense encoding, Promhive's own smaller one for floats.
+// A group is the series of one metric, or all series whose first match in a list of selectors is the same. The figures
+// are those of `GroupPart`. `denseBytes` is the size in the dense encoding, Promhive's own smaller one for floats.
 import { seededRng, type Rng } from '../../../core/base/rng.ts'
 import type { Steps } from '../../../core/base/steps.ts'
 import { metricNameLabel } from '../../../core/model/labels.ts'
@@ -13,10 +13,10 @@ import type { BlockReader } from '../block/reader.ts'
 import { sampleCount } from '../chunks/decode.ts'
 import { SeriesEntry } from '../index/reader.ts'
 import { selectPostings } from '../index/select.ts'
-import { chunkBytesOf, encodeRun, indexCosts } from './block-sample.ts'
+import { chunkBytesOf, encodeRun, indexCosts, readChunk } from './block-sample.ts'
 import { drawBySize, sumOfBytes } from './draw.ts'
 import {
-  among,
+  intersectBySearch,
   drawSeries,
   firstMatches,
   groupsMax,
@@ -33,33 +33,38 @@ export type BlockParts = Readonly<{
 
 /** A series has ended if it has no sample in this last share of the block's time. */
 const endedShare = 0.1
+const seedLimit = 2 ** 31
 
 /** Takes a step for each series that it reads. Throws STORAGE_CORRUPT. */
 export function* measureBlockGroups(block: BlockReader, options: GroupOptions): Steps<BlockParts> {
   const { index, meta, sizeBytes } = block
   // The seed comes from the block, so that the same block always gives the same estimate
-  const rng = seededRng(meta.stats.numSamples % 2 ** 31)
+  const rng = seededRng(meta.stats.numSamples % seedLimit)
   const select = (matchers: readonly Matcher[]): Uint32Array => selectPostings(index, compileMatchers(matchers))
-  const all = select(options.scope)
+  const seriesInScope = select(options.scope)
 
   function* byMetric(): Iterable<[GroupKey, Uint32Array]> {
-    for (const [name, offset] of index.table.values(metricNameLabel)) yield [name, among(all, index.postings(offset))]
+    for (const [name, offset] of index.table.values(metricNameLabel)) {
+      yield [name, intersectBySearch(seriesInScope, index.postings(offset))]
+    }
   }
 
   const { grouping } = options
-  const groups = grouping.kind === 'metric' ? byMetric() : firstMatches(grouping.selectors, all, select)
+  const groups = grouping.kind === 'metric' ? byMetric() : firstMatches(grouping.selectors, seriesInScope, select)
   const parts: [GroupKey, GroupPart][] = []
   for (const [key, refs] of groups) {
     yield
     if (refs.length === 0) continue
-    const drawn = drawSeries(refs, all.length, options, rng)
-    parts.push([key, yield* measure(block, { series: refs.length, drawn, encodedMax: options.encodedMax }, rng)])
+    const drawn = drawSeries(refs, seriesInScope.length, options, rng)
+    const part = yield* measureGroup(block, { series: refs.length, drawn, encodedMax: options.encodedMax }, rng)
+    parts.push([key, part])
     if (parts.length === groupsMax) break
   }
   return { sizeBytes, parts }
 }
 
-function* measure(
+/** Estimates the figures of a group of `series` series from those that were `drawn`. */
+function* measureGroup(
   block: BlockReader,
   { series, drawn, encodedMax }: Readonly<{ series: number; drawn: readonly number[]; encodedMax: number }>,
   rng: Rng,
@@ -87,23 +92,23 @@ function* measure(
   }
 
   const chunkBytes = sumOfBytes(measured)
-  const encodes = encodedMax > 0 && !isDense(meta)
+  const estimatesDense = encodedMax > 0 && !isDense(meta)
   let savedBytes = 0
   // Converts a part of some series, chosen by size. Each stands for `share` of the chunk bytes.
-  for (const [{ ref }, share] of encodes ? drawBySize(measured, encodedMax, rng) : []) {
+  const toEncode = estimatesDense ? drawBySize(measured, encodedMax, rng) : []
+  for (const [{ ref }, share] of toEncode) {
     yield
     index.series(ref, entry)
     savedBytes += share * chunkBytes * encodeRun(block, entry, rng).savedShare
   }
 
-  // Each drawn series stands for this many
-  const stride = series / drawn.length
+  const seriesPerDrawn = series / drawn.length
   return {
     series,
-    samples: samples * stride,
-    bytes: (chunkBytes + indexBytes) * stride,
-    repeatedBytes: repeatedBytes * stride,
-    denseBytes: encodes ? (chunkBytes + indexBytes - savedBytes) * stride : null,
+    samples: samples * seriesPerDrawn,
+    bytes: (chunkBytes + indexBytes) * seriesPerDrawn,
+    repeatedBytes: repeatedBytes * seriesPerDrawn,
+    denseBytes: estimatesDense ? (chunkBytes + indexBytes - savedBytes) * seriesPerDrawn : null,
     oldestMs,
   }
 }
@@ -111,6 +116,6 @@ function* measure(
 /** The index has no counts of samples, so all chunks of the series are assumed to be like a random one. */
 function estimateSamples({ chunks }: BlockReader, { chunkRefs, chunkCount }: SeriesEntry, rng: Rng): number {
   const ref = chunkRefs[rng.below(chunkCount)]!
-  const bytes = chunks.read(ref, ref)
+  const bytes = readChunk(chunks, ref)
   return sampleCount(chunks.encoding, bytes) * chunkCount
 }

@@ -24,10 +24,12 @@ export type SampleOptions = Readonly<{
   seed: number
 }>
 
-/** Shares are parts of the block's size. Each series also stands for those around it that were not measured. */
+/** `share` is the part of the block's size that the series takes, together with the unmeasured ones around it. */
+type MeasuredSeries = Readonly<{ metric: string; job: string; share: number }>
+
 export type BlockSample = Readonly<{
-  series: readonly Readonly<{ metric: string; job: string; share: number }>[]
-  /** The share that the dense encoding would save. */
+  series: readonly MeasuredSeries[]
+  /** The part of the block's size that the dense encoding would save. */
   savedShare: number
   encodedSamples: number
 }>
@@ -35,7 +37,9 @@ export type BlockSample = Readonly<{
 /** The most samples encoded per series. They fill several dense chunks, so that a short last one hardly matters. */
 const runSamplesMax = 5_760
 /** A chunk's reference is the number of its segment file times this, plus its offset in the file. */
-const segmentRefs = 2 ** 32
+const refsPerSegment = 2 ** 32
+const encodingBytes = 1
+const checksumBytes = 4
 
 /** Takes a step for each series. Throws STORAGE_CORRUPT. */
 export function* sampleBlock(block: BlockReader, options: SampleOptions): Steps<BlockSample> {
@@ -50,22 +54,23 @@ export function* sampleBlock(block: BlockReader, options: SampleOptions): Steps<
   // Series are sorted by labels, so one from each stride gives every large metric its share of the sample
   const entry = new SeriesEntry()
   const measured: { ref: number; bytes: number }[] = []
-  const series: BlockSample['series'][number][] = []
+  const series: MeasuredSeries[] = []
   for (let i = 0; i < count; i++) {
     yield
     const ref = refs[Math.floor((i + rng.next()) * stride)]!
     index.series(ref, entry)
     const labels = index.labels(entry)
     const bytes = chunkBytesOf(block, entry)
-    const withIndex = bytes + entry.chunkCount * costs.perChunk + costs.perSeries
+    const bytesWithIndex = bytes + entry.chunkCount * costs.perChunk + costs.perSeries
     measured.push({ ref, bytes })
     series.push({
       metric: labelValue(labels, metricNameLabel),
       job: labelValue(labels, 'job'),
-      share: (withIndex * stride) / sizeBytes,
+      share: (bytesWithIndex * stride) / sizeBytes,
     })
   }
 
+  // Converts a part of some series, chosen by size. Each stands for `share` of all chunk bytes
   const allChunkBytes = matchers.length === 0 ? chunks.sizeBytes : sumOfBytes(measured) * stride
   let savedBytes = 0
   let encodedSamples = 0
@@ -90,7 +95,9 @@ export function indexCosts(
   { index, chunks, meta: { stats }, sizeBytes }: BlockReader,
   seriesMin: number,
 ): Readonly<{ perSeries: number; perChunk: number }> {
-  const entriesBytes = Math.min(index.toc.postings - index.toc.series, stats.numChunks * chunkEntryBytes)
+  // The section of series ends where the posting lists begin
+  const seriesSectionBytes = index.toc.postings - index.toc.series
+  const entriesBytes = Math.min(seriesSectionBytes, stats.numChunks * chunkEntryBytes)
   return {
     perSeries: (sizeBytes - chunks.sizeBytes - entriesBytes) / Math.max(1, seriesMin, stats.numSeries),
     perChunk: entriesBytes / Math.max(1, stats.numChunks),
@@ -98,8 +105,8 @@ export function indexCosts(
 }
 
 /**
- * Converts some hours of a series to the dense encoding. `savedShare` is the saving in chunks and index together,
- * relative to the size of the original chunks.
+ * Converts a run of a series' consecutive chunks to the dense encoding. `savedShare` is the saving in chunks and index
+ * together, relative to the size of the original chunks.
  */
 export function encodeRun(block: BlockReader, entry: SeriesEntry, rng: Rng): { savedShare: number; samples: number } {
   const { plain, samples } = drawRun(block, entry, rng)
@@ -108,14 +115,23 @@ export function encodeRun(block: BlockReader, entry: SeriesEntry, rng: Rng): { s
   return { savedShare: (before.withIndex - after.withIndex) / before.inSegment, samples }
 }
 
-/** A series' chunks are stored in a row, so only the last one in each segment file has to be read. */
+/** Reads the data of one chunk, without fetching those that follow it. Sets `chunks.encoding`. */
+export function readChunk(chunks: BlockReader['chunks'], ref: number): Uint8Array {
+  const lastWantedRef = ref
+  return chunks.read(ref, lastWantedRef)
+}
+
+/**
+ * The size of a series' chunks. They are stored in a row, so the distance to the next chunk gives a chunk's size. Only
+ * the last one in each segment file has to be read.
+ */
 export function chunkBytesOf({ chunks }: BlockReader, { chunkRefs, chunkCount }: SeriesEntry): number {
   let bytes = 0
   for (let i = 0; i < chunkCount; i++) {
     const ref = chunkRefs[i]!
     const next = i + 1 < chunkCount ? chunkRefs[i + 1]! : ref
-    const isFollowed = next > ref && Math.floor(next / segmentRefs) === Math.floor(ref / segmentRefs)
-    bytes += isFollowed ? next - ref : framedBytes(chunks.read(ref, ref))
+    const isFollowed = next > ref && Math.floor(next / refsPerSegment) === Math.floor(ref / refsPerSegment)
+    bytes += isFollowed ? next - ref : framedBytes(readChunk(chunks, ref))
   }
   return bytes
 }
@@ -129,7 +145,7 @@ function drawRun({ chunks }: BlockReader, entry: SeriesEntry, rng: Rng): { plain
   for (let taken = 0; taken < chunkCount; taken++) {
     // Goes forwards from the drawn chunk to the last, and then backwards from the one before the drawn one
     const i = drawn + taken < chunkCount ? drawn + taken : chunkCount - 1 - taken
-    const bytes = chunks.read(chunkRefs[i]!, chunkRefs[i]!)
+    const bytes = readChunk(chunks, chunkRefs[i]!)
     const count = sampleCount(chunks.encoding, bytes)
     if (taken > 0 && samples + count > runSamplesMax) break
     plain.push({ encoding: chunks.encoding, minTime: minTimes[i]!, maxTime: maxTimes[i]!, bytes })
@@ -145,12 +161,14 @@ function sizesOf(chunks: readonly ChunkData[]): Readonly<{ inSegment: number; wi
   for (const [i, { bytes, minTime, maxTime }] of chunks.entries()) {
     const gapMs = minTime - (chunks[i - 1]?.maxTime ?? minTime)
     inSegment += framedBytes(bytes)
-    inIndex += varintBytes(gapMs) + varintBytes(maxTime - minTime) + varintBytes(2 * framedBytes(bytes))
+    // A signed varint stores twice its value
+    const storedDistance = 2 * framedBytes(bytes)
+    inIndex += varintBytes(gapMs) + varintBytes(maxTime - minTime) + varintBytes(storedDistance)
   }
   return { inSegment, withIndex: inSegment + inIndex }
 }
 
-/** With length, encoding and checksum. */
-const framedBytes = ({ length }: Uint8Array): number => varintBytes(length) + 1 + length + 4
+/** The size of a chunk in its segment file. */
+const framedBytes = ({ length }: Uint8Array): number => varintBytes(length) + encodingBytes + length + checksumBytes
 
 const varintBytes = (value: number): number => (value < 128 ? 1 : 1 + varintBytes(value / 128))

@@ -62,60 +62,72 @@ const measuredMax = 16_000
 const encodedMax = 800
 /** With fewer encoded samples, no saving is reported. */
 const encodedSamplesMin = 10_000
+const encodeNone = 0
+/** Any fixed seed makes estimates repeatable. */
+const fixedSeed = 1
+const seedLimit = 2 ** 31
+/** In place of a shard, this sorts foreign blocks before all others. */
+const foreignSortKey = -1
 
 /** `bytes` is the size of the blocks for which the sample stands. */
 type WeightedSample = BlockSample & Readonly<{ bytes: number }>
 
-/** @param sample resolves to null if the block cannot be read. It is called for one block at a time. */
+/** @param readSample resolves to null if the block cannot be read. It is called for one block at a time. */
 export async function estimateContents(
   blocks: readonly BlockFacts[],
   { matchers, limit, estimatesDense }: ContentsQuery,
-  sample: (ulid: string, options: SampleOptions) => Promise<BlockSample | null>,
+  readSample: (ulid: string, options: SampleOptions) => Promise<BlockSample | null>,
 ): Promise<Contents> {
-  const rng = seededRng(1)
+  const rng = seededRng(fixedSeed)
   let skippedBlocks = 0
 
-  async function sampleSome(group: readonly BlockFacts[], encoded: number): Promise<WeightedSample[]> {
+  async function sampleBlocks(group: readonly BlockFacts[], encodedSeriesMax: number): Promise<WeightedSample[]> {
     // Shards have different series, so each must get its share of the draws
-    const sorted = group.toSorted((a, b) => (a.shard ?? -1) - (b.shard ?? -1) || a.startMs - b.startMs)
+    const shardOrder = ({ shard }: BlockFacts): number => shard ?? foreignSortKey
+    const sorted = group.toSorted((a, b) => shardOrder(a) - shardOrder(b) || a.startMs - b.startMs)
     const samples: WeightedSample[] = []
     for (const [{ ulid }, share] of drawBySize(sorted, blocksMax, rng)) {
-      const found = await sample(ulid, {
+      const found = await readSample(ulid, {
         matchers,
         measuredMax: Math.ceil(share * measuredMax),
-        encodedMax: Math.ceil(share * encoded),
-        seed: rng.below(2 ** 31),
+        encodedMax: Math.ceil(share * encodedSeriesMax),
+        seed: rng.below(seedLimit),
       })
       if (found === null) skippedBlocks++
       else samples.push({ ...found, bytes: share * sumOfBytes(group) })
     }
     // The blocks that were read stand in for the others
     const scale = sumOfBytes(group) / sumOfBytes(samples)
-    return samples.map((one) => ({ ...one, bytes: one.bytes * scale }))
+    return samples.map((blockSample) => ({ ...blockSample, bytes: blockSample.bytes * scale }))
   }
 
   const { plain = [], dense = [] } = Object.groupBy(blocks, (block) => (block.isDense ? 'dense' : 'plain'))
-  const ofPlain = await sampleSome(plain, estimatesDense ? encodedMax : 0)
-  const all = [...ofPlain, ...(await sampleSome(dense, 0))]
+  const plainSamples = await sampleBlocks(plain, estimatesDense ? encodedMax : encodeNone)
+  const denseSamples = await sampleBlocks(dense, encodeNone)
+  const allSamples = [...plainSamples, ...denseSamples]
 
   // With matchers, only the matching series count. Their sum over all jobs is their total.
-  const plainBytes = matchers.length === 0 ? sumOfBytes(plain) : sumOfBytes(bytesBy('job', ofPlain))
-  const savedBytes = ofPlain.reduce((sum, { bytes, savedShare }) => sum + bytes * savedShare, 0)
-  const encodedSamples = ofPlain.reduce((sum, one) => sum + one.encodedSamples, 0)
+  const plainBytes = matchers.length === 0 ? sumOfBytes(plain) : sumOfBytes(bytesBy('job', plainSamples))
+  const savedBytes = plainSamples.reduce((sum, { bytes, savedShare }) => sum + bytes * savedShare, 0)
+  const encodedSamples = plainSamples.reduce((sum, blockSample) => sum + blockSample.encodedSamples, 0)
   return {
-    metrics: bytesBy('metric', all).slice(0, limit),
-    jobs: bytesBy('job', all).slice(0, limit),
-    sampledSeries: all.reduce((sum, { series }) => sum + series.length, 0),
+    metrics: bytesBy('metric', allSamples).slice(0, limit),
+    jobs: bytesBy('job', allSamples).slice(0, limit),
+    sampledSeries: allSamples.reduce((sum, { series }) => sum + series.length, 0),
     skippedBlocks,
     dense: encodedSamples < encodedSamplesMin ? null : { plainBytes, denseBytes: Math.round(plainBytes - savedBytes) },
   }
 }
 
-/** The largest first. */
+/** The estimated bytes of each metric or job, the largest first. */
 function bytesBy(key: 'metric' | 'job', samples: readonly WeightedSample[]): NamedBytes[] {
   const sums = new Map<string, number>()
-  for (const { series, bytes } of samples)
-    for (const one of series) sums.set(one[key], (sums.get(one[key]) ?? 0) + one.share * bytes)
+  for (const { series, bytes } of samples) {
+    for (const measured of series) {
+      const name = measured[key]
+      sums.set(name, (sums.get(name) ?? 0) + measured.share * bytes)
+    }
+  }
 
   const rows = Array.from(sums, ([name, bytes]) => ({ name, bytes: Math.round(bytes) }))
   return rows.sort((a, b) => b.bytes - a.bytes || compareText(a.name, b.name))

@@ -21,7 +21,11 @@ export function drawBySize<T extends Readonly<{ bytes: number }>>(
   let endBytes = sized[0]!.bytes
   for (let part = 0; part < count; part++) {
     const position = ((part + rng.next()) / count) * totalBytes
-    while (endBytes < position) endBytes += sized[++index]!.bytes
+    // Advances to the item that contains the drawn byte
+    while (endBytes < position) {
+      index++
+      endBytes += sized[index]!.bytes
+    }
     const item = sized[index]!
     shares.set(item, (shares.get(item) ?? 0) + 1 / count)
   }

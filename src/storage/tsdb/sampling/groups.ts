@@ -54,15 +54,17 @@ const measuredMin = { metric: 3, firstMatch: 100 } as const
  */
 export function* firstMatches(
   selectors: readonly (readonly Matcher[])[],
-  all: Uint32Array,
+  allSeries: Uint32Array,
   select: (matchers: readonly Matcher[]) => Uint32Array,
 ): Iterable<[GroupKey, Uint32Array]> {
-  let rest = all
-  // The added empty selector takes the series that no other one matches
-  for (const [index, matchers] of [...selectors, []].entries()) {
-    if (rest.length === 0) return
-    const { inside, outside } = partition(rest, matchers.length === 0 ? rest : select(matchers))
-    rest = outside
+  let unmatched = allSeries
+  // This last selector takes the series that no other one matches
+  const matchAll: readonly Matcher[] = []
+  for (const [index, matchers] of [...selectors, matchAll].entries()) {
+    if (unmatched.length === 0) return
+    const matching = matchers.length === 0 ? unmatched : select(matchers)
+    const { inside, outside } = partition(unmatched, matching)
+    unmatched = outside
     if (inside.length > 0) yield [index, inside]
   }
 }
@@ -73,25 +75,25 @@ function partition(series: Uint32Array, others: Uint32Array): Readonly<{ inside:
   const outside = new Uint32Array(series.length)
   let insideCount = 0
   let outsideCount = 0
-  let at = 0
-  for (const one of series) {
-    while (at < others.length && others[at]! < one) at++
-    if (others[at] === one) inside[insideCount++] = one
-    else outside[outsideCount++] = one
+  let otherIndex = 0
+  for (const candidate of series) {
+    while (otherIndex < others.length && others[otherIndex]! < candidate) otherIndex++
+    if (others[otherIndex] === candidate) inside[insideCount++] = candidate
+    else outside[outsideCount++] = candidate
   }
   return { inside: inside.subarray(0, insideCount), outside: outside.subarray(0, outsideCount) }
 }
 
-/** The intersection of two ascending lists. Searches `all` for each of the `series`. */
-export function among(all: Uint32Array, series: Uint32Array): Uint32Array {
+/** The intersection of two ascending lists. Searches `allSeries` for each of the `series`. */
+export function intersectBySearch(allSeries: Uint32Array, series: Uint32Array): Uint32Array {
   let low = 0
-  return series.filter((one) => {
-    for (let high = all.length; low < high;) {
+  return series.filter((candidate) => {
+    for (let high = allSeries.length; low < high;) {
       const middle = (low + high) >>> 1
-      if (all[middle]! < one) low = middle + 1
+      if (allSeries[middle]! < candidate) low = middle + 1
       else high = middle
     }
-    return all[low] === one
+    return allSeries[low] === candidate
   })
 }
 
@@ -103,5 +105,8 @@ export function drawSeries(group: Uint32Array, total: number, options: GroupOpti
   const share = Math.ceil((options.measuredMax * group.length) / total)
   const count = Math.min(group.length, Math.max(measuredMin[options.grouping.kind], share))
   const stride = group.length / count
-  return Array.from({ length: count }, (_, i) => group[Math.floor((i + rng.next()) * stride)]!)
+  return Array.from({ length: count }, (_, stretch) => {
+    const index = Math.floor((stretch + rng.next()) * stride)
+    return group[index]!
+  })
 }

@@ -1,8 +1,8 @@
 // Measures each group of a head's series, and the rate at which it will fill blocks. A few samples of each series are
 // enough for that, so a new server has a forecast after some scrapes.
 //
-// A group is the series of one metric, or those that match one selector of a list first (groups.ts). `repeatedBytes` is
-// what the labels of continuing series take in the index of each new block.
+// A group is the series of one metric, or all series whose first match in a list of selectors is the same (groups.ts).
+// `repeatedBytes` is what the labels of continuing series take in the index of each new block.
 import { seededRng } from '../../../core/base/rng.ts'
 import type { Steps } from '../../../core/base/steps.ts'
 import { metricNameLabel } from '../../../core/model/labels.ts'
@@ -12,9 +12,9 @@ import { sampleCount } from '../chunks/decode.ts'
 import type { ChunkData } from '../chunks/encode.ts'
 import { headChunks } from '../head/chunks.ts'
 import type { Head } from '../head/head.ts'
-import { selectSeries } from '../head/select.ts'
+import { allShards, selectSeries } from '../head/select.ts'
 import {
-  among,
+  intersectBySearch,
   drawSeries,
   firstMatches,
   groupsMax,
@@ -44,18 +44,22 @@ const indexCost = { series: 24, label: 7 } as const
 const idleMsMin = 300_000
 /** Fewer samples in a chunk may be a burst. */
 const steadySamplesMin = 10
+/** Any fixed seed makes estimates repeatable. */
+const fixedSeed = 1
+/** The interval of a series with a single sample. */
+const unknownIntervalMs = 0
 
 /**
  * Takes a step for each series that it reads. It needs no protection against changes of the head: a series that is
  * removed meanwhile has no chunks, and one that takes its number hardly changes an estimate.
  */
 export function* measureHeadGroups(head: Head, options: GroupOptions, nowMs: number): Steps<HeadParts> {
-  const rng = seededRng(1)
-  const select = (matchers: readonly Matcher[]): Uint32Array => selectSeries(head, compileMatchers(matchers), null)
-  const all = select(options.scope)
+  const rng = seededRng(fixedSeed)
+  const select = (matchers: readonly Matcher[]): Uint32Array => selectSeries(head, compileMatchers(matchers), allShards)
+  const seriesInScope = select(options.scope)
 
   function* byMetric(): Iterable<[GroupKey, Uint32Array]> {
-    // A pair is the id of a label name with a value; −1 says that no series has it any more
+    // A pair is the id of a label name with a value
     const { pairs, postings } = head
     // Ids of pairs may be reused during a pause, so the names are read first
     const names = pairs
@@ -64,21 +68,23 @@ export function* measureHeadGroups(head: Head, options: GroupOptions, nowMs: num
       .map((pair) => pairs.value(pair))
     for (const name of names) {
       const pair = pairs.find(metricNameLabel, name)
-      if (pair !== -1) yield [name, among(all, Uint32Array.from(postings.list(pair)))]
+      const stillExists = pair !== -1
+      if (stillExists) yield [name, intersectBySearch(seriesInScope, Uint32Array.from(postings.list(pair)))]
     }
   }
 
   const { grouping } = options
-  const groups = grouping.kind === 'metric' ? byMetric() : firstMatches(grouping.selectors, all, select)
+  const groups = grouping.kind === 'metric' ? byMetric() : firstMatches(grouping.selectors, seriesInScope, select)
   const parts: [GroupKey, HeadPart][] = []
   for (const [key, group] of groups) {
     yield
     if (group.length === 0) continue
-    const drawn = drawSeries(group, all.length, options, rng)
+    const drawn = drawSeries(group, seriesInScope.length, options, rng)
+    const weight = group.length / drawn.length
     let sum = emptyHeadPart
     for (const series of drawn) {
       yield
-      sum = addHeadParts(sum, measureSeries(head, series, { nowMs, weight: group.length / drawn.length }))
+      sum = addHeadParts(sum, measureSeries(head, series, { nowMs, weight }))
     }
     parts.push([key, { ...sum, series: group.length }])
   }
@@ -98,17 +104,18 @@ function measureSeries(head: Head, series: number, { nowMs, weight }: { nowMs: n
   const newestMs = chunks.at(-1)!.maxTime
   const stored = { ...emptyHeadPart, samples: weight * samples, bytes: weight * bytes, oldestMs }
 
-  const intervalMs = intervalOf(chunks, samples)
+  const intervalMs = estimateIntervalMs(chunks, samples)
   const hasEnded = head.isStaleSeries(series) || nowMs - newestMs > Math.max(idleMsMin, 2 * intervalMs)
   if (hasEnded) return stored
-  if (intervalMs === 0) return { ...stored, repeatedBytes: weight * indexBytes }
+  if (intervalMs === unknownIntervalMs) return { ...stored, repeatedBytes: weight * indexBytes }
 
   // The header of a chunk that has just begun is spread over the samples that the chunk will have
   const { samplesPerChunk, chunkRangeMs } = head.options
   const chunkSamples = Math.max(1, Math.min(samplesPerChunk, chunkRangeMs / intervalMs))
   // The average size of a sample that is not the first of its chunk
-  const laterBytes = Math.max(0, dataBytes - chunks.length * chunkHeaderBytes) / Math.max(1, samples - chunks.length)
-  const bytesPerSample = (chunkHeaderBytes + chunkFrameBytes + laterBytes * (chunkSamples - 1)) / chunkSamples
+  const bytesAfterHeaders = Math.max(0, dataBytes - chunks.length * chunkHeaderBytes)
+  const laterSampleBytes = bytesAfterHeaders / Math.max(1, samples - chunks.length)
+  const bytesPerSample = (chunkHeaderBytes + chunkFrameBytes + laterSampleBytes * (chunkSamples - 1)) / chunkSamples
   return {
     ...stored,
     repeatedBytes: weight * indexBytes,
@@ -118,11 +125,12 @@ function measureSeries(head: Head, series: number, { nowMs, weight }: { nowMs: n
 }
 
 /**
- * The time between the samples of a series; 0 with a single sample. Takes the shortest average of any chunk, because a
+ * The time between the samples of a series, or `unknownIntervalMs`. Takes the shortest average of any chunk, because a
  * restart leaves a gap in one of them.
  */
-function intervalOf(chunks: readonly ChunkData[], samples: number): number {
-  let intervalMs = samples > 1 ? (chunks.at(-1)!.maxTime - chunks[0]!.minTime) / (samples - 1) : 0
+function estimateIntervalMs(chunks: readonly ChunkData[], samples: number): number {
+  const spanMs = chunks.at(-1)!.maxTime - chunks[0]!.minTime
+  let intervalMs = samples > 1 ? spanMs / (samples - 1) : unknownIntervalMs
   for (const { encoding, bytes, minTime, maxTime } of chunks) {
     const count = sampleCount(encoding, bytes)
     if (count >= steadySamplesMin) intervalMs = Math.min(intervalMs, (maxTime - minTime) / (count - 1))

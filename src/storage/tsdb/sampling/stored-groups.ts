@@ -1,9 +1,10 @@
 // Measures groups of series (groups.ts) in many blocks, with a bound on the work. If there are very many blocks, only
 // some are read. Each other block is assumed to have the same groups, in the same proportions, as the nearest read one.
 //
-// A group is the series of one metric, or those that match one selector of a list first. Its part of a block is its
-// number of series, samples and bytes there. `denseBytes` is the size in Promhive's own smaller encoding, and
-// `repeatedBytes` what the next block's index repeats. A block without a shard (null) is foreign: it has series of all.
+// A group is the series of one metric, or all series whose first match in a list of selectors is the same. Its part of
+// a block is its number of series, samples and bytes there. `denseBytes` is the size in Promhive's own smaller
+// encoding, and `repeatedBytes` what the next block's index repeats. A block whose shard is null is foreign: it has the
+// series of all shards.
 import { largest } from '../../../core/base/extremes.ts'
 import { seededRng } from '../../../core/base/rng.ts'
 import type { BlockFacts } from './contents.ts'
@@ -41,15 +42,23 @@ export const blocksMax = { metric: 32, firstMatch: 256 } as const
 /** The series that are read in all blocks together, and those of each group that are encoded. */
 const measuredMax = 32_000
 const encodedMax = 200
+/**
+ * The bounds for one block's share of `measuredMax` and `encodedMax`. There is a lower bound, because new blocks are
+ * small, but the growth is measured in them.
+ */
+const blockWeight = { min: 1 / 64, max: 1 / 8 }
+/** Any fixed seed makes estimates repeatable. */
+const fixedSeed = 1
+/** In place of a shard, this sorts foreign blocks before all others. */
+const foreignSortKey = -1
 
 /** @param share the block's share of the bytes of all blocks. */
 export function blockOptions(
   { grouping, scope, estimatesDense }: Pick<GroupOptions, 'grouping' | 'scope'> & Readonly<{ estimatesDense: boolean }>,
   share: number,
 ): GroupOptions {
-  // The weight has a lower bound, because new blocks are small, but the growth is measured in them.
-  // The share is NaN if all blocks are empty.
-  const weight = Math.min(1 / 8, Math.max(1 / 64, share || 0))
+  // The share is NaN if all blocks are empty
+  const weight = Math.min(blockWeight.max, Math.max(blockWeight.min, share || 0))
   return {
     grouping,
     scope,
@@ -67,22 +76,25 @@ export async function measureStoredGroups(
   readMax: number,
   read: (block: BlockFacts) => Promise<BlockGroups | null>,
 ): Promise<StoredGroups> {
-  const known = new Map<BlockFacts, BlockGroups>()
+  const readGroups = new Map<BlockFacts, BlockGroups>()
   for (const block of chooseBlocks(blocks, readMax)) {
     const groups = await read(block)
-    if (groups !== null) known.set(block, groups)
+    if (groups !== null) readGroups.set(block, groups)
   }
 
-  const candidates = [...known.keys()]
-  const grouped = (known.size === 0 ? [] : blocks)
+  const candidates = [...readGroups.keys()]
+  // Without a read block, there is nothing to estimate the others from
+  const estimable = readGroups.size === 0 ? [] : blocks
+  const grouped = estimable
     .map((block) => ({
       ...block,
-      groups: known.get(block) ?? known.get(nearest(block, candidates))!,
-      isRead: known.has(block),
+      groups: readGroups.get(block) ?? readGroups.get(nearest(block, candidates))!,
+      isRead: readGroups.has(block),
     }))
     .sort((a, b) => a.startMs - b.startMs)
   const totals = totalsOf(grouped, head)
-  return { totals, blocks: grouped, head, isComplete: known.size === blocks.length && totals.size < groupsMax }
+  const isComplete = readGroups.size === blocks.length && totals.size < groupsMax
+  return { totals, blocks: grouped, head, isComplete }
 }
 
 /** A group's part of a block; undefined if it has none. */
@@ -110,16 +122,18 @@ function chooseBlocks(blocks: readonly BlockFacts[], count: number): Set<BlockFa
   const byTime = blocks.toSorted((a, b) => a.endMs - b.endMs)
   const atEachEnd = Math.ceil(count / 4)
   // Shards have different series, so each must get its share of the draws
-  const between = byTime.slice(atEachEnd, -atEachEnd).sort((a, b) => (a.shard ?? -1) - (b.shard ?? -1))
-  const drawn = drawBySize(between, count - 2 * atEachEnd, seededRng(1))
+  const shardOrder = ({ shard }: BlockFacts): number => shard ?? foreignSortKey
+  const between = byTime.slice(atEachEnd, -atEachEnd).sort((a, b) => shardOrder(a) - shardOrder(b))
+  const drawn = drawBySize(between, count - 2 * atEachEnd, seededRng(fixedSeed))
   return new Set([...byTime.slice(0, atEachEnd), ...drawn.keys(), ...byTime.slice(-atEachEnd)])
 }
 
-/** Prefers blocks of the same shard, because they have the same series. */
+/** The candidate that is nearest in time. Prefers blocks of the same shard, because they have the same series. */
 function nearest(block: BlockFacts, candidates: readonly BlockFacts[]): BlockFacts {
-  const ofShard = candidates.filter(({ shard }) => shard === block.shard)
+  const ofSameShard = candidates.filter(({ shard }) => shard === block.shard)
   const distanceMs = ({ endMs }: BlockFacts): number => Math.abs(endMs - block.endMs)
-  return (ofShard.length > 0 ? ofShard : candidates).reduce((a, b) => (distanceMs(b) < distanceMs(a) ? b : a))
+  const preferred = ofSameShard.length > 0 ? ofSameShard : candidates
+  return preferred.reduce((best, other) => (distanceMs(other) < distanceMs(best) ? other : best))
 }
 
 /** `seriesByShard` has the largest number of series in any one block of each shard. */
@@ -139,19 +153,22 @@ export function totalsOf(
       const sum = sums.get(key) ?? { bytes: 0, oldestMs: Infinity, seriesByShard: new Map<number | null, number>() }
       sum.bytes += bytes
       sum.oldestMs = Math.min(sum.oldestMs, oldestMs)
-      if (block.isRead) sum.seriesByShard.set(block.shard, Math.max(series, sum.seriesByShard.get(block.shard) ?? 0))
+      if (block.isRead) {
+        const largestSoFar = sum.seriesByShard.get(block.shard) ?? 0
+        sum.seriesByShard.set(block.shard, Math.max(series, largestSoFar))
+      }
       sums.set(key, sum)
     }
   }
 
   const totals = new Map<GroupKey, GroupTotal>()
   for (const [key, { bytes, oldestMs, seriesByShard }] of sums) {
-    // A foreign block has the series of all shards
-    const foreign = seriesByShard.get(null) ?? 0
-    const ofShards = seriesByShard.values().reduce((sum, series) => sum + series, 0) - foreign
+    // The counts of shards add up, but a foreign block has the series of all shards already
+    const inForeignBlock = seriesByShard.get(null) ?? 0
+    const inAllShards = seriesByShard.values().reduce((sum, series) => sum + series, 0) - inForeignBlock
     const headSeries = head.get(key)?.series ?? 0
     totals.set(key, {
-      series: largest([headSeries, foreign, ofShards]),
+      series: largest([headSeries, inForeignBlock, inAllShards]),
       headSeries,
       bytes: Math.round(bytes),
       oldestMs,
@@ -163,6 +180,11 @@ export function totalsOf(
 /** Joins the unread blocks that have the same groups, so that the work does not grow with blocks × groups. */
 function joinUnread(oldestFirst: readonly GroupedBlock[]): GroupedBlock[] {
   const { read = [], unread = [] } = Object.groupBy(oldestFirst, ({ isRead }) => (isRead ? 'read' : 'unread'))
-  const alike = Map.groupBy(unread, ({ groups }) => groups).values()
-  return [...read, ...alike.map((some) => some.reduce((a, b) => ({ ...a, bytes: a.bytes + b.bytes })))]
+  const withSameGroups = Map.groupBy(unread, ({ groups }) => groups).values()
+  const addBytes = (sum: GroupedBlock, block: GroupedBlock): GroupedBlock => ({
+    ...sum,
+    bytes: sum.bytes + block.bytes,
+  })
+  const joined = withSameGroups.map((unreadBlocks) => unreadBlocks.reduce(addBytes))
+  return [...read, ...joined]
 }

@@ -11,7 +11,12 @@ import { Cursor } from '../block/cursor.ts'
 import { segmentPaths } from './log.ts'
 
 const magic = 0x0130bc91
+const magicOffset = 0
+const versionOffset = 4
 const headerBytes = 8
+/** A chunk begins with its series and its two times. */
+const chunkKeyBytes = 24
+const crcBytes = 4
 const outOfOrderFlag = 0x80
 
 export type HeadChunk = Readonly<{
@@ -35,26 +40,33 @@ export function* readHeadChunks(disk: Disk, directory: string): Generator<HeadCh
   const paths = segmentPaths(disk, directory)
   for (const path of paths) {
     const bytes = disk.read(path)
-    if (path === paths.at(-1) && bytes.every((byte) => byte === 0)) continue
+    const isEmptyLastFile = path === paths.at(-1) && onlyZeros(bytes, 0, bytes.length)
+    if (isEmptyLastFile) continue
+
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
-    if (bytes.length < headerBytes || view.getUint32(0) !== magic)
-      return corrupt(path, 0, 'this is not a file of head chunks')
-    if (bytes[4] !== 1) return corrupt(path, 4, `head chunk version ${bytes[4]} is not supported`)
+    if (bytes.length < headerBytes || view.getUint32(magicOffset) !== magic)
+      return corrupt(path, magicOffset, 'this is not a file of head chunks')
+    const version = bytes[versionOffset]
+    if (version !== 1) return corrupt(path, versionOffset, `head chunk version ${version} is not supported`)
+
     const cursor = new Cursor()
-    cursor.reset(bytes, path, 0)
+    const fileStart = 0
+    cursor.reset(bytes, path, fileStart)
     cursor.at = headerBytes
     while (cursor.remaining > 0) {
       const start = cursor.at
-      // Zeros in place of a chunk's series and times (24 bytes) are the unused rest of the file
-      if (onlyZeros(bytes, start, Math.min(bytes.length, start + 24))) break
+      // Zeros in place of a chunk's series and times are the unused rest of the file
+      if (onlyZeros(bytes, start, Math.min(bytes.length, start + chunkKeyBytes))) break
+
       let chunk: HeadChunk
       try {
         chunk = readChunk(cursor, path)
       } catch (thrown) {
         return corrupt(path, start, 'the file ends within a chunk', thrown)
       }
+
       const end = cursor.at
-      if (cursor.remaining < 4) return corrupt(path, start, 'the file ends within a chunk')
+      if (cursor.remaining < crcBytes) return corrupt(path, start, 'the file ends within a chunk')
       if (cursor.u32be() !== crc32c(bytes, start, end))
         return corrupt(path, start, 'checksum of the chunk does not match')
       yield chunk
@@ -64,10 +76,9 @@ export function* readHeadChunks(disk: Disk, directory: string): Generator<HeadCh
 }
 
 function readChunk(cursor: Cursor, path: string): HeadChunk {
-  // Each 64-bit number is read as two halves; `| 0` gives the upper half of a time its sign
-  const ref = cursor.u32be() * 4294967296 + cursor.u32be()
-  const minTime = (cursor.u32be() | 0) * 4294967296 + cursor.u32be()
-  const maxTime = (cursor.u32be() | 0) * 4294967296 + cursor.u32be()
+  const ref = readUint64(cursor)
+  const minTime = readInt64(cursor)
+  const maxTime = readInt64(cursor)
   const encoding = cursor.u8()
   const bytes = cursor.blob()
   return {
@@ -79,6 +90,16 @@ function readChunk(cursor: Cursor, path: string): HeadChunk {
     outOfOrder: (encoding & outOfOrderFlag) !== 0,
     bytes,
   }
+}
+
+function readUint64(cursor: Cursor): number {
+  const high = cursor.u32be()
+  return high * 2 ** 32 + cursor.u32be()
+}
+
+function readInt64(cursor: Cursor): number {
+  const signedHigh = cursor.u32be() | 0
+  return signedHigh * 2 ** 32 + cursor.u32be()
 }
 
 function onlyZeros(bytes: Uint8Array, from: number, to: number): boolean {

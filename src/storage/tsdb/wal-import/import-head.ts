@@ -17,7 +17,7 @@ import { corrupt } from '../block/corrupt.ts'
 import { decodeChunk } from '../chunks/decode.ts'
 import { type Interval, overlapsAny, withInterval } from '../block/intervals.ts'
 import { type HeadChunk, readHeadChunks } from './head-chunks.ts'
-import { checkpointCut, type Decompressors, logSegments, missingSegments, readLog, segmentPaths } from './log.ts'
+import { checkpointTruncation, type Decompressors, logSegments, missingSegments, readLog, segmentPaths } from './log.ts'
 import { readRecord, type RecordSink } from './records.ts'
 
 /** Receives the head. Series are numbered from 0 in the order in which they are passed, each with different labels. */
@@ -56,6 +56,8 @@ export type ImportOptions = Readonly<{
 
 /** Number of samples, over all series, that are collected for a step. */
 const samplesPerStep = 65_536
+/** Most series get only a few samples in a step. */
+const initialSamplesPerSeries = 4
 
 /** Reads a head into `sink`, in steps. Throws the errors of the sink. */
 export function* importHead(
@@ -65,54 +67,50 @@ export function* importHead(
   sink: HeadSink,
   options: ImportOptions = {},
 ): Generator<void, HeadImport> {
-  const numbers = new SeriesNumbers(sink)
+  const catalog = new SeriesCatalog(sink)
   const log = logSegments(disk, `${dataDirectory}/wal`)
-  const late = segmentPaths(disk, `${dataDirectory}/wbl`)
+  const lateLog = segmentPaths(disk, `${dataDirectory}/wbl`)
   const chunkDirectory = `${dataDirectory}/chunks_head`
-  const damages = [...missingSegments(log), ...missingSegments(late)]
+  const damages = [...missingSegments(log), ...missingSegments(lateLog)]
   const source = { disk, decompress, damages }
+
   // Pass 1
-  yield* replay(source, log, numbers)
+  yield* replay(source, log, catalog)
   let start = options.fromMs ?? -Infinity
   if (options.sliceMs !== undefined) {
     for (const { minTime, maxTime, outOfOrder } of headChunks(source, chunkDirectory))
-      if (!outOfOrder) numbers.see(minTime, maxTime)
-    start = Math.max(start, numbers.minTime)
+      if (!outOfOrder) catalog.extendRange(minTime, maxTime)
+    start = Math.max(start, catalog.minTime)
   }
 
   // Pass 2
-  const gathered = new Gathered(numbers, sink)
+  const collector = new SampleCollector(catalog, sink)
   const sliceMs = options.sliceMs ?? Infinity
   for (let slice = 0; ; slice++) {
-    const end = sliceMs === Infinity ? Infinity : start + (slice + 1) * sliceMs
+    const isFirst = slice === 0
+    const sliceStart = isFirst ? start : start + slice * sliceMs
+    const sliceEnd = sliceMs === Infinity ? Infinity : start + (slice + 1) * sliceMs
     // Orphans are counted only in the first slice, because each slice reads the same files
-    gathered.openSlice(slice === 0 ? start : start + slice * sliceMs, end, { isFirst: slice === 0 })
+    collector.openSlice(sliceStart, sliceEnd, { countsOrphans: isFirst })
+
     // Chunks come first, because the log repeats their samples, which are recognized by their times
-    for (const chunk of headChunks(source, chunkDirectory)) {
-      if (chunk.outOfOrder) continue
-      gathered.chunk(chunk, damages)
-      if (gathered.flushWhenMany(samplesPerStep)) yield
-    }
-    gathered.flushWhenMany(0)
-    gathered.behindChunks = true
-    for (const _ of replay(source, log, gathered)) if (gathered.flushWhenMany(samplesPerStep)) yield
-    gathered.flushWhenMany(0)
+    yield* collectChunks(source, chunkDirectory, collector, { outOfOrder: false })
+    collector.skipsChunkedSamples = true
+    yield* collectLog(source, log, collector)
     yield
-    if (!(end <= numbers.maxTime)) break
+
+    const hasLaterSamples = sliceEnd <= catalog.maxTime
+    if (!hasLaterSamples) break
   }
+
   // Pass 3
   sink.late?.()
-  gathered.openSlice(-Infinity, Infinity, { isFirst: true })
-  for (const chunk of headChunks(source, chunkDirectory)) {
-    if (!chunk.outOfOrder) continue
-    gathered.chunk(chunk, damages)
-    if (gathered.flushWhenMany(samplesPerStep)) yield
-  }
-  gathered.flushWhenMany(0)
-  for (const _ of replay(source, late, gathered)) if (gathered.flushWhenMany(samplesPerStep)) yield
-  gathered.flushWhenMany(0)
-  const { samples, exemplars, orphans } = gathered
-  return { series: numbers.count, samples, exemplars, orphans, damages: distinct(damages) }
+  collector.openSlice(-Infinity, Infinity, { countsOrphans: true })
+  yield* collectChunks(source, chunkDirectory, collector, { outOfOrder: true })
+  yield* collectLog(source, lateLog, collector)
+
+  const { samples, exemplars, orphans } = collector
+  return { series: catalog.count, samples, exemplars, orphans, damages: distinct(damages) }
 }
 
 /** Whether a directory has the head of a Prometheus that has not been taken over. */
@@ -126,24 +124,54 @@ export function hasHead(disk: Disk, dataDirectory: string): boolean {
 
 type Source = Readonly<{ disk: Disk; decompress: Decompressors; damages: PromhiveError[] }>
 
-/** Reads records up to the end or to the first damage, in steps. */
+/** Passes on the samples of either the in-order or the out-of-order chunks, in steps. */
+function* collectChunks(
+  source: Source,
+  directory: string,
+  collector: SampleCollector,
+  { outOfOrder }: Readonly<{ outOfOrder: boolean }>,
+): Generator<void> {
+  for (const chunk of headChunks(source, directory)) {
+    if (chunk.outOfOrder !== outOfOrder) continue
+    collector.addChunk(chunk, source.damages)
+    if (!collector.hasEnoughForStep) continue
+    collector.flush()
+    yield
+  }
+  collector.flush()
+}
+
+/** Passes on the samples of a log, in steps. */
+function* collectLog(source: Source, segments: readonly string[], collector: SampleCollector): Generator<void> {
+  for (const _record of replay(source, segments, collector)) {
+    if (!collector.hasEnoughForStep) continue
+    collector.flush()
+    yield
+  }
+  collector.flush()
+}
+
+/** Reads records into the sink, up to the end or to the first damage. Takes a step for each record. */
 function* replay(source: Source, segments: readonly string[], sink: RecordSink): Generator<void> {
   const { disk, damages } = source
-  yield* replayed(source, segments, sink)
+  yield* replayRecords(source, segments, sink)
   for (const path of segments) {
-    const cut = checkpointCut(disk, path)
-    if (cut !== null && !damages.some(({ detail }) => detail['file'] === path)) damages.push(cut)
+    const truncation = checkpointTruncation(disk, path)
+    if (truncation === null) continue
+    const isFileReported = damages.some(({ detail }) => detail['file'] === path)
+    if (!isFileReported) damages.push(truncation)
   }
 }
 
 /** Like `replay`, without the check for truncated segments of a checkpoint. */
-function* replayed(
+function* replayRecords(
   { disk, decompress, damages }: Source,
   segments: readonly string[],
   sink: RecordSink,
 ): Generator<void> {
   const records = readLog(disk, segments, decompress)
-  let unknownIn = ''
+  // The segment in which a record of an unknown type was last reported
+  let reportedPath: string | null = null
   for (let next = records.next(); ; next = records.next()) {
     if (next.done === true) {
       if (next.value !== null) damages.push(next.value)
@@ -151,11 +179,12 @@ function* replayed(
     }
     const { path, offset, bytes } = next.value
     try {
-      const unknown = readRecord(bytes, sink)
+      const unknownType = readRecord(bytes, sink)
       // One report for each segment is enough, because the log of a future Prometheus may have many such records
-      if (unknown !== null && unknownIn !== path)
-        damages.push(corrupt(path, offset, `records of the unknown type ${unknown} are skipped`))
-      if (unknown !== null) unknownIn = path
+      if (unknownType !== null && reportedPath !== path) {
+        damages.push(corrupt(path, offset, `records of the unknown type ${unknownType} are skipped`))
+        reportedPath = path
+      }
     } catch (thrown) {
       damages.push(asDamage(path, thrown))
       return
@@ -170,9 +199,15 @@ function* headChunks({ disk, damages }: Source, directory: string): Generator<He
   if (damage !== null) damages.push(damage)
 }
 
+/** Describes an error of decoding. Throws Promhive's other errors again, such as those of the sink. */
 function asDamage(path: string, thrown: unknown): PromhiveError {
   if (thrown instanceof PromhiveError && thrown.code !== 'DECODE') throw thrown
   return new PromhiveError('STORAGE_CORRUPT', `cannot read ${path}: ${messageOf(thrown)}`, { file: path }, thrown)
+}
+
+/** In all encodings, a chunk begins with the number of its samples, in two bytes. */
+function storedSampleCount(bytes: Uint8Array): number {
+  return bytes.length < 2 ? 0 : (bytes[0]! << 8) | bytes[1]!
 }
 
 function distinct(damages: readonly PromhiveError[]): PromhiveError[] {
@@ -183,7 +218,7 @@ function distinct(damages: readonly PromhiveError[]): PromhiveError[] {
  * Pass 1. Numbers the series, and collects deletions. The log names series by references, and a series that has
  * disappeared and come back has several.
  */
-class SeriesNumbers implements RecordSink {
+class SeriesCatalog implements RecordSink {
   count = 0
   /** Time of the oldest sample. */
   minTime = Infinity
@@ -195,19 +230,22 @@ class SeriesNumbers implements RecordSink {
   /** References of stale series that were moved to a block. The series may return with a new reference. */
   readonly #evicted = new Set<number>()
   readonly #sink: HeadSink
+
   constructor(sink: HeadSink) {
     this.#sink = sink
   }
+
   series(ref: number, labels: Labels): void {
     const key = labelsKey(labels)
-    let number = this.#byLabels.get(key)
-    if (number === undefined) {
-      number = this.count++
-      this.#byLabels.set(key, number)
-      this.#sink.series(number, labels)
+    let series = this.#byLabels.get(key)
+    if (series === undefined) {
+      series = this.count++
+      this.#byLabels.set(key, series)
+      this.#sink.series(series, labels)
     }
-    this.#byRef.set(ref, number)
+    this.#byRef.set(ref, series)
   }
+
   deletion(ref: number, minTime: number, maxTime: number): void {
     const series = this.#byRef.get(ref)
     // A deletion of all time is how Prometheus records that it has moved a stale series to a block
@@ -215,128 +253,151 @@ class SeriesNumbers implements RecordSink {
     else if (series !== undefined)
       this.#deleted.set(series, withInterval(this.#deleted.get(series) ?? [], { minTime, maxTime }))
   }
+
   metadata(ref: number, metadata: Metadata): void {
-    const number = this.#byRef.get(ref)
-    if (number !== undefined) this.#sink.metadata?.(number, metadata)
+    const series = this.#byRef.get(ref)
+    if (series !== undefined) this.#sink.metadata?.(series, metadata)
   }
+
   sample(_ref: number, time: number): void {
-    this.see(time, time)
+    this.extendRange(time, time)
   }
+
   histogram(_ref: number, time: number): void {
-    this.see(time, time)
+    this.extendRange(time, time)
   }
+
   /** Extends the time range of all samples. */
-  see(minTime: number, maxTime: number): void {
+  extendRange(minTime: number, maxTime: number): void {
     if (minTime < this.minTime) this.minTime = minTime
     if (maxTime > this.maxTime) this.maxTime = maxTime
   }
-  of(ref: number): number | undefined {
+
+  seriesOf(ref: number): number | undefined {
     return this.#byRef.get(ref)
   }
+
   isDeleted(ref: number, series: number, time: number): boolean {
     const deleted = this.#deleted.get(series)
-    return this.#evicted.has(ref) || (deleted !== undefined && overlapsAny(deleted, time, time))
+    if (this.#evicted.has(ref)) return true
+    return deleted !== undefined && overlapsAny(deleted, time, time)
   }
 }
 
 /** Passes 2 and 3. Collects samples of one slice by series, until there are enough for a step. */
-class Gathered implements RecordSink {
+class SampleCollector implements RecordSink {
   samples = 0
   exemplars = 0
   orphans = 0
   /** Whether to ignore samples up to the end of the series' last full chunk, which the log repeats. */
-  behindChunks = false
+  skipsChunkedSamples = false
   /** Number of samples that are collected but not yet passed on. */
-  #waiting = 0
-  #start = -Infinity
-  #end = Infinity
-  /** Whether orphans are counted in this slice. */
-  #first = true
+  #unflushed = 0
+  #startMs = -Infinity
+  #endMs = Infinity
+  #countsOrphans = true
   /** By series: the end of its last full chunk. */
   readonly #chunkEnds = new Map<number, number>()
-  readonly #numbers: SeriesNumbers
+  readonly #catalog: SeriesCatalog
   readonly #sink: HeadSink
   readonly #columns = new Map<number, SampleColumns>()
-  readonly #chunk = new SampleColumns()
-  constructor(numbers: SeriesNumbers, sink: HeadSink) {
-    this.#numbers = numbers
+  readonly #decoded = new SampleColumns()
+
+  constructor(catalog: SeriesCatalog, sink: HeadSink) {
+    this.#catalog = catalog
     this.#sink = sink
   }
+
   /** Accepts only samples in [start, end) from now on. */
-  openSlice(start: number, end: number, { isFirst }: Readonly<{ isFirst: boolean }>): void {
-    this.#start = start
-    this.#end = end
-    this.#first = isFirst
-    this.behindChunks = false
+  openSlice(start: number, end: number, { countsOrphans }: Readonly<{ countsOrphans: boolean }>): void {
+    this.#startMs = start
+    this.#endMs = end
+    this.#countsOrphans = countsOrphans
+    this.skipsChunkedSamples = false
   }
+
   sample(ref: number, time: number, high: number, low: number, startTime: number): void {
-    const columns = this.#take(ref, time)
+    const columns = this.#accept(ref, time)
     if (columns === null) return
-    const at = columns.length
-    columns.push(time, 0, null, startTime)
-    columns.bits[at * 2] = low
-    columns.bits[at * 2 + 1] = high
+    const index = columns.length
+    // The value is set as bits afterwards, so that a staleness marker survives
+    const placeholderValue = 0
+    const noHistogram = null
+    columns.push(time, placeholderValue, noHistogram, startTime)
+    columns.bits[index * 2] = low
+    columns.bits[index * 2 + 1] = high
   }
+
   histogram(ref: number, time: number, histogram: Histogram, startTime: number): void {
-    this.#take(ref, time)?.push(time, histogram.sum, histogram, startTime)
+    this.#accept(ref, time)?.push(time, histogram.sum, histogram, startTime)
   }
+
   exemplar(ref: number, time: number, value: number, labels: Labels): void {
-    const series = this.#numbers.of(ref)
-    if (series === undefined || time < this.#start || time >= this.#end) return
+    const series = this.#catalog.seriesOf(ref)
+    if (series === undefined || time < this.#startMs || time >= this.#endMs) return
     this.exemplars++
     this.#sink.exemplar?.(series, time, value, labels)
   }
+
   /** Takes a chunk with a correct checksum. If it still cannot be decoded, this is reported as damage. */
-  chunk({ path, ref, encoding, bytes, minTime, maxTime, outOfOrder }: HeadChunk, damages: PromhiveError[]): void {
-    const series = this.#numbers.of(ref)
+  addChunk({ path, ref, encoding, bytes, minTime, maxTime, outOfOrder }: HeadChunk, damages: PromhiveError[]): void {
+    const series = this.#catalog.seriesOf(ref)
     if (series === undefined) {
-      // In all encodings, a chunk begins with the number of samples
-      if (this.#first && maxTime >= this.#start && bytes.length > 1) this.orphans += (bytes[0]! << 8) | bytes[1]!
+      if (this.#countsOrphans && maxTime >= this.#startMs) this.orphans += storedSampleCount(bytes)
       return
     }
-    const from = this.#chunk
-    from.clear()
-    if (maxTime >= this.#start && minTime < this.#end) {
+
+    const decoded = this.#decoded
+    decoded.clear()
+    if (maxTime >= this.#startMs && minTime < this.#endMs) {
       try {
-        decodeChunk(encoding, bytes, this.#start, Infinity, from)
+        decodeChunk(encoding, bytes, this.#startMs, Infinity, decoded)
       } catch (thrown) {
         damages.push(asDamage(path, thrown))
         return
       }
     }
     if (!outOfOrder) this.#chunkEnds.set(series, Math.max(maxTime, this.#chunkEnds.get(series) ?? -Infinity))
-    for (let i = 0; i < from.length; i++) {
-      const histogram = from.histograms?.[i] ?? null
-      const start = from.startTimes?.[i] ?? 0
-      if (histogram !== null) this.histogram(ref, from.times[i]!, histogram, start)
-      else this.sample(ref, from.times[i]!, from.bits[i * 2 + 1]!, from.bits[i * 2]!, start)
+
+    for (let i = 0; i < decoded.length; i++) {
+      const histogram = decoded.histograms?.[i] ?? null
+      const start = decoded.startTimes?.[i] ?? 0
+      const low = decoded.bits[i * 2]!
+      const high = decoded.bits[i * 2 + 1]!
+      if (histogram !== null) this.histogram(ref, decoded.times[i]!, histogram, start)
+      else this.sample(ref, decoded.times[i]!, high, low, start)
     }
   }
-  /** Passes the collected samples to the sink if there are at least `many`; with 0, always. Returns whether it did. */
-  flushWhenMany(many: number): boolean {
-    if (this.#waiting < many || this.#waiting === 0) return false
+
+  get hasEnoughForStep(): boolean {
+    return this.#unflushed >= samplesPerStep
+  }
+
+  /** Passes the collected samples to the sink. */
+  flush(): void {
     for (const [series, columns] of this.#columns) this.#sink.samples(series, columns)
     this.#columns.clear()
-    this.#waiting = 0
-    return true
+    this.#unflushed = 0
   }
+
   /** Counts a sample, and returns the columns to which the caller appends it; null if it is left out. */
-  #take(ref: number, time: number): SampleColumns | null {
-    const series = this.#numbers.of(ref)
-    if (time < this.#start) return null
+  #accept(ref: number, time: number): SampleColumns | null {
+    const series = this.#catalog.seriesOf(ref)
+    if (time < this.#startMs) return null
     if (series === undefined) {
-      if (this.#first) this.orphans++
+      if (this.#countsOrphans) this.orphans++
       return null
     }
-    if (time >= this.#end) return null
-    if (this.behindChunks && time <= (this.#chunkEnds.get(series) ?? -Infinity)) return null
-    if (this.#numbers.isDeleted(ref, series, time)) return null
+    if (time >= this.#endMs) return null
+    if (this.skipsChunkedSamples && time <= (this.#chunkEnds.get(series) ?? -Infinity)) return null
+    if (this.#catalog.isDeleted(ref, series, time)) return null
+
     let columns = this.#columns.get(series)
     if (columns === undefined) {
-      columns = new SampleColumns(4)
+      columns = new SampleColumns(initialSamplesPerSeries)
       this.#columns.set(series, columns)
     }
-    this.#waiting++
+    this.#unflushed++
     this.samples++
     return columns
   }

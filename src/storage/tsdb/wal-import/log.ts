@@ -14,9 +14,18 @@ import { corrupt } from '../block/corrupt.ts'
 
 const pageBytes = 32 << 10
 const headerBytes = 7
+const headerOffsets = { length: 1, crc: 3 }
 const fragment = { end: 0, whole: 1, first: 2, middle: 3, last: 4 } as const
+const typeMask = 7
 const snappyFlag = 8
 const zstdFlag = 16
+
+const checkpointPrefix = 'checkpoint.'
+const checkpointName = /^checkpoint\.\d+$/
+const checkpointSegmentPath = /\/checkpoint\.\d+\/\d+$/
+/** These two capture a number of a path: that of the file, and that at the end of its directory's name. */
+const fileNumber = /(\d+)$/
+const directoryNumber = /(\d+)\/\d+$/
 
 /** Decompresses whole buffers. Throws if the input is damaged, or longer than `bytesMax` when decompressed. */
 export interface Decompressors {
@@ -35,15 +44,13 @@ export function segmentPaths(disk: Disk, directory: string, from = 0): string[] 
 
 /** The segments that describe the present state: those of the last checkpoint, then all later ones. */
 export function logSegments(disk: Disk, directory: string): string[] {
-  // `slice(11)` removes "checkpoint." from a name
-  const checkpoints = disk
-    .list(directory)
-    .flatMap((name) => (/^checkpoint\.\d+$/.test(name) ? [Number(name.slice(11))] : []))
-  if (checkpoints.length === 0) return segmentPaths(disk, directory)
-  const last = largest(checkpoints)
-  const name = disk
-    .list(directory)
-    .find((entry) => /^checkpoint\.\d+$/.test(entry) && Number(entry.slice(11)) === last)!
+  const listCheckpoints = (): string[] => disk.list(directory).filter((name) => checkpointName.test(name))
+  const numberIn = (checkpoint: string): number => Number(checkpoint.slice(checkpointPrefix.length))
+  const numbers = listCheckpoints().map(numberIn)
+  if (numbers.length === 0) return segmentPaths(disk, directory)
+
+  const last = largest(numbers)
+  const name = listCheckpoints().find((checkpoint) => numberIn(checkpoint) === last)!
   return [...segmentPaths(disk, `${directory}/${name}`), ...segmentPaths(disk, directory, last + 1)]
 }
 
@@ -53,9 +60,12 @@ export function missingSegments(segments: readonly string[]): LogDamage[] {
     const previous = segments[i]!
     // The segments of a checkpoint are one directory deeper
     const followsCheckpoint = path.lastIndexOf('/') < previous.lastIndexOf('/')
-    const number = Number((followsCheckpoint ? /(\d+)\/\d+$/ : /(\d+)$/).exec(previous)![1])
-    const expected = path.replace(/\d+$/, (name) => String(number + 1).padStart(name.length, '0'))
-    return path !== expected ? [corrupt(expected, 0, 'the segment is missing')] : []
+    const numberPattern = followsCheckpoint ? directoryNumber : fileNumber
+    const [, previousNumber] = numberPattern.exec(previous)!
+    const expectedNumber = Number(previousNumber) + 1
+    const expected = path.replace(fileNumber, (name) => String(expectedNumber).padStart(name.length, '0'))
+    const fileStart = 0
+    return path !== expected ? [corrupt(expected, fileStart, 'the segment is missing')] : []
   })
 }
 
@@ -64,9 +74,9 @@ export function missingSegments(segments: readonly string[]): LogDamage[] {
  * segments before it gives the checkpoint its name, so a partial page means damage. Like Prometheus, the caller still
  * reads what is left of the segment, and the log after it.
  */
-export function checkpointCut(disk: Disk, path: string): LogDamage | null {
+export function checkpointTruncation(disk: Disk, path: string): LogDamage | null {
   const { sizeBytes } = disk.stat(path)
-  if (sizeBytes % pageBytes === 0 || !/\/checkpoint\.\d+\/\d+$/.test(path)) return null
+  if (sizeBytes % pageBytes === 0 || !checkpointSegmentPath.test(path)) return null
   return corrupt(path, sizeBytes, 'a segment of a checkpoint ends within a page')
 }
 
@@ -84,62 +94,74 @@ export function* readLog(
   decompress: Decompressors,
 ): Generator<LogEntry, LogDamage | null> {
   // The first truncation that lost only zeros, which does not end the reading
-  let cut: LogDamage | null = null
+  let truncation: LogDamage | null = null
+  const onTruncated = (found: LogDamage): void => {
+    truncation ??= found
+  }
   for (const path of segments) {
-    const damage = yield* readSegment(path, disk.read(path), decompress, (found) => (cut ??= found))
+    const damage = yield* readSegment(path, disk.read(path), decompress, onTruncated)
     if (damage !== null) return damage
   }
-  return cut
+  return truncation
 }
 
 function* readSegment(
   path: string,
   bytes: Uint8Array,
   decompress: Decompressors,
-  onCut: (cut: LogDamage) => void,
+  onTruncated: (truncation: LogDamage) => void,
 ): Generator<LogEntry, LogDamage | null> {
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
+  // The fragments of the current record
   let parts: Uint8Array[] = []
   let partBytes = 0
-  let at = 0
-  while (at < bytes.length) {
-    const start = at
-    const head = bytes[at]!
-    const type = head & 7
+  let offset = 0
+  while (offset < bytes.length) {
+    const start = offset
+    const typeAndFlags = bytes[offset]!
+    const type = typeAndFlags & typeMask
     if (type === fragment.end) {
-      const pageEnd = Math.min(bytes.length, (Math.floor(at / pageBytes) + 1) * pageBytes)
-      for (let i = at; i < pageEnd; i++)
+      const pageEnd = Math.min(bytes.length, (Math.floor(offset / pageBytes) + 1) * pageBytes)
+      for (let i = offset; i < pageEnd; i++)
         if (bytes[i] !== 0) return corrupt(path, i, 'a byte in the padding of a page is not zero')
-      at = pageEnd
+      offset = pageEnd
       continue
     }
-    if (at + headerBytes > bytes.length) return corrupt(path, start, 'the segment ends within a record header')
-    const length = (bytes[at + 1]! << 8) | bytes[at + 2]!
-    const stored = ((bytes[at + 3]! << 24) | (bytes[at + 4]! << 16) | (bytes[at + 5]! << 8) | bytes[at + 6]!) >>> 0
-    at += headerBytes
+
+    // The header of a fragment
+    if (offset + headerBytes > bytes.length) return corrupt(path, start, 'the segment ends within a record header')
+    const length = view.getUint16(offset + headerOffsets.length)
+    const storedCrc = view.getUint32(offset + headerOffsets.crc)
+    offset += headerBytes
     if (length > pageBytes - headerBytes) return corrupt(path, start, `a fragment of ${length} bytes`)
-    let body = bytes.subarray(at, at + length)
-    const isCut = body.length < length
-    if (isCut) {
+
+    // The data of the fragment
+    let body = bytes.subarray(offset, offset + length)
+    const isTruncated = body.length < length
+    if (isTruncated) {
       // Prometheus fills the last page with zeros, so a record that has lost only zeros is whole, and the next segments
       // are read
       body = new Uint8Array(length)
-      body.set(bytes.subarray(at))
+      body.set(bytes.subarray(offset))
     }
-    const why = isCut ? 'the segment ends within a record' : 'checksum of the record does not match'
-    if (crc32c(body) !== stored) return corrupt(path, start, why)
-    if (isCut) onCut(corrupt(path, start, why))
-    const begins = type === fragment.whole || type === fragment.first
-    if (type > fragment.last || begins !== (parts.length === 0))
+    const why = isTruncated ? 'the segment ends within a record' : 'checksum of the record does not match'
+    if (crc32c(body) !== storedCrc) return corrupt(path, start, why)
+    if (isTruncated) onTruncated(corrupt(path, start, why))
+
+    const beginsRecord = type === fragment.whole || type === fragment.first
+    const isBetweenRecords = parts.length === 0
+    if (type > fragment.last || beginsRecord !== isBetweenRecords)
       return corrupt(path, start, `a fragment of type ${type} out of place`)
     parts.push(body)
     partBytes += length
-    at += length
+    offset += length
     if (partBytes > limits.remoteWriteDecompressedBytesMax)
       return corrupt(path, start, `a record of more than ${partBytes} bytes`)
     if (type === fragment.first || type === fragment.middle) continue
+
     let record: Uint8Array
     try {
-      record = unpack(parts, partBytes, head, decompress)
+      record = unpack(parts, partBytes, typeAndFlags, decompress)
     } catch (thrown) {
       return corrupt(path, start, messageOf(thrown), thrown)
     }
@@ -147,20 +169,27 @@ function* readSegment(
     partBytes = 0
     yield { path, offset: start, bytes: record }
   }
-  return parts.length === 0 ? null : corrupt(path, at, 'the last record is torn')
+  return parts.length === 0 ? null : corrupt(path, offset, 'the last record is torn')
 }
 
-/** Joins the fragments of a record, and decompresses it as the flags in its header byte `head` say. */
-function unpack(parts: readonly Uint8Array[], length: number, head: number, decompress: Decompressors): Uint8Array {
+/** Joins the fragments of a record, and decompresses it as the flags of the last fragment say. */
+function unpack(
+  parts: readonly Uint8Array[],
+  length: number,
+  typeAndFlags: number,
+  decompress: Decompressors,
+): Uint8Array {
   let whole = parts[0]!
   if (parts.length > 1) {
     whole = new Uint8Array(length)
-    let at = 0
+    let offset = 0
     for (const part of parts) {
-      whole.set(part, at)
-      at += part.length
+      whole.set(part, offset)
+      offset += part.length
     }
   }
-  if ((head & snappyFlag) !== 0) return decompress.snappy(whole, limits.remoteWriteDecompressedBytesMax)
-  return (head & zstdFlag) !== 0 ? decompress.zstd(whole, limits.remoteWriteDecompressedBytesMax) : whole
+
+  if ((typeAndFlags & snappyFlag) !== 0) return decompress.snappy(whole, limits.remoteWriteDecompressedBytesMax)
+  if ((typeAndFlags & zstdFlag) !== 0) return decompress.zstd(whole, limits.remoteWriteDecompressedBytesMax)
+  return whole
 }

@@ -4,8 +4,7 @@
 //   1 series   2, 11 floats   3 deletions   4 exemplars   5 markers (wbl)   6 metadata   7, 9, 12 integer histograms   8, 10, 13 float histograms
 //
 // Types 2, 4 and 7–10 begin with a series and a time, to which all entries are relative. Types 11–13 have only varints,
-// a series that is relative to the previous entry, and a start time for each entry: marker 0 none, 1 the same as
-// before, 2 relative to the first.
+// a series that is relative to the previous entry, and a start time for each entry.
 import { ByteReader } from '../../../core/base/bytes.ts'
 import { PromhiveError } from '../../../core/base/errors.ts'
 import { customBucketsSchema, type CounterReset, type Histogram, type Span } from '../../../core/model/histogram.ts'
@@ -27,6 +26,14 @@ export interface RecordSink {
 }
 
 const entriesMax = 1 << 24
+const noStartTime = 0
+/** In types 11–13, a marker precedes a start time. With any other marker, the start is relative to the first one. */
+const startMarker = { none: 0, sameAsPrevious: 1 }
+const counterResetMask = 3
+/** The schemas of exponential histograms that Prometheus knows or has reserved. */
+const schemaMin = -4
+const schemaMax = 52
+const float64Bytes = 8
 
 /**
  * Skips unknown types, as Prometheus does.
@@ -35,7 +42,8 @@ const entriesMax = 1 << 24
  * @throws PromhiveError DECODE; the entries before the damage have been passed to the sink.
  */
 export function readRecord(record: Uint8Array, sink: RecordSink): number | null {
-  if (record.length < 2) return null
+  const hasEntries = record.length > 1
+  if (!hasEntries) return null
   const reader = new RecordReader(record)
   const type = reader.u8()
   const read = readers[type]
@@ -47,54 +55,54 @@ export function readRecord(record: Uint8Array, sink: RecordSink): number | null 
 type Reader = (reader: RecordReader, sink: RecordSink) => void
 const integerHistograms: Reader = (reader, sink) => readHistograms(reader, sink, 'integer')
 const floatHistograms: Reader = (reader, sink) => readHistograms(reader, sink, 'float')
-const newerHistograms =
-  (counts: 'integer' | 'float'): Reader =>
-  (reader, sink) =>
-    readNewer(reader, (ref, time, start) => giveHistogram(sink, ref, time, reader.histogram(counts === 'float'), start))
-/** By the type of the record, as listed above. A start time of 0 means that there is none. */
+/** Markers say where chunks were full in the log of late samples. The chunks themselves have that information. */
+const skipMarkers: Reader = () => {}
+
+/** By the type of the record, as listed above. */
 const readers: Readonly<Record<number, Reader>> = {
   1: readSeries,
   2: readFloats,
   3: readDeletions,
   4: readExemplars,
-  5: () => {}, // positions in the log of late samples at which chunks were full; the chunks themselves have this information
+  5: skipMarkers,
   6: readMetadata,
   7: integerHistograms,
   8: floatHistograms,
   9: integerHistograms,
   10: floatHistograms,
-  11: (reader, sink) =>
-    readNewer(reader, (ref, time, start) => {
-      const high = reader.u32be()
-      const low = reader.u32be()
-      sink.sample?.(ref, time, high, low, start)
-    }),
-  12: newerHistograms('integer'),
-  13: newerHistograms('float'),
+  11: readFloatsWithStartTimes,
+  12: (reader, sink) => readHistogramsWithStartTimes(reader, sink, 'integer'),
+  13: (reader, sink) => readHistogramsWithStartTimes(reader, sink, 'float'),
 }
 
 class RecordReader extends ByteReader {
   u64be(): number {
-    const value = this.u32be() * 4294967296 + this.u32be()
+    const high = this.u32be()
+    const value = high * 2 ** 32 + this.u32be()
     if (value > Number.MAX_SAFE_INTEGER)
       throw new PromhiveError('DECODE', `cannot decode record: number too large at offset ${this.position}`)
     return value
   }
+
   i64be(): number {
     const high = this.u32be() | 0
-    return high * 4294967296 + this.u32be()
+    return high * 2 ** 32 + this.u32be()
   }
+
   f64be(): number {
-    this.need(8)
-    this.position += 8
-    return this.view.getFloat64(this.position - 8)
+    this.need(float64Bytes)
+    const value = this.view.getFloat64(this.position)
+    this.position += float64Bytes
+    return value
   }
+
   labels(): Labels {
     const count = this.count()
     const pairs: [string, string][] = []
     for (let i = 0; i < count; i++) pairs.push([this.text(), this.text()])
     return labelsFrom(pairs)
   }
+
   /** Reads a number of items. Each item takes at least one byte, so a larger number is refused. */
   count(): number {
     const count = this.uvarint()
@@ -106,19 +114,26 @@ class RecordReader extends ByteReader {
     }
     return count
   }
+
   spans(): Span[] {
     return Array.from({ length: this.count() }, () => ({ offset: this.varint(), length: this.uvarint() }))
   }
+
   floats(): Float64Array {
     return Float64Array.from({ length: this.count() }, () => this.f64be())
   }
+
   /** Reads differences between neighbouring buckets, and returns absolute counts. */
   deltas(): Float64Array {
     let sum = 0
-    return Float64Array.from({ length: this.count() }, () => (sum += this.varint()))
+    return Float64Array.from({ length: this.count() }, () => {
+      sum += this.varint()
+      return sum
+    })
   }
+
   histogram(isFloat: boolean): Histogram {
-    const counterReset = (this.u8() & 3) as CounterReset
+    const counterReset = (this.u8() & counterResetMask) as CounterReset
     const schema = this.varint()
     const zeroThreshold = this.f64be()
     const zeroCount = isFloat ? this.f64be() : this.uvarint()
@@ -155,23 +170,34 @@ function readSeries(reader: RecordReader, sink: RecordSink): void {
   }
 }
 
-/** For the types 2, 4 and 7–10. `each` must read the rest of its entry. */
-function readRelative(reader: RecordReader, each: (ref: number, time: number) => void): void {
+/** For the types 2, 4 and 7–10. `readEntry` must read the rest of its entry. */
+function readRelative(reader: RecordReader, readEntry: (ref: number, time: number) => void): void {
   const baseRef = reader.u64be()
   const baseTime = reader.i64be()
-  while (reader.remaining() > 0) each(baseRef + reader.varint(), baseTime + reader.varint())
+  while (reader.remaining() > 0) readEntry(baseRef + reader.varint(), baseTime + reader.varint())
 }
 
 function readFloats(reader: RecordReader, sink: RecordSink): void {
   readRelative(reader, (ref, time) => {
     const high = reader.u32be()
     const low = reader.u32be()
-    sink.sample?.(ref, time, high, low, 0)
+    sink.sample?.(ref, time, high, low, noStartTime)
   })
 }
 
-/** For the types 11–13. `each` must read the rest of its entry. */
-function readNewer(reader: RecordReader, each: (ref: number, time: number, startTime: number) => void): void {
+function readFloatsWithStartTimes(reader: RecordReader, sink: RecordSink): void {
+  readWithStartTimes(reader, (ref, time, startTime) => {
+    const high = reader.u32be()
+    const low = reader.u32be()
+    sink.sample?.(ref, time, high, low, startTime)
+  })
+}
+
+/** For the types 11–13. `readEntry` must read the rest of its entry. */
+function readWithStartTimes(
+  reader: RecordReader,
+  readEntry: (ref: number, time: number, startTime: number) => void,
+): void {
   let ref = 0
   let firstTime = 0
   let firstStart = 0
@@ -181,28 +207,40 @@ function readNewer(reader: RecordReader, each: (ref: number, time: number, start
     const time = firstTime + reader.varint()
     if (i === 0) {
       firstTime = time
-      firstStart = start = reader.varint()
+      firstStart = reader.varint()
+      start = firstStart
     } else {
       const marker = reader.u8()
-      if (marker === 0) start = 0
-      else if (marker !== 1) start = firstStart + reader.varint()
+      if (marker === startMarker.none) start = noStartTime
+      else if (marker !== startMarker.sameAsPrevious) start = firstStart + reader.varint()
     }
-    each(ref, time, start)
+    readEntry(ref, time, start)
   }
 }
 
 function readHistograms(reader: RecordReader, sink: RecordSink, counts: 'integer' | 'float'): void {
-  readRelative(reader, (ref, time) => giveHistogram(sink, ref, time, reader.histogram(counts === 'float'), 0))
+  readRelative(reader, (ref, time) => {
+    const histogram = reader.histogram(counts === 'float')
+    passHistogram(sink, ref, time, histogram, noStartTime)
+  })
+}
+
+function readHistogramsWithStartTimes(reader: RecordReader, sink: RecordSink, counts: 'integer' | 'float'): void {
+  readWithStartTimes(reader, (ref, time, startTime) => {
+    const histogram = reader.histogram(counts === 'float')
+    passHistogram(sink, ref, time, histogram, startTime)
+  })
 }
 
 /** Passes a histogram on. Histograms with unknown schemas are skipped, as in Prometheus. */
-function giveHistogram(sink: RecordSink, ref: number, time: number, histogram: Histogram, startTime: number): void {
+function passHistogram(sink: RecordSink, ref: number, time: number, histogram: Histogram, startTime: number): void {
   const { schema } = histogram
-  if (schema !== customBucketsSchema && (schema < -4 || schema > 52)) return
+  const isExponential = schema >= schemaMin && schema <= schemaMax
+  if (!isExponential && schema !== customBucketsSchema) return
   sink.histogram?.(ref, time, withKnownSchema(histogram), startTime)
 }
 
-const times = new BitReader()
+const bitReader = new BitReader()
 
 /** Times of deletions may use all 64 bits. Those beyond ±2^53 stand for no bound. */
 function readDeletions(reader: RecordReader, sink: RecordSink): void {
@@ -216,12 +254,17 @@ function readDeletions(reader: RecordReader, sink: RecordSink): void {
 
 /** Reads a varint of up to 64 bits, in two halves, which `reader.varint` cannot do. */
 function readTime(reader: RecordReader): number {
-  times.reset(reader.bytes.subarray(0, reader.end), 0)
-  times.position = reader.position * 8
-  times.varint64()
-  reader.position = times.position / 8
-  const value = times.high * 4294967296 + (times.low >>> 0)
-  return value > Number.MAX_SAFE_INTEGER ? Infinity : value < Number.MIN_SAFE_INTEGER ? -Infinity : value
+  const noHeaderBytes = 0
+  bitReader.reset(reader.bytes.subarray(0, reader.end), noHeaderBytes)
+  // Its position is in bits
+  bitReader.position = reader.position * 8
+  bitReader.varint64()
+  reader.position = bitReader.position / 8
+
+  const value = bitReader.high * 2 ** 32 + (bitReader.low >>> 0)
+  if (value > Number.MAX_SAFE_INTEGER) return Infinity
+  if (value < Number.MIN_SAFE_INTEGER) return -Infinity
+  return value
 }
 
 function readExemplars(reader: RecordReader, sink: RecordSink): void {
@@ -238,7 +281,7 @@ function readMetadata(reader: RecordReader, sink: RecordSink): void {
     const type = metricTypes[reader.u8()] ?? 'unknown'
     let unit = ''
     let help = ''
-    for (let left = reader.count(); left > 0; left--) {
+    for (let remaining = reader.count(); remaining > 0; remaining--) {
       const name = reader.text()
       const value = reader.text()
       if (name === 'UNIT') unit = value

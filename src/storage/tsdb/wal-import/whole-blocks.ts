@@ -13,7 +13,9 @@ import { importHead } from './import-head.ts'
 import type { Decompressors } from './log.ts'
 
 /** Number of series of the head that are compared with the block. */
-const seriesLookedAt = 32
+const comparedSeriesMax = 32
+/** Even a whole block may lack some samples of the head, because they were refused. */
+const missingShareMax = 0.25
 
 /**
  * Prometheus marks blocks of late samples, but the mark is lost when it merges two of them.
@@ -30,49 +32,59 @@ export function wholeBlocks(
     const newest = whole.at(-1)
     // A block without parents was not merged, so it has not lost a mark
     if (newest === undefined || newest.meta.compaction.parents.length === 0) return whole
-    if (whole.at(-2)?.meta.maxTime === newest.meta.maxTime || !lacksHead(newest, disk, dataDirectory, decompress))
-      return whole
+    // Leaving the block out would change nothing if the one before ends at the same time
+    const previous = whole.at(-2)
+    if (previous?.meta.maxTime === newest.meta.maxTime) return whole
+    if (!lacksHeadSamples(newest, disk, dataDirectory, decompress)) return whole
     whole.pop()
   }
 }
 
-/**
- * True if more than a fourth of the head's samples for the time of the block are not in it. Some may be missing because
- * they were refused.
- */
-function lacksHead(block: BlockReader, disk: Disk, dataDirectory: string, decompress: Decompressors): boolean {
+/** Whether the block lacks more than `missingShareMax` of the samples that the head has for its time. */
+function lacksHeadSamples(block: BlockReader, disk: Disk, dataDirectory: string, decompress: Decompressors): boolean {
   const { minTime, maxTime } = block.meta
-  const labels: Labels[] = []
+  const labelsBySeries: Labels[] = []
   // By series: a test of whether the block has a sample at a time
-  const looked = new Map<number, (time: number) => boolean>()
-  let there = 0
+  const compared = new Map<number, (time: number) => boolean>()
+  let present = 0
   let missing = 0
-  let isLate = false
+  let hasLateBegun = false
+
   const sink = {
-    series: (series: number, of: Labels) => void (labels[series] = of),
+    series(series: number, labels: Labels) {
+      labelsBySeries[series] = labels
+    },
     samples(series: number, { times, length }: SampleColumns) {
       const wanted = times.subarray(0, length).filter((time) => time < maxTime)
-      if (wanted.length === 0 || (!looked.has(series) && looked.size === seriesLookedAt)) return
-      const holds = looked.get(series) ?? holdsOf(block, labels[series]!)
-      looked.set(series, holds)
+      const isOneSeriesTooMany = !compared.has(series) && compared.size === comparedSeriesMax
+      if (wanted.length === 0 || isOneSeriesTooMany) return
+
+      const blockHasSample = compared.get(series) ?? sampleTester(block, labelsBySeries[series]!)
+      compared.set(series, blockHasSample)
       for (const time of wanted) {
-        if (holds(time)) there++
+        if (blockHasSample(time)) present++
         else missing++
       }
     },
-    late: () => void (isLate = true),
+    late() {
+      hasLateBegun = true
+    },
   }
+
   const steps = importHead(disk, dataDirectory, decompress, sink, { fromMs: minTime })
   // Reads the head only until enough series are compared, or its late samples begin
-  while (steps.next().done !== true && !isLate && looked.size < seriesLookedAt);
-  return missing * 4 > there + missing
+  for (;;) {
+    const { done } = steps.next()
+    if (done === true || hasLateBegun || compared.size >= comparedSeriesMax) break
+  }
+  return missing > (present + missing) * missingShareMax
 }
 
 /**
  * Returns a function that tells whether a block has a sample of the series at a time, or had it before a deletion:
  * deleted samples must not come back.
  */
-function holdsOf(block: BlockReader, labels: Labels): (time: number) => boolean {
+function sampleTester(block: BlockReader, labels: Labels): (time: number) => boolean {
   const matchers = Array.from({ length: labels.length / 2 }, (_, i) => equals(labels[i * 2]!, labels[i * 2 + 1]!))
   const columns = new SampleColumns()
   const times = new Set<number>()

@@ -24,6 +24,8 @@ import { JsonObject, readJson } from './json-body.ts'
 import { apiTime, empty, json } from './responses.ts'
 import { authorOf } from './silence-routes.ts'
 
+const defaultDuration = '1d'
+
 export function acknowledgementRoutes(backend: AlertmanagerBackend): Route[] {
   const route = {
     path: `/${acknowledgementPath(':fingerprint')}`,
@@ -43,8 +45,8 @@ export function acknowledgementRoutes(backend: AlertmanagerBackend): Route[] {
       ...route,
       methods: ['DELETE'],
       handler: async (request) => {
-        const found = acknowledgementsOf(backend, firingAlert(backend, request))
-        await Promise.all(found.map(({ silenceId }) => backend.silences.expire(silenceId)))
+        const acknowledgements = findAcknowledgements(backend, requireFiringAlert(backend, request))
+        await Promise.all(acknowledgements.map(({ silenceId }) => backend.silences.expire(silenceId)))
         return empty()
       },
     },
@@ -53,18 +55,23 @@ export function acknowledgementRoutes(backend: AlertmanagerBackend): Route[] {
 
 /** If the alert is already acknowledged, nothing changes, and the response describes the existing acknowledgement. */
 async function acknowledge(backend: AlertmanagerBackend, request: ApiRequest): Promise<AcknowledgementResponse> {
-  const { name, note, durationMs, alertStartsAt } = readRequest(await readJson(request, 'acknowledgement'), request)
-  const alert = firingAlert(backend, request)
+  const body = await readJson(request, 'acknowledgement')
+  const { name, note, durationMs, alertStartsAt } = readRequest(body, request)
+  const alert = requireFiringAlert(backend, request)
+
   // The client may name the incident by `alertStartsAt`. If the alert has a later start, that incident is over.
-  // An alert that was posted with only an end has that as its `startsAt`, which advances with each update
-  if (alertStartsAt !== null && Math.min(alert.startsAt.ms, latestStartMs(alert)) > alertStartsAt.ms)
+  // `startsAt` alone does not show this: an alert that was posted without a start has its end there, which advances
+  // with each update
+  const incidentStartMs = Math.min(alert.startsAt.ms, latestStartMs(alert))
+  if (alertStartsAt !== null && incidentStartMs > alertStartsAt.ms)
     throw new PromhiveError(
       'NOT_FOUND',
       'cannot acknowledge: that incident has ended, and the alert has fired again since',
     )
-  const wanted = { name, note, endsAtMs: backend.nowMs() + durationMs }
-  const [known] = acknowledgementsOf(backend, alert)
-  const result = known ?? { ...wanted, silenceId: await backend.silences.set(acknowledgementDraft(alert, wanted)) }
+
+  const details = { name, note, endsAtMs: backend.nowMs() + durationMs }
+  const [existing] = findAcknowledgements(backend, alert)
+  const result = existing ?? { ...details, silenceId: await backend.silences.set(acknowledgementDraft(alert, details)) }
   // `audited` has the fields of this request's line in the audit log
   request.audited['silence'] = result.silenceId
   return {
@@ -80,23 +87,27 @@ function readRequest(body: unknown, { caller }: ApiRequest) {
     throw new PromhiveError('BAD_REQUEST', `cannot acknowledge: ${why}`)
   }
   const { nameLengthMax, noteLengthMax } = acknowledgementLimits
-  // '' is the object's path in error messages: it is the whole body
-  const fields = new JsonObject(body, 'acknowledgement', '')
-  const given = fields.text('name').trim()
+  const fields = new JsonObject(body, 'acknowledgement')
+  const givenName = fields.text('name').trim()
   const note = fields.text('note').trim()
-  if (given.length > nameLengthMax) refuse(`the name has more than ${nameLengthMax} characters`)
+  if (givenName.length > nameLengthMax) refuse(`the name has more than ${nameLengthMax} characters`)
   if (note.length > noteLengthMax) refuse(`the note has more than ${noteLengthMax} characters`)
+
   // The name of an authenticated caller replaces the given one
-  const name = authorOf(caller, given)
+  const name = authorOf(caller, givenName)
   if (name === '') refuse('a name is required')
-  const { ms: durationMs, problem } = parseDuration(fields.text('duration') || '1d')
+
+  const { ms: durationMs, problem } = parseDuration(fields.text('duration') || defaultDuration)
   if (problem !== null) refuse(problem)
   if (durationMs <= 0) refuse('the duration must be above 0')
   return { name, note, durationMs, alertStartsAt: fields.time('alertStartsAt') }
 }
 
-/** A tenant's backend has only the tenant's alerts, so the alerts of other tenants give NOT_FOUND. */
-function firingAlert(backend: AlertmanagerBackend, { parameters, audited }: ApiRequest): Alert {
+/**
+ * Finds the alert that the path names, and adds it to the request's line in the audit log. A tenant's backend has only
+ * the tenant's alerts, so the alerts of other tenants give NOT_FOUND.
+ */
+function requireFiringAlert(backend: AlertmanagerBackend, { parameters, audited }: ApiRequest): Alert {
   for (const alert of backend.alerts()) {
     if (alert.identity.fingerprint !== parameters['fingerprint']) continue
     audited['alert'] = printLabels(alert.identity.labels)
@@ -106,9 +117,11 @@ function firingAlert(backend: AlertmanagerBackend, { parameters, audited }: ApiR
 }
 
 /** An alert can have several acknowledgements if they were requested at the same time. */
-function acknowledgementsOf(backend: AlertmanagerBackend, alert: Alert): Acknowledgement[] {
+function findAcknowledgements(backend: AlertmanagerBackend, alert: Alert): Acknowledgement[] {
   return backend.suppressionOf(alert).silencedBy.flatMap((id) => {
     const silence = backend.silences.get(id)
-    return (silence && acknowledgementOf(silence)) ?? []
+    // Most silences are not acknowledgements
+    const acknowledgement = silence && acknowledgementOf(silence)
+    return acknowledgement ? [acknowledgement] : []
   })
 }

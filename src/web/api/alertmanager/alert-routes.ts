@@ -11,9 +11,9 @@ import { momentOf } from '../../../core/model/moment.ts'
 import type { ApiResponse } from '../edge/envelope.ts'
 import type { Form } from '../edge/form.ts'
 import type { EdgeClock, Route } from '../edge/routes.ts'
-import { apiTime, empty, flagOf, jsonList, jsonPairs, RequestProblem } from './responses.ts'
+import { apiTime, empty, isTrueOrMissing, jsonList, jsonPairs, RequestProblem } from './responses.ts'
 import type { AlertmanagerBackend } from './backend.ts'
-import { matchersOf, receiverFilter } from './filters.ts'
+import { parseMatchersParameter, receiverFilter } from './filters.ts'
 import { JsonObject, readJson } from './json-body.ts'
 import { inSlices } from './time-slice.ts'
 
@@ -22,13 +22,23 @@ import { inSlices } from './time-slice.ts'
  */
 type Suppression = ReturnType<AlertmanagerBackend['suppressionOf']>
 
+type AlertWithSuppression = Readonly<{ alert: Alert; suppression: Suppression }>
+type ListedGroup = Readonly<{
+  group: AlertGroup
+  /** The time intervals that mute the group. */
+  mutedBy: readonly string[]
+  /** The group's unresolved alerts that pass the filter. */
+  passing: readonly AlertWithSuppression[]
+}>
+
 export function alertRoutes(backend: AlertmanagerBackend, clock: EdgeClock): Route[] {
   // Bodies are decoded one at a time. Otherwise a small request could overtake an earlier large one, whose older data
   // would then overwrite the small request's updates.
-  let decoding: Promise<unknown> = Promise.resolve()
+  let lastDecoding: Promise<unknown> = Promise.resolve()
   const readInOrder = (body: unknown): Promise<PostedAlert[]> => {
-    const alerts = decoding.then(() => readAlerts(body, clock))
-    decoding = Promise.allSettled([alerts]).then(() => {})
+    const alerts = lastDecoding.then(() => readAlerts(body, clock))
+    // The next body waits for this one, also if it fails
+    lastDecoding = Promise.allSettled([alerts]).then(() => {})
     return alerts
   }
   return [
@@ -46,7 +56,9 @@ export function alertRoutes(backend: AlertmanagerBackend, clock: EdgeClock): Rou
       forTenants: true,
       ownBody: true,
       handler: async (request) => {
-        const problems = await backend.post(await readInOrder(await readJson(request, 'alerts')))
+        const body = await readJson(request, 'alerts')
+        const alerts = await readInOrder(body)
+        const problems = await backend.post(alerts)
         if (problems.length > 0) throw new PromhiveError('BAD_REQUEST', problems.join('\n'))
         return empty()
       },
@@ -65,9 +77,9 @@ export async function readAlerts(body: unknown, clock: EdgeClock): Promise<Poste
   if (!Array.isArray(body))
     throw new RequestProblem(400, 'parsing alerts body from "" failed, because it is not a list')
   const alerts: PostedAlert[] = []
-  await inSlices(body.entries(), clock, ([i, one]: [number, unknown]) => {
+  await inSlices(body.entries(), clock, ([i, item]: [number, unknown]) => {
     // `${i}.` precedes the names of this alert's fields in error messages
-    const alert = new JsonObject(one, 'alerts', `${i}.`)
+    const alert = new JsonObject(item, 'alerts', `${i}.`)
     alert.need('labels')
     alerts.push({
       labels: alert.pairs('labels', { keepEmpty: false }),
@@ -85,21 +97,20 @@ export async function readAlerts(body: unknown, clock: EdgeClock): Promise<Poste
  * Returns what suppresses the alert, or null if it is excluded.
  */
 function alertFilter(backend: AlertmanagerBackend, form: Form): (alert: Alert) => Suppression | null {
-  const matchers = matchersOf(form, 'filter', backend.matcherMode)
-  // `flagOf` is true for a missing parameter
-  const showsActive = flagOf(form.first('active'))
-  const showsSilenced = flagOf(form.first('silenced'))
-  const showsInhibited = flagOf(form.first('inhibited'))
+  const matchers = parseMatchersParameter(form, 'filter', backend.matcherMode)
+  const showsActive = isTrueOrMissing(form.first('active'))
+  const showsSilenced = isTrueOrMissing(form.first('silenced'))
+  const showsInhibited = isTrueOrMissing(form.first('inhibited'))
   return (alert) => {
     if (!matchesAll(matchers, alert.identity.labels)) return null
     const suppression = backend.suppressionOf(alert)
     const isSilenced = suppression.silencedBy.length > 0
     const isInhibited = suppression.inhibitedBy.length > 0
-    const isLeftOut =
-      (!showsActive && !isSilenced && !isInhibited) ||
-      (!showsSilenced && isSilenced) ||
-      (!showsInhibited && isInhibited)
-    return isLeftOut ? null : suppression
+    const isActive = !isSilenced && !isInhibited
+    if (isActive && !showsActive) return null
+    if (isSilenced && !showsSilenced) return null
+    if (isInhibited && !showsInhibited) return null
+    return suppression
   }
 }
 
@@ -114,67 +125,71 @@ async function listAlerts(backend: AlertmanagerBackend, form: Form, clock: EdgeC
     if (suppression !== null) found.push({ alert, suppression, receivers })
   })
   found.sort((a, b) => compareText(a.alert.identity.fingerprint, b.alert.identity.fingerprint))
+
   // Time intervals mute groups, not single alerts, so `mutedBy` is empty in this list
-  return jsonList(found, clock, ({ alert, suppression, receivers }) => alertText(alert, suppression, receivers, []))
+  const mutedBy: readonly string[] = []
+  return jsonList(found, clock, ({ alert, suppression, receivers }) =>
+    alertJson(alert, suppression, receivers, mutedBy),
+  )
 }
 
 async function listGroups(backend: AlertmanagerBackend, form: Form, clock: EdgeClock): Promise<ApiResponse> {
   const filter = alertFilter(backend, form)
   const matchesReceiver = receiverFilter(backend, form)
-  const showsMuted = flagOf(form.first('muted'))
+  const showsMuted = isTrueOrMissing(form.first('muted'))
   const nowMs = backend.nowMs()
-  const shown: Readonly<{
-    group: AlertGroup
-    mutedBy: readonly string[]
-    /** The group's unresolved alerts that pass the filter. */
-    kept: readonly Readonly<{ alert: Alert; suppression: Suppression }>[]
-  }>[] = []
+  const groups: ListedGroup[] = []
   /** The receivers of all groups that contain an alert. Most alerts are in one group and share its list. */
-  const receivers = new Map<AlertIdentity, readonly string[]>()
+  const receiversByAlert = new Map<AlertIdentity, readonly string[]>()
 
   await inSlices(backend.groups(), clock, (group) => {
     const { receiver } = group.route
     const mutedBy = backend.mutedBy(group)
     if (!matchesReceiver([receiver])) return
     const alerts = [...group.alerts()].filter(({ endsAt }) => endsAt.ms >= nowMs).sort(compareAlerts)
-    const kept = alerts.flatMap((alert) => {
+    const passing = alerts.flatMap((alert) => {
       const suppression = filter(alert)
       return suppression === null ? [] : [{ alert, suppression }]
     })
-    if (kept.length > 0) shown.push({ group, mutedBy, kept })
+    if (passing.length > 0) groups.push({ group, mutedBy, passing })
 
-    const only = [receiver]
-    for (const { alert } of kept) {
-      const names = receivers.get(alert.identity)
-      receivers.set(alert.identity, names === undefined ? only : [...names, receiver].sort(compareText))
+    const onlyThisReceiver = [receiver]
+    for (const { alert } of passing) {
+      const names = receiversByAlert.get(alert.identity)
+      if (names === undefined) receiversByAlert.set(alert.identity, onlyThisReceiver)
+      else receiversByAlert.set(alert.identity, [...names, receiver].sort(compareText))
     }
   })
 
   // Muted groups are dropped only now, so their receivers still appear with the alerts of other groups
-  const listed = shown.filter(({ mutedBy }) => showsMuted || mutedBy.length === 0)
-  return jsonList(listed, clock, ({ group, mutedBy, kept }) => {
-    const alerts = kept.map(({ alert, suppression }) =>
-      alertText(alert, suppression, receivers.get(alert.identity)!, mutedBy),
+  const listed = groups.filter(({ mutedBy }) => showsMuted || mutedBy.length === 0)
+  return jsonList(listed, clock, ({ group, mutedBy, passing }) => {
+    const alerts = passing.map(({ alert, suppression }) =>
+      alertJson(alert, suppression, receiversByAlert.get(alert.identity)!, mutedBy),
     )
     const receiver = JSON.stringify({ name: group.route.receiver })
-    return `{"alerts":[${alerts.join()}],"labels":${jsonPairs(group.labels)},"receiver":${receiver},"routeLabels":${jsonPairs(backend.routeLabels(group))}}`
+    const labels = jsonPairs(group.labels)
+    const routeLabels = jsonPairs(backend.routeLabels(group))
+    return `{"alerts":[${alerts.join()}],"labels":${labels},"receiver":${receiver},"routeLabels":${routeLabels}}`
   })
 }
 
 /** The JSON of one alert. `mutedBy` names the time intervals that mute its group. */
-function alertText(
+function alertJson(
   alert: Alert,
   { silencedBy, inhibitedBy }: Suppression,
   receivers: readonly string[],
   mutedBy: readonly string[],
 ): string {
   const { identity, annotations, startsAt, endsAt, updatedAtMs, generatorUrl } = alert
-  const isSuppressed = silencedBy.length + inhibitedBy.length + mutedBy.length > 0
+  const isSuppressed = silencedBy.length > 0 || inhibitedBy.length > 0 || mutedBy.length > 0
   const status = isSuppressed ? JSON.stringify({ inhibitedBy, mutedBy, silencedBy, state: 'suppressed' }) : activeStatus
+  const receiverList = JSON.stringify(receivers.map((name) => ({ name })))
+  const generatorMember = generatorUrl === '' ? '' : `,"generatorURL":${JSON.stringify(generatorUrl)}`
   return (
     `{"annotations":${jsonPairs(annotations)},"endsAt":"${apiTime(endsAt)}","fingerprint":"${identity.fingerprint}",` +
-    `"receivers":${JSON.stringify(receivers.map((name) => ({ name })))},"startsAt":"${apiTime(startsAt)}","status":${status},` +
-    `"updatedAt":"${apiTime(momentOf(updatedAtMs))}"${generatorUrl === '' ? '' : `,"generatorURL":${JSON.stringify(generatorUrl)}`},` +
+    `"receivers":${receiverList},"startsAt":"${apiTime(startsAt)}","status":${status},` +
+    `"updatedAt":"${apiTime(momentOf(updatedAtMs))}"${generatorMember},` +
     `"labels":${jsonPairs(identity.labels)}}`
   )
 }

@@ -66,24 +66,24 @@ export function alertmanagerSurface(
   closing: AbortSignal,
 ): Surface {
   const { logger, metrics } = tools
-  const labels = ['handler', 'method']
+  const labelNames = ['handler', 'method']
   const durations = metrics.histogram(
     'alertmanager_http_request_duration_seconds',
     'Histogram of latencies for HTTP requests.',
     [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10],
-    labels,
+    labelNames,
   )
   const sizes = metrics.histogram(
     'alertmanager_http_response_size_bytes',
     'Histogram of response size for HTTP requests.',
     [100, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8],
-    labels,
+    labelNames,
   )
 
-  const bounded = boundedHandlers(options, tools)
+  const withLimits = handlerLimiter(options, tools)
   const errorResponse = (thrown: unknown): ApiResponse => {
-    const known = problemResponse(thrown)
-    if (known !== null) return known
+    const response = problemResponse(thrown)
+    if (response !== null) return response
     const stack = thrown instanceof Error ? thrown.stack : undefined
     logger.error({ err: messageOf(thrown), stack }, 'Error while serving a request')
     return json(messageOf(thrown), 500)
@@ -113,12 +113,12 @@ export function alertmanagerSurface(
     },
   ]
 
-  // The same procedures twice: `web` below the route prefix, and `grpc` for clients of gRPC
+  // Remote procedures are offered twice: `web` has them below the route prefix, and `grpc` for clients of gRPC
   const procedures = rpcRoutes(backend, options.versionInfo, options.rpc, tools, closing)
   const preflightPaths = options.corsOrigin === '' ? [] : [`${apiPrefix}*`, ...procedures.web.map(({ path }) => path)]
   return {
     routes: [
-      ...routes.map((route) => ({ ...route, handler: bounded(route.handler) })),
+      ...routes.map((route) => ({ ...route, handler: withLimits(route.handler) })),
       ...procedures.web,
       ...preflightPaths.map((path) => preflightRoute(path, 'GET, POST, DELETE')),
     ],
@@ -131,26 +131,26 @@ export function alertmanagerSurface(
     apiPrefix,
     apiV2Prefix: apiPrefix,
     errorResponse,
-    notFound: (path, method, allowed) =>
-      allowed.length > 0
-        ? json({ code: 405, message: `method ${method} is not allowed, but [${allowed.join(',')}] are` }, 405)
-        : json({ code: 404, message: `path ${path} was not found` }, 404),
+    notFound(path, method, allowedMethods) {
+      if (allowedMethods.length === 0) return json({ code: 404, message: `path ${path} was not found` }, 404)
+      return json({ code: 405, message: `method ${method} is not allowed, but [${allowedMethods.join(',')}] are` }, 405)
+    },
     // Called once for each route and method. Returns the function that records a finished request
     observer(label, method) {
-      const values = [label, method.toLowerCase()]
+      const labelValues = [label, method.toLowerCase()]
       // Only the histograms of /api/v2/alerts exist from the start. Other routes get theirs with their first request,
       // because most are never called.
-      if (label === `${apiPrefix}alerts`) for (const histogram of [durations, sizes]) histogram.labels(...values)
+      if (label === `${apiPrefix}alerts`) for (const histogram of [durations, sizes]) histogram.labels(...labelValues)
       return (_status, seconds, bytes) => {
-        durations.labels(...values).observe(seconds)
-        sizes.labels(...values).observe(bytes)
+        durations.labels(...labelValues).observe(seconds)
+        sizes.labels(...labelValues).observe(bytes)
       }
     },
   }
 }
 
-/** Applies --web.get-concurrency and --web.timeout to handlers. */
-function boundedHandlers(
+/** Returns a function that wraps a handler with the limits of --web.get-concurrency and --web.timeout. */
+function handlerLimiter(
   { getRequestsMax, requestTimeoutMs }: AlertmanagerApiOptions,
   { clock, metrics }: AlertmanagerApiTools,
 ) {

@@ -75,7 +75,7 @@ export interface AlertmanagerBackend {
   routeLabels(group: AlertGroup): Labels
   /** The time intervals that currently mute a group. */
   mutedBy(group: AlertGroup): readonly string[]
-  /** The time until a group's next flush. */
+  /** The time until a group's next flush, at which it decides whether to send a notification. */
   untilDueMs(group: AlertGroup): number
   /** The silences and alerts that currently suppress an alert. Time intervals are not included. */
   suppressionOf(alert: Alert): Readonly<{ silencedBy: readonly string[]; inhibitedBy: readonly string[] }>

@@ -31,6 +31,8 @@ export interface SavedRoutesBackend {
 
 /** Grafana recognizes a tenant without a configuration by these words. */
 const notFoundText = 'alertmanager storage object not found'
+/** The `text` of a change that deletes the configuration. */
+const deleted = null
 
 export function configRoutes(saved: SavedRoutesBackend): Route[] {
   const change = (request: ApiRequest, text: string | null): Promise<string> =>
@@ -49,16 +51,14 @@ export function configRoutes(saved: SavedRoutesBackend): Route[] {
       return { status: 200, contentType: 'application/yaml', body: found.text, headers: headersOf(found.version) }
     }),
     route('POST', '/api/v1/alerts', async (request) => {
-      const version = await change(
-        request,
-        await yamlText(request, savedRoutesLimits.bytesMax, 'Alertmanager configuration'),
-      )
+      const text = await yamlText(request, savedRoutesLimits.bytesMax, 'Alertmanager configuration')
+      const version = await change(request, text)
       // Adds the version to this request's line in the audit log
       request.audited['version'] = version
       return { ...empty(201), headers: headersOf(version) }
     }),
     route('DELETE', '/api/v1/alerts', async (request) => {
-      await change(request, null)
+      await change(request, deleted)
       return empty()
     }),
     route('GET', '/api/promhive/config', (request) =>

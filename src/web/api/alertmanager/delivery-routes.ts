@@ -25,6 +25,8 @@ import { ownerOf } from '../edge/saved-documents.ts'
 import type { AlertmanagerBackend, ListedDeliveries } from './backend.ts'
 import { apiTime, json } from './responses.ts'
 
+const configurationFile: ConfigOwner = null
+
 export function deliveryRoutes(backend: AlertmanagerBackend): Route[] {
   return [
     {
@@ -33,9 +35,10 @@ export function deliveryRoutes(backend: AlertmanagerBackend): Route[] {
       right: 'read',
       forTenants: true,
       api: true,
-      // A request has a scope if it is restricted, such as to a tenant
       handler: ({ scope }) => {
-        const integrations = backend.deliveries().map((one) => deliveriesJson(one, scope !== null))
+        // A request has a scope if it is restricted, such as to a tenant
+        const isForTenant = scope !== null
+        const integrations = backend.deliveries().map((deliveries) => deliveriesJson(deliveries, isForTenant))
         return json({ integrations } satisfies DeliveriesResponse)
       },
     },
@@ -44,7 +47,7 @@ export function deliveryRoutes(backend: AlertmanagerBackend): Route[] {
       path: `/${receiverTestPath}`,
       right: 'admin',
       api: true,
-      handler: (request) => test(backend, null, request),
+      handler: (request) => testReceiver(backend, configurationFile, request),
     },
   ]
 }
@@ -57,33 +60,41 @@ export function savedReceiverTestRoute(backend: AlertmanagerBackend): Route {
     right: 'configure',
     forTenants: true,
     api: true,
-    handler: (request) => test(backend, ownerOf(request), request),
+    handler: (request) => testReceiver(backend, ownerOf(request), request),
   }
 }
 
-async function test(backend: AlertmanagerBackend, owner: ConfigOwner, request: ApiRequest): Promise<ApiResponse> {
+async function testReceiver(
+  backend: AlertmanagerBackend,
+  owner: ConfigOwner,
+  request: ApiRequest,
+): Promise<ApiResponse> {
   const { form } = request
   const receiver = form.first('receiver')
   if (receiver === '') throw new PromhiveError('BAD_REQUEST', 'receiver is required')
+  // Adds the receiver to this request's line in the audit log
   request.audited['receiver'] = receiver
 
   const alert = {
-    labels: pairsOf(form, 'label'),
-    annotations: pairsOf(form, 'annotation'),
+    labels: readPairs(form, 'label'),
+    annotations: readPairs(form, 'annotation'),
     isResolved: form.first('resolved') === 'true',
   }
   // Without `integration`, all integrations of the receiver are tested
-  const results = await backend.testReceiver(owner, { receiver, integration: form.first('integration') || null, alert })
+  const integration = form.first('integration') || null
+  const results = await backend.testReceiver(owner, { receiver, integration, alert })
   return json({ results } satisfies ReceiverTestResponse)
 }
 
 /** Reads a repeated parameter whose values have the form `NAME=VALUE`. */
-function pairsOf(form: Form, parameter: string): Record<string, string> {
+function readPairs(form: Form, parameter: string): Record<string, string> {
   return Object.fromEntries(
     form.all(parameter).map((pair) => {
-      const at = pair.indexOf('=')
-      if (at < 1) throw new PromhiveError('BAD_REQUEST', `${parameter} must be NAME=VALUE, got ${JSON.stringify(pair)}`)
-      return [pair.slice(0, at), pair.slice(at + 1)]
+      const separator = pair.indexOf('=')
+      const hasName = separator > 0
+      if (!hasName)
+        throw new PromhiveError('BAD_REQUEST', `${parameter} must be NAME=VALUE, got ${JSON.stringify(pair)}`)
+      return [pair.slice(0, separator), pair.slice(separator + 1)]
     }),
   )
 }
@@ -92,17 +103,17 @@ function deliveriesJson(
   { ownerLabels, receiver, integration, lastSuccess, failure, isFailing }: ListedDeliveries,
   isForTenant: boolean,
 ): IntegrationDeliveriesResponse {
-  const timeOf = (ms: number): string => apiTime(momentOf(Math.round(ms)))
+  const formatTime = (ms: number): string => apiTime(momentOf(Math.round(ms)))
   // All tenants share the receivers of the configuration file, so their errors may quote another tenant's alerts
   const showsError = !isForTenant || ownerLabels !== null
   return {
     receiver,
     integration,
     ...(ownerLabels !== null && { owner: labelsToObject(ownerLabels) }),
-    lastSuccess: lastSuccess && { at: timeOf(lastSuccess.atMs), isTest: lastSuccess.isTest },
+    lastSuccess: lastSuccess && { at: formatTime(lastSuccess.atMs), isTest: lastSuccess.isTest },
     failure: failure && {
-      since: timeOf(failure.sinceMs),
-      lastAt: timeOf(failure.atMs),
+      since: formatTime(failure.sinceMs),
+      lastAt: formatTime(failure.atMs),
       ...(showsError && { error: failure.error }),
       hasGivenUp: failure.hasGivenUp,
     },

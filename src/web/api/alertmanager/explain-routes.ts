@@ -32,14 +32,14 @@ import type { Decision } from '../../../alerting/alertmanager/notifying/decision
 import type { AlertGroup } from '../../../alerting/alertmanager/routing/alert-group.ts'
 import type { Route as AlertRoute } from '../../../alerting/alertmanager/routing/route.ts'
 import { PromhiveError } from '../../../core/base/errors.ts'
-import { labelsFromObject, labelsToObject } from '../../../core/model/labels.ts'
+import { labelsFromObject, labelsToObject, type Labels } from '../../../core/model/labels.ts'
 import { momentOf } from '../../../core/model/moment.ts'
 import type { Scope } from '../../../core/model/scope.ts'
 import type { Form } from '../edge/form.ts'
 import type { Route } from '../edge/routes.ts'
 import { apiTime, json } from './responses.ts'
 import type { AlertmanagerBackend } from './backend.ts'
-import { matchersOf } from './filters.ts'
+import { parseMatchersParameter } from './filters.ts'
 
 /** The limit for groups in a response of /decisions. */
 const groupsMax = 100
@@ -56,7 +56,7 @@ export function explainRoutes(backend: AlertmanagerBackend): Route[] {
       right: 'read',
       forTenants: true,
       api: true,
-      handler: ({ form }) => json(explain(backend, form)),
+      handler: ({ form }) => json(listDecisions(backend, form)),
     },
     {
       methods: ['GET'],
@@ -73,13 +73,10 @@ export function explainRoutes(backend: AlertmanagerBackend): Route[] {
       api: true,
       handler: async ({ form }) => {
         const key = form.first('group')
-        if (!(await backend.flushNow(key))) throw new PromhiveError('NOT_FOUND', `there is no group ${key} now`)
-        return json(
-          backend
-            .groups()
-            .filter((group) => group.key === key)
-            .map((group) => groupJson(backend, group)),
-        )
+        const wasFlushed = await backend.flushNow(key)
+        if (!wasFlushed) throw new PromhiveError('NOT_FOUND', `there is no group ${key} now`)
+        const flushed = backend.groups().filter((group) => group.key === key)
+        return json(flushed.map((group) => groupJson(backend, group)))
       },
     },
     {
@@ -88,7 +85,7 @@ export function explainRoutes(backend: AlertmanagerBackend): Route[] {
       right: 'read',
       forTenants: true,
       api: true,
-      handler: ({ form, scope }) => json(receiversOf(backend, form, scope)),
+      handler: ({ form, scope }) => json(listReceivers(backend, form, scope)),
     },
     {
       methods: ['GET'],
@@ -96,7 +93,7 @@ export function explainRoutes(backend: AlertmanagerBackend): Route[] {
       right: 'read',
       api: true,
       handler: ({ scope }) => {
-        // The server passes on requests of tenants to its embedded Alertmanager
+        // The route is not `forTenants`, but a Prometheus server passes such requests on to its embedded Alertmanager
         if (scope !== null)
           throw new PromhiveError('FORBIDDEN', 'routes concern all tenants, but the request is restricted to some')
         return json(routingOutline(backend.configYaml))
@@ -108,27 +105,26 @@ export function explainRoutes(backend: AlertmanagerBackend): Route[] {
       right: 'read',
       forTenants: true,
       api: true,
-      handler: ({ form }) => json(history(backend, form)),
+      handler: ({ form }) => json(listHistory(backend, form)),
     },
   ]
 }
 
 /** Sorted from newest to oldest. A repeated decision has the time of its last repetition. */
-function history(backend: AlertmanagerBackend, form: Form): HistoryResponse {
+function listHistory(backend: AlertmanagerBackend, form: Form): HistoryResponse {
   const kinds = form.all('decision')
-  const words = form
-    .first('search')
-    .toLowerCase()
-    .split(/\s+/)
-    .filter((word) => word !== '')
+  const search = form.first('search').toLowerCase()
+  const words = search.split(/\s+/).filter((word) => word !== '')
+
   const found: Readonly<{ group: string; decision: Decision }>[] = []
   for (const [group, decisions] of backend.decisions.groups()) {
     for (const decision of decisions) {
       if (kinds.length > 0 && !kinds.includes(decision.kind)) continue
-      if (words.length > 0 && !wordsAreIn(words, decision)) continue
+      if (words.length > 0 && !hasAllWords(words, decision)) continue
       found.push({ group, decision })
     }
   }
+
   found.sort((a, b) => b.decision.lastAtMs - a.decision.lastAtMs)
   return {
     decisions: found
@@ -138,26 +134,37 @@ function history(backend: AlertmanagerBackend, form: Form): HistoryResponse {
   }
 }
 
-function receiversOf(backend: AlertmanagerBackend, form: Form, scope: Scope | null) {
-  let labels: unknown
+function parseLabels(text: string): Labels {
+  let parsed: unknown
   try {
-    labels = JSON.parse(form.first('labels'))
+    parsed = JSON.parse(text)
   } catch {
-    // reported below
+    // `parsed` stays undefined, which is rejected below
   }
-  if (
-    typeof labels !== 'object' ||
-    labels === null ||
-    !Object.values(labels).every((value) => typeof value === 'string')
-  )
-    throw new PromhiveError('BAD_REQUEST', 'labels must be a JSON object with texts')
-  const given = labelsFromObject(labels as Record<string, string>)
+  if (!isObjectOfTexts(parsed)) throw new PromhiveError('BAD_REQUEST', 'labels must be a JSON object with texts')
+  return labelsFromObject(parsed)
+}
+
+function isObjectOfTexts(value: unknown): value is Record<string, string> {
+  if (typeof value !== 'object' || value === null) return false
+  return Object.values(value).every((member) => typeof member === 'string')
+}
+
+/** The matchers of each route from the root down to this one. */
+function matchersFromRoot(route: AlertRoute): string[] {
+  const printed: string[] = []
+  for (let ancestor: AlertRoute | null = route; ancestor !== null; ancestor = ancestor.parent)
+    printed.unshift(printMatchers(ancestor.matchers))
+  return printed
+}
+
+function listReceivers(backend: AlertmanagerBackend, form: Form, scope: Scope | null) {
+  const labels = parseLabels(form.first('labels'))
   // Adds the tenant's label, as posting the alert would. Null if the labels are outside the scope
-  const assigned = scope === null ? given : scope.assign(given)
+  const assigned = scope === null ? labels : scope.assign(labels)
   if (assigned === null) throw new PromhiveError('FORBIDDEN', `this request may only see the routes of ${scope!.text}`)
+
   return backend.routesOf(assigned).map((route) => {
-    const way: string[] = []
-    for (let one: AlertRoute | null = route; one !== null; one = one.parent) way.unshift(printMatchers(one.matchers))
     const {
       receiver,
       groupBy,
@@ -169,8 +176,8 @@ function receiversOf(backend: AlertmanagerBackend, form: Form, scope: Scope | nu
     } = route
     return {
       receiver,
-      /** The routes from the root, each with its matchers. */
-      way,
+      way: matchersFromRoot(route),
+      // As in the configuration, `...` stands for all labels
       groupBy: groupBy === 'all' ? ['...'] : [...groupBy],
       groupWaitMs,
       groupIntervalMs,
@@ -181,28 +188,29 @@ function receiversOf(backend: AlertmanagerBackend, form: Form, scope: Scope | nu
   })
 }
 
-function wordsAreIn(words: readonly string[], { kind, receiver, why, alerts }: Decision): boolean {
+function hasAllWords(words: readonly string[], { kind, receiver, why, alerts }: Decision): boolean {
   const text = [kind, receiver, why, ...alerts.flatMap(({ labels }) => labels)].join(' ').toLowerCase()
   return words.every((word) => text.includes(word))
 }
 
-function explain(backend: AlertmanagerBackend, form: Form): DecisionsResponse {
-  const matchers = matchersOf(form, 'filter', backend.matcherMode)
-  const wanted = form.first('group')
-  if (matchers.length === 0 && wanted === '') throw new PromhiveError('BAD_REQUEST', 'filter or group is required')
+function listDecisions(backend: AlertmanagerBackend, form: Form): DecisionsResponse {
+  const matchers = parseMatchersParameter(form, 'filter', backend.matcherMode)
+  const wantedKey = form.first('group')
+  if (matchers.length === 0 && wantedKey === '') throw new PromhiveError('BAD_REQUEST', 'filter or group is required')
+
   const matchesFilter = (alert: AlertIdentity): boolean => matchesAll(matchers, alert.labels)
   const currentGroups = new Map(backend.groups().map((group) => [group.key, group]))
   const groups: DecisionsResponse['groups'][number][] = []
-  // The number of matching groups beyond the limit
-  let more = 0
+  let groupsLeftOut = 0
   for (const [key, decisions] of backend.decisions.groups()) {
-    if (wanted !== '' && key !== wanted) continue
+    if (wantedKey !== '' && key !== wantedKey) continue
     const matching = decisions.filter(({ alerts }) => alerts.some(matchesFilter))
     if (matching.length === 0) continue
     if (groups.length === groupsMax) {
-      more++
+      groupsLeftOut++
       continue
     }
+
     // Decisions outlive their group, so it may no longer exist
     const group = currentGroups.get(key)
     groups.push({
@@ -212,7 +220,7 @@ function explain(backend: AlertmanagerBackend, form: Form): DecisionsResponse {
       decisions: matching.map((decision) => decisionJson(decision, decision.alerts.filter(matchesFilter))),
     })
   }
-  return { groups, groupsLeftOut: more }
+  return { groups, groupsLeftOut }
 }
 
 /** The data of a group that /api/v2/alerts/groups lacks. */

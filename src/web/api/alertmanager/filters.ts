@@ -7,13 +7,15 @@ import { compileRegex } from '../../../core/model/regex.ts'
 import type { Form } from '../edge/form.ts'
 import { allReceivers, type AlertmanagerBackend } from './backend.ts'
 
-/** `filter=a="b"&filter=…`. Throws BAD_REQUEST. */
-export function matchersOf(form: Form, name: string, mode: MatcherMode): readonly CompiledMatcher[] {
+/** Reads a repeated parameter such as `filter=a="b"&filter=…`. Throws BAD_REQUEST. */
+export function parseMatchersParameter(form: Form, name: string, mode: MatcherMode): readonly CompiledMatcher[] {
   let patternBytes = 0
   return form.all(name).flatMap((text) => {
     const { matchers, problem } = readMatcher(text, mode)
-    if (matchers === null)
-      throw new PromhiveError('BAD_REQUEST', name === 'filter' ? problem : `failed to parse ${name} param: ${problem}`)
+    if (matchers === null) {
+      const message = name === 'filter' ? problem : `failed to parse ${name} param: ${problem}`
+      throw new PromhiveError('BAD_REQUEST', message)
+    }
     // The size limit applies to all regular expressions of the parameter together
     patternBytes = checkPatterns(matchers, patternBytes)
     return matchers
@@ -26,19 +28,24 @@ export function matchersOf(form: Form, name: string, mode: MatcherMode): readonl
  */
 export function receiverFilter(backend: AlertmanagerBackend, form: Form): (receivers: readonly string[]) => boolean {
   const pattern = form.first('receiver')
-  const matchers = matchersOf(form, 'receiver_matchers', backend.matcherMode)
+  const matchers = parseMatchersParameter(form, 'receiver_matchers', backend.matcherMode)
   if (pattern === '' && matchers.length === 0) return () => true
-  let regex: { test: (text: string) => boolean } = { test: () => true }
+  const regex = pattern === '' ? null : compileReceiverPattern(pattern)
+
+  const matchedByName = new Set<string>()
+  const matchedByLabels = new Set<string>()
+  for (const { name, labels } of allReceivers(backend)) {
+    if (regex === null || regex.test(name)) matchedByName.add(name)
+    if (matchesAll(matchers, labelsFromObject(labels))) matchedByLabels.add(name)
+  }
+  return (receivers) =>
+    receivers.some((name) => matchedByName.has(name)) && receivers.some((name) => matchedByLabels.has(name))
+}
+
+function compileReceiverPattern(pattern: string): ReturnType<typeof compileRegex> {
   try {
-    if (pattern !== '') regex = compileRegex(`^(?:${pattern})$`)
+    return compileRegex(`^(?:${pattern})$`)
   } catch (thrown) {
     throw new PromhiveError('BAD_REQUEST', `failed to parse receiver param: ${messageOf(thrown)}`, {}, thrown)
   }
-
-  const all = allReceivers(backend)
-  const byName = new Set(all.map(({ name }) => name).filter((name) => regex.test(name)))
-  const byLabels = new Set(
-    all.filter(({ labels }) => matchesAll(matchers, labelsFromObject(labels))).map(({ name }) => name),
-  )
-  return (receivers) => receivers.some((name) => byName.has(name)) && receivers.some((name) => byLabels.has(name))
 }

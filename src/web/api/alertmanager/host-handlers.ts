@@ -26,31 +26,33 @@ export function hostHandlers(
   clock: EdgeClock,
 ): ReadonlyMap<string, Handler> {
   const routes = [
-    // These routes are also built for each tenant. `own` then shows only that tenant's alerts and silences
-    ...withScopes(backend, (own) => [
-      ...alertRoutes(own, clock),
-      ...silenceRoutes(own),
-      ...scheduleRoutes(own),
-      ...acknowledgementRoutes(own),
-      ...statusRoutes(own, versionInfo),
-      ...explainRoutes(own),
-      ...deliveryRoutes(own),
+    // These routes are also built for each tenant. `scoped` then shows only that tenant's alerts and silences
+    ...withScopes(backend, (scoped) => [
+      ...alertRoutes(scoped, clock),
+      ...silenceRoutes(scoped),
+      ...scheduleRoutes(scoped),
+      ...acknowledgementRoutes(scoped),
+      ...statusRoutes(scoped, versionInfo),
+      ...explainRoutes(scoped),
+      ...deliveryRoutes(scoped),
     ]),
     ...configRoutes(saved),
     savedReceiverTestRoute(backend),
   ]
-  return new Map(
-    routes.flatMap((route) =>
-      route.methods.map((method) => [`${route.right} ${method} ${route.path}`, handlerOf(route)] as const),
-    ),
-  )
+
+  const handlers = new Map<string, Handler>()
+  for (const route of routes) {
+    for (const method of route.methods)
+      handlers.set(`${route.right} ${method} ${route.path}`, withProblemResponses(route))
+  }
+  return handlers
 }
 
 /**
  * Turns expected errors into responses of API v2. Otherwise the hosting server would report a bad request to its
  * Alertmanager as an internal error.
  */
-function handlerOf({ handler }: Route): Handler {
+function withProblemResponses({ handler }: Route): Handler {
   return async (request) => {
     try {
       return await handler(request)

@@ -9,22 +9,31 @@ import { readBody, type BodySource } from '../edge/read-body.ts'
 import { MemoryRefusal } from '../edge/request-memory.ts'
 import { missingValue, RequestProblem, wrongType } from './responses.ts'
 
-/** @param what the name of the body in the API's description. */
-export async function readJson(request: BodySource, what: string): Promise<unknown> {
-  const type = (request.raw.headers['content-type'] ?? 'application/octet-stream').split(';')[0]!.trim()
+/** A time that ends with its minutes, or with these and a Z. */
+const withoutSeconds = /(T\d\d:\d\d)(Z?)$/
+
+/**
+ * Errors have the texts of go-swagger, from which the API of Prometheus' Alertmanager is generated.
+ * @param bodyName the name of the body in the API's description.
+ */
+export async function readJson(request: BodySource, bodyName: string): Promise<unknown> {
+  const contentType = request.raw.headers['content-type'] ?? 'application/octet-stream'
+  const [withoutParameters] = contentType.split(';')
+  const type = withoutParameters!.trim()
   if (type.toLowerCase() !== 'application/json') {
     throw new RequestProblem(415, `unsupported media type ${JSON.stringify(type)}, only [application/json] are allowed`)
   }
+
   const body = await readBody(request, limits.alertsBodyBytesMax)
   if (body === null) throw new RequestProblem(413, `the body has more than ${limits.alertsBodyBytesMax} bytes`)
   try {
-    if (body.bytes.length === 0) throw missingValue(what)
+    if (body.bytes.length === 0) throw missingValue(bodyName)
     // Reserves the memory that the parsed value will take, and may wait for it
     await request.memory.acquireParsed(body.bytes, parsingCosts.alerts)
     return JSON.parse(decodeJsonText(body.bytes))
   } catch (thrown) {
     if (thrown instanceof RequestProblem || thrown instanceof MemoryRefusal) throw thrown
-    throw new RequestProblem(400, `parsing ${what} body from "" failed, because ${messageOf(thrown)}`)
+    throw new RequestProblem(400, `parsing ${bodyName} body from "" failed, because ${messageOf(thrown)}`)
   } finally {
     body.release()
   }
@@ -32,24 +41,25 @@ export async function readJson(request: BodySource, what: string): Promise<unkno
 
 type Members = Readonly<Record<string, unknown>>
 
-function wrongJson(what: string, path: string, wanted: string): RequestProblem {
-  return new RequestProblem(400, `parsing ${what} body from "" failed, because ${path} is not ${wanted}`)
+function wrongJson(bodyName: string, path: string, wanted: string): RequestProblem {
+  return new RequestProblem(400, `parsing ${bodyName} body from "" failed, because ${path} is not ${wanted}`)
 }
 
 /**
  * Reads members of a JSON object like Go: names in any case, lone surrogates as U+FFFD.
- * For error messages, `what` names the body, and `path` is the object's position: `0.` for the first of a list.
+ * `bodyName` and `path` are for error messages. The path is the object's position in the body, such as `0.` for the
+ * first of a list, and is empty for the whole body.
  */
 export class JsonObject {
   readonly #members: Members
-  readonly #what: string
+  readonly #bodyName: string
   readonly #path: string
 
-  constructor(value: unknown, what: string, path: string) {
+  constructor(value: unknown, bodyName: string, path = '') {
     if (typeof value !== 'object' || value === null || Array.isArray(value))
-      throw wrongJson(what, path || what, 'an object')
+      throw wrongJson(bodyName, path || bodyName, 'an object')
     this.#members = value as Members
-    this.#what = what
+    this.#bodyName = bodyName
     this.#path = path
   }
 
@@ -74,19 +84,19 @@ export class JsonObject {
   /** '' if missing. */
   text(name: string): string {
     const value = this.#get(name) ?? ''
-    if (typeof value !== 'string') throw wrongJson(this.#what, this.#path + name, 'a string')
+    if (typeof value !== 'string') throw wrongJson(this.#bodyName, this.#path + name, 'a string')
     return value.toWellFormed()
   }
 
   flag(name: string, { otherwise }: Readonly<{ otherwise: boolean }>): boolean {
     const value = this.#get(name) ?? otherwise
-    if (typeof value !== 'boolean') throw wrongJson(this.#what, this.#path + name, 'true or false')
+    if (typeof value !== 'boolean') throw wrongJson(this.#bodyName, this.#path + name, 'true or false')
     return value
   }
 
   list(name: string): readonly unknown[] {
     const value = this.#get(name) ?? []
-    if (!Array.isArray(value)) throw wrongJson(this.#what, this.#path + name, 'a list')
+    if (!Array.isArray(value)) throw wrongJson(this.#bodyName, this.#path + name, 'a list')
     return value
   }
 
@@ -96,8 +106,8 @@ export class JsonObject {
     if (text === '') return null
     // Alertmanager also accepts a date alone, a space for the T, a time without seconds, and one without a time zone,
     // which is UTC
-    const full = text.replace(' ', 'T').replace(/(T\d\d:\d\d)(Z?)$/, '$1:00$2')
-    const moment = parseMoment(full) ?? parseMoment(`${full}Z`) ?? parseMoment(`${full}T00:00:00Z`)
+    const normalized = text.replace(' ', 'T').replace(withoutSeconds, '$1:00$2')
+    const moment = parseMoment(normalized) ?? parseMoment(`${normalized}Z`) ?? parseMoment(`${normalized}T00:00:00Z`)
     if (moment === null) throw wrongType(this.#path + name, 'date-time', text)
     return moment
   }
@@ -105,13 +115,17 @@ export class JsonObject {
   /** Reads a map from names to texts, sorted by name. A null is an empty text, as in Go. */
   pairs(name: string, { keepEmpty }: Readonly<{ keepEmpty: boolean }>): Labels {
     const value = this.#get(name) ?? {}
-    if (typeof value !== 'object' || Array.isArray(value)) throw wrongJson(this.#what, this.#path + name, 'an object')
-    const entries = Object.entries(value as Members).map(([key, one]) => [key, one ?? ''] as const)
-    for (const [key, one] of entries) {
-      if (typeof one !== 'string') throw wrongJson(this.#what, `${this.#path}${name}.${key}`, 'a string')
+    if (typeof value !== 'object' || Array.isArray(value))
+      throw wrongJson(this.#bodyName, this.#path + name, 'an object')
+
+    const entries = Object.entries(value as Members).map(([key, text]) => [key, text ?? ''] as const)
+    for (const [key, text] of entries) {
+      if (typeof text !== 'string') throw wrongJson(this.#bodyName, `${this.#path}${name}.${key}`, 'a string')
     }
-    const kept = keepEmpty ? entries : entries.filter(([, one]) => one !== '')
-    const texts = kept.sort(([a], [b]) => compareText(a, b)).flat() as string[]
+    const included = keepEmpty ? entries : entries.filter(([, text]) => text !== '')
+    included.sort(([a], [b]) => compareText(a, b))
+    // `Labels` is a flat list of names and values
+    const texts = included.flat() as string[]
     return texts.map((text) => text.toWellFormed())
   }
 }

@@ -5,22 +5,24 @@ import { plain, type ApiResponse } from '../edge/envelope.ts'
 import { manualRoutes } from '../edge/manual-routes.ts'
 import type { ApiRequest, Route } from '../edge/routes.ts'
 
+const notBuiltText =
+  'Promhive Alertmanager. The web application is not built: npm run build makes it. The API is at api/v2/.\n'
+
 /** @param application the files of the built web application; null if it is not built. */
 export function pageRoutes(application: AssetsBackend | null): Route[] {
   const get = { methods: ['GET'], compress: true }
-  const page = async ({ caller }: ApiRequest): Promise<ApiResponse> =>
-    (await applicationPage(application, 'alertmanager.html', caller)) ??
-    plain(
-      200,
-      'Promhive Alertmanager. The web application is not built: npm run build makes it. The API is at api/v2/.\n',
-    )
+  const servePage = async ({ caller }: ApiRequest): Promise<ApiResponse> => {
+    const page = await applicationPage(application, 'alertmanager.html', caller)
+    return page ?? plain(200, notBuiltText)
+  }
   // `manualRoutes` serves the manual, because its path also gives plain text to clients other than browsers
   const names = Object.keys(pagesOfAlertmanager).filter((name) => name !== 'manual')
+  const pagePaths = ['/', ...names.map((name) => `/${name}`)]
 
   return [
-    ...['', ...names].map((name): Route => ({ ...get, path: `/${name}`, right: 'login', handler: page })),
-    ...manualRoutes(application, page),
-    // the path of Alertmanager's newer pages
+    ...pagePaths.map((path): Route => ({ ...get, path, right: 'login', handler: servePage })),
+    ...manualRoutes(application, servePage),
+    // Upstream Alertmanager has its newer pages here
     {
       ...get,
       path: '/ui/',
@@ -31,7 +33,7 @@ export function pageRoutes(application: AssetsBackend | null): Route[] {
       ...get,
       path,
       right: 'none',
-      handler: () => applicationFile(application, path.slice(1)),
+      handler: () => applicationFile(application, path.slice('/'.length)),
     })),
     {
       ...get,

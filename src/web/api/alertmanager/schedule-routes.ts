@@ -46,13 +46,17 @@ export function scheduleRoutes(backend: AlertmanagerBackend): Route[] {
     {
       ...reading,
       path: `/${schedulesPath}`,
-      handler: async () => json((await schedules.list()).toSorted(byNextWindow).map(scheduleJson)),
+      handler: async () => {
+        const list = await schedules.list()
+        return json(list.toSorted(byNextWindow).map(scheduleJson))
+      },
     },
     {
       ...reading,
       path: `/${schedulePreviewPath}`,
       handler: async ({ form }) => {
-        const preview = await schedules.preview(readTiming((name) => form.first(name) ?? ''))
+        const timing = readTiming((name) => form.first(name))
+        const preview = await schedules.preview(timing)
         return json({ next: preview.next.map(timesJson), ...warningsJson(preview) } satisfies SchedulePreviewResponse)
       },
     },
@@ -61,7 +65,10 @@ export function scheduleRoutes(backend: AlertmanagerBackend): Route[] {
       methods: ['POST'],
       path: `/${schedulesPath}`,
       ownBody: true,
-      handler: async (request) => json(scheduleJson(await add(backend, request))),
+      handler: async (request) => {
+        const schedule = await addSchedule(backend, request)
+        return json(scheduleJson(schedule))
+      },
     },
     {
       ...changing,
@@ -70,12 +77,18 @@ export function scheduleRoutes(backend: AlertmanagerBackend): Route[] {
       label: `/${scheduleSkipPath('{id}')}`,
       ownBody: true,
       handler: async (request) => {
-        const choice = readChoice(new JsonObject(await readJson(request, 'window'), 'window', ''))
+        const body = await readJson(request, 'window')
+        const choice = readChoice(new JsonObject(body, 'window'))
         const skipped = await schedules.skip(request.parameters['id']!, choice)
         request.audited['silence'] = skipped.windows.map(({ silenceId }) => silenceId).join(',')
-        const [first, ...others] = skipped.windows.map(windowJson)
-        const alsoSkipped = others.length > 0 && { alsoSkipped: others }
-        return json({ ...first!, ...alsoSkipped, ...warningsJson(skipped) } satisfies SkipResponse)
+
+        // The response is the first skipped window, with any others in `alsoSkipped`
+        const [first, ...alsoSkipped] = skipped.windows.map(windowJson)
+        return json({
+          ...first!,
+          ...(alsoSkipped.length > 0 && { alsoSkipped }),
+          ...warningsJson(skipped),
+        } satisfies SkipResponse)
       },
     },
     {
@@ -92,8 +105,11 @@ function refuse(why: string): never {
   throw new PromhiveError('BAD_REQUEST', `invalid schedule: ${why}`)
 }
 
-async function add({ schedules, matcherMode }: AlertmanagerBackend, request: ApiRequest): Promise<PlannedSchedule> {
-  const fields = new JsonObject(await readJson(request, 'schedule'), 'schedule', '')
+async function addSchedule(
+  { schedules, matcherMode }: AlertmanagerBackend,
+  request: ApiRequest,
+): Promise<PlannedSchedule> {
+  const fields = new JsonObject(await readJson(request, 'schedule'), 'schedule')
   fields.need('comment', 'createdBy', 'cron', 'duration', 'matchers')
   const matchers = readMatchers(fields, matcherMode)
   request.audited['matchers'] = printMatchers(matchers)
@@ -120,21 +136,24 @@ function readChoice(fields: JsonObject): WindowChoice {
   return start === null ? { kind: 'next' } : { kind: 'start', startMs: start.ms }
 }
 
-/** @param textOf returns '' for a missing field. */
-function readTiming(textOf: (name: keyof Recurrence) => string): Timing {
-  const cron = textOf('cron').trim()
+/** @param readField returns '' for a missing field. */
+function readTiming(readField: (name: keyof Recurrence) => string): Timing {
+  const cron = readField('cron').trim()
   if (cron.length > cronLengthMax) refuse(`the cron expression has more than ${cronLengthMax} characters`)
 
-  const { ms: durationMs, problem } = parseDuration(textOf('duration'))
+  const { ms: durationMs, problem } = parseDuration(readField('duration'))
   if (problem !== null) refuse(problem)
   if (durationMs <= 0) refuse('the duration must be above 0')
 
-  const days = { firstDay: textOf('firstDay') || null, lastDay: textOf('lastDay') || null }
-  return { cron, durationMs, timezone: textOf('timezone') || 'UTC', ...days }
+  const days = { firstDay: readField('firstDay') || null, lastDay: readField('lastDay') || null }
+  return { cron, durationMs, timezone: readField('timezone') || 'UTC', ...days }
 }
 
+/** A schedule without a next window gets 0, and so is listed first. */
+const nextStartMs = ({ next }: PlannedSchedule): number => next[0]?.startMs ?? 0
+
 const byNextWindow = (a: PlannedSchedule, b: PlannedSchedule): number =>
-  (a.next[0]?.startMs ?? 0) - (b.next[0]?.startMs ?? 0) || a.createdAtMs - b.createdAtMs
+  nextStartMs(a) - nextStartMs(b) || a.createdAtMs - b.createdAtMs
 
 const timeJson = (ms: number): string => apiTime(momentOf(ms))
 

@@ -9,7 +9,7 @@ import { AlertGroup } from '../../../alerting/alertmanager/routing/alert-group.t
 import { restrictedMark } from '../../../alerting/alertmanager/routing/outline.ts'
 import { isSavedRoute } from '../../../alerting/alertmanager/routing/tenancy.ts'
 import { PromhiveError } from '../../../core/base/errors.ts'
-import { emptyLabels, printLabels } from '../../../core/model/labels.ts'
+import { emptyLabels, printLabels, type Labels } from '../../../core/model/labels.ts'
 import type { Scope } from '../../../core/model/scope.ts'
 import { scopedRoutes } from '../edge/access/scoped-routes.ts'
 import type { Route } from '../edge/routes.ts'
@@ -31,7 +31,7 @@ export function withScopes(
 }
 
 function scopedBackend(backend: AlertmanagerBackend, scope: Scope): AlertmanagerBackend {
-  const isOwn = ({ identity }: Alert): boolean => scope.includes(identity.labels)
+  const isInScope = ({ identity }: Alert): boolean => scope.includes(identity.labels)
   /**
    * A group may have alerts of several tenants, so handlers get a copy with only the scope's alerts. This maps each
    * copy to its original.
@@ -39,25 +39,30 @@ function scopedBackend(backend: AlertmanagerBackend, scope: Scope): Alertmanager
   const originals = new WeakMap<AlertGroup, AlertGroup>()
   const groups = (): AlertGroup[] =>
     backend.groups().flatMap((group) => {
-      const alerts = [...group.alerts()].filter(isOwn)
+      const alerts = [...group.alerts()].filter(isInScope)
       if (alerts.length === 0) return []
       const copy = new AlertGroup(group.route, group.labels)
       for (const alert of alerts) copy.add(alert)
       originals.set(copy, group)
       return [copy]
     })
-  // `owner` has the label of the tenant, and is empty for a configuration that was saved without one
-  const saved = () => backend.saved().filter(({ owner }) => owner.length > 0 && scope.includes(owner))
-  const sharedReceiversInUse = () =>
-    new Set(groups().flatMap(({ route }) => (isSavedRoute(route) ? [] : route.receiver)))
+
+  // An owner has the label of the tenant, and is empty for a configuration that was saved without one
+  const isOwnerInScope = (owner: Labels): boolean => owner.length > 0 && scope.includes(owner)
+  const saved = () => backend.saved().filter(({ owner }) => isOwnerInScope(owner))
+  const sharedReceiversInUse = (): Set<string> => {
+    const ofSharedRoutes = groups().filter(({ route }) => !isSavedRoute(route))
+    return new Set(ofSharedRoutes.map(({ route }) => route.receiver))
+  }
+
   return {
     matcherMode: backend.matcherMode,
     startedMs: backend.startedMs,
     nowMs: backend.nowMs,
     get configYaml() {
-      const own = saved()
+      const configs = saved()
       // `restrictedMark` is a YAML comment that says that the shared routes are not shown
-      return restrictedMark + (own.length === 1 ? own[0]!.config.yaml : emptyConfig)
+      return restrictedMark + (configs.length === 1 ? configs[0]!.config.yaml : emptyConfig)
     },
     get receivers() {
       const used = sharedReceiversInUse()
@@ -71,19 +76,20 @@ function scopedBackend(backend: AlertmanagerBackend, scope: Scope): Alertmanager
     decisions: { groups: () => scopedDecisions(backend.decisions.groups(), scope) },
     deliveries() {
       const used = sharedReceiversInUse()
-      return backend
-        .deliveries()
-        .filter(({ ownerLabels, receiver }) =>
-          ownerLabels === null ? used.has(receiver) : ownerLabels.length > 0 && scope.includes(ownerLabels),
-        )
+      return backend.deliveries().filter(({ ownerLabels, receiver }) => {
+        const isShared = ownerLabels === null
+        return isShared ? used.has(receiver) : isOwnerInScope(ownerLabels)
+      })
     },
     testReceiver: forbidden,
     notices: new Map(),
-    alerts: () => [...backend.alerts()].filter(isOwn),
+    alerts: () => [...backend.alerts()].filter(isInScope),
     groups,
     // Templates make these labels from all alerts of the group, so they are hidden if other tenants have alerts in it.
-    routeLabels: (copy) =>
-      [...originals.get(copy)!.alerts()].every(isOwn) ? backend.routeLabels(originals.get(copy)!) : emptyLabels,
+    routeLabels(copy) {
+      const group = originals.get(copy)!
+      return [...group.alerts()].every(isInScope) ? backend.routeLabels(group) : emptyLabels
+    },
     mutedBy: (copy) => backend.mutedBy(originals.get(copy)!),
     untilDueMs: (copy) => backend.untilDueMs(originals.get(copy)!),
     suppressionOf: (alert) => backend.suppressionOf(alert),
@@ -94,13 +100,12 @@ function scopedBackend(backend: AlertmanagerBackend, scope: Scope): Alertmanager
         alert,
         labels: alert.labels.length === 0 ? alert.labels : scope.assign(alert.labels),
       }))
-      const problems = await backend.post(
-        assigned.flatMap(({ alert, labels }) => (labels === null ? [] : [{ ...alert, labels }])),
-      )
+      const allowed = assigned.flatMap(({ alert, labels }) => (labels === null ? [] : [{ ...alert, labels }]))
+      const problems = await backend.post(allowed)
+
       const refused = assigned.find(({ labels }) => labels === null)
-      return refused === undefined
-        ? problems
-        : [...problems, `${scope.refusal}, got ${printLabels(refused.alert.labels)}`]
+      if (refused === undefined) return problems
+      return [...problems, `${scope.refusal}, got ${printLabels(refused.alert.labels)}`]
     },
     flushNow: forbidden,
     reload: forbidden,
@@ -112,19 +117,20 @@ function forbidden(): never {
 }
 
 /**
- * Restricts the records of why notifications were or were not sent, by the key of their group, to the scope's alerts.
+ * Restricts decisions to the scope's alerts. A decision records why a notification was or was not sent. The decisions
+ * of a group come with its key.
  */
 export function* scopedDecisions(
-  all: Iterable<readonly [string, readonly Decision[]]>,
+  decisionsByGroup: Iterable<readonly [string, readonly Decision[]]>,
   scope: Scope,
 ): Generator<[string, Decision[]]> {
-  for (const [group, decisions] of all) {
-    const own = decisions.flatMap((decision) => {
+  for (const [group, decisions] of decisionsByGroup) {
+    const visible = decisions.flatMap((decision) => {
       const alerts = decision.alerts.filter(({ labels }) => scope.includes(labels))
       // The error of a receiver or template may quote the alerts of other tenants
       const why = alerts.length < decision.alerts.length ? reasonWithoutError(decision) : decision.why
       return alerts.length === 0 ? [] : [{ ...decision, alerts, why }]
     })
-    if (own.length > 0) yield [group, own]
+    if (visible.length > 0) yield [group, visible]
   }
 }

@@ -18,62 +18,65 @@ export function scopedSilences(
   silences: AlertmanagerBackend['silences'],
   scope: Scope,
 ): AlertmanagerBackend['silences'] {
-  const shown = (silence: Silence): Silence | null => {
+  const toVisible = (silence: Silence): Silence | null => {
     const matcherSets = silence.matcherSets.map((set) => visiblePart(set, scope)).filter((set) => set !== null)
     return matcherSets.length === 0 ? null : { ...silence, matcherSets }
   }
   const get = (id: string): Silence | null => {
     const silence = silences.get(id)
-    return silence && shown(silence)
+    return silence && toVisible(silence)
   }
-  const demandOwn = (id: string): void => {
+  const requireChangeable = (id: string): void => {
     if (get(id) === null) throw new PromhiveError('NOT_FOUND', 'silence not found', { id })
-    for (const set of silences.get(id)!.matcherSets) demandWithin(set, scope)
+    for (const set of silences.get(id)!.matcherSets) requireWithinScope(set, scope)
   }
   return {
     get,
-    all: () => [...silences.all()].flatMap((silence) => shown(silence) ?? []),
+    all: () => [...silences.all()].flatMap((silence) => toVisible(silence) ?? []),
     async set(draft) {
       // A draft with an id replaces that silence
-      if (draft.id !== '') demandOwn(draft.id)
-      return silences.set({ ...draft, matcherSets: draft.matcherSets.map((set) => narrowed(set, scope)) })
+      if (draft.id !== '') requireChangeable(draft.id)
+      return silences.set({ ...draft, matcherSets: draft.matcherSets.map((set) => narrowToScope(set, scope)) })
     },
     async expire(id) {
-      demandOwn(id)
+      requireChangeable(id)
       await silences.expire(id)
     },
   }
 }
 
 export function scopedSchedules(schedules: Schedules, scope: Scope): Schedules {
-  const demandOwn = async (id: string): Promise<void> => {
-    const schedule = (await schedules.list()).find((one) => one.id === id)
+  const requireChangeable = async (id: string): Promise<void> => {
+    const list = await schedules.list()
+    const schedule = list.find((candidate) => candidate.id === id)
     // `notFound` throws
     if (schedule === undefined || visiblePart(schedule.matchers, scope) === null) notFound(id)
-    demandWithin(schedule.matchers, scope)
+    requireWithinScope(schedule.matchers, scope)
   }
   return {
-    list: async () =>
-      (await schedules.list()).flatMap((schedule) => {
+    async list() {
+      const list = await schedules.list()
+      return list.flatMap((schedule) => {
         const matchers = visiblePart(schedule.matchers, scope)
         return matchers === null ? [] : [{ ...schedule, matchers }]
-      }),
+      })
+    },
     preview: (timing) => schedules.preview(timing),
-    add: async (draft) => schedules.add({ ...draft, matchers: narrowed(draft.matchers, scope) }),
+    add: async (draft) => schedules.add({ ...draft, matchers: narrowToScope(draft.matchers, scope) }),
     async skip(id, choice) {
-      await demandOwn(id)
+      await requireChangeable(id)
       return schedules.skip(id, choice)
     },
     async end(id) {
-      await demandOwn(id)
+      await requireChangeable(id)
       return schedules.end(id)
     },
   }
 }
 
 /** Throws FORBIDDEN unless the matchers can only match alerts within the scope. */
-function demandWithin(set: MatcherSet, scope: Scope): void {
-  if (scope.matchers.every((wanted) => demands(set, wanted))) return
+function requireWithinScope(set: MatcherSet, scope: Scope): void {
+  if (scope.matchers.every((scopeMatcher) => implies(set, scopeMatcher))) return
   throw new PromhiveError(
     'FORBIDDEN',
     `this silence also covers other tenants, and this request may only silence ${scope.text}`,
@@ -81,36 +84,45 @@ function demandWithin(set: MatcherSet, scope: Scope): void {
 }
 
 /** Adds the matchers of the scope that the set lacks. Throws FORBIDDEN if the set names other tenants. */
-function narrowed(set: MatcherSet, scope: Scope): MatcherSet {
-  const missing = scope.matchers.filter((wanted) => !demands(set, wanted))
-  const whole = [...set, ...missing]
-  if (missing.some(({ name }) => listedValues(set, name) !== null) || visiblePart(whole, scope) === null)
+function narrowToScope(set: MatcherSet, scope: Scope): MatcherSet {
+  const missing = scope.matchers.filter((scopeMatcher) => !implies(set, scopeMatcher))
+  const extended = [...set, ...missing]
+  // The set lists values for a label of the scope, and the scope does not allow all of them
+  const namesOtherTenants = missing.some(({ name }) => listedValues(set, name) !== null)
+  if (namesOtherTenants || visiblePart(extended, scope) === null)
     throw new PromhiveError('FORBIDDEN', `this request may only silence ${scope.text}`)
-  return whole
+  return extended
 }
 
 /** The matchers without the names of other tenants; null if they name no tenant of the scope. */
 function visiblePart(set: MatcherSet, scope: Scope): MatcherSet | null {
   let part = set
-  for (const wanted of scope.matchers) {
+  for (const scopeMatcher of scope.matchers) {
     // The tenants that both the set and the scope allow
-    const common = listedValues([...part, wanted], wanted.name)
+    const common = listedValues([...part, scopeMatcher], scopeMatcher.name)
     if (common?.length === 0) return null
-    if (demands(part, wanted)) continue
+    if (implies(part, scopeMatcher)) continue
     // The set may reach beyond the scope. It is visible only if it lists its tenants, and then only the common ones
-    if (common === null || listedValues(part, wanted.name) === null) return null
-    part = [...part.filter(({ name }) => name !== wanted.name), matcherOfValues(wanted.name, common)]
+    if (common === null || listedValues(part, scopeMatcher.name) === null) return null
+    const onOtherLabels = part.filter(({ name }) => name !== scopeMatcher.name)
+    part = [...onOtherLabels, matcherOfValues(scopeMatcher.name, common)]
   }
   return part
 }
 
 /**
- * Whether every label set that matches `set` also matches `wanted`. Only identical matchers and lists of literal values
- * are compared, so the result may be false although this holds.
+ * Whether every label set that matches `set` also matches `scopeMatcher`. Only identical matchers and lists of literal
+ * values are compared, so the result may be false although this holds.
  */
-function demands(set: MatcherSet, wanted: Matcher): boolean {
-  if (set.some(({ name, kind, value }) => name === wanted.name && kind === wanted.kind && value === wanted.value))
-    return true
-  const values = listedValues(set, wanted.name)
-  return values !== null && listedValues([...set, wanted], wanted.name)!.length === values.length
+function implies(set: MatcherSet, scopeMatcher: Matcher): boolean {
+  const { name, kind, value } = scopeMatcher
+  const hasSameMatcher = set.some(
+    (matcher) => matcher.name === name && matcher.kind === kind && matcher.value === value,
+  )
+  if (hasSameMatcher) return true
+
+  const values = listedValues(set, name)
+  if (values === null) return false
+  const valuesInScope = listedValues([...set, scopeMatcher], name)!
+  return valuesInScope.length === values.length
 }

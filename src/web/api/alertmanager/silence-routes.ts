@@ -16,19 +16,24 @@ import { momentOf } from '../../../core/model/moment.ts'
 import type { ApiResponse } from '../edge/envelope.ts'
 import type { Form } from '../edge/form.ts'
 import type { ApiRequest, Route } from '../edge/routes.ts'
-import { apiTime, empty, flagOf, json, missingValue, wrongType } from './responses.ts'
+import { apiTime, empty, isTrueOrMissing, json, missingValue, wrongType } from './responses.ts'
 import type { AlertmanagerBackend } from './backend.ts'
-import { matchersOf } from './filters.ts'
+import { parseMatchersParameter } from './filters.ts'
 import { JsonObject, readJson } from './json-body.ts'
+
+type ListedSilence = Readonly<{ silence: Silence; state: SilenceState }>
+
+const uuid = /^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$/i
+
+function requireUuid(text: string): string {
+  if (!uuid.test(text)) throw wrongType('silenceID', 'uuid', text, 'path')
+  return text
+}
 
 export function silenceRoutes(backend: AlertmanagerBackend): Route[] {
   const { silences } = backend
-  const idOf = (text: string): string => {
-    if (!/^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$/i.test(text))
-      throw wrongType('silenceID', 'uuid', text, 'path')
-    return text
-  }
   const path = '/api/v2/silence/:id'
+  // The name of that path in the metrics of requests
   const label = '/api/v2/silence/{silenceID}'
   return [
     {
@@ -47,8 +52,10 @@ export function silenceRoutes(backend: AlertmanagerBackend): Route[] {
       handler: async (request) => {
         const { caller, audited } = request
         const draft = readSilence(await readJson(request, 'silence'), backend)
+        // A silence from this API has exactly one set of matchers
+        const [matchers] = draft.matcherSets
         // `audited` has the fields of this request's line in the audit log
-        audited['matchers'] = printMatchers(draft.matcherSets[0]!)
+        audited['matchers'] = printMatchers(matchers!)
         // The id is '' for a new silence
         if (draft.id !== '') audited['replaces'] = draft.id
         const silenceID = await silences.set({ ...draft, createdBy: authorOf(caller, draft.createdBy) })
@@ -63,7 +70,7 @@ export function silenceRoutes(backend: AlertmanagerBackend): Route[] {
       forTenants: true,
       label,
       handler: ({ parameters }) => {
-        const silence = silences.get(idOf(parameters['id']!))
+        const silence = silences.get(requireUuid(parameters['id']!))
         return silence === null ? empty(404) : json(silenceJson(silence, backend.nowMs()))
       },
     },
@@ -74,7 +81,7 @@ export function silenceRoutes(backend: AlertmanagerBackend): Route[] {
       forTenants: true,
       label,
       handler: async ({ parameters }) => {
-        const id = idOf(parameters['id']!)
+        const id = requireUuid(parameters['id']!)
         // `silence add --schedule` prints the id of a schedule, which users then give to `silence expire`
         if (isScheduleId(id)) return endSchedule(backend, id)
         if (silences.get(id) === null) return empty(404)
@@ -94,8 +101,9 @@ export async function endSchedule({ schedules }: AlertmanagerBackend, id: string
  * A client can write any name into the request, so the authenticated name replaces it. `caller` is null if the server
  * has no access file, and its name is '' if it has sent no credentials.
  */
-export function authorOf(caller: ApiRequest['caller'], given: string): string {
-  return caller === null ? given : caller.name || 'anonymous'
+export function authorOf(caller: ApiRequest['caller'], givenName: string): string {
+  if (caller === null) return givenName
+  return caller.name || 'anonymous'
 }
 
 function refuse(why: string): never {
@@ -103,12 +111,12 @@ function refuse(why: string): never {
 }
 
 export function readMatchers(silence: JsonObject, matcherMode: MatcherMode): Matcher[] {
-  const matchers = silence.list('matchers').map((one, i): Matcher => {
-    const matcher = new JsonObject(one, 'silence', `matchers.${i}.`)
+  const matchers = silence.list('matchers').map((item, i): Matcher => {
+    const matcher = new JsonObject(item, 'silence', `matchers.${i}.`)
     matcher.need('isRegex', 'name', 'value')
     const isEqual = matcher.flag('isEqual', { otherwise: true })
     const isRegex = matcher.flag('isRegex', { otherwise: false })
-    const kind: MatchKind = isEqual ? (isRegex ? '=~' : '=') : isRegex ? '!~' : '!='
+    const kind = matchKind({ isEqual, isRegex })
     const name = matcher.text('name')
     if (!isLabelName(name, matcherMode)) refuse(`invalid label matcher ${i}: invalid label name ${quote(name)}`)
     return { name, kind, value: matcher.text('value') }
@@ -117,8 +125,13 @@ export function readMatchers(silence: JsonObject, matcherMode: MatcherMode): Mat
   return matchers
 }
 
+function matchKind({ isEqual, isRegex }: Readonly<{ isEqual: boolean; isRegex: boolean }>): MatchKind {
+  if (isRegex) return isEqual ? '=~' : '!~'
+  return isEqual ? '=' : '!='
+}
+
 function readSilence(body: unknown, { nowMs, matcherMode }: AlertmanagerBackend): SilenceDraft {
-  const silence = new JsonObject(body, 'silence', '')
+  const silence = new JsonObject(body, 'silence')
   silence.need('comment', 'createdBy', 'endsAt', 'matchers', 'startsAt')
   const matchers = readMatchers(silence, matcherMode)
   const startsAt = silence.time('startsAt')
@@ -140,26 +153,26 @@ function readSilence(body: unknown, { nowMs, matcherMode }: AlertmanagerBackend)
 
 const stateOrder: Readonly<Record<SilenceState, number>> = { active: 0, pending: 1, expired: 2 }
 
-/** Sorted: active silences by their end, then pending ones by their start, then expired ones, the most recent first. */
+/** Active silences by their end, then pending ones by their start, then expired ones, the most recent first. */
+function byStateAndTime(a: ListedSilence, b: ListedSilence): number {
+  if (a.state !== b.state) return stateOrder[a.state] - stateOrder[b.state]
+  if (a.state === 'active') return a.silence.endsAtMs - b.silence.endsAtMs
+  if (a.state === 'pending') return a.silence.startsAtMs - b.silence.startsAtMs
+  return b.silence.endsAtMs - a.silence.endsAtMs
+}
+
 function listSilences({ silences, matcherMode, nowMs }: AlertmanagerBackend, form: Form): unknown[] {
-  const matchers = matchersOf(form, 'filter', matcherMode)
+  const matchers = parseMatchersParameter(form, 'filter', matcherMode)
   const now = nowMs()
-  // Each state is also a parameter, such as `expired=false`. `flagOf` is true if it is missing
-  return Array.from(silences.all(), (silence) => ({ silence, state: silenceState(silence, now) }))
-    .filter(
-      ({ silence, state }) =>
-        flagOf(form.first(state)) && silence.matcherSets.some((set) => hasMatchers(set, matchers)),
-    )
-    .sort(
-      (a, b) =>
-        stateOrder[a.state] - stateOrder[b.state] ||
-        (a.state === 'active'
-          ? a.silence.endsAtMs - b.silence.endsAtMs
-          : a.state === 'pending'
-            ? a.silence.startsAtMs - b.silence.startsAtMs
-            : b.silence.endsAtMs - a.silence.endsAtMs),
-    )
-    .map(({ silence }) => silenceJson(silence, now))
+  const isWanted = ({ silence, state }: ListedSilence): boolean => {
+    // Each state is also a parameter, such as `expired=false`
+    const showsState = isTrueOrMissing(form.first(state))
+    return showsState && silence.matcherSets.some((set) => hasMatchers(set, matchers))
+  }
+
+  const withStates = Array.from(silences.all(), (silence) => ({ silence, state: silenceState(silence, now) }))
+  const listed = withStates.filter(isWanted).sort(byStateAndTime)
+  return listed.map(({ silence }) => silenceJson(silence, now))
 }
 
 /**
@@ -168,7 +181,7 @@ function listSilences({ silences, matcherMode, nowMs }: AlertmanagerBackend, for
  */
 function hasMatchers(set: readonly Matcher[], wanted: readonly Matcher[]): boolean {
   return wanted.every(({ name, kind, value }) =>
-    set.some((one) => one.name === name && one.kind === kind && one.value === value),
+    set.some((matcher) => matcher.name === name && matcher.kind === kind && matcher.value === value),
   )
 }
 
@@ -180,17 +193,17 @@ function silenceJson(silence: Silence, nowMs: number) {
       `silence '${id}' has multiple matcher sets which is not supported by this API version`,
     )
   }
-  const time = (ms: number): string => apiTime(momentOf(ms))
+  const formatTime = (ms: number): string => apiTime(momentOf(ms))
   return {
     id,
     status: { state: silenceState(silence, nowMs) },
-    updatedAt: time(updatedAtMs),
+    updatedAt: formatTime(updatedAtMs),
     ...(Object.keys(annotations).length > 0 && { annotations }),
     comment,
     createdBy,
-    endsAt: time(endsAtMs),
+    endsAt: formatTime(endsAtMs),
     matchers: (matcherSets[0] ?? []).map(matcherJson),
-    startsAt: time(startsAtMs),
+    startsAt: formatTime(startsAtMs),
   }
 }
 

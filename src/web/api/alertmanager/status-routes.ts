@@ -9,11 +9,11 @@ import { messageOf } from '../../../core/base/errors.ts'
 import { FamilyWriter, writtenContentTypes, writtenFormat } from '../../../../protocols/exposition/write.ts'
 import type { MetricFamily } from '../../../core/base/metrics.ts'
 import { plain, plainError } from '../edge/envelope.ts'
-import type { Route } from '../edge/routes.ts'
+import type { ApiRequest, Route } from '../edge/routes.ts'
 import { apiTime, json } from './responses.ts'
 import { allReceivers, type AlertmanagerBackend } from './backend.ts'
 import { requireMember } from './drained-node.ts'
-import { matchersOf } from './filters.ts'
+import { parseMatchersParameter } from './filters.ts'
 
 export type VersionInfo = Readonly<
   Record<'version' | 'revision' | 'branch' | 'buildUser' | 'buildDate' | 'goVersion', string>
@@ -21,18 +21,9 @@ export type VersionInfo = Readonly<
 
 export function statusRoutes(backend: AlertmanagerBackend, versionInfo: VersionInfo): Route[] {
   const status = () => {
-    const { peer } = backend
-    const cluster =
-      peer.status() === 'disabled'
-        ? { peers: [], status: 'disabled' }
-        : {
-            name: peer.name,
-            peers: peer.members().map(({ address, name }) => ({ address, name })),
-            status: peer.status(),
-          }
     const { branch, buildDate, buildUser, goVersion, revision, version } = versionInfo
     return {
-      cluster,
+      cluster: clusterJson(backend),
       config: { original: backend.configYaml },
       timeZoneData: describeZoneData(),
       uptime: apiTime(momentOf(backend.startedMs)),
@@ -48,17 +39,7 @@ export function statusRoutes(backend: AlertmanagerBackend, versionInfo: VersionI
       path: '/api/promhive/notices',
       right: 'read',
       forTenants: true,
-      // Notices are current problems of the server. Only admins see their details; without an access file, `caller` is
-      // null and everybody does. `manual` is the topic of the manual that explains a notice
-      handler: ({ caller }) =>
-        json(
-          Array.from(backend.notices, ([text, { details, manual }]) => ({
-            text,
-            active: true,
-            ...(details.length > 0 && (caller?.may('admin') ?? true) && { details }),
-            ...(manual !== undefined && { manual }),
-          })),
-        ),
+      handler: ({ caller }) => json(noticesJson(backend, caller)),
     },
     {
       methods: ['GET'],
@@ -66,12 +47,9 @@ export function statusRoutes(backend: AlertmanagerBackend, versionInfo: VersionI
       right: 'read',
       forTenants: true,
       handler: ({ form }) => {
-        const matchers = matchersOf(form, 'receiver_matchers', backend.matcherMode)
-        return json(
-          allReceivers(backend)
-            .filter(({ labels }) => matchesAll(matchers, labelsFromObject(labels)))
-            .map(({ name, labels }) => ({ labels, name })),
-        )
+        const matchers = parseMatchersParameter(form, 'receiver_matchers', backend.matcherMode)
+        const receivers = allReceivers(backend).filter(({ labels }) => matchesAll(matchers, labelsFromObject(labels)))
+        return json(receivers.map(({ name, labels }) => ({ labels, name })))
       },
     },
     {
@@ -88,11 +66,32 @@ export function statusRoutes(backend: AlertmanagerBackend, versionInfo: VersionI
   ]
 }
 
-/**
- * The routes for health, readiness, reloading and metrics.
- * @param metrics returns all metrics.
- */
-export function processRoutes(backend: AlertmanagerBackend, metrics: () => Promise<readonly MetricFamily[]>): Route[] {
+function clusterJson({ peer }: AlertmanagerBackend) {
+  if (peer.status() === 'disabled') return { peers: [], status: 'disabled' }
+  return {
+    name: peer.name,
+    peers: peer.members().map(({ address, name }) => ({ address, name })),
+    status: peer.status(),
+  }
+}
+
+/** Notices are current problems of the server. `manual` is the topic of the manual that explains one. */
+function noticesJson({ notices }: AlertmanagerBackend, caller: ApiRequest['caller']) {
+  // Without an access file, `caller` is null, and everybody sees the details
+  const maySeeDetails = (): boolean => caller?.may('admin') ?? true
+  return Array.from(notices, ([text, { details, manual }]) => ({
+    text,
+    active: true,
+    ...(details.length > 0 && maySeeDetails() && { details }),
+    ...(manual !== undefined && { manual }),
+  }))
+}
+
+/** The routes for health, readiness, reloading and metrics. */
+export function processRoutes(
+  backend: AlertmanagerBackend,
+  gatherMetrics: () => Promise<readonly MetricFamily[]>,
+): Route[] {
   const writer = new FamilyWriter()
   const ready = (text: string) => {
     // Throws on a node that was drained from its hive, so that load balancers avoid it
@@ -125,7 +124,8 @@ export function processRoutes(backend: AlertmanagerBackend, metrics: () => Promi
       compress: true,
       handler: async ({ header }) => {
         const format = writtenFormat(header('accept'))
-        return { status: 200, contentType: writtenContentTypes[format], body: [writer.write(await metrics(), format)] }
+        const families = await gatherMetrics()
+        return { status: 200, contentType: writtenContentTypes[format], body: [writer.write(families, format)] }
       },
     },
   ]

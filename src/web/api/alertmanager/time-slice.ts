@@ -7,13 +7,16 @@ const sliceMs = 20
 export class TimeSlice {
   readonly #clock: EdgeClock
   #startedMs: number
+
   constructor(clock: EdgeClock) {
     this.#clock = clock
     this.#startedMs = clock.monotonicMs()
   }
+
   get isOver(): boolean {
     return this.#clock.monotonicMs() - this.#startedMs >= sliceMs
   }
+
   /** Lets the event loop run other work, and then begins a new slice. */
   async next(): Promise<void> {
     await new Promise<void>((resolve) => void this.#clock.after(0, resolve))

@@ -171,7 +171,8 @@ describe('head', () => {
       }
       // as when a block is cut
       if (scrape % 311 === 0) for (const head of [one, across]) head.closeChunk(0)
-      const state = (head: Head) => values.map((_, series) => `${head.openChunk(series).join()} ${head.marked[series]}`)
+      const state = (head: Head) =>
+        values.map((_, series) => `${head.openChunk(series).join()} ${head.mayHaveStaleMarkers[series]}`)
       expect([across.maxTime, ...state(across)]).toEqual([one.maxTime, ...state(one)])
     }
     expect(taken).toBeGreaterThan(1500 * values.length * 0.8)

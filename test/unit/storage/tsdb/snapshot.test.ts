@@ -157,7 +157,7 @@ describe('a snapshot', () => {
     before.head.created.fill(0)
     // nor how many samples its chunks have, and where staleness markers are
     before.head.chunks.samples = now.head.chunks.samples
-    before.head.marked = now.head.marked
+    before.head.mayHaveStaleMarkers = now.head.mayHaveStaleMarkers
     expect(snapshotBytes(before.head, before.states[0]!)).toEqual(snapshotBytes(now.head, now.states[0]!))
     old[old.length >> 1]! ^= 1
     expect(checkSnapshot(old)).toBe('checksum does not match')

@@ -1,4 +1,5 @@
-// The two ways in which a dense chunk writes an integer from 0 to 2^53 − 1. Its width is its number of binary digits.
+// Dense chunks, Promhive's own encoding of floats (encode.ts), write an integer from 0 to 2^53 − 1 in one of two ways.
+// An integer's width is its number of binary digits.
 //
 //   number            the width in 6 bits, then the digits                 5 → 000011 101
 //   code of order k   if the width is at most k: 1, then k digits          k = 2:  1 → 1 01
@@ -6,16 +7,14 @@
 //
 // Numbers are for headers. Codes are a variant of Exp-Golomb codes: short for values of about k bits, and at most twice
 // the width for outliers, such as the fall of a counter. Unlike Huffman codes, they need no table in each chunk.
-//
-// Dense chunks are Promhive's own encoding of floats (encode.ts).
 import { PromhiveError } from '../../../../core/base/errors.ts'
 import { highHalf, type BitWriter } from '../bits.ts'
 
 export const widthMax = 53
 /** The bits in which a number's width is written. */
 export const widthBits = 6
-/** How many bits a 32-bit word is sure to have if it is read from the byte of any bit position. */
-const wordBits = 25
+/** How many bits one load surely gives: it takes 32 from a byte boundary, of which up to 7 precede the position. */
+const peekBits = 25
 const wordBytes = 4
 
 export function widthOf(value: number): number {
@@ -33,7 +32,7 @@ export function toSigned(value: number): number {
   return (value + sign) * (0.5 - sign)
 }
 
-/** The length of the code for a value of this width. */
+/** The length, in bits, of the code for a value of this width. */
 export function codeBits(width: number, order: number): number {
   return width <= order ? 1 + order : 2 * width - order
 }
@@ -46,19 +45,21 @@ export function writeNumber(out: BitWriter, value: number): void {
 export function writeCode(out: BitWriter, value: number, order: number): void {
   const width = widthOf(value)
   const length = codeBits(width, order)
+  const hasLeadingOne = width <= order
   // Fast path: the code fits into one word
-  if (length <= wordBits) return out.put(width <= order ? value | (1 << order) : value, length)
+  if (length <= peekBits) return out.put(hasLeadingOne ? value | (1 << order) : value, length)
 
-  if (width <= order) out.put(1, 1)
+  if (hasLeadingOne) out.put(1, 1)
   else writeDigits(out, 0, width - order)
   writeDigits(out, value, Math.max(width, order))
 }
 
+/** Writes the lowest `count` binary digits of the value. */
 function writeDigits(out: BitWriter, value: number, count: number): void {
   out.put64(highHalf(value), value | 0, count)
 }
 
-export function damage(why: string): PromhiveError {
+export function damageError(why: string): PromhiveError {
   return new PromhiveError('DECODE', `cannot decode dense chunk: ${why}`)
 }
 
@@ -85,7 +86,7 @@ export class CodeReader {
   }
 
   skip(count: number): void {
-    if (count > this.#end - this.position) throw damage('it ends too early')
+    if (count > this.#end - this.position) throw damageError('it ends too early')
     this.position = (this.position + count) | 0
   }
 
@@ -103,7 +104,7 @@ export class CodeReader {
   /** Reads one code. Without leading zeros, it begins with a 1 that is not part of the value, and is skipped. */
   code(order: number): number {
     let zeros = Math.clz32(this.#peek())
-    if (zeros < wordBits) this.skip(Math.max(1, zeros))
+    if (zeros < peekBits) this.skip(Math.max(1, zeros))
     else zeros = this.#skipManyZeros()
     return this.#digits(order + zeros)
   }
@@ -120,14 +121,16 @@ export class CodeReader {
       const marker = word >>> 31
       const length = (2 * zeros + marker + order) | 0
       const next = (position + length) | 0
-      if (length <= wordBits && next <= end) {
+      if (length <= peekBits && next <= end) {
         // Fast path: the word has the whole code
         into[i] = (word >>> (32 - length)) ^ (marker << order)
         position = next
-      } else if (zeros < wordBits && zeros + order <= 2 * wordBits && next <= end) {
+      } else if (zeros < peekBits && zeros + order <= 2 * peekBits && next <= end) {
+        // The word has all leading zeros, and two more loads give the digits
         into[i] = digitsAt(view, position + zeros + marker, zeros + order)
         position = next
       } else {
+        // The code is very long, or the chunk ends within it
         this.position = position
         into[i] = this.code(order)
         position = this.position
@@ -144,11 +147,11 @@ export class CodeReader {
   }
 
   #digits(count: number): number {
-    if (count > widthMax) throw damage('a number is too long')
+    if (count > widthMax) throw damageError('a number is too long')
     let value = 0
-    for (let left = count; left > 0; left -= wordBits) {
-      const part = Math.min(left, wordBits)
-      value = value * (1 << part) + this.bits(part)
+    for (let remaining = count; remaining > 0; remaining -= peekBits) {
+      const partBits = Math.min(remaining, peekBits)
+      value = value * (1 << partBits) + this.bits(partBits)
     }
     return value
   }

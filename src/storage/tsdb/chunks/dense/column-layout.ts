@@ -29,6 +29,7 @@ export type ColumnLayout = Readonly<{
   isSparse: boolean
   /** The order of the residues' codes. */
   order: number
+  /** The order of the codes for gaps. A gap is the number of consecutive residues of 0. */
   gapOrder: number
   /** The total length of the codes. */
   codesBits: number
@@ -45,11 +46,11 @@ export function residueOf(term: number, { base, divisor, isSigned }: Reduction):
 export function chooseLayout(integers: Float64Array): ColumnLayout {
   const direct = layoutOfTerms(integers, 'values')
   if (direct.divisor === 0) return direct
-  // With deltas, the first integer must be stored too, which adds to their size
+
   const withDeltas = chooseDeltaLayout(integers)
-  return variableBits(withDeltas) + widthBits + widthOf(toUnsigned(integers[0]!)) < variableBits(direct)
-    ? withDeltas
-    : direct
+  // With deltas, the first integer must be stored too, which adds to their size
+  const firstIntegerBits = widthBits + widthOf(toUnsigned(integers[0]!))
+  return variableBits(withDeltas) + firstIntegerBits < variableBits(direct) ? withDeltas : direct
 }
 
 /** For integers that are known to ascend. */
@@ -99,11 +100,16 @@ function commonDivisor(terms: Float64Array, least: number): number {
   return divisor
 }
 
-const probes = new Float64Array(31)
+const probeCount = 31
+const probes = new Float64Array(probeCount)
 
+/** The median of a few evenly spaced terms. */
 function estimateMedian(terms: Float64Array): number {
-  for (let i = 0; i < probes.length; i++) probes[i] = terms[Math.floor(((i + 0.5) * terms.length) / probes.length)]!
-  return probes.sort()[probes.length >> 1]!
+  for (let i = 0; i < probeCount; i++) {
+    const termIndex = Math.floor(((i + 0.5) * terms.length) / probeCount)
+    probes[i] = terms[termIndex]!
+  }
+  return probes.sort()[probeCount >> 1]!
 }
 
 /** Counts values by their width, which is all that the length of their codes depends on. */
@@ -118,6 +124,7 @@ class WidthCounts {
     this.#counts[widthOf(value)]!++
   }
 
+  /** The order that gives the shortest codes for the counted values, and their total length. */
   bestCodes(): { order: number; bits: number } {
     const widest = this.#counts.findLastIndex((count) => count > 0)
     let best = { order: 0, bits: Infinity }
@@ -132,6 +139,7 @@ class WidthCounts {
 
 const widths = { all: new WidthCounts(), nonZero: new WidthCounts(), gaps: new WidthCounts() }
 
+/** Completes a layout: chooses the orders of its codes, and whether it is sparse. */
 function withBestCodes(terms: Float64Array, reduction: Reduction): ColumnLayout {
   for (const counts of Object.values(widths)) counts.clear()
   let gap = 0
@@ -148,11 +156,12 @@ function withBestCodes(terms: Float64Array, reduction: Reduction): ColumnLayout 
   }
   widths.gaps.add(gap)
 
-  const all = widths.all.bestCodes()
+  const everyResidue = widths.all.bestCodes()
   const nonZero = widths.nonZero.bestCodes()
   const gaps = widths.gaps.bestCodes()
   const sparseBits = nonZero.bits + gaps.bits
-  return sparseBits + widthBits < all.bits
+  // The header of a sparse column also has `gapOrder`, which takes `widthBits`
+  return sparseBits + widthBits < everyResidue.bits
     ? { ...reduction, isSparse: true, order: nonZero.order, gapOrder: gaps.order, codesBits: sparseBits }
-    : { ...reduction, isSparse: false, order: all.order, gapOrder: 0, codesBits: all.bits }
+    : { ...reduction, isSparse: false, order: everyResidue.order, gapOrder: 0, codesBits: everyResidue.bits }
 }

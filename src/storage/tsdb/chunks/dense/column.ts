@@ -11,10 +11,10 @@
 // the residues that are not 0, less 1, each after the number of zeros before it (the gap).
 import { assert } from '../../../../core/base/assert.ts'
 import type { BitWriter } from '../bits.ts'
-import { damage, toSigned, toUnsigned, widthBits, writeCode, writeNumber, type CodeReader } from './codes.ts'
+import { damageError, toSigned, toUnsigned, widthBits, writeCode, writeNumber, type CodeReader } from './codes.ts'
 import { chooseLayout, columnLengthMax, deltasOf, residueOf, type ColumnLayout } from './column-layout.ts'
 
-/** How many codes are read between two checks whether the rest is needed. */
+/** After each batch of codes, `decode` checks whether the integers have passed its limit. */
 const codesPerBatch = 64
 
 export function writeColumn(out: BitWriter, integers: Float64Array, layout = chooseLayout(integers)): void {
@@ -104,7 +104,7 @@ export class ColumnReader {
 
     this.#input.position = this.#codesStart
     const decoded = this.#isSparse ? this.#decodeSparse(from, count, limit) : this.#decodeEach(from, count, limit)
-    if (this.#input.position > this.#codesEnd) throw damage('a column has too few codes')
+    if (this.#input.position > this.#codesEnd) throw damageError('a column has too few codes')
     return decoded
   }
 
@@ -130,8 +130,10 @@ export class ColumnReader {
     const { integers, hasDeltas, base, divisor } = this
     const input = this.#input
     for (let i = from; i < count; i++) {
-      i = this.#repeatBase(i, Math.min(count, i + input.code(this.#gapOrder)) | 0)
+      const gap = input.code(this.#gapOrder)
+      i = this.#repeatBase(i, Math.min(count, i + gap) | 0)
       if (i === count) break
+
       const residue = input.code(this.#order) + 1
       const term = base + divisor * (this.#isSigned ? toSigned(residue) : residue)
       integers[i] = hasDeltas ? integers[i - 1]! + term : term
@@ -145,7 +147,10 @@ export class ColumnReader {
     const { integers, hasDeltas, base } = this
     const step = hasDeltas ? base : 0
     let integer = hasDeltas ? integers[from - 1]! : base
-    for (let i = from; i < to; i++) integers[i] = integer += step
+    for (let i = from; i < to; i++) {
+      integer += step
+      integers[i] = integer
+    }
     return to
   }
 }

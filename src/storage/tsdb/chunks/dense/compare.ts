@@ -25,8 +25,12 @@ function haveSameHistograms(left: readonly ChunkData[], right: readonly ChunkDat
 function haveSameFloats(left: readonly ChunkData[], right: readonly ChunkData[]): boolean {
   const a = new FloatCursor(left, leftSamples)
   const b = new FloatCursor(right, rightSamples)
-  while (a.advance()) if (!b.advance() || !isSameSample(a.samples, a.index, b.samples, b.index)) return false
-  return !b.advance()
+  while (a.advance()) {
+    if (!b.advance()) return false
+    if (!isSameSample(a.samples, a.index, b.samples, b.index)) return false
+  }
+  const hasRightMore = b.advance()
+  return !hasRightMore
 }
 
 /** Compares the time, the start time, and the two 32-bit words of the value. Ignores histograms. */
@@ -39,8 +43,11 @@ export function isSameSample(a: SampleColumns, i: number, b: SampleColumns, k: n
   )
 }
 
+/** Goes through the float samples of a list of chunks. */
 class FloatCursor {
+  /** The samples of the current chunk. */
   readonly samples: SampleColumns
+  /** The current sample in `samples`. It is valid after the first `advance`. */
   index = -1
   readonly #chunks: readonly ChunkData[]
   #nextChunk = 0

@@ -20,7 +20,7 @@ const joinedGapMsMax = 3_600_000
 const chunkOverheadBytes = 12
 
 /** `decodeAll` fills this, and the functions that encode read it. */
-const samples = new SampleColumns()
+const decoded = new SampleColumns()
 
 /**
  * Joins neighbouring chunks of floats, and makes them dense. Histograms, samples with start times and chunks that would
@@ -29,9 +29,11 @@ const samples = new SampleColumns()
 export function inDenseEncoding(chunks: readonly ChunkData[]): ChunkData[] {
   return groupsToJoin(chunks).flatMap((group) => {
     const { encoding } = group[0]!
-    if (!holdsFloats(encoding) || (group.length === 1 && encoding === chunkEncoding.dense)) return group
+    const isDenseAlready = group.length === 1 && encoding === chunkEncoding.dense
+    if (!holdsFloats(encoding) || isDenseAlready) return group
+
     decodeAll(group)
-    if (!canEncodeDense(samples)) return group
+    if (!canEncodeDense(decoded)) return group
     const dense = encodeAllDense()
     return storedBytes(dense) < storedBytes(group) ? dense : group
   })
@@ -42,7 +44,7 @@ export function inPrometheusEncodings(chunks: readonly ChunkData[]): ChunkData[]
   return chunks.flatMap((chunk) => {
     if (chunk.encoding !== chunkEncoding.dense) return [chunk]
     decodeAll([chunk])
-    return encodeAll(chunkEncoding.xor, xorSamplesMax, (from, to) => packXor(samples.times, samples.bits, from, to))
+    return encodeAll(chunkEncoding.xor, xorSamplesMax, (from, to) => packXor(decoded.times, decoded.bits, from, to))
   })
 }
 
@@ -58,7 +60,8 @@ function groupsToJoin(chunks: readonly ChunkData[]): ChunkData[][] {
     const fits = groupSamples + count <= denseSamplesMax && groupBytes + bytes <= denseBytesMax
     if (i === 0 || !fits || !canJoin(chunks[i - 1]!, chunk)) {
       groups.push([])
-      groupSamples = groupBytes = 0
+      groupSamples = 0
+      groupBytes = 0
     }
     groups.at(-1)!.push(chunk)
     groupSamples += count
@@ -72,21 +75,21 @@ function canJoin(chunk: ChunkData, next: ChunkData): boolean {
 }
 
 function decodeAll(chunks: readonly ChunkData[]): void {
-  samples.clear()
-  for (const { encoding, bytes } of chunks) decodeChunk(encoding, bytes, -Infinity, Infinity, samples)
+  decoded.clear()
+  for (const { encoding, bytes } of chunks) decodeChunk(encoding, bytes, -Infinity, Infinity, decoded)
 }
 
-/** Encodes chunks that are as long as allowed, and again in shorter ones if these are too large on average. */
+/** Encodes `decoded` into chunks of the most samples allowed. If these average too many bytes, it uses shorter ones. */
 function encodeAllDense(): ChunkData[] {
-  const encode = (from: number, to: number): Uint8Array => encodeDense(samples, from, to)
+  const encode = (from: number, to: number): Uint8Array => encodeDense(decoded, from, to)
   const longest = encodeAll(chunkEncoding.dense, denseSamplesMax, encode)
   const chunksNeeded = Math.ceil(storedBytes(longest) / denseBytesMax)
   if (chunksNeeded <= longest.length) return longest
-  return encodeAll(chunkEncoding.dense, Math.ceil(samples.length / chunksNeeded), encode)
+  return encodeAll(chunkEncoding.dense, Math.ceil(decoded.length / chunksNeeded), encode)
 }
 
 function encodeAll(encoding: number, perChunk: number, encode: (from: number, to: number) => Uint8Array): ChunkData[] {
-  const { times, length } = samples
+  const { times, length } = decoded
   const chunks: ChunkData[] = []
   for (let from = 0; from < length; from += perChunk) {
     const to = Math.min(length, from + perChunk)

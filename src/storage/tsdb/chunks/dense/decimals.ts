@@ -12,14 +12,19 @@
 //   ┌ exponent <5> │ mantissas │ high corrections │ low corrections ┐
 import type { SampleColumns } from '../../../../core/model/samples.ts'
 import type { BitWriter } from '../bits.ts'
-import { damage, type CodeReader } from './codes.ts'
+import { damageError, type CodeReader } from './codes.ts'
 import { columnLengthMax, integerLimit } from './column-layout.ts'
 import { ColumnReader, writeColumn } from './column.ts'
 
 const exponentBits = 5
 /** All powers of ten that a float holds exactly. They are parsed, because `**` may be off by a bit. */
 const powersOfTen = Float64Array.from({ length: 23 }, (_, exponent) => Number(`1e${exponent}`))
+/** The number of decimal places that stands for "not a decimal". It is larger than any exponent. */
+const notDecimal = powersOfTen.length
 const nanosecondsExponent = 9
+/** A scaled value counts as an integer if its distance from one is within both of these tolerances. */
+const absoluteTolerance = 0.02
+const relativeTolerance = 1e-14
 /** How many values are examined to find exponents. */
 const probesMax = 24
 
@@ -34,22 +39,23 @@ export function likelyExponents({ values, length: count }: SampleColumns): Set<E
   if (places.length === 0) return new Set([null])
 
   places.sort((a, b) => a - b)
-  const most = places.at(-1)!
-  const candidates = [places[places.length >> 1]!, most]
-  // Sums of durations gather rounding errors, which hide that they are nanoseconds.
-  // An exponent of `powersOfTen.length` stands for "not a decimal", and becomes null.
-  if (most > nanosecondsExponent) candidates.push(nanosecondsExponent, powersOfTen.length)
-  return new Set(candidates.map((exponent) => (exponent < powersOfTen.length ? exponent : null)))
+  const placesMax = places.at(-1)!
+  const medianPlaces = places[places.length >> 1]!
+  const candidates = [medianPlaces, placesMax]
+  // Sums of durations gather rounding errors, which hide that they are nanoseconds
+  if (placesMax > nanosecondsExponent) candidates.push(nanosecondsExponent, notDecimal)
+  return new Set(candidates.map((exponent) => (exponent < notDecimal ? exponent : null)))
 }
 
-/** Ignores rounding errors in the last digits. Returns `powersOfTen.length` if the value is not a decimal. */
+/** Ignores rounding errors in the last digits. Returns `notDecimal` if the value is not a decimal. */
 function decimalPlaces(value: number): number {
   for (let exponent = 0; exponent < powersOfTen.length; exponent++) {
     const scaled = Math.abs(value) * powersOfTen[exponent]!
     if (scaled >= integerLimit) break
-    if (Math.abs(scaled - Math.round(scaled)) <= Math.min(0.02, scaled * 1e-14)) return exponent
+    const distance = Math.abs(scaled - Math.round(scaled))
+    if (distance <= Math.min(absoluteTolerance, scaled * relativeTolerance)) return exponent
   }
-  return powersOfTen.length
+  return notDecimal
 }
 
 const mantissas = new Float64Array(columnLengthMax)
@@ -69,6 +75,7 @@ export function writeDecimals(
   for (let i = 0; i < count; i++) {
     // Adding 0 turns −0 into 0, which is what a reader gets
     const rounded = Math.round(values[i]! * power) + 0
+    // A value that gives no usable integer, such as NaN, repeats the previous mantissa
     if (exponent !== null && Math.abs(rounded) < integerLimit) mantissa = rounded
     mantissas[i] = mantissa
     quotient[0] = mantissa / power
@@ -97,21 +104,23 @@ export class DecimalsReader {
   /** Reads the headers, and moves the input to the end of the last column. */
   open(): void {
     this.#exponent = this.#input.bits(exponentBits)
-    if (this.#exponent >= powersOfTen.length) throw damage(`its exponent is ${this.#exponent}`)
+    if (this.#exponent >= powersOfTen.length) throw damageError(`its exponent is ${this.#exponent}`)
     this.#mantissas.open()
     this.#highCorrections.open()
     this.#lowCorrections.open()
   }
 
-  /** Decodes the floats [from, to), and stores them from index `at` on. */
-  decode(from: number, to: number, { values, bits }: SampleColumns, at: number): void {
+  /** Decodes the floats [from, to), and stores them from `intoIndex` on. */
+  decode(from: number, to: number, { values, bits }: SampleColumns, intoIndex: number): void {
     const power = powersOfTen[this.#exponent]!
     const { integers } = this.#mantissas
     this.#mantissas.decode(to)
-    for (let i = from; i < to; i++) values[at + i - from] = integers[i]! / power
+    for (let i = from; i < to; i++) values[intoIndex + i - from] = integers[i]! / power
 
-    addCorrections(this.#lowCorrections, from, to, bits, 2 * at)
-    addCorrections(this.#highCorrections, from, to, bits, 2 * at + 1)
+    // `bits` is the memory of `values`, as two 32-bit words for each float
+    const firstLowWord = 2 * intoIndex
+    addCorrections(this.#lowCorrections, from, to, bits, firstLowWord)
+    addCorrections(this.#highCorrections, from, to, bits, firstLowWord + 1)
   }
 }
 

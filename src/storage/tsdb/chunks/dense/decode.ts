@@ -5,7 +5,7 @@
 // with the same value. `open` reads the header of a column, and `decode` its integers.
 import { firstAfter } from '../../../../promql/kernels/window.ts'
 import { SampleColumns } from '../../../../core/model/samples.ts'
-import { CodeReader, damage } from './codes.ts'
+import { CodeReader, damageError } from './codes.ts'
 import { columnLengthMax, integerLimit } from './column-layout.ts'
 import { ColumnReader } from './column.ts'
 import { DecimalsReader } from './decimals.ts'
@@ -26,25 +26,28 @@ export function decodeDense(chunk: Uint8Array, startMs: number, endMs: number, i
   const count = input.bits(sampleCountBits)
   times.open()
   const runCount = input.number()
-  if (count > columnLengthMax || runCount < 1 || runCount > count) throw damage(`${count} samples in ${runCount} runs`)
-  // The starts of the runs are stored only if they are not obvious
+  if (count > columnLengthMax || runCount < 1 || runCount > count)
+    throw damageError(`${count} samples in ${runCount} runs`)
+  // The starts of the runs are not stored if there is a single run, or one for each sample
   if (runCount > 1 && runCount < count) runStarts.open()
   decimals.open()
-  if (input.remainingBits >= 8) throw damage('bytes follow its end')
+  if (input.remainingBits >= 8) throw damageError('bytes follow its end')
 
   // A divisor of 0 says that all deltas equal `base`, which then is the interval between samples
   const isRegular = times.hasDeltas && times.divisor === 0 && times.base > 0
-  const knownTimes = isRegular ? count : times.decode(count, endMs)
-  const from = countUpTo(Math.ceil(startMs) - 1, knownTimes, isRegular)
-  const to = countUpTo(Math.floor(endMs), knownTimes, isRegular)
+  // Irregular times are decoded only until one is later than `endMs`
+  const timeCount = isRegular ? count : times.decode(count, endMs)
+  const from = countUpTo(Math.ceil(startMs) - 1, timeCount, isRegular)
+  const to = countUpTo(Math.floor(endMs), timeCount, isRegular)
   if (from >= to) return
 
   into.reserve(to - from)
   const end = into.length + to - from
   if (isRegular) calculateTimes(from, to, into)
   else copyTimes(from, to, into)
-  if (into.times[into.length]! <= -integerLimit || into.times[end - 1]! >= integerLimit)
-    throw damage('its times are out of range')
+  const firstMs = into.times[into.length]!
+  const lastMs = into.times[end - 1]!
+  if (firstMs <= -integerLimit || lastMs >= integerLimit) throw damageError('its times are out of range')
 
   if (runCount === count) decimals.decode(from, to, into, into.length)
   else expandRuns(runCount, from, to, into)
@@ -64,15 +67,15 @@ function countUpTo(timeMs: number, count: number, isRegular: boolean): number {
 function calculateTimes(from: number, to: number, into: SampleColumns): void {
   const { first, base } = times
   const target = into.times
-  for (let i = from, at = into.length; i < to; i++, at++) target[at] = first + i * base
+  for (let i = from, targetIndex = into.length; i < to; i++, targetIndex++) target[targetIndex] = first + i * base
 }
 
 function copyTimes(from: number, to: number, into: SampleColumns): void {
   const { integers } = times
   const target = into.times
-  for (let i = from, at = into.length; i < to; i++, at++) {
-    if (i > from && integers[i]! <= integers[i - 1]!) throw damage('its times do not ascend')
-    target[at] = integers[i]!
+  for (let i = from, targetIndex = into.length; i < to; i++, targetIndex++) {
+    if (i > from && integers[i]! <= integers[i - 1]!) throw damageError('its times do not ascend')
+    target[targetIndex] = integers[i]!
   }
 }
 
@@ -80,18 +83,19 @@ function copyTimes(from: number, to: number, into: SampleColumns): void {
 function expandRuns(runCount: number, from: number, to: number, into: SampleColumns): void {
   const starts = runStarts.integers
   starts[0] = 0
-  const knownRuns = runCount === 1 ? 1 : runStarts.decode(runCount, to)
-  const firstRun = firstAfter(starts, 0, knownRuns, from) - 1
-  const endRun = firstAfter(starts, 0, knownRuns, to - 1)
-  if (starts[0] !== 0 || endRun <= firstRun) throw damage('its runs do not ascend from 0')
+  const decodedRuns = runCount === 1 ? 1 : runStarts.decode(runCount, to)
+  const firstRun = firstAfter(starts, 0, decodedRuns, from) - 1
+  const endRun = firstAfter(starts, 0, decodedRuns, to - 1)
+  if (starts[0] !== 0 || endRun <= firstRun) throw damageError('its runs do not ascend from 0')
   runValues.reserve(endRun)
   decimals.decode(firstRun, endRun, runValues, firstRun)
 
   const { values, bits } = into
+  // Sample `i` of the chunk goes to index `i + shift` of `into`
   const shift = into.length - from
   for (let run = firstRun, i = from; run < endRun; run++) {
     const runEnd = run + 1 < endRun ? starts[run + 1]! | 0 : to
-    if (runEnd <= i || runEnd > to) throw damage('its runs do not ascend')
+    if (runEnd <= i || runEnd > to) throw damageError('its runs do not ascend')
     const value = runValues.values[run]!
     // A NaN that is copied as a number may lose the bits that make it a staleness marker
     if (Number.isNaN(value)) fillWithBits(bits, run, i + shift, runEnd + shift)
@@ -101,6 +105,7 @@ function expandRuns(runCount: number, from: number, to: number, into: SampleColu
   }
 }
 
+/** Copies the two 32-bit words of a run's value to the samples [from, to). */
 function fillWithBits(bits: Uint32Array, run: number, from: number, to: number): void {
   for (let i = from; i < to; i++) {
     bits[2 * i] = runValues.bits[2 * run]!

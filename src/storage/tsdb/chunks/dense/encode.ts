@@ -16,7 +16,8 @@ export const sampleCountBits = 16
 /** The share of a chunk that short runs must save, because they take longer to decode than single values. */
 const runsSavingMin = 0.02
 
-const out = new BitWriter(0)
+const noHeaderBytes = 0
+const out = new BitWriter(noHeaderBytes)
 /** The values of the runs, with their starts in place of times. */
 const runs = new SampleColumns()
 
@@ -44,22 +45,27 @@ export function encodeDense(samples: SampleColumns, from: number, to: number): U
 
 function encodeRuns(times: Float64Array): Uint8Array {
   const count = times.length
-  // Empties the writer
-  out.loadByte(0, 0)
+  clearWriter()
   out.put(count, sampleCountBits)
   writeAscending(times)
   writeNumber(out, runs.length)
   if (runs.length > 1 && runs.length < count) writeAscending(runs.times.subarray(0, runs.length))
 
   // Writes the values once for each likely number of decimal places, and keeps the shortest chunk
-  const beginning = out.written()
-  const beginningBits = out.position
+  const prefix = out.written()
+  const prefixBits = out.position
   const candidates = Array.from(likelyExponents(runs), (exponent) => {
-    out.load(beginning, beginningBits)
+    out.load(prefix, prefixBits)
     writeDecimals(out, runs, exponent)
     return out.written()
   })
   return candidates.reduce((shortest, chunk) => (chunk.length < shortest.length ? chunk : shortest))
+}
+
+function clearWriter(): void {
+  const byte = 0
+  const bitsToKeep = 0
+  out.loadByte(byte, bitsToKeep)
 }
 
 function writeAscending(integers: Float64Array): void {
@@ -67,8 +73,8 @@ function writeAscending(integers: Float64Array): void {
 }
 
 /**
- * Compares and copies bits, because numbers would confuse 0 with −0, and staleness markers with other NaNs. Fills
- * `runs`. With `separate`, each sample is a run of its own.
+ * Fills `runs`. With `separate`, each sample is a run of its own. It compares and copies the two 32-bit words of each
+ * value, because numbers would confuse 0 with −0, and staleness markers with other NaNs.
  */
 function findRuns(bits: Uint32Array, from: number, to: number, repeats: 'joined' | 'separate'): void {
   runs.clear()
@@ -76,7 +82,8 @@ function findRuns(bits: Uint32Array, from: number, to: number, repeats: 'joined'
   for (let i = from; i < to; i++) {
     const low = bits[2 * i]!
     const high = bits[2 * i + 1]!
-    if (repeats === 'joined' && i > from && low === bits[2 * i - 2] && high === bits[2 * i - 1]) continue
+    const continuesRun = repeats === 'joined' && i > from && low === bits[2 * i - 2] && high === bits[2 * i - 1]
+    if (continuesRun) continue
     const run = runs.length++
     runs.times[run] = i - from
     runs.bits[2 * run] = low

@@ -14,26 +14,32 @@ import type { Disk, DiskFile } from '../../../../core/ports/disk.ts'
 import { lookAheadBytes } from '../../chunks/xor.ts'
 
 /** The distance between two running checksums. */
-const checkedBytes = 256
+const checksumStrideBytes = 256
 /**
  * Reading this much takes hardly longer than reading one chunk, and often fetches the chunks of the next series too.
  */
 const readBytes = 4 << 10
+/** The CRC at the end of a file. */
+const trailerBytes = 4
+const littleEndian = true
 
-/** Entry `i` is the CRC of the first `i × checkedBytes` bytes; the last one is that of all `length` bytes. */
+/** Entry `i` is the CRC of the first `i × checksumStrideBytes` bytes, and the last one of all `length` bytes. */
 function runningChecksums(bytes: Uint8Array, length: number): Uint32Array {
   const view = viewOf(bytes)
-  const sums = new Uint32Array(Math.ceil(length / checkedBytes) + 1)
-  for (let i = 1; i < sums.length; i++)
-    sums[i] = crc32cOfView(view, (i - 1) * checkedBytes, Math.min(length, i * checkedBytes), sums[i - 1])
+  const sums = new Uint32Array(Math.ceil(length / checksumStrideBytes) + 1)
+  for (let i = 1; i < sums.length; i++) {
+    const start = (i - 1) * checksumStrideBytes
+    const end = Math.min(length, start + checksumStrideBytes)
+    sums[i] = crc32cOfView(view, start, end, sums[i - 1])
+  }
   return sums
 }
 
 /** Writes the first `length` bytes, without syncing them. Returns their running checksums. */
 export function writeSegmentFile(file: DiskFile, bytes: Uint8Array, length: number): Uint32Array {
   const sums = runningChecksums(bytes, length)
-  const trailer = new Uint8Array(4)
-  viewOf(trailer).setUint32(0, sums.at(-1)!, true)
+  const trailer = new Uint8Array(trailerBytes)
+  viewOf(trailer).setUint32(0, sums.at(-1)!, littleEndian)
   file.write(bytes.subarray(0, length), 0)
   file.write(trailer, length)
   return sums
@@ -49,17 +55,20 @@ export function readSegmentFile(
   length: number,
 ): Readonly<{ bytes: Uint8Array; checksums: Uint32Array }> {
   const bytes = disk.read(path)
-  const end = bytes.length - 4
-  if (end < length) throw damaged(path, `${bytes.length} bytes, expected ${length + 4}`)
+  const end = bytes.length - trailerBytes
+  if (end < length) throw damaged(path, `${bytes.length} bytes, expected ${length + trailerBytes}`)
+
   const checksums = runningChecksums(bytes, length)
   const view = viewOf(bytes)
-  if (view.getUint32(end, true) !== crc32cOfView(view, length, end, checksums.at(-1)))
-    throw damaged(path, 'checksum does not match')
+  // Continues the checksum over any bytes beyond `length`
+  const fileChecksum = crc32cOfView(view, length, end, checksums.at(-1))
+  if (view.getUint32(end, littleEndian) !== fileChecksum) throw damaged(path, 'checksum does not match')
   return { bytes, checksums }
 }
 
 /** An open file, with the part that was read last. */
 export class SegmentReader {
+  /** Has some spare bytes at its end, because the XOR decoder reads a little beyond a chunk. */
   bytes = new Uint8Array(readBytes + lookAheadBytes)
   view = viewOf(this.bytes)
   readonly #file: DiskFile
@@ -84,15 +93,21 @@ export class SegmentReader {
   load(offset: number, length: number): number {
     if (offset >= this.#checkedStart && offset + length <= this.#checkedEnd) return offset - this.#start
     if (offset + length > this.#length) throw damaged(this.#file.path, `no chunk begins at ${offset}`)
-    const last = Math.ceil((offset + length) / checkedBytes)
-    const start = offset - (offset % checkedBytes)
-    const end = Math.min(this.#length, last * checkedBytes)
+
+    // Widens the range to the nearest running checksums
+    const lastChecksumIndex = Math.ceil((offset + length) / checksumStrideBytes)
+    const start = offset - (offset % checksumStrideBytes)
+    const end = Math.min(this.#length, lastChecksumIndex * checksumStrideBytes)
     if (start < this.#start || end > this.#end) this.#readIntoBuffer(start, end)
+
     // The checked part grows if the range continues it, and otherwise begins anew
-    if (start < this.#checkedStart || start > this.#checkedEnd) this.#checkedStart = this.#checkedEnd = start
-    const before = this.#checksums[this.#checkedEnd / checkedBytes]
-    if (crc32cOfView(this.view, this.#checkedEnd - this.#start, end - this.#start, before) !== this.#checksums[last])
-      throw damaged(this.#file.path, 'checksum does not match')
+    if (start < this.#checkedStart || start > this.#checkedEnd) {
+      this.#checkedStart = start
+      this.#checkedEnd = start
+    }
+    const checksumBefore = this.#checksums[this.#checkedEnd / checksumStrideBytes]
+    const checksum = crc32cOfView(this.view, this.#checkedEnd - this.#start, end - this.#start, checksumBefore)
+    if (checksum !== this.#checksums[lastChecksumIndex]) throw damaged(this.#file.path, 'checksum does not match')
     this.#checkedEnd = end
     return offset - this.#start
   }
@@ -103,9 +118,16 @@ export class SegmentReader {
 
   #readIntoBuffer(start: number, end: number): void {
     const capacity = Math.max(readBytes, end - start)
-    if (capacity + lookAheadBytes !== this.bytes.length)
-      this.view = viewOf((this.bytes = new Uint8Array(capacity + lookAheadBytes)))
-    this.#start = this.#end = this.#checkedStart = this.#checkedEnd = start
+    if (capacity + lookAheadBytes !== this.bytes.length) {
+      this.bytes = new Uint8Array(capacity + lookAheadBytes)
+      this.view = viewOf(this.bytes)
+    }
+
+    // The buffer counts as empty first, in case the read throws
+    this.#start = start
+    this.#end = start
+    this.#checkedStart = start
+    this.#checkedEnd = start
     this.#end += this.#file.read(this.bytes, start)
     if (this.#end < end) throw damaged(this.#file.path, `the file ends after ${this.#end} bytes`)
   }

@@ -13,7 +13,7 @@ import { isDamage } from '../../block/corrupt.ts'
 import { fileName, readSegmentFile, SegmentReader, writeSegmentFile } from './segment-files.ts'
 import type { Bytes, Segment } from './segment.ts'
 
-/** Beyond this number, a read may have to open its file again. */
+/** At this number of open files, the oldest is closed before another is opened. */
 export const openFilesMax = 256
 const damagedPrefix = 'damaged-'
 
@@ -31,11 +31,11 @@ export class SegmentPool {
   readonly #options: SegmentPoolOptions
   readonly #disk: Disk
   /** The bytes of all segments in memory. */
-  #resident = 0
+  #residentBytes = 0
   /** Full segments that are in memory, oldest first. */
   readonly #evictable = new Set<Segment>()
   /** Segments with an open file, oldest first. */
-  readonly #reading = new Set<Segment>()
+  readonly #withOpenFile = new Set<Segment>()
 
   constructor(options: SegmentPoolOptions) {
     this.#options = options
@@ -43,13 +43,14 @@ export class SegmentPool {
   }
 
   get residentBytes(): number {
-    return this.#resident
+    return this.#residentBytes
   }
 
   /** Gives a new segment its memory, which it keeps at least until `unpin`. */
   allocate(segment: Segment, size: number): void {
     const freed = this.#makeRoom(size)
-    this.#keep(segment, freed?.length === size ? freed.fill(0) : new Uint8Array(size))
+    const bytes = freed?.length === size ? freed.fill(0) : new Uint8Array(size)
+    this.#setMemory(segment, bytes)
   }
 
   /** Allows the eviction of a segment that gets no more chunks. */
@@ -66,7 +67,7 @@ export class SegmentPool {
 
   /** Closes all files. A later read opens them again. */
   close(): void {
-    for (const segment of this.#reading) this.#closeReader(segment)
+    for (const segment of this.#withOpenFile) this.#closeReader(segment)
   }
 
   /** Checks the file of a saved or spilled segment, and returns its size. */
@@ -83,9 +84,10 @@ export class SegmentPool {
     return length
   }
 
-  #keep(segment: Segment, bytes: Uint8Array): Bytes {
-    this.#resident += bytes.length
-    return (segment.memory = { bytes, view: viewOf(bytes) })
+  #setMemory(segment: Segment, bytes: Uint8Array): Bytes {
+    this.#residentBytes += bytes.length
+    segment.memory = { bytes, view: viewOf(bytes) }
+    return segment.memory
   }
 
   /**
@@ -97,19 +99,23 @@ export class SegmentPool {
     if (segment.checksums === null) {
       const { bytes, checksums } = readSegmentFile(this.#disk, path, segment.used)
       segment.checksums = checksums
-      if (this.#resident + bytes.length <= this.#options.residentBytesMax) {
+      if (this.#residentBytes + bytes.length <= this.#options.residentBytesMax) {
         this.#evictable.add(segment)
-        return this.#keep(segment, bytes)
+        return this.#setMemory(segment, bytes)
       }
     }
-    if (this.#reading.size >= openFilesMax) this.#closeReader(this.#reading.values().next().value!)
+
+    if (this.#withOpenFile.size >= openFilesMax) {
+      const [oldest] = this.#withOpenFile
+      this.#closeReader(oldest!)
+    }
     segment.reader = new SegmentReader(this.#disk.open(path, 'read'), segment.used, segment.checksums)
-    this.#reading.add(segment)
+    this.#withOpenFile.add(segment)
     return segment.reader
   }
 
   #closeReader(segment: Segment): void {
-    this.#reading.delete(segment)
+    this.#withOpenFile.delete(segment)
     segment.reader?.close()
     segment.reader = null
   }
@@ -139,8 +145,9 @@ export class SegmentPool {
   }
 
   /**
-   * Writes and syncs the file of a segment. The caller syncs its directory. The steps yield an asynchronous sync. If
-   * the caller does not run it and pass in true, they sync at once.
+   * Writes and syncs the file of a segment. The caller syncs its directory.
+   * The steps yield a function that syncs in the background. A caller that has run it resumes them with true; otherwise
+   * they sync the file themselves, and block.
    */
   *save(segment: Segment): Steps {
     if (segment.isSpilled) yield* this.#saveSpilled(segment)
@@ -156,7 +163,8 @@ export class SegmentPool {
     const file = this.#disk.open(`${path}.snapshot.tmp`, 'create')
     try {
       segment.checksums = writeSegmentFile(file, bytes, used)
-      if ((yield () => file.sync()) !== true) file.syncNow()
+      const isSynced = (yield () => file.sync()) === true
+      if (!isSynced) file.syncNow()
     } finally {
       file.close()
     }
@@ -168,9 +176,11 @@ export class SegmentPool {
     if (!this.#disk.exists(this.currentPath(segment))) return this.lose(segment, 'the file was removed')
     const file = this.#disk.open(this.currentPath(segment), 'append')
     try {
-      if ((yield () => file.sync()) !== true) file.syncNow()
+      const isSynced = (yield () => file.sync()) === true
+      if (!isSynced) file.syncNow()
     } catch (thrown) {
-      // A second sync could succeed without having written anything, so the file must be written again
+      // After a failed sync, a second one could succeed without having written anything. So the segment returns to
+      // memory, from which the next snapshot writes a new file
       if (segment.isSpilled) this.#reloadSpilled(segment)
       throw thrown
     } finally {
@@ -186,7 +196,7 @@ export class SegmentPool {
   #reloadSpilled(segment: Segment): void {
     this.#closeReader(segment)
     try {
-      this.#keep(segment, readSegmentFile(this.#disk, this.currentPath(segment), segment.used).bytes)
+      this.#setMemory(segment, readSegmentFile(this.#disk, this.currentPath(segment), segment.used).bytes)
     } catch (thrown) {
       if (!isDamage(thrown)) throw thrown
       return this.lose(segment, thrown.message)
@@ -216,7 +226,7 @@ export class SegmentPool {
   }
 
   #freeMemory(segment: Segment): void {
-    this.#resident -= segment.memory?.bytes.length ?? 0
+    this.#residentBytes -= segment.memory?.bytes.length ?? 0
     this.#evictable.delete(segment)
     segment.memory = null
   }
@@ -227,7 +237,7 @@ export class SegmentPool {
   #makeRoom(size: number): Uint8Array | null {
     let freed: Uint8Array | null = null
     for (const segment of this.#evictable) {
-      if (this.#resident + size <= this.#options.residentBytesMax) break
+      if (this.#residentBytes + size <= this.#options.residentBytesMax) break
       const { bytes } = segment.memory!
       try {
         if (segment.saved < segment.used) this.#spill(segment, bytes)
