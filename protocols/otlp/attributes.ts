@@ -1,7 +1,7 @@
 // Reads the attributes of OpenTelemetry. Each is a key with a value, which may be a string, a number, bytes, or a
 // nested array or map. All values are converted to texts.
 //
-// `reader.at` is the reader's offset. `reader.span()` reads the length of a nested message, and returns its end.
+// `reader.at` is the reader's offset.
 // Source: opentelemetry/proto/common/v1/common.proto; the texts are the same as those of pdata's Value.AsString.
 import { base64 } from '../../src/core/base/bytes.ts'
 import { unicodeEscape } from '../../src/core/base/escapes.ts'
@@ -43,7 +43,7 @@ export function readAttributes(reader: ProtoReader, start: number, end: number, 
 
 function readPair(reader: ProtoReader, depth: number): [string, Value] {
   const outerEnd = reader.end
-  const messageEnd = reader.span()
+  const messageEnd = reader.readFieldEnd()
   reader.end = messageEnd
   let key = ''
   let value: Value = null
@@ -61,7 +61,7 @@ function readPair(reader: ProtoReader, depth: number): [string, Value] {
 function readValue(reader: ProtoReader, depth: number): Value {
   if (depth === depthMax) throw reader.problem(`an attribute of more than ${depthMax} levels`, 0)
   const outerEnd = reader.end
-  const messageEnd = reader.span()
+  const messageEnd = reader.readFieldEnd()
   reader.end = messageEnd
   let value: Value = null
   while (reader.at < messageEnd) {
@@ -86,7 +86,7 @@ function readValue(reader: ProtoReader, depth: number): Value {
         value = readMap(reader, depth + 1)
         break
       case anyValueTag.bytes: {
-        const end = reader.span()
+        const end = reader.readFieldEnd()
         value = reader.bytes.slice(reader.at, end)
         reader.at = end
         break
@@ -120,7 +120,7 @@ function readMap(reader: ProtoReader, depth: number): Map<string, Value> {
 /** Calls `readItem` for each item of an ArrayValue or KeyValueList, with the reader at the item's length prefix. */
 function eachItem(reader: ProtoReader, readItem: () => void): void {
   const outerEnd = reader.end
-  const messageEnd = reader.span()
+  const messageEnd = reader.readFieldEnd()
   reader.end = messageEnd
   while (reader.at < messageEnd) {
     const tag = reader.tag()

@@ -8,7 +8,7 @@
 //   for the data point   its attributes │ `endOfAttributes`
 //   for the series       which part of a histogram or summary it is │ its bound
 //
-// `reader.at` is the reader's offset. `reader.span()` reads the length of a field, and returns its end.
+// `reader.at` is the reader's offset.
 //
 // Source: opentelemetry/proto/metrics/v1/metrics.proto; for the conversion: prometheus storage/remote/otlptranslator.
 import { ByteWriter } from '../../src/core/base/bytes.ts'
@@ -188,7 +188,7 @@ export class OtlpDecoder extends WriteDecoder {
         reader.skip(tag)
         continue
       }
-      const fieldEnd = reader.span()
+      const fieldEnd = reader.readFieldEnd()
       if (tag === metricTag.name) {
         metric.nameStart = reader.at
         metric.nameEnd = fieldEnd
@@ -299,7 +299,7 @@ export class OtlpDecoder extends WriteDecoder {
         }
         this.#key.length = this.#metricKeyLength
         const problemsBefore = this.problemCount
-        const end = reader.span()
+        const end = reader.readFieldEnd()
         try {
           this.#readPoint(kind, end)
         } catch (thrown) {
@@ -340,7 +340,7 @@ export class OtlpDecoder extends WriteDecoder {
   /** Appends the bytes of the attribute at the reader's position to the key. */
   readonly #copyAttribute = (): void => {
     const { reader } = this
-    const fieldEnd = reader.span()
+    const fieldEnd = reader.readFieldEnd()
     // The length is increased by 1, so that it never equals `endOfAttributes`
     this.#key.uvarint(fieldEnd - reader.at + 1)
     this.#key.part(reader.bytes, reader.at, fieldEnd)
@@ -478,7 +478,7 @@ export class OtlpDecoder extends WriteDecoder {
     key.u8(part.number)
     if (part.label !== '') key.f64(bound)
     // Both methods of the base class return −1 if they have no handle
-    const cachedHandle = this.known(key)
+    const cachedHandle = this.cachedHandle(key)
     if (cachedHandle >= 0) return cachedHandle
     const labels = this.naming.seriesLabels(this.#metric, { start: this.#pointStart, end: this.#pointEnd }, part, bound)
     const handle = this.openBytes(labels, key.bytes, key.view, 0, key.length)
@@ -493,7 +493,7 @@ export class OtlpDecoder extends WriteDecoder {
   #addTargetInfo(): void {
     const key = this.#key
     this.naming.beginInfoKey(key)
-    let handle = this.known(key)
+    let handle = this.cachedHandle(key)
     if (handle < 0) {
       this.#catchNamingProblem(() => {
         const labels = this.naming.targetInfoLabels()

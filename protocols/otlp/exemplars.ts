@@ -1,5 +1,5 @@
 // Reads the exemplars of OpenTelemetry's data points.
-// `reader.at` is the reader's offset. `reader.span()` reads the length of a field, and returns its end.
+// `reader.at` is the reader's offset.
 // Source: opentelemetry/proto/metrics/v1/metrics.proto.
 import { labelsFrom, type Labels } from '../../src/core/model/labels.ts'
 import type { ProtoReader } from '../remote/protobuf.ts'
@@ -33,7 +33,7 @@ export function readExemplars(
 
 function readExemplar(reader: ProtoReader): PointExemplar {
   const outerEnd = reader.end
-  const end = reader.span()
+  const end = reader.readFieldEnd()
   reader.end = end
   let value = 0
   let timeMs = 0
@@ -62,7 +62,7 @@ function readExemplar(reader: ProtoReader): PointExemplar {
 
 /** Reads the bytes of an id as hexadecimal digits. */
 function readId(reader: ProtoReader): string {
-  const end = reader.span()
+  const end = reader.readFieldEnd()
   const id = Array.from(reader.bytes.subarray(reader.at, end), (byte) => byte.toString(16).padStart(2, '0')).join('')
   reader.at = end
   return id

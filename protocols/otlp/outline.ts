@@ -3,7 +3,7 @@
 //
 //   request ─▶ ResourceMetrics* ─▶ Resource, ScopeMetrics* ─▶ Scope, Metric*, schema URL
 //
-// `reader.at` is the reader's offset. `reader.span()` reads the length of a field, and returns its end.
+// `reader.at` is the reader's offset.
 // Source: opentelemetry/proto/metrics/v1/metrics.proto.
 import type { ProtoReader } from '../remote/protobuf.ts'
 import { readAttributes } from './attributes.ts'
@@ -37,7 +37,7 @@ export function readOutline(reader: ProtoReader): ResourceOutline[] {
 function readResource(reader: ProtoReader): ResourceOutline {
   let message = emptyRange
   const scopes: ScopeOutline[] = []
-  eachField(reader, reader.span(), (tag) => {
+  eachField(reader, reader.readFieldEnd(), (tag) => {
     if (tag === resourceMetricsTag.resource) message = readRange(reader)
     else if (tag === resourceMetricsTag.scopeMetrics) scopes.push(readScope(reader))
     else skipOther(reader, tag, resourceMetricsTag.scopeMetrics)
@@ -49,10 +49,10 @@ function readScope(reader: ProtoReader): ScopeOutline {
   let message = emptyRange
   let schemaUrl = emptyRange
   const metrics: number[] = []
-  eachField(reader, reader.span(), (tag) => {
+  eachField(reader, reader.readFieldEnd(), (tag) => {
     if (tag === scopeMetricsTag.scope) message = readRange(reader)
     else if (tag === scopeMetricsTag.metric) {
-      const end = reader.span()
+      const end = reader.readFieldEnd()
       metrics.push(reader.at, end)
       reader.at = end
     } else if (tag === scopeMetricsTag.schemaUrl) schemaUrl = readRange(reader)
@@ -92,7 +92,7 @@ export function eachField(reader: ProtoReader, end: number, read: (tag: number) 
 }
 
 export function readRange(reader: ProtoReader): Range {
-  const end = reader.span()
+  const end = reader.readFieldEnd()
   const start = reader.at
   reader.at = end
   return { start, end }

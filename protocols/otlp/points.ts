@@ -1,8 +1,7 @@
 // Reads data points of OpenTelemetry field by field. Their attributes are skipped here and read only if a series is
 // new.
 //
-// `reader.at` is the reader's offset. `reader.span()` reads the length of a field, and returns its end.
-// `reader.short()` is the error for a message that ends within a field.
+// `reader.at` is the reader's offset.
 // Source: opentelemetry/proto/metrics/v1/metrics.proto.
 import type { ProtoReader } from '../remote/protobuf.ts'
 import type { SideCounts } from './histogram.ts'
@@ -130,7 +129,7 @@ const noCounts: SideCounts = { offset: 0, counts: [] }
 
 function readSide(reader: ProtoReader): SideCounts {
   const outerEnd = reader.end
-  const end = reader.span()
+  const end = reader.readFieldEnd()
   reader.end = end
   let offset = 0
   const counts: number[] = []
@@ -146,7 +145,7 @@ function readSide(reader: ProtoReader): SideCounts {
 }
 
 function readQuantile(reader: ProtoReader): { quantile: number; value: number } {
-  const end = reader.span()
+  const end = reader.readFieldEnd()
   const out = { quantile: 0, value: 0 }
   while (reader.at < end) {
     const tag = reader.tag()
@@ -154,7 +153,7 @@ function readQuantile(reader: ProtoReader): { quantile: number; value: number } 
     else if (tag === quantileTag.value) out.value = reader.double()
     else reader.skip(tag)
   }
-  if (reader.at !== end) throw reader.short()
+  if (reader.at !== end) throw reader.truncatedError()
   return out
 }
 
@@ -167,12 +166,12 @@ function readRepeated(reader: ProtoReader, tag: number, into: number[], read: ()
     return
   }
 
-  const end = reader.span()
+  const end = reader.readFieldEnd()
   while (reader.at < end) {
     if (into.length === bucketsMax) throw tooManyBuckets(reader)
     into.push(read())
   }
-  if (reader.at !== end) throw reader.short()
+  if (reader.at !== end) throw reader.truncatedError()
 }
 
 const tooManyBuckets = (reader: ProtoReader): Error => reader.problem(`more than ${bucketsMax} buckets`, 0)
@@ -185,7 +184,7 @@ const nsPerMs = 1_000_000
 /** Reads 64-bit nanoseconds, and converts them exactly to whole milliseconds. */
 export function readMs(reader: ProtoReader): number {
   const { at: offset, view } = reader
-  if (offset + 8 > reader.end) throw reader.short()
+  if (offset + 8 > reader.end) throw reader.truncatedError()
   reader.at = offset + 8
   const low = view.getUint32(offset, true)
   const high = view.getUint32(offset + 4, true)
@@ -196,7 +195,7 @@ export function readMs(reader: ProtoReader): number {
 export function readFixed(reader: ProtoReader, type: 'signed' | 'unsigned'): number {
   const isSigned = type === 'signed'
   const { at: offset, view } = reader
-  if (offset + 8 > reader.end) throw reader.short()
+  if (offset + 8 > reader.end) throw reader.truncatedError()
   reader.at = offset + 8
   const low = view.getUint32(offset, true)
   const high = isSigned ? view.getInt32(offset + 4, true) : view.getUint32(offset + 4, true)

@@ -15,7 +15,7 @@ export const fieldNumber = (tag: number): number => tag >>> 3
 
 /**
  * A position in a buffer. `end` is the end of the message; the buffer may be longer. To read a nested message, callers
- * set `end` to the result of `span`, and restore it afterwards.
+ * set `end` to the result of `readFieldEnd`, and restore it afterwards.
  */
 export class ProtoReader {
   bytes: Uint8Array
@@ -54,7 +54,7 @@ export class ProtoReader {
     let at = this.at
     let value = 0
     for (let shift = 0; shift < 70; shift += 7) {
-      if (at >= this.end) throw this.short()
+      if (at >= this.end) throw this.truncatedError()
       const byte = this.bytes[at++]!
       if (shift < 32) value |= (byte & 0x7f) << shift
       if (byte < 0x80) {
@@ -96,14 +96,14 @@ export class ProtoReader {
               high |= (byte & 0x7f) << 7
               if (byte >= 0x80) return this.#int64Long(low, high, at)
             }
-            if (at > this.end) throw this.short()
+            if (at > this.end) throw this.truncatedError()
             this.at = at
             return low + high * 0x10000000
           }
         }
       }
     }
-    if (at > this.end) throw this.short()
+    if (at > this.end) throw this.truncatedError()
     this.at = at
     return low
   }
@@ -114,7 +114,7 @@ export class ProtoReader {
     let high = middle
     let top = 0
     for (let i = 6; i < 10; i++) {
-      if (at >= this.end) throw this.short()
+      if (at >= this.end) throw this.truncatedError()
       const byte = this.bytes[at++]!
       if (i < 8) high |= (byte & 0x7f) << (7 * (i - 4))
       else top |= (byte & 0x7f) << (7 * (i - 8))
@@ -144,17 +144,17 @@ export class ProtoReader {
 
   double(): number {
     const at = this.at
-    if (at + 8 > this.end) throw this.short()
+    if (at + 8 > this.end) throw this.truncatedError()
     this.at = at + 8
     return this.view.getFloat64(at, true)
   }
 
   /** Reads the length of a length-delimited field. @returns its end; `at` is its start. */
-  span(): number {
+  readFieldEnd(): number {
     const byte = this.bytes[this.at]!
     if (byte < 0x80 && this.at < this.end) {
       const fieldEnd = ++this.at + byte
-      if (fieldEnd > this.end) throw this.short()
+      if (fieldEnd > this.end) throw this.truncatedError()
       return fieldEnd
     }
     const length = this.uint64()
@@ -173,7 +173,7 @@ export class ProtoReader {
         this.at += 8
         break
       case wireDelimited:
-        this.at = this.span()
+        this.at = this.readFieldEnd()
         return
       case wire32Bit:
         this.at += 4
@@ -181,12 +181,12 @@ export class ProtoReader {
       default:
         throw this.#tagProblem(`illegal wire type ${tag & 7}`)
     }
-    if (this.at > this.end) throw this.short()
+    if (this.at > this.end) throw this.truncatedError()
   }
 
   /** Reads the UTF-8 text of a length-delimited field. Invalid sequences become U+FFFD. */
   text(): string {
-    const fieldEnd = this.span()
+    const fieldEnd = this.readFieldEnd()
     const text = utf8.decode(this.bytes.subarray(this.at, fieldEnd))
     this.at = fieldEnd
     return text
@@ -210,7 +210,7 @@ export class ProtoReader {
   }
 
   /** The error for a message that ends within a field. */
-  short(): PromhiveError {
+  truncatedError(): PromhiveError {
     return new PromhiveError('DECODE', `proto: unexpected end of message at offset ${Math.min(this.at, this.end)}`, {
       offset: this.at,
     })

@@ -6,7 +6,6 @@
 //   Chunk                 1 first time   2 last time   3 encoding   4 data
 //
 // Numbers are protobuf field numbers, which the writers take as their first argument. * marks a repeated field.
-// `reader.span()` reads the length of a nested message, and returns its end.
 //
 // A series that is too long for one frame continues in the next. Source: prometheus prompb/remote.proto,
 // storage/remote/chunked.go.
@@ -84,7 +83,7 @@ export function decodeFrames(bytes: Uint8Array, queryCount: number, frameBytesMa
     const size = reader.uint64()
     const start = reader.at + checksumBytes
     if (size > frameBytesMax) throw reader.problem(`a frame of ${size} bytes, limit ${frameBytesMax}`)
-    if (start + size > bytes.length) throw reader.short()
+    if (start + size > bytes.length) throw reader.truncatedError()
     if (crc32c(bytes, start, start + size) !== reader.view.getUint32(reader.at))
       throw reader.problem('wrong checksum of a frame')
     reader.at = start
@@ -138,7 +137,7 @@ function readFrame(reader: ProtoReader, results: DecodedSeries[][]): void {
 /** Like the readers below, this sets `reader.end` to the end of the message, so that no field can reach beyond it. */
 function readSeries(reader: ProtoReader): DecodedSeries {
   const outerEnd = reader.end
-  const messageEnd = reader.span()
+  const messageEnd = reader.readFieldEnd()
   reader.end = messageEnd
   const pairs: (readonly [string, string])[] = []
   const chunks: ReadChunk[] = []
@@ -155,7 +154,7 @@ function readSeries(reader: ProtoReader): DecodedSeries {
 /** Reads a Label message, which all messages of remote storage share. */
 export function readLabel(reader: ProtoReader): readonly [string, string] {
   const outerEnd = reader.end
-  const messageEnd = reader.span()
+  const messageEnd = reader.readFieldEnd()
   reader.end = messageEnd
   let name = ''
   let value = ''
@@ -171,7 +170,7 @@ export function readLabel(reader: ProtoReader): readonly [string, string] {
 
 function readChunk(reader: ProtoReader): ReadChunk {
   const outerEnd = reader.end
-  const messageEnd = reader.span()
+  const messageEnd = reader.readFieldEnd()
   reader.end = messageEnd
   let minTime = 0
   let maxTime = 0
@@ -183,7 +182,7 @@ function readChunk(reader: ProtoReader): ReadChunk {
     else if (tag === chunkTags.maxTime) maxTime = reader.int64()
     else if (tag === chunkTags.encoding) encoding = reader.uint32()
     else if (tag === chunkTags.data) {
-      const end = reader.span()
+      const end = reader.readFieldEnd()
       data = reader.bytes.subarray(reader.at, end)
       reader.at = end
     } else reader.skip(tag)

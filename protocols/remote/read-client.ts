@@ -1,5 +1,5 @@
 // The client side of remote read: encodes a ReadRequest and decodes a ReadResponse with samples. read.ts describes the
-// formats. `reader.span()` reads the length of a nested message, and returns its end.
+// formats.
 //
 //   ReadResponse  1 results* { 1 timeseries* { 1 labels*   2 samples* { 1 value   2 time }   4 histograms* } }
 import type { Histogram } from '../../src/core/model/histogram.ts'
@@ -82,7 +82,7 @@ export function decodeReadResponse(block: Uint8Array, bytesMax: number): ReadSer
 
 function readResult(reader: ProtoReader): ReadSeries[] {
   const outerEnd = reader.end
-  const messageEnd = reader.span()
+  const messageEnd = reader.readFieldEnd()
   reader.end = messageEnd
   const series: ReadSeries[] = []
   while (reader.at < messageEnd) {
@@ -96,7 +96,7 @@ function readResult(reader: ProtoReader): ReadSeries[] {
 
 function readSeries(reader: ProtoReader): ReadSeries {
   const outerEnd = reader.end
-  const messageEnd = reader.span()
+  const messageEnd = reader.readFieldEnd()
   reader.end = messageEnd
   const pairs: (readonly [string, string])[] = []
   const floats: { timeMs: number; value: number }[] = []
@@ -105,7 +105,7 @@ function readSeries(reader: ProtoReader): ReadSeries {
     const tag = reader.tag()
     if (tag === seriesTags.label) pairs.push(readLabel(reader))
     else if (tag === seriesTags.sample) floats.push(readSample(reader))
-    else if (tag === seriesTags.histogram) histograms.push(readHistogram(reader, reader.span()))
+    else if (tag === seriesTags.histogram) histograms.push(readHistogram(reader, reader.readFieldEnd()))
     else reader.skip(tag)
   }
   reader.end = outerEnd
@@ -124,7 +124,7 @@ function readSeries(reader: ProtoReader): ReadSeries {
 }
 
 function readSample(reader: ProtoReader): { timeMs: number; value: number } {
-  const messageEnd = reader.span()
+  const messageEnd = reader.readFieldEnd()
   let value = 0
   let timeMs = 0
   while (reader.at < messageEnd) {
@@ -133,6 +133,6 @@ function readSample(reader: ProtoReader): { timeMs: number; value: number } {
     else if (tag === sampleTags.time) timeMs = reader.int64()
     else reader.skip(tag)
   }
-  if (reader.at !== messageEnd) throw reader.short()
+  if (reader.at !== messageEnd) throw reader.truncatedError()
   return { timeMs, value }
 }

@@ -7,7 +7,6 @@
 //   TimeSeries    1 labels* { 1 name   2 value }   2 samples* { 1 value   2 time }   4 histograms*
 //
 // Numbers are protobuf field numbers, which the writers take as their first argument. * marks a repeated field.
-// `reader.span()` reads the length of a nested message, and returns its end.
 // Source: prometheus prompb/remote.proto, types.proto.
 import { PromhiveError } from '../../src/core/base/errors.ts'
 import type { Histogram, Span } from '../../src/core/model/histogram.ts'
@@ -71,7 +70,7 @@ export function decodeReadRequest(block: Uint8Array): ReadRequest {
       queries.push(readQuery(reader))
     } else if (tag === requestTags.responseType) accepted.push(reader.uint32())
     else if (tag === requestTags.packedResponseTypes) {
-      const messageEnd = reader.span()
+      const messageEnd = reader.readFieldEnd()
       while (reader.at < messageEnd) {
         if (accepted.length > responseTypesMax) throw reader.problem(`more than ${responseTypesMax} response types`)
         accepted.push(reader.uint32())
@@ -84,7 +83,7 @@ export function decodeReadRequest(block: Uint8Array): ReadRequest {
 
 function readQuery(reader: ProtoReader): ReadQuery {
   const outerEnd = reader.end
-  const messageEnd = reader.span()
+  const messageEnd = reader.readFieldEnd()
   reader.end = messageEnd
   let startMs = 0
   let endMs = 0
@@ -108,7 +107,7 @@ function readQuery(reader: ProtoReader): ReadQuery {
 
 function readHints(reader: ProtoReader): UseHints {
   const outerEnd = reader.end
-  const messageEnd = reader.span()
+  const messageEnd = reader.readFieldEnd()
   reader.end = messageEnd
   let func = ''
   let rangeMs = 0
@@ -124,7 +123,7 @@ function readHints(reader: ProtoReader): UseHints {
 
 function readMatcher(reader: ProtoReader): Matcher {
   const outerEnd = reader.end
-  const messageEnd = reader.span()
+  const messageEnd = reader.readFieldEnd()
   reader.end = messageEnd
   let type = 0
   let name = ''

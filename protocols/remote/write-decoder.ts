@@ -168,10 +168,10 @@ export abstract class WriteDecoder {
 
   /**
    * Must be called with the result of each append. Returns the problem for the sender if a limit has refused series,
-   * otherwise ''.
+   * otherwise null.
    */
-  limited({ firstOverLimit }: AppendResult): string {
-    if (!firstOverLimit) return ''
+  noteLimitRefusal({ firstOverLimit }: AppendResult): string | null {
+    if (!firstOverLimit) return null
     this.#hasRefused = true
     const key = this.cache.bytesOf(firstOverLimit.handle)
     const series = key === null ? '' : this.printKey(key)
@@ -188,7 +188,7 @@ export abstract class WriteDecoder {
   protected abstract message(): void
 
   /** The handle that the cache has for a key, or `noHandle`. */
-  protected known(key: ByteWriter): number {
+  protected cachedHandle(key: ByteWriter): number {
     // The cache first predicts the series from the order of earlier requests. That may match only a prefix of the key.
     let entry = this.cache.guess(key.view, 0, key.length)
     if (entry >= 0 && this.cache.lengthOf(entry) !== key.length) {

@@ -146,7 +146,7 @@ function readBuckets(reader: ProtoReader, tag: number, spans: Span[], deltas: nu
 }
 
 function readSpan(reader: ProtoReader, into: Span[]): void {
-  const stop = reader.span()
+  const stop = reader.readFieldEnd()
   let offset = 0
   let length = 0
   while (reader.at < stop) {
@@ -155,7 +155,7 @@ function readSpan(reader: ProtoReader, into: Span[]): void {
     else if (tag === spanLengthTag) length = reader.uint32()
     else reader.skip(tag)
   }
-  if (reader.at !== stop) throw reader.short()
+  if (reader.at !== stop) throw reader.truncatedError()
   if (into.length >= bucketsMax) throw reader.problem(`more than ${bucketsMax} bucket spans`)
   into.push({ offset, length })
 }
@@ -163,13 +163,13 @@ function readSpan(reader: ProtoReader, into: Span[]): void {
 /** Reads a packed list of numbers, or a single number, for which the loop runs once. */
 function readNumbers(reader: ProtoReader, tag: number, into: number[], type: 'sint64' | 'double'): void {
   const isPacked = (tag & 7) === packedWireType
-  const stop = isPacked ? reader.span() : reader.at + 1
+  const stop = isPacked ? reader.readFieldEnd() : reader.at + 1
   do {
     if (isPacked && reader.at >= stop) break
     if (into.length >= bucketsMax) throw reader.problem(`more than ${bucketsMax} buckets`)
     into.push(type === 'sint64' ? reader.sint64() : reader.double())
   } while (isPacked)
-  if (isPacked && reader.at !== stop) throw reader.short()
+  if (isPacked && reader.at !== stop) throw reader.truncatedError()
 }
 
 function pooledCopy(values: number[]): Float64Array {

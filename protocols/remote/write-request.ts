@@ -150,7 +150,7 @@ export class WriteRequestV1 implements WriteRequestBuilder {
     const reader = new ProtoReader(bytes.subarray(start, end))
     while (reader.at < reader.end) {
       reader.tag() // the tag of a Label message, which has a name and a value
-      reader.span()
+      reader.readFieldEnd()
       for (let i = 0; i < 2; i++) {
         reader.tag()
         labels.push(reader.text())

@@ -10,8 +10,7 @@
 // All other forms that protobuf allows (fields in another order, labels in several places) take the slow path and fill
 // the same columns.
 //
-// `reader.span()` reads the length of a field, and returns its end. A handle is the storage's number for a series;
-// `noHandle` means that its labels are invalid.
+// A handle is the storage's number for a series; `noHandle` means that its labels are invalid.
 import { viewOf } from '../../src/core/base/byte-ranges.ts'
 import { exemplarFits } from '../../src/core/model/appender.ts'
 import { labelsFrom, type Labels } from '../../src/core/model/labels.ts'
@@ -58,12 +57,12 @@ export class WriteV1Decoder extends WriteDecoder {
     while (reader.at < end) {
       const tag = reader.tag()
       if (tag === seriesTag) {
-        const stop = reader.span()
+        const stop = reader.readFieldEnd()
         reader.end = stop
         this.#readSeries(stop)
         reader.end = end
       } else if (tag === metadataTag) {
-        reader.end = reader.span()
+        reader.end = reader.readFieldEnd()
         this.#readMetadata()
         reader.end = end
       } else if (fieldNumber(tag) === fieldNumber(seriesTag) || fieldNumber(tag) === fieldNumber(metadataTag))
@@ -79,7 +78,7 @@ export class WriteV1Decoder extends WriteDecoder {
     let help = ''
     let unit = ''
     const readText = (): string => {
-      const stop = reader.span()
+      const stop = reader.readFieldEnd()
       const start = reader.at
       reader.at = stop
       return this.textAt(start, stop)
@@ -119,7 +118,7 @@ export class WriteV1Decoder extends WriteDecoder {
     if (entry < 0) {
       while (reader.at < end && bytes[reader.at] === labelTag) {
         reader.at++
-        reader.at = reader.span()
+        reader.at = reader.readFieldEnd()
       }
       const stop = reader.at
       entry = cache.find(reader.view, start, stop)
@@ -146,7 +145,7 @@ export class WriteV1Decoder extends WriteDecoder {
       const tag = bytes[reader.at]!
       if (tag === sampleTag) {
         reader.at++
-        const stop = reader.span()
+        const stop = reader.readFieldEnd()
         let value = 0
         let time = 0
         while (reader.at < stop) {
@@ -159,7 +158,7 @@ export class WriteV1Decoder extends WriteDecoder {
             time = reader.int64()
           } else this.#skipSampleField()
         }
-        if (reader.at !== stop) throw reader.short()
+        if (reader.at !== stop) throw reader.truncatedError()
         if (time > timeMaxMs) this.refuse(tooFarAhead)
         else {
           if (columns.length === columns.handles.length) columns.grow()
@@ -170,10 +169,10 @@ export class WriteV1Decoder extends WriteDecoder {
         }
       } else if (tag === exemplarTag) {
         reader.at++
-        this.#readExemplar(handle, reader.span())
+        this.#readExemplar(handle, reader.readFieldEnd())
       } else if (tag === histogramTag) {
         reader.at++
-        const decoded = readHistogram(reader, reader.span())
+        const decoded = readHistogram(reader, reader.readFieldEnd())
         this.addHistogram(handle, decoded.histogram, decoded.timeMs, decoded.startTimeMs, noSeriesSuffix)
       } else if (tag === labelTag) {
         // A label after the samples: take back what was added, and start again
@@ -305,7 +304,7 @@ export class WriteV1Decoder extends WriteDecoder {
     reader.at = start
     while (reader.at < end) {
       reader.at++ // the tag, which is always that of a label
-      this.#readLabelRange(reader.span())
+      this.#readLabelRange(reader.readFieldEnd())
     }
     reader.end = outerEnd
   }
@@ -321,11 +320,11 @@ export class WriteV1Decoder extends WriteDecoder {
     while (reader.at < end) {
       const tag = reader.tag()
       if (tag === labelNameTag) {
-        nameEnd = reader.span()
+        nameEnd = reader.readFieldEnd()
         nameStart = reader.at
         reader.at = nameEnd
       } else if (tag === labelValueTag) {
-        valueEnd = reader.span()
+        valueEnd = reader.readFieldEnd()
         valueStart = reader.at
         reader.at = valueEnd
       } else if (fieldNumber(tag) <= fieldNumber(labelValueTag)) throw reader.wrongType(tag)
@@ -344,7 +343,7 @@ export class WriteV1Decoder extends WriteDecoder {
     let timeMs = 0
     while (reader.at < end) {
       const tag = reader.tag()
-      if (tag === exemplarLabelTag) pairs.push(this.#readExemplarLabel(reader.span()))
+      if (tag === exemplarLabelTag) pairs.push(this.#readExemplarLabel(reader.readFieldEnd()))
       else if (tag === exemplarValueTag) value = reader.double()
       else if (tag === exemplarTimeTag) timeMs = reader.int64()
       else if (fieldNumber(tag) <= fieldNumber(exemplarTimeTag)) throw reader.wrongType(tag)
@@ -367,7 +366,7 @@ export class WriteV1Decoder extends WriteDecoder {
       else if (tag === labelValueTag) value = reader.text()
       else reader.skip(tag)
     }
-    if (reader.at !== end) throw reader.short()
+    if (reader.at !== end) throw reader.truncatedError()
     return [name, value]
   }
 }

@@ -10,8 +10,6 @@
 // A request has each text once, as a symbol, and a reference (ref) is the index of a symbol. References differ from
 // request to request, so the key of a series consists of the texts that they stand for, each preceded by its length.
 // The cache maps that key to the series' handle, the storage's number for it.
-//
-// `reader.span()` reads the length of a field, and returns its end.
 import { ByteReader, ByteWriter } from '../../src/core/base/bytes.ts'
 import { exemplarFits, type Appender } from '../../src/core/model/appender.ts'
 import { labelsFrom, metricNameLabel } from '../../src/core/model/labels.ts'
@@ -110,7 +108,7 @@ export class WriteV2Decoder extends WriteDecoder {
     while (reader.at < end) {
       const tag = reader.tag()
       if (tag === symbolTag) {
-        const stop = reader.span()
+        const stop = reader.readFieldEnd()
         if (this.#symbolCount === this.#symbolStart.length) this.#growSymbols()
         this.#symbolStart[this.#symbolCount] = reader.at
         this.#symbolEnd[this.#symbolCount++] = stop
@@ -127,7 +125,7 @@ export class WriteV2Decoder extends WriteDecoder {
         reader.skip(tag)
         continue
       }
-      const stop = reader.span()
+      const stop = reader.readFieldEnd()
       reader.end = stop
       this.#readSeries(stop)
       reader.end = end
@@ -149,7 +147,7 @@ export class WriteV2Decoder extends WriteDecoder {
       const tag = reader.tag()
       if (tag === packedRefsTag || tag === singleRefTag) this.#readRefs(tag)
       else if (tag === metadataTag) {
-        const stop = reader.span()
+        const stop = reader.readFieldEnd()
         while (reader.at < stop) {
           const innerTag = reader.tag()
           if (innerTag === metadataTypeTag) type = reader.uint32()
@@ -157,7 +155,7 @@ export class WriteV2Decoder extends WriteDecoder {
           else if (innerTag === unitRefTag) unitRef = reader.uint32()
           else reader.skip(innerTag)
         }
-        if (reader.at !== stop) throw reader.short()
+        if (reader.at !== stop) throw reader.truncatedError()
       } else {
         if (tag === sampleTag) sampleCount++
         else if (tag === histogramTag) histogramCount++
@@ -201,9 +199,9 @@ export class WriteV2Decoder extends WriteDecoder {
     reader.at = start
     while (reader.at < end) {
       const tag = reader.tag()
-      if (tag === sampleTag) this.#readSample(handle, reader.span())
+      if (tag === sampleTag) this.#readSample(handle, reader.readFieldEnd())
       else if (tag === histogramTag) {
-        const decoded = readHistogram(reader, reader.span())
+        const decoded = readHistogram(reader, reader.readFieldEnd())
         const isAdded = this.addHistogram(
           handle,
           decoded.histogram,
@@ -212,7 +210,7 @@ export class WriteV2Decoder extends WriteDecoder {
           this.#errorSuffix,
         )
         if (isAdded && this.#options.startZeros) this.zeros.beforeLastHistogram(this.columns)
-      } else if (tag === exemplarTag) this.#readExemplar(handle, reader.span())
+      } else if (tag === exemplarTag) this.#readExemplar(handle, reader.readFieldEnd())
       else reader.skip(tag)
     }
   }
@@ -302,7 +300,7 @@ export class WriteV2Decoder extends WriteDecoder {
   #readRefs(tag: number): void {
     const reader = this.reader
     const isPacked = tag === packedRefsTag
-    const stop = isPacked ? reader.span() : reader.at + 1
+    const stop = isPacked ? reader.readFieldEnd() : reader.at + 1
     do {
       if (isPacked && reader.at >= stop) break
       if (this.#refCount === this.#refs.length) {
@@ -312,7 +310,7 @@ export class WriteV2Decoder extends WriteDecoder {
       }
       this.#refs[this.#refCount++] = reader.uint32()
     } while (isPacked)
-    if (isPacked && reader.at !== stop) throw reader.short()
+    if (isPacked && reader.at !== stop) throw reader.truncatedError()
   }
 
   /** Returns the problem with `#refs`; null if they are valid. */
@@ -348,7 +346,7 @@ export class WriteV2Decoder extends WriteDecoder {
       key.raw(bytes.subarray(this.#symbolStart[unitRef]!, this.#symbolEnd[unitRef]!))
     }
 
-    const cachedHandle = this.known(key)
+    const cachedHandle = this.cachedHandle(key)
     if (cachedHandle >= 0) return cachedHandle
     return addsTypeOrUnit ? this.#openTyped(type, unitRef) : this.#openRefs()
   }

@@ -165,11 +165,11 @@ export class OtlpReceiver {
       decoder.releaseLoose()
       const [result, infosResult] = await Promise.all([appending, appendingInfos])
 
-      // `limited` must see each result. It returns a message if a limit has refused series, otherwise ''.
+      // The decoder must see each result. It returns a message if a limit has refused series.
       const limitMessages = [result, infosResult]
         .filter((appendResult) => appendResult !== null)
-        .map((appendResult) => decoder.limited(appendResult))
-      const limitMessage = limitMessages.find((text) => text !== '')
+        .map((appendResult) => decoder.noteLimitRefusal(appendResult))
+      const limitMessage = limitMessages.find((text) => text !== null)
       if (limitMessage !== undefined) problems.push(limitMessage)
 
       if (result !== null && (result.firstError !== '' || result.overLimit > 0)) {

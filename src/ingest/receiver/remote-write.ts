@@ -308,8 +308,8 @@ export class WriteReceiver {
         const result = await appending
         if (refusal === '' && result.isFirstErrorLate) lateRefusal = result.firstError
         const firstProblem = refusal || result.firstError
-        const limitMessage = this.#v1.limited(result)
-        refusal = [firstProblem, limitMessage].filter((text) => text !== '').join('\n')
+        const limitMessage = this.#v1.noteLimitRefusal(result)
+        refusal = [firstProblem, limitMessage].filter((text) => text !== null && text !== '').join('\n')
         this.#withoutMetadataCounter.inc(result.pending ? sampleCount : result.appended)
       }
     } catch (thrown) {
@@ -336,10 +336,10 @@ export class WriteReceiver {
       this.#v2.releaseLoose()
       const result = await appending
 
-      const limitMessage = result === null ? '' : this.#v2.limited(result)
-      if (limitMessage !== '') problems.push(limitMessage)
+      const limitMessage = result === null ? null : this.#v2.noteLimitRefusal(result)
+      if (limitMessage !== null) problems.push(limitMessage)
       // A pending append has no counts yet, except those of series that a limit has rejected earlier.
-      const hasCounts = result !== null && (!result.pending || limitMessage !== '')
+      const hasCounts = result !== null && (!result.pending || limitMessage !== null)
       if (hasCounts) {
         written.samples -= refusedSampleCount(result) - result.histogramsRefused
         written.histograms -= result.histogramsRefused

@@ -56,8 +56,8 @@ it('messages may be protobuf', async () => {
     'no-store',
   ])
   const reader = new ProtoReader(bytes)
-  expect([reader.tag(), reader.span()]).toEqual([0x0a, bytes.length])
-  expect([reader.tag(), reader.span() - reader.at, reader.tag(), reader.text()]).toEqual([0x0a, 3, 0x0a, '1'])
+  expect([reader.tag(), reader.readFieldEnd()]).toEqual([0x0a, bytes.length])
+  expect([reader.tag(), reader.readFieldEnd() - reader.at, reader.tag(), reader.text()]).toEqual([0x0a, 3, 0x0a, '1'])
 })
 
 it('gRPC-Web: a message in its frame, and how it ended', async () => {

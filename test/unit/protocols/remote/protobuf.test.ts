@@ -56,9 +56,13 @@ describe('protobuf reader and writer', () => {
     ['a varint of eleven bytes', Array.from({ length: 11 }, () => 0x80), (r) => r.int64()],
     ['a 32-bit varint of eleven bytes', Array.from({ length: 11 }, () => 0x80), (r) => r.uint32()],
     ['a double that is cut', [1, 2, 3], (r) => r.double()],
-    ['a field longer than the message', [5, 1], (r) => r.span()],
-    ['a field of a huge length', [0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x7f], (r) => r.span()],
-    ['a field of a negative length', [0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x01], (r) => r.span()],
+    ['a field longer than the message', [5, 1], (r) => r.readFieldEnd()],
+    ['a field of a huge length', [0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x7f], (r) => r.readFieldEnd()],
+    [
+      'a field of a negative length',
+      [0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x01],
+      (r) => r.readFieldEnd(),
+    ],
     ['tag 0', [0], (r) => r.tag()],
     ['field 0', [0x05], (r) => r.tag()],
     ['a group', [0x0b], (r) => r.skip(r.tag())],
@@ -77,7 +81,7 @@ describe('protobuf reader and writer', () => {
       w.message(1, () => w.raw(new Uint8Array(size).fill(7)))
       const reader = new ProtoReader(w.written())
       expect(reader.tag()).toBe(0x0a)
-      const stop = reader.span()
+      const stop = reader.readFieldEnd()
       expect(stop - reader.at).toBe(size)
       expect(stop).toBe(w.length)
       expect(
