@@ -109,7 +109,7 @@ export interface SharedLog extends Log {
    */
   refresh(shard: ShardId): Promise<Readonly<{ first: Offset; end: Offset }>>
   /** Whether a shard's log exists. Throws UNAVAILABLE if NATS does not respond. */
-  isThere(shard: ShardId): Promise<boolean>
+  exists(shard: ShardId): Promise<boolean>
   /**
    * The server that leads a shard's log; null if that is unknown, or if no other server could. Never rejects.
    * @param waitsForSync waits long enough for a server with a slow disk.

@@ -54,10 +54,9 @@ export function hiveMember({ membership, storage, isHiveSettled }: MemberParts):
     isActive: () => storage.isOpen && membership.fence === null,
     isPlanner: () => isPlanner(membership),
     isPartitioned: () => membership.isPartitioned,
-    // A node is apart while it is partitioned, or JetStream does not respond
-    hasWorkingNats: () => !membership.isApart,
-    // `here`, the list of the members on this node's NATS servers, is defined only while those servers lack the table
-    awaitsTable: () => membership.here !== undefined,
+    hasWorkingNats: () => !membership.isCutOff,
+    // The list is defined only while this node's NATS servers lack the table
+    awaitsTable: () => membership.membersWithoutTable !== undefined,
     isHiveSettled,
     // `plannedRows` returns the same array if no replica needs to move
     plansReplicaMoves: (table) => plannedRows(membership, table) !== table.rows,

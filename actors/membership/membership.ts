@@ -282,7 +282,7 @@ export interface Membership {
   /** Reads the table from NATS. Throws UNAVAILABLE. */
   refresh(): Promise<void>
   /** While NATS lacks the hive's table, the members whose heartbeats still arrive through NATS; otherwise undefined. */
-  readonly here?: readonly NodeId[] | undefined
+  readonly membersWithoutTable?: readonly NodeId[] | undefined
   /**
    * By shard: the first offset of the log that the last planned move of NATS has left behind (retired-logs.ts);
    * undefined if this process has seen no such move.

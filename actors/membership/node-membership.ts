@@ -286,7 +286,7 @@ export class NodeMembership implements Membership {
   }
 
   /** Whether this node may lack the samples of other nodes, because it is partitioned or JetStream is unresponsive. */
-  get isApart(): boolean {
+  get isCutOff(): boolean {
     return this.isPartitioned || this.#storage.isLogUnresponsive()
   }
 
@@ -299,7 +299,7 @@ export class NodeMembership implements Membership {
   }
 
   /** While NATS lacks the table: the members that are connected to the same NATS servers. */
-  get here(): readonly number[] | undefined {
+  get membersWithoutTable(): readonly number[] | undefined {
     return this.#localTable.isMissing ? this.#lostTable.nodesOnSameServers : undefined
   }
 

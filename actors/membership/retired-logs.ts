@@ -5,8 +5,8 @@
 // expected. The loss of any later log counts as a failure. So does a takeover, in which `drain --dead` forces new
 // servers, because the records were not saved before it.
 //
-// A log is identified by its first offset, which `logOf` returns for the current log of a shard.
-import { logOf, type ClusterTable } from '../../protocols/bus/cluster-table.ts'
+// A log is identified by its first offset, which `logStartOf` returns for the current log of a shard.
+import { logStartOf, type ClusterTable } from '../../protocols/bus/cluster-table.ts'
 import { lineageOf } from '../../protocols/bus/nats-generation.ts'
 import type { Offset } from '../../src/core/model/ids.ts'
 import type { Membership } from './membership.ts'
@@ -34,11 +34,11 @@ export class RetiredLogs {
     // `lineageOf` returns the id of the last takeover
     const wasPlanned = lineageOf(newServers) === lineageOf(oldServers)
     // The previous table has the old logs, even if this node learns of the move only after it has ended
-    this.byShard = wasPlanned ? previousTable.rows.map(logOf) : undefined
+    this.byShard = wasPlanned ? previousTable.rows.map(logStartOf) : undefined
   }
 }
 
 /** Whether NATS moves as planned: some shard has yet to begin its log on the new servers. */
 export function isNatsMoving({ table, retiredLogs }: Pick<Membership, 'table' | 'retiredLogs'>): boolean {
-  return table.rows.some((row, shard) => logOf(row) === retiredLogs?.[shard])
+  return table.rows.some((row, shard) => logStartOf(row) === retiredLogs?.[shard])
 }

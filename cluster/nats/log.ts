@@ -165,7 +165,7 @@ class NatsLog implements SharedLog {
     return this.#ends.update(shard, state === null ? emptyLogEnds : endsOfStream(state))
   }
 
-  async isThere(shard: ShardId): Promise<boolean> {
+  async exists(shard: ShardId): Promise<boolean> {
     return (await this.#streams.state(this.#names.logStream(shard))) !== null
   }
 
@@ -257,7 +257,7 @@ class NatsLog implements SharedLog {
     try {
       await this.#ensureStream(shard)
     } catch (thrown) {
-      const isStreamLost = this.#shardsWithLog.has(shard) && !(await this.isThere(shard))
+      const isStreamLost = this.#shardsWithLog.has(shard) && !(await this.exists(shard))
       if (!isStreamLost) throw thrown
       return lostLogEnds
     }

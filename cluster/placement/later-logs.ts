@@ -15,7 +15,7 @@
 // that have only the records that are still in the log.
 import { hasLeft } from '../../protocols/http/node-states.ts'
 import {
-  logOf,
+  logStartOf,
   type ClusterTable,
   type GoneRecords,
   type LaterLog,
@@ -24,7 +24,7 @@ import {
 import { largest, smallest } from '../../src/core/base/extremes.ts'
 import type { NodeId, Offset, ShardId } from '../../src/core/model/ids.ts'
 
-/** The first offset of a shard's original log, which has no entry. `logOf` returns that of the current log. */
+/** The first offset of a shard's original log, which has no entry. `logStartOf` returns that of the current log. */
 const originalLog: Offset = 1
 
 /**
@@ -33,7 +33,7 @@ const originalLog: Offset = 1
  * @param lostLog the first offset of the lost log.
  */
 export function withNewLog(row: TableRow, node: NodeId, lostLog: Offset, next: LaterLog): TableRow | null {
-  if (logOf(row) !== lostLog) return null
+  if (logStartOf(row) !== lostLog) return null
   const others = [...row.ready, ...row.learning].filter((other) => other !== node)
   // A partial replica belongs to the lost log, so it is dropped. Its node writes its samples to the new log.
   return { ready: [node], learning: others, partial: undefined, logs: [...(row.logs ?? []), next] }
@@ -46,7 +46,7 @@ export function withNewLog(row: TableRow, node: NodeId, lostLog: Offset, next: L
  */
 export function withRebasedLog(row: TableRow, node: NodeId, rebased: LaterLog): TableRow | null {
   const { first, base } = rebased
-  if (logOf(row) !== first) return null
+  if (logStartOf(row) !== first) return null
 
   const previous = row.logs!.at(-1)!
   const gone = addLoss(previous.gone, rebased.gone)

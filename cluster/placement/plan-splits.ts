@@ -7,7 +7,7 @@
 import { firstShardsOf, type ClusterTable, type LaterLog, type TableRow } from '../../protocols/bus/cluster-table.ts'
 import { PromhiveError } from '../../src/core/base/errors.ts'
 import type { ShardId } from '../../src/core/model/ids.ts'
-import { hiveShardsMax, parentOf, powerOfTwoAbove } from '../../protocols/bus/shard-numbers.ts'
+import { hiveShardsMax, parentOf, powerOfTwoAtLeast } from '../../protocols/bus/shard-numbers.ts'
 import { upgradeForSplits } from '../../protocols/bus/older-members.ts'
 
 /** The number of shards that the hive will have when all splits are done. */
@@ -32,7 +32,7 @@ export function withWantedShards(table: ClusterTable, to: number): Partial<Clust
   }
   const { rows } = table
 
-  const isValidCount = to <= hiveShardsMax && to === powerOfTwoAbove(to)
+  const isValidCount = to <= hiveShardsMax && to === powerOfTwoAtLeast(to)
   if (!isValidCount) refuse(`the number of shards must be a power of two up to ${hiveShardsMax}`)
   if (to < rows.length) refuse(`the hive has ${rows.length} shards, and shards cannot be merged`)
   if (to === wantedShards(table)) return null
@@ -60,7 +60,7 @@ export function withChild(
   const childRow = { ready, learning: [], logs: [...inherited, log] }
 
   // Once a split has begun, the hive grows at least to the next power of two
-  const targetShards = Math.max(wantedShards(table), powerOfTwoAbove(rows.length + 1))
+  const targetShards = Math.max(wantedShards(table), powerOfTwoAtLeast(rows.length + 1))
   return { rows: [...rows, childRow], split: { from: firstShardsOf(table), to: targetShards } }
 }
 

@@ -121,7 +121,7 @@ export function simulatedSharedLog(
     end: (shard) => ends.end(shard),
     first: (shard) => ends.first(shard),
     refresh,
-    isThere: (shard) => request(shard, 'ask for the log', ({ isMissing }) => !isMissing),
+    exists: (shard) => request(shard, 'ask for the log', ({ isMissing }) => !isMissing),
     async leaderOf(shard, waitsForSync = false) {
       const syncMs = servers.syncMs[leaderIndex(shard)]!
       // Waiting outside of the request keeps a slow disk from causing a timeout

@@ -301,7 +301,7 @@ export function isLaterLog(offset: Offset, earlierOffset: Offset): boolean {
 }
 
 /** First offset of a shard's current log, which also identifies this log. */
-export function logOf({ logs }: TableRow): Offset {
+export function logStartOf({ logs }: TableRow): Offset {
   return logs?.at(-1)?.first ?? 1
 }
 

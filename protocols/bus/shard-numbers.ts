@@ -18,7 +18,7 @@ export function powerOfTwoBelow(n: number): number {
 }
 
 /** The smallest power of two that is not below `n`. */
-export function powerOfTwoAbove(n: number): number {
+export function powerOfTwoAtLeast(n: number): number {
   return n <= 1 ? 1 : 2 * powerOfTwoBelow(n - 1)
 }
 

@@ -1,7 +1,7 @@
 // Warns if a server in one of Promhive's images keeps its data where it would be lost with the container.
 import { existsSync, readFileSync, realpathSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
-import { ifUsable } from '../core/base/file-errors.ts'
+import { unlessUnusable } from '../core/base/file-errors.ts'
 import type { Logger } from '../core/base/logger.ts'
 
 /** @param path of the data, which need not exist yet. */
@@ -10,8 +10,10 @@ export function warnOfTemporaryStorage(path: string, logger: Logger): void {
   if (process.env['PROMHIVE_CONTAINER'] !== '1') return
   let existing = resolve(path)
   while (!existsSync(existing)) existing = dirname(existing)
-  // `ifUsable` gives null if a file cannot be read, so there is no warning then
-  const storage = ifUsable(() => temporaryStorage(realpathSync(existing), readFileSync('/proc/self/mountinfo', 'utf8')))
+  // `unlessUnusable` gives null if a file cannot be read, so there is no warning then
+  const storage = unlessUnusable(() =>
+    temporaryStorage(realpathSync(existing), readFileSync('/proc/self/mountinfo', 'utf8')),
+  )
   if (storage !== null)
     logger.warn(
       { path: resolve(path), storage },

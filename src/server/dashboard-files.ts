@@ -3,7 +3,7 @@
 import { isUtf8 } from 'node:buffer'
 import { accessSync, constants, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { ifUsable } from '../core/base/file-errors.ts'
+import { unlessUnusable } from '../core/base/file-errors.ts'
 import { pathExists } from '../core/ports/node/exists.ts'
 import type { DashboardFiles } from '../web/dashboards/library.ts'
 import { isForeignFile } from '../core/ports/foreign-files.ts'
@@ -52,8 +52,8 @@ export function savedFiles(directory: string): DashboardFiles {
 
 /** Why a dashboard cannot be saved to this file, or below `rootPath`; `writable` if it can. */
 function whyReadOnly(directory: string, path: string): string {
-  // `ifUsable` gives null if an access below is denied, or the file is missing
-  const why = ifUsable(() => {
+  // `unlessUnusable` gives null if an access below is denied, or the file is missing
+  const why = unlessUnusable(() => {
     const file = join(realpathSync(directory), path)
     if (realpathSync(file) !== file) return 'its file is a link, as in a mounted ConfigMap'
     accessSync(file, constants.W_OK)
@@ -75,7 +75,7 @@ function filesBelow(directory: string, folder: string, depth = 0): ReturnType<Da
     if (isForeignFile(name)) return []
 
     const path = folder === rootPath ? name : `${folder}/${name}`
-    const files = ifUsable(() => {
+    const files = unlessUnusable(() => {
       const stat = statSync(join(directory, path))
       if (stat.isDirectory()) return depth < depthMax ? filesBelow(directory, path, depth + 1) : []
       if (!/\.(json|ya?ml)$/i.test(name)) return []

@@ -38,7 +38,7 @@ const rejoinMs = 15_000
 
 export class BulkClient {
   /** The violations that were found. */
-  readonly broken: Violation[] = []
+  readonly violations: Violation[] = []
   /** Number of complete query results that were compared with the written samples. */
   checked = 0
   readonly #world: HiveWorld
@@ -107,7 +107,7 @@ export class BulkClient {
   }
 
   #report(description: string): void {
-    this.broken.push({ promise: description, atMs: this.#world.clock.monotonicMs() })
+    this.violations.push({ description, atMs: this.#world.clock.monotonicMs() })
   }
 
   #samplesOf({ number }: Round): Sample[] {

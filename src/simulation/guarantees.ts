@@ -103,7 +103,7 @@ export async function judge(
   bulk: BulkClient | null = null,
 ): Promise<Violation[]> {
   const violations: Violation[] = []
-  const report: Report = (description, atMs) => void violations.push({ promise: description, atMs: atMs ?? null })
+  const report: Report = (description, atMs) => void violations.push({ description, atMs: atMs ?? null })
 
   // Each line of the log begins with its time in seconds
   for (const line of world.log)

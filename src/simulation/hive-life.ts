@@ -24,7 +24,7 @@ import { clients, isAcked, moreClients, Workload, type Violation } from './workl
 
 export type HiveLife = Readonly<{
   /** The violations of guarantees. */
-  broken: readonly Violation[]
+  violations: readonly Violation[]
   /** Log of all events, one line each. */
   events: readonly string[]
   /** Number of samples that clients know to be acknowledged. */
@@ -47,8 +47,8 @@ export async function shrink(plan: HivePlan, mistake?: Mistake): Promise<HivePla
   let index = 0
   while (index < shrunk.faults.length) {
     const smaller = { ...shrunk, faults: shrunk.faults.toSpliced(index, 1) }
-    const { broken } = await liveHive(smaller, mistake)
-    if (broken.length > 0) shrunk = smaller
+    const { violations } = await liveHive(smaller, mistake)
+    if (violations.length > 0) shrunk = smaller
     else index++
   }
   return shrunk
@@ -115,22 +115,22 @@ export async function liveHive(originalPlan: HivePlan, mistake?: Mistake): Promi
     appendAll(violations, targetViolations)
     appendAll(violations, removalViolations)
     for (const [{ statement, atMs }, problem] of unmetExpectations)
-      violations.push({ promise: `${statement}, at ${atMs / 1000}: ${problem}`, atMs })
-    const seenByWorkload = workload.broken.filter((violation) => !isExcused(plan, violation))
+      violations.push({ description: `${statement}, at ${atMs / 1000}: ${problem}`, atMs })
+    const seenByWorkload = workload.violations.filter((violation) => !isExcused(plan, violation))
     const foundAtEnd = await judge(world, workload, plan, receiver, bulk)
     appendAll(violations, [...seenByWorkload, ...foundAtEnd])
     await bulk?.checkAfterRestarts()
   } catch (thrown) {
     violations.push({
-      promise: `the simulation cannot go on: ${thrown instanceof Error ? thrown.stack : messageOf(thrown)}`,
+      description: `the simulation cannot go on: ${thrown instanceof Error ? thrown.stack : messageOf(thrown)}`,
       atMs: world.clock.monotonicMs(),
     })
   }
 
-  appendAll(violations, bulk?.broken ?? [])
+  appendAll(violations, bulk?.violations ?? [])
   world.end()
   const written = [...workload.written.values()].flat().filter(isAcked).length
-  return { broken: violations, events: world.log, written, reads: workload.reads, bulkReads: bulk?.checked ?? 0 }
+  return { violations, events: world.log, written, reads: workload.reads, bulkReads: bulk?.checked ?? 0 }
 }
 
 /**

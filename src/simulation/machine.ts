@@ -175,7 +175,7 @@ export class Machine {
         first: (shard) => log.first(shard),
         trim: (shard, before) => this.exchange(() => log.trim(shard, before)),
         refresh: (shard) => this.exchange(() => log.refresh(shard)),
-        isThere: (shard) => this.exchange(() => log.isThere(shard)),
+        exists: (shard) => this.exchange(() => log.exists(shard)),
         leaderOf: (...lookup) => this.exchange(() => log.leaderOf(...lookup)),
         stepDown: (shard) => this.exchange(() => log.stepDown(shard)),
         expect: (shard, first) => log.expect(shard, first),

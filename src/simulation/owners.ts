@@ -50,7 +50,7 @@ export function watchOwners(world: HiveWorld, { faults, endMs }: HivePlan): read
     for (const [group, owners] of Map.groupBy(placements, (placement) => placement.group)) {
       if (owners.length === 1) continue
       const description = `group ${group} runs on ${owners.map(({ node }) => node).join(' and ')}`
-      violations.push({ promise: description, atMs })
+      violations.push({ description, atMs })
     }
   }
 

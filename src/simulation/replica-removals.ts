@@ -31,7 +31,7 @@ export function watchReplicaRemovals(world: HiveWorld): readonly Violation[] {
     if (isReplaced || isAbandonedDownload || otherReplicas >= requiredReplicas) return
 
     const description = `${name} deletes its replica of shard ${shard}, which only ${otherReplicas} other nodes have`
-    violations.push({ promise: description, atMs: world.clock.monotonicMs() })
+    violations.push({ description, atMs: world.clock.monotonicMs() })
   })
   return violations
 }

@@ -45,7 +45,7 @@ export function watchSurvivors(world: HiveWorld, workload: Workload, plan: HiveP
     if (violations.length > 0) return
     for (const problem of problems) {
       const description = `${context}, ${problem}`
-      violations.push({ promise: description, atMs })
+      violations.push({ description, atMs })
     }
   }
 

@@ -27,7 +27,7 @@ export function watchUnevenTargets(world: HiveWorld, { targetsSeed, faults, endM
   const violations: Violation[] = []
   if (targetsSeed === undefined) return violations
   const report = (description: string): void => {
-    violations.push({ promise: description, atMs: world.clock.monotonicMs() })
+    violations.push({ description, atMs: world.clock.monotonicMs() })
   }
 
   const rng = seededRng(targetsSeed)

@@ -11,8 +11,8 @@ import type { HiveNode, HiveWorld } from './hive-world.ts'
 
 /** A violation of a guarantee. */
 export type Violation = Readonly<{
-  /** Describes which promise to users was broken, and how. */
-  promise: string
+  /** Which guarantee was violated, and how. */
+  description: string
   /** The time to which it refers; null for the end of the simulation. */
   atMs: number | null
   /** Set for an alert that was resolved while its host was down. */
@@ -81,7 +81,7 @@ export class Workload {
   readonly calls: Call[] = []
   readonly written: ReadonlyMap<string, Written[]>
   /** The violations that were found. */
-  readonly broken: Violation[] = []
+  readonly violations: Violation[] = []
   /** The number of successful queries. `partialReads` counts those with a warning about missing samples. */
   reads = 0
   partialReads = 0
@@ -143,7 +143,7 @@ export class Workload {
   }
 
   #report(description: string): void {
-    this.broken.push({ promise: description, atMs: this.#world.clock.monotonicMs() })
+    this.violations.push({ description, atMs: this.#world.clock.monotonicMs() })
   }
 
   #serveScrape(
@@ -181,8 +181,8 @@ export class Workload {
       this.calls.push({ atMs, instance, status, from, isConfirmed: !isRefused })
 
       if (status === 'resolved' && this.#isFalseResolution(instance, endsAt, atMs))
-        this.broken.push({
-          promise: `${from} tells the pager that ${instance} is back, and it is down`,
+        this.violations.push({
+          description: `${from} tells the pager that ${instance} is back, and it is down`,
           atMs,
           isFalseResolution: true,
         })

@@ -20,7 +20,7 @@ import { stableFeatures as features } from '../../src/promql/parse/parse.ts'
 import { compileRelabel } from '../../src/ingest/relabel/relabel.ts'
 import { defaultRuleFlags } from '../../src/alerting/rules/options.ts'
 import { Alertmanager } from '../../actors/alertmanager/alertmanager.ts'
-import { Allowance } from '../../src/analysis/backtest/allowance.ts'
+import { BacktestBudget } from '../../src/analysis/backtest/allowance.ts'
 import { backtest } from '../../src/analysis/backtest/backtest.ts'
 import { vectorsByStep } from '../../src/analysis/backtest/slot-results.ts'
 import { instantAt } from '../../src/analysis/backtest/source.ts'
@@ -204,7 +204,7 @@ it.each(seeds)('a backtest equals the live alerts and notifications, seed %i', a
     routing: success({ config: routesOf(routes), origin: '' }),
     evaluationsMax: 10_000,
   }
-  const result = await backtest(options, server, new Allowance(60_000, () => performance.now(), new Cancel()))
+  const result = await backtest(options, server, new BacktestBudget(60_000, () => performance.now(), new Cancel()))
   expect(result.warnings).toEqual([])
   expect(real.failures).toBeGreaterThan(3)
   expect(result.rules.map(({ failures }) => failures?.count)).toEqual([undefined, undefined, real.failures])

@@ -336,7 +336,7 @@ it('a change of labels in a hive becomes final although a node stops instead of 
   await hive.scrape(1)
   world.crash('c')
   await hive.scrape(4)
-  expect(lineageOf(await hive.catalog(), Infinity).presentOf(['cluster', 'eu'])).toEqual(['cluster', 'us'])
+  expect(lineageOf(await hive.catalog(), Infinity).currentLabelsOf(['cluster', 'eu'])).toEqual(['cluster', 'us'])
   expect([await hive.count('a{cluster=""}'), await hive.problems()]).toEqual([[hive.written], []])
 })
 

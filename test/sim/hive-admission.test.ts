@@ -42,7 +42,7 @@ it.each(variants([[['a']], [['a', 'b']]]))(
     split(false)
     await world.clock.advance(20_000)
     expect(await write('c')).toMatchObject({ appended: 1, pending: false })
-    expect(workload.broken).toEqual([])
+    expect(workload.violations).toEqual([])
     world.end()
   },
 )

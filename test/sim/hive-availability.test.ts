@@ -81,7 +81,7 @@ it.each([
     await world.run(Promise.resolve(happened))
     expect(outcomes).toHaveLength(rounds * names.replace('b', '').length)
     expect((await world.run(Promise.all(outcomes))).flat(), `seed ${seed}`).toEqual([])
-    expect(workload.broken, `seed ${seed}`).toEqual([])
+    expect(workload.violations, `seed ${seed}`).toEqual([])
     world.end()
   }
 })

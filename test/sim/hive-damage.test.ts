@@ -45,6 +45,6 @@ it.each(['meta.json', 'index'])('a replica that is copied again replaces a block
   await world.clock.advance(20_000)
   expect(world.node('a').membership.table.rows[0].ready).toHaveLength(2)
   expect(await timesOn('b')).toEqual(before)
-  expect(workload.broken).toEqual([])
+  expect(workload.violations).toEqual([])
   world.end()
 })

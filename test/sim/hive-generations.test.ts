@@ -18,8 +18,8 @@ const seeds = Array.from({ length: runs }, (_, i) => Number(process.env['SEED'] 
 const options = { timeout: 600_000 }
 
 async function live(plan) {
-  const { broken, events, written } = await liveManagedHive({ seed: 1, ...plan })
-  return { problems: broken.map(({ promise }) => promise).join('\n'), log: events.join('\n'), written }
+  const { violations, events, written } = await liveManagedHive({ seed: 1, ...plan })
+  return { problems: violations.map(({ description }) => description).join('\n'), log: events.join('\n'), written }
 }
 
 it.each(seeds)('drawn events, seed %i', options, async (seed) => {
@@ -60,7 +60,7 @@ it('NATS does not move to a machine that has died since the move was announced',
   world.crash('d')
   await world.clock.advance(50_000)
   expect(hive.servers.hosts).toEqual(['a'])
-  expect(a.membership.isApart).toBe(false)
+  expect(a.membership.isCutOff).toBe(false)
 
   world.startNode('d')
   await world.clock.advance(30_000)
@@ -123,13 +123,13 @@ it('a node that is already draining can be given up while new servers wait for i
   world.destroy('a')
   await world.run(membership.drain(1))
   await world.clock.advance(30_000)
-  expect(membership.isApart).toBe(true)
+  expect(membership.isCutOff).toBe(true)
   expect(JSON.stringify(generations.extendStatus(clusterStatus('h', membership, member)))).toContain('drain --dead a')
 
   await world.run(generations.drainDead([1]))
   await world.clock.advance(60_000)
   expect(hive.servers.hosts).toEqual(['b'])
-  expect(membership.isApart).toBe(false)
+  expect(membership.isCutOff).toBe(false)
 })
 
 it('does the same for the same seed', options, async () => {

@@ -227,5 +227,5 @@ it.each([
 })
 
 function isOfFirstShard(id: string) {
-  return passes({ total: 4, isMeant: (remainder) => remainder === 0 }, ['__name__', 'old', 'id', id])
+  return passes({ total: 4, includesRemainder: (remainder) => remainder === 0 }, ['__name__', 'old', 'id', id])
 }

@@ -82,7 +82,7 @@ it.each(variants(names))(
     const lateMs = world.clock.monotonicMs() - 10_000
     expect(hosts.filter((host) => workload.scrapes.get(host).at(-1).atMs < lateMs)).toEqual([])
     expect(workload.calls.map(({ status }) => status)).toEqual(['firing'])
-    expect(workload.broken).toEqual([])
+    expect(workload.violations).toEqual([])
     world.end()
   },
 )

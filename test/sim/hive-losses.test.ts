@@ -74,7 +74,7 @@ it.each(variants([40_000, 900_000]))(
     }
     const told = (host) => workload.calls.filter(({ instance }) => instance === host).map(({ status }) => status)
     expect([told('h0'), told('h1')]).toEqual([['firing', 'resolved'], ['firing']])
-    expect(workload.broken).toEqual([])
+    expect(workload.violations).toEqual([])
     expect(world.log.filter((line) => line.includes('BUG'))).toEqual([])
     world.end()
   },

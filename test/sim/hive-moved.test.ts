@@ -69,6 +69,6 @@ it('moves back to the old servers, which still have a table of the hive', { time
         .filter((one) => one.ackedMs < clock.monotonicMs() - 2_000 && !times.has(one.timeMs)),
     ]).toEqual([[], []])
   }
-  expect(workload.broken).toEqual([])
+  expect(workload.violations).toEqual([])
   world.end()
 })

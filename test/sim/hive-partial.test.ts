@@ -85,7 +85,7 @@ it.each(
     world.crash('c')
     await world.clock.advance(10_000)
     expect(await readOld()).toEqual(whole)
-    expect(workload.broken).toEqual([])
+    expect(workload.violations).toEqual([])
     world.end()
   },
 )
@@ -103,7 +103,7 @@ it(
     const logged = (text) => world.log.filter((line) => line.includes(text))
     expect(logged('has created a partial replica')).not.toEqual([])
     expect(logged('samples are dropped')).toEqual([])
-    expect([await readOld(), workload.broken]).toEqual([whole, []])
+    expect([await readOld(), workload.violations]).toEqual([whole, []])
     world.end()
   },
 )

@@ -41,7 +41,7 @@ async function start(names, options = {}) {
 
 afterEach(() => {
   if (world === undefined) return
-  const problems = [...workload.broken, ...removals, ...logged('BUG')]
+  const problems = [...workload.violations, ...removals, ...logged('BUG')]
   world.end()
   world = undefined
   expect(problems).toEqual([])
@@ -348,5 +348,5 @@ it('queries warn of the spool of a node that has stopped before it could send it
 })
 
 it.each(Array.from({ length: isLong ? 20 : 1 }, (_, i) => i + 1))('machines reboot in turn, seed %i', async (seed) => {
-  expect((await liveHive(rebootsPlan(seed))).broken).toEqual([])
+  expect((await liveHive(rebootsPlan(seed))).violations).toEqual([])
 })

@@ -11,7 +11,8 @@ import { isLong } from '../support/long-tests.ts'
 const runs = Number(process.env['RUNS'] ?? (isLong ? 10 : 1))
 const runsAll = isLong || process.env['RUNS'] !== undefined
 const folder = new URL('scripts/', import.meta.url)
-const brokenBy = async (plan, mistake?) => (await liveHive(plan, mistake)).broken.map(({ promise }) => promise)
+const brokenBy = async (plan, mistake?) =>
+  (await liveHive(plan, mistake)).violations.map(({ description }) => description)
 
 describe.each(readdirSync(folder))('%s', (file) => {
   for (const [i, { title, plan }] of parseScripts(readFileSync(new URL(file, folder), 'utf8')).entries())

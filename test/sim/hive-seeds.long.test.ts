@@ -7,8 +7,8 @@ const first = Number(process.env['SEED'] ?? Math.floor(Date.now() / 1000) % 2 **
 const seeds = Array.from({ length: Number(process.env['RUNS'] ?? 20) }, (_, i) => first + i)
 
 it.each(seeds)('promhive sim --seed %d', { timeout: 600_000 }, async (seed) => {
-  const { broken, written } = await liveHive(planOf(seed))
+  const { violations, written } = await liveHive(planOf(seed))
 
-  expect(broken.map(({ promise }) => promise)).toEqual([])
+  expect(violations.map(({ description }) => description)).toEqual([])
   expect(written).toBeGreaterThan(0)
 })

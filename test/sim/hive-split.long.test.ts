@@ -239,6 +239,6 @@ it('50 nodes settle with 256 shards', { timeout: 3_600_000 }, async () => {
   const held = nodes.map(({ number }) => rows.filter(({ ready }) => ready.includes(number)).length)
   expect(new Set(held)).toEqual(new Set([10, 11]))
   expect(await stored(world, first())).toEqual(ids.map((id) => [id, '1']))
-  expect([workload.broken, workload.partialReads]).toEqual([[], 0])
+  expect([workload.violations, workload.partialReads]).toEqual([[], 0])
   world.end()
 })

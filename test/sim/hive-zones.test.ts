@@ -52,7 +52,7 @@ it(
     await world.clock.advance(15_000)
     world.crash('c')
     await world.clock.advance(15_000)
-    expect(workload.broken).toEqual([])
+    expect(workload.violations).toEqual([])
     world.end()
   },
 )

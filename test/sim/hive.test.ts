@@ -17,8 +17,10 @@ it('keeps its promises whatever goes wrong', { timeout }, async () => {
   for (let seed = first; seed < first + seeds; seed++) {
     const life = await liveHive(planOf(seed))
     written += life.written
-    if (life.broken.length > 0)
-      failed.push(`promhive sim --seed ${seed}\n  ${life.broken.map(({ promise }) => promise).join('\n  ')}`)
+    if (life.violations.length > 0)
+      failed.push(
+        `promhive sim --seed ${seed}\n  ${life.violations.map(({ description }) => description).join('\n  ')}`,
+      )
   }
   expect(failed.join('\n')).toBe('')
   expect(written).toBeGreaterThan(seeds * 60)
@@ -26,27 +28,27 @@ it('keeps its promises whatever goes wrong', { timeout }, async () => {
 
 it('keeps them while each node has all shards', { timeout }, async () => {
   for (let seed = first; seed < first + seeds; seed++) {
-    const { broken } = await liveHive({ ...planOf(seed), replicas: 3 })
-    expect(broken.map(({ promise }) => `${seed}: ${promise}`)).toEqual([])
+    const { violations } = await liveHive({ ...planOf(seed), replicas: 3 })
+    expect(violations.map(({ description }) => `${seed}: ${description}`)).toEqual([])
   }
 })
 
 it('keeps them while the nodes know different targets', { timeout }, async () => {
-  expect((await liveHive({ ...planOfLength(2), targetsSeed: 1, endMs: 140_000 })).broken).toEqual([])
+  expect((await liveHive({ ...planOfLength(2), targetsSeed: 1, endMs: 140_000 })).violations).toEqual([])
 })
 
 it.each([
   ['replicas import the blocks of a second hive', 157_234_215],
   ['a machine dies just after the other has returned', 12_970_335],
 ])('keeps them while %s', { timeout }, async (_, seed) => {
-  expect((await liveHive(planOf(seed))).broken).toEqual([])
+  expect((await liveHive(planOf(seed))).violations).toEqual([])
 })
 
 it('keeps them while blocks become dense', { timeout }, async () => {
   let conversions = 0
   for (let seed = first; seed < first + seeds; seed++) {
-    const { broken, events } = await liveHive(withDenseBlocks(planOf(seed)))
-    expect(broken.map(({ promise }) => `${seed}: ${promise}`)).toEqual([])
+    const { violations, events } = await liveHive(withDenseBlocks(planOf(seed)))
+    expect(violations.map(({ description }) => `${seed}: ${description}`)).toEqual([])
     conversions += events.filter((line) => line.includes('converted to a dense one')).length
   }
   expect(conversions).toBeGreaterThan(seeds)
@@ -55,25 +57,25 @@ it('keeps them while blocks become dense', { timeout }, async () => {
 it('sends all that it stores', { timeout }, async () => {
   const count = isLong || process.env['RUNS'] !== undefined ? seeds : 1
   for (let seed = first; seed < first + count; seed++) {
-    const { broken } = await liveHive({ ...planOf(seed), isSending: true })
-    expect(broken.map(({ promise }) => `${seed}: ${promise}`)).toEqual([])
+    const { violations } = await liveHive({ ...planOf(seed), isSending: true })
+    expect(violations.map(({ description }) => `${seed}: ${description}`)).toEqual([])
   }
 })
 
 it('keeps them while the number of storage workers changes', { timeout }, async () => {
   for (let seed = first; seed < first + seeds; seed++) {
     const storage = { workers: 4, scaling: { cycleMs: 3_100 } }
-    const { broken } = await liveHive({ ...planOf(seed), storage, isSending: seed % 2 === 1 })
-    expect(broken.map(({ promise }) => `${seed}: ${promise}`)).toEqual([])
+    const { violations } = await liveHive({ ...planOf(seed), storage, isSending: seed % 2 === 1 })
+    expect(violations.map(({ description }) => `${seed}: ${description}`)).toEqual([])
   }
 })
 
 it('selects and sums thousands of series and native histograms, also after restarts', { timeout }, async () => {
-  const { broken, bulkReads } = await liveHive({
+  const { violations, bulkReads } = await liveHive({
     ...planOfLength(2),
     sizes: { series: 1_200, histograms: 20, buckets: 5 },
   })
-  expect(broken).toEqual([])
+  expect(violations).toEqual([])
   expect(bulkReads).toBeGreaterThan(50)
 })
 
@@ -92,7 +94,8 @@ it.each(isLong ? (Object.keys(mistakes) as MistakeName[]) : quick)(
   'finds the mistake that %s',
   { timeout: 3_600_000 },
   async (name) => {
-    for (let seed = 1; seed <= 200; seed++) if ((await liveHive(planOf(seed), mistakes[name])).broken.length > 0) return
+    for (let seed = 1; seed <= 200; seed++)
+      if ((await liveHive(planOf(seed), mistakes[name])).violations.length > 0) return
     throw new Error('no seed finds it')
   },
 )

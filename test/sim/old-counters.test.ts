@@ -8,7 +8,7 @@ import { calm } from '../../src/simulation/faults.ts'
 import { HiveWorld } from '../../src/simulation/hive-world.ts'
 import { isLogLost } from '../../src/storage/shards/main/other-replicas.ts'
 import { decodeRecordHead, encodeRecordHead } from '../../cluster/embedded/log-format.ts'
-import { isLaterLog, logOf, nextLog, offsetsPerLog } from '../../protocols/bus/cluster-table.ts'
+import { isLaterLog, logStartOf, nextLog, offsetsPerLog } from '../../protocols/bus/cluster-table.ts'
 import { SeriesCache } from '../../protocols/remote/series-cache.ts'
 import { openSeries, readAll, StorageModel } from '../support/storage/model.ts'
 import { smallWorld, StorageWorld } from '../support/storage/world.ts'
@@ -63,14 +63,14 @@ it.each(boundaries)(
     await write(1)
     world.nats.loseAll()
     await world.clock.advance(30_000)
-    const log = logOf(membership.table.rows[0])
+    const log = logStartOf(membership.table.rows[0])
     expect(log % offsetsPerLog).toBe(countersNear - 10)
     world.crash('b')
     await write(30)
     world.nats.stream(0).dropBefore(log + 20)
     world.startNode('b')
     await world.clock.advance(120_000)
-    expect(logOf(membership.table.rows[0])).toBe(log)
+    expect(logStartOf(membership.table.rows[0])).toBe(log)
     expect(model.acknowledged).toBeGreaterThan(20)
     for (const node of world.nodes) expect(model.differences(await world.run(readAll(node.storage)))).toEqual([])
     world.end()

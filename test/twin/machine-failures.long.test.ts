@@ -7,7 +7,9 @@ import { withSeparateNats } from '../support/machines/deployment.ts'
 import * as events from '../support/machines/events.ts'
 import { selected, sitesMissing, Table, type Shape } from '../support/machines/table.ts'
 
-const missing = isLong ? sitesMissing() || whyNoSlowDisk() : 'skipped unless LONG=1: eight hives beside real pairs'
+const missing = isLong
+  ? sitesMissing() || (whyNoSlowDisk() ?? '')
+  : 'skipped unless LONG=1: eight hives beside real pairs'
 
 // One shard has the replicas that the manual recommends, and 16 shards have the default
 const hives = [

@@ -18,7 +18,7 @@ export class BacktestRefusal extends PromhiveError {
   }
 }
 
-export class Allowance {
+export class BacktestBudget {
   readonly monotonicMs: () => number
   readonly #timeoutMs: number
   readonly #signal: Cancellation

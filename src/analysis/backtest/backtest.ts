@@ -3,8 +3,8 @@
 //   range queries ─▶ alerting rules (rule-replay.ts) ─▶ alerts as sent ─┬▶ Alertmanager in virtual time (notification-replay.ts)
 //   stored ALERTS of other rules (other-alerts.ts) ─────────────────────┘
 //
-// A posting is an alert as a rule would have sent it to the Alertmanager at one time. The `Allowance` limits the time
-// and memory of a backtest, and its `pace` lets other work run.
+// A posting is an alert as a rule would have sent it to the Alertmanager at one time. The `BacktestBudget` limits the
+// time and memory of a backtest, and its `pace` lets other work run.
 import type { Backtest, NotificationBacktest, RuleBacktest } from '../../../protocols/http/backtest.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { failure, success, type Result } from '../../core/base/result.ts'
@@ -21,7 +21,7 @@ import { writtenMatchers } from '../../alerting/rules/left-series.ts'
 import { areSelectorsChecked } from '../../alerting/rules/selectors/needs.ts'
 import { groupPhaseMs, sharedFile, slotBefore } from '../../alerting/rules/slots.ts'
 import type { PrometheusConfig } from '../../config/prometheus-config.ts'
-import { BacktestRefusal, type Allowance } from './allowance.ts'
+import { BacktestRefusal, type BacktestBudget } from './allowance.ts'
 import { Coverage } from './coverage.ts'
 import { replayNotifications, type Routing } from './notification-replay.ts'
 import { otherAlerts } from './other-alerts.ts'
@@ -62,7 +62,7 @@ export type BacktestOptions = Readonly<{
 export async function backtest(
   options: BacktestOptions,
   server: BacktestedServer,
-  allowance: Allowance,
+  allowance: BacktestBudget,
 ): Promise<Backtest> {
   const { startMs, endMs } = options
   const scheduled = options.groups.flatMap((group) => schedule(group, options, server))
@@ -156,7 +156,7 @@ async function routeAlerts(
   routing: Routing,
   { startMs, endMs, scope }: BacktestOptions,
   server: BacktestedServer,
-  allowance: Allowance,
+  allowance: BacktestBudget,
   warnings: string[],
 ): Promise<NotificationBacktest> {
   const isInScope = (labels: Labels): boolean => scope?.includes(labels) ?? true

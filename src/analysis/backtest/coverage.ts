@@ -10,7 +10,7 @@ import { printExpr } from '../../promql/print.ts'
 import { readExpression, selectorsOf } from '../../alerting/rules/expression.ts'
 import type { RuleGroup } from '../../alerting/rules/options.ts'
 import { usuallyEmpty } from '../../alerting/rules/selectors/needs.ts'
-import type { Allowance } from './allowance.ts'
+import type { BacktestBudget } from './allowance.ts'
 import { instantAt, type Diagnose, type Grid, type Source } from './source.ts'
 
 /** The backtested rules and time range. */
@@ -31,7 +31,7 @@ export class Coverage {
   readonly unrecorded = new Set<string>()
   readonly #subject: Subject
   readonly #server: Server
-  readonly #allowance: Allowance
+  readonly #allowance: BacktestBudget
   /** The times (steps) at which selectors are checked for samples. */
   readonly #grid: Grid
   /** The cache of `#firstResultMs`, by query. */
@@ -40,7 +40,7 @@ export class Coverage {
   /** Failed queries that `check` has yet to report. */
   readonly #failures: string[] = []
 
-  constructor(subject: Subject, server: Server, allowance: Allowance) {
+  constructor(subject: Subject, server: Server, allowance: BacktestBudget) {
     this.#subject = subject
     this.#server = server
     this.#allowance = allowance

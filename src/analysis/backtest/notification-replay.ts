@@ -25,7 +25,7 @@ import { afterPromises } from '../../core/ports/node/turn.ts'
 import { simulatedClock } from '../../core/ports/simulated/clock.ts'
 import { simulatedRandom } from '../../core/ports/simulated/random.ts'
 import { Alertmanager } from '../../../actors/alertmanager/alertmanager.ts'
-import type { Allowance } from './allowance.ts'
+import type { BacktestBudget } from './allowance.ts'
 import type { Posting } from './rule-replay.ts'
 
 /** How alerts get from rules to receivers. */
@@ -78,7 +78,7 @@ export function configsFor(
 
 export async function replayNotifications(
   replay: NotificationReplay,
-  allowance: Allowance,
+  allowance: BacktestBudget,
 ): Promise<NotificationBacktest> {
   const { startMs, endMs, routing, backtestedAlerts } = replay
   // As the clock advances, it lets pending promises settle, and `pace` lets the server's other work run

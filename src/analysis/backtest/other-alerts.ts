@@ -5,7 +5,7 @@ import { matchesAll } from '../../alerting/alertmanager/matching/matchers.ts'
 import { backtestLimits } from '../../core/base/limits.ts'
 import { labelsKey, labelValue, printLabels, withLabel, withoutLabels, type Labels } from '../../core/model/labels.ts'
 import { resolvedRetentionMs } from '../../alerting/rules/alerting-rule.ts'
-import type { Allowance } from './allowance.ts'
+import type { BacktestBudget } from './allowance.ts'
 import { configsFor, type Routing } from './notification-replay.ts'
 import type { Posting } from './rule-replay.ts'
 import { instantAt, type Source } from './source.ts'
@@ -37,7 +37,7 @@ const seriesLabels: ReadonlySet<string> = new Set(['__name__', 'alertstate'])
 export async function otherAlerts(
   query: OtherAlertsQuery,
   source: Source,
-  allowance: Allowance,
+  allowance: BacktestBudget,
 ): Promise<Posting[] | null> {
   const { startMs, endMs, isReplaced, routing } = query
   const counts = await source(
@@ -70,7 +70,7 @@ export async function otherAlerts(
 async function relevantAmong(
   stored: readonly StoredAlert[],
   { backtestedAlerts, routing }: OtherAlertsQuery,
-  allowance: Allowance,
+  allowance: BacktestBudget,
 ): Promise<StoredAlert[]> {
   const configs = configsFor(backtestedAlerts, routing)
   const inhibitRules = configs.flatMap((config) => config.inhibitRules)
@@ -118,7 +118,7 @@ async function sampleTimes(
   alert: StoredAlert,
   { startMs, endMs }: OtherAlertsQuery,
   source: Source,
-  allowance: Allowance,
+  allowance: BacktestBudget,
 ): Promise<number[]> {
   const key = labelsKey(alert.series)
   // Read in ranges that have about `samplesPerQuery` samples each

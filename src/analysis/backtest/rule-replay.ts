@@ -12,7 +12,7 @@ import type { AlertingRuleOptions, RuleGroup } from '../../alerting/rules/option
 import type { QueryVector } from '../../alerting/rules/querying.ts'
 import { labelsMap } from '../../alerting/template/alert-template.ts'
 import { defaultExpandLimits, type ExpandLimits } from '../../alerting/template/expand.ts'
-import { BacktestRefusal, type Allowance } from './allowance.ts'
+import { BacktestRefusal, type BacktestBudget } from './allowance.ts'
 import { slotResults, vectorsByStep, type SlotResult } from './slot-results.ts'
 import { evaluationFailure, instantAt, type Grid, type Source } from './source.ts'
 
@@ -68,7 +68,7 @@ export class RuleReplay {
   readonly #settings: ReplaySettings
   readonly #source: Source
   /** Limits time and memory. `pace` lets other work run, and `endWait` notes that a query has returned. */
-  readonly #allowance: Allowance
+  readonly #allowance: BacktestBudget
   readonly #evaluation: Omit<AlertEvaluation, 'timeMs'>
   /** All alerts so far, by the key of their labels. */
   readonly #alerts = new Map<string, Readonly<{ labels: Labels; periods: Period[] }>>()
@@ -81,7 +81,7 @@ export class RuleReplay {
   #annotatedCount = 0
   #failures: RuleBacktest['failures'] = null
 
-  constructor(rule: ScheduledRule, settings: ReplaySettings, source: Source, allowance: Allowance) {
+  constructor(rule: ScheduledRule, settings: ReplaySettings, source: Source, allowance: BacktestBudget) {
     this.#rule = rule
     this.#settings = settings
     this.#source = source

@@ -16,7 +16,7 @@ import { printMatcher } from '../../promql/print.ts'
 import { MemoryStorage } from '../../promql/promqltest/storage.ts'
 import { nodesOf } from '../../promql/walk.ts'
 import { readExpression } from '../../alerting/rules/expression.ts'
-import type { Allowance } from './allowance.ts'
+import type { BacktestBudget } from './allowance.ts'
 import type { BacktestedServer } from './backtest.ts'
 import { RuleReplay, type ScheduledRule } from './rule-replay.ts'
 import type { Grid, Series, Source } from './source.ts'
@@ -48,7 +48,7 @@ export async function unitTest(
   rule: ScheduledRule,
   firing: Firing,
   server: BacktestedServer,
-  allowance: Allowance,
+  allowance: BacktestBudget,
 ): Promise<string> {
   const { stepMs } = rule.slots
   const endMs = firing.atMs - rule.queryOffsetMs
@@ -121,7 +121,7 @@ async function writeTest(
   grid: Grid,
   planning: Planning,
   server: BacktestedServer,
-  allowance: Allowance,
+  allowance: BacktestBudget,
 ): Promise<string | null> {
   const { name: alertname, labels, annotations } = rule.options
   const { stepMs } = grid
@@ -226,7 +226,7 @@ function memorySource(
   inputs: readonly InputSeries[],
   { startMs, stepMs }: Grid,
   planning: Planning,
-  allowance: Allowance,
+  allowance: BacktestBudget,
 ): Source {
   const storage = new MemoryStorage()
   for (const { labels, values } of inputs) {

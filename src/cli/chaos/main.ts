@@ -105,7 +105,7 @@ export async function chaos(argv: readonly string[]): Promise<number> {
   if (options.list === true) {
     const width = largest(scenarios.map(({ name }) => name.length))
     for (const { name, about, missing } of scenarios)
-      console.log(`${name.padEnd(width)}  ${about}${withReason(missing?.() ?? '')}`)
+      console.log(`${name.padEnd(width)}  ${about}${withReason(missing?.() ?? null)}`)
     return 0
   }
 
@@ -122,8 +122,8 @@ export async function chaos(argv: readonly string[]): Promise<number> {
   const results: Result[] = []
   for (const scenario of scenarios) {
     if (names.length > 0 && !names.includes(scenario.name)) continue
-    const missing = scenario.missing?.() ?? ''
-    if (missing !== '') console.log(`${scenario.name}${withReason(missing)}\n`)
+    const missing = scenario.missing?.() ?? null
+    if (missing !== null) console.log(`${scenario.name}${withReason(missing)}\n`)
     else results.push(await run(scenario, options))
   }
   return report(results, options)
@@ -147,5 +147,5 @@ async function run(scenario: Scenario, options: Options): Promise<Result> {
   return result
 }
 
-/** `missing` says what this machine lacks to run a scenario; '' if it lacks nothing. */
-const withReason = (missing: string): string => (missing === '' ? '' : ` (cannot run here: ${missing})`)
+/** `missing` says what this machine lacks to run a scenario; null if it lacks nothing. */
+const withReason = (missing: string | null): string => (missing === null ? '' : ` (cannot run here: ${missing})`)

@@ -2,7 +2,7 @@
 // They differ after an edit, because systemd reads the variables only when it starts a process.
 import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
-import { ifUsable } from '../../core/base/file-errors.ts'
+import { unlessUnusable } from '../../core/base/file-errors.ts'
 import type { ConfigFiles } from '../../config/config-files.ts'
 import { processEnvironment } from '../../config/node/environment.ts'
 import type { Environment } from '../../core/yaml/environment.ts'
@@ -60,7 +60,7 @@ export function serviceEnvironment(disk: ConfigFiles): ServiceEnvironment {
 
 /** The variables with which the service's process was started; null if they cannot be read. */
 export function runningVariables(pid: string): Variables | null {
-  const text = ifUsable(() => readFileSync(`/proc/${pid}/environ`, 'utf8')) ?? ''
+  const text = unlessUnusable(() => readFileSync(`/proc/${pid}/environ`, 'utf8')) ?? ''
   const variables = parseAssignments(text.split('\0').filter(Boolean))
   // A process without ARGS is not the service, or has yet to execute its program
   return variables.has('ARGS') ? variables : null

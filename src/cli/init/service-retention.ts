@@ -1,7 +1,7 @@
 // Works out a server's retention from its flags and files, without running it. Commands that hand samples to a server,
 // such as `join` and `migrate`, use this to warn of what that server would remove.
 import { noRetentionRules } from '../../core/model/retention-rules.ts'
-import { ifUsable } from '../../core/base/file-errors.ts'
+import { unlessUnusable } from '../../core/base/file-errors.ts'
 import { decodeText } from '../../core/base/text-file.ts'
 import { Reader } from '../../core/schema/schema.ts'
 import { parseYaml } from '../../core/yaml/tree.ts'
@@ -33,5 +33,5 @@ export function serviceRetention(flags: ServeFlags, readFile: ReadFile): StatedR
 
 /** '' if the file is missing or cannot be read. */
 function readTextOrEmpty(path: string, readFile: ReadFile): string {
-  return ifUsable(() => decodeText(readFile(path))) ?? ''
+  return unlessUnusable(() => decodeText(readFile(path))) ?? ''
 }

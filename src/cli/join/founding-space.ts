@@ -1,6 +1,6 @@
 // Estimates the disk space that a single server needs to become the first node of a hive.
 import { largest } from '../../core/base/extremes.ts'
-import { ifUsable } from '../../core/base/file-errors.ts'
+import { unlessUnusable } from '../../core/base/file-errors.ts'
 import { lackingBytes } from '../../core/ports/disk-reserve.ts'
 import type { Disk } from '../../core/ports/disk.ts'
 import { isForeign } from '../../storage/shards/worker/block-owners.ts'
@@ -18,7 +18,7 @@ export function spaceProblem(disk: Disk, directory: string, getsOneShard: boolea
 
   // A hive with several shards rewrites the blocks that a Prometheus has written ("foreign" blocks)
   const isRewritten = (name: string): boolean =>
-    !getsOneShard && ifUsable(() => isForeign(readMeta(disk, `${directory}/${name}`))) === true
+    !getsOneShard && unlessUnusable(() => isForeign(readMeta(disk, `${directory}/${name}`))) === true
   const blocks = blockNames(disk, directory).filter(isRewritten)
 
   // Blocks are rewritten one at a time, so there must be room for the largest. But files that have a second hard link,

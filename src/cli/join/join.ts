@@ -10,7 +10,7 @@ import { parseSecret, readSecret } from '../../../cluster/nats/managed/secret.ts
 import type { ServiceFile } from '../../../protocols/bus/member-messages.ts'
 import { findNode, hasLeft } from '../../../protocols/http/node-states.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
-import { ifUsable } from '../../core/base/file-errors.ts'
+import { unlessUnusable } from '../../core/base/file-errors.ts'
 import { serviceDirectory, serviceSecretFile } from '../../config/init-layout.ts'
 import { pathsToRead } from '../../config/node/named-paths.ts'
 import type { ServeFlags } from '../../config/serve-flags.ts'
@@ -230,7 +230,7 @@ async function checkMachine(
 function checkServiceCanRead(paths: readonly string[], account: Account, { host, files }: NodeService): void {
   const open = (path: string): void =>
     closeSync(openSync(files.locate(path), constants.O_RDONLY | constants.O_NONBLOCK))
-  const canRead = (path: string): boolean => host.asUser(account, () => ifUsable(() => open(path)) !== null)
+  const canRead = (path: string): boolean => host.asUser(account, () => unlessUnusable(() => open(path)) !== null)
   const unreadable = paths.filter((path) => !canRead(path))
   if (unreadable.length > 0)
     throw refusal(`the user promhive cannot read ${unreadable.join(', ')}, so let its group read that, or give --force`)

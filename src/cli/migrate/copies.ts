@@ -1,7 +1,7 @@
 // Decides whether `promhive migrate --finish` may remove a block of Prometheus. Looking for the same name in Promhive's
 // directory is not enough: the copy gets a new name when it is merged, or converted to Promhive's denser block format.
 import { smallest } from '../../core/base/extremes.ts'
-import { ifUsable } from '../../core/base/file-errors.ts'
+import { unlessUnusable } from '../../core/base/file-errors.ts'
 import { expiredUntilMs, wasEmptied } from '../../storage/retention/expiry-record.ts'
 import type { Disk } from '../../core/ports/disk.ts'
 import { readMeta, type BlockMeta } from '../../storage/tsdb/block/meta.ts'
@@ -22,7 +22,7 @@ export function dispensableTest(disk: Disk, oldDirectory: string, newDirectory: 
   }
 
   return function isDispensable(ulid): boolean {
-    const original = ifUsable(() => readMeta(disk, `${oldDirectory}/${ulid}`))
+    const original = unlessUnusable(() => readMeta(disk, `${oldDirectory}/${ulid}`))
     // Promhive renames a block that it has found damaged to `damaged-‹ULID›`. The original is then still needed
     if (original === null || disk.exists(`${newDirectory}/damaged-${ulid}`)) return false
 

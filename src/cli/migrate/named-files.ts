@@ -2,7 +2,7 @@
 // when a notification is sent, so neither a start nor the comparison after the move would notice an unreadable one.
 import { closeSync, constants, existsSync, openSync, readFileSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
-import { ifUsable } from '../../core/base/file-errors.ts'
+import { unlessUnusable } from '../../core/base/file-errors.ts'
 import { decodeText } from '../../core/base/text-file.ts'
 import type { Host } from '../../core/ports/host.ts'
 import type { Account } from '../../core/ports/systemd.ts'
@@ -57,9 +57,9 @@ export function namedFiles(configFile: string): NamedFile[] {
 export function checkNamedFiles(host: Pick<Host, 'asUser'>, before: Service, after: Service): void {
   // O_NONBLOCK keeps a named pipe from blocking
   const openAndClose = (path: string): void => closeSync(openSync(path, constants.O_RDONLY | constants.O_NONBLOCK))
-  // `ifUsable` gives null if the file cannot be opened
+  // `unlessUnusable` gives null if the file cannot be opened
   const canRead = (account: Account, path: string): boolean =>
-    host.asUser(account, () => ifUsable(() => openAndClose(path)) !== null)
+    host.asUser(account, () => unlessUnusable(() => openAndClose(path)) !== null)
 
   const oldPaths = new Set(namedFiles(before.configFile).map(({ path }) => path))
   for (const { key, path } of namedFiles(after.configFile)) {

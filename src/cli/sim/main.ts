@@ -113,16 +113,16 @@ export async function sim(argv: readonly string[]): Promise<number> {
   let failedRuns = 0
   let acknowledgedSamples = 0
   for (const { name, plan } of generatePlans(options)) {
-    // Runs one simulation. `life` has its events, the `broken` guarantees, and the number of samples `written`
+    // Runs one simulation. `life` has its events, its `violations`, and the number of samples `written`
     const life = options.joined ? await liveManagedHive({ seed: plan.seed }) : await liveHive(plan)
     runs++
     acknowledgedSamples += life.written
     if (options.events) console.log(life.events.join('\n'))
-    if (life.broken.length === 0) continue
+    if (life.violations.length === 0) continue
 
     failedRuns++
     if (!options.events) console.log(relevantEvents(life).join('\n'))
-    for (const { promise } of life.broken) console.log(`${name}: ${promise}`)
+    for (const { description } of life.violations) console.log(`${name}: ${description}`)
     if (options.shrink) {
       // Repeats the run with fewer faults, to find those that the failure needs
       const minimalPlan = await shrink(plan)
@@ -171,14 +171,14 @@ function reproducingFlags({ hours, natsAway, sending, large, joined, script }: O
 }
 
 /** The planned faults, and the events around the first broken guarantee. If there are none, the last events. */
-function relevantEvents({ broken, events }: HiveLife): string[] {
+function relevantEvents({ violations, events }: HiveLife): string[] {
   const isPlannedFault = (line: string): boolean => line.includes(' planned: ')
   const plannedFaults = events.filter(isPlannedFault)
   const otherEvents = events.filter((line) => !isPlannedFault(line))
 
   // Not every broken guarantee has a time. Without any, no event is near
-  const brokenSeconds = broken.flatMap(({ atMs }) => (atMs === null ? [] : [atMs / 1000]))
-  const firstBrokenSeconds = brokenSeconds.length > 0 ? smallest(brokenSeconds) : Infinity
+  const violationSeconds = violations.flatMap(({ atMs }) => (atMs === null ? [] : [atMs / 1000]))
+  const firstBrokenSeconds = violationSeconds.length > 0 ? smallest(violationSeconds) : Infinity
   // Each event's line begins with its time in seconds
   const nearEvents = otherEvents.filter((line) => Math.abs(Number.parseFloat(line) - firstBrokenSeconds) < shownSeconds)
 

@@ -126,7 +126,7 @@ function decodeResponse(response: HttpResponse): ApiResponse {
 }
 
 /** Adds a missing scheme, and the login for the service on this machine unless another is given. */
-export function completed(server: GivenServer, io: Pick<CheckIo, 'readFile'>): GivenServer {
+export function withServerDefaults(server: GivenServer, io: Pick<CheckIo, 'readFile'>): GivenServer {
   const url = server.url.includes('://') ? server.url : `http://${server.url}`
   const hasLogin =
     server.httpConfigFile !== '' || Object.keys(server.headers ?? {}).some((name) => /^authorization$/i.test(name))
@@ -138,7 +138,7 @@ export function serverOf(
   server: GivenServer,
   io: Pick<CheckIo, 'readFile'>,
 ): { base: string; options: HttpClientOptions } {
-  const { url, httpConfigFile } = completed(server, io)
+  const { url, httpConfigFile } = withServerDefaults(server, io)
   const parsed = parseHttpUrl(url)
   if (parsed === null) {
     const advice = url.includes('@') ? '. In a password, write / as %2F, ? as %3F and # as %23' : ''

@@ -18,7 +18,7 @@ import type { Http } from '../../core/ports/http.ts'
 import type { PromqlFeatures } from '../../promql/ast.ts'
 import { defaultRuleFlags } from '../../alerting/rules/options.ts'
 import { printProblem, type ConfigProblem } from '../../core/schema/problem.ts'
-import { Allowance } from '../../analysis/backtest/allowance.ts'
+import { BacktestBudget } from '../../analysis/backtest/allowance.ts'
 import { backtest, type BacktestedServer, type BacktestOptions } from '../../analysis/backtest/backtest.ts'
 import { runningRoutes } from '../../analysis/backtest/running-routes.ts'
 import { decodeSeries, type Source } from '../../analysis/backtest/source.ts'
@@ -80,7 +80,7 @@ export async function backtestFiles(
       evaluationsMax: backtestLimits.toolEvaluationsMax,
     }
     // The backtest ends with an error once it has used up its allowed time, which is --timeout
-    const timeLimit = new Allowance(flags.timeoutMs, () => ports.clock.monotonicMs(), new Cancel())
+    const timeLimit = new BacktestBudget(flags.timeoutMs, () => ports.clock.monotonicMs(), new Cancel())
     const outcome = await backtest(options, server, timeLimit)
 
     const result = { ...outcome, warnings: [...warnings, ...notes, ...outcome.warnings] }

@@ -2,7 +2,7 @@
 // on a configuration that is invalid, or of a newer release.
 import { dirname, isAbsolute, resolve } from 'node:path'
 import type { NamedPaths } from '../../../protocols/bus/member-messages.ts'
-import { ifUsable } from '../../core/base/file-errors.ts'
+import { unlessUnusable } from '../../core/base/file-errors.ts'
 import { finishSteps } from '../../core/base/steps.ts'
 import { decodeText } from '../../core/base/text-file.ts'
 import { expandEnvironment, type Environment } from '../../core/yaml/environment.ts'
@@ -45,7 +45,7 @@ export function namedPaths(flags: ServeFlags, source: ConfigFiles, env: Environm
   for (const file of yamlFiles) {
     pathsByKind.files.push(file)
     // A file that is missing or damaged counts as empty
-    const text = ifUsable(() => decodeText(source.readFile(file))) ?? ''
+    const text = unlessUnusable(() => decodeText(source.readFile(file))) ?? ''
     const written = parseYaml(text, file)
     const { root } = flags['config.expand-env'] ? finishSteps(expandEnvironment(written, { file, env })) : written
 

@@ -40,7 +40,7 @@ export const unlessAbsent = <T>(read: () => T): T | null => nullOnError(isAbsent
 /**
  * For files that the program can do without: the result of `read`, or null if its file is absent, damaged or denied.
  */
-export const ifUsable = <T>(read: () => T): T | null => nullOnError((thrown) => !isShortage(thrown), read)
+export const unlessUnusable = <T>(read: () => T): T | null => nullOnError((thrown) => !isShortage(thrown), read)
 
 function nullOnError<T>(isExpected: (thrown: unknown) => boolean, read: () => T): T | null {
   try {

@@ -11,7 +11,7 @@
 // With `role_arn`, these credentials are then used to assume that role.
 import { awsHost } from '../base/aws/domain.ts'
 import { PromhiveError } from '../base/errors.ts'
-import { ifUsable } from '../base/file-errors.ts'
+import { unlessUnusable } from '../base/file-errors.ts'
 import { hasOptionalFile } from '../ports/disk.ts'
 import { signRequest, type AwsCredentials, type AwsRequest } from '../base/aws/sigv4.ts'
 import { decodeText } from '../base/text-file.ts'
@@ -344,7 +344,7 @@ export class AwsAccount {
   #setting(key: string): string {
     const fromEnvironment = this.#env(`AWS_${key.toUpperCase()}`)
     if (fromEnvironment !== '') return fromEnvironment
-    return ifUsable(() => this.#readProfile(this.#settings.profile))?.get(key) ?? ''
+    return unlessUnusable(() => this.#readProfile(this.#settings.profile))?.get(key) ?? ''
   }
 
   #isOn(key: string): boolean {

@@ -1,4 +1,4 @@
-import { ifUsable } from '../base/file-errors.ts'
+import { unlessUnusable } from '../base/file-errors.ts'
 import type { Steps } from '../base/steps.ts'
 
 /**
@@ -176,7 +176,7 @@ function discardDraft(disk: Disk, draft: string, file: DiskFile): void {
  * Like `exists`, but false without permission. A service often may not read default paths in the home directory.
  */
 export const hasOptionalFile = (disk: Pick<Disk, 'exists'>, path: string): boolean =>
-  ifUsable(() => disk.exists(path)) === true
+  unlessUnusable(() => disk.exists(path)) === true
 
 /** The directory of a file; `.` for a name without one. */
 export function directoryOf(path: string): string {

@@ -1,7 +1,7 @@
 // Builds this node's view: the state of its replicas and logs of some shards. Nodes compare their views when NATS is
 // down or has lost a log (hive-view.ts). If NATS does not confirm the end of a log, the view has the highest offset
 // known here. The fields keep their released names, which `PeerView` explains.
-import { encodeTable, logOf } from '../../../protocols/bus/cluster-table.ts'
+import { encodeTable, logStartOf } from '../../../protocols/bus/cluster-table.ts'
 import type { PeerView } from '../../../protocols/bus/peer-message.ts'
 import type { Clock } from '../../core/ports/clock.ts'
 import type { SharedLog } from '../../../cluster/ports.ts'
@@ -35,7 +35,7 @@ export async function ownView(
   const spooled = hiveLog.newestSpooled(shards)
   const pendingEnds = shards.map((shard) => endOfLog(deps, shard, table, isPartitioned))
 
-  const { here: membersInContact } = membership
+  const { membersWithoutTable: membersInContact } = membership
   const ends = await Promise.all(pendingEnds)
   const toWallMs = (monotonicMs: number): number => clock.nowMs() - clock.monotonicMs() + monotonicMs
   return {
@@ -43,7 +43,7 @@ export async function ownView(
     ...(membership.fullNodes.has(membership.number) && { isFull: true }),
     ends: ends.map(({ end }) => end),
     // Only while NATS lacks the hive's table: the members whose heartbeats still arrive
-    ...(membersInContact !== undefined && { here: membersInContact }),
+    ...(membersInContact !== undefined && { membersWithoutTable: membersInContact }),
     // Each replica's log and last offset; null without a replica
     places: shards.map((shard) => workers.positionOf(shard)),
     // The last record that this node wrote and no longer keeps for resending
@@ -93,12 +93,12 @@ async function endOfLog(
   const confirm = async (): Promise<typeof unconfirmedEnd> => {
     const end = await hiveLog.status.endOf(shard)
     // NATS reports a lost log as short or empty, and this node may have no replica that would notice the loss. So
-    // trust the end only if the log exists, and reaches its start in the table (`logOf`) and all offsets known here.
+    // trust the end only if the log exists, and reaches its start in the table and all offsets known here.
     const row = table.rows[shard]
-    const endOfEmptyLog = row === undefined ? 0 : logOf(row) - 1
+    const endOfEmptyLog = row === undefined ? 0 : logStartOf(row) - 1
     const isLongEnough = end >= Math.max(unconfirmedEnd.end, endOfEmptyLog)
     if (!isLongEnough) return unconfirmedEnd
-    const doesLogExist = end > 0 || (await log.isThere(shard))
+    const doesLogExist = end > 0 || (await log.exists(shard))
     return doesLogExist && workers.isFollowing(shard) ? { end, isSure: true } : unconfirmedEnd
   }
 

@@ -6,7 +6,7 @@
 // identify a foreign block: the leftover blocks of a removed replica are absent too, and may have samples that were
 // deleted since.
 import { messageOf } from '../../core/base/errors.ts'
-import { ifUsable } from '../../core/base/file-errors.ts'
+import { unlessUnusable } from '../../core/base/file-errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import { every, type Clock } from '../../core/ports/clock.ts'
 import type { Disk } from '../../core/ports/disk.ts'
@@ -144,7 +144,7 @@ export class BlockOrigins {
 
 function readableMetas(disk: Disk, directory: string): BlockMeta[] {
   return blockNames(disk, directory).flatMap((name) => {
-    const meta = ifUsable(() => readMeta(disk, `${directory}/${name}`))
+    const meta = unlessUnusable(() => readMeta(disk, `${directory}/${name}`))
     return meta?.ulid === name ? [meta] : []
   })
 }

@@ -7,7 +7,7 @@
 // No node can tell whether samples were stored during the downtime. So queries of that time warn, until the operator
 // accepts the loss.
 import type { Membership } from '../../../actors/membership/membership.ts'
-import { logOf, nodeOf, type TableRow } from '../../../protocols/bus/cluster-table.ts'
+import { logStartOf, nodeOf, type TableRow } from '../../../protocols/bus/cluster-table.ts'
 import type { ShardId } from '../../core/model/ids.ts'
 import type { Clock } from '../../core/ports/clock.ts'
 import type { StorageWorkers } from '../../storage/shards/main/workers.ts'
@@ -43,8 +43,8 @@ export class DowntimeGaps {
     const position = workers.positionOf(shard)
     const wasInSync = row !== undefined && row.ready.includes(number)
     // Only the log that was current at this node's start had the records of the downtime. A log is identified by its
-    // first offset, which `logOf` returns for the current one
-    if (!wasInSync || position?.log !== logOf(row)) return
+    // first offset, which `logStartOf` returns for the current one
+    if (!wasInSync || position?.log !== logStartOf(row)) return
 
     // Whether the log still existed after this node's start. NATS reports a lost log as empty, so its end then lies
     // before `position.log`, the log's first offset

@@ -15,7 +15,7 @@
 //
 // A log is intact if NATS has it, with all records that its replicas need in order to continue.
 //
-// `logOf(row)` is the `first` of the current log, and `row.ready` lists the nodes with in-sync replicas.
+// `logStartOf(row)` is the `first` of the current log, and `row.ready` lists the nodes with in-sync replicas.
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import { largest } from '../../core/base/extremes.ts'
 import type { Logger } from '../../core/base/logger.ts'
@@ -26,7 +26,7 @@ import { lossAfter, withRebasedLog, withNewLog } from '../../../cluster/placemen
 import { withChild, withWantedShards } from '../../../cluster/placement/plan-splits.ts'
 import { firstModulusOf, parentOf } from '../../../protocols/bus/shard-numbers.ts'
 import {
-  logOf,
+  logStartOf,
   nextLog,
   type ClusterTable,
   type GoneRecords,
@@ -186,7 +186,7 @@ export class LogChanges {
     const parentRow = rows[parentOf(child)]!
     const parentState = parentStateOf(child)
     const childLog = {
-      first: this.#chooseLogStart(Math.max(replica.offset, logOf(parentRow))),
+      first: this.#chooseLogStart(Math.max(replica.offset, logStartOf(parentRow))),
       splitMs: Math.max(0, Math.round(clock.nowMs())),
     }
     // An outdated parent does not show at which offset the in-sync replicas have split. Without a base, no replica
@@ -212,7 +212,7 @@ export class LogChanges {
     const { membership, renew } = this.#deps
     const { shard, replica, isDropped, canJudgeLog, polls, waitedMs } = attempt
     const row = membership.table.rows[shard]!
-    const first = logOf(row)
+    const first = logStartOf(row)
     if (endsAtBase(row, replica) && (await this.#mayFollow(shard, row))) return this.#switchTo(shard, first, isDropped)
     if (!canJudgeLog) return 'undecided'
 
@@ -222,7 +222,7 @@ export class LogChanges {
     const isIntact = await this.#isIntact(shard, first, positions)
     if (isDropped()) return null
     // The responses may describe the new log of a later table, which looks like the old one if both are empty.
-    if (logOf(membership.table.rows[shard]!) !== first) return 'undecided'
+    if (logStartOf(membership.table.rows[shard]!) !== first) return 'undecided'
 
     if (isIntact && isInCurrentLog) return replica
     // Another node has created the stream since `#mayFollow`, so the next poll switches to it.
@@ -249,7 +249,7 @@ export class LogChanges {
     isIntact: boolean,
   ): Promise<Decision> {
     const { membership, clock, logger, save } = this.#deps
-    const first = logOf(row)
+    const first = logStartOf(row)
     const base = row.logs?.at(-1)?.base
 
     // Save the replica first, because the new log will not contain its records
@@ -288,7 +288,7 @@ export class LogChanges {
     // next poll.
     const changedRow = membership.table.rows[shard]!
     const mayFollow = !isDropped() && endsAtBase(changedRow, replica) && (await this.#mayFollow(shard, changedRow))
-    return mayFollow ? this.#switchTo(shard, logOf(changedRow), isDropped) : 'undecided'
+    return mayFollow ? this.#switchTo(shard, logStartOf(changedRow), isDropped) : 'undecided'
   }
 
   /** Whether the shard should continue from this node's replica now, instead of waiting for a better one. */
@@ -365,7 +365,7 @@ export class LogChanges {
    */
   async #mayFollow(shard: ShardId, row: TableRow): Promise<boolean> {
     const { membership, clock } = this.#deps
-    const first = logOf(row)
+    const first = logStartOf(row)
     if (await this.#isIntact(shard, first)) return true
     if (!row.ready.includes(membership.number)) return false
 
@@ -390,7 +390,7 @@ export class LogChanges {
     const endOfEmptyLog = logStart - 1
     const isLongEnough = end >= Math.max(endOfEmptyLog, largest(offsets))
     const hasNextRecords = offsets.every((offset) => oldestKept <= offset + 1)
-    return isLongEnough && hasNextRecords && (await this.#deps.log.isThere(shard))
+    return isLongEnough && hasNextRecords && (await this.#deps.log.exists(shard))
   }
 
   stop(): void {
@@ -403,11 +403,11 @@ export class LogChanges {
  * to it.
  */
 export const endsAtBase = (row: TableRow, { log, offset }: ReplicaPosition): boolean =>
-  log !== logOf(row) && row.logs?.at(-1)?.base === offset
+  log !== logStartOf(row) && row.logs?.at(-1)?.base === offset
 
 /** The last offset up to which a replica has the same records as the current log. */
 export function sharedUntil(row: TableRow, { log, offset }: ReplicaPosition): Offset {
-  if (log === logOf(row)) return offset
+  if (log === logStartOf(row)) return offset
 
   const logs = [originalLog, ...(row.logs ?? [])]
   const index = logs.findIndex(({ first }) => first === log)

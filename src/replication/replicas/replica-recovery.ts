@@ -7,7 +7,7 @@
 // The child of a split is the new shard that takes half of the series.
 import { busyPollMs } from '../../../actors/membership/timers.ts'
 import type { LogRecord } from '../../../cluster/ports.ts'
-import { logOf } from '../../../protocols/bus/cluster-table.ts'
+import { logStartOf } from '../../../protocols/bus/cluster-table.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import type { Offset, ShardId } from '../../core/model/ids.ts'
 import type { Disk } from '../../core/ports/disk.ts'
@@ -125,7 +125,7 @@ export class ReplicaRecovery implements OtherReplicas {
 
   /** Whether `log` is the shard's current log. */
   isCurrentLog(shard: ShardId, log: Offset): boolean {
-    return this.isListed(shard) && logOf(this.#deps.membership.table.rows[shard]!) === log
+    return this.isListed(shard) && logStartOf(this.#deps.membership.table.rows[shard]!) === log
   }
 
   /** Whether a planned move of NATS has left this log behind, so that it was not lost. */

@@ -12,7 +12,7 @@
 import { diskSpaceOf } from '../../../actors/membership/membership.ts'
 import { busyPollMs, requestDeadlineMs, slowRetryMs, transferDeadlineMs } from '../../../actors/membership/timers.ts'
 import { divergenceOf, owes, withNothingOwedBy, withReducedLoss } from '../../../cluster/placement/later-logs.ts'
-import { logOf, type TableRow } from '../../../protocols/bus/cluster-table.ts'
+import { logStartOf, type TableRow } from '../../../protocols/bus/cluster-table.ts'
 import { modulusOf } from '../../../protocols/bus/shard-numbers.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import type { Offset, ShardId } from '../../core/model/ids.ts'
@@ -94,13 +94,13 @@ export class ReplicaWork {
    */
   async #startPartial(shard: ShardId): Promise<void> {
     const { membership, workers, fetcher, hiveLog, log, clock, logger } = this.#deps
-    const [, hasLog] = await Promise.all([hiveLog.status.refresh(shard), log.isThere(shard)])
+    const [, hasLog] = await Promise.all([hiveLog.status.refresh(shard), log.exists(shard)])
     if (this.#local.isStopped() || !this.#isListedAsPartial(shard)) return
 
     fetcher.clear(shard)
     const { rows } = membership.table
     // An empty replica that starts at the first offset of the current log, with the shard's present share of the series
-    await workers.hold(shard, logOf(rows[shard]!), modulusOf(shard, rows.length))
+    await workers.hold(shard, logStartOf(rows[shard]!), modulusOf(shard, rows.length))
 
     // A replica records a gap when it skips records. A lost log looks empty and has none to skip, so record the gap
     // here

@@ -14,7 +14,7 @@
 // In a shard's row of the table, `ready` lists the nodes with in-sync replicas, `learning` those that build one
 // (learners), and `partial` those with a partial one. A shard's modulus says which series it has. It doubles when the
 // shard (the parent) splits off a child.
-import { logOf, type TableRow } from '../../../protocols/bus/cluster-table.ts'
+import { logStartOf, type TableRow } from '../../../protocols/bus/cluster-table.ts'
 import type { ReplicaStatus } from '../../../protocols/http/cluster-responses.ts'
 import { messageOf } from '../../core/base/errors.ts'
 import { firstModulusOf, modulusOf, parentOf } from '../../../protocols/bus/shard-numbers.ts'
@@ -100,7 +100,7 @@ export class ShardReplicas {
   followsLog(shard: ShardId): boolean {
     const { membership, workers } = this.#deps
     const row = membership.table.rows[shard]
-    return row !== undefined && workers.holds(shard) && workers.positionOf(shard)?.log === logOf(row)
+    return row !== undefined && workers.holds(shard) && workers.positionOf(shard)?.log === logStartOf(row)
   }
 
   /**
@@ -362,7 +362,7 @@ export class ShardReplicas {
     if (replica.isClearingOwed) return
     replica.isClearingOwed = true
     const { membership, hiveLog, clock } = this.#deps
-    const hasResent = (row: TableRow): boolean => hiveLog.writer(shard).hasResent(logOf(row))
+    const hasResent = (row: TableRow): boolean => hiveLog.writer(shard).hasResent(logStartOf(row))
     const removeThisNode = (row: TableRow): TableRow | null =>
       hasResent(row) ? withNothingOwedBy(row, membership.number) : null
 

@@ -8,7 +8,7 @@
 import type { Membership } from '../../../actors/membership/membership.ts'
 import { requestDeadlineMs } from '../../../actors/membership/timers.ts'
 import type { SharedLog } from '../../../cluster/ports.ts'
-import { logOf } from '../../../protocols/bus/cluster-table.ts'
+import { logStartOf } from '../../../protocols/bus/cluster-table.ts'
 import type { Base, SendToPeer } from '../../../protocols/bus/peer-responses.ts'
 import { messageOf } from '../../core/base/errors.ts'
 import type { Offset, ShardId } from '../../core/model/ids.ts'
@@ -50,7 +50,7 @@ export class ShardBases {
   /** Keeps a base from before the first record that the sending node still needs, and the log from there on. */
   async keepUpWith(progress: Sent | null): Promise<void> {
     const { shard, membership, file, hiveLog, workers, remoteWrite } = this.#deps
-    const logStart = logOf(membership.table.rows[shard]!)
+    const logStart = logStartOf(membership.table.rows[shard]!)
     // In a log that has replaced a lost one, the sender may not have stored its progress yet, and may need all records.
     const isLaterLog = logStart > 1
     const mayNeedWholeLog = progress === null && isLaterLog

@@ -14,7 +14,7 @@ import type { RemoteWriteOptions } from '../../config/remote-config.ts'
 import type { Labels } from '../../core/model/labels.ts'
 import { splitLogOf } from '../../../cluster/placement/plan-splits.ts'
 import type { SharedLog, VersionedValue } from '../../../cluster/ports.ts'
-import { logOf } from '../../../protocols/bus/cluster-table.ts'
+import { logStartOf } from '../../../protocols/bus/cluster-table.ts'
 import { modulusOf } from '../../../protocols/bus/shard-numbers.ts'
 import type { SendToPeer } from '../../../protocols/bus/peer-responses.ts'
 import { leaderOf, type Membership } from '../../../actors/membership/membership.ts'
@@ -334,7 +334,7 @@ export class ShardSender {
   async #findProgress(): Promise<FoundProgress> {
     const { shard, membership, value } = this.#deps
     const inNats = await readSent(value)
-    const logStart = logOf(membership.table.rows[shard]!)
+    const logStart = logStartOf(membership.table.rows[shard]!)
 
     if (inNats !== null) {
       // This node's unsaved progress is newer, unless another sender has written since.
@@ -452,7 +452,7 @@ export class ShardSender {
     const { shard, membership, log } = this.#deps
     const row = membership.table.rows[shard]!
     const first = splitLogOf(row)?.first
-    if (first !== logOf(row)) return null
+    if (first !== logStartOf(row)) return null
 
     const { first: oldestKept } = await log.refresh(shard)
     const isTrimmed = oldestKept > first

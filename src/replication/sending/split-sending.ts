@@ -8,7 +8,7 @@
 // child (`movedSamples`).
 import { splitLogOf } from '../../../cluster/placement/plan-splits.ts'
 import type { VersionedValue } from '../../../cluster/ports.ts'
-import { logOf } from '../../../protocols/bus/cluster-table.ts'
+import { logStartOf } from '../../../protocols/bus/cluster-table.ts'
 import type { ShardId } from '../../core/model/ids.ts'
 import { parentOf } from '../../../protocols/bus/shard-numbers.ts'
 import { operationRequest } from '../peers/operation-request.ts'
@@ -93,7 +93,7 @@ export class SplitSending {
       // `split.base` is the parent's offset at the split. Passing that offset is not enough if the parent's log was
       // lost: rebuilt records have higher offsets (stored-records.ts), even for samples from before the split. So the
       // parent must also have reached its current log.
-      const parentLogStart = logOf(membership.table.rows[parentOf(shard)]!)
+      const parentLogStart = logStartOf(membership.table.rows[parentOf(shard)]!)
       const offsetToReach = Math.max(split.base + 1, parentLogStart)
       const parentPositions = progressTo(parent, key, section)
       if (parentPositions.some((positions) => firstUnsentOffset(positions) < offsetToReach)) return false

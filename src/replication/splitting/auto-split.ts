@@ -8,7 +8,7 @@ import { allSupport } from '../../../protocols/bus/older-members.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import type { ShardId } from '../../core/model/ids.ts'
-import { hiveShardsMax, powerOfTwoAbove } from '../../../protocols/bus/shard-numbers.ts'
+import { hiveShardsMax, powerOfTwoAtLeast } from '../../../protocols/bus/shard-numbers.ts'
 import type { Clock, Timer } from '../../core/ports/clock.ts'
 import { leaderOf, type Membership } from '../../../actors/membership/membership.ts'
 
@@ -91,7 +91,7 @@ export class AutoSplit {
     if (!isOutnumbered && !isOversized) return
 
     // Every node gets at least one shard. Series are spread by hash, so if one shard is too large, all are split.
-    const newShardCount = isOutnumbered ? powerOfTwoAbove(nodes.length) : 2 * shardCount
+    const newShardCount = isOutnumbered ? powerOfTwoAtLeast(nodes.length) : 2 * shardCount
     // Another node may have raised the number while this one counted its series.
     if (wantedShards(membership.table) !== shardCount) return
 

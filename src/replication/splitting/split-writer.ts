@@ -11,7 +11,7 @@
 //
 // Shard `s` has the series with `hash % modulus === s`, and a split doubles the shard's modulus. The spool is where
 // this node's records wait on its disk while NATS is down.
-import { firstShardsOf, logOf } from '../../../protocols/bus/cluster-table.ts'
+import { firstShardsOf, logStartOf } from '../../../protocols/bus/cluster-table.ts'
 import type { ShardId } from '../../core/model/ids.ts'
 import { modulusOf, parentOf } from '../../../protocols/bus/shard-numbers.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
@@ -49,7 +49,7 @@ export class SplitWriter {
     const { membership, appender, hiveLog } = this.#deps
     while (appender.shards < membership.table.rows.length) {
       const child = appender.shards
-      const firstLogOffset = logOf(membership.table.rows[child]!)
+      const firstLogOffset = logStartOf(membership.table.rows[child]!)
       hiveLog.writer(child).setLogStart(firstLogOffset)
       const firstResentSequence = appender.split()
       this.#copyToChild(child, firstResentSequence)

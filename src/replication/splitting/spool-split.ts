@@ -7,7 +7,7 @@
 // again.
 //
 // Shard `s` has the series with `hash % modulus === s`, and a split doubles the modulus. A record carries the modulus
-// with which it was made. The type `HintedRecord` is simply a record with its writer's id and its sequence number.
+// with which it was made.
 import { modulusOfRecord } from '../../../protocols/bus/write-batch.ts'
 import { messageOf } from '../../core/base/errors.ts'
 import { isInaccessible } from '../../core/base/file-errors.ts'
@@ -17,7 +17,7 @@ import type { ShardId } from '../../core/model/ids.ts'
 import { firstModulusOf, parentOf } from '../../../protocols/bus/shard-numbers.ts'
 import type { Clock } from '../../core/ports/clock.ts'
 import { retryMs } from '../../../actors/membership/timers.ts'
-import type { HintedRecord } from '../../storage/shards/shared/operations.ts'
+import type { IdentifiedRecord } from '../../storage/shards/shared/operations.ts'
 import type { Spool } from '../spooling/spool.ts'
 
 export type SpoolSplitDependencies = Readonly<{
@@ -65,7 +65,7 @@ export class SpoolSplit {
   /**
    * Copies the parent's unapplied spooled records, and then its unacked records that are only in memory. Never rejects.
    */
-  copy(parent: ShardId, child: ShardId, inMemoryRecords: readonly HintedRecord[]): Promise<void> {
+  copy(parent: ShardId, child: ShardId, inMemoryRecords: readonly IdentifiedRecord[]): Promise<void> {
     const copied = this.#copyQueue
       .run(() => this.#copy(parent, child, inMemoryRecords))
       .catch((thrown: unknown) =>
@@ -79,11 +79,11 @@ export class SpoolSplit {
     return copied
   }
 
-  async #copy(parent: ShardId, child: ShardId, inMemoryRecords: readonly HintedRecord[]): Promise<void> {
+  async #copy(parent: ShardId, child: ShardId, inMemoryRecords: readonly IdentifiedRecord[]): Promise<void> {
     const { spool, saveSeries, clock } = this.#deps
     let hasCopied = false
 
-    const copyRecord = async (record: HintedRecord): Promise<void> => {
+    const copyRecord = async (record: IdentifiedRecord): Promise<void> => {
       // A record that was made after the split has none of the child's series
       const isAfterSplit = modulusOfRecord(record.bytes) >= firstModulusOf(child)
       if (isAfterSplit) return
@@ -110,7 +110,7 @@ export class SpoolSplit {
    * Yields the parent's unapplied records. If a file cannot be opened for now, it waits and tries again, because the
    * records are removed after the copy, and would be lost to the child. If a file is damaged, it ends early.
    */
-  async *#spooledRecords(parent: ShardId): AsyncGenerator<HintedRecord> {
+  async *#spooledRecords(parent: ShardId): AsyncGenerator<IdentifiedRecord> {
     const { spool, clock, logger } = this.#deps
     let lastOffset = 0
     for (;;) {

@@ -16,7 +16,7 @@ import type { Logger } from '../../core/base/logger.ts'
 import type { Clock, Timer } from '../../core/ports/clock.ts'
 import type { HintRequest, SpooledId } from '../../../protocols/bus/peer-message.ts'
 import type { SendToPeer } from '../../../protocols/bus/peer-responses.ts'
-import { operations, type HintedRecord, type RecordId } from '../../storage/shards/shared/operations.ts'
+import { operations, type IdentifiedRecord, type RecordId } from '../../storage/shards/shared/operations.ts'
 import type { StorageWorkers } from '../../storage/shards/main/workers.ts'
 import { nodesWithFiles, type Membership } from '../../../actors/membership/membership.ts'
 import type { HiveLog } from '../writing/hive-log.ts'
@@ -297,7 +297,7 @@ export class HintSender {
       for await (const { offset, ...record } of spool.unapplied(shard, last?.offset ?? beforeFirstOffset)) {
         // The publisher's previous record, if that went through the log instead of the spool
         const previousInLog = skippedBefore(record, lastByShard.get(shard))
-        let announcements: HintedRecord[] = []
+        let announcements: IdentifiedRecord[] = []
         if (previousInLog !== null) {
           const previous = { shard, ...previousInLog }
           if (behindLog.has(shard)) {
@@ -326,7 +326,7 @@ export class HintSender {
    * was behind when NATS failed may not know these series, and would drop their samples for the whole outage.
    * @param previous the record before `record`, which went through the log.
    */
-  async #missingAnnouncements(node: NodeId, previous: SpooledId, record: RecordId): Promise<HintedRecord[]> {
+  async #missingAnnouncements(node: NodeId, previous: SpooledId, record: RecordId): Promise<IdentifiedRecord[]> {
     const lackingShards = await this.#request(node, missingRecordsRequest([previous]))
     return lackingShards.length === 0 ? [] : this.#deps.hiveLog.writer(previous.shard).announcementsFor(record)
   }

@@ -21,7 +21,7 @@ import type { Offset, ShardId } from '../../core/model/ids.ts'
 import type { Clock } from '../../core/ports/clock.ts'
 import { makeDurableDirectory, replaceFile, type Disk } from '../../core/ports/disk.ts'
 import type { StorageWorkers } from '../../storage/shards/main/workers.ts'
-import { operations, type HintedRecord } from '../../storage/shards/shared/operations.ts'
+import { operations, type IdentifiedRecord } from '../../storage/shards/shared/operations.ts'
 import { foreignBlocksWorker } from '../../storage/shards/shared/worker-protocol.ts'
 import { blockNames } from '../../storage/tsdb/block/directory.ts'
 import { makeBlockForeign } from '../../storage/tsdb/block/foreign.ts'
@@ -168,9 +168,9 @@ export class RefusedRecords {
   }
 
   /** The spooled records of earlier runs. Those in a batch follow each other without a gap. */
-  async *#batches(shard: ShardId, from: Offset): AsyncIterable<HintedRecord[]> {
+  async *#batches(shard: ShardId, from: Offset): AsyncIterable<IdentifiedRecord[]> {
     const { hiveLog, appender } = this.#deps
-    let batch: HintedRecord[] = []
+    let batch: IdentifiedRecord[] = []
     let batchBytes = 0
     for await (const { publisher, sequence, bytes } of hiveLog.spool.read(shard, from)) {
       // A publisher id names one run of a node
@@ -192,7 +192,7 @@ export class RefusedRecords {
   }
 
   /** Returns the number of blocks: 0 if the records have no samples, and otherwise 1. */
-  async #writeBlock(shard: ShardId, batch: readonly HintedRecord[]): Promise<number> {
+  async #writeBlock(shard: ShardId, batch: readonly IdentifiedRecord[]): Promise<number> {
     const { hiveLog, workers, disk } = this.#deps
     const first = batch[0]!
     // Records name their series by refs, so the announcements of their labels go first
@@ -222,7 +222,7 @@ export class RefusedRecords {
  * Whether the publisher wrote no other record between these two. Such a record has gone straight to NATS, and may have
  * announced series, so the next block must begin with the announcements again.
  */
-function follows(record: HintedRecord, previous: HintedRecord): boolean {
+function follows(record: IdentifiedRecord, previous: IdentifiedRecord): boolean {
   // A record and its spooled copy have the same sequence of the appender, hence the step 0
   const step = appenderSequenceOf(record.sequence) - appenderSequenceOf(previous.sequence)
   return record.publisher === previous.publisher && (step === 0 || step === 1)

@@ -13,7 +13,7 @@ import { messageOf } from '../../core/base/errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import type { Clock } from '../../core/ports/clock.ts'
 import { extendLateWindow, markSpooled } from '../../../protocols/bus/write-batch.ts'
-import type { HintedRecord, RecordId } from '../../storage/shards/shared/operations.ts'
+import type { IdentifiedRecord, RecordId } from '../../storage/shards/shared/operations.ts'
 import type { AppendOutcome, Log, LogRecord } from '../../../cluster/ports.ts'
 import { logAfterMs, recentMs, retryMs } from '../../../actors/membership/timers.ts'
 import type { Offset, ShardId } from '../../core/model/ids.ts'
@@ -237,7 +237,7 @@ export class Spool {
    * does not apply: the parent's records are not removed until the copy is complete, so waiting for room could take
    * forever.
    */
-  async appendCopy(shard: ShardId, { bytes, publisher, sequence }: HintedRecord): Promise<AppendOutcome> {
+  async appendCopy(shard: ShardId, { bytes, publisher, sequence }: IdentifiedRecord): Promise<AppendOutcome> {
     const position = this.#positionOf(shard)
     const record = bytes.slice()
     markSpooled(record, lateWindowMs)

@@ -10,7 +10,7 @@ import { slowNodes } from './impaired-nodes.ts'
 
 export function clusterMetrics(membership: NodeMembership): MetricFamily[] {
   // A node is cut off while it is partitioned, or while the logs on NATS do not respond
-  const { table, number: localNode, isApart: isCutOff } = membership
+  const { table, number: localNode, isCutOff } = membership
   const members = currentNodes(table)
   const aliveCount = members.filter(({ number }) => membership.isAlive(number)).length
   // In a shard's row, `ready` lists the nodes with in-sync replicas, and `learning` those that build one

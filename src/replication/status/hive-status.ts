@@ -35,7 +35,7 @@ export function clusterStatus(
   membership: NodeMembership,
   details: NodeDetails | undefined,
 ): Omit<ClusterStatus, 'recordsKept' | 'natsFull' | 'warnings'> {
-  const { table, isApart: isCutOff, localTargets } = membership
+  const { table, isCutOff, localTargets } = membership
   const names = new Map(table.nodes.map(({ number, name }) => [number, name]))
   const namesOf = (numbers: readonly number[]): string[] => numbers.map((number) => names.get(number) ?? String(number))
   const space = diskSpaceOf(membership)
@@ -173,7 +173,7 @@ function countedStep(count: number, singular: string, plural: string): string[] 
 /** One step while the NATS servers lack the hive's table; otherwise no step. */
 function missingTableSteps(membership: NodeMembership): string[] {
   // `here` is set only while the table is missing. It lists the nodes whose heartbeats still arrive
-  const { table, here: connectedNodes } = membership
+  const { table, membersWithoutTable: connectedNodes } = membership
   if (connectedNodes === undefined) return []
   if (isNatsMoving(membership)) return ['the table is moving to the new NATS servers']
 

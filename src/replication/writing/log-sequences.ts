@@ -6,10 +6,9 @@
 //   fractions    announcements that are repeated just before either of them
 //
 // A publisher is one run of a node, and numbers its records. A record is spooled, on its writer's disk, if NATS does
-// not accept it. An announcement gives the labels of the series that later records name by refs. The type
-// `HintedRecord` is simply a record with publisher and sequence.
+// not accept it. An announcement gives the labels of the series that later records name by refs.
 import { isRepeatable } from '../../../protocols/bus/write-batch.ts'
-import type { HintedRecord, RecordId } from '../../storage/shards/shared/operations.ts'
+import type { IdentifiedRecord, RecordId } from '../../storage/shards/shared/operations.ts'
 
 export const logSequenceOf = (appenderSequence: number): number => appenderSequence * 2
 export const appenderSequenceOf = (logSequence: number): number => Math.floor(logSequence / 2)
@@ -21,7 +20,7 @@ export const appenderSequenceOf = (logSequence: number): number => Math.floor(lo
  * late samples from a spool, so the copy must not be dropped as a duplicate, and gets its own sequence. Applying a
  * sample twice is harmless. Applying a deletion twice is not, so records with deletions keep their sequence.
  */
-export function spooledCopyOf(record: HintedRecord): HintedRecord {
+export function spooledCopyOf(record: IdentifiedRecord): IdentifiedRecord {
   const { publisher, sequence, bytes } = record
   return isRepeatable(bytes) ? { publisher, sequence: sequence + 1, bytes } : record
 }
@@ -33,7 +32,7 @@ export function spooledCopyOf(record: HintedRecord): HintedRecord {
 export function numberedBefore(
   { publisher, sequence }: RecordId,
   announcements: readonly Uint8Array[],
-): HintedRecord[] {
+): IdentifiedRecord[] {
   // The announcements are spaced evenly between `sequence - 1` and `sequence`, both exclusive
   return announcements.map((bytes, i) => {
     const fraction = (i + 1) / (announcements.length + 1)

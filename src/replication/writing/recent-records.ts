@@ -7,19 +7,19 @@
 // stay in the resend queue until NATS has accepted them.
 //
 // A publisher is one run of a node, and its sequence numbers its records. The spool has the records that wait on disk
-// for NATS. The type `HintedRecord` is simply a record with publisher and sequence.
+// for NATS.
 import type { Offset } from '../../core/model/ids.ts'
 import { recentMs } from '../../../actors/membership/timers.ts'
-import type { HintedRecord, RecordId } from '../../storage/shards/shared/operations.ts'
+import type { IdentifiedRecord, RecordId } from '../../storage/shards/shared/operations.ts'
 
 /** A record that NATS has accepted, with its offset in the log. */
-export type SentRecord = Readonly<{ offset: Offset; record: HintedRecord; sentMs: number }>
+export type SentRecord = Readonly<{ offset: Offset; record: IdentifiedRecord; sentMs: number }>
 
 export class RecentRecords {
   /** Acked and resent records of the current log, in the order in which they were added. */
   #sent: SentRecord[] = []
   /** Records of a lost log that the current log lacks, in the order of their sequences. */
-  #resendQueue: HintedRecord[] = []
+  #resendQueue: IdentifiedRecord[] = []
   /** The offset of the last record that `add` has discarded because of its age; 0 if none. */
   discardedTo: Offset = 0
 
@@ -45,7 +45,7 @@ export class RecentRecords {
     return this.#sent.splice(0)
   }
 
-  queueForResend(records: readonly HintedRecord[]): void {
+  queueForResend(records: readonly IdentifiedRecord[]): void {
     const distinctRecords = new Set([...records, ...this.#resendQueue])
     this.#resendQueue = [...distinctRecords].sort((a, b) => a.sequence - b.sequence)
   }
@@ -54,7 +54,7 @@ export class RecentRecords {
    * The record to resend before the given record: the oldest in the queue, if it has the same publisher and a lower
    * sequence.
    */
-  nextResendBefore({ publisher, sequence }: RecordId): HintedRecord | undefined {
+  nextResendBefore({ publisher, sequence }: RecordId): IdentifiedRecord | undefined {
     const first = this.#resendQueue[0]
     return first?.publisher === publisher && first.sequence < sequence ? first : undefined
   }

@@ -17,7 +17,7 @@
 //
 // A publisher is one run of a node, and its sequence numbers its records. It announces the labels of a series once, and
 // then uses only a number, the ref; open series are those whose refs are in use. Hints are spooled records that were
-// sent directly to the replicas. The type `HintedRecord` is simply a record with publisher and sequence.
+// sent directly to the replicas.
 import type { AppendOutcome, SharedLog } from '../../../cluster/ports.ts'
 import type { LimitsOf } from '../../../protocols/bus/write-batch.ts'
 import { assert } from '../../core/base/assert.ts'
@@ -25,7 +25,7 @@ import type { Offset, ShardId } from '../../core/model/ids.ts'
 import type { Clock } from '../../core/ports/clock.ts'
 import type { RecordLog } from '../../storage/shards/main/appender.ts'
 import type { OpenSeries } from '../../storage/shards/main/open-series.ts'
-import type { HintedRecord, RecordId } from '../../storage/shards/shared/operations.ts'
+import type { IdentifiedRecord, RecordId } from '../../storage/shards/shared/operations.ts'
 import type { SpoolSplit } from '../splitting/spool-split.ts'
 import { whyTooBig, type Spool } from '../spooling/spool.ts'
 import type { SpooledSeries } from '../spooling/spooled-series.ts'
@@ -194,7 +194,7 @@ export class ShardWriter {
   }
 
   /** @param startMs when the first attempt to send the record began. */
-  #keepUntilAcked(record: HintedRecord, offset: Offset, startMs: number): void {
+  #keepUntilAcked(record: IdentifiedRecord, offset: Offset, startMs: number): void {
     const { status, clock } = this.#deps
     // A replica that reaches this offset has all records from before `startMs`. The time of a retry would be too
     // late, because NATS may return the offset that it gave to the first attempt.
@@ -282,9 +282,9 @@ export class ShardWriter {
    * Spools the unacked records, and returns all records that await an ack, in order, after the announcements that they
    * depend on.
    */
-  async unapplied(): Promise<HintedRecord[]> {
+  async unapplied(): Promise<IdentifiedRecord[]> {
     await this.spoolUnacked()
-    const records: HintedRecord[] = []
+    const records: IdentifiedRecord[] = []
     const afterOffset = 0
     for await (const record of this.#deps.spool.unapplied(this.#shard, afterOffset)) records.push(record)
     for (const { record } of this.#unacked.all) records.push(record)
@@ -316,7 +316,7 @@ export class ShardWriter {
   }
 
   /** Sends a record to NATS once, without retrying or spooling. Earlier records that NATS has lost are sent first. */
-  async send(record: HintedRecord): Promise<AppendOutcome> {
+  async send(record: IdentifiedRecord): Promise<AppendOutcome> {
     const generation = this.#generation
     for (;;) {
       // Send the lost records (see `resend`) that precede `record`, one in each round, and then `record` itself
@@ -335,7 +335,7 @@ export class ShardWriter {
   }
 
   /** Called for each record that NATS has accepted. If the record was lost with a log, it now counts as resent. */
-  #updateResendProgress(record: HintedRecord, offset: Offset, isFromResendQueue: boolean): void {
+  #updateResendProgress(record: IdentifiedRecord, offset: Offset, isFromResendQueue: boolean): void {
     const nowMs = this.#deps.clock.monotonicMs()
     const sent = { record, offset, sentMs: nowMs }
     this.#recent.noteAccepted(record)
@@ -347,7 +347,7 @@ export class ShardWriter {
   }
 
   /** Appends one record to the log, after the announcements of its publisher if the log may lack them. */
-  async #announceAndAppend(record: HintedRecord): Promise<AppendOutcome> {
+  async #announceAndAppend(record: IdentifiedRecord): Promise<AppendOutcome> {
     const { log, status, clock, announcer, alias } = this.#deps
     const startMs = clock.monotonicMs()
     const isOfThisRun = record.publisher === announcer()?.publisher
@@ -394,7 +394,7 @@ export class ShardWriter {
   }
 
   /** Records that announce the series that were open before a record. */
-  announcementsFor({ publisher, sequence }: RecordId): HintedRecord[] {
+  announcementsFor({ publisher, sequence }: RecordId): IdentifiedRecord[] {
     const { log, series, clock, announcer } = this.#deps
     const appender = publisher === announcer()?.publisher ? announcer() : null
     const openSeries = appender?.openSeries(this.#shard) ?? series.earlier(this.#shard, publisher)
@@ -412,7 +412,7 @@ export class ShardWriter {
    * Spools a record, together with the announcements that it depends on.
    * @param offset the record's offset in the current log, or `notInLog`.
    */
-  async #spoolWithSeries(record: HintedRecord, offset: Offset | null): Promise<AppendOutcome> {
+  async #spoolWithSeries(record: IdentifiedRecord, offset: Offset | null): Promise<AppendOutcome> {
     const { spool, series } = this.#deps
     const shard = this.#shard
     const announcer = this.#deps.announcer()

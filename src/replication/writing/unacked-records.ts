@@ -9,14 +9,14 @@
 // Invariant: the records are in the order of their sequences. A replica drops a record that arrives after a later one.
 // Invariant: a record that an ack covers stays only while it is being spooled.
 //
-// The spool is a log on this node's disk. The type `HintedRecord` is simply a record with its publisher and sequence.
+// The spool is a log on this node's disk.
 import type { Offset } from '../../core/model/ids.ts'
-import type { HintedRecord } from '../../storage/shards/shared/operations.ts'
+import type { IdentifiedRecord } from '../../storage/shards/shared/operations.ts'
 import type { SentRecord } from './recent-records.ts'
 import type { InvariantMonitor } from '../../../actors/membership/invariant-monitor.ts'
 
 export type UnackedRecord = {
-  readonly record: HintedRecord
+  readonly record: IdentifiedRecord
   state: Readonly<{ kind: 'accepted' | 'resent'; offset: Offset } | { kind: 'lost' }>
   /** When NATS last accepted the record, on the monotonic clock. */
   sentMs: number
@@ -45,7 +45,7 @@ export class UnackedRecords {
   }
 
   /** The oldest record that must be resent. */
-  get nextLost(): HintedRecord | undefined {
+  get nextLost(): IdentifiedRecord | undefined {
     return this.#records.find(({ state }) => state.kind === 'lost')?.record
   }
 

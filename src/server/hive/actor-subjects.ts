@@ -12,7 +12,7 @@ import { badRequest, Form } from '../../web/api/edge/form.ts'
 import type { Edge } from '../../web/api/prometheus/backend.ts'
 import { actorOrders, demandOrders } from '../../web/api/prometheus/order-routes.ts'
 import { groupData } from '../../web/api/prometheus/rule-routes.ts'
-import { demanded, targetData } from '../../web/api/prometheus/target-routes.ts'
+import { requiredParameter, targetData } from '../../web/api/prometheus/target-routes.ts'
 import { timeText } from '../../web/api/prometheus/time-text.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import { decodeJsonText } from '../../core/base/text-file.ts'
@@ -118,7 +118,7 @@ function buildSubjects(
 
   const flushGroup = async (form: Form) => {
     // Throws if the parameter is missing
-    const groupKey = demanded(form, 'group')
+    const groupKey = requiredParameter(form, 'group')
     const routes = await request(channels.flushGroup, groupKey)
     if (routes.length === 0) throw new PromhiveError('NOT_FOUND', `there is no group ${form.first('group')} now`)
     return routesData(routes)

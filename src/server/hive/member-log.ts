@@ -4,7 +4,7 @@
 //   announced/   the labels of the series that spooled records refer to
 //   received/    records that this node's replicas have received from NATS
 import { openEmbeddedLog } from '../../../cluster/embedded/log.ts'
-import { logOf } from '../../../protocols/bus/cluster-table.ts'
+import { logStartOf } from '../../../protocols/bus/cluster-table.ts'
 import type { ShardId } from '../../core/model/ids.ts'
 import { HiveLog } from '../../replication/writing/hive-log.ts'
 import type { LogStatus } from '../../replication/writing/log-status.ts'
@@ -53,7 +53,7 @@ export async function openMemberLog(
     log,
     status,
     // The first offset of each shard's current log
-    logStarts: membership.table.rows.map(logOf),
+    logStarts: membership.table.rows.map(logStartOf),
     spool,
     series,
     received,
@@ -82,7 +82,7 @@ async function checkLog(shard: ShardId, status: LogStatus, deps: MemberStorageDe
   const mayCreateLog = !membership.isPartitioned && hasSoleReplica && !hasEverReplacedLog
   if (!mayCreateLog) return
 
-  const logExists = await log.isThere(shard)
+  const logExists = await log.exists(shard)
   if (logExists) return
 
   // `restart` creates the log. If this node founds a hive with existing data, the log continues after its snapshots

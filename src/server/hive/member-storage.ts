@@ -14,7 +14,7 @@ import { Cancel, type Cancellation } from '../../core/base/cancel.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import type { MetricFamily } from '../../core/base/metrics.ts'
 import { peerPath, type AdminOrder } from '../../../protocols/bus/peer-message.ts'
-import { firstShardsOf, logOf, shardHeadBytes, totalOf } from '../../../protocols/bus/cluster-table.ts'
+import { firstShardsOf, logStartOf, shardHeadBytes, totalOf } from '../../../protocols/bus/cluster-table.ts'
 import {
   accountingOf,
   allSupport,
@@ -138,7 +138,7 @@ export class MemberStorage implements HivePart {
 
     const { rows, split } = membership.table
     // Declares that these logs exist, so that a missing one counts as lost and is not silently created again
-    rows.forEach((row, shard) => deps.log.expect(shard, logOf(row)))
+    rows.forEach((row, shard) => deps.log.expect(shard, logStartOf(row)))
     if (split !== undefined) this.#splitRequested.resolve()
   }
 
@@ -165,7 +165,7 @@ export class MemberStorage implements HivePart {
   /** Points each shard's writer at the log that the table names, and notes a requested split. */
   #followLogsOfTable(): void {
     const { rows, split } = this.#deps.membership.table
-    rows.forEach((row, shard) => this.#hiveLog.writer(shard).setLogStart(logOf(row)))
+    rows.forEach((row, shard) => this.#hiveLog.writer(shard).setLogStart(logStartOf(row)))
     if (split !== undefined) this.#splitRequested.resolve()
   }
 

@@ -17,7 +17,7 @@ import { printProblem } from '../../core/schema/problem.ts'
 import { diagnoseQuery } from './diagnosis-backend.ts'
 import type { ReadDependencies } from './read-backend.ts'
 import { ruleChecks } from './rule-checks.ts'
-import { Allowance } from '../../analysis/backtest/allowance.ts'
+import { BacktestBudget } from '../../analysis/backtest/allowance.ts'
 import { backtest, schedule, type BacktestedServer, type BacktestOptions } from '../../analysis/backtest/backtest.ts'
 import type { Routing } from '../../analysis/backtest/notification-replay.ts'
 import { runningRoutes } from '../../analysis/backtest/running-routes.ts'
@@ -115,7 +115,7 @@ export class ServerBacktests implements BacktestBackend {
   async #admit<T>(
     request: BacktestRequest,
     signal: Cancellation,
-    work: (groups: readonly RuleGroup[], server: BacktestedServer, allowance: Allowance) => Promise<T>,
+    work: (groups: readonly RuleGroup[], server: BacktestedServer, allowance: BacktestBudget) => Promise<T>,
   ): Promise<T> {
     const { settings, clock, loaded } = this.#deps
     const { flags, promql: features, externalUrl } = settings
@@ -147,7 +147,7 @@ export class ServerBacktests implements BacktestBackend {
 
     this.#runningCount++
     try {
-      return await work(groups, server, new Allowance(flags['query.timeout'], () => clock.monotonicMs(), signal))
+      return await work(groups, server, new BacktestBudget(flags['query.timeout'], () => clock.monotonicMs(), signal))
     } finally {
       this.#runningCount--
     }

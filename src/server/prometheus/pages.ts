@@ -1,7 +1,7 @@
 // Renders Prometheus' console templates (/consoles/…) from the files in --web.console.templates.
 import { readFileSync } from 'node:fs'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
-import { ifUsable } from '../../core/base/file-errors.ts'
+import { unlessUnusable } from '../../core/base/file-errors.ts'
 import { pathExists } from '../../core/ports/node/exists.ts'
 import type { ConsolesBackend } from '../../web/api/prometheus/backend.ts'
 import type { Labels } from '../../core/model/labels.ts'
@@ -28,7 +28,7 @@ export function consoles(deps: ConsoleDependencies): ConsolesBackend {
   return {
     // A getter, because index.html may be added or removed while the server runs. '' means that there is no index
     get indexPath() {
-      const hasIndex = ifUsable(() => pathExists(`${deps.templates}/index.html`)) === true
+      const hasIndex = unlessUnusable(() => pathExists(`${deps.templates}/index.html`)) === true
       return hasIndex ? '/consoles/index.html' : ''
     },
     async expand(path, parameters, { clientIp: clientIP, method, path: requestPath, requester }, signal) {

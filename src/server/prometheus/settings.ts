@@ -3,7 +3,7 @@ import { retentionOfFlags } from '../../config/storage-config.ts'
 import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { PromhiveError } from '../../core/base/errors.ts'
-import { ifUsable } from '../../core/base/file-errors.ts'
+import { unlessUnusable } from '../../core/base/file-errors.ts'
 import { pathExists } from '../../core/ports/node/exists.ts'
 import { divideWithNats, memoryBudget, type MemoryBudget } from '../../core/base/memory/memory-budget.ts'
 import { decodeText } from '../../core/base/text-file.ts'
@@ -98,7 +98,7 @@ export function settingsOf({ flags, given, features }: CommandLine): Settings {
   const externalUrl = externalUrlOf(flags)
   const prefix = given.has('web.route-prefix') ? flags['web.route-prefix'] : parseHttpUrl(externalUrl)!.pathname
   const routePrefix = `/${prefix.replace(outerSlashes, '')}`
-  const isConfigured = given.has('config.file') || ifUsable(() => pathExists(flags['config.file'])) === true
+  const isConfigured = given.has('config.file') || unlessUnusable(() => pathExists(flags['config.file'])) === true
   const dataPath = flags.agent ? flags['storage.agent.path'] : flags['storage.tsdb.path']
   const dataDirectory = dataPath.replace(trailingSlashes, '')
   const metricsPath = routePrefix === '/' ? '/metrics' : `${routePrefix}/metrics`

@@ -63,7 +63,7 @@ export const alertScenarios: readonly Scenario[] = [
     limits: { doublePages: 1 },
     needs: { ...fullInstallation, ...(stockAlertmanager !== null && { stockAlertmanager }) },
     seconds: 15,
-    missing: () => (stockAlertmanager === null ? 'there is no alertmanager on the PATH' : ''),
+    missing: () => (stockAlertmanager === null ? 'there is no alertmanager on the PATH' : null),
     async run({ installation: { alertmanagers }, wait }) {
       const stock = alertmanagers.at(-1)!
       await stock.kill()

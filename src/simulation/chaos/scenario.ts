@@ -28,8 +28,8 @@ export type Scenario = Readonly<{
   needs: Needs
   /** Duration of the faults. */
   seconds: number
-  /** The reason why the scenario cannot run on this machine; '' if it can. */
-  missing?: () => string
+  /** The reason why the scenario cannot run on this machine; null if it can. */
+  missing?: () => string | null
   run: (stage: Stage) => Promise<void>
   /** Overrides how much harm is tolerated, such as duplicate pages. */
   limits?: Partial<Limits>

@@ -9,12 +9,12 @@ import type { Program } from './program.ts'
 const ptraceScopeFile = '/proc/sys/kernel/yama/ptrace_scope'
 const syncCalls = 'fsync,fdatasync'
 
-/** Why syncs cannot be delayed on this machine; '' if they can. */
-export function whyNoSlowDisk(): string {
+/** Why syncs cannot be delayed on this machine; null if they can. */
+export function whyNoSlowDisk(): string | null {
   if (onPath('strace') === null) return 'there is no strace on the PATH'
   const isRestricted =
     process.getuid?.() !== 0 && existsSync(ptraceScopeFile) && readFileSync(ptraceScopeFile, 'utf8').trim() !== '0'
-  return isRestricted ? 'only root may attach strace to a process' : ''
+  return isRestricted ? 'only root may attach strace to a process' : null
 }
 
 /** Starts the delay, and returns a function that ends it. That function throws if strace has failed. */

@@ -20,11 +20,11 @@ export const onSmallDisk = (dataDirectory: string): readonly string[] => [
   dataDirectory,
 ]
 
-/** The reason why this machine cannot make a small disk; '' if it can. */
-export function whyNoSmallDisk(): string {
+/** The reason why this machine cannot make a small disk; null if it can. */
+export function whyNoSmallDisk(): string | null {
   try {
     execFileSync('unshare', ['-rm', 'sh', '-c', 'mount -t tmpfs -o size=1m none "$0"', '/mnt'], { stdio: 'ignore' })
-    return ''
+    return null
   } catch {
     return 'it needs a mount namespace, which this system does not allow'
   }

@@ -134,9 +134,9 @@ async function loseMachineDuringMove(scene: Scene): Promise<void> {
   // The old NATS servers may have stored the drain just before they stopped. The new servers then still wait for the
   // dead machine, and the status tells the operator to run the command again
   await hive.world.clock.sleep(recheckDrainMs)
-  // `isApart` means that NATS does not work for the node
+  // `isCutOff` means that NATS does not work for the node
   const waitsForDead = (node: HiveNode): boolean =>
-    node.membership.isApart && runsNats(hive.generationsOf(node).current, dead.membership.number)
+    node.membership.isCutOff && runsNats(hive.generationsOf(node).current, dead.membership.number)
   if (hive.members.some(waitsForDead)) await drainDead(scene, [dead])
 }
 

@@ -57,7 +57,7 @@ export async function liveManagedHive(plan: ManagedPlan): Promise<HiveLife> {
   const { world } = hive
   const outages: Outage[] = []
   const workload = new Workload(world, rng.fork(), outages)
-  const { broken: violations } = workload
+  const { violations } = workload
 
   const runEvents = async (): Promise<void> => {
     await grow(hive, plan.nodes ?? 1 + rng.below(initialNodesMax), rng)
@@ -95,13 +95,12 @@ export async function liveManagedHive(plan: ManagedPlan): Promise<HiveLife> {
       await judge(world, workload, { ...planOf(plan.seed), work: 'writes', faults: [], outages: [] }),
     )
   } catch (thrown) {
-    // A violation's `promise` describes the guarantee that was broken
-    violations.push({ promise: messageOf(thrown), atMs: world.clock.monotonicMs() })
+    violations.push({ description: messageOf(thrown), atMs: world.clock.monotonicMs() })
   }
 
   world.end()
   const acknowledged = [...workload.written.values()].flat().filter(({ ackedMs }) => ackedMs < Infinity)
-  return { broken: violations, events: world.log, written: acknowledged.length, reads: workload.reads, bulkReads: 0 }
+  return { violations, events: world.log, written: acknowledged.length, reads: workload.reads, bulkReads: 0 }
 }
 
 /** Founds the hive. The other nodes join without waiting for each other. */
@@ -131,13 +130,13 @@ function drawEvent({ members }: ManagedWorld, rng: Rng): EventName {
   return pick(rng, possible)
 }
 
-async function expectPage(clock: Clock, { calls, broken }: Workload, host: string, limitMs: number): Promise<void> {
+async function expectPage(clock: Clock, { calls, violations }: Workload, host: string, limitMs: number): Promise<void> {
   const atMs = clock.monotonicMs()
   const hasPaged = (): boolean =>
     calls.some((call) => call.instance === host && call.status === 'firing' && call.atMs >= atMs)
 
   if (await waitFor(clock, limitMs, hasPaged)) return
-  broken.push({ promise: `${host} is down for ${limitMs / 1000} s, and nobody was paged`, atMs })
+  violations.push({ description: `${host} is down for ${limitMs / 1000} s, and nobody was paged`, atMs })
 }
 
 /** Waits until the hive has recovered, and then takes away the machines of drained nodes. */
@@ -179,7 +178,7 @@ function* reasonsUnsettled(hive: ManagedWorld): Iterable<string> {
     const replicasWanted = Math.min(table.copies, members.length)
 
     if (progress !== null) yield `${name} says: ${progress}`
-    if (membership.isApart) yield `NATS does not work for ${name}`
+    if (membership.isCutOff) yield `NATS does not work for ${name}`
     if (currentNodes(table).length !== members.length) yield `${name} counts ${currentNodes(table).length} members`
     // The table has a row for each shard, whose `ready` lists the nodes with in-sync replicas
     if (table.rows.some(({ ready }) => ready.length !== replicasWanted)) yield `${name} sees replicas missing`

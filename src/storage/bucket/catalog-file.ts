@@ -5,7 +5,7 @@
 // The catalog's first line is {"version":2}. Each further line is a `HistoryBlock` as JSON, with `metaBytes` added, and
 // with the bytes of `sources` in Base64.
 import { utf8Bytes, utf8Text } from '../../core/base/bytes.ts'
-import { ifUsable } from '../../core/base/file-errors.ts'
+import { unlessUnusable } from '../../core/base/file-errors.ts'
 import { replaceFile, type Disk } from '../../core/ports/disk.ts'
 import { interned, type HistoryBlock } from './blocks/description.ts'
 import { integer, list, object, text, withDefault } from '../../core/base/shape.ts'
@@ -82,7 +82,7 @@ export function writeServers(disk: Disk, path: string, servers: KnownServers): v
 
 /** Null if there is no such file, or it is damaged. */
 export function readServers(disk: Disk, path: string): KnownServers | null {
-  const servers = ifUsable(() => serversShape(JSON.parse(utf8Text(disk.read(path))), ''))
+  const servers = unlessUnusable(() => serversShape(JSON.parse(utf8Text(disk.read(path))), ''))
   if (servers === null) return null
   // Releases before 0.8 wrote no `used`
   return { ...servers, used: servers.used ?? { last: servers.bucket, beforeUpgrade: servers.bucket } }

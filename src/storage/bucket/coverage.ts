@@ -213,7 +213,7 @@ export function compared(coverage: Coverage, window: TimeRange, { isCovered, sou
 }
 
 /** Withdraws the proof for some times, because the storage is about to lose samples there while its sources stay. */
-export function doubted(coverage: Coverage, ranges: readonly TimeRange[]): Coverage {
+export function withoutProof(coverage: Coverage, ranges: readonly TimeRange[]): Coverage {
   const { revision, uncovered, pending } = coverage
   return {
     ...coverage,

@@ -270,7 +270,7 @@ export class History {
 
     const isOwn =
       this.#standing.state === 'held' &&
-      labelsEqual(this.#view.lineage.presentOf(block.labels), this.#identity.externalLabels)
+      labelsEqual(this.#view.lineage.currentLabelsOf(block.labels), this.#identity.externalLabels)
     const result = await checkBlock(block, { ageMsMax, isOwn }, { ...this.#deps, bucket: this.#bucket })
     if (result.kind === 'damaged') await this.listAgain()
     return result
@@ -333,9 +333,9 @@ export class History {
 
   /** The bucket's deletions of the servers with these labels that the storage has not applied. */
   unappliedDeletions(servers: readonly Labels[]): Deletion[] {
-    // `presentOf` maps former labels to the present ones of the same server
-    const { presentOf } = lineageOf(this.#view.listed, this.#deps.clock.nowMs())
-    const owners = new Set(servers.map(presentOf))
+    // `currentLabelsOf` maps former labels to the present ones of the same server
+    const { currentLabelsOf } = lineageOf(this.#view.listed, this.#deps.clock.nowMs())
+    const owners = new Set(servers.map(currentLabelsOf))
     // Comparing ids is not enough: the storage forgets a deletion when a later one (with a higher id) covers it
     const isApplied = ({ id, matchers, startMs, endMs }: Deletion): boolean =>
       this.#storageDeletions.some((applied) => {
@@ -343,7 +343,7 @@ export class History {
         return applied.id >= id && coversTime && JSON.stringify(applied.matchers) === JSON.stringify(matchers)
       })
     return this.#view.listed.deletions.filter(
-      (deletion) => owners.has(presentOf(deletion.owner)) && !isApplied(deletion),
+      (deletion) => owners.has(currentLabelsOf(deletion.owner)) && !isApplied(deletion),
     )
   }
 

@@ -32,7 +32,7 @@ import { compactHistory, hasRoomFor, type CompactorDependencies } from './compac
 import { overlaps } from './overview.ts'
 import { removeBlocks, removePartialBlock, type FromBucket } from './blocks/remove.ts'
 import { checkBlock, forgetChecks } from './blocks/check.ts'
-import { downsampledFrom, mergedFrom, SuccessorChecks } from './successors.ts'
+import { downsampledFrom, mergedSuccessorsOf, SuccessorChecks } from './successors.ts'
 import { keepAll, Resolutions, type HistoryRetention } from './downsampling/resolutions.ts'
 import { storedLabelsOf } from './blocks/description.ts'
 import { isPatch } from './blocks/patches.ts'
@@ -207,7 +207,7 @@ export class Maintenance {
     const needed = new Set(stayingBlocks(entries))
     for (const { block, markedForDeletionMs } of entries) {
       if (needed.has(block) || markedForDeletionMs !== null) continue
-      const larger = mergedFrom(block, [...needed])
+      const larger = mergedSuccessorsOf(block, [...needed])
       if (!(await checks.areIntact(larger))) continue
       await removeBlocks(this.#deps, [{ ulid: block.ulid, reason: 'superseded', by: larger.map(({ ulid }) => ulid) }])
     }
@@ -244,9 +244,9 @@ export class Maintenance {
     const damaged = catalog.damaged.map(({ block }) => block)
     for (const { block } of removable) {
       // Keep a block that was merged into one that is now damaged: it may have the last intact copy of its samples
-      if (mergedFrom(block, damaged).length > 0) continue
+      if (mergedSuccessorsOf(block, damaged).length > 0) continue
       // A mark proves nothing, because tools and other compactors mark blocks without a check
-      if (!(await checks.areIntact(mergedFrom(block, staying)))) continue
+      if (!(await checks.areIntact(mergedSuccessorsOf(block, staying)))) continue
       // the mark is read again, because a user may have removed or renewed it since the bucket was listed
       const markedMs = await readDeletionMark(bucket, block.ulid)
       if (isDue(markedMs)) await removeBlocks(this.#deps, [{ ulid: block.ulid, reason: 'marked', markedMs }])

@@ -11,7 +11,7 @@ import { hasAll } from './duplicates.ts'
 import { rangeOf, touches } from './ranges.ts'
 
 /** The blocks into which `parent` was merged: they have its labels, its resolution, and all of its sources. */
-export function mergedFrom(parent: HistoryBlock, blocks: readonly HistoryBlock[]): HistoryBlock[] {
+export function mergedSuccessorsOf(parent: HistoryBlock, blocks: readonly HistoryBlock[]): HistoryBlock[] {
   // A block that lists no sources is its own source
   const needed = parent.sources.length > 0 ? parent.sources : Float64Array.of(sourceNumber(parent.ulid))
   return blocks.filter(

@@ -2,7 +2,7 @@
 // they would take these blocks for damaged ones. An open storage marks its own directory (running-layout.ts).
 // A dense block is one in Promhive's own, smaller format, which Prometheus cannot read.
 import { utf8Bytes } from '../../core/base/bytes.ts'
-import { ifUsable } from '../../core/base/file-errors.ts'
+import { unlessUnusable } from '../../core/base/file-errors.ts'
 import { makeDurableDirectory, replaceFile, type Disk } from '../../core/ports/disk.ts'
 import { blockNames } from '../tsdb/block/directory.ts'
 import { isDense, readMeta } from '../tsdb/block/meta.ts'
@@ -10,7 +10,9 @@ import { hasLayout, layoutStub, readLayout, writeLayout } from './layout.ts'
 import { denseLayout, layoutVersion } from './newer-formats.ts'
 
 export function hasDenseBlocks(disk: Disk, directory: string): boolean {
-  return blockNames(disk, directory).some((name) => ifUsable(() => isDense(readMeta(disk, `${directory}/${name}`))))
+  return blockNames(disk, directory).some((name) =>
+    unlessUnusable(() => isDense(readMeta(disk, `${directory}/${name}`))),
+  )
 }
 
 /** The message for users who make or restore a snapshot or backup with dense blocks. */

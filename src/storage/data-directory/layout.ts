@@ -3,7 +3,7 @@
 // format, such as dense blocks (Promhive's own, smaller format of blocks).
 import { utf8Text } from '../../core/base/bytes.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
-import { ifUsable } from '../../core/base/file-errors.ts'
+import { unlessUnusable } from '../../core/base/file-errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import { failure, success, type Result } from '../../core/base/result.ts'
 import { count, fail, flag, integer, object, text, withDefault } from '../../core/base/shape.ts'
@@ -56,7 +56,7 @@ export const layoutStub = JSON.stringify(denseLayout)
 /** Whether layout.json is `layoutStub`. Also true of a used data directory into which such a snapshot was copied. */
 export function hasLayoutStub(disk: Disk, dataDirectory: string): boolean {
   const path = `${dataDirectory}/promhive/layout.json`
-  return ifUsable(() => utf8Text(disk.read(path))) === layoutStub
+  return unlessUnusable(() => utf8Text(disk.read(path))) === layoutStub
 }
 
 /** Whether a storage has opened this directory before. */

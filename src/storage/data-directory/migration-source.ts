@@ -1,6 +1,6 @@
 // ‹data›/migrated-from.json: `promhive migrate` has filled this directory from that of a Prometheus, whose files are
 // kept until `promhive migrate --finish`. They never expire, so the server reminds of them before its disk fills.
-import { ifUsable } from '../../core/base/file-errors.ts'
+import { unlessUnusable } from '../../core/base/file-errors.ts'
 import { flag, object, text } from '../../core/base/shape.ts'
 import type { Disk } from '../../core/ports/disk.ts'
 import { readState, writeState } from '../../core/ports/state-file.ts'
@@ -34,6 +34,6 @@ export function isFinishDue(disk: Disk, dataDirectory: string): boolean {
   if (!isFilling) return false
 
   // The blocks may have been removed by hand. If the directory cannot be read, they count as still there.
-  const areBlocksGone = ifUsable(() => blockNames(disk, source.directory))?.length === 0
+  const areBlocksGone = unlessUnusable(() => blockNames(disk, source.directory))?.length === 0
   return !areBlocksGone
 }

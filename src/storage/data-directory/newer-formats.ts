@@ -6,7 +6,7 @@
 // package.json does not.
 import { utf8Text } from '../../core/base/bytes.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
-import { ifUsable } from '../../core/base/file-errors.ts'
+import { unlessUnusable } from '../../core/base/file-errors.ts'
 import type { Disk } from '../../core/ports/disk.ts'
 import { checkSegmentHead, segmentMagic, segmentVersion } from '../../../cluster/embedded/log-format.ts'
 import { listNumbered } from '../../core/ports/foreign-files.ts'
@@ -131,7 +131,7 @@ function hasDamagedVersion(file: Uint8Array, name: string, { supportedVersion, c
 
 /** The content of a JSON file. Empty if it is missing or damaged, which is reported by the code that needs the file. */
 function readJsonObject(disk: Disk, path: string): Readonly<Record<string, unknown>> {
-  const value = ifUsable((): unknown => JSON.parse(utf8Text(disk.read(path))))
+  const value = unlessUnusable((): unknown => JSON.parse(utf8Text(disk.read(path))))
   return typeof value === 'object' && value !== null ? (value as Record<string, unknown>) : {}
 }
 
@@ -139,7 +139,7 @@ function readJsonObject(disk: Disk, path: string): Readonly<Record<string, unkno
 function readHeader(disk: Disk, path: string): Readonly<{ magic: number; version: number }> {
   const bytes = new Uint8Array(headerBytes)
   // The code that needs the file reports why it is unusable
-  ifUsable(() => {
+  unlessUnusable(() => {
     const file = disk.open(path, 'read')
     try {
       file.read(bytes, 0)

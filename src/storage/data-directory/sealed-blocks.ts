@@ -14,7 +14,7 @@ import type { Random } from '../../core/ports/random.ts'
 import { blockNames, deleteBlock, isDamaged, linkBlock, setAsideBlock } from '../tsdb/block/directory.ts'
 import { readMeta } from '../tsdb/block/meta.ts'
 import { finishSteps } from '../../core/base/steps.ts'
-import { ifUsable } from '../../core/base/file-errors.ts'
+import { unlessUnusable } from '../../core/base/file-errors.ts'
 import { makeForeign } from '../tsdb/block/foreign.ts'
 import type { StorageOrigin } from '../../../protocols/bus/peer-message.ts'
 import { takeOrigin, writeOrigin } from '../shards/shared/origin-file.ts'
@@ -81,7 +81,7 @@ export async function seal(
  * be queried.
  */
 function isForeign(disk: Disk, block: string): boolean {
-  return ifUsable(() => readMeta(disk, block))?.shard === null
+  return unlessUnusable(() => readMeta(disk, block))?.shard === null
 }
 
 /**

@@ -41,7 +41,7 @@ export function* stageSteps(
   try {
     let budget = newBudget(request, context.memory, view, context)
     // Selects, by their hashes, the series of other servers that belong to this worker's shards
-    const { total: shardsTotal, isMeant: servesShard } = blocks.hashFilter(context.shards)
+    const { total: shardsTotal, includesRemainder: servesShard } = blocks.hashFilter(context.shards)
     const local = openSource()
     const packed: ReturnType<typeof packLeafResult>[] = []
     for (const [i, leaf] of leaves.entries()) {

@@ -1,7 +1,7 @@
 // ‹data›/promhive/retention.json: the retention with which a server last ran. Only commands read it, so that they can
 // say beforehand what the server will remove of the samples that they add to its directory.
 import { messageOf } from '../../core/base/errors.ts'
-import { ifUsable } from '../../core/base/file-errors.ts'
+import { unlessUnusable } from '../../core/base/file-errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import { count, flag, list, object, text } from '../../core/base/shape.ts'
 import { printDuration } from '../../core/model/duration.ts'
@@ -44,7 +44,7 @@ const pathIn = (dataDirectory: string): string => `${dataDirectory}/promhive/ret
 
 /** Null if no server has run in the directory, or if the file cannot be read. */
 export function readStatedRetention(disk: Disk, dataDirectory: string): StatedRetention | null {
-  return ifUsable(() => readState(disk, pathIn(dataDirectory), format).value)
+  return unlessUnusable(() => readState(disk, pathIn(dataDirectory), format).value)
 }
 
 /** Never throws, because a server must also start on a full disk. */

@@ -4,7 +4,7 @@ import { readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import type { SingleSignOn } from '../api/edge/access/options.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
-import { ifUsable, isShortage } from '../../core/base/file-errors.ts'
+import { unlessUnusable, isShortage } from '../../core/base/file-errors.ts'
 import { onFirstUse } from '../../core/base/first-use.ts'
 import { Secret } from '../../core/base/secret.ts'
 import { decodeText } from '../../core/base/text-file.ts'
@@ -86,7 +86,7 @@ export function ownSecretOf({ shared, path }: OwnSecret, onUnstored: (why: strin
   const localSecret = (): string => {
     const isFirstUse = secret === null
     if (secret === null) {
-      const storedSecret = path === undefined ? '' : (ifUsable(() => readFileSync(path, 'utf8')) ?? '')
+      const storedSecret = path === undefined ? '' : (unlessUnusable(() => readFileSync(path, 'utf8')) ?? '')
       // An invalid file is simply replaced, because a new secret only makes users sign in again.
       needsWrite = !/^[0-9a-f]{64}$/.test(storedSecret)
       secret = needsWrite ? randomBytes(32).toString('hex') : storedSecret

@@ -76,14 +76,14 @@ export async function runInSimulator(script: Place['script'], place: Place | nul
   process
     .removeAllListeners('unhandledRejection')
     .on('unhandledRejection', (thrown) => problems.push(`unhandled: ${thrown.stack}`))
-  const { broken, events } = await liveHive(plan, { ...honest, disk: failing })
+  const { violations, events } = await liveHive(plan, { ...honest, disk: failing })
   await new Promise(setImmediate)
   process.removeAllListeners('unhandledRejection')
   for (const listener of others) process.on('unhandledRejection', listener)
 
   // The log of active queries is never synced, so a crash may damage it
   const alarms = events.filter((line) => /BUG|damaged/.test(line) && !line.includes('queries.active'))
-  problems.push(...broken.map(({ promise }) => promise), ...alarms)
+  problems.push(...violations.map(({ description }) => description), ...alarms)
   if (place !== null && failedAt !== place.source)
     problems.push(`the run has not repeated itself: the failure was at "${failedAt}"`)
   const reported = events.filter((line) => namesCause.test(line))

@@ -43,7 +43,14 @@ async function setUp(series = seriesOf(6)) {
     const lines: string[] = []
     const print = (line: string) => void lines.push(line)
     const times = { start: String(startMs / 1000), end: String(endMs / 1000) }
-    const defaults = { match: [], concurrency: 1, dryRun: false, quiet: false, maxBlockMs: 0, asGiven: false }
+    const defaults = {
+      match: [],
+      concurrency: 1,
+      dryRun: false,
+      quiet: false,
+      maxBlockMs: 0,
+      allowsIncompatibleDuration: false,
+    }
     await createFromUrl(
       { server, dataDirectory: data, ...times, ...defaults, ...flags },
       { ...realIo, print, printError: print },

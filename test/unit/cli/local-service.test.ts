@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { defaultUrl } from '../../../src/cli/init/local-service.ts'
 import { serviceArguments } from '../../../src/cli/init/service-arguments.ts'
-import { completed } from '../../../src/cli/tool/api-client.ts'
+import { withServerDefaults } from '../../../src/cli/tool/api-client.ts'
 
 const socket = (uid, state = '0A') =>
   `   0: 0100007F:038D 00000000:0000 ${state} 00000000:00000000 00:00000000 00000000   ${uid}        0 4711 1\n`
@@ -42,7 +42,8 @@ it.each([
 
 it('gives the password only to the service, and only if no other login is given', () => {
   const fileFor = (url, more = {}, files = login) =>
-    completed({ url, httpConfigFile: '', ...more }, service('--web.listen-address=127.0.0.1:909', files)).httpConfigFile
+    withServerDefaults({ url, httpConfigFile: '', ...more }, service('--web.listen-address=127.0.0.1:909', files))
+      .httpConfigFile
   for (const url of ['http://127.0.0.1:909/', 'localhost:909']) expect(fileFor(url)).toBe('/etc/promhive/client.yml')
   for (const url of ['localhost:9090', 'other.example:909', '127.0.0.1:909@other.example', 'a:b@localhost:909'])
     expect(fileFor(url)).toBe('')
@@ -57,5 +58,8 @@ it.each([
   ['http://localhost:909', service('--web.listen-address=localhost:909')],
   ['https://localhost:909', service('--web.listen-address=:909', { ...login, 'web.yml': 'tls_server_config: {}' })],
 ])('signs in at %s under that name', (url, files) =>
-  expect(completed({ url, httpConfigFile: '' }, files)).toEqual({ url, httpConfigFile: '/etc/promhive/client.yml' }),
+  expect(withServerDefaults({ url, httpConfigFile: '' }, files)).toEqual({
+    url,
+    httpConfigFile: '/etc/promhive/client.yml',
+  }),
 )

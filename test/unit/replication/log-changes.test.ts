@@ -24,7 +24,7 @@ it.each([
     isAlive: () => false,
     changeRow: async (_shard, step) => void (changed = step(changed) ?? changed),
   }
-  const log = { refresh: async () => ({ first: 1, end: 0 }), isThere: async () => false }
+  const log = { refresh: async () => ({ first: 1, end: 0 }), exists: async () => false }
   const logger = { debug: () => {}, warn: () => {} }
   let isDropped = false
   const save = async () => ((isDropped = replica.includes('dropped')), true)
@@ -61,7 +61,7 @@ it.each([
   const created = []
   const log = {
     refresh: async () => ({ first: 1, end: 0 }),
-    isThere: async () => false,
+    exists: async () => false,
     restart: async (_, first) => created.push(first),
   }
   const request =
@@ -87,7 +87,7 @@ it.each([
 const second = 2 ** 32
 const third = 2 ** 33
 const at = (offset, log = 1) => ({ log, offset })
-const lost = { first: 1, end: 0, isThere: false }
+const lost = { first: 1, end: 0, exists: false }
 
 /**
  * Node 2 recovers its replica of `shard`, which ends at `replica`. `views` has what the responsive nodes report, and
@@ -133,7 +133,7 @@ async function recover(row, views = {}, given = {}) {
     membership,
     clock,
     request,
-    log: { refresh: async () => nats, isThere: async () => nats.isThere ?? true, restart: () => slowly('stream') },
+    log: { refresh: async () => nats, exists: async () => nats.exists ?? true, restart: () => slowly('stream') },
     logger: silentLogger,
     random: { next: () => 0 },
     save: async () => true,
@@ -192,7 +192,7 @@ it.each([
   ['is trimmed past another replica', { first: 42, end: 60 }, 40, true],
   ['ends before this replica', { first: 1, end: 49 }, 40, true],
   ['ends before another replica', { first: 1, end: 54 }, 55, true],
-  ['has no stream', { first: 1, end: 60, isThere: false }, 40, true],
+  ['has no stream', { first: 1, end: 60, exists: false }, 40, true],
 ])('replaces a log unless all replicas can continue in it: it %s', async (_, nats, otherOffset, isReplaced) => {
   const { position } = await recover({ ready: [2, 3] }, { 3: { position: at(otherOffset) } }, { nats })
   expect(position).toEqual(isReplaced ? started : at(50))
@@ -346,7 +346,7 @@ it('waits for an unresponsive replica from the time at which the table gets the 
 it('keeps a replica that ends at the base if another node creates the stream during a poll', async () => {
   // A poll of a learner checks the stream twice, so it appears between the checks of the third poll
   let checks = 0
-  const log = { refresh: async () => empty, isThere: async () => ++checks >= 6, restart: async () => {} }
+  const log = { refresh: async () => empty, exists: async () => ++checks >= 6, restart: async () => {} }
 
   expect(await recover(continued(50), { 3: { position: started } }, { deps: { log } })).toMatchObject({
     position: started,

@@ -7,17 +7,17 @@ import { simulatedClock } from '../../../src/core/ports/simulated/clock.ts'
 it.each([
   ['has records', { end: 100 }, true],
   ['is still empty', { end: 0 }, true],
-  ['is missing', { end: 0, isThere: false }, false],
+  ['is missing', { end: 0, exists: false }, false],
   ['ends at a record that this node has written', { end: 100, written: 100 }, true],
   ['lacks a record that this node has written', { end: 99, written: 100 }, false],
   ['has just replaced a lost one', { end: 2 ** 32 - 1, first: 2 ** 32 }, true],
   ['is older than the one in the table', { end: 100, first: 2 ** 32 }, false],
-])('the stream %s: %j is sure: %s', async (_, { end, isThere = true, written = 0, first = 1 }, isSure) => {
+])('the stream %s: %j is sure: %s', async (_, { end, exists = true, written = 0, first = 1 }, isSure) => {
   const row = { ready: [2, 3], learning: [], ...(first > 1 && { logs: [{ first, base: 0 }] }) }
   const responder = new ReplicaResponder({
     membership: { table: { rows: [row], revision: 1 }, isPartitioned: false, fullNodes: new Set() },
     workers: { holds: () => false, isFollowing: () => true, positionOf: () => null },
-    log: { isThere: async () => isThere },
+    log: { exists: async () => exists },
     hiveLog: {
       status: {
         endOf: async () => end,

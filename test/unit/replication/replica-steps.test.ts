@@ -99,7 +99,7 @@ function node(row, replica?, given = {}) {
       `hand over after ${offset}`,
       () => ((world.wasWanted = isWanted()), { samples: 1, fromMs: 1_000, toMs: 2_000 }),
     )
-  const log = { end: () => world.end, refresh: () => step('refresh'), isThere: async () => true }
+  const log = { end: () => world.end, refresh: () => step('refresh'), exists: async () => true }
   const diskRoom = { admits: () => world.admits, fitsAfterCopy: async () => world.fits }
   const parts = { membership, workers, fetcher, hiveLog, log, handOver, diskRoom, clock, logger }
   const replicas = new ShardReplicas({ ...parts, peers: { request }, isTorn: () => false })

@@ -62,7 +62,7 @@ function node(rows, held, changes = {}) {
     forget() {},
     status: { refresh: async () => ({ end: 5 }), sureMs: Infinity, confirmed: { completeMs: () => 0 } },
   }
-  const log = { end: () => 5, refresh: async () => {}, isThere: async () => true }
+  const log = { end: () => 5, refresh: async () => {}, exists: async () => true }
   const peers = { request: async () => [] }
   const parts = {
     membership,

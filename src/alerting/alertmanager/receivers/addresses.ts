@@ -1,6 +1,6 @@
 // Finds the servers to which the receivers of a configuration connect, and the proxies that lead there. A `ServerRoute`
 // is such a network path. It is unrelated to the routes of the routing tree, which are `RouteOptions`.
-import { ifUsable } from '../../../core/base/file-errors.ts'
+import { unlessUnusable } from '../../../core/base/file-errors.ts'
 import { Secret } from '../../../core/base/secret.ts'
 import { decodeText } from '../../../core/base/text-file.ts'
 import { parseAddress, printAddress } from '../../../core/model/net/address.ts'
@@ -51,7 +51,7 @@ export function receiverRoutes(
   destinations: Destinations,
   disk: Pick<Disk, 'read'>,
 ): ReceiverRoute[] {
-  const readFromDisk: ReadText = (path) => ifUsable(() => decodeText(disk.read(path))) ?? ''
+  const readFromDisk: ReadText = (path) => unlessUnusable(() => decodeText(disk.read(path))) ?? ''
   const fileRoutes = serverRoutesOf(fileOwner, config, readFromDisk)
 
   // Saved receivers may read no files, and may connect only to the allowed destinations

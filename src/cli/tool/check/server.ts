@@ -5,7 +5,7 @@ import { printProblem } from '../../../core/schema/problem.ts'
 import { defaultHttpClientOptions } from '../../../core/model/http-options.ts'
 import type { Http } from '../../../core/ports/http.ts'
 import { loginAdvice } from '../../init/local-service.ts'
-import { completed } from '../api-client.ts'
+import { withServerDefaults } from '../api-client.ts'
 import { exitCodes } from './io.ts'
 import type { CheckIo, ExitCode } from './io.ts'
 
@@ -27,7 +27,7 @@ export async function checkServer(
   }
 
   // Adds a missing scheme, and the login of this machine's service unless another one is given
-  const { url: base, httpConfigFile } = completed(options, io)
+  const { url: base, httpConfigFile } = withServerDefaults(options, io)
   let clientOptions = defaultHttpClientOptions
   if (httpConfigFile !== '') {
     const parsed = parseHttpClientConfig(httpConfigFile, io)

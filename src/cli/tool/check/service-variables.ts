@@ -1,7 +1,7 @@
 // The part of `check service` that concerns environment variables. Messages name variables, but never show values.
 import { constants, statSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { ifUsable } from '../../../core/base/file-errors.ts'
+import { unlessUnusable } from '../../../core/base/file-errors.ts'
 import type { ServiceEnvironment } from '../../init/service-environment.ts'
 import { variablesFile } from '../../init/setup.ts'
 
@@ -39,9 +39,9 @@ export function exposedSecretWarnings(files: Files, secretNames: readonly string
 }
 
 function isReadableByAll(path: string): boolean {
-  // `ifUsable` gives null if the path cannot be examined
+  // `unlessUnusable` gives null if the path cannot be examined
   const hasPermission = (checkedPath: string, permission: number): boolean => {
-    const mode = ifUsable(() => statSync(checkedPath).mode)
+    const mode = unlessUnusable(() => statSync(checkedPath).mode)
     return mode !== null && (mode & permission) !== 0
   }
   // Others may read the file, and may enter its directory

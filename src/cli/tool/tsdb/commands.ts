@@ -184,7 +184,12 @@ function addCreateCommands(create: Command, verb: Verb, features: () => PromqlFe
       allowIncompatibleBlockDuration: boolean
     }
     const { humanReadable, quiet, maxBlockDuration, allowIncompatibleBlockDuration } = create.opts<ParentFlags>()
-    return { humanReadable, quiet, maxBlockMs: maxBlockDuration, asGiven: allowIncompatibleBlockDuration }
+    return {
+      humanReadable,
+      quiet,
+      maxBlockMs: maxBlockDuration,
+      allowsIncompatibleDuration: allowIncompatibleBlockDuration,
+    }
   }
 
   verb(
@@ -272,7 +277,7 @@ type CreateFlags = {
   /** 0 for the default of the subcommand. */
   maxBlockMs: number
   /** If set, `maxBlockMs` is not rounded to one of the block lengths that Prometheus uses. */
-  asGiven: boolean
+  allowsIncompatibleDuration: boolean
 }
 type CreateRulesFlags = {
   url: string

@@ -32,7 +32,7 @@ export type CreateFromRulesOptions = Readonly<{
   /** The longest block to write; 0 for the default. */
   maxBlockMs: number
   /** If set, `maxBlockMs` is not rounded to one of the block lengths that Prometheus uses. */
-  asGiven?: boolean
+  allowsIncompatibleDuration?: boolean
   features: PromqlFeatures
 }>
 
@@ -61,7 +61,7 @@ export async function createFromRules(
         outputDirectory: options.outputDir,
         quiet: options.quiet,
         maxBlockMs: options.maxBlockMs,
-        asGiven: options.asGiven === true,
+        allowsIncompatibleDuration: options.allowsIncompatibleDuration === true,
         startMs,
         endMs,
         evalIntervalMs: options.evalInterval,

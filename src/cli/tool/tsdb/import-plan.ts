@@ -11,7 +11,7 @@ import { addressOf } from '../../../storage/offline/import/find-source.ts'
 import { printSelector } from '../../../storage/offline/import/source-api.ts'
 import type { Selector } from '../../../storage/offline/import/source.ts'
 import type { TimeRange } from '../../../storage/offline/import/time-ranges.ts'
-import { completed, readNamedTime, serverOf, type ApiServer } from '../api-client.ts'
+import { withServerDefaults, readNamedTime, serverOf, type ApiServer } from '../api-client.ts'
 import type { ToolIo } from '../tool-io.ts'
 
 export type ImportFlags = Readonly<{
@@ -26,7 +26,7 @@ export type ImportFlags = Readonly<{
   /** 0 for the default. */
   maxBlockMs: number
   /** If set, `maxBlockMs` is not rounded to one of the block lengths that Prometheus uses. */
-  asGiven: boolean
+  allowsIncompatibleDuration: boolean
 }>
 
 export type ImportPlan = Readonly<{
@@ -52,8 +52,8 @@ export function planImport(flags: ImportFlags, io: Pick<ToolIo, 'readFile'>): Im
     throw new PromhiveError('BAD_REQUEST', `--concurrency must be between 1 and ${concurrencyMax}`)
 
   const { base: url, options: http } = serverOf(server, io)
-  // `completed` adds a missing scheme to the URL
-  const { search } = parseHttpUrl(completed(server, io).url)!
+  // `withServerDefaults` adds a missing scheme to the URL
+  const { search } = parseHttpUrl(withServerDefaults(server, io).url)!
   const selectors = flags.match.map(readSelector)
   if (selectors.some((matchers) => matchers.length === 0))
     throw new PromhiveError('BAD_REQUEST', '--match={} selects nothing: leave it out to import all series')
@@ -72,11 +72,11 @@ export function planImport(flags: ImportFlags, io: Pick<ToolIo, 'readFile'>): Im
   return { url, search, http, selectors, folder, blockMs: chooseBlockMs(flags) }
 }
 
-function chooseBlockMs({ maxBlockMs, asGiven }: ImportFlags): number {
+function chooseBlockMs({ maxBlockMs, allowsIncompatibleDuration }: ImportFlags): number {
   if (maxBlockMs === 0) return blockMsDefault
   // `compatibleBlockMs` rounds down to a block length of Prometheus, but not below the shortest, two hours
   const shortestBlockMs = compatibleBlockMs(0)
-  return asGiven ? Math.max(maxBlockMs, shortestBlockMs) : compatibleBlockMs(maxBlockMs)
+  return allowsIncompatibleDuration ? Math.max(maxBlockMs, shortestBlockMs) : compatibleBlockMs(maxBlockMs)
 }
 
 /**

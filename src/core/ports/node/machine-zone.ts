@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { setLocalZone, setZoneFiles, type ZoneFile, type ZoneFiles } from '../../base/time-zone.ts'
 import { messageOf } from '../../base/errors.ts'
-import { ifUsable, isShortage } from '../../base/file-errors.ts'
+import { unlessUnusable, isShortage } from '../../base/file-errors.ts'
 import { zoneDatabaseAt, type ZoneDatabase } from './zone-databases.ts'
 import { decodeZoneFile } from './zone-file.ts'
 
@@ -19,7 +19,7 @@ export function loadMachineZones(): void {
   // which is still UTC after a container has mounted another zone there. Without a file, the runtime's database applies
   const name = (process.env['TZ'] ?? '/etc/localtime').replace(/^:/, '')
   if (isUtc(name)) return
-  ifUsable(() => {
+  unlessUnusable(() => {
     const file = readFileSync(resolve('/usr/share/zoneinfo', name))
     setLocalZone(decodeZoneFile(file))
   })
@@ -35,12 +35,13 @@ const isUtc = (name: string): boolean => /^(Etc\/)?(UTC|UCT|Universal|Zulu)$/.te
 export function zoneFilesIn(paths: readonly string[]): ZoneFiles {
   const databases = paths.map(zoneDatabaseAt)
   /** The first database that can be read and is not empty. */
-  const firstUsable = (): ZoneDatabase | undefined => databases.find((database) => ifUsable(database.isEmpty) === false)
+  const firstUsable = (): ZoneDatabase | undefined =>
+    databases.find((database) => unlessUnusable(database.isEmpty) === false)
   return {
     // UTC is looked up in no database; see `isUtc`
     read: (name) => readZoneFile(isUtc(name) ? [] : databases, name),
     runtimeVersion: process.versions['tz'] ?? null,
-    names: () => ifUsable(() => firstUsable()?.names()) ?? [],
+    names: () => unlessUnusable(() => firstUsable()?.names()) ?? [],
     source() {
       const database = firstUsable()
       return database === undefined ? null : { path: database.path, version: versionOf(database) }
@@ -63,7 +64,7 @@ function readZoneFile(databases: readonly ZoneDatabase[], name: string): ZoneFil
 }
 
 function versionOf(database: ZoneDatabase): string | null {
-  const read = (name: string): string | null => ifUsable(() => database.read(name))?.toString('latin1') ?? null
+  const read = (name: string): string | null => unlessUnusable(() => database.read(name))?.toString('latin1') ?? null
   // tzdata.zi begins with `# version 2026f`. macOS and the BSDs have only the version, in +VERSION
   const text = read('tzdata.zi') ?? read('+VERSION') ?? ''
   const [, version = null] = /^(?:# version )?(\d{4}[a-z]+)/.exec(text) ?? []

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { totalmem } from 'node:os'
 import { join } from 'node:path'
-import { ifUsable } from '../../base/file-errors.ts'
+import { unlessUnusable } from '../../base/file-errors.ts'
 
 const bytesByUnit: Readonly<Record<string, number>> = {
   '': 1,
@@ -52,5 +52,5 @@ export function cgroupLimit(read: (path: string) => string): number {
 
 /** '' if the file is unusable: a container sees only some of the groups, and only Linux has any. */
 function textOrEmpty(path: string): string {
-  return ifUsable(() => readFileSync(path, 'utf8')) ?? ''
+  return unlessUnusable(() => readFileSync(path, 'utf8')) ?? ''
 }

@@ -4,7 +4,7 @@ import { getServers } from 'node:dns'
 import { readFileSync, statSync } from 'node:fs'
 import { isIP } from 'node:net'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
-import { ifUsable } from '../../base/file-errors.ts'
+import { unlessUnusable } from '../../base/file-errors.ts'
 import { parseAddress, splitHostPort } from '../../model/net/address.ts'
 import type { RecordOf, RecordType, Resolver } from '../resolver.ts'
 import { NameServers } from './net/name-servers.ts'
@@ -88,7 +88,7 @@ function readResolvConf(path: string): { fileServers: string[]; isTcpOnly: boole
   let search: string[] = []
   let ndots = 1
 
-  const text = ifUsable(() => readFileSync(path, 'utf8')) ?? ''
+  const text = unlessUnusable(() => readFileSync(path, 'utf8')) ?? ''
   for (const line of text.split('\n')) {
     const withoutComment = line.replace(/[#;].*/, '')
     const [keyword, ...args] = withoutComment.trim().split(/\s+/)

@@ -2,7 +2,7 @@
 import { readFileSync, readlinkSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { PromhiveError } from '../../base/errors.ts'
-import { ifUsable } from '../../base/file-errors.ts'
+import { unlessUnusable } from '../../base/file-errors.ts'
 import type { Host } from '../host.ts'
 import type { MainProcess, Systemd } from '../systemd.ts'
 import { pathExists } from './exists.ts'
@@ -28,7 +28,7 @@ export function nodeSystemd(run: Host['run']): Systemd {
       return listing
         .split('\n\n')
         .map((section) => readAssignments(section.split('\n')))
-        .flatMap(({ Id = '', MainPID = '0' }) => ifUsable(() => readProcess(Id, MainPID)) ?? [])
+        .flatMap(({ Id = '', MainPID = '0' }) => unlessUnusable(() => readProcess(Id, MainPID)) ?? [])
     },
 
     async defaultEnvironment() {

@@ -13,7 +13,7 @@ import { nodeOf } from '../../../../protocols/bus/cluster-table.ts'
 import type { Contact, Greeting } from '../../../../protocols/bus/member-messages.ts'
 import { currentNodes } from '../../../../protocols/http/node-states.ts'
 import { PromhiveError } from '../../../core/base/errors.ts'
-import { ifUsable } from '../../../core/base/file-errors.ts'
+import { unlessUnusable } from '../../../core/base/file-errors.ts'
 import type { Logger } from '../../../core/base/logger.ts'
 import { serviceSecretFile } from '../../../config/init-layout.ts'
 import { processEnvironment } from '../../../config/node/environment.ts'
@@ -91,7 +91,7 @@ export class ConfigSharing implements SharedFiles {
     const { settings, client, disk, logger } = this.#deps
     const routesFile = settings.flags['alertmanager.config.file']
     if (routesFile !== '') {
-      const content = ifUsable(() => disk.read(routesFile)) ?? new Uint8Array()
+      const content = unlessUnusable(() => disk.read(routesFile)) ?? new Uint8Array()
       this.#routeDigests = routeDigests(content, settings.flags['config.expand-env'])
     }
 
@@ -99,8 +99,8 @@ export class ConfigSharing implements SharedFiles {
     this.#targets.scan()
     if (this.#targets.digest === noDigest) return
 
-    // `ifUsable` ignores the failure in read-only directories, which does no harm while all nodes have the same files
-    ifUsable(() => this.#markAsShared())
+    // Ignores the failure in read-only directories, which does no harm while all nodes have the same files
+    unlessUnusable(() => this.#markAsShared())
 
     for (const contact of others) {
       const digest = greetingOf(contact.node)?.targetsDigest ?? noDigest

@@ -11,7 +11,7 @@ import { readdirSync, readFileSync, realpathSync, statSync, type Stats } from 'n
 import { basename, dirname, join, resolve } from 'node:path'
 import type { ServiceConfiguration, ServiceFile, ServiceFiles } from '../../../../protocols/bus/member-messages.ts'
 import { PromhiveError } from '../../../core/base/errors.ts'
-import { ifUsable } from '../../../core/base/file-errors.ts'
+import { unlessUnusable } from '../../../core/base/file-errors.ts'
 import type { ConfigFiles } from '../../../config/config-files.ts'
 import { localDirectory, serviceDirectory, serviceSecretFile, targetDirectories } from '../../../config/init-layout.ts'
 import { namedPaths, pathsToRead } from '../../../config/node/named-paths.ts'
@@ -40,8 +40,8 @@ export const isOutside = (path: string): boolean => path !== '' && !resolve(path
 
 /** The SHA-256 of a file; '' unless the path leads to a readable file. */
 export function digestOf(path: string): string {
-  // `ifUsable` gives null if the file is absent, damaged or denied
-  const digest = ifUsable(() => (statSync(path).isFile() ? hash('sha256', readFileSync(path)) : null))
+  // `unlessUnusable` gives null if the file is absent, damaged or denied
+  const digest = unlessUnusable(() => (statSync(path).isFile() ? hash('sha256', readFileSync(path)) : null))
   return digest ?? ''
 }
 
@@ -111,11 +111,11 @@ export function readOutsideFiles(paths: readonly string[], root: string, roomByt
   let bytes = 0
 
   for (const path of paths) {
-    const stat = ifUsable(() => statSync(root + path))
+    const stat = unlessUnusable(() => statSync(root + path))
     if (stat?.isDirectory()) continue
 
     const fits = stat !== null && stat.isFile() && bytes + stat.size <= roomBytes
-    const base64 = fits ? ifUsable(() => readFileSync(root + path, 'base64')) : null
+    const base64 = fits ? unlessUnusable(() => readFileSync(root + path, 'base64')) : null
     if (stat === null || base64 === null) {
       skipped.push(path)
       continue
@@ -135,7 +135,7 @@ export function readServiceFiles(base: string): ServiceFiles {
   let bytes = 0
 
   const visit = (directory: string, { isInSecretDirectory }: Readonly<{ isInSecretDirectory: boolean }>): void => {
-    const entries = ifUsable(() => readdirSync(join(base, directory), { withFileTypes: true }))
+    const entries = unlessUnusable(() => readdirSync(join(base, directory), { withFileTypes: true }))
     if (entries === null) skipped.push(directory)
 
     for (const entry of entries ?? []) {
@@ -143,7 +143,7 @@ export function readServiceFiles(base: string): ServiceFiles {
       if (!isCopied(path)) continue
 
       const fullPath = join(base, path)
-      const stat = ifUsable(() => statSync(fullPath))
+      const stat = unlessUnusable(() => statSync(fullPath))
       const linksIntoSecretDirectory = stat !== null && entry.isSymbolicLink() && !isReachableByAll(fullPath)
       const isSecret = isInSecretDirectory || linksIntoSecretDirectory || !hasModeBit(stat, readableByAll)
       if (entry.isDirectory()) {
@@ -158,7 +158,7 @@ export function readServiceFiles(base: string): ServiceFiles {
           `cannot copy ${base}: it has over ${directoryBytesMax >> 20} MiB. Move large files to ${localDirectory}/`,
         )
 
-      const base64 = stat?.isFile() === true ? ifUsable(() => readFileSync(fullPath, 'base64')) : null
+      const base64 = stat?.isFile() === true ? unlessUnusable(() => readFileSync(fullPath, 'base64')) : null
       if (base64 === null) skipped.push(path)
       else files.push({ path, base64, isSecret })
     }

@@ -381,7 +381,7 @@ export class Claimant {
     // a copy
     const isOriginal = all.some((claim) => this.#identity.hasWritten(claim) || this.#identity.wasReplacedBy(claim))
     const lineage = isOriginal ? lineageOf(history.listed!, clock.nowMs()) : eventualLineage(history.listed!)
-    const presentLabels = lineage.presentOf(labels)
+    const presentLabels = lineage.currentLabelsOf(labels)
     if (labelsEqual(presentLabels, labels)) return []
 
     const { rivals: successors } = await this.#readHolders(presentLabels)
@@ -466,7 +466,7 @@ export class Claimant {
 
     // This server is the original, and a rival has replaced it. Running at the same time is forgiven if the rival has
     // since changed to other labels. But if the rival has deleted samples, the operator must decide.
-    const hasMoved = !labelsEqual(eventualLineage(history.listed!).presentOf(labels), labels)
+    const hasMoved = !labelsEqual(eventualLineage(history.listed!).currentLabelsOf(labels), labels)
     const haveLeft = hasMoved && rivals.every((rival) => labelsEqual(rival.labels, labels))
     if (hasRunBeside && !haveLeft) return false
     return history.unappliedDeletions(rivals.map((rival) => rival.labels)).length === 0

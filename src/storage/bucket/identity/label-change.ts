@@ -31,10 +31,10 @@ export function newRename(
 
 /** Whether the bucket has blocks with these labels, or with earlier labels of the same storage. */
 export function hasBlocks(labels: Labels, listed: Catalog): boolean {
-  // `presentOf` maps former labels to present ones, here also for changes that are not final yet
-  const { presentOf } = eventualLineage(listed)
+  // `currentLabelsOf` maps former labels to present ones, here also for changes that are not final yet
+  const { currentLabelsOf } = eventualLineage(listed)
   return listed.entries.some(
-    ({ block }) => labelsEqual(block.labels, labels) || labelsEqual(presentOf(block.labels), labels),
+    ({ block }) => labelsEqual(block.labels, labels) || labelsEqual(currentLabelsOf(block.labels), labels),
   )
 }
 

@@ -31,7 +31,7 @@ export type SharedPast = Readonly<{
 }>
 export type Lineage = Readonly<{
   /** The present labels of the storage that owns the blocks and deletions with some labels. */
-  presentOf: (labels: Labels) => Labels
+  currentLabelsOf: (labels: Labels) => Labels
   shared: readonly SharedPast[]
 }>
 
@@ -63,21 +63,21 @@ export function lineageOf(catalog: Catalog, nowMs: number, labelsInUse?: Labels)
     .filter(({ isUsed, isFinal }) => isFinal && !isUsed)
     .sort((a, b) => (b.decision?.atMs ?? 0) - (a.decision?.atMs ?? 0))
   const presentByLabels = new Map<Labels, Labels>()
-  const presentOf = (given: Labels): Labels => {
+  const currentLabelsOf = (given: Labels): Labels => {
     // Equal labels become one object, so they can be map keys and be compared with ===
     const labels = interned(given)
     if (!presentByLabels.has(labels)) {
       // Set first, so that a cycle of renames ends the recursion
       presentByLabels.set(labels, labels)
       const change = finalChanges.find(({ last }) => labelsEqual(last.from, labels))
-      if (change !== undefined) presentByLabels.set(labels, presentOf(change.last.to))
+      if (change !== undefined) presentByLabels.set(labels, currentLabelsOf(change.last.to))
     }
     return presentByLabels.get(labels)!
   }
 
   const shared = links.flatMap(({ last, sharing, decision, isUsed }): SharedPast[] => {
-    const from = presentOf(last.from)
-    const to = presentOf(last.to)
+    const from = currentLabelsOf(last.from)
+    const to = currentLabelsOf(last.to)
     if (from === to) return []
 
     const past = { from, to, forkedMs: sharing?.forkedMs ?? last.atMs, isRelated: sharing?.isRelated === true }
@@ -85,7 +85,7 @@ export function lineageOf(catalog: Catalog, nowMs: number, labelsInUse?: Labels)
     if (areTwoStorages) return sharing === undefined ? [] : [{ ...past, kind: 'fork', untilMs: sharing.sharedUntilMs! }]
     return [{ ...past, kind: last.finalMs === undefined ? 'open' : 'pending', untilMs: Infinity }]
   })
-  return { presentOf, shared }
+  return { currentLabelsOf, shared }
 }
 
 /** Sums up the renames for each pair of old and new labels, oldest pair first. */

@@ -2,8 +2,8 @@
 // claim it holds (claims.ts).
 //
 // A deletion's `owner` is the external labels of the server that made it, and its id is a ULID with the time of the
-// request. Labels can change: `presentOf` maps former labels to the present ones of the same storage. The ledger is the
-// storage's own list of applied deletions.
+// request. Labels can change: `currentLabelsOf` maps former labels to the present ones of the same storage.
+// The ledger is the storage's own list of applied deletions.
 //
 // `eventualLineage` also follows changes of labels that are not final yet. A claim is the bucket's record
 // of which storage, by its random `id`, uses some labels.
@@ -19,8 +19,8 @@ import type { Deletion } from '../../../../protocols/bus/history-messages.ts'
  * Gives a deletion of the ledger the present labels. One that came with the samples of another storage stays
  * `isInherited`: it applies only to the past that the two share, and the bucket does not get it.
  */
-export function withPresentOwner(deletion: Deletion, ownLabels: Labels, { presentOf }: Lineage): Deletion {
-  const owner = presentOf(deletion.owner)
+export function withPresentOwner(deletion: Deletion, ownLabels: Labels, { currentLabelsOf }: Lineage): Deletion {
+  const owner = currentLabelsOf(deletion.owner)
   if (labelsEqual(owner, ownLabels)) return { ...deletion, owner, isInherited: false }
   // A deletion with other labels may come from another bucket, so it must not reach the other servers in this one
   return { ...deletion, owner: deletion.isInherited === true ? owner : ownLabels, ofAllServers: false }
@@ -31,13 +31,13 @@ export function withPresentOwner(deletion: Deletion, ownLabels: Labels, { presen
  * without an id is recognized only if it has this server's labels.
  */
 export function deletionsOfOrigin({ labels, id }: Origin, ownLabels: Labels, catalog: Catalog): Deletion[] {
-  const { presentOf } = eventualLineage(catalog)
-  const hasOwnLabels = (): boolean => labels.length > 0 && presentOf(labels) === presentOf(ownLabels)
+  const { currentLabelsOf } = eventualLineage(catalog)
+  const hasOwnLabels = (): boolean => labels.length > 0 && currentLabelsOf(labels) === currentLabelsOf(ownLabels)
   if (!id && !hasOwnLabels()) return []
 
   const originLabels = id ? lastLabelsOf(id, catalog.claims) : labels
   if (originLabels === undefined) return []
-  return catalog.deletions.filter(({ owner }) => presentOf(owner) === presentOf(originLabels))
+  return catalog.deletions.filter(({ owner }) => currentLabelsOf(owner) === currentLabelsOf(originLabels))
 }
 
 /**
@@ -45,9 +45,9 @@ export function deletionsOfOrigin({ labels, id }: Origin, ownLabels: Labels, cat
  * server's.
  */
 export function deletionsSinceReuse(deletions: readonly Deletion[], catalog: Catalog): Deletion[] {
-  const { presentOf } = eventualLineage(catalog)
+  const { currentLabelsOf } = eventualLineage(catalog)
   return deletions.filter(({ id, owner }) => {
-    const reusedMs = Math.max(lastReuseMs(owner, catalog.claims), lastReuseMs(presentOf(owner), catalog.claims))
+    const reusedMs = Math.max(lastReuseMs(owner, catalog.claims), lastReuseMs(currentLabelsOf(owner), catalog.claims))
     return ulidTimeMs(id) > reusedMs
   })
 }

@@ -7,7 +7,7 @@
 // The fork reads the shared past as its own, and uploads none of it again. ░ marks shared samples that the fork has
 // uploaded before the original did; other servers skip them.
 //
-// The lineage says which external labels are former labels of a server (`presentOf`), and which pasts are shared. In a
+// The lineage says which external labels are former labels of a server, and which pasts are shared. In a
 // shared past, the server `to` reads the blocks of `from` up to `untilMs` as its own. Its kind is `fork` if `to` is a
 // copy that runs beside its original. A partner is the other server of an HA pair. Equal labels are one (interned)
 // object, so === compares them.
@@ -23,10 +23,10 @@ import { asReplica, kindOf, type HistoryIdentity } from '../sources.ts'
 /**
  * Gives blocks and deletions the present labels of the storages that own them. This is the list for changing blocks.
  */
-export function renamed(catalog: Catalog, { presentOf }: Lineage): Catalog {
+export function renamed(catalog: Catalog, { currentLabelsOf }: Lineage): Catalog {
   if (catalog.renames.length === 0) return catalog
-  const deletions = catalog.deletions.map((deletion) => ({ ...deletion, owner: presentOf(deletion.owner) }))
-  return { ...withBlocks(catalog, (block) => [relabelled(block, presentOf(block.labels))]), deletions }
+  const deletions = catalog.deletions.map((deletion) => ({ ...deletion, owner: currentLabelsOf(deletion.owner) }))
+  return { ...withBlocks(catalog, (block) => [relabelled(block, currentLabelsOf(block.labels))]), deletions }
 }
 
 /** The list as one server reads it. @param catalog from `renamed`. */

@@ -20,7 +20,7 @@
 // the status says whether it does (../identity/standing.ts).
 import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
 import type { Logger } from '../../../core/base/logger.ts'
-import { doubted } from '../coverage.ts'
+import { withoutProof } from '../coverage.ts'
 import type { HistoryStatus } from '../status.ts'
 import { missedRenewalsMax } from '../identity/claims.ts'
 import type { Clock } from '../../../core/ports/clock.ts'
@@ -256,7 +256,7 @@ export class Deleting {
     if (deleteInRestored !== null) {
       // The coverage records where the storage has all samples of the bucket. The bucket may have samples that were
       // written again after the deletion, and that the storage loses now, so these times must be compared again.
-      state.record(state.target, doubted(state.coverage, missed))
+      state.record(state.target, withoutProof(state.coverage, missed))
       await deleteInRestored(missed)
     }
     await this.#reportKeptSamples(missed)

@@ -18,7 +18,7 @@ import {
 import { lacksDescription, removeBlocks, type BucketRemoval } from '../blocks/remove.ts'
 import { CatalogReader, readDeletionMark, stayingBlocks } from '../catalog.ts'
 import type { Bucket, BucketObject } from '../clients/bucket.ts'
-import { mergedFrom, SuccessorChecks } from '../successors.ts'
+import { mergedSuccessorsOf, SuccessorChecks } from '../successors.ts'
 
 /** `details` is the reason that is written into the mark. With `remove`, the mark is taken back instead. */
 export type MarkChange = Readonly<{ mark: Mark; details: string; remove: boolean; dryRun: boolean }>
@@ -125,10 +125,10 @@ async function makeLastCopyTest(
   return async (ulid) => {
     const block = blocks.get(ulid)
     if (block === undefined) return false
-    const damagedSuccessors = mergedFrom(block, damaged)
+    const damagedSuccessors = mergedSuccessorsOf(block, damaged)
     if (damagedSuccessors.length > 0) return true
     if (dryRun) return false
-    const successors = mergedFrom(block, staying)
+    const successors = mergedSuccessorsOf(block, staying)
     return !(await checks.areIntact(successors))
   }
 }

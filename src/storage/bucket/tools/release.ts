@@ -39,7 +39,7 @@ export async function planRelease(
   await refuseIfRunning(`release ${name}`, holders, opened, options)
 
   // The lineage follows the recorded changes of the server's labels
-  const latestLabels = lineageOf(catalog, afterAllWaitingPeriodsMs).presentOf(labels)
+  const latestLabels = lineageOf(catalog, afterAllWaitingPeriodsMs).currentLabelsOf(labels)
   const successors = labelsEqual(latestLabels, labels) ? [] : holdersOf(latestLabels, catalog.claims)
   const { kind: liveness } = await checkLiveness(successors, opened, options)
 

@@ -36,7 +36,7 @@ export async function recordRename(
     )
 
   // `latestLabels` follows the recorded changes of a server's labels
-  const { presentOf: latestLabels } = lineageOf(catalog, afterAllWaitingPeriodsMs)
+  const { currentLabelsOf: latestLabels } = lineageOf(catalog, afterAllWaitingPeriodsMs)
   // Blocks must not be taken from a running server. No check is needed if the owner itself has changed its labels:
   // then only other nodes of its hive can still be using the old ones.
   if (kind === 'same' && latestLabels(from) !== latestLabels(to))

@@ -16,7 +16,7 @@ export type BackfillOptions = Readonly<{
   /** --max-block-duration; 0 = two hours. */
   maxBlockMs: number
   /** Makes blocks of exactly `maxBlockMs` (at least two hours), even if Prometheus never uses that length. */
-  asGiven?: boolean
+  allowsIncompatibleDuration?: boolean
 }>
 
 export type BackfillDependencies = Readonly<{
@@ -44,7 +44,9 @@ export class BackfillBlocks {
     this.#options = options
     this.#deps = deps
     this.blockMs =
-      options.asGiven === true ? Math.max(defaultBlockMs, options.maxBlockMs) : compatibleBlockMs(options.maxBlockMs)
+      options.allowsIncompatibleDuration === true
+        ? Math.max(defaultBlockMs, options.maxBlockMs)
+        : compatibleBlockMs(options.maxBlockMs)
   }
 
   /** Samples may be in any order. Among samples with the same time, the first one counts. */

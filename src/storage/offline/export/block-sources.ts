@@ -1,5 +1,5 @@
 // Recognizes the samples of a block in another directory. Merges and conversions rename blocks, but keep their sources.
-import { ifUsable } from '../../../core/base/file-errors.ts'
+import { unlessUnusable } from '../../../core/base/file-errors.ts'
 import type { Disk } from '../../../core/ports/disk.ts'
 import { visitBlocks } from '../../tsdb/block/directory.ts'
 import { readMeta, type BlockMeta } from '../../tsdb/block/meta.ts'
@@ -23,7 +23,7 @@ export function sharedSources(blocks: readonly BlockMeta[]): Set<string> {
 export function readableMetas(disk: Disk, directory: string): BlockMeta[] {
   const metas = new Map<string, BlockMeta>()
   const names = visitBlocks(disk, directory, (name) => {
-    const meta = ifUsable(() => readMeta(disk, `${directory}/${name}`))
+    const meta = unlessUnusable(() => readMeta(disk, `${directory}/${name}`))
     if (meta?.ulid === name) metas.set(name, meta)
   })
   return names.flatMap((name) => metas.get(name) ?? [])

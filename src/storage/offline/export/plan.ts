@@ -2,7 +2,7 @@
 //
 // A dense block is in Promhive's own, smaller format, and must be rewritten as a plain one, which Prometheus can read.
 // The sources of a block are the original blocks from which it was merged or converted.
-import { ifUsable } from '../../../core/base/file-errors.ts'
+import { unlessUnusable } from '../../../core/base/file-errors.ts'
 import { finishSteps } from '../../../core/base/steps.ts'
 import type { Disk } from '../../../core/ports/disk.ts'
 import { isDense, type BlockMeta } from '../../tsdb/block/meta.ts'
@@ -40,7 +40,7 @@ export function planExport(disk: Disk, blocks: readonly BlockReader[], target: s
     const name = exportedName(disk, block, target)
     if (isPlainInTarget(block, name)) return []
 
-    const bytes = ifUsable(() => finishSteps(plainBytes(disk, [block]))) ?? assumedGrowth * block.sizeBytes
+    const bytes = unlessUnusable(() => finishSteps(plainBytes(disk, [block]))) ?? assumedGrowth * block.sizeBytes
     return [{ block, bytes, isPrepared: disk.exists(`${preparedDirectory(target)}/${name}`) }]
   })
 }

@@ -122,8 +122,8 @@ export type LimitUsage = Readonly<{
 }>
 
 export type RecordId = Readonly<{ publisher: number; sequence: number }>
-/** A record that its writer sends directly to a replica while the log is down. */
-export type HintedRecord = RecordId & Readonly<{ bytes: Uint8Array }>
+/** A record with its id. As a hint, its writer sends it directly to a replica while the log is down. */
+export type IdentifiedRecord = RecordId & Readonly<{ bytes: Uint8Array }>
 
 /** An operation with the request type `Q` and the response type `A`. */
 export interface Operation<Q, A> {
@@ -257,11 +257,11 @@ export const operations = {
     'linkShard',
   ),
   /**
-   * Makes records visible to queries before the log delivers them (see `HintedRecord`). Returns false, and does
+   * Makes records visible to queries before the log delivers them (see `IdentifiedRecord`). Returns false, and does
    * nothing, if the worker does not have the shard or lacks a record listed in `after`.
    */
   addHints: operation<
-    Readonly<{ shard: number; after: readonly RecordId[]; records: readonly HintedRecord[] }>,
+    Readonly<{ shard: number; after: readonly RecordId[]; records: readonly IdentifiedRecord[] }>,
     boolean
   >('addHints'),
   /**
@@ -269,7 +269,7 @@ export const operations = {
    * on this node. With `ignoresReplica`, it writes all of them, including those that the replica refuses.
    */
   sealRecords: operation<
-    Readonly<{ shard: number; records: readonly HintedRecord[]; directory: string; ignoresReplica?: boolean }>,
+    Readonly<{ shard: number; records: readonly IdentifiedRecord[]; directory: string; ignoresReplica?: boolean }>,
     null
   >('sealRecords'),
   /** Which series the refs of a shard's publishers stand for. */

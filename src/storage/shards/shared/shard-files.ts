@@ -3,7 +3,7 @@
 // one is damaged. The manifest lists the shard's blocks, and decisions say which samples of each record were stored.
 import { crc32 } from '../../../core/base/crc32.ts'
 import { messageOf } from '../../../core/base/errors.ts'
-import { ifUsable, isInaccessible } from '../../../core/base/file-errors.ts'
+import { unlessUnusable, isInaccessible } from '../../../core/base/file-errors.ts'
 import { freeColumn } from '../../../core/base/short-lived-columns.ts'
 import type { Logger } from '../../../core/base/logger.ts'
 import type { Steps } from '../../../core/base/steps.ts'
@@ -297,7 +297,7 @@ export function removeReplicaFiles(
  * @param hive the id of this node's hive; undefined on a single server.
  */
 export function isBlockOf(disk: Disk, path: string, shard: number, hive?: string): boolean {
-  const meta = ifUsable(() => readMeta(disk, path))
+  const meta = unlessUnusable(() => readMeta(disk, path))
   return meta?.shard?.shard === shard && !isOfOtherStorage(meta, hive)
 }
 

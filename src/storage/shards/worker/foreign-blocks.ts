@@ -97,8 +97,8 @@ const labelBytes = new ByteWriter(1024)
 export type BlockPart = Omit<SeriesPart, 'select'> &
   Readonly<{ shard: number | null; block: BlockReader; select: BlockReader['selectCompiled'] }>
 
-/** The series of some shards: those whose placement hash, modulo `total`, is a number for which `isMeant` is true. */
-export type HashFilter = Readonly<{ total: number; isMeant: (remainder: number) => boolean }>
+/** The series of some shards: those whose placement hash, modulo `total`, passes `includesRemainder`. */
+export type HashFilter = Readonly<{ total: number; includesRemainder: (remainder: number) => boolean }>
 
 /**
  * A shard has the series whose hash equals its id modulo a power of two, its modulus, which a split doubles.
@@ -111,13 +111,13 @@ export function hashFilterOf(shards: readonly Pick<Shard, 'id' | 'modulus'>[], s
     const stride = Math.max(shardsTotal, modulus)
     for (let remainder = id; remainder < total; remainder += stride) mask[remainder] = 1
   }
-  return { total, isMeant: (remainder) => mask[remainder] === 1 }
+  return { total, includesRemainder: (remainder) => mask[remainder] === 1 }
 }
 
-export function passes({ total, isMeant }: HashFilter, labels: Labels): boolean {
+export function passes({ total, includesRemainder }: HashFilter, labels: Labels): boolean {
   // `total` is a power of two
   const remainder = hashOfLabels(labels) & (total - 1)
-  return isMeant(remainder)
+  return includesRemainder(remainder)
 }
 
 /** The hash that determines the shard of a series. */

@@ -1,7 +1,7 @@
 // The blocks in a data directory, and the leftovers of crashes. Source: prometheus tsdb/db.go (reloadBlocks,
 // openBlocks, removeBestEffortTmpDirs).
 import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
-import { ifUsable, unlessAbsent } from '../../../core/base/file-errors.ts'
+import { unlessUnusable, unlessAbsent } from '../../../core/base/file-errors.ts'
 import type { Disk } from '../../../core/ports/disk.ts'
 import { listNumbered } from '../../../core/ports/foreign-files.ts'
 import { PageCache } from './pages.ts'
@@ -112,8 +112,8 @@ export function deleteBlock(disk: Disk, directory: string, ulid: string): void {
  * lacks resources, such as file descriptors.
  */
 export function isDamaged(disk: Disk, path: string): boolean {
-  // `ifUsable` returns null for files that are missing or damaged
-  return ifUsable(() => BlockReader.open(disk, new PageCache(noCacheBytes), path).close()) === null
+  // `unlessUnusable` returns null for files that are missing or damaged
+  return unlessUnusable(() => BlockReader.open(disk, new PageCache(noCacheBytes), path).close()) === null
 }
 
 /** Renames a block to `damaged-‹ULID›`, which frees its name and keeps its files for a repair by hand. */
@@ -137,7 +137,7 @@ export function sweepUnfinished(disk: Disk, directory: string): string[] {
 export function sweepBlockFiles(disk: Disk, directory: string): void {
   for (const ulid of blockNames(disk, directory)) {
     // A block without permissions is reported when it is opened
-    ifUsable(() => {
+    unlessUnusable(() => {
       for (const name of disk.list(`${directory}/${ulid}`))
         if (name.endsWith('.tmp')) disk.remove(`${directory}/${ulid}/${name}`)
     })

@@ -2,7 +2,7 @@
 // This happens before they are opened.
 // Source: prometheus tsdb/repair.go.
 import { utf8Bytes, utf8Text } from '../../../core/base/bytes.ts'
-import { ifUsable } from '../../../core/base/file-errors.ts'
+import { unlessUnusable } from '../../../core/base/file-errors.ts'
 import { replaceFile, type Disk } from '../../../core/ports/disk.ts'
 import { metaFile } from './meta.ts'
 
@@ -29,7 +29,7 @@ export function repairIndexVersion(disk: Disk, block: string): boolean {
 
 /** The content of meta.json if it says version 2, otherwise null. */
 function readMisversionedMeta(disk: Disk, path: string): object | null {
-  const meta = ifUsable((): unknown => JSON.parse(utf8Text(disk.read(`${path}/${metaFile}`))))
+  const meta = unlessUnusable((): unknown => JSON.parse(utf8Text(disk.read(`${path}/${metaFile}`))))
   if (typeof meta !== 'object' || meta === null) return null
   return 'version' in meta && meta.version === wrongMetaVersion ? meta : null
 }

@@ -1,5 +1,5 @@
 // Checks the checksums of a block on the local disk.
-import { ifUsable } from '../../../core/base/file-errors.ts'
+import { unlessUnusable } from '../../../core/base/file-errors.ts'
 import { finishSteps, type Steps } from '../../../core/base/steps.ts'
 import type { Disk } from '../../../core/ports/disk.ts'
 import { SeriesEntry } from '../index/reader.ts'
@@ -45,6 +45,6 @@ export function* verifyBlock(disk: Disk, path: string): Steps {
 
 /** Runs `verifyBlock` without pauses. Throws only if the system lacks resources, such as file descriptors. */
 export function isIntactBlock(disk: Disk, path: string): boolean {
-  // `ifUsable` returns null for files that are missing or damaged
-  return ifUsable(() => finishSteps(verifyBlock(disk, path))) !== null
+  // `unlessUnusable` returns null for files that are missing or damaged
+  return unlessUnusable(() => finishSteps(verifyBlock(disk, path))) !== null
 }

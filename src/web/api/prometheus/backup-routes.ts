@@ -6,7 +6,7 @@ import type { Form } from '../edge/form.ts'
 import type { Handler, Route } from '../edge/routes.ts'
 import type { Edge } from './backend.ts'
 import { invalidParameter } from './parameters.ts'
-import { demanded } from './target-routes.ts'
+import { requiredParameter } from './target-routes.ts'
 
 function isParameterTrue(form: Form, name: string): boolean {
   const value = form.first(name)
@@ -40,17 +40,17 @@ export function backupRoutes({ backend, options }: Edge): Route[] {
       const position = form.first('position') || '0'
       // Up to 15 digits are a safe integer
       if (!/^\d{1,15}$/.test(position)) throw invalidParameter('position', 'it must be a number of bytes')
-      // Without `node`, the file is on this node. `demanded` throws for a missing parameter
+      // Without `node`, the file is on this node.
       const piece = await backend.admin.readBackup(
-        demanded(form, 'name'),
+        requiredParameter(form, 'name'),
         form.first('node'),
-        demanded(form, 'path'),
+        requiredParameter(form, 'path'),
         Number(position),
       )
       return { status: 200, contentType: 'application/octet-stream', body: [piece] }
     }),
     route('POST', 'backups/end', async ({ form }) => {
-      await backend.admin.endBackup(demanded(form, 'name'))
+      await backend.admin.endBackup(requiredParameter(form, 'name'))
       return success(null)
     }),
     route('GET', 'verification', async () => success(await backend.admin.verify('status'))),

@@ -12,7 +12,7 @@ import type { Route } from '../edge/routes.ts'
 import type { Edge } from './backend.ts'
 import { invalidParameter } from './parameters.ts'
 import { groupData } from './rule-routes.ts'
-import { demanded, targetData } from './target-routes.ts'
+import { requiredParameter, targetData } from './target-routes.ts'
 
 /** The duration with which a pause is ended. */
 const endPauseMs = 0
@@ -41,16 +41,16 @@ export function demandOrders({ enableAdminApi }: Edge['options']): void {
 
 /** The orders by their paths. Each resolves to the new status of the targets or groups that it has reached. */
 export function actorOrders({ targets, rules }: Pick<Edge['backend'], 'targets' | 'rules'>, options: Edge['options']) {
-  // `demanded` throws for a missing parameter. Without `file`, the group may be in any file
+  // Without `file`, the group may be in any file
   const parseGroupAddress = (form: Form): RuleGroupAddress => ({
-    name: demanded(form, 'group'),
+    name: requiredParameter(form, 'group'),
     file: form.first('file'),
   })
 
   const orderTargets = async (form: Form, execute: TargetOrder): Promise<Pick<TargetsData, 'activeTargets'>> => {
     const job = form.first('job')
     const scrapeUrl = form.first('scrapeUrl')
-    const scrapePool = job || demanded(form, 'scrapePool')
+    const scrapePool = job || requiredParameter(form, 'scrapePool')
     // `job` names both a pool and a value of the label `job`. Without `scrapeUrl`, all their targets are meant
     const otherAddresses = job === '' ? [] : await jobTargetsInOtherPools(targets, job, scrapeUrl)
     const addresses = [{ scrapePool, scrapeUrl }, ...otherAddresses]
@@ -117,7 +117,7 @@ async function jobTargetsInOtherPools(
 
 /** The parameter `duration`; 0 ends a pause. */
 function parsePauseMs(form: Form): number {
-  const text = demanded(form, 'duration')
+  const text = requiredParameter(form, 'duration')
   const { ms, problem } = parseDuration(text)
   if (problem !== null) throw invalidParameter('duration', problem)
   if (ms > pauseMsMax) throw invalidParameter('duration', `a pause lasts at most ${printDuration(pauseMsMax)}`)

@@ -142,7 +142,7 @@ function poolRoutes({ backend: { targets } }: Edge): ApiRoute[] {
         response: json('ScrapePoolConfigOutputBody', ref('ScrapePoolConfigData')),
       },
       handler: async ({ form }) => {
-        const pool = demanded(form, 'scrapePool')
+        const pool = requiredParameter(form, 'scrapePool')
         return success({ yaml: await withScrapeConfigErrors(() => targets.scrapePoolConfig(pool)) })
       },
     },
@@ -300,8 +300,8 @@ function targetDetailRoutes({ backend: { targets, language } }: Edge): ApiRoute[
         response: json('TargetRelabelStepsOutputBody', ref('RelabelStepsResponse')),
       },
       handler: async ({ form }) => {
-        const pool = demanded(form, 'scrapePool')
-        const labels = parseLabelsJson(demanded(form, 'labels'))
+        const pool = requiredParameter(form, 'scrapePool')
+        const labels = parseLabelsJson(requiredParameter(form, 'labels'))
         const steps = await withScrapeConfigErrors(() => targets.relabelSteps(pool, labels))
         return success({
           steps: steps.map(({ rule, output, keep }) => ({ rule, output: labelsToObject(output), keep })),
@@ -331,7 +331,7 @@ export function targetData(target: ActiveTarget, options: Edge['options']): Targ
 }
 
 /** A required parameter. Throws BAD_REQUEST if it is missing or empty. */
-export function demanded(form: Form, name: string): string {
+export function requiredParameter(form: Form, name: string): string {
   const value = form.first(name)
   if (value === '') throw badRequest(`no ${name} parameter provided`)
   return value

@@ -10,7 +10,7 @@ import { testRules } from '../../../../src/cli/tool/test-rules.ts'
 import { toolIo } from '../../../../src/cli/tool/tool-io.ts'
 import { labelsFromObject, labelsToObject } from '../../../../src/core/model/labels.ts'
 import { staleNaN } from '../../../../src/core/model/staleness.ts'
-import { Allowance } from '../../../../src/analysis/backtest/allowance.ts'
+import { BacktestBudget } from '../../../../src/analysis/backtest/allowance.ts'
 import { backtest, schedule } from '../../../../src/analysis/backtest/backtest.ts'
 import { ServerBacktests } from '../../../../src/server/prometheus/backtests.ts'
 import { unitTest } from '../../../../src/analysis/backtest/unit-test.ts'
@@ -25,7 +25,7 @@ import { groupsOf, memoryServer, routesOf } from '../../../support/alertmanager/
 import { missingPrograms, temporaryDirectory } from '../../../support/processes.ts'
 
 const startMs = Date.UTC(2026, 2, 2, 9)
-const allowance = () => new Allowance(60_000, () => performance.now(), new Cancel())
+const allowance = () => new BacktestBudget(60_000, () => performance.now(), new Cancel())
 const fileOf = (...rules) => JSON.stringify({ groups: [{ name: 'g', rules }] })
 
 /** Two hosts for an hour. Errors of `a` grow faster after half of it, and `b` disappears for a while. */
@@ -197,12 +197,12 @@ describe('a backtest', () => {
   it('ends when its time is up, or when the client has gone', async () => {
     const rules = fileOf({ alert: 'A', expr: 'errors_total' })
     let ms = 0
-    await expect(run(hosts(), rules, {}, new Allowance(100, () => ms++, new Cancel()))).rejects.toThrow(
+    await expect(run(hosts(), rules, {}, new BacktestBudget(100, () => ms++, new Cancel()))).rejects.toThrow(
       'cannot backtest within 100ms',
     )
     const gone = new Cancel()
     gone.cancel()
-    await expect(run(hosts(), rules, {}, new Allowance(1e6, () => ms++, gone))).rejects.toThrow('canceled')
+    await expect(run(hosts(), rules, {}, new BacktestBudget(1e6, () => ms++, gone))).rejects.toThrow('canceled')
   })
 })
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { Allowance } from '../../../../src/analysis/backtest/allowance.ts'
+import { BacktestBudget } from '../../../../src/analysis/backtest/allowance.ts'
 import { Coverage } from '../../../../src/analysis/backtest/coverage.ts'
 import { Cancel } from '../../../../src/core/base/cancel.ts'
 import { stableFeatures as features } from '../../../../src/promql/parse/parse.ts'
@@ -10,7 +10,7 @@ it.each(['instant', 'range'])('warns if the %s query for the samples of a select
     if (failing === (stepMs === 0 ? 'instant' : 'range')) throw new Error('timeout')
     return []
   }
-  const allowance = new Allowance(1, () => 0, new Cancel())
+  const allowance = new BacktestBudget(1, () => 0, new Cancel())
   const coverage = new Coverage({ groups: [], startMs: 0, endMs: 3_600_000 }, { source, features }, allowance)
 
   expect(await coverage.check('A', readExpression('up == 0', features).expr, false)).toEqual([

@@ -1,5 +1,11 @@
 import { expect, it } from 'vitest'
-import { ifUsable, isAbsent, isInaccessible, isShortage, unlessAbsent } from '../../../../src/core/base/file-errors.ts'
+import {
+  unlessUnusable,
+  isAbsent,
+  isInaccessible,
+  isShortage,
+  unlessAbsent,
+} from '../../../../src/core/base/file-errors.ts'
 import { onFirstUse } from '../../../../src/core/base/first-use.ts'
 import { diskError } from '../../../../src/core/ports/node/disk.ts'
 
@@ -24,7 +30,7 @@ it.each([
         return thrown
       }
     }
-    expect([outcome(unlessAbsent), outcome(ifUsable)]).toEqual([absent ? null : error, shortage ? error : null])
+    expect([outcome(unlessAbsent), outcome(unlessUnusable)]).toEqual([absent ? null : error, shortage ? error : null])
   }
 })
 

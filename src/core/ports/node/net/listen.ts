@@ -4,7 +4,7 @@ import { createSocket, type Socket } from 'node:dgram'
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { isIPv6, type AddressInfo, type Server } from 'node:net'
-import { ifUsable } from '../../../base/file-errors.ts'
+import { unlessUnusable } from '../../../base/file-errors.ts'
 import { isWildcard, printAddress, type Address } from '../../../model/net/address.ts'
 import { addressesOf } from './lookup.ts'
 
@@ -51,7 +51,7 @@ export async function listenUdp({ host, port }: Address): Promise<Socket> {
 
 /** Whether Linux binds IPv6 sockets to IPv6 only (bindv6only). Node overrides this setting for TCP, but not for UDP. */
 function isIpv6OnlyByDefault(): boolean {
-  return ifUsable(() => readFileSync('/proc/sys/net/ipv6/bindv6only', 'latin1'))?.startsWith('1') === true
+  return unlessUnusable(() => readFileSync('/proc/sys/net/ipv6/bindv6only', 'latin1'))?.startsWith('1') === true
 }
 
 async function bind(address: string, port: number): Promise<Socket> {

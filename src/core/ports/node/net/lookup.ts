@@ -4,7 +4,7 @@
 // This needs a thread of libuv's small pool, which the log also needs for writes and syncs, so only a few names are
 // looked up at a time.
 import { Semaphore } from '../../../base/semaphore.ts'
-import { ifUsable } from '../../../base/file-errors.ts'
+import { unlessUnusable } from '../../../base/file-errors.ts'
 import { lookup as getAddresses } from 'node:dns'
 import { readFileSync, statSync } from 'node:fs'
 import { isIP } from 'node:net'
@@ -130,7 +130,7 @@ class HostsFile {
 
   #read(): Map<string, string[]> {
     const addressesByName = new Map<string, string[]>()
-    const text = ifUsable(() => readFileSync(this.#path, 'latin1')) ?? ''
+    const text = unlessUnusable(() => readFileSync(this.#path, 'latin1')) ?? ''
     for (const line of text.split('\n')) {
       const [address, ...hostNames] = line.replace(/#.*/, '').trim().split(/\s+/)
       if (isIP(address!) === 0) continue

@@ -3,7 +3,7 @@
 import { X509Certificate } from 'node:crypto'
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs'
 import { join } from 'node:path'
-import { ifUsable, isDenied, isShortage } from '../../../base/file-errors.ts'
+import { unlessUnusable, isDenied, isShortage } from '../../../base/file-errors.ts'
 import { messageOf, PromhiveError } from '../../../base/errors.ts'
 
 const bundles = [
@@ -39,7 +39,7 @@ export function systemRoots(environment: Readonly<Record<string, string | undefi
     for (const pem of pems) certificates.add(pem.replaceAll('\r', ''))
   }
   const addDirectory = (directory: string): void => {
-    for (const name of namesIn(directory)) ifUsable(() => addFile(join(directory, name)))
+    for (const name of namesIn(directory)) unlessUnusable(() => addFile(join(directory, name)))
   }
   /** Returns whether the path could be read, and notes it if permission was lacking. */
   const tryReading = (read: (path: string) => void, path: string): boolean => {

@@ -9,7 +9,7 @@ import {
   type SecureVersion,
 } from 'node:tls'
 import { messageOf, PromhiveError } from '../../../base/errors.ts'
-import { ifUsable } from '../../../base/file-errors.ts'
+import { unlessUnusable } from '../../../base/file-errors.ts'
 import type { TlsOptions, TlsVersion } from '../../../model/http-options.ts'
 import { ciphersAsInGo } from '../../../model/tls-as-in-go.ts'
 import type { TlsConnect } from './handshake.ts'
@@ -53,7 +53,7 @@ export class Roots {
 
   /** Increases when a file that was denied has become readable. The authorities are then loaded again. */
   version(): number {
-    const isReadable = (path: string): boolean => ifUsable(() => accessSync(path, fileConstants.R_OK)) !== null
+    const isReadable = (path: string): boolean => unlessUnusable(() => accessSync(path, fileConstants.R_OK)) !== null
     if (this.#denied.some(isReadable)) {
       this.#denied = []
       this.#options = null

@@ -7,7 +7,7 @@ import { crc32c } from '../../../../core/base/crc32c.ts'
 import { unlessAbsent } from '../../../../core/base/file-errors.ts'
 import { replaceFile, type Disk } from '../../../../core/ports/disk.ts'
 import { corrupt, fileStart } from '../../../tsdb/block/corrupt.ts'
-import type { HintedRecord } from '../../shared/operations.ts'
+import type { IdentifiedRecord } from '../../shared/operations.ts'
 
 export type Checkpoint = Readonly<{
   /** The checkpoint is valid only in the same hive, and until the shard splits, which doubles its `modulus`. */
@@ -19,7 +19,7 @@ export type Checkpoint = Readonly<{
    * For each writer, a record with the labels of the series that its later records name only by number. It also has the
    * sequence number of the writer's last record in these blocks (temporary-head.ts).
    */
-  announcements: readonly HintedRecord[]
+  announcements: readonly IdentifiedRecord[]
   /** For each writer, the wall time at which its last hint arrived. Releases up to 0.7 write none. */
   arrivals?: readonly (readonly [publisher: number, atMs: number])[]
 }>

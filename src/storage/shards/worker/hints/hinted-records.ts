@@ -16,7 +16,7 @@ import type { Head } from '../../../tsdb/head/head.ts'
 import type { ReadView } from '../../../tsdb/head/read-view.ts'
 import { headPart, type SeriesPart } from '../../../tsdb/query/merged-source.ts'
 import type { Isolation } from '../../shared/isolation.ts'
-import type { HintedRecord, RecordId } from '../../shared/operations.ts'
+import type { IdentifiedRecord, RecordId } from '../../shared/operations.ts'
 import type { WorkerSetup } from '../../shared/worker-protocol.ts'
 import { BlockCut } from '../block-cut.ts'
 import { BlockMetrics } from '../block-metrics.ts'
@@ -71,7 +71,7 @@ export class HintedRecords {
     return hints !== undefined && hints.open.shard.hasPassed(publisher, sequence)
   }
 
-  apply(mainShard: Shard, record: HintedRecord): void {
+  apply(mainShard: Shard, record: IdentifiedRecord): void {
     if (!this.has(mainShard, record)) this.#getOrCreate(mainShard).apply(record)
   }
 

@@ -15,7 +15,7 @@ import { makeDurableDirectory, type Disk } from '../../../../core/ports/disk.ts'
 import type { BlockReader } from '../../../tsdb/block/reader.ts'
 import { ChunkStore, type ChunkStoreProblem } from '../../../tsdb/head/chunk-store.ts'
 import { hiveHiddenMsMax } from '../../shared/isolation.ts'
-import type { HintedRecord } from '../../shared/operations.ts'
+import type { IdentifiedRecord } from '../../shared/operations.ts'
 import { shardDirectory } from '../../shared/shard-files.ts'
 import type { WorkerSetup } from '../../shared/worker-protocol.ts'
 import type { BlockCut } from '../block-cut.ts'
@@ -133,7 +133,7 @@ export class ShardHints {
     for (const name of disk.list(this.directory)) if (!namesInUse.has(name)) this.#remove(name)
   }
 
-  apply(record: HintedRecord): void {
+  apply(record: IdentifiedRecord): void {
     const { clock } = this.#deps
     this.open.apply(record)
     this.#arrivalMsByPublisher.set(record.publisher, clock.nowMs())

@@ -15,7 +15,7 @@ import { nextCapacity } from '../../../tsdb/head/columns.ts'
 import { ExemplarRing } from '../../../tsdb/head/exemplars.ts'
 import { Head, type HeadOptions } from '../../../tsdb/head/head.ts'
 import { countsLength } from '../../shared/counts.ts'
-import type { HintedRecord } from '../../shared/operations.ts'
+import type { IdentifiedRecord } from '../../shared/operations.ts'
 import { Shard } from '../shard.ts'
 
 const labels = new ByteWriter(1024)
@@ -64,7 +64,7 @@ export class TemporaryHead {
   }
 
   /** Skips a record that the main head or this one has already applied. */
-  apply({ publisher, sequence, bytes }: HintedRecord): void {
+  apply({ publisher, sequence, bytes }: IdentifiedRecord): void {
     const { shard } = this
     if (this.#main?.hasPassed(publisher, sequence) === true || shard.hasPassed(publisher, sequence)) return
 
@@ -83,7 +83,7 @@ export class TemporaryHead {
    * For each publisher, a record with its last sequence that announces its open series. A new head continues from these
    * records.
    */
-  announcements(): HintedRecord[] {
+  announcements(): IdentifiedRecord[] {
     const { head, publishers } = this.shard
     return Array.from(publishers, ([publisher, { refs, replicas, lastSequence }]) => {
       const builder = new WriteBatchBuilder()
@@ -104,7 +104,7 @@ export class TemporaryHead {
    * Takes over the publishers and series of the previous head.
    * @param previous the head that the announcements are from; omitted if it was in an earlier process.
    */
-  continueFrom(announcements: readonly HintedRecord[], previous?: TemporaryHead): void {
+  continueFrom(announcements: readonly IdentifiedRecord[], previous?: TemporaryHead): void {
     const { head, publishers, limiter } = this.shard
     for (const record of announcements) this.apply(record)
 

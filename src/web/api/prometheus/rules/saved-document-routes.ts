@@ -8,7 +8,7 @@ import { PromhiveError } from '../../../../core/base/errors.ts'
 import { success } from '../../edge/envelope.ts'
 import type { Route } from '../../edge/routes.ts'
 import type { EdgeOf } from '../prometheus-edge.ts'
-import { demanded } from '../target-routes.ts'
+import { requiredParameter } from '../target-routes.ts'
 
 /** `tenant` is '' for a document that belongs to no tenant. */
 export type DocumentData = Readonly<{ tenant: string; kind: string; name: string; author: string; timeMs: number }>
@@ -33,7 +33,7 @@ export function savedDocumentRoutes({ backend, options }: EdgeOf<Readonly<{ docu
       methods: ['DELETE'],
       async handler({ form, caller, audited }) {
         // Throws if the parameter is missing
-        const tenant = demanded(form, 'tenant')
+        const tenant = requiredParameter(form, 'tenant')
         if (!options.enableConfigApi && !options.enableAdminApi)
           throw new PromhiveError(
             'FORBIDDEN',
