@@ -18,14 +18,15 @@ export type ButtonStyle = Readonly<{
   label?: string | undefined
 }>
 
+/** Converts the properties of `ButtonStyle` to attributes and children of an element, and passes the others on. */
 function withStyle<P extends Readonly<{ class?: unknown; children?: ComponentChildren }>>(props: P & ButtonStyle) {
-  const { kind, icon, isSmall, label, children, class: own, ...others } = props
+  const { kind, icon, isSmall, label, children, class: extraClass, ...others } = props
   return {
     'aria-label': label,
     title: label,
     'data-kind': kind,
     ...others,
-    class: classes(styles.button, isSmall && styles.small, children === undefined && styles.square, own),
+    class: classes(styles.button, isSmall && styles.small, children === undefined && styles.square, extraClass),
     children: [icon && <Icon of={icon} />, children],
   }
 }
@@ -43,7 +44,7 @@ export const LinkButton = (props: LinkProps & ButtonStyle) => <a {...withStyle(p
 /** Buttons and inputs that belong together, without gaps. */
 export const Joined = ({
   children,
-  class: own,
+  class: extraClass,
 }: Readonly<{ children: ComponentChildren; class?: string | undefined }>) => (
-  <span class={classes(styles.joined, own)}>{children}</span>
+  <span class={classes(styles.joined, extraClass)}>{children}</span>
 )

@@ -17,10 +17,10 @@ type ChoiceProps = Readonly<{
 /** A list from which one value is chosen. */
 export const Choice = ({ value, choose, options, ...others }: ChoiceProps) => (
   <select value={value} onChange={(event) => choose(event.currentTarget.value)} {...others}>
-    {options.map((one) => {
-      const [own, text] = typeof one === 'string' ? [one, one] : one
+    {options.map((option) => {
+      const [optionValue, text] = typeof option === 'string' ? [option, option] : option
       return (
-        <option key={own} value={own}>
+        <option key={optionValue} value={optionValue}>
           {text}
         </option>
       )
@@ -40,12 +40,12 @@ type SegmentsProps<T> = Readonly<{
 /** A few values side by side, of which one is chosen. */
 export const Segments = <T extends string>({ label, value, choose, options, isTabs = false }: SegmentsProps<T>) => (
   <span class={styles.segments} role={isTabs ? 'tablist' : 'group'} aria-label={label}>
-    {options.map(([own, text, icon]) => {
+    {options.map(([optionValue, text, icon]) => {
       const state = isTabs
-        ? ({ role: 'tab', 'aria-selected': own === value } as const)
-        : { 'aria-pressed': own === value }
+        ? ({ role: 'tab', 'aria-selected': optionValue === value } as const)
+        : { 'aria-pressed': optionValue === value }
       return (
-        <Button key={own} kind="plain" icon={icon} {...state} onClick={() => choose(own)}>
+        <Button key={optionValue} kind="plain" icon={icon} {...state} onClick={() => choose(optionValue)}>
           {text}
         </Button>
       )
@@ -53,7 +53,13 @@ export const Segments = <T extends string>({ label, value, choose, options, isTa
   </span>
 )
 
-export type Chip = Readonly<{ value: string; name: string; /** Null: not known. */ count: number | null }>
+/** A button that filters a list by one state. */
+export type Chip = Readonly<{
+  value: string
+  name: string
+  /** Null if it is not known. */
+  count: number | null
+}>
 
 /** A chip for each state in `names`, with the number of items that are in this state. */
 export const stateChips = (names: Readonly<Record<string, string>>, states: readonly string[]): readonly Chip[] =>
@@ -67,7 +73,7 @@ type ChipsProps = Readonly<{
   chips: readonly Chip[]
   chosen: readonly string[]
   choose: (value: string) => void
-  /** True while the counts are being loaded, because a 0 would be misunderstood. */
+  /** True while the counts are being loaded. They are then hidden, because a 0 would be misunderstood. */
   waits?: boolean
 }>
 

@@ -19,14 +19,14 @@ type Props = Readonly<{
   children: ComponentChildren
 }>
 
-export function Dialog({ title, close, isBare = false, class: own, children }: Props) {
+export function Dialog({ title, close, isBare = false, class: extraClass, children }: Props) {
   const dialog = useRef<HTMLDialogElement>(null)
   useLayoutEffect(() => {
     const element = dialog.current!
     const opener = document.activeElement
     element.showModal()
     return () => {
-      // Nothing outside of an open dialog can take the focus
+      // The dialog is closed first, because nothing outside of an open dialog can take the focus
       element.close()
       if (opener instanceof HTMLElement) opener.focus()
     }
@@ -34,7 +34,7 @@ export function Dialog({ title, close, isBare = false, class: own, children }: P
   return (
     <dialog
       ref={dialog}
-      class={classes(styles.dialog, own)}
+      class={classes(styles.dialog, extraClass)}
       aria-label={title}
       onClose={(event) => event.currentTarget.isConnected && close()}
       onClick={(event) => isBare && event.target === dialog.current && close()}

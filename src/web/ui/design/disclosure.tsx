@@ -7,10 +7,10 @@ import { Icon } from './icon.tsx'
 
 /** The first child of a `details` element. */
 export const Summary = ({
-  class: own,
+  class: extraClass,
   children,
 }: Readonly<{ class?: string | undefined; children: ComponentChildren }>) => (
-  <summary class={classes(styles.summary, own)}>
+  <summary class={classes(styles.summary, extraClass)}>
     <Icon of={ChevronRight} />
     <div>{children}</div>
   </summary>

@@ -5,9 +5,12 @@ import { countText, type LabelSet } from '../text.ts'
 import { Button } from './button.tsx'
 import styles from './labels.module.css'
 
+/** The positions after `_`, `.`, and a hyphen within a name. */
+const wordEnds = /(?<=[_.]|\w-)/
+
 /** The name of a metric or flag. Long names can break between their words. */
 export const MetricName = ({ name }: { name: string }) =>
-  name.split(/(?<=[_.]|\w-)/).map((word, i) => (
+  name.split(wordEnds).map((word, i) => (
     <Fragment key={i}>
       {word}
       <wbr />
@@ -20,8 +23,9 @@ export const MetricName = ({ name }: { name: string }) =>
  */
 export function Long({ text, most = 300 }: { text: string; most?: number }) {
   const [isOpen, setOpen] = useState(false)
-  // If only a few more characters are missing, they take no more room than the button
-  if (isOpen || text.length < most * 1.5) return <>{text}</>
+  // A text that is only a little too long is shown whole, because its end takes no more room than the button
+  const isWorthTruncating = text.length >= most * 1.5
+  if (isOpen || !isWorthTruncating) return <>{text}</>
   return (
     <>
       {text.slice(0, most)}
@@ -34,7 +38,7 @@ export function Long({ text, most = 300 }: { text: string; most?: number }) {
 }
 
 /** Length at which label values are cut, so that each row of a list stays one line. */
-const labelMost = 80
+const labelValueLengthMax = 80
 
 /** One label, or one matcher if `operator` is given. */
 export const Label = ({
@@ -46,7 +50,7 @@ export const Label = ({
     {name}
     {operator}
     <b>
-      <Long text={value} most={labelMost} />
+      <Long text={value} most={labelValueLengthMax} />
     </b>
   </span>
 )

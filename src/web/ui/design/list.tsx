@@ -5,8 +5,8 @@ import styles from './list.module.css'
 
 /** The children are `li` elements. `data-state` on one of them, `bad` or `warning`, marks its left edge. */
 export const List = ({
-  class: own,
+  class: extraClass,
   children,
 }: Readonly<{ class?: string | undefined; children: ComponentChildren }>) => (
-  <ul class={classes(styles.list, own)}>{children}</ul>
+  <ul class={classes(styles.list, extraClass)}>{children}</ul>
 )

@@ -7,9 +7,14 @@ import { Icon } from './icon.tsx'
 import styles from './long-table.module.css'
 
 /** The number of extra rows that are rendered above and below the visible ones. */
-const around = 10
+const overscanRows = 10
 /** On narrower screens, columns marked `isExtra` are hidden, and long texts are wrapped. */
 const narrowPx = 640
+const wideRowPx = 30
+const narrowRowPx = 54
+/** The rows scroll within this share of the window's height, but get at least `scrollerPxMin`. */
+const windowShare = 0.65
+const scrollerPxMin = 300
 /** A table with at most this many rows renders all of them, so they need not have the same height. */
 export const fewRows = 50
 
@@ -28,31 +33,38 @@ export type Column<T> = Readonly<{
 
 type TableProps<T> = Readonly<{ rows: readonly T[]; columns: readonly Column<T>[]; label: string }>
 
-export function LongTable<T>({ rows, columns: all, label }: TableProps<T>) {
-  const box = useRef<HTMLDivElement>(null)
-  /** The index of the first visible row. */
-  const [first, setFirst] = useState(0)
+export function LongTable<T>({ rows, columns: allColumns, label }: TableProps<T>) {
+  const scroller = useRef<HTMLDivElement>(null)
+  const [firstVisibleRow, setFirstVisibleRow] = useState(0)
   useEffect(() => {
-    setFirst(0)
-    if (box.current !== null) box.current.scrollTop = 0
+    setFirstVisibleRow(0)
+    if (scroller.current !== null) scroller.current.scrollTop = 0
   }, [rows])
+
   const isNarrow = window.innerWidth < narrowPx
-  const rowPx = isNarrow ? 54 : 30
-  const isFew = rows.length <= fewRows
-  const columns = isNarrow ? all.filter(({ isExtra }) => isExtra !== true) : all
-  const heightMax = Math.max(300, window.innerHeight * 0.65)
-  const height = Math.min(rows.length * rowPx, heightMax)
-  const from = isFew ? 0 : Math.max(0, first - around)
-  const to = isFew ? rows.length : Math.min(rows.length, first + Math.ceil(height / rowPx) + around)
-  const template = { gridTemplateColumns: columns.map(({ width }) => width).join(' ') }
+  const rowPx = isNarrow ? narrowRowPx : wideRowPx
+  const rendersAllRows = rows.length <= fewRows
+  const columns = isNarrow ? allColumns.filter(({ isExtra }) => isExtra !== true) : allColumns
+
+  const heightPxMax = Math.max(scrollerPxMin, window.innerHeight * windowShare)
+  const heightPx = Math.min(rows.length * rowPx, heightPxMax)
+  const visibleRowCount = Math.ceil(heightPx / rowPx)
+  const startRow = rendersAllRows ? 0 : Math.max(0, firstVisibleRow - overscanRows)
+  const endRow = rendersAllRows ? rows.length : Math.min(rows.length, firstVisibleRow + visibleRowCount + overscanRows)
+
+  // Height and padding stand in for the rows that are not rendered, so that the scroll bar is right
+  const contentStyle = rendersAllRows
+    ? {}
+    : { height: `${rows.length * rowPx}px`, paddingTop: `${startRow * rowPx}px`, boxSizing: 'border-box' }
+  const gridStyle = { gridTemplateColumns: columns.map(({ width }) => width).join(' ') }
   return (
     <div
-      class={classes(styles.table, isFew ? styles.few : isNarrow && styles.narrow)}
+      class={classes(styles.table, rendersAllRows ? styles.few : isNarrow && styles.narrow)}
       role="table"
       aria-label={label}
       aria-rowcount={rows.length}
     >
-      <div class={classes(styles.row, styles.head)} role="row" style={template}>
+      <div class={classes(styles.row, styles.head)} role="row" style={gridStyle}>
         {columns.map(({ name, isNumber, order = '', sort }, i) => (
           <span
             key={i}
@@ -72,22 +84,16 @@ export function LongTable<T>({ rows, columns: all, label }: TableProps<T>) {
         ))}
       </div>
       <div
-        ref={box}
+        ref={scroller}
         class={styles.rows}
         role="rowgroup"
         tabIndex={0}
-        style={isFew ? { maxHeight: `${heightMax}px` } : { height: `${height}px` }}
-        onScroll={(event) => setFirst(Math.floor(event.currentTarget.scrollTop / rowPx))}
+        style={rendersAllRows ? { maxHeight: `${heightPxMax}px` } : { height: `${heightPx}px` }}
+        onScroll={(event) => setFirstVisibleRow(Math.floor(event.currentTarget.scrollTop / rowPx))}
       >
-        <div
-          style={
-            isFew
-              ? {}
-              : { height: `${rows.length * rowPx}px`, paddingTop: `${from * rowPx}px`, boxSizing: 'border-box' }
-          }
-        >
-          {rows.slice(from, to).map((row, i) => (
-            <div key={from + i} class={styles.row} role="row" aria-rowindex={from + i + 1} style={template}>
+        <div style={contentStyle}>
+          {rows.slice(startRow, endRow).map((row, i) => (
+            <div key={startRow + i} class={styles.row} role="row" aria-rowindex={startRow + i + 1} style={gridStyle}>
               {columns.map(({ show, isNumber }, column) => (
                 <span key={column} role="cell" class={isNumber === true ? 'number' : ''}>
                   {show(row)}

@@ -13,20 +13,30 @@ export function Menu({ children, ...dropdown }: DropdownProps) {
 /** The list alone, for a popover that no button opens. It takes the focus. */
 export function MenuItems({ children }: { children: ComponentChildren }) {
   const list = useRef<HTMLDivElement>(null)
-  // The popover around the list is shown after this effect, and nothing hidden can take the focus
+  // Waits for a microtask, because the popover around the list is still hidden now, and so cannot take the focus
   useLayoutEffect(() => queueMicrotask(() => list.current?.focus({ preventScroll: true })), [])
 
   const moveFocus = (event: KeyboardEvent): void => {
     const items = [
       ...(event.currentTarget as HTMLElement).querySelectorAll<HTMLElement>('a, input, button:not(:disabled)'),
     ]
-    const at = items.indexOf(document.activeElement as HTMLElement)
-    // The arrows wrap around: -1 is the last item
-    const next = { ArrowDown: (at + 1) % items.length, ArrowUp: Math.max(at, 0) - 1, Home: 0, End: -1 }[event.key]
+    /** -1 while the list itself has the focus. */
+    const focused = items.indexOf(document.activeElement as HTMLElement)
+    const last = items.length - 1
+
+    // The arrows wrap around
+    const indexByKey: Readonly<Record<string, number>> = {
+      ArrowDown: focused < last ? focused + 1 : 0,
+      ArrowUp: focused > 0 ? focused - 1 : last,
+      Home: 0,
+      End: last,
+    }
+    const next = indexByKey[event.key]
     if (next === undefined) return
     event.preventDefault()
-    items.at(next)?.focus()
+    items[next]?.focus()
   }
+
   return (
     <div ref={list} class={styles.items} tabIndex={-1} data-menu onKeyDown={moveFocus}>
       {children}

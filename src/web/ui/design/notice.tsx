@@ -20,9 +20,9 @@ type Props = Readonly<{
   children: ComponentChildren
 }>
 
-export const Notice = ({ kind = 'warning', isOutage = false, manual, class: own, children }: Props) => (
+export const Notice = ({ kind = 'warning', isOutage = false, manual, class: extraClass, children }: Props) => (
   <div
-    class={classes(styles.notice, own)}
+    class={classes(styles.notice, extraClass)}
     role={kind === 'bad' ? 'alert' : undefined}
     data-kind={kind}
     data-outage={isOutage || undefined}

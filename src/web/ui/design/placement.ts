@@ -1,7 +1,8 @@
 // Places a popover beside its anchor, within the window.
 import { autoUpdate, computePosition, flip, offset, shift, size } from '@floating-ui/dom'
 
-const padding = 8
+const windowMarginPx = 8
+const anchorGapPx = 4
 
 /** Follows scrolling and changes of size until `signal` is aborted. Resolves once the popover is first positioned. */
 export async function keepBeside(
@@ -11,13 +12,23 @@ export async function keepBeside(
   signal: AbortSignal,
 ): Promise<void> {
   if (signal.aborted) return
+
+  // Browsers centre a popover by default
   Object.assign(popover.style, { margin: '0', inset: '0 auto auto 0' })
   const limitHeight = size({
-    padding,
-    apply: ({ availableHeight }) => void (popover.style.maxHeight = `${availableHeight}px`),
+    padding: windowMarginPx,
+    apply: ({ availableHeight }) => {
+      popover.style.maxHeight = `${availableHeight}px`
+    },
   })
-  const place = async (): Promise<void> => {
-    const middleware = [offset(4), flip({ padding, crossAxis: false }), shift({ padding }), limitHeight]
+
+  const updatePosition = async (): Promise<void> => {
+    const middleware = [
+      offset(anchorGapPx),
+      flip({ padding: windowMarginPx, crossAxis: false }),
+      shift({ padding: windowMarginPx }),
+      limitHeight,
+    ]
     const { x, y } = await computePosition(anchor, popover, {
       strategy: 'fixed',
       placement: `bottom-${align}`,
@@ -25,7 +36,8 @@ export async function keepBeside(
     })
     Object.assign(popover.style, { left: `${Math.round(x)}px`, top: `${Math.round(y)}px` })
   }
-  const stop = autoUpdate(anchor, popover, () => void place())
+
+  const stop = autoUpdate(anchor, popover, () => void updatePosition())
   signal.addEventListener('abort', stop)
-  await place()
+  await updatePosition()
 }

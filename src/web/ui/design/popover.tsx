@@ -17,26 +17,31 @@ type Props = Readonly<{
   children: ComponentChildren
 }>
 
-export function Popover({ anchor, label, close, align = 'start', class: own, children }: Props) {
+export function Popover({ anchor, label, close, align = 'start', class: extraClass, children }: Props) {
   const layer = useRef<HTMLDivElement>(null)
   const latestClose = useRef(close)
   latestClose.current = close
+
   useLayoutEffect(() => {
     const element = layer.current!
-    const beside = anchor.current!
-    const open = new AbortController()
+    const anchorElement = anchor.current!
+    const untilClosed = new AbortController()
     element.showPopover()
+
     // The positioning library is loaded on demand, to keep a page's first load small. If that fails, the popover stays
     // in the middle of the window
     void import('./placement.ts')
-      .then(({ keepBeside }) => keepBeside(element, beside, align, open.signal))
+      .then(({ keepBeside }) => keepBeside(element, anchorElement, align, untilClosed.signal))
       .catch(() => {})
-      .finally(() => (element.style.opacity = '1'))
+      .finally(() => {
+        element.style.opacity = '1'
+      })
+
     /** Closes the popover after a click or focus outside of it and its anchor. */
-    const leave = (event: Event): void => {
-      if (!event.composedPath().some((one) => one === element || one === beside)) latestClose.current()
+    const closeIfOutside = (event: Event): void => {
+      if (!event.composedPath().some((node) => node === element || node === anchorElement)) latestClose.current()
     }
-    const escape = (event: KeyboardEvent): void => {
+    const closeOnEscape = (event: KeyboardEvent): void => {
       // An open popover inside this one is closed first
       if (event.key !== 'Escape' || element.querySelector(':popover-open') !== null) return
       // The key must not also close a dialog or an editor below
@@ -44,13 +49,16 @@ export function Popover({ anchor, label, close, align = 'start', class: own, chi
       event.stopPropagation()
       latestClose.current()
     }
-    for (const kind of ['pointerdown', 'focusin']) addEventListener(kind, leave, open)
-    addEventListener('keydown', escape, { signal: open.signal, capture: true })
+
+    const { signal } = untilClosed
+    for (const kind of ['pointerdown', 'focusin']) addEventListener(kind, closeIfOutside, { signal })
+    addEventListener('keydown', closeOnEscape, { signal, capture: true })
     return () => {
-      open.abort()
-      if (element.contains(document.activeElement)) beside.focus({ preventScroll: true })
+      untilClosed.abort()
+      if (element.contains(document.activeElement)) anchorElement.focus({ preventScroll: true })
     }
   }, [])
+
   return (
     // With a tab index, a click on its background leaves the focus inside
     <div
@@ -59,7 +67,7 @@ export function Popover({ anchor, label, close, align = 'start', class: own, chi
       tabIndex={-1}
       role="group"
       aria-label={label}
-      class={classes(styles.popover, own)}
+      class={classes(styles.popover, extraClass)}
     >
       {children}
     </div>
@@ -79,7 +87,7 @@ export type DropdownProps = Readonly<{
 }>
 
 /** A button that opens a popover. */
-export function Dropdown({ label, text, button, align, class: own, onClose, children }: DropdownProps) {
+export function Dropdown({ label, text, button, align, class: extraClass, onClose, children }: DropdownProps) {
   const anchor = useRef<HTMLElement | null>(null)
   const [isOpen, setOpen] = useState(false)
   const close = (): void => {
@@ -101,7 +109,7 @@ export function Dropdown({ label, text, button, align, class: own, onClose, chil
         children={text}
       />
       {isOpen && (
-        <Popover anchor={anchor} label={label} close={close} align={align} class={own}>
+        <Popover anchor={anchor} label={label} close={close} align={align} class={extraClass}>
           {children(close)}
         </Popover>
       )}

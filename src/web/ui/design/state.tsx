@@ -24,11 +24,11 @@ type Props = Readonly<{
   children: ComponentChildren
 }>
 
+const withCapitalLetter = (children: ComponentChildren) =>
+  toChildArray(children).map((child, i) => (i === 0 && typeof child === 'string' ? capitalized(child) : child))
+
 export const State = ({ of, icon = stateIcons[of], isBadge, children }: Props) => (
   <span class={classes(styles.state, isBadge && styles.badge)} data-state={of}>
-    <Icon of={icon} />{' '}
-    {isBadge
-      ? toChildArray(children).map((one, i) => (i === 0 && typeof one === 'string' ? capitalized(one) : one))
-      : children}
+    <Icon of={icon} /> {isBadge ? withCapitalLetter(children) : children}
   </span>
 )

@@ -13,9 +13,9 @@ type Props = Readonly<{
   children: ComponentChildren
 }>
 
-export const Table = ({ columns, class: own, children }: Props) => (
-  // A table that is wider than the screen can only be scrolled by keys if it takes the focus
-  <div class={classes(styles.frame, own)} tabIndex={columns && 0}>
+export const Table = ({ columns, class: extraClass, children }: Props) => (
+  // A table with a head can take the focus, so that keyboard users can scroll it if it is wider than the screen
+  <div class={classes(styles.frame, extraClass)} tabIndex={columns === undefined ? undefined : 0}>
     <table class={styles.table}>
       {columns && (
         <thead>

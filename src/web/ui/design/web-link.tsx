@@ -6,7 +6,8 @@ import { LinkButton, type ButtonStyle } from './button.tsx'
 
 type Props = Readonly<{
   to: string | undefined
-  /** Makes the link look like a button. */ button?: ButtonStyle
+  /** Makes the link look like a button. */
+  button?: ButtonStyle
   children: ComponentChildren
 }>
 

@@ -13,24 +13,27 @@ const shownMax = 10
 export function Buckets({ series }: { series: readonly WireSeries[] }) {
   return (
     <>
-      {series.slice(0, shownMax).map(({ metric, histogram }) => (
-        <details key={seriesText(metric)} class={styles.histogram} open={series.length === 1}>
-          <Summary>
-            <span class="name">
-              Buckets of <SeriesName labels={metric} without={new Set()} first={[]} />
-            </span>
-          </Summary>
-          <div class={styles.buckets}>
-            {bucketsOf(histogram![1]).map(({ range, count, share }) => (
-              <div key={range}>
-                <code>{range}</code>
-                <span class="number">{count}</span>
-                <i style={{ width: `${share * 100}%` }} />
-              </div>
-            ))}
-          </div>
-        </details>
-      ))}
+      {series.slice(0, shownMax).map(({ metric, histogram }) => {
+        const [, histogramValue] = histogram!
+        return (
+          <details key={seriesText(metric)} class={styles.histogram} open={series.length === 1}>
+            <Summary>
+              <span class="name">
+                Buckets of <SeriesName labels={metric} without={new Set()} first={[]} />
+              </span>
+            </Summary>
+            <div class={styles.buckets}>
+              {bucketsOf(histogramValue).map(({ range, count, share }) => (
+                <div key={range}>
+                  <code>{range}</code>
+                  <span class="number">{count}</span>
+                  <i style={{ width: `${share * 100}%` }} />
+                </div>
+              ))}
+            </div>
+          </details>
+        )
+      })}
     </>
   )
 }

@@ -13,8 +13,8 @@ export function columnOf(points: readonly Point[], startMs: number, stepMs: numb
   const column: (number | null)[] = new Array<number | null>(count).fill(null)
   for (const [time, text] of points) {
     const value = Number(text)
-    const at = Math.round((time * 1000 - startMs) / stepMs)
-    if (at >= 0 && at < count && Number.isFinite(value)) column[at] = value
+    const step = Math.round((time * 1000 - startMs) / stepMs)
+    if (step >= 0 && step < count && Number.isFinite(value)) column[step] = value
   }
   return column
 }

@@ -7,7 +7,9 @@ import { commonLabels, seriesText, timeText } from '../text.ts'
 import { CommonLabels } from '../design/labels.tsx'
 import { LongTable } from '../design/long-table.tsx'
 import { SeriesName } from './series-name.tsx'
-import { columnFormat } from './values.ts'
+import { columnFormat, noUnit } from './values.ts'
+
+const withoutBraces = (selector: string): string => selector.replace(/^\{|\}$/g, '')
 
 /** A table of the exemplars for the expression and time range of a query's result. */
 export function Exemplars({ answer: { expr, startMs, endMs } }: { answer: Answered }) {
@@ -20,17 +22,16 @@ export function Exemplars({ answer: { expr, startMs, endMs } }: { answer: Answer
   })
   const isStorageOn = storesExemplars(useFlags())
   const rows = (answer?.data ?? [])
-    .flatMap(({ seriesLabels, exemplars }) => exemplars.map((one) => ({ ...one, seriesLabels })))
+    .flatMap(({ seriesLabels, exemplars }) => exemplars.map((exemplar) => ({ ...exemplar, seriesLabels })))
     .sort((a, b) => Number(b.value) - Number(a.value))
 
   // Labels that all series share are shown once, above the table
-  const { __name__: _, ...common } = commonLabels(rows.map(({ seriesLabels }) => seriesLabels))
-  const hidden = new Set(Object.keys(common))
-  // Gives all values the same number of decimals. '' means that they have no unit
-  const format = columnFormat(
-    rows.map(({ value }) => Number(value)),
-    '',
-  )
+  const { __name__: _metricName, ...common } = commonLabels(rows.map(({ seriesLabels }) => seriesLabels))
+  const commonLabelNames = new Set(Object.keys(common))
+
+  // Gives all values the same number of decimals
+  const values = rows.map(({ value }) => Number(value))
+  const format = columnFormat(values, noUnit)
 
   return (
     <>
@@ -51,7 +52,7 @@ export function Exemplars({ answer: { expr, startMs, endMs } }: { answer: Answer
             {
               name: 'Labels',
               width: 'minmax(0, 1fr)',
-              show: ({ labels }) => <code>{seriesText(labels).replace(/^\{|\}$/g, '')}</code>,
+              show: ({ labels }) => <code>{withoutBraces(seriesText(labels))}</code>,
             },
             {
               name: 'Series',
@@ -59,7 +60,7 @@ export function Exemplars({ answer: { expr, startMs, endMs } }: { answer: Answer
               isExtra: true,
               show: ({ seriesLabels }) => (
                 <span title={seriesText(seriesLabels)}>
-                  <SeriesName labels={seriesLabels} without={hidden} first={[]} />
+                  <SeriesName labels={seriesLabels} without={commonLabelNames} first={[]} />
                 </span>
               ),
             },

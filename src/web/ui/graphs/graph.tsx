@@ -41,109 +41,120 @@ const figures = [
   ['max', 'Max'],
   ['last', 'Last'],
 ] as const
+type Figure = (typeof figures)[number][0]
 
-export function Graph({
-  lines,
-  startMs,
-  endMs,
-  stepMs,
-  axisStartMs = startMs,
-  isStacked,
-  lowest,
-  zoom,
-  unit,
-}: GraphProps) {
+/** Screen readers get the values of this many lines at the pointer. */
+const spokenLinesMax = 5
+
+export function Graph(props: GraphProps) {
+  const { lines, startMs, endMs, stepMs, axisStartMs = startMs, isStacked, lowest, zoom, unit } = props
+
   // The selection is a name, because the next result may have another series at the same index
-  const [selected, setSelected] = useState<string | null>(null)
+  const [soloKey, setSoloKey] = useState<string | null>(null)
   /** The index of the line that a click in the legend shows alone; null if all are shown. */
-  const only = useMemo(() => {
-    const index = selected === null ? -1 : lines.findIndex((line) => keyOf(line) === selected)
+  const soloLine = useMemo(() => {
+    if (soloKey === null) return null
+    const index = lines.findIndex((line) => keyOf(line) === soloKey)
     return index < 0 ? null : index
-  }, [lines, selected])
-  /** The statistic by which the legend is sorted; '' for the order of the result. */
-  const [order, setOrder] = useState<'' | (typeof figures)[number][0]>('mean')
+  }, [lines, soloKey])
+  /** The statistic by which the legend is sorted; null for the order of the result. */
+  const [order, setOrder] = useState<Figure | null>('mean')
   /** The line whose name is under the pointer. */
-  const [hovered, setHovered] = useState<number | null>(null)
+  const [hoveredLine, setHoveredLine] = useState<number | null>(null)
   /** The index of the time under the pointer. */
-  const [at, setAt] = useState<number | null>(null)
+  const [pointedIndex, setPointedIndex] = useState<number | null>(null)
+
   const data = useMemo(
-    () => [timesOf(startMs, endMs, stepMs), ...lines.map(({ column }) => drawn(column))] as Columns,
+    () => [timesOf(startMs, endMs, stepMs), ...lines.map(({ column }) => drawableValues(column))] as Columns,
     [lines, startMs, endMs, stepMs],
   )
-  const { __name__: commonName, ...common } = useMemo(() => commonLabels(lines.map(({ metric }) => metric)), [lines])
+
+  const { __name__: commonMetricName, ...common } = useMemo(
+    () => commonLabels(lines.map(({ metric }) => metric)),
+    [lines],
+  )
   /** The labels that all lines share. They are shown once, and left out of the names. */
-  const hidden = new Set(Object.keys(common))
+  const commonLabelNames = new Set(Object.keys(common))
   /** A metric name that all lines share is left out, unless nothing else would remain. */
-  const briefly = (metric: LabelSet): LabelSet =>
-    commonName !== undefined && Object.keys(metric).length > hidden.size + 1 ? { ...metric, __name__: '' } : metric
+  const withoutCommonName = (metric: LabelSet): LabelSet => {
+    const hasOwnLabels = Object.keys(metric).length > commonLabelNames.size + 1
+    return commonMetricName !== undefined && hasOwnLabels ? { ...metric, __name__: '' } : metric
+  }
   /** In a long legend, whose names may be cut off, the labels that distinguish most lines come first. */
-  const first = useMemo(() => (lines.length > fewRows ? tellingLabels(lines.map(({ metric }) => metric)) : []), [lines])
-  const named = useMemo(
+  const leadingLabels = useMemo(
+    () => (lines.length > fewRows ? tellingLabels(lines.map(({ metric }) => metric)) : []),
+    [lines],
+  )
+  /** Such as `A job="api" 1 d ago`. */
+  const lineName = ({ metric, letter, agoMs }: Line): string => {
+    const selector = seriesText(withoutCommonName(metric), commonLabelNames, leadingLabels)
+    const withoutBraces = selector.replace(/^\{(.+)\}$/, '$1')
+    const age = agoMs > 0 ? ` ${durationText(agoMs)} ago` : ''
+    return `${letter} ${withoutBraces}${age}`.trim()
+  }
+  const names = useMemo(() => lines.map(lineName), [lines])
+
+  /** The rows of the legend, in the order of `lines`. */
+  const unsortedRows = useMemo(
     () =>
       lines.map(({ metric, column, letter, agoMs }, index) => ({ metric, letter, agoMs, index, ...figuresOf(column) })),
     [lines, data],
   )
   const lineStyles = useMemo(() => {
     // If colours must repeat, the largest lines get different ones, since those are the lines that stand out
-    const ranked = lines.length > colors.length ? largestFirst(named, 'mean') : named
-    return lineStylesOf(
-      lines,
-      ranked.map(({ index }) => index),
-    )
-  }, [named])
-  const rows = useMemo(() => (order === '' ? named : largestFirst(named, order)), [named, order])
+    const ranked = lines.length > colors.length ? largestFirst(unsortedRows, 'mean') : unsortedRows
+    const colorOrder = ranked.map(({ index }) => index)
+    return lineStylesOf(lines, colorOrder)
+  }, [unsortedRows])
+  const rows = useMemo(() => (order === null ? unsortedRows : largestFirst(unsortedRows, order)), [unsortedRows, order])
+  /** The format of each statistic's column. */
   const formats = useMemo(
     () =>
-      figures.map(([figure]) =>
-        columnFormat(
-          named.map((row) => row[figure]),
-          unit,
-        ),
-      ),
-    [named, unit],
+      figures.map(([figure]) => {
+        const values = unsortedRows.map((row) => row[figure])
+        return columnFormat(values, unit)
+      }),
+    [unsortedRows, unit],
   )
-  const names = useMemo(
-    () =>
-      lines.map(({ metric, letter, agoMs }) =>
-        `${letter} ${seriesText(briefly(metric), hidden, first).replace(/^\{(.+)\}$/, '$1')}${agoMs > 0 ? ` ${durationText(agoMs)} ago` : ''}`.trim(),
-      ),
-    [lines],
-  )
-  const time = at === null ? undefined : data[0][at]
-  const pointedAt = time === undefined ? '' : timeText(time * 1000)
   const valueWidth = unit === 'time' ? 'minmax(0, 8.5rem)' : '5rem'
-  const pointedValues = at === null ? [] : data.slice(1).map((column) => column[at])
+
+  const [times, ...valueColumns] = data
+  const pointedSeconds = pointedIndex === null ? undefined : times[pointedIndex]
+  const pointedTimeText = pointedSeconds === undefined ? null : timeText(pointedSeconds * 1000)
+  const pointedValues = pointedIndex === null ? [] : valueColumns.map((column) => column[pointedIndex])
   const pointedFormat = columnFormat(
     pointedValues.filter((value) => typeof value === 'number'),
     unit,
   )
-  const valueAt = (index: number, format = (value: number) => valueText(value, unit)): string => {
+  const pointedValueText = (index: number, format = (value: number) => valueText(value, unit)): string => {
     const value = pointedValues[index]
     return typeof value === 'number' ? format(value) : '–'
   }
+  const spokenText = (): string => {
+    if (pointedTimeText === null) return 'now'
+    const spokenRows = rows.slice(0, spokenLinesMax)
+    const values = spokenRows.map(
+      ({ metric, index }) => `${seriesText(metric, commonLabelNames)} ${pointedValueText(index)}`,
+    )
+    return `${pointedTimeText}: ${values.join(', ')}`
+  }
+
   return (
     <>
       <Plot
         data={data}
         startMs={axisStartMs}
         endMs={endMs}
-        only={only}
-        named={hovered}
+        soloLine={soloLine}
+        named={hoveredLine}
         isStacked={isStacked}
         lowest={lowest}
         zoom={zoom}
         lineStyles={lineStyles}
         unit={unit}
         names={names}
-        pointed={setAt}
-        pointedText={
-          pointedAt === ''
-            ? 'now'
-            : `${pointedAt}: ${rows
-                .slice(0, 5)
-                .map(({ metric, index }) => `${seriesText(metric, hidden)} ${valueAt(index)}`)
-                .join(', ')}`
-        }
+        pointed={setPointedIndex}
+        pointedText={spokenText()}
         label={`Graph of ${lines.length} series; the table below has their values`}
       />
       <CommonLabels labels={common} />
@@ -158,17 +169,17 @@ export function Graph({
               <button
                 type="button"
                 class={styles.series}
-                data-hidden={(only !== null && only !== index) || undefined}
-                aria-pressed={only === index}
+                data-hidden={(soloLine !== null && soloLine !== index) || undefined}
+                aria-pressed={soloLine === index}
                 title={seriesText(metric)}
-                onClick={() => setSelected(only === index ? null : keyOf(lines[index]!))}
-                onMouseEnter={() => setHovered(index)}
-                onMouseLeave={() => setHovered(null)}
+                onClick={() => setSoloKey(soloLine === index ? null : keyOf(lines[index]!))}
+                onMouseEnter={() => setHoveredLine(index)}
+                onMouseLeave={() => setHoveredLine(null)}
               >
                 <i style={{ color: lineStyles[index]!.color }} data-dashed={agoMs > 0 || undefined} />
                 <span>
                   {letter !== '' && <b>{letter} </b>}
-                  <SeriesName labels={briefly(metric)} without={hidden} first={first} />
+                  <SeriesName labels={withoutCommonName(metric)} without={commonLabelNames} first={leadingLabels} />
                   {agoMs > 0 && <span class="quiet"> {durationText(agoMs)} ago</span>}
                 </span>
               </button>
@@ -176,22 +187,18 @@ export function Graph({
           },
           ...figures.map(([figure, name], i) => {
             // The values at the pointer take the place of the last ones
-            const isPointed = figure === 'last' && pointedAt !== ''
+            const isPointed = figure === 'last' && pointedTimeText !== null
             return {
-              name: isPointed ? pointedAt.slice(11) : name,
+              name: isPointed ? pointedTimeText.slice('YYYY-MM-DD '.length) : name,
               width: valueWidth,
               isNumber: true,
               isExtra: figure !== 'last',
               order: order === figure ? ('down' as const) : ('' as const),
-              sort: () => setOrder(order === figure ? '' : figure),
-              show: (row: (typeof rows)[number]) =>
-                isPointed ? (
-                  <b>{valueAt(row.index, pointedFormat)}</b>
-                ) : Number.isNaN(row[figure]) ? (
-                  'NaN'
-                ) : (
-                  formats[i]!(row[figure])
-                ),
+              sort: () => setOrder(order === figure ? null : figure),
+              show: (row: (typeof rows)[number]) => {
+                if (isPointed) return <b>{pointedValueText(row.index, pointedFormat)}</b>
+                return Number.isNaN(row[figure]) ? 'NaN' : formats[i]!(row[figure])
+              },
             }
           }),
         ]}
@@ -213,13 +220,15 @@ const largestFirst = <F extends string, T extends Readonly<Record<F, number>>>(r
  */
 function lineStylesOf(lines: readonly Line[], order: readonly number[]): LineStyle[] {
   const isCompared = lines.some(({ agoMs }) => agoMs > 0)
+  // Lines with the same key get the same colour
   const keys = lines.map(({ letter, metric }, i) => (isCompared ? letter + seriesText(metric) : i))
-  const ranks = new Map([...new Set(order.map((i) => keys[i]))].map((key, rank) => [key, rank]))
+  const orderedKeys = [...new Set(order.map((i) => keys[i]))]
+  const ranks = new Map(orderedKeys.map((key, rank) => [key, rank]))
   return lines.map(({ agoMs }, i) => ({ color: colorOf(ranks.get(keys[i])!), isDashed: agoMs > 0 }))
 }
 
 /** Removes values that cannot be drawn. Most columns have only numbers, and are used without a copy. */
-const drawn = (column: Line['column']): readonly (number | null)[] =>
+const drawableValues = (column: Line['column']): readonly (number | null)[] =>
   column.some((value) => typeof value === 'string')
     ? column.map((value) => (typeof value === 'string' ? null : value))
     : (column as readonly (number | null)[])
@@ -237,6 +246,9 @@ function figuresOf(column: Line['column']) {
     sum += value
     count++
   }
-  const last = Number(String(column.findLast((value) => value !== null) ?? NaN).replace('Inf', 'Infinity'))
+
+  // The last sample may be a text, such as `+Inf`
+  const lastSample = column.findLast((value) => value !== null) ?? NaN
+  const last = Number(String(lastSample).replace('Inf', 'Infinity'))
   return count === 0 ? { last, min: NaN, mean: NaN, max: NaN } : { last, min, mean: sum / count, max }
 }

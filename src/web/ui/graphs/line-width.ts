@@ -3,5 +3,5 @@ export const lineWidth = 1.5
 
 /** Makes the line under the pointer thicker than the others. */
 export function emphasize(series: readonly { width?: number }[], line: number | null): void {
-  for (const [i, one] of series.entries()) one.width = i === line ? 2 * lineWidth : lineWidth
+  for (const [i, options] of series.entries()) options.width = i === line ? 2 * lineWidth : lineWidth
 }

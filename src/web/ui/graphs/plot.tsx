@@ -1,8 +1,19 @@
 // Draws lines over time with uPlot. Can also show a threshold, and shade the periods in which an alert was active.
 import { useEffect, useRef, useState } from 'preact/hooks'
 import uPlot from 'uplot'
-import { largest, smallest } from './extremes.ts'
-import { axisFont, fitted, inChosenZone, plainAxis, tallPx, timeAxis, zoomBy } from './canvas.ts'
+import { clamp, largest, smallest } from './extremes.ts'
+import {
+  axisFont,
+  fitted,
+  hiddenCursor,
+  inCanvasPixels,
+  inChosenZone,
+  plainAxis,
+  redrawAxes,
+  tallPx,
+  timeAxis,
+  zoomBy,
+} from './canvas.ts'
 import { decimalSteps } from './decimal-steps.ts'
 import { stepsWithUnit, ticksWithUnit, valueText } from './values.ts'
 import type { Columns } from './columns.ts'
@@ -22,8 +33,8 @@ export type PlotProps = Readonly<{
   startMs: number
   endMs: number
   heightPx?: number
-  /** The only line to show; null: all lines. */
-  only?: number | null
+  /** The index of the only line to show; null: all lines. */
+  soloLine?: number | null
   isStacked?: boolean
   /** Lower end of the axis; null: a little below the lowest value. */
   lowest?: number | null
@@ -35,7 +46,7 @@ export type PlotProps = Readonly<{
    * Called with the index of the time under the pointer; null if there is none. If it is given, the arrow keys also
    * move through the times.
    */
-  pointed?: (at: number | null) => void
+  pointed?: (timeIndex: number | null) => void
   /** Unit of the values, with Grafana's name. */
   unit?: string
   /** Names of the lines. The tooltip shows them beside the values. */
@@ -47,12 +58,25 @@ export type PlotProps = Readonly<{
   label: string
 }>
 
+/** A line within this distance of the pointer is emphasized. */
+const focusPxByMouse = 16
+const focusPxByTouch = 48
+/** The number of steps on the time axis by which each key moves the cursor. */
+const stepsByKey: Readonly<Record<string, number>> = {
+  ArrowLeft: -1,
+  ArrowRight: 1,
+  PageDown: -10,
+  PageUp: 10,
+  Home: -Infinity,
+  End: Infinity,
+}
+
 export function Plot({
   data,
   startMs,
   endMs,
   heightPx,
-  only = null,
+  soloLine = null,
   isStacked = false,
   lowest = null,
   threshold = null,
@@ -60,32 +84,61 @@ export function Plot({
   zoom,
   lineStyles,
   pointed,
-  named = null,
+  named: hoveredLine = null,
   pointedText = '',
   unit = '',
   names,
   label,
 }: PlotProps) {
   /** The position of the tooltip, with its time and the nearest line; null while it is hidden. */
-  const [near, setNear] = useState<Pointer | null>(null)
+  const [tooltipPointer, setTooltipPointer] = useState<Pointer | null>(null)
   const Tooltip = useLater(async () => (await import('./tooltip.tsx')).Tooltip)
-  /** The current plot. */
-  const shown = useRef<uPlot | null>(null)
+  const plotRef = useRef<uPlot | null>(null)
   /** The index of the time at the cursor, for screen readers. */
-  const [at, setAt] = useState<number | null>(null)
-  const place = useRef<HTMLDivElement>(null)
+  const [cursorIndex, setCursorIndex] = useState<number | null>(null)
+  const container = useRef<HTMLDivElement>(null)
+
+  // A change of the theme needs a new plot, because a canvas does not follow the style sheet
   const [themeChanges, setThemeChanges] = useState(0)
   useEffect(() => onThemeChange(() => setThemeChanges((count) => count + 1)), [])
+
   /** Gives the plot's hooks the current props, without a new plot at each rendering. */
   const latest = useRef({ zoom, pointed, unit })
   latest.current = { zoom, pointed, unit }
   /** The pointer's position, which is restored when new data replaces the plot. */
-  const pointer = useRef<Readonly<{ left: number; top: number }> | null>(null)
+  const lastCursor = useRef<Readonly<{ left: number; top: number }> | null>(null)
   /** The index of the time at the cursor. A ref, because several keys may be pressed before the next rendering. */
-  const reached = useRef<number | null>(null)
+  const latestCursorIndex = useRef<number | null>(null)
+
+  const followCursor = (plot: uPlot): void => {
+    // The position is negative while the cursor is hidden
+    const { left = -1, top = -1 } = plot.cursor
+    lastCursor.current = left < 0 ? null : { left, top }
+    // The tooltip would hide what is being selected
+    setTooltipPointer(plot.select.width > 0 ? null : pointerOf(plot))
+    if (latest.current.pointed === undefined) return
+
+    const timeIndex = plot.cursor.idx ?? null
+    latestCursorIndex.current = timeIndex
+    setCursorIndex(timeIndex)
+    latest.current.pointed(timeIndex)
+  }
+
+  // Creates a new plot whenever its data or settings change
   useEffect(() => {
-    const box = place.current
+    const box = container.current
     if (box === null) return
+
+    const drawBackground = (self: uPlot): void => {
+      drawShades(self, shades ?? [], { bad: colorNamed('bad'), waiting: colorNamed('waiting') })
+      // Stacked areas all reach down to zero, so each goes behind the previous ones
+      if (isStacked) self.ctx.globalCompositeOperation = 'destination-over'
+    }
+    const drawForeground = (self: uPlot): void => {
+      self.ctx.globalCompositeOperation = 'source-over'
+      if (threshold !== null) drawThreshold(self, threshold, latest.current.unit, colorNamed('bad'))
+    }
+
     const hasStrongLines = lineStyles?.some(({ isStrong }) => isStrong) === true
     const plot = new uPlot(
       {
@@ -96,87 +149,99 @@ export function Plot({
         cursor: {
           y: false,
           drag: { x: latest.current.zoom !== undefined, y: false },
-          focus: { prox: matchMedia('(pointer: coarse)').matches ? 48 : 16 },
+          focus: { prox: matchMedia('(pointer: coarse)').matches ? focusPxByTouch : focusPxByMouse },
           points: { size: 7 },
         },
-        // A stacked area would shine through dimmed areas below it
+        // The opacity of the other lines while one is emphasized. Stacked areas stay almost opaque, because they would
+        // otherwise shine through each other
         focus: { alpha: isStacked ? 0.98 : 0.3 },
         ...inChosenZone(),
         scales: {
           x: { min: startMs / 1000, max: endMs / 1000 },
-          y: { range: (_plot, min, max) => rangeOf(min, max, threshold, isStacked, lowest) },
+          y: { range: (_plot, min, max) => rangeOf({ min, max, threshold, includesZero: isStacked }, lowest) },
         },
         axes: axesOf(() => latest.current.unit),
-        series: seriesOf(data, lineStyles, isStacked, only, shades !== undefined),
+        series: seriesOf(data, { lineStyles, isStacked, soloLine, hasShades: shades !== undefined }),
         hooks: {
-          drawAxes: [
-            (self) => drawShades(self, shades ?? [], { bad: colorNamed('bad'), waiting: colorNamed('waiting') }),
-            // Stacked areas all reach down to zero, so each goes behind the previous ones
-            ({ ctx }) => isStacked && (ctx.globalCompositeOperation = 'destination-over'),
-          ],
-          draw: [
-            ({ ctx }) => (ctx.globalCompositeOperation = 'source-over'),
-            (self) => threshold !== null && drawThreshold(self, threshold, latest.current.unit, colorNamed('bad')),
-          ],
-          setCursor: [
-            (self) => {
-              const { left = -1, top = -1 } = self.cursor
-              pointer.current = left < 0 ? null : { left, top }
-              // The tooltip would hide what is being selected
-              setNear(self.select.width > 0 ? null : pointerOf(self))
-              if (latest.current.pointed === undefined) return
-              reached.current = self.cursor.idx ?? null
-              setAt(reached.current)
-              latest.current.pointed(self.cursor.idx ?? null)
+          drawAxes: [drawBackground],
+          draw: [drawForeground],
+          setCursor: [followCursor],
+          setSeries: [
+            (self, line, options) => {
+              if ('focus' in options && !hasStrongLines) emphasize(self.series, line)
             },
           ],
-          setSeries: [(self, line, options) => 'focus' in options && !hasStrongLines && emphasize(self.series, line)],
           setSelect: zoomBy((fromMs, toMs) => latest.current.zoom?.(fromMs, toMs)),
         },
       },
-      isStacked ? stacked(data, only) : data,
+      isStacked ? stacked(data, soloLine) : data,
       box,
     )
-    shown.current = plot
-    if (pointer.current !== null) plot.setCursor(pointer.current)
-    else if (reached.current !== null) pointAt(plot, reached.current)
+
+    plotRef.current = plot
+    if (lastCursor.current !== null) plot.setCursor(lastCursor.current)
+    else if (latestCursorIndex.current !== null) pointAt(plot, latestCursorIndex.current)
     // Keeps the plot as wide as its box, and returns the function that destroys it
     return fitted(plot, box)
-  }, [data, only, isStacked, lowest, threshold, shades, heightPx, themeChanges])
+  }, [data, soloLine, isStacked, lowest, threshold, shades, heightPx, themeChanges])
+
   // uPlot's series 0 is the time axis, so line `i` is its series `i + 1`
-  useEffect(() => shown.current?.setSeries(named === null ? null : named + 1, { focus: true }), [named])
+  useEffect(
+    () => plotRef.current?.setSeries(hoveredLine === null ? null : hoveredLine + 1, { focus: true }),
+    [hoveredLine],
+  )
   // The unit becomes known later, so only the axis is redrawn
-  useEffect(() => shown.current?.redraw(false, true), [unit])
-  const last = data[0].length - 1
-  const move = (event: KeyboardEvent): void => {
-    const step = { ArrowLeft: -1, ArrowRight: 1, PageDown: -10, PageUp: 10, Home: -Infinity, End: Infinity }[event.key]
+  useEffect(() => {
+    if (plotRef.current !== null) redrawAxes(plotRef.current)
+  }, [unit])
+
+  const [times] = data
+  const lastIndex = times.length - 1
+  const moveCursor = (event: KeyboardEvent): void => {
+    const step = stepsByKey[event.key]
     if (step === undefined) return
     event.preventDefault()
-    const next = Math.max(0, Math.min(last, (reached.current ?? last) + step))
-    reached.current = next
-    if (shown.current !== null) pointAt(shown.current, next)
+    const next = clamp((latestCursorIndex.current ?? lastIndex) + step, 0, lastIndex)
+    latestCursorIndex.current = next
+    if (plotRef.current !== null) pointAt(plotRef.current, next)
   }
   const slider = {
     role: 'slider',
     tabIndex: 0,
     'aria-valuemin': 0,
-    'aria-valuemax': Math.max(0, last),
-    'aria-valuenow': at ?? last,
+    'aria-valuemax': Math.max(0, lastIndex),
+    'aria-valuenow': cursorIndex ?? lastIndex,
     'aria-valuetext': pointedText,
   } as const
   // Hides the cursor when the focus leaves. No pointer event would ever remove one that the arrow keys have placed
-  const leave = (): void => void (place.current?.matches(':hover') || shown.current?.setCursor({ left: -10, top: -10 }))
+  const hideCursor = (): void => {
+    if (!container.current?.matches(':hover')) plotRef.current?.setCursor(hiddenCursor)
+  }
+
   return (
     <div data-plot>
       {pointed === undefined ? (
-        <div ref={place} class={styles.canvas} role="img" aria-label={label} />
+        <div ref={container} class={styles.canvas} role="img" aria-label={label} />
       ) : (
-        <div ref={place} class={styles.canvas} {...slider} aria-label={label} onKeyDown={move} onBlur={leave} />
+        <div
+          ref={container}
+          class={styles.canvas}
+          {...slider}
+          aria-label={label}
+          onKeyDown={moveCursor}
+          onBlur={hideCursor}
+        />
       )}
-      {near !== null && Tooltip !== null && <Tooltip pointer={near} {...{ data, only, names, lineStyles, unit }} />}
+      {tooltipPointer !== null && Tooltip !== null && (
+        <Tooltip pointer={tooltipPointer} {...{ data, soloLine, names, lineStyles, unit }} />
+      )}
     </div>
   )
 }
+
+const axisPxMin = 36
+const axisPaddingPx = 12
+const characterPx = 6.6
 
 /** @param unit is called for each drawing, because the unit may become known later. */
 function axesOf(unit: () => string): uPlot.Axis[] {
@@ -185,123 +250,148 @@ function axesOf(unit: () => string): uPlot.Axis[] {
     {
       ...plainAxis(),
       space: 40,
-      size: (_plot, texts) => Math.max(36, 12 + 6.6 * largest((texts ?? []).map((text) => text.length))),
+      size: (_plot, texts) => {
+        const longestText = largest((texts ?? []).map((text) => text.length))
+        return Math.max(axisPxMin, axisPaddingPx + characterPx * longestText)
+      },
       incrs: () => stepsWithUnit(unit()) ?? decimalSteps,
       values: (_plot, ticks) => ticksWithUnit(ticks, unit()),
     },
   ]
 }
 
+type SeriesSettings = Readonly<{
+  lineStyles: PlotProps['lineStyles']
+  isStacked: boolean
+  soloLine: number | null
+  hasShades: boolean
+}>
+
+/** Appended to a `#rrggbb` colour, gives it an opacity of 8%. */
+const faintAlpha = '14'
+
 function seriesOf(
-  data: Columns,
-  lineStyles: PlotProps['lineStyles'],
-  isStacked: boolean,
-  only: number | null,
-  hasShades: boolean,
+  [, ...valueColumns]: Columns,
+  { lineStyles, isStacked, soloLine, hasShades }: SeriesSettings,
 ): uPlot.Series[] {
   const surface = colorNamed('raised')
+  const showsOneLine = soloLine !== null || valueColumns.length === 1
   // A fill would change the colours of the shades
-  const isFilled = !hasShades && (only !== null || data.length === 2)
-  const lines = data.slice(1).map((_, i): uPlot.Series => {
+  const isFilled = showsOneLine && !hasShades
+
+  const lines = valueColumns.map((_, i): uPlot.Series => {
     const { color, isDashed = false, isStrong = false } = lineStyles?.[i] ?? { color: colorOf(i) }
     return {
       stroke: color,
       width: isStrong ? 2 * lineWidth : lineWidth,
       ...(isDashed && { dash: [5, 4] }),
-      ...(isFilled && { fill: `${color}14` }),
+      ...(isFilled && { fill: color + faintAlpha }),
       ...(isStacked && { fill: `color-mix(in srgb, ${color} 40%, ${surface})` }),
       spanGaps: false,
-      show: only === null || only === i,
-      points: { show: (self, series) => isLonely(self.data[series]!) },
+      show: soloLine === null || soloLine === i,
+      points: { show: (self, series) => hasOnlyIsolatedPoints(self.data[series]!) },
     }
   })
-  return [{}, ...lines]
+  const seriesOfTimeAxis = {}
+  return [seriesOfTimeAxis, ...lines]
 }
 
-const pointAt = (plot: uPlot, index: number): void =>
-  plot.setCursor({ left: plot.valToPos(plot.data[0][index]!, 'x'), top: plot.over.clientHeight / 2 })
+function pointAt(plot: uPlot, timeIndex: number): void {
+  const [times] = plot.data
+  plot.setCursor({ left: plot.valToPos(times[timeIndex]!, 'x'), top: plot.over.clientHeight / 2 })
+}
 
 function pointerOf({ cursor: { idx, left = -1, top = -1 }, series, over }: uPlot): Pointer | null {
+  if (typeof idx !== 'number' || left < 0) return null
+
   // uPlot marks the nearest series with its private field `_focus`
-  const line = series.findIndex((one, i) => i > 0 && (one as { _focus?: boolean })._focus === true) - 1
-  return typeof idx !== 'number' || left < 0
-    ? null
-    : { area: over, leftPx: left, topPx: Math.max(0, top), at: idx, line: line < 0 ? null : line }
+  const [, ...lines] = series
+  const line = lines.findIndex((options) => (options as { _focus?: boolean })._focus === true)
+  return { area: over, leftPx: left, topPx: Math.max(0, top), timeIndex: idx, line: line < 0 ? null : line }
 }
 
 /** Whether all points have gaps around them, so that no line would be visible. */
-function isLonely(column: ArrayLike<number | null | undefined>): boolean {
-  let isAlone = false
+function hasOnlyIsolatedPoints(column: ArrayLike<number | null | undefined>): boolean {
+  let hasPoint = false
   for (let i = 0; i < column.length; i++) {
     if (typeof column[i] !== 'number') continue
     if (typeof column[i + 1] === 'number') return false
-    isAlone = true
+    hasPoint = true
   }
-  return isAlone
+  return hasPoint
 }
 
-function rangeOf(
-  min: number | null,
-  max: number | null,
-  threshold: number | null,
-  fromZero: boolean,
-  lowest: number | null,
-): [number, number] {
-  const [low, high] = roomyRange(min, max, threshold, fromZero)
+/** What the value axis must include. `min` and `max` are null if there are no values. */
+type AxisContent = Readonly<{ min: number | null; max: number | null; threshold: number | null; includesZero: boolean }>
+
+/** The space above and below the lines, as a share of their range. */
+const marginShare = 0.08
+
+function rangeOf(content: AxisContent, lowest: number | null): [number, number] {
+  const [low, high] = rangeWithMargin(content)
   return lowest === null || lowest >= high ? [low, high] : [lowest, high]
 }
 
 /** The range of the value axis: the values and the threshold, with a margin. */
-function roomyRange(
-  min: number | null,
-  max: number | null,
-  threshold: number | null,
-  fromZero: boolean,
-): [number, number] {
-  const all = [min, max, threshold].filter((value) => value !== null && Number.isFinite(value)) as number[]
-  if (all.length === 0) return [0, 1]
-  const low = Math.min(smallest(all), smallest(fromZero ? [0] : []))
-  const high = largest(all)
-  if (low === high) return low === 0 ? [threshold === null ? 0 : -0.1, 1] : low > 0 ? [0, high * 1.2] : [low * 1.2, 0]
-  const room = (high - low) * 0.08
+function rangeWithMargin({ min, max, threshold, includesZero }: AxisContent): [number, number] {
+  const values = [min, max, threshold].filter((value) => value !== null && Number.isFinite(value)) as number[]
+  if (values.length === 0) return [0, 1]
+
+  const low = smallest(includesZero ? [...values, 0] : values)
+  const high = largest(values)
+  // A flat line has no range of its own. A threshold at zero needs some room below it
+  if (low === 0 && high === 0) return [threshold === null ? 0 : -0.1, 1]
+  if (low === high) return low > 0 ? [0, high * 1.2] : [low * 1.2, 0]
+
+  const margin = (high - low) * marginShare
   // The threshold's tag, and a line at the threshold, must stay clear of the time axis
-  if (threshold !== null && threshold - low < room) return [low - 1.5 * room, high + room]
+  if (threshold !== null && threshold - low < margin) return [low - 1.5 * margin, high + margin]
   // The axis has no negative part if no value is negative
-  return [low >= 0 && low - room < 0 ? 0 : low - room, high + room]
+  return [low >= 0 ? Math.max(0, low - margin) : low - margin, high + margin]
 }
 
-function stacked(data: Columns, only: number | null): Columns {
-  const sums = new Float64Array(data[0].length)
-  const columns = data.slice(1).map((column, series) =>
+/** Adds to each value those of the previous lines. */
+function stacked([times, ...valueColumns]: Columns, soloLine: number | null): Columns {
+  const sums = new Float64Array(times.length)
+  const columns = valueColumns.map((column, series) =>
     Array.from(column, (value, i) => {
-      if (only !== null && only !== series) return null
+      if (soloLine !== null && soloLine !== series) return null
       if (typeof value !== 'number') return null
-      return (sums[i]! += value)
+      sums[i]! += value
+      return sums[i]!
     }),
   )
-  return [data[0], ...columns]
+  return [times, ...columns]
 }
 
-function drawShades(plot: uPlot, shades: readonly Shade[], colorsOf: Readonly<Record<Shade['kind'], string>>): void {
+const shadeOpacity = 0.13
+const shadeWidthMin = 2
+const stripWidthPxMin = 3
+const stripHeightPx = 4
+
+function drawShades(plot: uPlot, shades: readonly Shade[], colorByKind: Readonly<Record<Shade['kind'], string>>): void {
   const { ctx, bbox } = plot
   ctx.save()
   for (const { fromMs, toMs, kind } of shades) {
-    const left = Math.max(bbox.left, plot.valToPos(fromMs / 1000, 'x', true))
-    const right = Math.min(bbox.left + bbox.width, plot.valToPos(toMs / 1000, 'x', true))
+    const left = Math.max(bbox.left, plot.valToPos(fromMs / 1000, 'x', inCanvasPixels))
+    const right = Math.min(bbox.left + bbox.width, plot.valToPos(toMs / 1000, 'x', inCanvasPixels))
     if (right <= left) continue
-    ctx.fillStyle = colorsOf[kind]
-    ctx.globalAlpha = 0.13
-    ctx.fillRect(left, bbox.top, Math.max(2, right - left), bbox.height)
+
+    ctx.fillStyle = colorByKind[kind]
+    ctx.globalAlpha = shadeOpacity
+    ctx.fillRect(left, bbox.top, Math.max(shadeWidthMin, right - left), bbox.height)
+
     // The shade of a short period is hard to see, so a firing period (`bad`) also gets a solid strip at the top
     ctx.globalAlpha = 1
-    if (kind === 'bad') ctx.fillRect(left, bbox.top, Math.max(3 * devicePixelRatio, right - left), 4 * devicePixelRatio)
+    const stripWidth = Math.max(stripWidthPxMin * devicePixelRatio, right - left)
+    if (kind === 'bad') ctx.fillRect(left, bbox.top, stripWidth, stripHeightPx * devicePixelRatio)
   }
   ctx.restore()
 }
 
 function drawThreshold(plot: uPlot, threshold: number, unit: string, color: string): void {
   const { ctx, bbox } = plot
-  const y = plot.valToPos(threshold, 'y', true)
+  const y = plot.valToPos(threshold, 'y', inCanvasPixels)
   ctx.save()
   ctx.strokeStyle = color
   ctx.fillStyle = color
@@ -311,16 +401,22 @@ function drawThreshold(plot: uPlot, threshold: number, unit: string, color: stri
   ctx.moveTo(bbox.left, y)
   ctx.lineTo(bbox.left + bbox.width, y)
   ctx.stroke()
+
   // The value stands on a filled tag, because lines may cross it
-  const px = devicePixelRatio
+  const pixelRatio = devicePixelRatio
   const text = valueText(threshold, unit)
-  ctx.font = axisFont.replace(/\d+/, (size) => String(Number(size) * px))
+  ctx.font = axisFont.replace(/\d+/, (size) => String(Number(size) * pixelRatio))
   ctx.beginPath()
-  ctx.roundRect(bbox.left + 4 * px, y - 8 * px, ctx.measureText(text).width + 10 * px, 16 * px, 4 * px)
+  const tagLeft = bbox.left + 4 * pixelRatio
+  const tagHeight = 16 * pixelRatio
+  const padding = 5 * pixelRatio
+  const cornerRadius = 4 * pixelRatio
+  ctx.roundRect(tagLeft, y - tagHeight / 2, ctx.measureText(text).width + 2 * padding, tagHeight, cornerRadius)
   ctx.fill()
+
   ctx.fillStyle = colorNamed('raised')
   ctx.textAlign = 'left'
   ctx.textBaseline = 'middle'
-  ctx.fillText(text, bbox.left + 9 * px, y + px / 2)
+  ctx.fillText(text, tagLeft + padding, y + pixelRatio / 2)
   ctx.restore()
 }

@@ -12,14 +12,19 @@ export type Resolution = Readonly<{ stepMs: number }> | Readonly<{ density: Dens
 const isDensity = (text: string): text is Density => Object.hasOwn(densities, text)
 
 /** Reads a step: seconds as in Prometheus' addresses, or a duration such as `30s`. */
-const readStep = (text: string): number | null =>
-  /^\d+(\.\d+)?$/.test(text) && Number(text) > 0 ? Number(text) * 1000 : readDuration(text)
+function readStepMs(text: string): number | null {
+  const isPositiveNumber = /^\d+(\.\d+)?$/.test(text) && Number(text) > 0
+  return isPositiveNumber ? Number(text) * 1000 : readDuration(text)
+}
 
 /** @param read returns a parameter of the panel, or ''. `step_input` is in addresses of Prometheus 2. */
 export function readResolution(read: (name: string) => string): Resolution {
   const density = read('res_density')
-  if (read('res_type') === 'auto' && isDensity(density)) return { density }
-  const stepMs = (read('res_type') === 'auto' ? null : readStep(read('res_step'))) ?? readStep(read('step_input'))
+  const isAuto = read('res_type') === 'auto'
+  if (isAuto && isDensity(density)) return { density }
+
+  const chosenStepMs = isAuto ? null : readStepMs(read('res_step'))
+  const stepMs = chosenStepMs ?? readStepMs(read('step_input'))
   return stepMs === null ? { density: 'medium' } : { stepMs }
 }
 
@@ -28,20 +33,23 @@ export function readResolution(read: (name: string) => string): Resolution {
  * else. In the result, null removes a parameter from the URL.
  */
 export function typedResolution(text: string): Readonly<Record<string, string | null>> | null {
-  const wanted = text.trim()
-  const none = { step_input: null, res_type: null, res_density: null, res_step: null }
-  if (wanted === '') return none
-  if (isDensity(wanted)) return { ...none, res_type: 'auto', res_density: wanted }
-  const stepMs = readStep(wanted)
-  return stepMs === null ? null : { ...none, res_type: 'custom', res_step: String(stepMs / 1000) }
+  const trimmed = text.trim()
+  const noParameters = { step_input: null, res_type: null, res_density: null, res_step: null }
+  if (trimmed === '') return noParameters
+  if (isDensity(trimmed)) return { ...noParameters, res_type: 'auto', res_density: trimmed }
+  const stepMs = readStepMs(trimmed)
+  return stepMs === null ? null : { ...noParameters, res_type: 'custom', res_step: String(stepMs / 1000) }
 }
 
 /** The text in the input for the step. It is empty for the default density. */
-export const resolutionText = (resolution: Resolution): string =>
-  'stepMs' in resolution ? `${resolution.stepMs / 1000}s` : resolution.density === 'medium' ? '' : resolution.density
+export function resolutionText(resolution: Resolution): string {
+  if ('stepMs' in resolution) return `${resolution.stepMs / 1000}s`
+  return resolution.density === 'medium' ? '' : resolution.density
+}
 
-/** The step of a graph over this range, in whole seconds unless another one was chosen. */
-export const stepOf = (resolution: Resolution, rangeMs: number): number =>
-  'stepMs' in resolution
-    ? resolution.stepMs
-    : Math.max(1000, Math.ceil(rangeMs / densities[resolution.density] / 1000) * 1000)
+/** The step in ms of a graph over this range. A step that follows from a density is rounded up to whole seconds. */
+export function stepOf(resolution: Resolution, rangeMs: number): number {
+  if ('stepMs' in resolution) return resolution.stepMs
+  const stepSeconds = Math.ceil(rangeMs / densities[resolution.density] / 1000)
+  return Math.max(1, stepSeconds) * 1000
+}

@@ -17,11 +17,14 @@ const steps = 60
  * @param tick a relative range follows the clock only when this changes.
  */
 export function useSampledRange(range: TimeRange, set: (range: TimeRange) => void, tick = 0): SampledRange {
+  // `nowMs` follows the server's clock, so the range moves when the offset to that clock changes
+  const clockOffset = useClockOffset()
   const times = useMemo(() => {
-    const { startMs, endMs } = resolveRange(range, Math.floor(nowMs() / 1000) * 1000)
+    const lastFullSecondMs = Math.floor(nowMs() / 1000) * 1000
+    const { startMs, endMs } = resolveRange(range, lastFullSecondMs)
     const stepMs = Math.ceil((endMs - startMs) / steps)
     return { startMs: endMs - steps * stepMs, endMs, stepMs }
-  }, [range.from, range.to, tick, useClockOffset()])
+  }, [range.from, range.to, tick, clockOffset])
   return { ...times, zoom: (startMs, endMs) => set(rangeBetween(startMs, endMs)) }
 }
 

@@ -5,12 +5,14 @@ import styles from './graph-legend.module.css'
 /** `without` names labels to leave out, and `first` those to show before the others. */
 type Props = Readonly<{ labels: LabelSet; without: ReadonlySet<string>; first: readonly string[] }>
 
+/** One label in `{a="1", b="2"}`: a space, the text up to `=`, the quoted value, and the comma or brace after it. */
+const labelPair = /( ?)(.*?=)("(?:\\.|[^"\\])*")(.)/gs
+
 /** Has the same text as `seriesText`. */
 export function SeriesName({ labels, without, first }: Props) {
   const name = labels['__name__'] ?? ''
   const selector = seriesText(labels, without, first).slice(name.length)
-  // Splits `{a="1", b="2"}` into pairs: a space, the text up to `=`, the quoted value, and the comma or brace after it
-  const pairs = [...selector.matchAll(/( ?)(.*?=)("(?:\\.|[^"\\])*")(.)/gs)]
+  const pairs = [...selector.matchAll(labelPair)]
   return (
     <code>
       {name}

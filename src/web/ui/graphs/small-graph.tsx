@@ -15,11 +15,15 @@ import { valueText } from './values.ts'
 
 /** The lowest and the highest value of a graph; '' if they read the same. */
 function extremesText(low: number, high: number, unit: string): string {
-  const texts = unit === '' ? tickTexts([...new Set([low, high])]) : [low, high].map((value) => valueText(value, unit))
+  const extremes = [...new Set([low, high])]
+  const texts = unit === '' ? tickTexts(extremes) : extremes.map((value) => valueText(value, unit))
   return new Set(texts).size === 1 ? '' : texts.join(' – ')
 }
 
-/** @param expr returns one series. @param reading how it aggregates, such as `avg`. */
+/**
+ * @param expr an expression that returns one series.
+ * @param reading the text beside the value that says how the expression aggregates, such as `avg`.
+ */
 export function SmallGraph({ expr, reading, range }: { expr: string; reading: string; range: SampledRange }) {
   const { place, isInView } = useInView()
   const parameters = { query: expr, ...timesOfQuery(range) }
@@ -27,14 +31,28 @@ export function SmallGraph({ expr, reading, range }: { expr: string; reading: st
   const { answer, problem } = useLoadState(JSON.stringify(parameters), load, { isPaused: !isInView })
   // Shows the server's warnings about missing data in the page's notice
   useGaps(useMemo(() => gapsIn(answer?.warnings ?? []), [answer]))
+
   // The unit needs a request too, so it is not asked for until the graph has been in view
   const unit = useUnit(isInView || answer !== null ? [expr] : [])
+
   const points = (answer?.data.result[0]?.values ?? []).filter(([, value]) => Number.isFinite(Number(value)))
   const values = points.map(([, value]) => Number(value))
   const low = smallest(values)
   const high = largest(values)
   // With this margin, a constant line is drawn in the middle, or at the lower edge if it is zero
   const margin = (high - low) / 4 || Math.abs(low) || 1
+
+  const renderWithoutValues = () => {
+    if (problem !== '')
+      return (
+        <p>
+          <State of="bad">{problem}</State>
+        </p>
+      )
+    if (answer === null) return isInView && <p class="late">Loading …</p>
+    return <p>No data in this time range</p>
+  }
+
   return (
     <figure ref={place} class={styles.graph}>
       {values.length > 0 ? (
@@ -53,14 +71,8 @@ export function SmallGraph({ expr, reading, range }: { expr: string; reading: st
             text={(value) => valueText(value, unit)}
           />
         </>
-      ) : problem !== '' ? (
-        <p>
-          <State of="bad">{problem}</State>
-        </p>
-      ) : answer === null ? (
-        isInView && <p class="late">Loading …</p>
       ) : (
-        <p>No data in this time range</p>
+        renderWithoutValues()
       )}
     </figure>
   )

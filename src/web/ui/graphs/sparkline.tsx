@@ -6,7 +6,7 @@ import type { StateKind } from '../design/state.tsx'
 import { clockText } from '../text.ts'
 import { columnOf, type Point } from './columns.ts'
 import { announceDrag } from './dragged-range.ts'
-import { largest } from './extremes.ts'
+import { clamp, largest } from './extremes.ts'
 import type { SampledRange } from './sampled-range.ts'
 import styles from './sparkline.module.css'
 
@@ -27,73 +27,89 @@ type Props = Readonly<{
 }>
 
 /** The height of the SVG's view box, whose width is the number of steps. */
-const height = 100
+const viewHeight = 100
+const leftButton = 0
 
-export function Sparkline({ points, range, text, low = 0, high = low, level, isInLink = false, class: own }: Props) {
+export function Sparkline({
+  points,
+  range,
+  text,
+  low = 0,
+  high = low,
+  level,
+  isInLink = false,
+  class: extraClass,
+}: Props) {
   const { startMs, endMs, stepMs, zoom } = range
   const steps = Math.round((endMs - startMs) / stepMs)
   const values = columnOf(points, startMs, stepMs, steps + 1)
-  const top = Math.max(high, largest(values.filter((value) => value !== null)))
-  const yOf = (value: number): number => height * (1 - (value - low) / (top - low || 1))
+  const topValue = Math.max(high, largest(values.filter((value) => value !== null)))
+  const yOf = (value: number): number => viewHeight * (1 - (value - low) / (topValue - low || 1))
   const runs = runsOf(values, yOf)
-  /** `at` is the step under the pointer, and `from` the step at which dragging began. */
-  const [at, setAt] = useState<number | null>(null)
-  const [from, setFrom] = useState<number | null>(null)
+
+  const [pointedStep, setPointedStep] = useState<number | null>(null)
+  const [dragStartStep, setDragStartStep] = useState<number | null>(null)
   const stepAt = ({ currentTarget, clientX }: PointerEvent): number => {
     const { left, width } = (currentTarget as Element).getBoundingClientRect()
-    return Math.max(0, Math.min(steps, Math.round(((clientX - left) / width) * steps)))
+    return clamp(Math.round(((clientX - left) / width) * steps), 0, steps)
   }
-  const press = (event: PointerEvent): void => {
-    if (isInLink || event.pointerType !== 'mouse' || event.button !== 0) return
+  const startDrag = (event: PointerEvent): void => {
+    if (isInLink || event.pointerType !== 'mouse' || event.button !== leftButton) return
     event.preventDefault()
-    ;(event.currentTarget as Element).setPointerCapture(event.pointerId)
-    setFrom(stepAt(event))
+    const element = event.currentTarget as Element
+    element.setPointerCapture(event.pointerId)
+    setDragStartStep(stepAt(event))
   }
-  const release = (event: PointerEvent): void => {
-    const to = stepAt(event)
-    if (from !== null && Math.abs(to - from) > 1) {
-      const fromMs = startMs + Math.min(from, to) * stepMs
-      const toMs = startMs + Math.max(from, to) * stepMs
+  const endDrag = (event: PointerEvent): void => {
+    const dragEndStep = stepAt(event)
+    if (dragStartStep !== null && Math.abs(dragEndStep - dragStartStep) > 1) {
+      const fromMs = startMs + Math.min(dragStartStep, dragEndStep) * stepMs
+      const toMs = startMs + Math.max(dragStartStep, dragEndStep) * stepMs
       zoom(fromMs, toMs)
       // Lets the page offer to show what changed in this range
       announceDrag(fromMs, toMs)
     }
-    setFrom(null)
+    setDragStartStep(null)
   }
-  const dotAt = at ?? runs.at(-1)?.last
-  const pointed = at === null ? null : (values[at] ?? null)
+
+  // A dot marks the value under the pointer, or else the last one
+  const dotStep = pointedStep ?? runs.at(-1)?.last
+  const pointedValue = pointedStep === null ? null : (values[pointedStep] ?? null)
   return (
     <span
-      class={classes(styles.sparkline, own)}
+      class={classes(styles.sparkline, extraClass)}
       data-level={level}
       aria-hidden="true"
-      onPointerMove={(event) => setAt(stepAt(event))}
-      onPointerLeave={() => setAt(null)}
-      onPointerDown={press}
-      onPointerUp={release}
+      onPointerMove={(event) => setPointedStep(stepAt(event))}
+      onPointerLeave={() => setPointedStep(null)}
+      onPointerDown={startDrag}
+      onPointerUp={endDrag}
     >
-      <svg viewBox={`0 0 ${steps} ${height}`} preserveAspectRatio="none">
+      <svg viewBox={`0 0 ${steps} ${viewHeight}`} preserveAspectRatio="none">
         <path
           class={styles.area}
-          d={runs.map(({ first, last, line }) => `M${first},${height} ${line} ${last},${height}`).join('')}
+          d={runs.map(({ first, last, line }) => `M${first},${viewHeight} ${line} ${last},${viewHeight}`).join('')}
         />
         {/* With a segment of no length, a single point is drawn as a dot */}
         <path class={styles.line} d={runs.map(({ line }) => `M${line}h0`).join('')} />
-        {dotAt !== undefined && values[dotAt] !== null && (
-          <path class={styles.dot} d={`M${dotAt},${yOf(values[dotAt]!)}h0`} />
+        {dotStep !== undefined && values[dotStep] !== null && (
+          <path class={styles.dot} d={`M${dotStep},${yOf(values[dotStep]!)}h0`} />
         )}
-        {at !== null && <path class={styles.cursor} d={`M${at},0V${height}H${from ?? at}V0`} />}
+        {/* A vertical line at the pointer, which dragging widens to a rectangle */}
+        {pointedStep !== null && (
+          <path class={styles.cursor} d={`M${pointedStep},0V${viewHeight}H${dragStartStep ?? pointedStep}V0`} />
+        )}
       </svg>
-      {at !== null && (
+      {pointedStep !== null && (
         <span class={styles.tip}>
-          {clockText(startMs + at * stepMs)} <b>{pointed === null ? 'No data' : text(pointed)}</b>
+          {clockText(startMs + pointedStep * stepMs)} <b>{pointedValue === null ? 'No data' : text(pointedValue)}</b>
         </span>
       )}
     </span>
   )
 }
 
-/** The parts of the line between its gaps. */
+/** The parts of the line between its gaps, each with its first and last step, and its points in SVG's syntax. */
 function runsOf(values: readonly (number | null)[], yOf: (value: number) => number) {
   const runs: { first: number; last: number; line: string }[] = []
   for (const [x, value] of values.entries()) {

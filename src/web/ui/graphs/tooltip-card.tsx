@@ -10,6 +10,8 @@ export type Pointer = Readonly<{ x: number; y: number }>
 
 type Props = Readonly<{ pointer: Pointer; title: string; rows: readonly TooltipRow[]; notes?: readonly string[] }>
 
+const textLengthMax = 200
+
 export function TooltipCard({ pointer, title, rows, notes = [] }: Props) {
   const card = useRef<HTMLDivElement>(null)
   useLayoutEffect(() => {
@@ -24,12 +26,12 @@ export function TooltipCard({ pointer, title, rows, notes = [] }: Props) {
       {rows.map(({ color, name, value, isNearest }, i) => (
         <div key={i} data-nearest={isNearest || undefined}>
           <i style={{ background: color }} />
-          <span>{name.slice(0, 200)}</span>
-          <span>{value.slice(0, 200)}</span>
+          <span>{name.slice(0, textLengthMax)}</span>
+          <span>{value.slice(0, textLengthMax)}</span>
         </div>
       ))}
       {notes.map((text) => (
-        <p key={text}>{text.slice(0, 200)}</p>
+        <p key={text}>{text.slice(0, textLengthMax)}</p>
       ))}
     </div>,
     document.body,

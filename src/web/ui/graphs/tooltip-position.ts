@@ -8,11 +8,16 @@ const marginPx = 4
 
 /** The top left corner. The tooltip is beside the pointer, or above or below it if neither side has room. */
 export function tooltipPosition({ x, y }: Point, { width, height }: Size, window: Size): Point {
-  const within = (start: number, length: number, room: number): number =>
-    Math.max(marginPx, Math.min(start, room - length - marginPx))
-  const beside = [x + gapPx, x - gapPx - width].find((left) => within(left, width, window.width) === left)
-  if (beside !== undefined) return { x: beside, y: within(y + gapPx, height, window.height) }
+  const keepInWindow = (start: number, length: number, windowLength: number): number =>
+    Math.max(marginPx, Math.min(start, windowLength - length - marginPx))
+
+  const rightOfPointer = x + gapPx
+  const leftOfPointer = x - gapPx - width
+  const fitsInWindow = (left: number): boolean => keepInWindow(left, width, window.width) === left
+  const beside = [rightOfPointer, leftOfPointer].find(fitsInWindow)
+  if (beside !== undefined) return { x: beside, y: keepInWindow(y + gapPx, height, window.height) }
+
   // Above is better, because a finger hides what is below it
   const above = y - gapPx - height
-  return { x: within(x - width / 2, width, window.width), y: above >= marginPx ? above : y + gapPx }
+  return { x: keepInWindow(x - width / 2, width, window.width), y: above >= marginPx ? above : y + gapPx }
 }

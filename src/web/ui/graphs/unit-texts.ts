@@ -12,24 +12,26 @@ export { tickSteps } from './ticks.ts'
  */
 const isTimestamp = (seconds: number): boolean => seconds >= 1e9 && seconds < 1e11
 
-export const valueInUnit = (value: number, unit: string): string =>
-  unit === 'time' && isTimestamp(value) ? timeText(value * 1000) : withUnit(value, unit === 'time' ? 's' : unit)
+export function valueInUnit(value: number, unit: string): string {
+  if (unit !== 'time') return withUnit(value, unit)
+  return isTimestamp(value) ? timeText(value * 1000) : withUnit(value, 's')
+}
 
-/**
- * Uses the first part of the timestamps that distinguishes them: day and minute, time with seconds, date, or fraction
- * of a second.
- */
+const decimalsMax = 6
+const timestampLayout = 'YYYY-MM-DD hh:mm:ss.fff'
+/** The parts of a timestamp that may label a tick, in the order of preference. */
+const timestampParts = ['MM-DD hh:mm', 'hh:mm:ss', 'YYYY-MM-DD', 'mm:ss.fff']
+
+function timestampPart(seconds: number, part: string): string {
+  const whole = timeText(seconds * 1000) + seconds.toFixed(3).slice(-'.fff'.length)
+  const start = timestampLayout.indexOf(part)
+  return whole.slice(start, start + part.length)
+}
+
+/** Uses the first of `timestampParts` that distinguishes all ticks. */
 function timestampTicks(ticks: readonly number[]): string[] {
-  // Each pair is a slice of `2026-12-21 03:02:15.250`
-  for (const [start, end] of [
-    [5, 16],
-    [11, 19],
-    [0, 10],
-    [14, 23],
-  ]) {
-    const texts = ticks.map((tick) =>
-      isTimestamp(tick) ? (timeText(tick * 1000) + tick.toFixed(3).slice(-4)).slice(start, end) : shortNumber(tick),
-    )
+  for (const part of timestampParts) {
+    const texts = ticks.map((tick) => (isTimestamp(tick) ? timestampPart(tick, part) : shortNumber(tick)))
     if (new Set(texts).size === ticks.length) return texts
   }
   return tickTexts(ticks)
@@ -39,7 +41,9 @@ export function ticksInUnit(ticks: readonly number[], unit: string): string[] {
   if (unit === 'time') return ticks.some(isTimestamp) ? timestampTicks(ticks) : ticksInUnit(ticks, 's')
   const durations = durationTicks(ticks, unit)
   if (durations !== null) return durations
-  for (let decimals = 0; decimals <= 6; decimals++) {
+
+  // Begins with the unit's automatic precision, and adds decimals until all labels differ
+  for (let decimals = 0; decimals <= decimalsMax; decimals++) {
     const texts = ticks.map((tick) => withUnit(tick, unit, decimals === 0 ? undefined : decimals))
     if (new Set(texts).size === ticks.length) return texts
   }

@@ -5,13 +5,14 @@ import { loadUnits } from './values.ts'
 import { useLoad } from '../server/load.ts'
 
 /** Units by expression, because many alerts have the same expression. */
-const known = new Map<string, Promise<string>>()
-const knownMax = 1_000
+const unitCache = new Map<string, Promise<string>>()
+const cacheSizeMax = 1_000
 
 function unitOfQuery(query: string): Promise<string> {
-  const before = known.get(query)
-  if (before !== undefined) return before
-  const find = async (): Promise<string> => {
+  const cached = unitCache.get(query)
+  if (cached !== undefined) return cached
+
+  const requestUnit = async (): Promise<string> => {
     const [{ data }, { unitOf }] = await Promise.all([
       callApi<QueryParts>('api/promhive/query_parts', { query }),
       import('./unit-of.ts'),
@@ -19,16 +20,19 @@ function unitOfQuery(query: string): Promise<string> {
     ])
     return unitOf(data.whole)
   }
-  const found = find()
-  found.catch(() => known.delete(query))
-  if (known.size >= knownMax) known.clear()
-  known.set(query, found)
-  return found
+
+  const unit = requestUnit()
+  // A failed request is not cached
+  unit.catch(() => unitCache.delete(query))
+  if (unitCache.size >= cacheSizeMax) unitCache.clear()
+  unitCache.set(query, unit)
+  return unit
 }
 
 /** '' until the unit is known, and if the expressions have different units. */
 export function useUnit(exprs: readonly string[]): string {
-  const units =
-    useLoad(exprs.length === 0 ? null : exprs.join('\0'), () => Promise.all(exprs.map(unitOfQuery))).answer ?? []
+  // With the key null, nothing is loaded
+  const key = exprs.length === 0 ? null : exprs.join('\0')
+  const units = useLoad(key, () => Promise.all(exprs.map(unitOfQuery))).answer ?? []
   return new Set(units).size === 1 ? units[0]! : ''
 }

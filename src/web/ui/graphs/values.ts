@@ -4,14 +4,16 @@ import { largest, smallest } from './extremes.ts'
 import type * as UnitTexts from './unit-texts.ts'
 
 /** The code for formatting units. It is loaded on demand, while the server is asked for the first unit. */
-let units: typeof UnitTexts | null = null
+let unitTexts: typeof UnitTexts | null = null
 export async function loadUnits(): Promise<void> {
-  units ??= await import('./unit-texts.ts')
+  unitTexts ??= await import('./unit-texts.ts')
 }
 
-/** @param unit Grafana's name; '' if there is none; `time` for seconds since 1970. */
+export const noUnit = ''
+
+/** @param unit Grafana's name, `noUnit`, or `time` for seconds since 1970. */
 export const valueText = (value: number, unit: string): string =>
-  unit === '' || units === null ? shortNumber(value) : units.valueInUnit(value, unit)
+  unit === noUnit || unitTexts === null ? shortNumber(value) : unitTexts.valueInUnit(value, unit)
 
 const columnDigitsMax = 7
 
@@ -20,23 +22,31 @@ const columnDigitsMax = 7
  * smallest. Values with a unit or a prefix, and those too small for the column, are formatted one by one.
  */
 export function columnFormat(values: readonly number[], unit: string): (value: number) => string {
-  const sizes = values.map(Math.abs).filter((size) => size > 0 && size < Infinity)
+  const magnitudes = values.map(Math.abs).filter((magnitude) => magnitude > 0 && magnitude < Infinity)
   // The decimal exponents of the smallest and the largest value
-  const low = Math.floor(Math.log10(smallest(sizes)))
-  const high = Math.floor(Math.log10(largest(sizes)))
-  if (unit !== '' || sizes.length === 0 || high >= 3 || high < -4) return (value) => valueText(value, unit)
-  let decimals = Math.min(Math.max(3 - high, 1 - low), columnDigitsMax - 1 - Math.max(0, high))
+  const lowExponent = Math.floor(Math.log10(smallest(magnitudes)))
+  const highExponent = Math.floor(Math.log10(largest(magnitudes)))
+  const needsPrefix = highExponent >= 3
+  const isTooSmall = highExponent < -4
+  if (unit !== noUnit || magnitudes.length === 0 || needsPrefix || isTooSmall) return (value) => valueText(value, unit)
+
+  const decimalsForLargest = 3 - highExponent
+  const decimalsForSmallest = 1 - lowExponent
+  const integerDigits = 1 + Math.max(0, highExponent)
+  let decimals = Math.min(Math.max(decimalsForLargest, decimalsForSmallest), columnDigitsMax - integerDigits)
   // Drops the decimals that are zero in all values
-  while (decimals > 0 && sizes.every((size) => size.toFixed(decimals).endsWith('0'))) decimals--
+  while (decimals > 0 && magnitudes.every((magnitude) => magnitude.toFixed(decimals).endsWith('0'))) decimals--
+
   return (value) => {
     const text = value.toFixed(decimals)
-    return Number.isFinite(value) && (value === 0 || Number(text) !== 0) ? text : shortNumber(value)
+    const isRoundedToZero = value !== 0 && Number(text) === 0
+    return Number.isFinite(value) && !isRoundedToZero ? text : shortNumber(value)
   }
 }
 
 /** Labels of an axis, with as many decimals as are needed to distinguish them. */
 export const ticksWithUnit = (ticks: readonly number[], unit: string): string[] =>
-  unit === '' || units === null ? tickTexts(ticks) : units.ticksInUnit(ticks, unit)
+  unit === noUnit || unitTexts === null ? tickTexts(ticks) : unitTexts.ticksInUnit(ticks, unit)
 
 /** The distances that ticks may have. Undefined until the units are loaded. */
-export const stepsWithUnit = (unit: string): number[] | undefined => units?.tickSteps(unit)
+export const stepsWithUnit = (unit: string): number[] | undefined => unitTexts?.tickSteps(unit)

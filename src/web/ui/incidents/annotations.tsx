@@ -9,27 +9,26 @@ import styles from './incident-annotations.module.css'
 import { shortened } from '../alerts/annotation-text.ts'
 
 /** These annotations come first, and are shown without their names. */
-const sentences = ['summary', 'description']
+const proseNames = ['summary', 'description']
+const textLengthMax = 1_000
 
 export function Annotations({ annotations }: { annotations: LabelSet }) {
-  const names = [
-    ...sentences.filter((name) => name in annotations),
-    // A runbook with a web address has a button
-    ...Object.keys(annotations).filter(
-      (name) => !sentences.includes(name) && (name !== 'runbook_url' || webLink(annotations[name]) === null),
-    ),
-  ]
+  // A runbook with a web address is left out, because the page has a button for it
+  const hasButton = (name: string): boolean => name === 'runbook_url' && webLink(annotations[name]) !== null
+  const otherNames = Object.keys(annotations).filter((name) => !proseNames.includes(name) && !hasButton(name))
+  const names = [...proseNames.filter((name) => name in annotations), ...otherNames]
+
   // `splitAtLinks` gives texts and addresses in turn, so odd indexes are links. `shortened` rounds long floats
   return names.map((name) => (
     <p
       key={name}
-      class={classes(styles.annotation, name === 'summary' && styles.summary, !sentences.includes(name) && 'small')}
+      class={classes(styles.annotation, name === 'summary' && styles.summary, !proseNames.includes(name) && 'small')}
     >
-      {!sentences.includes(name) && <span class="quiet">{name}: </span>}
+      {!proseNames.includes(name) && <span class="quiet">{name}: </span>}
       <bdi>
         {splitAtLinks(annotations[name]!).map((part, i) => (
           <Fragment key={i}>
-            {i % 2 === 0 ? <Long text={shortened(part)} most={1_000} /> : <WebLink to={part}>{part}</WebLink>}
+            {i % 2 === 0 ? <Long text={shortened(part)} most={textLengthMax} /> : <WebLink to={part}>{part}</WebLink>}
           </Fragment>
         ))}
       </bdi>

@@ -9,14 +9,16 @@ type RankedEvent = Readonly<{ atMs: number; labels?: LabelSet }>
  * only by its machine or namespace, and ranks last.
  */
 const matchingLabels = ['pod', 'instance', 'service', 'job']
+/** A recorded deployment ranks after all events with a matching label, but before the rest. */
+const distanceWithoutLabels = matchingLabels.length
+const distanceWithoutMatch = matchingLabels.length + 1
 
 /** @param events are related to the alert, and precede it. */
 export function closestFirst<T extends RankedEvent>(events: readonly T[], alert: LabelSet): T[] {
   const distanceOf = ({ labels }: T): number => {
-    // Such a deployment ranks after all events with a matching label, but before the rest
-    if (labels === undefined) return matchingLabels.length
+    if (labels === undefined) return distanceWithoutLabels
     const index = matchingLabels.findIndex((name) => name in alert && labels[name] === alert[name])
-    return index < 0 ? matchingLabels.length + 1 : index
+    return index < 0 ? distanceWithoutMatch : index
   }
   return events.toSorted((a, b) => distanceOf(a) - distanceOf(b) || b.atMs - a.atMs)
 }

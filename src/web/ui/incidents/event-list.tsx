@@ -57,7 +57,8 @@ function levelOf(event: IncidentEvent, labels: LabelSet): ShownEvent['level'] {
   if (event.kind === 'notified') return event.outcome === 'sent' ? 'off' : 'bad'
   if (event.kind === 'ended' && event.dataEnd !== undefined) return 'warning'
   if (event.kind === 'ended') return event.reason === 'resolved' ? 'good' : 'off'
-  return event.kind === 'fired' ? severityOf(labels) : event.kind === 'pending' ? 'waiting' : 'off'
+  if (event.kind === 'fired') return severityOf(labels)
+  return event.kind === 'pending' ? 'waiting' : 'off'
 }
 
 function iconOf(event: IncidentEvent): keyof typeof icons {
@@ -68,13 +69,15 @@ function iconOf(event: IncidentEvent): keyof typeof icons {
 /**
  * The events in the record of an incident. `isChange` marks the changes of its state. An incident is one occurrence of
  * an alert. Its `firedMs` is null if it has only been pending.
+ * @param linksSilences whether the event of a silence links to the page of that silence.
  */
 export function recordedEvents({ timeline, firedMs, labels }: Incident, linksSilences: boolean): ShownEvent[] {
+  const hasFired = firedMs !== null
   return timeline.map((event) => ({
     atMs: event.atMs,
     text: eventText(
       event.kind === 'notified' ? { ...event, integration: integrationText(event.integration) } : event,
-      firedMs !== null,
+      hasFired,
       formatWith((ms) => exactClock(ms, event.atMs)),
     ),
     level: levelOf(event, labels),
@@ -94,8 +97,12 @@ type Props = Readonly<{
   keeps?: 'first' | 'last' | Readonly<{ nearestToMs: number }>
 }>
 
+/** Hiding this many events would save nothing, because the button takes as much room. */
+const eventsInPlaceOfButton = 2
+const linkLengthMax = 500
+
 /** Selects `count` events for the shortened list, in their original order. */
-function fewOf(events: readonly ShownEvent[], count: number, keeps: NonNullable<Props['keeps']>): ShownEvent[] {
+function selectEvents(events: readonly ShownEvent[], count: number, keeps: NonNullable<Props['keeps']>): ShownEvent[] {
   if (keeps === 'first') return events.slice(0, count)
   if (keeps === 'last') return events.slice(-count)
   const distanceOf = ({ atMs }: ShownEvent): number => Math.abs(atMs - keeps.nearestToMs)
@@ -104,29 +111,29 @@ function fewOf(events: readonly ShownEvent[], count: number, keeps: NonNullable<
 }
 
 export function EventList({ events, dayMs, shownMax = Infinity, keeps = 'first' }: Props) {
-  const [isWhole, setWhole] = useState(false)
+  const [isExpanded, setExpanded] = useState(false)
   if (events.length === 0) return null
-  // Hiding only one or two events would save nothing, because the button takes as much room
-  const isLong = events.length > shownMax + 2
-  const few = fewOf(events, shownMax, keeps)
+
+  const isLong = events.length > shownMax + eventsInPlaceOfButton
+  const shownEvents = isLong && !isExpanded ? selectEvents(events, shownMax, keeps) : events
   return (
     <>
       <ol class={styles.events}>
-        {(isWhole || !isLong ? events : few).map(({ atMs, text, level, kind, link, isChange = false }, i) => (
+        {shownEvents.map(({ atMs, text, level, kind, link, isChange = false }, i) => (
           <li key={i} data-level={kind === 'pending' ? 'waiting' : level} data-change={isChange || undefined}>
             <time dateTime={new Date(atMs).toISOString()}>{exactClock(atMs, dayMs)}</time>
             <span class={styles.mark}>
               <Icon of={kind === undefined ? Dot : icons[kind]} />
             </span>
             <span class={styles.text}>
-              {link === undefined ? <Long text={text} /> : <a href={link}>{text.slice(0, 500)}</a>}
+              {link === undefined ? <Long text={text} /> : <a href={link}>{text.slice(0, linkLengthMax)}</a>}
             </span>
           </li>
         ))}
       </ol>
       {isLong && (
-        <Button kind="link" aria-expanded={isWhole} onClick={() => setWhole(!isWhole)}>
-          {isWhole ? 'Show fewer' : `Show all ${events.length}`}
+        <Button kind="link" aria-expanded={isExpanded} onClick={() => setExpanded(!isExpanded)}>
+          {isExpanded ? 'Show fewer' : `Show all ${events.length}`}
         </Button>
       )}
     </>

@@ -19,16 +19,16 @@ type Props = Readonly<{
   dayMs?: number
 }>
 
-export function EventsBefore({ events, labels, ...day }: Props) {
-  if (events.length <= closestMax) return <EventList events={events} {...day} />
+export function EventsBefore({ events, labels, ...dayProp }: Props) {
+  if (events.length <= closestMax) return <EventList events={events} {...dayProp} />
 
   const closest = closestFirst(events, labels).slice(0, closestMax)
   return (
     <>
       <p class="hint small">The closest in labels and time come first.</p>
-      <EventList events={closest} {...day} />
+      <EventList events={closest} {...dayProp} />
       <h3 class={styles.phase}>Also before it</h3>
-      <EventList events={events.filter((event) => !closest.includes(event))} shownMax={3} keeps="last" {...day} />
+      <EventList events={events.filter((event) => !closest.includes(event))} shownMax={3} keeps="last" {...dayProp} />
     </>
   )
 }

@@ -47,11 +47,17 @@ type Props = Readonly<{
 export function GraphCard({ around, page, now, children, ...graph }: Props) {
   const Graph = useLater(async () => (await import('./incident-graph.tsx')).IncidentGraph)
   const Highlighted = useLater(async () => (await import('../parts/source-code.tsx')).Highlighted)
-  // The default range. It ignores changes of `now`, or the time picker would offer to go back to each earlier value
-  const own = useMemo(() => rangeAround(around, now), [around?.startMs, around?.endMs])
-  const [range, set] = useTimeRange(own, page === 'alert', page === 'alert' ? '__' : '')
+
+  // The default range ignores changes of `now`, or the time picker would offer to go back to each earlier value
+  const defaultRange = useMemo(() => rangeAround(around, now), [around?.startMs, around?.endMs])
+  const takesPreviousRange = page === 'alert'
+  const parameterPrefix = page === 'alert' ? '__' : ''
+  const [range, setRange] = useTimeRange(defaultRange, takesPreviousRange, parameterPrefix)
+  const isDefaultRange = range.from === defaultRange.from && range.to === defaultRange.to
   const resolved = resolveRange(range, now)
-  const zoom = (fromMs: number, toMs: number): void => set(rangeBetween(Math.min(fromMs, toMs - lengthMsMin), toMs))
+  const zoom = (fromMs: number, toMs: number): void =>
+    setRange(rangeBetween(Math.min(fromMs, toMs - lengthMsMin), toMs))
+
   const expression = (
     <code class={styles.expression}>
       {Highlighted === null || graph.expr.length > expressionLengthMax ? (
@@ -65,10 +71,10 @@ export function GraphCard({ around, page, now, children, ...graph }: Props) {
     <section class="box">
       <div class={styles.head}>
         <h2>Expression</h2>
-        {around !== undefined && (range.from !== own.from || range.to !== own.to) && (
-          <Button icon={Crosshair} label="Show the time of the incident" onClick={() => set(own)} />
+        {around !== undefined && !isDefaultRange && (
+          <Button icon={Crosshair} label="Show the time of the incident" onClick={() => setRange(defaultRange)} />
         )}
-        <TimePicker key={own} range={range} set={set} />
+        <TimePicker key={defaultRange} range={range} set={setRange} />
       </div>
       {graph.expr.length <= unfoldedLengthMax ? (
         expression
@@ -86,7 +92,7 @@ export function GraphCard({ around, page, now, children, ...graph }: Props) {
         </LoadBoundary>
       </div>
       <div class={styles.links}>
-        <LinkButton icon={ChartLine} isSmall href={queryLinkAt(graph.expr, resolved, range.to === 'now')}>
+        <LinkButton icon={ChartLine} isSmall href={queryLinkAt(graph.expr, resolved, { endsNow: range.to === 'now' })}>
           Open in Query
         </LinkButton>
         {children}
@@ -95,8 +101,16 @@ export function GraphCard({ around, page, now, children, ...graph }: Props) {
   )
 }
 
-function queryLinkAt(expr: string, { startMs, endMs }: ResolvedRange, endsNow: boolean): string {
-  const range = new URLSearchParams({ 'g0.range_input': durationOf(Math.ceil((endMs - startMs) / 1000) * 1000) })
-  if (!endsNow) range.set('g0.end_input', new Date(endMs).toISOString().slice(0, 19).replace('T', ' '))
+function queryLinkAt(
+  expr: string,
+  { startMs, endMs }: ResolvedRange,
+  { endsNow }: Readonly<{ endsNow: boolean }>,
+): string {
+  const lengthSeconds = Math.ceil((endMs - startMs) / 1000)
+  const range = new URLSearchParams({ 'g0.range_input': durationOf(lengthSeconds * 1000) })
+  if (!endsNow) {
+    const end = new Date(endMs).toISOString().slice(0, 'YYYY-MM-DDThh:mm:ss'.length)
+    range.set('g0.end_input', end.replace('T', ' '))
+  }
   return `${queryLink(expr)}&${range.toString()}`
 }

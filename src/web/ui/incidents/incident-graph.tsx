@@ -4,7 +4,7 @@
 // An incident is one occurrence of an alert: it is pending from `startMs`, and fires from `firedMs` until `endMs`. The
 // last two are null until that happens.
 import { useMemo, useState } from 'preact/hooks'
-import { incidentStates, type IncidentList } from '../../../../protocols/http/incidents.ts'
+import { incidentStates, type IncidentList, type ListedIncident } from '../../../../protocols/http/incidents.ts'
 import type { SeriesData } from '../../../../protocols/http/prometheus-responses.ts'
 import type { QueryParts } from '../../../../protocols/http/query-parts.ts'
 import { columnsOf } from '../graphs/columns.ts'
@@ -18,6 +18,7 @@ import styles from './incident-graph.module.css'
 
 const steps = 500
 const linesMax = 20
+const nameLengthMax = 300
 
 type Props = Readonly<{
   expr: string
@@ -32,64 +33,64 @@ type Props = Readonly<{
   now: number
 }>
 
-export function IncidentGraph({ expr, forMs, labels, selector, unit, range: wanted, zoom, now }: Props) {
+export function IncidentGraph({ expr, forMs, labels, selector, unit, range: requestedRange, zoom, now }: Props) {
   /** The index of the time under the pointer. */
-  const [at, setAt] = useState<number | null>(null)
+  const [pointedIndex, setPointedIndex] = useState<number | null>(null)
   const parts = useApi<QueryParts>('api/promhive/query_parts', { parameters: { query: expr } }).answer?.data
-  const stepMs = Math.ceil((wanted.endMs - wanted.startMs) / steps / 1000) * 1000
-  const startMs = Math.floor(wanted.startMs / stepMs) * stepMs
-  const endMs = Math.floor(wanted.endMs / stepMs) * stepMs
+
+  // The step is a whole number of seconds, and both ends are multiples of it
+  const stepMs = Math.ceil((requestedRange.endMs - requestedRange.startMs) / steps / 1000) * 1000
+  const startMs = Math.floor(requestedRange.startMs / stepMs) * stepMs
+  const endMs = Math.floor(requestedRange.endMs / stepMs) * stepMs
   // A range may reach into the future, where an active incident must not be drawn
   const activeUntilMs = Math.min(endMs, now)
   const range = inSeconds({ startMs, endMs })
+
   // If the expression compares a query with a number, only that query is drawn, so that values on both sides of the
   // threshold are visible
   const comparison = parts?.comparison ?? null
   const query = comparison?.text ?? expr
   const times = { ...range, step: String(stepMs / 1000) }
-  const lines = useApi<SeriesData>('api/v1/query_range', {
+  const response = useApi<SeriesData>('api/v1/query_range', {
     parameters: { query, limit: '1000' },
     liveParameters: times,
     isEnabled: parts !== undefined,
   }).answer
+
   const filter = { 'match[]': selector, state: incidentStates, limit: '500' }
-  const incidents = useApi<IncidentList>(incidentsApi, { parameters: filter, liveParameters: range }).answer?.data
-    .incidents
-  const shown = useMemo(() => closestTo(labels, lines?.data.result ?? []), [lines, selector])
-  const data = useMemo(
-    () =>
-      columnsOf(
-        shown.map(({ values }) => values ?? []),
-        startMs,
-        endMs,
-        stepMs,
-      ),
-    [shown, startMs, endMs],
-  )
+  const incidentList = useApi<IncidentList>(incidentsApi, { parameters: filter, liveParameters: range })
+  const incidents = incidentList.answer?.data.incidents
+
+  const drawnSeries = useMemo(() => closestTo(labels, response?.data.result ?? []), [response, selector])
+  const data = useMemo(() => {
+    const lines = drawnSeries.map(({ values }) => values ?? [])
+    return columnsOf(lines, startMs, endMs, stepMs)
+  }, [drawnSeries, startMs, endMs])
   const shades = useMemo(
-    () =>
-      (incidents ?? []).flatMap((one): Shade[] => [
-        { fromMs: one.startMs, toMs: one.firedMs ?? one.endMs ?? activeUntilMs, kind: 'waiting' },
-        ...(one.firedMs === null
-          ? []
-          : [{ fromMs: one.firedMs, toMs: one.endMs ?? activeUntilMs, kind: 'bad' } as const]),
-      ]),
+    () => (incidents ?? []).flatMap((incident) => shadesOf(incident, activeUntilMs)),
     [incidents, activeUntilMs],
   )
-  const names = useMemo(() => shown.map(({ metric }) => seriesText(metric)), [shown])
-  const [time, value] = at === null ? [] : [data[0][at], data[1]?.[at]]
+  const names = useMemo(() => drawnSeries.map(({ metric }) => seriesText(metric)), [drawnSeries])
+
+  /** For screen readers: the time under the pointer, and the value of the first line there. */
+  const pointedText = (): string => {
+    if (pointedIndex === null) return 'now'
+    const [pointTimes, firstLine] = data
+    const seconds = pointTimes[pointedIndex]
+    if (seconds === undefined) return 'now'
+
+    const value = firstLine?.[pointedIndex]
+    return `${timeText(seconds * 1000)}: ${typeof value === 'number' ? valueText(value, unit) : 'no value'}`
+  }
+
   return (
     <>
       <Plot
         {...{ data, startMs, endMs, shades, zoom, unit, names }}
         heightPx={240}
         threshold={comparison?.threshold ?? null}
-        pointed={setAt}
-        pointedText={
-          time === undefined
-            ? 'now'
-            : `${timeText(time * 1000)}: ${typeof value === 'number' ? valueText(value, unit) : 'no value'}`
-        }
+        pointed={setPointedIndex}
+        pointedText={pointedText()}
         label={`The expression of the alert from ${timeText(startMs)} to ${timeText(endMs)}`}
       />
       <p class={styles.legend}>
@@ -101,22 +102,32 @@ export function IncidentGraph({ expr, forMs, labels, selector, unit, range: want
         )}
         <span data-sign="pending">Pending</span>
         <span data-sign="firing">Firing</span>
-        {shown.length > 1 && <span>{shown.length} series</span>}
-        {shown.length === 1 && differences(labels, shown[0]!.metric) > 0 && (
-          <span>Closest series: {names[0]!.slice(0, 300)}</span>
+        {drawnSeries.length > 1 && <span>{drawnSeries.length} series</span>}
+        {drawnSeries.length === 1 && countDifferingLabels(labels, drawnSeries[0]!.metric) > 0 && (
+          <span>Closest series: {names[0]!.slice(0, nameLengthMax)}</span>
         )}
-        {lines !== null && shown.length === 0 && <b>No data in this time range</b>}
+        {response !== null && drawnSeries.length === 0 && <b>No data in this time range</b>}
       </p>
     </>
   )
 }
 
+/** A shade for the period in which an incident was pending, and another if it then fired. */
+function shadesOf({ startMs, firedMs, endMs }: ListedIncident, activeUntilMs: number): Shade[] {
+  const lastMs = endMs ?? activeUntilMs
+  if (firedMs === null) return [{ fromMs: startMs, toMs: lastMs, kind: 'waiting' }]
+  return [
+    { fromMs: startMs, toMs: firedMs, kind: 'waiting' },
+    { fromMs: firedMs, toMs: lastMs, kind: 'bad' },
+  ]
+}
+
 /** The number of a series' labels whose values the alert does not have. */
-const differences = (alert: LabelSet, series: LabelSet): number =>
+const countDifferingLabels = (alert: LabelSet, series: LabelSet): number =>
   Object.entries(series).filter(([name, value]) => name !== '__name__' && alert[name] !== value).length
 
 /** A rule may have replaced some labels of its series, so the alert's own series is the one that differs least. */
-function closestTo(alert: LabelSet, all: SeriesData['result']): SeriesData['result'] {
-  const least = smallest(all.map(({ metric }) => differences(alert, metric)))
-  return all.filter(({ metric }) => differences(alert, metric) === least).slice(0, linesMax)
+function closestTo(alert: LabelSet, allSeries: SeriesData['result']): SeriesData['result'] {
+  const fewestDifferences = smallest(allSeries.map(({ metric }) => countDifferingLabels(alert, metric)))
+  return allSeries.filter(({ metric }) => countDifferingLabels(alert, metric) === fewestDifferences).slice(0, linesMax)
 }

@@ -10,7 +10,7 @@ import { Icon } from '../design/icon.tsx'
 import { Labels } from '../design/labels.tsx'
 import { List } from '../design/list.tsx'
 import { State } from '../design/state.tsx'
-import { largest, smallest } from '../graphs/extremes.ts'
+import { clamp, largest, smallest } from '../graphs/extremes.ts'
 import { clockText } from '../text.ts'
 import styles from './incident-rows.module.css'
 import { activeFirst, exactClock, incidentLink, lengthOf, stateOf, type Range } from './incident-text.ts'
@@ -25,6 +25,9 @@ type Props = Readonly<{
   /** Each row shows where its incident lies on an axis, which covers the part of this range that has incidents. */
   range?: Range
 }>
+
+const nameLengthMax = 200
+const summaryLengthMax = 300
 
 export function IncidentRows({ incidents, now, without = [], range }: Props) {
   if (incidents.length === 0) return null
@@ -44,18 +47,18 @@ export function IncidentRows({ incidents, now, without = [], range }: Props) {
       <List>
         {activeFirst(incidents).map((incident) => {
           const { id, labels, annotations, startMs, firedMs, endMs, dataEnd, failedReceivers } = incident
-          const { of, word } = stateOf(incident)
+          const { of: stateKind, word: stateText } = stateOf(incident)
           const fromMs = firedMs ?? startMs
           return (
-            <li key={id} class={styles.row} data-state={of}>
+            <li key={id} class={styles.row} data-state={stateKind}>
               <div class={styles.state}>
-                <State of={of} isBadge>
-                  {word}
+                <State of={stateKind} isBadge>
+                  {stateText}
                 </State>
               </div>
               <div class={styles.subject}>
-                <a href={incidentLink(id)}>{(labels['alertname'] ?? 'Without a name').slice(0, 200)}</a>{' '}
-                {shortened(annotations['summary'] ?? '').slice(0, 300)}
+                <a href={incidentLink(id)}>{(labels['alertname'] ?? 'Without a name').slice(0, nameLengthMax)}</a>{' '}
+                {shortened(annotations['summary'] ?? '').slice(0, summaryLengthMax)}
                 <div class={styles.details}>
                   <Labels labels={labels} without={['alertname', ...without]} />
                   {failedReceivers !== undefined && (
@@ -64,7 +67,7 @@ export function IncidentRows({ incidents, now, without = [], range }: Props) {
                     </State>
                   )}
                   {dataEnd !== undefined && <State of="warning">{dataEndText(dataEnd)}</State>}
-                  {handlingOf(incident).map(([icon, text]) => (
+                  {handlingOf(incident).map(({ icon, text }) => (
                     <span key={text}>
                       <Icon of={icon} /> {text}
                     </span>
@@ -94,16 +97,18 @@ function Track({
   range,
   now,
 }: Readonly<{ incident: ListedIncident; range: Range; now: number }>) {
-  const percentOf = (ms: number): number =>
-    100 * Math.max(0, Math.min(1, (ms - range.startMs) / (range.endMs - range.startMs || 1)))
-  const bar = (phase: 'pending' | 'firing', fromMs: number, toMs: number) =>
-    fromMs <= range.endMs &&
-    toMs >= range.startMs && (
+  const percentOf = (ms: number): number => 100 * clamp((ms - range.startMs) / (range.endMs - range.startMs || 1), 0, 1)
+  const bar = (phase: 'pending' | 'firing', fromMs: number, toMs: number) => {
+    const isOnAxis = fromMs <= range.endMs && toMs >= range.startMs
+    if (!isOnAxis) return null
+    return (
       <i
         data-phase={phase}
         style={{ left: `min(${percentOf(fromMs)}%, 100% - 3px)`, width: `${percentOf(toMs) - percentOf(fromMs)}%` }}
       />
     )
+  }
+
   const lastMs = endMs ?? now
   return (
     <span class={styles.track} data-level={levelOf(labels)}>
@@ -113,14 +118,19 @@ function Track({
   )
 }
 
+type Action = Readonly<{ icon: IconNode; text: string }>
+
 /**
  * What was done about an incident. `acknowledgedBy` is null if nobody acknowledged it, and '' if the name is missing.
  */
-function handlingOf({ receivers, acknowledgedBy, wasSilenced }: ListedIncident): (readonly [IconNode, string])[] {
-  return [
-    receivers.length > 0 && ([Send, `Notified ${receivers.join(', ')}`] as const),
-    acknowledgedBy !== null &&
-      ([UserCheck, `Acknowledged${acknowledgedBy === '' ? '' : ` by ${acknowledgedBy}`}`] as const),
-    wasSilenced && ([BellOff, 'Silenced'] as const),
-  ].filter((one) => one !== false)
+function handlingOf({ receivers, acknowledgedBy, wasSilenced }: ListedIncident): Action[] {
+  const actions: Action[] = []
+  if (receivers.length > 0) actions.push({ icon: Send, text: `Notified ${receivers.join(', ')}` })
+  if (acknowledgedBy !== null)
+    actions.push({
+      icon: UserCheck,
+      text: acknowledgedBy === '' ? 'Acknowledged' : `Acknowledged by ${acknowledgedBy}`,
+    })
+  if (wasSilenced) actions.push({ icon: BellOff, text: 'Silenced' })
+  return actions
 }

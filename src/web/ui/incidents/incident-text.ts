@@ -21,27 +21,37 @@ export const listLink = (parameters: Readonly<Record<string, string>>): string =
 /** A range as parameters of the API. */
 export const inSeconds = ({ startMs, endMs }: Range) => ({ start: String(startMs / 1000), end: String(endMs / 1000) })
 
-/** `03:02:15`, with the date if that differs from the one of `dayMs`. */
+/** `03:02:15`, with month and day if the date differs from that of `dayMs`. */
 export function exactClock(ms: number, dayMs = nowMs()): string {
   const text = timeText(ms)
-  return text.slice(text.startsWith(timeText(dayMs).slice(0, 10)) ? 11 : 5)
+  const day = timeText(dayMs).slice(0, 'YYYY-MM-DD'.length)
+  const omitted = text.startsWith(day) ? 'YYYY-MM-DD ' : 'YYYY-'
+  return text.slice(omitted.length)
 }
 
 /** A duration, rounded to whole seconds like the start and end times that are shown beside it. */
 export const lengthText = (ms: number): string => (ms < 500 ? '0 s' : durationText(Math.round(ms / 1000) * 1000))
 
 /** How long the incident has fired or, if it never did, has been pending. */
-export const lengthOf = ({ startMs, firedMs, endMs, endReason }: ListedIncident, now: number): string =>
-  `${endReason === 'unknown' ? 'about ' : ''}${lengthText((endMs ?? now) - (firedMs ?? startMs))}`
+export function lengthOf(incident: ListedIncident, now: number): string {
+  const length = lengthText((incident.endMs ?? now) - shownStartMs(incident))
+  return incident.endReason === 'unknown' ? `about ${length}` : length
+}
 
-const placeOf = ({ state }: ListedIncident): number => (state === 'firing' ? 0 : state === 'pending' ? 1 : 2)
+/** Lists show when an incident fired or, if it never did, when it became pending. */
+const shownStartMs = ({ firedMs, startMs }: ListedIncident): number => firedMs ?? startMs
+
+function stateRank({ state }: ListedIncident): number {
+  if (state === 'firing') return 0
+  return state === 'pending' ? 1 : 2
+}
 
 /**
  * Firing incidents, then pending ones, then those that have ended; each by the start that a list shows, the latest
  * first.
  */
 export const activeFirst = (incidents: readonly ListedIncident[]): readonly ListedIncident[] =>
-  incidents.toSorted((a, b) => placeOf(a) - placeOf(b) || (b.firedMs ?? b.startMs) - (a.firedMs ?? a.startMs))
+  incidents.toSorted((a, b) => stateRank(a) - stateRank(b) || shownStartMs(b) - shownStartMs(a))
 
 /**
  * The colour (`of`) and the text of an incident's badge. `cleared` means that it ended while it was pending, and

@@ -11,27 +11,40 @@ import { timeOf } from '../time/times.ts'
  */
 export function selectorsOf(search: string): string[] | null {
   const text = search.trim()
-  if (/[={}~]/.test(text)) {
+  if (text === '') return []
+
+  const looksLikeMatchers = /[={}~]/.test(text)
+  if (looksLikeMatchers) {
     const matchers = readMatchers(text)
-    return matchers && (matchers.length === 0 ? [] : [`{${matchersText(matchers)}}`])
+    if (matchers === null) return null
+    return matchers.length === 0 ? [] : [`{${matchersText(matchers)}}`]
   }
-  return text === ''
-    ? []
-    : ['alertname', 'instance'].map((name) => `{${name}=~${JSON.stringify(`(?i).*${escapedRegex(text)}.*`)}}`)
+
+  const containsText = JSON.stringify(`(?i).*${escapedRegex(text)}.*`)
+  return [`{alertname=~${containsText}}`, `{instance=~${containsText}}`]
 }
+
+const dayMs = 86_400_000
 
 /** The range of an address without `from`: the duration `last`, or a day, before `to`. */
 export function defaultRange(parameters: URLSearchParams): TimeRange {
   const last = parameters.get('last') ?? ''
   const lastMs = readDuration(last)
   const to = parameters.get('to') ?? 'now'
-  // Null unless `to` is an absolute time, which needs no current time, hence the 0
-  const endMs = to.startsWith('now') ? null : timeOf(to, 0, 'end')
-  if (endMs !== null) return { from: new Date(Math.max(0, endMs - (lastMs ?? 86_400_000))).toISOString(), to }
-  return {
-    from: `now-${lastMs === null ? '24h' : /^\d+[smhdwy]$/.test(last) ? last : `${Math.ceil(lastMs / 1000)}s`}`,
-    to: 'now',
+
+  // `timeOf` uses the current time only for relative times
+  const unusedNowMs = 0
+  const absoluteEndMs = to.startsWith('now') ? null : timeOf(to, unusedNowMs, 'end')
+  if (absoluteEndMs !== null) {
+    const startMs = Math.max(0, absoluteEndMs - (lastMs ?? dayMs))
+    return { from: new Date(startMs).toISOString(), to }
   }
+
+  if (lastMs === null) return { from: 'now-24h', to: 'now' }
+  // A duration with several units, such as `1h30m`, is converted to seconds
+  const hasOneUnit = /^\d+[smhdwy]$/.test(last)
+  const length = hasOneUnit ? last : `${Math.ceil(lastMs / 1000)}s`
+  return { from: `now-${length}`, to: 'now' }
 }
 
 /**

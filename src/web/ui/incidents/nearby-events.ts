@@ -29,11 +29,12 @@ export type Nearby = Readonly<{
 }>
 
 const minuteMs = 60_000
+const rangeMsMin = 1_000
 /** These bound the samples that a page reads. */
 const targetsMax = 25
 const alertsMax = 500
 /** More alerts with the same name are one line, because a failed machine causes many. */
-const namesakesMax = 3
+const sameNameMax = 3
 
 type Subject = Readonly<{ id: string; labels: LabelSet }>
 
@@ -57,9 +58,11 @@ export function useNearby(subject: Subject, ranges: readonly Range[], now: numbe
   return loaded
 }
 
-async function loadRange(subject: Subject, whole: Range, signal: AbortSignal) {
+async function loadRange(subject: Subject, requestedRange: Range, signal: AbortSignal) {
   // Cuts off the future, in which all series would seem to have ended
-  const range = { startMs: whole.startMs, endMs: Math.max(whole.startMs + 1_000, Math.min(whole.endMs, nowMs())) }
+  const { startMs } = requestedRange
+  const pastEndMs = Math.min(requestedRange.endMs, nowMs())
+  const range = { startMs, endMs: Math.max(startMs + rangeMsMin, pastEndMs) }
 
   const warnings: string[] = []
   const request = async <T>(path: string, parameters: Parameters): Promise<T> => {
@@ -71,60 +74,75 @@ async function loadRange(subject: Subject, whole: Range, signal: AbortSignal) {
     (await request<SeriesData>('api/v1/query', { query: text, time: inSeconds(range).end })).result
 
   // The query only finds which targets had events. The events themselves come from their raw samples, below
-  const [changed, list] = await Promise.all([
+  const [changedTargets, list] = await Promise.all([
     query(changedTargetsQuery(range)),
     request<IncidentList>(incidentsApi, { ...inSeconds(range), limit: String(alertsMax) }),
   ])
 
   // Reads the samples of the closest targets only: related ones first, then those of the same job
-  const rank = (labels: LabelSet): number =>
-    isRelated(labels, subject.labels) ? 0 : labels['job'] === subject.labels['job'] ? 1 : 2
-  const targets = changed.map(({ metric }) => metric).sort((a, b) => rank(a) - rank(b))
-  const matcherFor = (name: string): string =>
-    `${name}=~${JSON.stringify([...new Set(targets.slice(0, targetsMax).map((labels) => escapedRegex(labels[name] ?? '')))].join('|'))}`
+  const rank = (labels: LabelSet): number => {
+    if (isRelated(labels, subject.labels)) return 0
+    return labels['job'] === subject.labels['job'] ? 1 : 2
+  }
+  const targets = changedTargets.map(({ metric }) => metric).sort((a, b) => rank(a) - rank(b))
+  const closestTargets = targets.slice(0, targetsMax)
+  const matcherFor = (name: string): string => {
+    const values = new Set(closestTargets.map((labels) => escapedRegex(labels[name] ?? '')))
+    return `${name}=~${JSON.stringify([...values].join('|'))}`
+  }
   const span = `${Math.ceil((range.endMs - range.startMs) / 1000)}s`
   const series =
     targets.length === 0
       ? []
       : await query(`{__name__=~"${eventMetrics}", ${matcherFor('job')}, ${matcherFor('instance')}}[${span}]`)
 
+  const notes: string[] = []
+  if (targets.length > targetsMax)
+    notes.push(`${countText(targets.length)} targets had events; those of ${targetsMax} are listed.`)
   // The list has the newest incidents first. If it has a next page, older ones are missing
   const oldestListedMs = list.next === null ? -Infinity : list.incidents.at(-1)!.startMs
-  return {
-    events: [...targetEvents(series, range), ...alertEvents(list.incidents, subject, range)],
-    notes: [
-      ...(targets.length > targetsMax
-        ? [`${countText(targets.length)} targets had events; those of ${targetsMax} are listed.`]
-        : []),
-      ...(oldestListedMs > range.startMs
-        ? [`Other alerts are listed only from ${exactClock(oldestListedMs)}: there were too many.`]
-        : []),
-    ],
-    gaps: gapsIn(warnings),
-  }
+  if (oldestListedMs > range.startMs)
+    notes.push(`Other alerts are listed only from ${exactClock(oldestListedMs)}: there were too many.`)
+
+  const events = [...targetEvents(series, range), ...alertEvents(list.incidents, subject, range)]
+  return { events, notes, gaps: gapsIn(warnings) }
 }
 
 const verbs = { pending: 'became pending', fired: 'started firing', ended: 'was resolved' }
+
+/**
+ * The name of another alert, with the labels that differ from the subject's. The severity is shown only if the alert
+ * has the subject's name.
+ */
+function alertText(labels: LabelSet, subject: Subject): string {
+  const name = labels['alertname'] ?? ''
+  const omittedLabels = new Set(Object.keys(labels).filter((label) => labels[label] === subject.labels[label]))
+  omittedLabels.add('alertname')
+  if (name !== subject.labels['alertname']) omittedLabels.add('severity')
+
+  const selector = seriesText(labels, omittedLabels)
+  return (selector === '{}' ? name : `${name} ${selector}`).trim()
+}
 
 /** The beginnings and resolutions of other alerts in the range. Many alerts of one name become a single event. */
 function alertEvents(incidents: readonly ListedIncident[], subject: Subject, range: Range): NearbyEvent[] {
   const isInRange = (ms: number | null): ms is number => ms !== null && ms >= range.startMs && ms <= range.endMs
   /** When the alert fired, if that is within the range. Otherwise, when it became pending. */
-  const beginOf = ({ firedMs, startMs }: ListedIncident): number => (isInRange(firedMs) ? firedMs : startMs)
+  const beginMsOf = ({ firedMs, startMs }: ListedIncident): number => (isInRange(firedMs) ? firedMs : startMs)
 
   const others = incidents.filter(({ id }) => id !== subject.id)
   const groups = Map.groupBy(others, ({ labels }) =>
     JSON.stringify([labels['alertname'], isRelated(labels, subject.labels)]),
   )
-  return [...groups.values()].flatMap((namesakes): NearbyEvent[] => {
-    const { labels } = namesakes[0]!
+  return [...groups.values()].flatMap((sameName): NearbyEvent[] => {
+    const { labels } = sameName[0]!
     const name = labels['alertname'] ?? ''
-    const begun = namesakes.filter((one) => isInRange(beginOf(one)))
-    if (begun.length > namesakesMax) {
+    const begun = sameName.filter((incident) => isInRange(beginMsOf(incident)))
+    if (begun.length > sameNameMax) {
       const link = listLink({ search: `alertname=${JSON.stringify(name)}`, ...rangeParameters(range) })
       return [
         {
-          atMs: smallest(begun.map(beginOf)),
+          atMs: smallest(begun.map(beginMsOf)),
           text: `${name}: the first of ${begun.length} alerts began`,
           labels,
           level: 'bad',
@@ -134,30 +152,26 @@ function alertEvents(incidents: readonly ListedIncident[], subject: Subject, ran
       ]
     }
 
-    const ended = namesakes.filter(({ endMs, endReason }) => isInRange(endMs) && endReason === 'resolved')
-    const event = (one: ListedIncident, atMs: number, kind: keyof typeof verbs): NearbyEvent => {
-      // Shows only labels that differ from the subject's, and the severity only if the alert has the subject's name
-      const hidden = name === subject.labels['alertname'] ? ['alertname'] : ['alertname', 'severity']
-      const omittedLabels = new Set([
-        ...hidden,
-        ...Object.keys(one.labels).filter((label) => one.labels[label] === subject.labels[label]),
-      ])
-      const text = `${name} ${seriesText(one.labels, omittedLabels).replace(/^\{\}$/, '')}`.trim()
-      const link = incidentLink(one.id)
-      if (kind === 'ended' && one.dataEnd !== undefined)
-        return { atMs, text: `${text} ended for lack of data`, labels: one.labels, level: 'off', link }
+    const ended = sameName.filter(({ endMs, endReason }) => isInRange(endMs) && endReason === 'resolved')
+    const eventFor = (incident: ListedIncident, atMs: number, kind: keyof typeof verbs): NearbyEvent => {
+      const text = alertText(incident.labels, subject)
+      const link = incidentLink(incident.id)
+      if (kind === 'ended' && incident.dataEnd !== undefined)
+        return { atMs, text: `${text} ended for lack of data`, labels: incident.labels, level: 'off', link }
       return {
         atMs,
         text: `${text} ${verbs[kind]}`,
-        labels: one.labels,
+        labels: incident.labels,
         level: kind === 'ended' ? 'good' : 'bad',
         kind,
         link,
       }
     }
     return [
-      ...begun.map((one) => event(one, beginOf(one), isInRange(one.firedMs) ? 'fired' : 'pending')),
-      ...(ended.length > namesakesMax ? [] : ended.map((one) => event(one, one.endMs!, 'ended'))),
+      ...begun.map((incident) =>
+        eventFor(incident, beginMsOf(incident), isInRange(incident.firedMs) ? 'fired' : 'pending'),
+      ),
+      ...(ended.length > sameNameMax ? [] : ended.map((incident) => eventFor(incident, incident.endMs!, 'ended'))),
     ]
   })
 }

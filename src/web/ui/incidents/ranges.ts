@@ -11,6 +11,8 @@ export const rangeParameters = ({ startMs, endMs }: Range) => ({
 })
 
 const minuteMs = 60_000
+const dayMs = 86_400_000
+const dateLength = 'YYYY-MM-DD'.length
 
 /**
  * An incident with the time before and after it. The range follows the clock until that time has passed. An incident is
@@ -22,6 +24,7 @@ export function rangeAround(
 ): TimeRange {
   if (incident === undefined) return { from: 'now-1h', to: 'now' }
   const { startMs, endMs } = incident
+  // The margins are a third of the incident's length, but at least ten minutes before it and five after it
   const marginMs = ((endMs ?? now) - startMs) / 3
   const lastMs = (endMs ?? now) + Math.max(5 * minuteMs, marginMs)
   const firstMs = startMs - Math.max(10 * minuteMs, marginMs)
@@ -30,8 +33,9 @@ export function rangeAround(
 
 /** The night that ends today in the viewer's time zone. */
 export function lastNight(now: number): Range {
-  const today = timeText(now).slice(0, 10)
-  const yesterday = new Date(Date.parse(today) - 86_400_000).toISOString().slice(0, 10)
-  const at = (day: string, hour: number): number => readTime(`${day} ${String(hour).padStart(2, '0')}:00`)!
-  return { startMs: at(yesterday, nightHours[0]), endMs: at(today, nightHours[1]) }
+  const today = timeText(now).slice(0, dateLength)
+  const yesterday = new Date(Date.parse(today) - dayMs).toISOString().slice(0, dateLength)
+  const timeOfHour = (day: string, hour: number): number => readTime(`${day} ${String(hour).padStart(2, '0')}:00`)!
+  const [startHour, endHour] = nightHours
+  return { startMs: timeOfHour(yesterday, startHour), endMs: timeOfHour(today, endHour) }
 }

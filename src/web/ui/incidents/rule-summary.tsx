@@ -12,17 +12,23 @@ import { useApi } from '../server/load.ts'
 import { countText, durationText } from '../text.ts'
 import { LongTable } from '../design/long-table.tsx'
 
-const short = `Under ${durationText(shortIncidentMs)}`
+const shortTitle = `Under ${durationText(shortIncidentMs)}`
 /**
- * The columns count incidents with a notification. If no notification was recorded, as with external Alertmanagers,
- * `columnsOfIncidents` counts all incidents instead.
+ * The titles of the columns, by their keys. All but the first count only incidents with a notification. If none was
+ * recorded, as with external Alertmanagers, `columnsWithoutNotifications` counts all incidents instead.
  */
-const columnsOfPages = { incidents: 'Incidents', paged: 'Notified', pagedAtNight: 'At night', pagedShort: short }
-const columnsOfIncidents = { incidents: 'Incidents', atNight: 'At night', short }
-type Column = keyof typeof columnsOfPages | keyof typeof columnsOfIncidents
+const columnsWithNotifications = {
+  incidents: 'Incidents',
+  paged: 'Notified',
+  pagedAtNight: 'At night',
+  pagedShort: shortTitle,
+}
+const columnsWithoutNotifications = { incidents: 'Incidents', atNight: 'At night', short: shortTitle }
+type Column = keyof typeof columnsWithNotifications | keyof typeof columnsWithoutNotifications
 
 const fewRules = 5
 const manyRules = 50
+const nameLengthMax = 200
 
 type Props = Readonly<{
   summary: IncidentSummary
@@ -36,44 +42,51 @@ type Props = Readonly<{
 }>
 
 export function RuleSummary({ summary, order, setOrder, linkOf, time }: Props) {
-  const [isLong, setLong] = useState(false)
-  const hasPages = summary.total.paged > 0
-  const columns = Object.entries(hasPages ? columnsOfPages : columnsOfIncidents) as [Column, string][]
-  const by = columns.find(([name]) => name === order)?.[0] ?? (hasPages ? 'paged' : 'incidents')
-  const shown = useMemo(
-    () => summary.rules.toSorted((a, b) => b[by] - a[by]).slice(0, isLong ? manyRules : fewRules),
-    [summary, by, isLong],
+  const [isExpanded, setExpanded] = useState(false)
+  const hasNotifications = summary.total.paged > 0
+  const columns = Object.entries(hasNotifications ? columnsWithNotifications : columnsWithoutNotifications) as [
+    Column,
+    string,
+  ][]
+  const defaultColumn = hasNotifications ? 'paged' : 'incidents'
+  const sortColumn = columns.map(([name]) => name).find((name) => name === order) ?? defaultColumn
+  const listedRules = useMemo(
+    () => summary.rules.toSorted((a, b) => b[sortColumn] - a[sortColumn]).slice(0, isExpanded ? manyRules : fewRules),
+    [summary, sortColumn, isExpanded],
   )
-  const groups =
-    useApi<RulesData>('api/v1/rules', { parameters: { type: 'alert', exclude_alerts: 'true' } }).answer?.data.groups ??
-    []
-  const count = summary.rules.length + summary.rulesLeftOut
+
+  const rules = useApi<RulesData>('api/v1/rules', { parameters: { type: 'alert', exclude_alerts: 'true' } })
+  const groups = rules.answer?.data.groups ?? []
+
+  const ruleCount = summary.rules.length + summary.rulesLeftOut
+  const expandText =
+    ruleCount > manyRules ? `Show ${manyRules} of ${countText(ruleCount)} rules` : `Show all ${ruleCount} rules`
   return (
     <div>
       <LongTable
         label="Incidents by rule"
-        rows={shown}
+        rows={listedRules}
         columns={[
           {
             name: 'Rule',
             width: 'minmax(5rem, 1fr)',
-            show: ({ name }) => <a href={linkOf(name)}>{name.slice(0, 200) || 'Without a name'}</a>,
+            show: ({ name }) => <a href={linkOf(name)}>{name.slice(0, nameLengthMax) || 'Without a name'}</a>,
           },
           ...columns.map(([name, title], i) => ({
             name: title,
             width: i < 2 ? '5rem' : '6rem',
             isNumber: true,
-            isExtra: name !== by,
-            order: name === by ? ('down' as const) : ('' as const),
+            isExtra: name !== sortColumn,
+            order: name === sortColumn ? ('down' as const) : ('' as const),
             sort: () => setOrder(name),
-            show: (rule: (typeof shown)[number]) => countText(rule[name]),
+            show: (rule: (typeof listedRules)[number]) => countText(rule[name]),
           })),
           {
             name: 'Backtest',
             width: '4rem',
             isNumber: true,
             show: ({ name }) => {
-              const href = backtestOf(name, groups, time)
+              const href = backtestLink(name, groups, time)
               return (
                 href !== null && (
                   <LinkButton kind="plain" isSmall icon={FlaskConical} label={`Backtest ${name}`} href={href} />
@@ -84,16 +97,12 @@ export function RuleSummary({ summary, order, setOrder, linkOf, time }: Props) {
         ]}
       />
       <p class="hint small">
-        {count > fewRules && (
-          <Button kind="link" aria-expanded={isLong} onClick={() => setLong(!isLong)}>
-            {isLong
-              ? 'Show fewer'
-              : count > manyRules
-                ? `Show ${manyRules} of ${countText(count)} rules`
-                : `Show all ${count} rules`}
+        {ruleCount > fewRules && (
+          <Button kind="link" aria-expanded={isExpanded} onClick={() => setExpanded(!isExpanded)}>
+            {isExpanded ? 'Show fewer' : expandText}
           </Button>
         )}{' '}
-        {hasPages && `“At night” and “${short}” count only incidents with a notification.`}
+        {hasNotifications && `“At night” and “${shortTitle}” count only incidents with a notification.`}
       </p>
     </div>
   )
@@ -103,14 +112,18 @@ export function RuleSummary({ summary, order, setOrder, linkOf, time }: Props) {
  * A link to a backtest of the rule's current definition, which is what the user would change. If several rules have
  * this name, it leads to their list. Null if this server has no such rule.
  */
-function backtestOf(name: string, groups: RulesData['groups'], time: Props['time']): string | null {
-  const found = groups.flatMap((group) =>
+function backtestLink(name: string, groups: RulesData['groups'], time: Props['time']): string | null {
+  const definitions = groups.flatMap((group) =>
     group.rules.flatMap((rule) => (rule.type === 'alerting' && rule.name === name ? [{ group, rule }] : [])),
   )
-  if (found.length !== 1) return found.length === 0 ? null : `rules?${new URLSearchParams({ search: name }).toString()}`
-  const { group, rule } = found[0]!
+  if (definitions.length === 0) return null
+  if (definitions.length > 1) return `rules?${new URLSearchParams({ search: name }).toString()}`
+
+  const { group, rule } = definitions[0]!
   const draft = draftOfRule(group, rule)
   // A group that was saved through the API may belong to a tenant, whose series the backtest must read
   const tenant = group.saved?.tenant ?? ''
-  return `draft?${new URLSearchParams([...draft, ...Object.entries({ ...time, ...(tenant !== '' && { tenant }) })]).toString()}`
+  const backtestSettings = tenant === '' ? time : { ...time, tenant }
+  const parameters = new URLSearchParams([...draft, ...Object.entries(backtestSettings)])
+  return `draft?${parameters.toString()}`
 }

@@ -22,9 +22,11 @@ export function ShortlyBefore({ incident: { id, labels, startMs }, now }: { inci
     .filter((event) => !isBefore(event) && event.level === 'bad')
     .sort((a, b) => a.atMs - b.atMs)
 
+  const isComplete = state === 'current' && answer.gaps.length === 0
+  const hasEventsBefore = related.length > 0 || elsewhere.length > 0
   return (
     <>
-      {related.length + elsewhere.length === 0 && state === 'current' && answer.gaps.length === 0 && (
+      {isComplete && !hasEventsBefore && (
         <p class="quiet">No restarts, configuration changes, failed targets or other alerts in the half hour before.</p>
       )}
       <EventsBefore events={related} labels={labels} />

@@ -13,18 +13,17 @@ import { exactClock, formatWith, incidentLink, zoneName } from './incident-text.
 import { useNearby } from './nearby-events.ts'
 import styles from './incident-timeline.module.css'
 
-/** Adds the recorded deployments that samples no longer show. */
+/** Adds the deployments that were recorded with the incident, unless `events` already has them from the samples. */
 function withDeployments(
-  found: readonly ShownEvent[],
+  events: readonly ShownEvent[],
   { deployments = [] }: Incident,
   { isRelated }: Readonly<{ isRelated: boolean }>,
 ): ShownEvent[] {
   const missing = deployments.filter(
-    (one) => one.isRelated === isRelated && !found.some((other) => isSameEvent(one, other)),
+    (deployment) => deployment.isRelated === isRelated && !events.some((other) => isSameEvent(deployment, other)),
   )
-  return [...found, ...missing.map((one): ShownEvent => ({ ...one, level: 'off', kind: 'deployed' }))].sort(
-    (a, b) => a.atMs - b.atMs,
-  )
+  const addedEvents = missing.map((deployment): ShownEvent => ({ ...deployment, level: 'off', kind: 'deployed' }))
+  return [...events, ...addedEvents].sort((a, b) => a.atMs - b.atMs)
 }
 
 /** Says which part of a long incident was not searched for nearby events. */
@@ -52,6 +51,7 @@ export function Timeline({ incident, now }: { incident: Incident; now: number })
   const events: ShownEvent[] = [...related, ...recorded].sort((a, b) => a.atMs - b.atMs)
   const before = events.filter(({ atMs }) => atMs < startMs)
   const after = endMs === null ? [] : events.filter(({ atMs }) => atMs > recorded.at(-1)!.atMs)
+  const during = events.slice(before.length, events.length - after.length)
 
   const notes = [...limitNotes, ...skippedTimeNotes(incident, now)]
   // `samples`: the incident was rebuilt from the series ALERTS. `rule`: a rule of this server produced it
@@ -79,7 +79,7 @@ export function Timeline({ incident, now }: { incident: Incident; now: number })
         <p class="hint small">No restart, deployment or other alert here in the half hour before.</p>
       )}
       <h3 class={styles.phase}>The incident</h3>
-      <EventList events={events.slice(before.length, events.length - after.length)} dayMs={startMs} />
+      <EventList events={during} dayMs={startMs} />
       {after.length > 0 && <h3 class={styles.phase}>Afterwards</h3>}
       <EventList events={after} dayMs={startMs} />
       {elsewhere.length > 0 && <h3 class={styles.phase}>Elsewhere at that time</h3>}

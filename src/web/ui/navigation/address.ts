@@ -18,25 +18,26 @@ export function readAddress(): Address {
 }
 
 /** Announces changes that the application makes, for which the browser sends no `popstate`. */
-const changed = new EventTarget()
+const addressEvents = new EventTarget()
 
-let isTraversed = false
+let cameFromHistory = false
 /** Whether the browser's back or forward button has led to the present address. */
-export const isFromHistory = (): boolean => isTraversed
+export const isFromHistory = (): boolean => cameFromHistory
 
 /**
  * Redirects a link in the format of Prometheus' or Alertmanager's own UI, also if it is entered while a page is open.
  */
 export function followOldLink(): void {
   const { hash, search } = location
-  const url =
-    newAddress(hash, serves) ??
-    (serves === 'prometheus' ? newPrometheusAddress(readAddress().page, search, hash) : null)
+  let url = newAddress(hash, serves)
+  if (url === null && serves === 'prometheus') url = newPrometheusAddress(readAddress().page, search, hash)
   if (url === null) return
+
   history.replaceState(null, '', url)
-  changed.dispatchEvent(new Event('change'))
+  addressEvents.dispatchEvent(new Event('change'))
 }
 
+/** Opens a page of this application with these parameters. */
 export function go(page: string, parameters: URLSearchParams = new URLSearchParams(), { replace = false } = {}): void {
   const search = parameters.toString()
   goTo(search === '' ? page : `${page}?${search}`, { replace })
@@ -44,42 +45,45 @@ export function go(page: string, parameters: URLSearchParams = new URLSearchPara
 
 /** Follows a link within this application. @param replace replaces the present entry in the browser's history. */
 export function goTo(url: string, { replace = false } = {}): void {
-  isTraversed = false
+  cameFromHistory = false
   if (replace) history.replaceState(null, '', url)
   else history.pushState(null, '', url)
-  changed.dispatchEvent(new Event('change'))
+  addressEvents.dispatchEvent(new Event('change'))
 }
 
 export function useAddress(): Address {
   const [address, setAddress] = useState(readAddress)
   useEffect(() => {
-    const read = (): void => setAddress(readAddress())
-    const traverse = (): void => ((isTraversed = true), read())
-    addEventListener('popstate', traverse)
-    changed.addEventListener('change', read)
+    const refresh = (): void => setAddress(readAddress())
+    const readAfterHistory = (): void => {
+      cameFromHistory = true
+      refresh()
+    }
+    addEventListener('popstate', readAfterHistory)
+    addressEvents.addEventListener('change', refresh)
     // The effects of children run first, and may have changed the address
-    if (readAddress().parameters.toString() !== address.parameters.toString()) read()
+    if (readAddress().parameters.toString() !== address.parameters.toString()) refresh()
     return () => {
-      removeEventListener('popstate', traverse)
-      changed.removeEventListener('change', read)
+      removeEventListener('popstate', readAfterHistory)
+      addressEvents.removeEventListener('change', refresh)
     }
   }, [])
   return address
 }
 
 /**
- * A parameter of the present page, which is stored in the address. Its value is `otherwise` while it is absent, and
+ * A parameter of the present page, which is stored in the address. Its value is `fallback` while it is absent, and
  * setting that value removes it.
  */
-export function useParameter(name: string, otherwise = ''): [string, (value: string) => void] {
+export function useParameter(name: string, fallback = ''): [string, (value: string) => void] {
   const { page, parameters } = useAddress()
   const set = (value: string): void => {
     const next = new URLSearchParams(parameters)
-    if (value === otherwise) next.delete(name)
+    if (value === fallback) next.delete(name)
     else next.set(name, value)
     go(page, next, { replace: true })
   }
-  return [parameters.get(name) ?? otherwise, set]
+  return [parameters.get(name) ?? fallback, set]
 }
 
 /**
@@ -88,15 +92,15 @@ export function useParameter(name: string, otherwise = ''): [string, (value: str
  */
 export function useChoices(
   name: string,
-  otherwise: readonly string[] = [],
+  fallback: readonly string[] = [],
 ): [readonly string[], (value: string) => void] {
   const { page, parameters } = useAddress()
-  const chosen = parameters.has(name) ? parameters.getAll(name).flatMap((value) => value.split(',')) : otherwise
+  const chosen = parameters.has(name) ? parameters.getAll(name).flatMap((value) => value.split(',')) : fallback
   const toggle = (value: string): void => {
     const next = new URLSearchParams(parameters)
     next.delete(name)
-    for (const one of chosen.includes(value) ? chosen.filter((other) => other !== value) : [...chosen, value])
-      next.append(name, one)
+    const nextValues = chosen.includes(value) ? chosen.filter((other) => other !== value) : [...chosen, value]
+    for (const nextValue of nextValues) next.append(name, nextValue)
     go(page, next, { replace: true })
   }
   return [chosen, toggle]

@@ -13,5 +13,7 @@ export function useLaterIf<T>(isWanted: boolean, load: () => Promise<T>): T | nu
     Promise.reject(
       new Error('A part of this page cannot be loaded: the server may have been updated. Reload the page.'),
     )
-  return useLoad(wasWanted.current ? 'code' : null, () => load().catch(fail)).answer
+  // With the key null, nothing is loaded. Any constant key loads the code once
+  const key = wasWanted.current ? 'code' : null
+  return useLoad(key, () => load().catch(fail)).answer
 }

@@ -4,23 +4,29 @@ import { goTo } from './address.ts'
 
 /** How long scrolling follows a page that grows. Later growth comes from new rows, not from the first load. */
 const loadingMsMax = 3_000
+const leftButton = 0
 
 /**
  * Handles all clicks in the document. The browser still handles links that open another tab or window, and those that
  * do not lead to a page of this application.
  */
 export function followLink(event: MouseEvent): void {
-  if (event.defaultPrevented || event.ctrlKey || event.metaKey || event.shiftKey || event.altKey || event.button !== 0)
-    return
+  const hasModifierKey = event.ctrlKey || event.metaKey || event.shiftKey || event.altKey
+  if (event.defaultPrevented || hasModifierKey || event.button !== leftButton) return
+
   const anchor = (event.target as Element).closest('a')
-  const link = anchor?.getAttribute('href') ?? ''
-  if (anchor?.target !== '' || !Object.hasOwn(pages, link.split('?')[0]!)) return
+  if (anchor === null || anchor.target !== '') return
+  const link = anchor.getAttribute('href') ?? ''
+  const [page = ''] = link.split('?')
+  if (!Object.hasOwn(pages, page)) return
+
   const isInNavigation = anchor.closest('body > header') !== null
   // A link to the current page reloads the application, because the page may hold state for the alert or dashboard that
   // its old URL named. Links in the navigation are exempt
-  const needsLoad = link.includes('#') || (anchor.pathname === location.pathname && !isInNavigation)
+  const needsReload = link.includes('#') || (anchor.pathname === location.pathname && !isInNavigation)
   // The manual keeps no such state, and scrolls to its anchors itself
-  if (needsLoad && !link.startsWith('manual?')) return
+  if (needsReload && !link.startsWith('manual?')) return
+
   event.preventDefault()
   // Stores the scroll position, which `restoreScrolling` needs when the user comes back
   history.replaceState({ ...history.state, scrollY }, '')
@@ -51,8 +57,12 @@ export function scrollIfLinked(element: HTMLElement | null): void {
 function scrollWhileLoading(scroll: () => void): void {
   const observer = new ResizeObserver(scroll)
   observer.observe(document.querySelector('main')!)
-  const own = new AbortController()
-  const end = (): void => (observer.disconnect(), own.abort())
-  for (const kind of ['wheel', 'pointerdown', 'keydown', 'popstate']) addEventListener(kind, end, own)
-  window.setTimeout(end, loadingMsMax)
+  const untilStopped = new AbortController()
+  const stop = (): void => {
+    observer.disconnect()
+    untilStopped.abort()
+  }
+  for (const kind of ['wheel', 'pointerdown', 'keydown', 'popstate'])
+    addEventListener(kind, stop, { signal: untilStopped.signal })
+  window.setTimeout(stop, loadingMsMax)
 }

@@ -9,23 +9,27 @@ export type Serves = 'prometheus' | 'alertmanager'
  * @param hash begins with `#`.
  */
 export function newAddress(hash: string, serves: Serves): string | null {
-  const found = /^#\/?([^?]*)(?:\?(.*))?$/s.exec(hash)
-  if (found === null || !hash.startsWith('#/')) return null
-  const [page = '', ...rest] = found[1]!.split('/').filter((part) => part !== '')
-  const parameters = new URLSearchParams(found[2] ?? '')
+  // Splits `#/path?query`
+  const [, path, query = ''] = /^#\/([^?]*)(?:\?(.*))?$/s.exec(hash) ?? []
+  if (path === undefined) return null
+  const [page = '', silenceId, action] = path.split('/').filter((part) => part !== '')
+  const parameters = new URLSearchParams(query)
+
   // An Alertmanager knows only the URL of an alert's query. So it links to the alert's page by appending `#/alert?…` to
   // that URL: see `storyLink` in text.ts
   if (serves === 'prometheus' && page === 'alert') return withParameters(page, parameters)
   // Any other link is meant for an Alertmanager. A Prometheus lists its Alertmanagers, each with that link
   if (serves === 'prometheus') return `alertmanager-discovery?${new URLSearchParams({ link: hash }).toString()}`
+
   if (page === 'status') return 'status'
   if (page === 'settings') return 'notifications?preferences=1'
   if (page !== 'silences') return withParameters('notifications', parameters)
+
   // `#/silences/new`, `#/silences/<id>` or `#/silences/<id>/edit`. The parameter `new` opens the form
-  if (rest[0] === 'new') parameters.set('new', '1')
-  else if (rest[0] !== undefined) {
-    parameters.set('id', rest[0])
-    if (rest[1] === 'edit') parameters.set('new', '1')
+  if (silenceId === 'new') parameters.set('new', '1')
+  else if (silenceId !== undefined) {
+    parameters.set('id', silenceId)
+    if (action === 'edit') parameters.set('new', '1')
   }
   return withParameters('silences', parameters)
 }
@@ -34,16 +38,22 @@ export function newAddress(hash: string, serves: Serves): string | null {
 export function newPrometheusAddress(page: string, search: string, hash: string): string | null {
   const parameters = new URLSearchParams(search)
   const hasPools = page === 'targets' || page === 'service-discovery'
-  const pool = hasPools ? (parameters.get('scrapePool') ?? /^#(?:job|pool)-(.+)$/.exec(decoded(hash))?.[1]) : undefined
-  if (pool !== undefined) {
+  const [, poolInFragment] = /^#(?:job|pool)-(.+)$/.exec(decoded(hash)) ?? []
+  const pool = parameters.get('scrapePool') ?? poolInFragment
+  if (hasPools && pool !== undefined) {
     parameters.delete('scrapePool')
     parameters.set('pool', pool)
     return withParameters(page, parameters)
   }
-  // Links to rule groups have backslashes before special characters.
+
   // `#content` is the target of the link "Skip to the content"
-  if (page === 'rules' && hash.length > 1 && hash !== '#content')
-    return withParameters(page, new URLSearchParams({ search: decoded(hash.slice(1)).replaceAll('\\', '') }))
+  const namesRuleGroup = page === 'rules' && hash.length > 1 && hash !== '#content'
+  if (namesRuleGroup) {
+    // Such links have backslashes before special characters
+    const groupName = decoded(hash.slice(1)).replaceAll('\\', '')
+    return withParameters(page, new URLSearchParams({ search: groupName }))
+  }
+
   // Alerting rules that are not firing are on the page of rules
   if (page === 'alerts' && parameters.getAll('state').join() === 'inactive') {
     parameters.delete('state')

@@ -45,6 +45,9 @@ import { Card, DetailsLayout, SummaryCard } from './alerts/alert-details.tsx'
 import { alertValue, receiversOf } from './alerts/alert-rows.ts'
 
 const hourMs = 3_600_000
+const hourSeconds = 3_600
+const daySeconds = 86_400
+const clockTickMs = 30_000
 const parent = { link: 'alerts', name: 'All alerts' }
 
 const labelCount = ({ labels }: Readonly<{ labels: LabelSet }>): number => Object.keys(labels).length
@@ -52,18 +55,21 @@ const labelCount = ({ labels }: Readonly<{ labels: LabelSet }>): number => Objec
 export default function AlertPage() {
   const { __at: at = '', __from: _from, __to: _to, ...labels } = Object.fromEntries(useAddress().parameters)
   /** The labels without external ones, as incidents and series have them. Null while they load. */
-  const stored = useStoredLabels(labels)
+  const storedLabels = useStoredLabels(labels)
 
   const atMs = /^\d+$/.test(at) ? Number(at) : Date.parse(at)
   const linksToIncident = !Number.isNaN(atMs)
-  const filter = { 'match[]': selectorOf(stored ?? {}), ...inSeconds({ startMs: atMs, endMs: atMs }) }
-  const linked = useApi<IncidentList>(incidentsApi, {
+  const filter = { 'match[]': selectorOf(storedLabels ?? {}), ...inSeconds({ startMs: atMs, endMs: atMs }) }
+  const linkedIncidents = useApi<IncidentList>(incidentsApi, {
     parameters: filter,
-    isEnabled: linksToIncident && stored !== null,
+    isEnabled: linksToIncident && storedLabels !== null,
   })
   // The selector also matches alerts with further labels, so the incident with the fewest labels is meant
-  const id = linked.answer?.data.incidents.toSorted((a, b) => labelCount(a) - labelCount(b))[0]?.id
-  useEffect(() => void (id !== undefined && goTo(incidentLink(id), { replace: true })), [id])
+  const fewestLabelsFirst = linkedIncidents.answer?.data.incidents.toSorted((a, b) => labelCount(a) - labelCount(b))
+  const incidentId = fewestLabelsFirst?.[0]?.id
+  useEffect(() => {
+    if (incidentId !== undefined) goTo(incidentLink(incidentId), { replace: true })
+  }, [incidentId])
 
   if ((labels['alertname'] ?? '') === '')
     return (
@@ -75,24 +81,24 @@ export default function AlertPage() {
       </>
     )
   // Shows nothing while the redirect to the incident may still happen
-  if (linksToIncident && (linked.state === 'loading' || id !== undefined)) return null
+  if (linksToIncident && (linkedIncidents.state === 'loading' || incidentId !== undefined)) return null
 
   return (
     <>
-      {linksToIncident && isReliable(linked) && (
+      {linksToIncident && isReliable(linkedIncidents) && (
         <Notice kind="info">The incident of this link is no longer kept. This is the alert as it is now.</Notice>
       )}
-      <Alert labels={labels} stored={stored} />
+      <Alert labels={labels} storedLabels={storedLabels} />
     </>
   )
 }
 
 /**
- * Combines three sources, each of which may lack the alert: its rule (`alert`), the recorded incidents (`latest`), and
- * the Alertmanager (`sent`). `labels` are those of the URL. `stored` are the same without external labels, and null
- * while they load.
+ * Combines three sources, each of which may lack the alert: its rule (`alert`), the recorded incidents
+ * (`latestIncident`), and the Alertmanager (`sentAlert`). `labels` are those of the URL. `storedLabels` are the same
+ * without external labels, and null while they load.
  */
-function Alert({ labels, stored }: { labels: LabelSet; stored: LabelSet | null }) {
+function Alert({ labels, storedLabels }: { labels: LabelSet; storedLabels: LabelSet | null }) {
   const name = labels['alertname']!
   const rules = useApi<RulesData>('api/v1/rules', {
     parameters: { type: 'alert', 'rule_name[]': name },
@@ -106,89 +112,95 @@ function Alert({ labels, stored }: { labels: LabelSet; stored: LabelSet | null }
 
   // A link from an Alertmanager also has external labels. So this takes the alert with the most labels that are all in
   // the URL, and then removes the other labels from the URL
-  const alert = siblings.filter((one) => hasLabels(labels, one.labels)).sort((a, b) => labelCount(b) - labelCount(a))[0]
+  const matchingAlerts = siblings.filter((candidate) => hasLabels(labels, candidate.labels))
+  const [alert] = matchingAlerts.sort((a, b) => labelCount(b) - labelCount(a))
   const hasExtraLabels = alert !== undefined && labelCount(alert) < labelCount({ labels })
   useEffect(() => {
     if (hasExtraLabels) go('alert', new URLSearchParams(alert.labels), { replace: true })
   }, [hasExtraLabels])
 
-  const now = useNow(30_000)
+  const now = useNow(clockTickMs)
   // In seconds, rounded to the hour so that the request rarely changes
-  const start = String(Math.floor(now / hourMs) * 3_600 - occurrenceDays * 86_400)
-  const filter = { 'match[]': selectorOf(stored ?? {}), limit: '200' }
-  const list = useApiState<IncidentList>(incidentsApi, {
+  const start = String(Math.floor(now / hourMs) * hourSeconds - occurrenceDays * daySeconds)
+  const filter = { 'match[]': selectorOf(storedLabels ?? {}), limit: '200' }
+  const incidentList = useApiState<IncidentList>(incidentsApi, {
     parameters: filter,
     liveParameters: { start },
     everyMs: 10_000,
-    isEnabled: stored !== null,
+    isEnabled: storedLabels !== null,
   })
-  const incidents = list.answer?.data.incidents ?? []
+  const incidents = incidentList.answer?.data.incidents ?? []
   /** The open incident of the rule's alert. If no rule has the alert: an open incident, or else the newest. */
-  const latest =
+  const latestIncident =
     alert === undefined
       ? (incidents.find(({ endMs }) => endMs === null) ?? incidents[0])
-      : incidents.find((one) => one.endMs === null && areSameLabels(one.labels, alert.labels))
+      : incidents.find((candidate) => candidate.endMs === null && areSameLabels(candidate.labels, alert.labels))
 
   // Several rules may have this name. Prefers the one that has the alert, then one whose labels fit
   const rule =
-    alertingRules.find(({ alerts }) => alerts?.some((one) => one === alert)) ??
-    alertingRules.find((one) => hasLabels(latest?.labels ?? labels, one.labels)) ??
+    alertingRules.find(({ alerts }) => alerts?.some((candidate) => candidate === alert)) ??
+    alertingRules.find((candidate) => hasLabels(latestIncident?.labels ?? labels, candidate.labels)) ??
     alertingRules[0]
-  const annotations = alert?.annotations ?? latest?.annotations ?? {}
+  const annotations = alert?.annotations ?? latestIncident?.annotations ?? {}
+  const activeIncident = latestIncident?.endMs === null ? latestIncident : undefined
   /** `pending` or `firing`; null if the alert is not active. */
-  const state = alert?.state ?? (latest?.endMs === null ? latest.state : null)
+  const state = alert?.state ?? activeIncident?.state ?? null
   /** The period that the graph is to include. */
-  const around = latest ?? (alert && { startMs: Date.parse(alert.activeAt), endMs: null })
+  const graphPeriod = latestIncident ?? (alert && { startMs: Date.parse(alert.activeAt), endMs: null })
   const unit = useUnit(rule === undefined ? [] : [rule.query])
 
-  // `known` has the Alertmanager's alerts and silences. `hasAlerts` says that its list of alerts has been loaded
-  const { known, hasAlerts, isAcknowledged, reload } = useKnown()
-  const sent = finderOf(known.alerts)(labels)
+  // The Alertmanager's alerts and silences. `hasAlerts` says that its list of alerts has been loaded
+  const { known: alertmanagerState, hasAlerts, isAcknowledged, reload } = useKnown()
+  const sentAlert = finderOf(alertmanagerState.alerts)(labels)
 
   /** Set if the last incident ended only because its data did, so that the problem may still exist. */
-  const dataEnd = state === null ? latest?.dataEnd : undefined
-  const kind = dataEnd === undefined ? stateKind(state, labels, rule?.health) : 'off'
+  const dataEnd = state === null ? latestIncident?.dataEnd : undefined
+  const badgeKind = dataEnd === undefined ? stateKind(state, labels, rule?.health) : 'off'
   // "Not firing" may be shown only once the sources have loaded. `isReliable` means current and complete
-  const isStateKnown = state !== null || (isReliable(rules) && list.state !== 'loading')
+  const isStateKnown = state !== null || (isReliable(rules) && incidentList.state !== 'loading')
   /** No source knows the alert, so the side cards would be empty. */
-  const isUneventful = isStateKnown && isReliable(list) && (alert ?? latest ?? sent) === undefined
+  const isUnknownEverywhere =
+    isStateKnown && isReliable(incidentList) && (alert ?? latestIncident ?? sentAlert) === undefined
   const figures = [
-    ...timesOf(latest),
+    ...timeFigures(latestIncident),
     alert !== undefined && (['Value', valueText(alertValue(alert.value), unit), 'now'] as const),
-    sent !== undefined && (['Receiver', receiversOf(sent)] as const),
+    sentAlert !== undefined && (['Receiver', receiversOf(sentAlert)] as const),
   ]
 
   const ShortlyBefore = useLaterIf(
-    latest !== undefined,
+    latestIncident !== undefined,
     async () => (await import('../incidents/shortly-before.tsx')).ShortlyBefore,
   )
-  const active = latest?.endMs === null ? latest : undefined
   const Changes = useLaterIf(
-    active !== undefined,
+    activeIncident !== undefined,
     async () => (await import('../changes/incident-changes.tsx')).IncidentChanges,
   )
-  const side = (
+
+  const queriesTargetHealth = rule !== undefined && /\bup\b/.test(rule.query)
+  const sideCards = (
     <>
       <Card title="Who was notified">
         <AlertNotifications
-          {...{ labels, known }}
+          {...{ labels, known: alertmanagerState }}
           isFiring={alert?.state === 'firing'}
-          isMissing={hasAlerts && sent === undefined}
-          incidentId={latest?.id}
+          isMissing={hasAlerts && sentAlert === undefined}
+          incidentId={latestIncident?.id}
         />
       </Card>
-      {latest !== undefined && ShortlyBefore && (
+      {latestIncident !== undefined && ShortlyBefore && (
         <Card title="Shortly before">
-          <ShortlyBefore incident={latest} now={now} />
+          <ShortlyBefore incident={latestIncident} now={now} />
         </Card>
       )}
     </>
   )
-  const below = (
+  const lowerSections = (
     <>
-      {active !== undefined && Changes && <Changes key={active.id} incident={active} now={now} />}
-      <Section title={`The last ${occurrenceDays} days`} of={[list]}>
-        <Occurrences list={list} labels={stored ?? labels} now={now} />
+      {activeIncident !== undefined && Changes && (
+        <Changes key={activeIncident.id} incident={activeIncident} now={now} />
+      )}
+      <Section title={`The last ${occurrenceDays} days`} of={[incidentList]}>
+        <Occurrences list={incidentList} labels={storedLabels ?? labels} now={now} />
       </Section>
     </>
   )
@@ -198,40 +210,38 @@ function Alert({ labels, stored }: { labels: LabelSet; stored: LabelSet | null }
       <PageHeader
         title={name}
         parent={parent}
-        aside={isStateKnown && <State of={kind} isBadge children={state ?? 'not firing'} />}
+        aside={isStateKnown && <State of={badgeKind} isBadge children={state ?? 'not firing'} />}
       >
-        <AlertActions {...{ labels, annotations, sent, isAcknowledged }} changed={reload} />
+        <AlertActions {...{ labels, annotations, sent: sentAlert, isAcknowledged }} changed={reload} />
       </PageHeader>
       {rule?.health === 'err' && <Problem text={`Its rule is failing: ${rule.lastError}`} />}
       {isReliable(rules) && rule === undefined && <Notice kind="info">No rule of this server has this name.</Notice>}
       {dataEnd !== undefined && (
         <Notice kind="warning">Its last incident ended for lack of data: {dataEndText(dataEnd)}.</Notice>
       )}
-      <DetailsLayout side={isUneventful ? null : side} below={below}>
-        <SummaryCard state={kind} {...{ labels, annotations, figures }}>
-          {sent !== undefined && <Suppression alert={sent} known={known} />}
-          {alert !== undefined && rule !== undefined && /\bup\b/.test(rule.query) && (
-            <ScrapeError labels={alert.labels} />
-          )}
+      <DetailsLayout side={isUnknownEverywhere ? null : sideCards} below={lowerSections}>
+        <SummaryCard state={badgeKind} {...{ labels, annotations, figures }}>
+          {sentAlert !== undefined && <Suppression alert={sentAlert} known={alertmanagerState} />}
+          {alert !== undefined && queriesTargetHealth && <ScrapeError labels={alert.labels} />}
           {alert !== undefined && <Where labels={alert.labels} siblings={siblings} />}
         </SummaryCard>
-        {rule !== undefined && stored !== null && (
+        {rule !== undefined && storedLabels !== null && (
           <GraphCard
             page="alert"
             expr={rule.query}
             forMs={rule.duration * 1000}
-            labels={stored}
-            {...{ around, unit, now }}
+            labels={storedLabels}
+            {...{ around: graphPeriod, unit, now }}
           >
             <AlertDashboards
               expr={rule.query}
               labels={alert?.labels ?? labels}
-              sinceMs={around?.startMs ?? now - hourMs}
-              untilMs={around?.endMs ?? null}
+              sinceMs={graphPeriod?.startMs ?? now - hourMs}
+              untilMs={graphPeriod?.endMs ?? null}
             />
-            {latest !== undefined && (
-              <LinkButton icon={History} isSmall href={incidentLink(latest.id)}>
-                {latest.endMs === null ? 'This incident' : 'Last incident'}
+            {latestIncident !== undefined && (
+              <LinkButton icon={History} isSmall href={incidentLink(latestIncident.id)}>
+                {latestIncident.endMs === null ? 'This incident' : 'Last incident'}
               </LinkButton>
             )}
           </GraphCard>
@@ -251,7 +261,8 @@ function stateKind(state: string | null, labels: LabelSet, ruleHealth: string | 
   return ruleHealth === 'ok' ? 'good' : 'off'
 }
 
-function timesOf(incident: ListedIncident | undefined): (Figure | false)[] {
+/** The times of an incident for the summary card, which skips entries that are false. */
+function timeFigures(incident: ListedIncident | undefined): (Figure | false)[] {
   if (incident === undefined) return []
   const { startMs, firedMs, endMs } = incident
   const figure = (title: string, ms: number): Figure => [title, exactClock(ms), agoText(ms)]

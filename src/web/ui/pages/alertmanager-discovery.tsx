@@ -25,22 +25,26 @@ export default function AlertmanagersPage() {
     everyMs: 30_000,
     isEnabled: flags !== null && !isAgent,
   })
-  // The failing service discoveries. Those of scrape jobs have an empty `alertmanagers`
-  const troubles = (
-    useApi<readonly Trouble[]>('api/v1/targets/discovery', { everyMs: 30_000 }).answer?.data ?? []
-  ).filter((one) => one.alertmanagers !== '')
+
+  // The failing service discoveries. For the discovery of a scrape job, `alertmanagers` is empty
+  const discovery = useApi<readonly Trouble[]>('api/v1/targets/discovery', { everyMs: 30_000 })
+  const troubles = (discovery.answer?.data ?? []).filter((trouble) => trouble.alertmanagers !== '')
+
   /** The fragment of a link that was meant for an Alertmanager, such as `#/silences`; '' if there is none. */
   const link = useAddress().parameters.get('link') ?? ''
-  const isHere = showsAlertmanager(flags)
+  const showsEmbedded = showsAlertmanager(flags)
   useEffect(() => {
     // This server shows the silences and notifications of its embedded Alertmanager itself, so such links redirect
-    const address = isHere ? newAddress(link, 'alertmanager') : null
+    const address = showsEmbedded ? newAddress(link, 'alertmanager') : null
     if (address !== null && /^(silences|notifications)/.test(address)) goTo(address, { replace: true })
-  }, [isHere, link])
-  const active = (answer?.data.activeAlertmanagers ?? []).map(({ url }) => url.replace(/\/api\/v2\/alerts$/, ''))
+  }, [showsEmbedded, link])
+
+  const discoveredUrls = (answer?.data.activeAlertmanagers ?? []).map(({ url }) =>
+    url.replace(/\/api\/v2\/alerts$/, ''),
+  )
   /** The address of the embedded Alertmanager; '' if there is none. */
-  const own = ownAlertmanager(flags ?? {})
-  const all = [...new Set([...(own === '' ? [] : [own]), ...active])]
+  const embeddedUrl = ownAlertmanager(flags ?? {})
+  const activeUrls = [...new Set(embeddedUrl === '' ? discoveredUrls : [embeddedUrl, ...discoveredUrls])]
   const dropped = answer?.data.droppedAlertmanagers ?? []
   return (
     <>
@@ -52,15 +56,15 @@ export default function AlertmanagersPage() {
       )}
       <Troubles all={troubles} />
       {link !== '' && <Notice kind="info">The link you followed is for an Alertmanager. Open it there:</Notice>}
-      {answer !== null && all.length === 0 && (
+      {answer !== null && activeUrls.length === 0 && (
         <Empty icon={Megaphone} title="No Alertmanager receives alerts.">
           Configure <code>alerting.alertmanagers</code> in prometheus.yml, or start the embedded one with{' '}
           <code>--alertmanager.config.file</code>.
         </Empty>
       )}
-      {all.length + dropped.length > 0 && (
+      {(activeUrls.length > 0 || dropped.length > 0) && (
         <Table columns={['Endpoint', 'Kind', 'State']}>
-          {all.map((url) => (
+          {activeUrls.map((url) => (
             <tr key={url}>
               <td class="name">
                 {webLink(url) === null ? (
@@ -71,7 +75,7 @@ export default function AlertmanagersPage() {
                   </a>
                 )}
               </td>
-              <td>{url === own ? 'embedded in this server' : 'external'}</td>
+              <td>{url === embeddedUrl ? 'embedded in this server' : 'external'}</td>
               <td>
                 <State of="good" isBadge>
                   active

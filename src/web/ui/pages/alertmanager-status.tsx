@@ -16,6 +16,7 @@ type Status = Readonly<{
   timeZoneData: string
   /** Despite its name in Alertmanager's API, the time of the start. */
   uptime: string
+  /** `version` is that of the compatible Alertmanager, and `buildUser` has Promhive's own. */
   versionInfo: Readonly<Record<string, string>>
 }>
 
@@ -24,6 +25,7 @@ export default function AlertmanagerStatusPage() {
   if (answer === null) return <PageHeader title="Status" />
   const { cluster, config, timeZoneData, uptime, versionInfo } = answer.data
   const isStandalone = cluster.status === 'disabled'
+  const membersWord = cluster.peers.length === 1 ? 'member' : 'members'
   return (
     <>
       <PageHeader title="Status" />
@@ -34,7 +36,7 @@ export default function AlertmanagerStatusPage() {
         <KeyFigure
           name="Cluster"
           value={isStandalone ? 'Standalone' : cluster.peers.length}
-          suffix={isStandalone ? undefined : cluster.peers.length === 1 ? 'member' : 'members'}
+          suffix={isStandalone ? undefined : membersWord}
         >
           {isStandalone ? (
             'Clustering is disabled'

@@ -1,8 +1,8 @@
 // /alerts: current alerts, since when they exist, and whether somebody was notified. Sorted by severity; each one links
 // to its page.
 //
-// The alerts come from the rules. `known` has the alerts and silences of the embedded Alertmanager, and `history` its
-// notifications.
+// The alerts come from the rules. `alertmanagerState` has the alerts and silences of the embedded Alertmanager, and
+// `history` its notifications.
 import { BellPlus, CircleCheck, CircleDashed, SearchX } from 'lucide'
 import type { RulesData } from '../../../../protocols/http/prometheus-responses.ts'
 import { useMemo } from 'preact/hooks'
@@ -26,12 +26,15 @@ import { PageHeader } from '../design/page-header.tsx'
 const byName = 'alertname'
 /** Groups alerts by receiver instead of a label. No label has this name. */
 const byReceiver = '→'
+const byNothing = ''
+/** The key of a group that has no heading. */
+const noHeading = ''
 
 export default function AlertsPage() {
   const loaded = useApi<RulesData>('api/v1/rules', { parameters: { type: 'alert' }, everyMs: 10_000 })
   const { answer } = loaded
   const hasAlertmanager = showsAlertmanager(useFlags())
-  const { known, isAcknowledged, reload } = useKnown()
+  const { known: alertmanagerState, isAcknowledged, reload } = useKnown()
   const history = useApi<HistoryResponse>('alertmanager/api/promhive/history', {
     parameters: deliveries,
     everyMs: 10_000,
@@ -43,23 +46,26 @@ export default function AlertsPage() {
   const [groupBy, setGroupBy] = useParameter('by', byName)
 
   // By the fingerprint of an alert: its last notification if that failed, and the time of its last delivered one
-  const lost = useMemo(() => lostMessages(history?.data), [history])
+  const failedNotifications = useMemo(() => lostMessages(history?.data), [history])
   const notifiedMs = useMemo(() => notificationTimes(history?.data), [history])
   const rules = answer?.data.groups.flatMap((group) => group.rules) ?? []
   const incidents = useActiveIncidents()
   // A row for each alert. `sent` is the same alert in the Alertmanager, and the recorded incidents give exact times
-  const all = useMemo(() => rowsOf(rules, known.alerts, incidents, isAcknowledged), [answer, known, incidents])
-
-  const found = search === '' ? all : all.filter((row) => matches(search, searchedText(row)))
-  const count = (of: string): number => found.filter((row) => statesOf(row).includes(of)).length
-  const shown = found.filter(
-    (row) => chosenStates.length === 0 || statesOf(row).some((one) => chosenStates.includes(one)),
+  const allRows = useMemo(
+    () => rowsOf(rules, alertmanagerState.alerts, incidents, isAcknowledged),
+    [answer, alertmanagerState, incidents],
   )
 
-  // Grouping by name needs no headings, because `AlertLines` folds such alerts itself. The key '' has no heading
-  const labelNames = [...new Set(all.flatMap(({ alert }) => Object.keys(alert.labels)))].sort()
-  const groups = Map.groupBy(shown, ({ alert, sent }) => {
-    if (groupBy === byName || groupBy === '') return ''
+  const searchedRows = search === '' ? allRows : allRows.filter((row) => matches(search, searchedText(row)))
+  const countInState = (state: string): number => searchedRows.filter((row) => statesOf(row).includes(state)).length
+  const shownRows = searchedRows.filter(
+    (row) => chosenStates.length === 0 || statesOf(row).some((state) => chosenStates.includes(state)),
+  )
+
+  const labelNames = [...new Set(allRows.flatMap(({ alert }) => Object.keys(alert.labels)))].sort()
+  // Grouping by name needs no headings, because `AlertLines` folds such alerts itself
+  const groups = Map.groupBy(shownRows, ({ alert, sent }) => {
+    if (groupBy === byName || groupBy === byNothing) return noHeading
     if (groupBy === byReceiver) return receiversOf(sent)
     return alert.labels[groupBy] ?? `No ${groupBy}`
   })
@@ -74,7 +80,7 @@ export default function AlertsPage() {
             choose={setGroupBy}
             options={[
               [byName, 'name'],
-              ['', 'nothing'],
+              [byNothing, 'nothing'],
               ...(hasAlertmanager ? [[byReceiver, 'receiver'] as const] : []),
               ...labelNames.filter((name) => name !== byName),
             ]}
@@ -85,10 +91,10 @@ export default function AlertsPage() {
         <Filter value={search} set={setSearch} what="alerts" placeholder="Filter by text or label=value" />
         <Chips
           chips={[
-            { value: 'firing', name: 'Firing', count: count('firing') },
-            { value: 'pending', name: 'Pending', count: count('pending') },
+            { value: 'firing', name: 'Firing', count: countInState('firing') },
+            { value: 'pending', name: 'Pending', count: countInState('pending') },
             ...(['acknowledged', 'silenced', 'inhibited', 'muted'] as const)
-              .map((value) => ({ value, name: capitalized(value), count: count(value) }))
+              .map((value) => ({ value, name: capitalized(value), count: countInState(value) }))
               .filter((chip) => chip.count > 0 || chosenStates.includes(chip.value)),
           ]}
           chosen={chosenStates}
@@ -97,21 +103,25 @@ export default function AlertsPage() {
         />
       </div>
       <DeadReceivers history={history?.data} />
-      {isReliable(loaded) && all.length === 0 && <NoAlerts rules={rules} />}
-      {all.length > 0 && shown.length === 0 && (
+      {isReliable(loaded) && allRows.length === 0 && <NoAlerts rules={rules} />}
+      {allRows.length > 0 && shownRows.length === 0 && (
         <Empty icon={SearchX} title="No alerts match the filter">
-          {all.length === 1 ? 'One alert is' : `${countText(all.length)} alerts are`} active.{' '}
+          {allRows.length === 1 ? 'One alert is' : `${countText(allRows.length)} alerts are`} active.{' '}
           <a href="alerts">Show all</a>
         </Empty>
       )}
-      {Array.from(groups, ([value, some]) => (
+      {Array.from(groups, ([value, groupRows]) => (
         <section key={value}>
-          {value !== '' && (
+          {value !== noHeading && (
             <h2 class="name">
-              {value} <span class="quiet">{some.length}</span>
+              {value} <span class="quiet">{groupRows.length}</span>
             </h2>
           )}
-          <AlertLines rows={some} {...{ lost, notifiedMs, known, reload }} isGrouped={groupBy !== ''} />
+          <AlertLines
+            rows={groupRows}
+            {...{ lost: failedNotifications, notifiedMs, known: alertmanagerState, reload }}
+            isGrouped={groupBy !== byNothing}
+          />
         </section>
       ))}
     </>
@@ -119,7 +129,7 @@ export default function AlertsPage() {
 }
 
 function NoAlerts({ rules }: { rules: RulesData['groups'][number]['rules'] }) {
-  const failing = rules.filter(({ health }) => health === 'err').length
+  const failingCount = rules.filter(({ health }) => health === 'err').length
   if (rules.length === 0 && isTenant)
     return (
       <Empty icon={CircleDashed} title="Nothing is firing">
@@ -134,9 +144,9 @@ function NoAlerts({ rules }: { rules: RulesData['groups'][number]['rules'] }) {
     )
   return (
     <Empty icon={rules.every(({ health }) => health === 'ok') ? CircleCheck : CircleDashed} title="Nothing is firing">
-      {failing > 0 ? (
+      {failingCount > 0 ? (
         <a href="rules?health=err">
-          {failing} of {rules.length} rules are failing.
+          {failingCount} of {rules.length} rules are failing.
         </a>
       ) : (
         `${rules.length} alerting rules are evaluated.`

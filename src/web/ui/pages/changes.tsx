@@ -11,7 +11,7 @@ import { rangeBetween, resolveRange, useTimeRange } from '../time/range.ts'
 import { TimePicker } from '../time/time-picker.tsx'
 
 export default function ChangesPage() {
-  const [range, set] = useTimeRange({ from: 'now-15m', to: 'now' })
+  const [range, setRange] = useTimeRange({ from: 'now-15m', to: 'now' })
   const [selector, setSelector] = useParameter('match')
   // A relative range does not follow the clock, because comparing all series is costly
   const resolved = useMemo(() => resolveRange(range, nowMs()), [range.from, range.to, selector])
@@ -24,7 +24,7 @@ export default function ChangesPage() {
   return (
     <>
       <PageHeader title="What changed">
-        <TimePicker range={range} set={set} />
+        <TimePicker range={range} set={setRange} />
       </PageHeader>
       <form class="bar" onSubmit={submit}>
         <input
@@ -44,7 +44,7 @@ export default function ChangesPage() {
             selector={selector}
             range={resolved}
             shownMax={20}
-            choose={(startMs, endMs) => set(rangeBetween(startMs, endMs))}
+            choose={(startMs, endMs) => setRange(rangeBetween(startMs, endMs))}
           />
         </LoadBoundary>
       </section>

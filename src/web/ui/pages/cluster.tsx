@@ -1,8 +1,8 @@
 // /cluster: the members of a hive with their data and work, shards that are being copied, and how far replicas are
 // behind the log.
 //
-// The API calls the replication factor `copies`, and a partitioned node `cutOff`. A shard is `lost` here if it has no
-// live in-sync replica, and `short` if it has too few.
+// The API calls the replication factor `copies`, and a partitioned node `cutOff`. A shard is `unavailable` if it has
+// no live in-sync replica, and `short` if it has too few.
 import { Hexagon } from 'lucide'
 import { manualTopics } from '../../../../protocols/http/manual-topics.ts'
 import { currentNodes } from '../../../../protocols/http/node-states.ts'
@@ -26,10 +26,10 @@ import { Moves, Nodes, Shards } from './cluster/hive-parts.tsx'
 
 export default function ClusterPage() {
   const flags = useFlags()
-  const { answer } = useApi<ClusterStatus>('api/v1/cluster', { everyMs: 3_000, isEnabled: isHive(flags) })
-  const replicas =
-    useApi<readonly ReplicaStatus[]>('api/promhive/copies', { everyMs: 3_000, isEnabled: isHive(flags) }).answer
-      ?.data ?? []
+  const polling = { everyMs: 3_000, isEnabled: isHive(flags) }
+  const { answer } = useApi<ClusterStatus>('api/v1/cluster', polling)
+  const replicaList = useApi<readonly ReplicaStatus[]>('api/promhive/copies', polling)
+  const replicas = replicaList.answer?.data ?? []
   if (answer === null) {
     return (
       <>
@@ -46,21 +46,23 @@ export default function ClusterPage() {
 
   const status = answer.data
   const members = currentNodes(status)
-  const down = members.filter(isDown)
+  const downMembers = members.filter(isDown)
 
   const shards = shardHealth(status, replicas)
-  const count = (state: string): number => shards.filter((shard) => shard.state === state).length
-  const lost = count('unavailable')
-  const short = count('short')
-  const damaged = count('damaged')
-  const healthy = count('healthy')
+  const countInState = (state: string): number => shards.filter((shard) => shard.state === state).length
+  const unavailableCount = countInState('unavailable')
+  const underReplicatedCount = countInState('short')
+  const damagedCount = countInState('damaged')
+  const healthyCount = countInState('healthy')
+  const hasOutage = downMembers.length > 0 || unavailableCount > 0
 
   // `machineLoss` says whether the hive would survive the loss of one machine
   const { natsServers = [], machineLoss } = status
-  const natsTroubled = troubledNatsServers(status).length
+  const troubledNatsCount = troubledNatsServers(status).length
   // Other nodes do the work of a node that is slow, or that cannot reach its targets
   const hasHandedOverWork = members.some(({ slow, scrapes }) => slow !== undefined || scrapes === 'handed-over')
-  const isDegraded = down.length > 0 || healthy < shards.length || natsTroubled > 0 || hasHandedOverWork
+  const isDegraded =
+    downMembers.length > 0 || healthyCount < shards.length || troubledNatsCount > 0 || hasHandedOverWork
   const liveReplicas = replicas.filter(({ node }) => members.some(({ number, alive }) => number === node && alive))
 
   return (
@@ -80,18 +82,18 @@ export default function ClusterPage() {
           This node is partitioned from the others: its data may be outdated.
         </Notice>
       )}
-      {down.length + lost + short > 0 && (
+      {(hasOutage || underReplicatedCount > 0) && (
         <Notice
-          kind={down.length + lost > 0 ? 'bad' : 'warning'}
-          manual={
-            lost > 0 ? manualTopics.shardsLost : down.length > 0 ? manualTopics.nodeDown : manualTopics.redundancyLost
-          }
+          kind={hasOutage ? 'bad' : 'warning'}
+          manual={topicOfWorstProblem({ unavailableCount, downCount: downMembers.length })}
         >
           <b>
-            {down.length > 0 ? `No response from ${down.map(({ name }) => name).join(', ')}.` : 'Replicas are missing.'}
+            {downMembers.length > 0
+              ? `No response from ${downMembers.map(({ name }) => name).join(', ')}.`
+              : 'Replicas are missing.'}
           </b>{' '}
-          {lost > 0 && lostShardsText(lost)}
-          {short > 0 && shortShardsText({ short, lost }, status)}
+          {unavailableCount > 0 && lostShardsText(unavailableCount)}
+          {underReplicatedCount > 0 && shortShardsText({ underReplicatedCount, unavailableCount }, status)}
         </Notice>
       )}
       {status.warnings?.map((text) => (
@@ -105,33 +107,33 @@ export default function ClusterPage() {
         </Notice>
       )}
       <KeyFigures>
-        <KeyFigure name="Nodes up" value={members.length - down.length} suffix={`of ${members.length}`}>
+        <KeyFigure name="Nodes up" value={members.length - downMembers.length} suffix={`of ${members.length}`}>
           <ShareBar
             shares={[
-              ['good', members.length - down.length],
-              ['bad', down.length],
+              ['good', members.length - downMembers.length],
+              ['bad', downMembers.length],
             ]}
           />
         </KeyFigure>
-        <KeyFigure name="Healthy shards" value={healthy} suffix={`of ${shards.length}`}>
+        <KeyFigure name="Healthy shards" value={healthyCount} suffix={`of ${shards.length}`}>
           <ShareBar
             shares={[
-              ['good', healthy],
-              ['warning', short],
-              ['bad', lost + damaged],
+              ['good', healthyCount],
+              ['warning', underReplicatedCount],
+              ['bad', unavailableCount + damagedCount],
             ]}
           />
         </KeyFigure>
         {natsServers.length > 0 && !status.cutOff && (
           <KeyFigure
             name="NATS servers in sync"
-            value={natsServers.length - natsTroubled}
+            value={natsServers.length - troubledNatsCount}
             suffix={`of ${natsServers.length}`}
           >
             <ShareBar
               shares={[
-                ['good', natsServers.length - natsTroubled],
-                ['bad', natsTroubled],
+                ['good', natsServers.length - troubledNatsCount],
+                ['bad', troubledNatsCount],
               ]}
             />
           </KeyFigure>
@@ -158,12 +160,22 @@ function HealthBadge({ isDegraded, isSettled }: { isDegraded: boolean; isSettled
   return <State of="good" isBadge children="Healthy" />
 }
 
-function lostShardsText(lost: number): string {
-  const subject = lost === 1 ? '1 shard has' : `${lost} shards have`
+/** The section of the manual for unavailable shards, or else for nodes that are down, or else for missing replicas. */
+function topicOfWorstProblem({ unavailableCount, downCount }: { unavailableCount: number; downCount: number }) {
+  if (unavailableCount > 0) return manualTopics.shardsLost
+  return downCount > 0 ? manualTopics.nodeDown : manualTopics.redundancyLost
+}
+
+function lostShardsText(unavailableCount: number): string {
+  const subject = unavailableCount === 1 ? '1 shard has' : `${unavailableCount} shards have`
   return `${subject} no live replica, so query results are incomplete. `
 }
 
-function shortShardsText({ short, lost }: { short: number; lost: number }, { shards, copies }: ClusterStatus): string {
-  const subject = lost > 0 ? `${short} more` : `${short} of ${shards.length} shards`
-  return `${subject} ${short === 1 ? 'has' : 'have'} fewer than ${copies} live replicas.`
+function shortShardsText(
+  { underReplicatedCount, unavailableCount }: { underReplicatedCount: number; unavailableCount: number },
+  { shards, copies }: ClusterStatus,
+): string {
+  const subject =
+    unavailableCount > 0 ? `${underReplicatedCount} more` : `${underReplicatedCount} of ${shards.length} shards`
+  return `${subject} ${underReplicatedCount === 1 ? 'has' : 'have'} fewer than ${copies} live replicas.`
 }

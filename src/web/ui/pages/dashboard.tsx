@@ -16,6 +16,7 @@ import { resolveRange } from '../time/range.ts'
 
 /** Polling is cheap, because the server responds with 304 while the dashboard is unchanged. */
 const pollEveryMs = 10_000
+const labelPrefix = 'label-'
 
 export default function DashboardPage() {
   const { parameters } = useAddress()
@@ -28,6 +29,7 @@ export default function DashboardPage() {
   // An unchanged dashboard stays the same object, so that nothing is drawn again
   const content = useMemo(() => JSON.stringify(answer?.data), [answer])
   const dashboard = useMemo(() => answer?.data, [content])
+
   if (uid === '')
     return (
       <LaterEmpty icon={LayoutDashboard} title="No dashboard is selected">
@@ -43,7 +45,7 @@ export default function DashboardPage() {
           This dashboard has a conflict: {dashboard.conflict}. The editor lists all versions; save the right one there.
         </Notice>
       )}
-      <Opened
+      <LoadedDashboard
         key={`${uid} ${parameters.get('timezone')}`}
         dashboard={dashboard}
         parameters={parameters}
@@ -53,56 +55,62 @@ export default function DashboardPage() {
   )
 }
 
-type OpenedProps = Readonly<{ dashboard: DashboardData; parameters: URLSearchParams; reload: () => void }>
+type LoadedProps = Readonly<{ dashboard: DashboardData; parameters: URLSearchParams; reload: () => void }>
 
 /**
  * The dashboard after loading. A link from an alert has the alert's labels as parameters `label-…`. These are first
  * converted to values of the dashboard's variables.
  */
-function Opened({ dashboard, parameters, reload }: OpenedProps) {
-  const labels = Object.fromEntries(
-    [...parameters].flatMap(([name, value]) => (name.startsWith('label-') ? [[name.slice(6), value]] : [])),
-  )
+function LoadedDashboard({ dashboard, parameters, reload }: LoadedProps) {
+  const labelParameters = [...parameters].filter(([name]) => name.startsWith(labelPrefix))
+  const labels = Object.fromEntries(labelParameters.map(([name, value]) => [name.slice(labelPrefix.length), value]))
   // While this is true, the page shows "Loading …". The effect replaces the labels in the URL
   const hasLabels = Object.keys(labels).length > 0
+
   useEffect(() => {
     if (!hasLabels) return
-    const next = new URLSearchParams([...parameters].filter(([name]) => !name.startsWith('label-')))
+
+    const next = new URLSearchParams([...parameters].filter(([name]) => !name.startsWith(labelPrefix)))
     const { startMs, endMs } = resolveRange(
       { from: next.get('from') ?? dashboard.from, to: next.get('to') ?? dashboard.to },
       nowMs(),
     )
     const range = { start: String(startMs / 1000), end: String(endMs / 1000) }
-    const own = new AbortController()
+
+    const controller = new AbortController()
     // A failure is ignored here. The later request for the variable's options would fail too, and show the error
     const labelValues = (label: string, selector: string): Promise<readonly string[]> =>
-      callApi<readonly string[]>(`api/v1/label/${label}/values`, { ...range, 'match[]': selector }, own.signal).then(
+      callApi<readonly string[]>(
+        `api/v1/label/${label}/values`,
+        { ...range, 'match[]': selector },
+        controller.signal,
+      ).then(
         ({ data }) => data,
         () => [],
       )
+
     void import('../dashboard/variables/options.ts').then(async ({ valuesForLabels }) => {
       const values = await valuesForLabels(dashboard.variables, labels, labelValues)
       for (const [name, value] of values) next.set(`var-${name}`, value)
-      if (!own.signal.aborted) go('dashboard', next, { replace: true })
+      if (!controller.signal.aborted) go('dashboard', next, { replace: true })
     })
-    return () => own.abort()
+    return () => controller.abort()
   }, [hasLabels])
-  return hasLabels ? (
-    <Problem text="" waits />
-  ) : (
-    <Editable dashboard={dashboard} parameters={parameters} reload={reload} />
-  )
+
+  if (hasLabels) return <Problem text="" waits />
+  return <Editable dashboard={dashboard} parameters={parameters} reload={reload} />
 }
 
 /** Loads the editor if the URL has `edit`. */
-function Editable({ dashboard, parameters, reload }: OpenedProps) {
+function Editable({ dashboard, parameters, reload }: LoadedProps) {
   const mayEdit = editsDashboards(useFlags())
-  const { uid, readOnly } = dashboard
-  // `readOnly` is the reason why the dashboard cannot be changed; '' if it can
-  const isEditing = mayEdit && readOnly === '' && parameters.has('edit')
+  const { uid, readOnly: readOnlyReason } = dashboard
+  const isWritable = readOnlyReason === ''
+  const isEditing = mayEdit && isWritable && parameters.has('edit')
   const [isCopying, setCopying] = useState(false)
   const Editor = useLaterIf(isEditing, async () => (await import('../dashboard/editing/edit-mode.tsx')).Editor)
   const Copy = useLaterIf(isCopying, async () => (await import('../dashboard/editing/create.tsx')).CopyDashboard)
+
   const setEditing = (isOn: boolean): void => {
     const next = new URLSearchParams(location.search)
     if (isOn) next.set('edit', '1')
@@ -111,16 +119,20 @@ function Editable({ dashboard, parameters, reload }: OpenedProps) {
   }
   if (isEditing && Editor !== null)
     return <Editor uid={uid} parameters={parameters} close={() => (reload(), setEditing(false))} />
-  const action =
-    readOnly === '' ? (
-      <Button icon={Pencil} onClick={() => setEditing(true)}>
-        <span>Edit</span>
-      </Button>
-    ) : (
-      <Button icon={CopyPlus} title={`This dashboard cannot be changed: ${readOnly}`} onClick={() => setCopying(true)}>
-        <span>Save a copy</span>
-      </Button>
-    )
+
+  const action = isWritable ? (
+    <Button icon={Pencil} onClick={() => setEditing(true)}>
+      <span>Edit</span>
+    </Button>
+  ) : (
+    <Button
+      icon={CopyPlus}
+      title={`This dashboard cannot be changed: ${readOnlyReason}`}
+      onClick={() => setCopying(true)}
+    >
+      <span>Save a copy</span>
+    </Button>
+  )
   return (
     <>
       <Dashboard dashboard={dashboard} parameters={parameters} action={mayEdit && action} />

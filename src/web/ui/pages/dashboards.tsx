@@ -22,6 +22,10 @@ import { combined, tag as expressionTag } from './overview/combined-query.ts'
 import styles from './dashboards/dashboard-list.module.css'
 
 const tagsMax = 12
+const tagLengthMax = 60
+const tagsPerEntryMax = 6
+const problemsMax = 500
+
 /** Whether the server has generated the dashboard from the metrics of a job. */
 const isOfJob = ({ uid }: ListedDashboard): boolean => uid.startsWith('job:')
 // A failed probe also counts as down. For a probed site, `up` only says that the blackbox exporter responds
@@ -41,22 +45,38 @@ function useJobHealth(isWanted: boolean): ReadonlyMap<string, Health> {
   })
   // `combined` has joined both expressions into one query. The label `expressionTag` says which one a series comes from
   const byUid = Map.groupBy(answer?.data.result ?? [], ({ metric }) => `job:${metric['job']}`)
-  const valueOf = (some: readonly WireSeries[], name: string): number =>
-    Number(some.find(({ metric }) => metric[expressionTag] === name)?.value?.[1] ?? 0)
-  return new Map(Array.from(byUid, ([uid, some]) => [uid, { all: valueOf(some, 'all'), down: valueOf(some, 'down') }]))
+  const health = new Map<string, Health>()
+  for (const [uid, jobSeries] of byUid) {
+    const countOf = (expressionName: keyof Health): number => {
+      const series = jobSeries.find(({ metric }) => metric[expressionTag] === expressionName)
+      const [, count = 0] = series?.value ?? []
+      return Number(count)
+    }
+    health.set(uid, { all: countOf('all'), down: countOf('down') })
+  }
+  return health
 }
 
 /** The uids of the dashboards that the user has starred in this browser. */
 function useStars(): [readonly string[], (uid: string) => void] {
-  const stored = (): string[] => remembered('stars')?.split('\n') ?? []
-  const [stars, setStars] = useState(stored)
+  const readStars = (): string[] => remembered('stars')?.split('\n') ?? []
+  const [stars, setStars] = useState(readStars)
   const toggle = (uid: string): void => {
     // Another tab may have changed the stars
-    const next = [...stored().filter((one) => one !== uid), ...(stars.includes(uid) ? [] : [uid])]
+    const others = readStars().filter((other) => other !== uid)
+    const next = stars.includes(uid) ? others : [...others, uid]
     remember('stars', next.join('\n') || null)
     setStars(next)
   }
   return [stars, toggle]
+}
+
+/** Users' own dashboards come first, then the built-in ones (`isOwn`), and the many generated ones of jobs last. */
+function folderRank(dashboards: readonly ListedDashboard[]): number {
+  let rank = 0
+  if (dashboards.every(({ isOwn }) => isOwn)) rank++
+  if (dashboards.every(isOfJob)) rank++
+  return rank
 }
 
 export default function DashboardsPage() {
@@ -64,36 +84,36 @@ export default function DashboardsPage() {
   const [tags, toggleTag] = useChoices('tag')
   const { answer } = useApi<DashboardList>('api/promhive/dashboards', { everyMs: 30_000 })
   const mayEdit = editsDashboards(useFlags())
-  const all = answer?.data.dashboards ?? []
-  const found = all.filter((one) => matches(search, `${one.title} ${one.folder} ${one.tags.join(' ')}`))
-  const shown = found.filter((one) => tags.every((tag) => one.tags.includes(tag)))
-  const counts = Map.groupBy(
-    found.flatMap((one) => one.tags),
-    (tag) => tag,
+
+  const allDashboards = answer?.data.dashboards ?? []
+  const searched = allDashboards.filter((dashboard) =>
+    matches(search, `${dashboard.title} ${dashboard.folder} ${dashboard.tags.join(' ')}`),
   )
-  const chips = [...counts]
-    .map(([value, some]) => ({ value, name: value.slice(0, 60), count: some.length }))
+  const shownDashboards = searched.filter((dashboard) => tags.every((tag) => dashboard.tags.includes(tag)))
+
+  const tagUses = searched.flatMap((dashboard) => dashboard.tags)
+  const chips = [...Map.groupBy(tagUses, (tag) => tag)]
+    .map(([tag, uses]) => ({ value: tag, name: tag.slice(0, tagLengthMax), count: uses.length }))
     .sort((a, b) => b.count - a.count)
-  // Users' own dashboards come first, and the many generated ones of jobs last.
-  // `isOwn` marks the built-in dashboards
-  const rankOf = (some: readonly ListedDashboard[]): number =>
-    Number(some.every(({ isOwn }) => isOwn)) + Number(some.every(isOfJob))
-  const folders = [...Map.groupBy(shown, ({ folder }) => folder)].sort(
-    ([a, inA], [b, inB]) => rankOf(inA) - rankOf(inB) || a.localeCompare(b),
+
+  const folders = [...Map.groupBy(shownDashboards, ({ folder }) => folder)].sort(
+    ([nameA, dashboardsA], [nameB, dashboardsB]) =>
+      folderRank(dashboardsA) - folderRank(dashboardsB) || nameA.localeCompare(nameB),
   )
-  const health = useJobHealth(all.some(isOfJob))
+  const health = useJobHealth(allDashboards.some(isOfJob))
   const [stars, toggleStar] = useStars()
-  const starred = shown.filter(({ uid }) => stars.includes(uid))
-  const entries = (some: readonly ListedDashboard[]) => (
+  const starred = shownDashboards.filter(({ uid }) => stars.includes(uid))
+
+  const renderEntries = (dashboards: readonly ListedDashboard[]) => (
     <ul>
-      {some
+      {dashboards
         .toSorted((a, b) => a.title.localeCompare(b.title))
-        .map((one) => (
+        .map((dashboard) => (
           <Entry
-            key={one.uid}
-            dashboard={one}
-            health={health.get(one.uid)}
-            isStarred={stars.includes(one.uid)}
+            key={dashboard.uid}
+            dashboard={dashboard}
+            health={health.get(dashboard.uid)}
+            isStarred={stars.includes(dashboard.uid)}
             toggleStar={toggleStar}
           />
         ))}
@@ -102,7 +122,7 @@ export default function DashboardsPage() {
   const problems = answer?.data.problems ?? []
   return (
     <>
-      <PageHeader title="Dashboards">{mayEdit && <Create />}</PageHeader>
+      <PageHeader title="Dashboards">{mayEdit && <CreateButtons />}</PageHeader>
       <div class="bar" data-undimmed>
         <Filter
           value={search}
@@ -124,22 +144,22 @@ export default function DashboardsPage() {
           <h2>
             <Icon of={Star} /> Starred <small>{countText(starred.length)}</small>
           </h2>
-          {entries(starred)}
+          {renderEntries(starred)}
         </section>
       )}
-      {folders.map(([folder, some]) => (
+      {folders.map(([folder, dashboards]) => (
         <section key={folder} class={styles.folder}>
           {(folder !== '' || folders.length > 1 || starred.length > 0) && (
             <h2>
-              <Icon of={Folder} /> {folder || 'General'} <small>{countText(some.length)}</small>
+              <Icon of={Folder} /> {folder || 'General'} <small>{countText(dashboards.length)}</small>
             </h2>
           )}
-          {entries(some)}
+          {renderEntries(dashboards)}
         </section>
       ))}
       {answer !== null &&
-        shown.length === 0 &&
-        (all.length === 0 ? (
+        shownDashboards.length === 0 &&
+        (allDashboards.length === 0 ? (
           <Empty icon={LayoutDashboard} title="No dashboards yet">
             Start the server with <code>--web.dashboards</code> to read a directory of Grafana dashboards.
           </Empty>
@@ -160,7 +180,7 @@ const Problems = ({ problems }: Pick<DashboardList, 'problems'>) => (
         {countText(problems.length)} {problems.length === 1 ? 'file' : 'files'} with problems
       </Summary>
       <ul>
-        {problems.slice(0, 500).map(({ file, problem }, i) => (
+        {problems.slice(0, problemsMax).map(({ file, problem }, i) => (
           <li key={i}>
             <b>{file}</b>: {problem}
           </li>
@@ -170,19 +190,19 @@ const Problems = ({ problems }: Pick<DashboardList, 'problems'>) => (
   </Notice>
 )
 
-function Create() {
-  const [wanted, setWanted] = useState<'NewDashboard' | 'ImportDashboard' | null>(null)
-  const dialogs = useLaterIf(wanted !== null, () => import('../dashboard/editing/create.tsx'))
-  const Dialog = wanted === null ? undefined : dialogs?.[wanted]
+function CreateButtons() {
+  const [openDialog, setOpenDialog] = useState<'NewDashboard' | 'ImportDashboard' | null>(null)
+  const dialogs = useLaterIf(openDialog !== null, () => import('../dashboard/editing/create.tsx'))
+  const Dialog = openDialog === null ? undefined : dialogs?.[openDialog]
   return (
     <>
-      <Button icon={Upload} onClick={() => setWanted('ImportDashboard')}>
+      <Button icon={Upload} onClick={() => setOpenDialog('ImportDashboard')}>
         Import
       </Button>
-      <Button kind="primary" icon={Plus} onClick={() => setWanted('NewDashboard')}>
+      <Button kind="primary" icon={Plus} onClick={() => setOpenDialog('NewDashboard')}>
         New dashboard
       </Button>
-      {Dialog !== undefined && <Dialog close={() => setWanted(null)} />}
+      {Dialog !== undefined && <Dialog close={() => setOpenDialog(null)} />}
     </>
   )
 }
@@ -193,6 +213,17 @@ const JobHealth = ({ all, down }: Health) => (
   </State>
 )
 
+/** Such as `10 of 12 panels · linux, node`. */
+function description(dashboard: ListedDashboard): string {
+  if (isOfJob(dashboard)) return 'Generated from its metrics'
+
+  // `drawn` counts the panels that this application can draw
+  const { tags, panels, drawn } = dashboard
+  const count = drawn === panels ? panels : `${drawn} of ${panels}`
+  const size = `${count} ${panels === 1 ? 'panel' : 'panels'}`
+  return tags.length === 0 ? size : `${size} · ${tags.slice(0, tagsPerEntryMax).join(', ')}`
+}
+
 type EntryProps = Readonly<{
   dashboard: ListedDashboard
   health: Health | undefined
@@ -201,22 +232,12 @@ type EntryProps = Readonly<{
 }>
 
 function Entry({ dashboard, health, isStarred, toggleStar }: EntryProps) {
-  const { uid, title, tags, panels, drawn } = dashboard
-  // `drawn` counts the panels that this application can draw
-  const size = `${drawn === panels ? '' : `${drawn} of `}${panels} ${panels === 1 ? 'panel' : 'panels'}`
+  const { uid, title } = dashboard
   return (
     <li class={styles.entry}>
       <Icon of={isOfJob(dashboard) ? Boxes : LayoutDashboard} />
       <a href={`dashboard?${new URLSearchParams({ uid }).toString()}`}>{title}</a>
-      <span>
-        {health !== undefined ? (
-          <JobHealth {...health} />
-        ) : isOfJob(dashboard) ? (
-          'Generated from its metrics'
-        ) : (
-          [size, ...(tags.length > 0 ? [tags.slice(0, 6).join(', ')] : [])].join(' · ')
-        )}
-      </span>
+      <span>{health === undefined ? description(dashboard) : <JobHealth {...health} />}</span>
       <Button
         kind="plain"
         icon={Star}

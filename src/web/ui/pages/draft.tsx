@@ -28,14 +28,18 @@ const defaultRange: TimeRange = { from: 'now-24h', to: 'now' }
 /** The parameters that locate a saved rule, besides `group`. */
 const savedParameters = ['tenant', 'namespace', 'index', 'version']
 
+/** The beginning of an error in a rule file: the position, and optionally the names of the group and the rule. */
+const errorPosition = /^rules:\d+:\d+: \S+: (group ".*?", rule 1, ".*?": )?/gm
+
 type Range = Readonly<{ startMs: number; endMs: number }>
 
 /** Reads `from` and `to`, or else `last` and `end`, which is in seconds. Null if the address has no range. */
 function readRange(parameters: URLSearchParams): TimeRange | null {
   const read = (name: string): string => parameters.get(name) ?? ''
-  if (read('from') + read('to') !== '')
+  if (read('from') !== '' || read('to') !== '')
     return { from: read('from') || defaultRange.from, to: read('to') || defaultRange.to }
-  if (read('last') + read('end') === '') return null
+  if (read('last') === '' && read('end') === '') return null
+
   const endMs = Number(read('end')) > 0 ? Number(read('end')) * 1000 : null
   return rangeOfLength(read('last'), endMs) ?? rangeOfLength('24h', endMs)
 }
@@ -49,52 +53,61 @@ export default function DraftPage() {
   const search = parameters.toString()
   const rule = useMemo(() => readDraft(parameters), [search])
   /** Counts the backtests that the user has started, so that each moves a relative range to the present. */
-  const [runs, setRuns] = useState(0)
+  const [runCount, setRunCount] = useState(0)
   /** The range in the URL; null if it has none. */
-  const own = readRange(parameters)
+  const rangeInUrl = readRange(parameters)
+
   // The form keeps its state and focus while this page changes the URL, and begins anew if something else does, such as
   // the back button
-  const form = useRef({ search, generation: 0 })
+  const formMount = useRef({ search, generation: 0 })
   /** The query string that this page wrote last. Any other one raises `generation`, which mounts the form anew. */
-  const ownSearch = useRef('')
-  if (form.current.search !== search)
-    form.current = { search, generation: form.current.generation + Number(search !== ownSearch.current) }
+  const writtenSearch = useRef('')
+  if (formMount.current.search !== search) {
+    const { generation } = formMount.current
+    formMount.current = { search, generation: search === writtenSearch.current ? generation : generation + 1 }
+  }
+
   /** Writes a rule and a time range to the URL. Unless `replace` is set, a relative range is also resolved again. */
-  const show = (next: URLSearchParams, time: TimeRange | null, replace = false): void => {
+  const writeUrl = (next: URLSearchParams, time: TimeRange | null, { replace = false } = {}): void => {
     for (const name of savedParameters)
       if (parameters.has(name) && !next.has(name)) next.set(name, parameters.get(name)!)
     for (const name of ['last', 'end']) next.delete(name)
     for (const [name, value] of Object.entries(time ?? {})) next.set(name, value)
-    ownSearch.current = next.toString()
-    if (!replace) setRuns(runs + 1)
+    writtenSearch.current = next.toString()
+    if (!replace) setRunCount(runCount + 1)
     go('draft', next, { replace })
   }
+
   const [isEdited, setEdited] = useState(false)
   const flags = useFlags()
   const tenant = parameters.get('tenant') ?? (savesRules(flags) ? firstTenant('configure') : '')
   const DraftSave = useLaterIf(savesRules(flags), async () => (await import('./rules/draft-save.tsx')).DraftSave)
   const chooseTenant = (chosen: string): void =>
-    show(new URLSearchParams({ ...Object.fromEntries(parameters), tenant: chosen }), own)
+    writeUrl(new URLSearchParams({ ...Object.fromEntries(parameters), tenant: chosen }), rangeInUrl)
+
   /** Passes a newly chosen range from `chooseTime` to the form's submit handler. Null at all other times. */
   const chosenTime = useRef<TimeRange | null>(null)
   const chooseTime = (time: TimeRange, replace: boolean): void => {
-    const fields = document.forms.namedItem('draft')
-    if (replace || !isEdited || fields?.checkValidity() !== true)
-      return show(new URLSearchParams(parameters), time, replace)
+    const formElement = document.forms.namedItem('draft')
+    const submitsEdits = !replace && isEdited && formElement?.checkValidity() === true
+    if (!submitsEdits) return writeUrl(new URLSearchParams(parameters), time, { replace })
+
     // The form has edits, which are submitted together with the new range. `requestSubmit` calls `submit` synchronously
     chosenTime.current = time
-    fields.requestSubmit()
+    formElement.requestSubmit()
     chosenTime.current = null
   }
+
   // Without a range in the URL, the one chosen on a previous page is used. Null if there is neither
-  const [chosenRange, setRange] = useCarriedRange(own, chooseTime)
+  const [chosenRange, setRange] = useCarriedRange(rangeInUrl, chooseTime)
   const time = chosenRange ?? defaultRange
   const range = useMemo(() => {
     const now = Math.floor(nowMs() / 1000) * 1000
     const { startMs, endMs } = resolveRange(time, now)
     // The future has no samples, so every alert would seem to be resolved
     return { startMs, endMs: startMs < now ? Math.min(endMs, now) : endMs }
-  }, [time.from, time.to, rule.expr, runs])
+  }, [time.from, time.to, rule.expr, runCount])
+
   return (
     <>
       <PageHeader
@@ -107,7 +120,7 @@ export default function DraftPage() {
         <TimePicker range={time} set={setRange} />
       </PageHeader>
       <Draft
-        key={form.current.generation}
+        key={formMount.current.generation}
         rule={rule}
         tenant={tenant}
         save={(isTested) =>
@@ -115,7 +128,7 @@ export default function DraftPage() {
         }
         isSubmitted={parameters.has('for')}
         range={range}
-        submit={(next) => show(draftParameters(next), chosenTime.current ?? own)}
+        submit={(next) => writeUrl(draftParameters(next), chosenTime.current ?? rangeInUrl)}
         isEdited={isEdited}
         setEdited={setEdited}
         zoom={(startMs, endMs) =>
@@ -152,7 +165,8 @@ function Draft({ rule, tenant, save, isSubmitted, isEdited, setEdited, range, su
   /** The expression divided into query, operator and threshold; null if it does not compare with a number. */
   const comparison = parts.answer?.data.comparison ?? null
   /** Whether the expression is complete enough for a backtest. */
-  const isCondition = isParsed && (isSubmitted || comparison !== null)
+  const canBacktest = isParsed && (isSubmitted || comparison !== null)
+
   const times = { start: String(range.startMs / 1000), end: String(range.endMs / 1000) }
   const backtest = useApiState<Backtest>('api/promhive/backtest', {
     parameters: {
@@ -160,41 +174,48 @@ function Draft({ rule, tenant, save, isSubmitted, isEdited, setEdited, range, su
       ...times,
       ...restrictionTo(tenant),
     },
-    isEnabled: isCondition,
+    isEnabled: canBacktest,
   })
   const result = backtest.answer?.data
   /** The result for the drafted rule, which is the only one in the backtest. */
-  const found = result?.rules[0]
-  const failures = found?.failures ?? null
-  const views = useLaterIf(isCondition, async () => ({
+  const ruleResult = result?.rules[0]
+  const failures = ruleResult?.failures ?? null
+
+  const views = useLaterIf(canBacktest, async () => ({
     ...(await import('./draft/draft-results.tsx')),
     ...(await import('./draft/draft-files.tsx')),
   }))
   const DraftGraph = useLaterIf(!isEmpty, async () => (await import('./draft/draft-graph.tsx')).DraftGraph)
-  const firings = useMemo(() => (found === undefined ? [] : (views?.firingsOf(found) ?? [])), [found, views])
+  const firings = useMemo(
+    () => (ruleResult === undefined ? [] : (views?.firingsOf(ruleResult) ?? [])),
+    [ruleResult, views],
+  )
   const query = comparison?.text ?? rule.expr
   const unit = useUnit(isParsed ? [query] : [])
+
   // The form splits the expression into query and threshold only once, when it mounts. So it waits for the parser
   const hasForm = useRef(false)
   hasForm.current ||= isEmpty || isParsed || parts.problem !== ''
   // Shows "Loading …"
   if (!hasForm.current) return <Problem text="" waits />
+
   // Warns of a label that contains the alert's value. This is checked here, because such a label often makes the
   // backtest exceed its limits and return no result
   const labelWarning = valueLabelWarning(rule.labels)
-  const status = !isCondition
-    ? 'Enter a threshold, and press Backtest.'
-    : isEdited
-      ? 'The rule has changed. Press Backtest to update the results, and to save or export it.'
-      : found !== undefined
-        ? `${countText(found.evaluations)} evaluations, one every ${durationText(found.intervalMs)}, as if the rule had been added at ${clockText(range.startMs)}.`
-        : backtest.state === 'loading'
-          ? 'The backtest is running …'
-          : ''
+  const statusText = (): string => {
+    if (!canBacktest) return 'Enter a threshold, and press Backtest.'
+    if (isEdited) return 'The rule has changed. Press Backtest to update the results, and to save or export it.'
+    if (ruleResult === undefined) return backtest.state === 'loading' ? 'The backtest is running …' : ''
+
+    const { evaluations, intervalMs } = ruleResult
+    const frequency = `${countText(evaluations)} evaluations, one every ${durationText(intervalMs)}`
+    return `${frequency}, as if the rule had been added at ${clockText(range.startMs)}.`
+  }
+
   return (
     <>
       <DraftForm rule={rule} comparison={comparison} isCondition={isSubmitted} submit={submit} setEdited={setEdited}>
-        {save(found !== undefined && !isEdited)}
+        {save(ruleResult !== undefined && !isEdited)}
       </DraftForm>
       <Problem text={parts.problem} waits={!isEmpty && !isParsed} />
       {labelWarning !== '' && <Notice>Warning: {labelWarning}.</Notice>}
@@ -205,24 +226,22 @@ function Draft({ rule, tenant, save, isSubmitted, isEdited, setEdited, range, su
       )}
       {isParsed && (
         <section class="box">
-          {found !== undefined && views !== null && <views.Verdict rule={found} firings={firings} />}
+          {ruleResult !== undefined && views !== null && <views.Verdict rule={ruleResult} firings={firings} />}
           <p class="hint small" role="status">
-            {status}
+            {statusText()}
           </p>
           {DraftGraph !== null && (
             <DraftGraph
               threshold={comparison?.threshold ?? null}
               ruleLabels={rule.labels}
               restriction={restrictionTo(tenant)}
-              {...{ query, range, found, unit, zoom }}
+              {...{ query, range, found: ruleResult, unit, zoom }}
             />
           )}
         </section>
       )}
       {/* Removes the position from errors: it refers to the generated rule file, which the user has not written */}
-      {isCondition && (
-        <Problem text={backtest.problem.replace(/^rules:\d+:\d+: \S+: (group ".*?", rule 1, ".*?": )?/gm, '')} />
-      )}
+      {canBacktest && <Problem text={backtest.problem.replace(errorPosition, '')} />}
       {failures !== null && (
         <Problem
           text={`${countText(failures.count)} evaluations would have failed, first ${clockText(failures.firstAtMs)}: ${failures.message}`}
@@ -231,7 +250,7 @@ function Draft({ rule, tenant, save, isSubmitted, isEdited, setEdited, range, su
       {result?.warnings.map((text) => (
         <Notice key={text}>{text}</Notice>
       ))}
-      {result !== undefined && found !== undefined && views !== null && (
+      {result !== undefined && ruleResult !== undefined && views !== null && (
         <>
           {isTenant && tenant === '' && (
             <Notice kind="info">

@@ -23,8 +23,9 @@ import { OneMetric } from './explore/explore-metric.tsx'
 import { inListOrder, prefixOf } from './explore/metric-order.ts'
 import styles from './explore/explore.module.css'
 
-/** The number of metrics that are shown at first. Each click on "more" adds four times this number. */
-const cardsStep = 24
+const cardsShownAtFirst = 24
+const cardsAddedPerClick = 96
+const prefixLengthMax = 30
 /** The most buttons for prefixes of names, such as `node`. */
 const prefixesMax = 12
 /** The most label names or values in a list of choices. */
@@ -36,65 +37,76 @@ const readings = { counter: 'total rate', gauge: 'avg', histogram: 'p90', summar
 export default function ExplorePage() {
   const { parameters } = useAddress()
   // Links of earlier releases have a parameter such as `range=6h`
-  const length = readDuration(parameters.get('range') ?? '')
+  const legacyLengthMs = readDuration(parameters.get('range') ?? '')
+  const defaultRange = { from: `now-${legacyLengthMs === null ? '1h' : oneUnit(legacyLengthMs)}`, to: 'now' }
   // Without such a parameter, the page takes over the range that was chosen on the previous page
-  const [range, set] = useTimeRange(
-    { from: `now-${length === null ? '1h' : oneUnit(length)}`, to: 'now' },
-    length === null,
-  )
+  const takesPreviousRange = legacyLengthMs === null
+  const [range, setRange] = useTimeRange(defaultRange, takesPreviousRange)
+
   const job = parameters.get('job') ?? ''
   const label = parameters.get('label') ?? ''
   const value = parameters.get('value') ?? ''
   const filters = equalMatchers({ ...(job !== '' && { job }), ...(label !== '' && value !== '' && { [label]: value }) })
-  const names = useApi<readonly string[]>('api/v1/label/__name__/values', { parameters: matching(filters) })
+
+  const names = useApi<readonly string[]>('api/v1/label/__name__/values', { parameters: matchParameter(filters) })
   const metadata = useApi<Metadata>('api/v1/metadata', { parameters: { limit_per_metric: '1' } })
   // Also waits for the metadata, because a metric's type decides how it is drawn
-  const isKnown = names.answer !== null && metadata.state !== 'loading'
+  const isLoaded = names.answer !== null && metadata.state !== 'loading'
   const metrics = useMemo(
-    () => (isKnown ? inListOrder(metricsOf(names.answer.data, metadata.answer?.data ?? {})) : []),
+    () => (isLoaded ? inListOrder(metricsOf(names.answer.data, metadata.answer?.data ?? {})) : []),
     [names, metadata],
   )
+
   const name = parameters.get('metric') ?? ''
-  const metric = metrics.find((one) => one.name === name)
-  if (!isKnown && name !== '') return null
-  if (name !== '' && metric !== undefined) return <OneMetric key={name} metric={metric} range={range} set={set} />
+  const metric = metrics.find((candidate) => candidate.name === name)
+  if (!isLoaded && name !== '') return null
+  if (name !== '' && metric !== undefined) return <OneMetric key={name} metric={metric} range={range} set={setRange} />
   return (
     <>
       <PageHeader title="Explore">
-        <TimePicker range={range} set={set} />
+        <TimePicker range={range} set={setRange} />
       </PageHeader>
       {name !== '' && <Problem text={`There is no metric ${name} now.`} />}
-      {isKnown && metrics.length === 0 && filters.length === 0 ? (
+      {isLoaded && metrics.length === 0 && filters.length === 0 ? (
         <Empty icon={ChartLine} title="No metrics yet">
           They appear here after the first scrape. <a href="targets">Add a target</a> to begin.
         </Empty>
       ) : (
-        <MetricList metrics={metrics} filters={filters} isKnown={isKnown} range={range} set={set} />
+        <MetricList metrics={metrics} filters={filters} isLoaded={isLoaded} range={range} set={setRange} />
       )}
     </>
   )
 }
 
-const matching = (filters: readonly Matcher[]) => ({
+const matchParameter = (filters: readonly Matcher[]) => ({
   'match[]': filters.length === 0 ? [] : `{${matchersText(filters)}}`,
 })
 
-type ListProps = RangeProps & Readonly<{ metrics: readonly Metric[]; filters: readonly Matcher[]; isKnown: boolean }>
+type ListProps = RangeProps & Readonly<{ metrics: readonly Metric[]; filters: readonly Matcher[]; isLoaded: boolean }>
 
-function MetricList({ metrics, filters, isKnown, range, set }: ListProps) {
-  const sampled = useSampledRange(range, set)
+function MetricList({ metrics, filters, isLoaded, range, set: setRange }: ListProps) {
+  const sampled = useSampledRange(range, setRange)
   const hasRange = useAddress().parameters.has('from')
   const [search, setSearch] = useParameter('search')
   const [prefix, setPrefix] = useParameter('prefix')
   const [type, setType] = useParameter('type')
-  const [cards, setCards] = useState(cardsStep)
-  const found = metrics.filter((one) => matches(search, `${one.name} ${one.help}`))
-  const ofType = found.filter((one) => type === '' || one.type === type)
-  const shown = ofType.filter((one) => prefix === '' || prefixOf(one.name) === prefix)
-  const prefixes = [...Map.groupBy(ofType, (one) => prefixOf(one.name))].sort((a, b) => b[1].length - a[1].length)
+  const [cardLimit, setCardLimit] = useState(cardsShownAtFirst)
+
+  const searched = metrics.filter((candidate) => matches(search, `${candidate.name} ${candidate.help}`))
+  const ofType = searched.filter((candidate) => type === '' || candidate.type === type)
+  const shownMetrics = ofType.filter((candidate) => prefix === '' || prefixOf(candidate.name) === prefix)
+  const byPrefix = Map.groupBy(ofType, ({ name }) => prefixOf(name))
+  const prefixes = Array.from(byPrefix, ([value, { length }]) => ({ value, count: length })).sort(
+    (a, b) => b.count - a.count,
+  )
+
   const ticks = [sampled.startMs, sampled.endMs].map((ms) => clockText(ms))
-  const linkOf = ({ name }: Metric): string =>
-    `explore?${formOf({ metric: name, ...(filters.length > 0 && { filter: matchersText(filters) }), ...(hasRange && range) }).toString()}`
+  const linkOf = ({ name }: Metric): string => {
+    const filterParameter = filters.length > 0 ? { filter: matchersText(filters) } : {}
+    const rangeParameters = hasRange ? range : {}
+    return `explore?${formOf({ metric: name, ...filterParameter, ...rangeParameters }).toString()}`
+  }
+
   return (
     <>
       <div class="bar" data-undimmed>
@@ -103,28 +115,32 @@ function MetricList({ metrics, filters, isKnown, range, set }: ListProps) {
           <LabelFilters />
           <Chips
             chips={Object.entries(typeNames)
-              .map(([value, name]) => ({ value, name, count: found.filter((one) => one.type === value).length }))
+              .map(([value, name]) => ({
+                value,
+                name,
+                count: searched.filter((candidate) => candidate.type === value).length,
+              }))
               .filter(({ count, value }) => count > 0 || value === type)}
             chosen={type === '' ? [] : [type]}
             choose={(value) => setType(value === type ? '' : value)}
           />
-          {isKnown && (
+          {isLoaded && (
             <span class="hint push">
-              {countText(shown.length)} {shown.length === 1 ? 'metric' : 'metrics'}
+              {countText(shownMetrics.length)} {shownMetrics.length === 1 ? 'metric' : 'metrics'}
             </span>
           )}
           {(prefixes.length > 1 || prefix !== '') && (
             <div class={styles.prefixes} role="group" aria-label="Filter by prefix">
               {prefixes
-                .filter(([value], i) => i < prefixesMax || value === prefix)
-                .map(([value, some]) => (
+                .filter(({ value }, i) => i < prefixesMax || value === prefix)
+                .map(({ value, count }) => (
                   <Button
                     key={value}
                     isSmall
                     aria-pressed={value === prefix}
                     onClick={() => setPrefix(value === prefix ? '' : value)}
                   >
-                    <b>{value.slice(0, 30)}</b> {countText(some.length)}
+                    <b>{value.slice(0, prefixLengthMax)}</b> {countText(count)}
                   </Button>
                 ))}
             </div>
@@ -132,7 +148,7 @@ function MetricList({ metrics, filters, isKnown, range, set }: ListProps) {
         </div>
       </div>
       <ul class={styles.metrics} aria-label="Metrics">
-        {shown.slice(0, cards).map((metric) => (
+        {shownMetrics.slice(0, cardLimit).map((metric) => (
           <li key={metric.name}>
             <div>
               <a href={linkOf(metric)} class="name">
@@ -151,12 +167,12 @@ function MetricList({ metrics, filters, isKnown, range, set }: ListProps) {
           </li>
         ))}
       </ul>
-      {shown.length > cards && (
-        <Button onClick={() => setCards(cards + 4 * cardsStep)}>
-          Show {countText(Math.min(4 * cardsStep, shown.length - cards))} more
+      {shownMetrics.length > cardLimit && (
+        <Button onClick={() => setCardLimit(cardLimit + cardsAddedPerClick)}>
+          Show {countText(Math.min(cardsAddedPerClick, shownMetrics.length - cardLimit))} more
         </Button>
       )}
-      {isKnown && shown.length === 0 && (
+      {isLoaded && shownMetrics.length === 0 && (
         <Empty icon={SearchX} title="No metric matches the filter">
           <Button onClick={() => go('explore')}>Show all</Button>
         </Empty>
@@ -171,15 +187,21 @@ function LabelFilters() {
   const [job, setJob] = useParameter('job')
   const [value, setValue] = useParameter('value')
   const label = parameters.get('label') ?? ''
-  const ofJob = { ...matching(job === '' ? [] : equalMatchers({ job })), limit: String(choicesMax) }
+  const jobParameters = { ...matchParameter(job === '' ? [] : equalMatchers({ job })), limit: String(choicesMax) }
+
   const jobs = useApi<readonly string[]>('api/v1/label/job/values').answer?.data ?? []
-  const names = useApi<readonly string[]>('api/v1/labels', { parameters: ofJob }).answer?.data ?? []
-  const values =
-    useApi<readonly string[]>(`api/v1/label/${label}/values`, { parameters: ofJob, isEnabled: isOffered(label) }).answer
-      ?.data ?? []
+  const names = useApi<readonly string[]>('api/v1/labels', { parameters: jobParameters }).answer?.data ?? []
+  const valueList = useApi<readonly string[]>(`api/v1/label/${label}/values`, {
+    parameters: jobParameters,
+    isEnabled: isOffered(label),
+  })
+  const values = valueList.answer?.data ?? []
+
   const chooseLabel = (next: string): void => {
-    const kept = [...parameters].filter(([name]) => name !== 'label' && name !== 'value')
-    go('explore', new URLSearchParams(next === '' ? kept : [...kept, ['label', next]]), { replace: true })
+    const otherParameters = [...parameters].filter(([name]) => name !== 'label' && name !== 'value')
+    go('explore', new URLSearchParams(next === '' ? otherParameters : [...otherParameters, ['label', next]]), {
+      replace: true,
+    })
   }
   return (
     <>
@@ -188,14 +210,14 @@ function LabelFilters() {
         aria-label="Label"
         value={label}
         choose={chooseLabel}
-        options={[['', 'Any label'], ...including(label, names.filter(isOffered))]}
+        options={[['', 'Any label'], ...withChosen(label, names.filter(isOffered))]}
       />
       {label !== '' && (
         <Choice
           aria-label={`Value of ${label}`}
           value={value}
           choose={setValue}
-          options={[['', 'Choose a value'], ...including(value, values)]}
+          options={[['', 'Choose a value'], ...withChosen(value, values)]}
         />
       )}
     </>
@@ -210,5 +232,5 @@ const isOffered = (label: string): boolean =>
   /^[a-zA-Z_]\w*$/.test(label) && !['__name__', 'job', 'le', 'quantile'].includes(label)
 
 /** A choice from the address stays visible, even if the server does not list it. */
-const including = (chosen: string, all: readonly string[]): readonly string[] =>
-  chosen === '' || all.includes(chosen) ? all : [chosen, ...all]
+const withChosen = (chosen: string, listed: readonly string[]): readonly string[] =>
+  chosen === '' || listed.includes(chosen) ? listed : [chosen, ...listed]

@@ -17,7 +17,7 @@ export default function FlagsPage() {
   const { answer } = useApi<Values>('api/v1/status/flags')
   const [search, setSearch] = useParameter('search')
   const defaults = useApi<Values>('api/promhive/flag_defaults').answer?.data
-  const rows = Object.entries(answer?.data ?? {}).filter((pair) => matches(search, `--${pair.join(' ')}`))
+  const rows = Object.entries(answer?.data ?? {}).filter(([name, value]) => matches(search, `--${name} ${value}`))
   const isChanged = ([name, value]: Flag): boolean => defaults !== undefined && defaults[name] !== value
   return (
     <>

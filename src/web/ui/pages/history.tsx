@@ -18,8 +18,7 @@ import { agoText, clockText, countText, durationText, timeText } from '../text.t
 import styles from './storage/bucket-history.module.css'
 import { bytesText } from '../parts/bytes-text.ts'
 
-/** The numbers of gaps that are listed, and that are drawn. */
-const gapsMax = 5
+const listedGapsMax = 5
 const drawnGapsMax = 200
 const problemsMax = 100
 
@@ -37,11 +36,13 @@ export default function HistoryPage() {
         )}
       </>
     )
+
   // `listedMs` is when the bucket was last listed; null before the first time. `waiting` are the blocks to upload
   const { bucket, listedMs, uploadedUntilMs, groups, waiting, partialBlocks, problems } = answer.data
-  const oldest = waiting[0]
-  const own = isHive(flags) ? 'this hive' : 'this server'
-  const sum = (of: (group: HistoryGroup) => number): number => groups.reduce((all, group) => all + of(group), 0)
+  const [oldest] = waiting
+  const serverOrHive = isHive(flags) ? 'this hive' : 'this server'
+  const sumOverGroups = (valueOf: (group: HistoryGroup) => number): number =>
+    groups.reduce((total, group) => total + valueOf(group), 0)
   return (
     <>
       <PageHeader
@@ -51,7 +52,7 @@ export default function HistoryPage() {
       <KeyFigures>
         <KeyFigure name="Uploaded up to" value={uploadedUntilMs === null ? '–' : agoText(uploadedUntilMs)}>
           {uploadedUntilMs === null ? (
-            <State of="waiting">nothing of {own} is uploaded yet</State>
+            <State of="waiting">nothing of {serverOrHive} is uploaded yet</State>
           ) : (
             timeText(uploadedUntilMs)
           )}
@@ -59,10 +60,13 @@ export default function HistoryPage() {
         <KeyFigure name="Blocks to upload" value={countText(waiting.length)}>
           {oldest !== undefined && <State of="waiting">the oldest from {clockText(oldest.startMs)}</State>}
         </KeyFigure>
-        <KeyFigure name="Blocks in the bucket" value={listedMs === null ? '–' : countText(sum(({ blocks }) => blocks))}>
+        <KeyFigure
+          name="Blocks in the bucket"
+          value={listedMs === null ? '–' : countText(sumOverGroups(({ blocks }) => blocks))}
+        >
           {partialBlocks > 0 && `and ${countText(partialBlocks)} incomplete, which queries skip`}
         </KeyFigure>
-        <KeyFigure name="Size" value={listedMs === null ? '–' : bytesText(sum(({ bytes }) => bytes))} />
+        <KeyFigure name="Size" value={listedMs === null ? '–' : bytesText(sumOverGroups(({ bytes }) => bytes))} />
       </KeyFigures>
       {problems.length > 0 && (
         <section>
@@ -73,13 +77,13 @@ export default function HistoryPage() {
           {problems.length > problemsMax && <p class="hint">And {countText(problems.length - problemsMax)} more.</p>}
         </section>
       )}
-      {groups.length > 0 && <Groups groups={groups} own={own} />}
+      {groups.length > 0 && <Groups groups={groups} serverOrHive={serverOrHive} />}
       {listedMs !== null && groups.length === 0 && <Empty icon={Archive} title="The bucket has no blocks." />}
     </>
   )
 }
 
-function Groups({ groups, own }: { groups: readonly HistoryGroup[]; own: string }) {
+function Groups({ groups, serverOrHive }: { groups: readonly HistoryGroup[]; serverOrHive: string }) {
   // All bars share one time axis
   const firstMs = smallest(groups.map(({ startMs }) => startMs))
   const lengthMs = largest(groups.map(({ endMs }) => endMs)) - firstMs
@@ -94,7 +98,7 @@ function Groups({ groups, own }: { groups: readonly HistoryGroup[]; own: string 
         {groups.map(({ labels, isOwn, resolutionMs, startMs, endMs, gaps, blocks, bytes }) => (
           <li key={`${JSON.stringify(labels)} ${resolutionMs}`}>
             <div>
-              {isOwn && <b>{own}</b>} <Labels labels={labels} />
+              {isOwn && <b>{serverOrHive}</b>} <Labels labels={labels} />
               <div class="quiet small">
                 {resolutionMs === 0 ? 'raw samples' : `downsampled to ${durationText(resolutionMs)}`}
               </div>
@@ -109,14 +113,14 @@ function Groups({ groups, own }: { groups: readonly HistoryGroup[]; own: string 
               <div class="quiet">
                 {timeText(startMs)} to {timeText(endMs)}
               </div>
-              {gaps.slice(0, gapsMax).map((gap) => (
+              {gaps.slice(0, listedGapsMax).map((gap) => (
                 <div key={gap.startMs}>
                   <State of="warning">
                     Gap of {durationText(gap.endMs - gap.startMs)} from {timeText(gap.startMs)}
                   </State>
                 </div>
               ))}
-              {gaps.length > gapsMax && `and ${countText(gaps.length - gapsMax)} more`}
+              {gaps.length > listedGapsMax && `and ${countText(gaps.length - listedGapsMax)} more`}
             </div>
             <div class="number">
               {bytesText(bytes)}

@@ -37,19 +37,24 @@ import { ScrapeError } from './alerts/alert-where.tsx'
 
 /** Polling continues this long after an incident ends: its last notification may come a `group_interval` later. */
 const settledAfterMs = 60 * 60_000
+const pollEveryMs = 5_000
+const noPolling = 0
+const clockTickMs = 15_000
 const parent = { link: 'incidents', name: 'All incidents' }
 
 export default function IncidentPage() {
   const id = useAddress().parameters.get('id') ?? ''
   const [isSettled, setSettled] = useState(false)
   const loaded = useApi<Incident>(`${incidentsApi}/${encodeURIComponent(id)}`, {
-    everyMs: isSettled ? 0 : 5_000,
+    everyMs: isSettled ? noPolling : pollEveryMs,
     isEnabled: id !== '',
   })
   const incident = loaded.answer?.data
   useEffect(() => setSettled(nowMs() > (incident?.endMs ?? Infinity) + settledAfterMs), [incident])
+
   if (incident !== undefined) return <Details key={incident.id} incident={incident} reload={loaded.again} />
-  return id !== '' && loaded.state === 'loading' ? null : (
+  if (id !== '' && loaded.state === 'loading') return null
+  return (
     <>
       <PageHeader title="Incident" parent={parent} />
       <Empty icon={History}>
@@ -62,27 +67,31 @@ export default function IncidentPage() {
 function Details({ incident, reload }: { incident: Incident; reload: () => void }) {
   const { labels, addedLabels, annotations, state, source, generatorUrl, startMs, endMs } = incident
   // The clock advances in steps, and may lag behind the newest event. The graph must not end before that event
-  const now = Math.max(useNow(15_000), incident.timeline.at(-1)?.atMs ?? 0)
+  const now = Math.max(useNow(clockTickMs), incident.timeline.at(-1)?.atMs ?? 0)
   const rule = useRule(incident)
   const unit = useUnit(rule === null ? [] : [rule.expr])
   const Changes = useLater(async () => (await import('../changes/incident-changes.tsx')).IncidentChanges)
+
   // The labels in the Alertmanager: with external labels, and after relabelling
   const sentLabels = { ...labels, ...addedLabels }
-  // The Alertmanager's alerts and silences, which are loaded only while the incident fires. `sent` is its alert there
-  const { known, isAcknowledged, reload: reloadKnown } = useKnown(useApi, state === 'firing')
-  const sent = state === 'firing' ? finderOf(known.alerts)(sentLabels) : undefined
-  const { of, word } = stateOf(incident)
+  // The Alertmanager's alerts and silences are loaded only while the incident fires. `sentAlert` is its alert there
+  const isFiring = state === 'firing'
+  const { known: alertmanagerState, isAcknowledged, reload: reloadAlertmanagerState } = useKnown(useApi, isFiring)
+  const sentAlert = isFiring ? finderOf(alertmanagerState.alerts)(sentLabels) : undefined
+
+  const { of: stateKind, word: stateText } = stateOf(incident)
   const badge = (
-    <State of={of} isBadge>
-      {word} {endMs === null ? 'for' : state === 'cleared' ? 'in' : 'after'} {lengthOf(incident, now)}
+    <State of={stateKind} isBadge>
+      {stateText} {lengthPreposition(incident)} {lengthOf(incident, now)}
     </State>
   )
+  const queriesTargetHealth = /\bup\b/.test(rule?.expr ?? '')
   const timeline = (
     <Card title="Timeline">
       <Timeline incident={incident} now={now} />
     </Card>
   )
-  const others = (
+  const otherIncidentsLink = (
     <LinkButton icon={History} href={listLink({ search: selectorOf(labels), last: '90d' })}>
       All incidents of this alert
     </LinkButton>
@@ -92,8 +101,8 @@ function Details({ incident, reload }: { incident: Incident; reload: () => void 
       <PageHeader title={labels['alertname'] ?? 'Without a name'} parent={parent} aside={badge}>
         <AlertActions
           labels={sentLabels}
-          {...{ annotations, sent, isAcknowledged }}
-          changed={() => (reloadKnown(), reload())}
+          {...{ annotations, sent: sentAlert, isAcknowledged }}
+          changed={() => (reloadAlertmanagerState(), reload())}
         />
       </PageHeader>
       {incident.dataEnd !== undefined && (
@@ -101,8 +110,8 @@ function Details({ incident, reload }: { incident: Incident; reload: () => void 
           The problem may still exist. This alert ended for lack of data: {dataEndText(incident.dataEnd)}.
         </Notice>
       )}
-      <DetailsLayout side={timeline} below={others}>
-        <SummaryCard state={of} labels={labels} annotations={annotations} figures={figuresOf(incident, unit)}>
+      <DetailsLayout side={timeline} below={otherIncidentsLink}>
+        <SummaryCard state={stateKind} labels={labels} annotations={annotations} figures={figuresOf(incident, unit)}>
           {Object.keys(addedLabels).length > 0 && (
             <p class="hint small">
               Sent with <Labels labels={addedLabels} />
@@ -114,8 +123,8 @@ function Details({ incident, reload }: { incident: Incident; reload: () => void 
               {webLink(generatorUrl) === null ? 'another server' : <WebLink to={generatorUrl}>another server</WebLink>}
             </p>
           )}
-          {sent !== undefined && <Suppression alert={sent} known={known} />}
-          {endMs === null && /\bup\b/.test(rule?.expr ?? '') && <ScrapeError labels={labels} />}
+          {sentAlert !== undefined && <Suppression alert={sentAlert} known={alertmanagerState} />}
+          {endMs === null && queriesTargetHealth && <ScrapeError labels={labels} />}
         </SummaryCard>
         {rule !== null && (
           <GraphCard page="incident" expr={rule.expr} forMs={rule.forMs} around={incident} {...{ labels, unit, now }}>
@@ -129,29 +138,40 @@ function Details({ incident, reload }: { incident: Incident; reload: () => void 
   )
 }
 
+/** Gives "firing for 5 min", "never fired in 5 min" or "resolved after 5 min". */
+function lengthPreposition({ state, endMs }: Incident): string {
+  if (endMs === null) return 'for'
+  return state === 'cleared' ? 'in' : 'after'
+}
+
 /**
  * The rule that was recorded with the incident. An incident that was rebuilt from old samples has none, so it gets the
  * current rule of the same name, if there is exactly one.
  */
 function useRule({ rule, source, labels }: Incident): Readonly<{ expr: string; forMs: number }> | null {
-  const wanted = { type: 'alert', exclude_alerts: 'true', 'rule_name[]': labels['alertname'] ?? '' }
-  const groups =
-    useApi<RulesData>('api/v1/rules', { parameters: wanted, isEnabled: source === 'samples' }).answer?.data.groups ?? []
-  const [only, other] = groups.flatMap((group) => group.rules)
-  return (
-    rule ??
-    (only?.type === 'alerting' && other === undefined ? { expr: only.query, forMs: only.duration * 1000 } : null)
-  )
+  const parameters = { type: 'alert', exclude_alerts: 'true', 'rule_name[]': labels['alertname'] ?? '' }
+  const { answer } = useApi<RulesData>('api/v1/rules', { parameters, isEnabled: source === 'samples' })
+  if (rule) return rule
+
+  const currentRules = (answer?.data.groups ?? []).flatMap((group) => group.rules)
+  const [current] = currentRules
+  if (currentRules.length !== 1 || current?.type !== 'alerting') return null
+  return { expr: current.query, forMs: current.duration * 1000 }
 }
 
+function endTitle(incident: Incident): string {
+  if (stateOf(incident).word === 'resolved') return 'Resolved'
+  // If nobody saw the end, its time is an estimate
+  return incident.endReason === 'unknown' ? 'Ended at about' : 'Ended'
+}
+
+/** The titles, values and notes for the summary card, which skips entries that are false. */
 function figuresOf(incident: Incident, unit: string): (Figure | false)[] {
-  const { startMs, firedMs, endMs, endReason, value, receivers, failedReceivers, acknowledgedBy } = incident
-  const ending =
-    stateOf(incident).word === 'resolved' ? 'Resolved' : endReason === 'unknown' ? 'Ended at about' : 'Ended'
+  const { startMs, firedMs, endMs, value, receivers, failedReceivers, acknowledgedBy } = incident
   return [
     startMs !== firedMs && datedFigure('Pending', startMs),
     firedMs !== null && datedFigure('Fired', firedMs),
-    endMs !== null && datedFigure(ending, endMs),
+    endMs !== null && datedFigure(endTitle(incident), endMs),
     value !== null && [
       'Value',
       <span title={value}>{valueText(alertValue(value), unit)}</span>,

@@ -37,13 +37,16 @@ import { TimePicker } from '../time/time-picker.tsx'
 const refreshMs = 30_000
 const typingPauseMs = 400
 const dayMs = 86_400_000
+const noPolling = 0
+const listPath = incidentsApi
+const summaryPath = `${incidentsApi}/summary`
 const stateNames = { firing: 'Firing', pending: 'Pending', resolved: 'Resolved', cleared: 'Never fired' }
 
 /** '' removes a parameter. */
 type Changes = Readonly<Record<string, string | readonly string[]>>
 
 /** The URL parameters with these changes. The list returns to its first page, unless `changes` sets `after`. */
-function changed(changes: Changes): URLSearchParams {
+function parametersWith(changes: Changes): URLSearchParams {
   const { parameters } = readAddress()
   for (const [name, values] of Object.entries({ after: '', ...changes })) {
     parameters.delete(name)
@@ -52,41 +55,46 @@ function changed(changes: Changes): URLSearchParams {
   return parameters
 }
 
-const change = (changes: Changes, { replace = false } = {}): void => go('incidents', changed(changes), { replace })
+const updateUrl = (changes: Changes, { replace = false } = {}): void =>
+  go('incidents', parametersWith(changes), { replace })
 
 export default function IncidentsPage() {
   const { parameters } = useAddress()
   const [order, setOrder] = useParameter('order')
   const now = useNow(refreshMs)
-  const [range, writeRange] = useTimeRange(defaultRange(parameters), !parameters.has('last'))
+
+  // The parameter `last` is a range of its own, which the range of the previous page must not replace
+  const takesPreviousRange = !parameters.has('last')
+  const [range, writeRange] = useTimeRange(defaultRange(parameters), takesPreviousRange)
   const setRange = (next: TimeRange): void => {
     writeRange(next)
-    change({ last: '' }, { replace: true })
+    updateUrl({ last: '' }, { replace: true })
   }
+
   const filter = listFilter(parameters, range, resolveRange(range, now))
   const { startMs, endMs } = filter
-  const list = useIncidents<IncidentList>('', filter, { after: parameters.get('after') ?? '' })
-  const summary = useIncidents<IncidentSummary>('/summary', filter, { timezone: zoneName() })
+  const list = useIncidents<IncidentList>(listPath, filter, { after: parameters.get('after') ?? '' })
+  const summary = useIncidents<IncidentSummary>(summaryPath, filter, { timezone: zoneName() })
   const counts = summary.answer?.data
   const { incidents = [], total = 0, next = null, recordedSinceMs = 0 } = list.answer?.data ?? {}
-  // The server's pages are ordered by start, so an incident that has been firing for long may be on a later one
-  const isFiringElsewhere =
-    next !== null && !parameters.has('after') && (filter.states.length === 0 || filter.states.includes('firing'))
-  // Requests the firing ones separately in that case. Null selectors disable the request
-  const firing = useIncidents<IncidentList>(
-    '',
-    { ...filter, states: ['firing'], selectors: isFiringElsewhere ? filter.selectors : null },
-    {},
-  )
-  const shown = new Map([...(firing.answer?.data.incidents ?? []), ...incidents].map((one) => [one.id, one]))
+
+  // The server's pages are ordered by start, so an incident that has been firing for long may be on a later one. The
+  // first page requests the firing incidents separately. Null selectors disable that request
+  const isFirstOfSeveralPages = next !== null && !parameters.has('after')
+  const includesFiring = filter.states.length === 0 || filter.states.includes('firing')
+  const firingSelectors = isFirstOfSeveralPages && includesFiring ? filter.selectors : null
+  const firing = useIncidents<IncidentList>(listPath, { ...filter, states: ['firing'], selectors: firingSelectors })
+  const firingIncidents = firing.answer?.data.incidents ?? []
+  const incidentsById = new Map([...firingIncidents, ...incidents].map((incident) => [incident.id, incident]))
+
   const lengthMs = (endMs ?? now) - startMs
   /** The time range for the links to backtests. */
-  const backtest = {
-    last: lengthMs <= dayMs ? '1d' : lengthMs <= 7 * dayMs ? '7d' : '30d',
+  const backtestRange = {
+    last: backtestLength(lengthMs),
     ...(endMs !== null && endMs < now && { end: String(endMs / 1000) }),
   }
   const linkOf = (name: string): string =>
-    `incidents?${changed({ search: `alertname=${JSON.stringify(name)}` }).toString()}`
+    `incidents?${parametersWith({ search: `alertname=${JSON.stringify(name)}` }).toString()}`
   const night = lastNight(now)
   return (
     <>
@@ -114,7 +122,7 @@ export default function IncidentsPage() {
             {counts !== undefined && counts.rules.length > 0 && (
               <div class={styles.counts}>
                 <Totals {...counts.total} />
-                <RuleSummary summary={counts} time={backtest} {...{ order, setOrder, linkOf }} />
+                <RuleSummary summary={counts} time={backtestRange} {...{ order, setOrder, linkOf }} />
               </div>
             )}
           </LoadBoundary>
@@ -129,14 +137,16 @@ export default function IncidentsPage() {
                 No alert in this time range matches the filter.
               </Empty>
             )}
-            <IncidentRows incidents={[...shown.values()]} now={now} range={{ startMs, endMs: endMs ?? now }} />
+            <IncidentRows incidents={[...incidentsById.values()]} now={now} range={{ startMs, endMs: endMs ?? now }} />
             <div class="bar">
-              {parameters.has('after') && <Button icon={ChevronsLeft} children="Newest" onClick={() => change({})} />}
+              {parameters.has('after') && (
+                <Button icon={ChevronsLeft} children="Newest" onClick={() => updateUrl({})} />
+              )}
               {next !== null && (
                 <Button
                   icon={ChevronRight}
                   children="Older"
-                  onClick={() => (change({ after: next }), scrollTo(0, 0))}
+                  onClick={() => (updateUrl({ after: next }), scrollTo(0, 0))}
                 />
               )}
               {recordedSinceMs > startMs && (
@@ -152,32 +162,41 @@ export default function IncidentsPage() {
   )
 }
 
-/** Requests `path` below the incidents API with the list's filter. Requests nothing if `selectors` is null. */
+/** Rounds the length of the list's range up to a day or a week. Anything longer gets 30 days. */
+function backtestLength(rangeMs: number): string {
+  if (rangeMs <= dayMs) return '1d'
+  return rangeMs <= 7 * dayMs ? '7d' : '30d'
+}
+
+/** Requests a path of the incidents API with the list's filter. Requests nothing if `selectors` is null. */
 function useIncidents<T>(
   path: string,
   { startMs, endMs, range, selectors, receiver, states, isUndelivered }: ListFilter,
-  more: Changes,
+  extraParameters: Changes = {},
 ): LoadedApi<T> {
   const filter = {
     'match[]': selectors ?? [],
     receiver,
     state: states,
     ...(isUndelivered && { undelivered: 'true' }),
-    ...more,
+    ...extraParameters,
   }
   const times = { start: String(startMs / 1000), ...(endMs !== null && { end: String(endMs / 1000) }) }
   // These parameters are never sent, because `times` overrides them. They only identify the range, so that the response
   // stays while the clock advances, but is discarded for another range
   const identity = { start: range.from, ...(endMs !== null && { end: range.to }) }
-  // Such a range changes its times as the clock advances, which refreshes the data. Other ranges need polling
+  // A start such as `now-1h` moves with the clock, which refreshes the data. Absolute starts and rounded ones, such as
+  // `now/d`, need polling
   const followsClock = /^now[^/]*$/.test(range.from)
-  return useApiState<T>(incidentsApi + path, {
+  return useApiState<T>(path, {
     parameters: { ...filter, ...identity },
     liveParameters: times,
-    everyMs: followsClock ? 0 : refreshMs,
+    everyMs: followsClock ? noPolling : refreshMs,
     isEnabled: selectors !== null,
   })
 }
+
+const [nightStartHour, nightEndHour] = nightHours
 
 const Totals = ({ incidents, paged, undelivered = 0, atNight, firingMs }: IncidentCounts) => (
   <Figures
@@ -187,13 +206,13 @@ const Totals = ({ incidents, paged, undelivered = 0, atNight, firingMs }: Incide
       paged > 0 && ['Notified', countText(paged)],
       undelivered > 0 && [
         'Not delivered',
-        <a href={`incidents?${changed({ undelivered: 'true' }).toString()}`}>
+        <a href={`incidents?${parametersWith({ undelivered: 'true' }).toString()}`}>
           <State of="bad" icon={MailX}>
             {countText(undelivered)}
           </State>
         </a>,
       ],
-      ['At night', countText(atNight), `${nightHours[0]}:00 to ${nightHours[1]}:00, ${zoneName()}`],
+      ['At night', countText(atNight), `${nightStartHour}:00 to ${nightEndHour}:00, ${zoneName()}`],
       ['Time firing', firingMs === 0 ? '0 s' : roughly(firingMs), 'sum of all incidents'],
     ]}
   />
@@ -207,9 +226,19 @@ function Controls({ search, filter: { receiver, states, isUndelivered }, receive
   // The server evaluates the filter, so it applies after a pause in typing
   useEffect(() => {
     if (typed === null) return
-    const timer = window.setTimeout(() => (change({ search: typed }, { replace: true }), setTyped(null)), typingPauseMs)
+    const timer = window.setTimeout(() => {
+      updateUrl({ search: typed }, { replace: true })
+      setTyped(null)
+    }, typingPauseMs)
     return () => window.clearTimeout(timer)
   }, [typed])
+
+  const toggleState = (state: string): void => {
+    const others = states.filter((other) => other !== state)
+    const wasChosen = others.length < states.length
+    updateUrl({ state: wasChosen ? others : [...states, state] })
+  }
+
   return (
     <div class="bar">
       <Filter
@@ -221,17 +250,13 @@ function Controls({ search, filter: { receiver, states, isUndelivered }, receive
       <Chips
         chips={Object.entries(stateNames).map(([value, name]) => ({ value, name, count: null }))}
         chosen={states}
-        choose={(state) =>
-          change({
-            state: states.some((one) => one === state) ? states.filter((one) => one !== state) : [...states, state],
-          })
-        }
+        choose={toggleState}
       />
       {(hasReceivers || isUndelivered) && (
         <Button
           icon={MailX}
           aria-pressed={isUndelivered}
-          onClick={() => change({ undelivered: isUndelivered ? '' : 'true' })}
+          onClick={() => updateUrl({ undelivered: isUndelivered ? '' : 'true' })}
         >
           Not delivered
         </Button>
@@ -240,7 +265,7 @@ function Controls({ search, filter: { receiver, states, isUndelivered }, receive
         <Choice
           aria-label="Receiver"
           value={receiver}
-          choose={(name) => change({ receiver: name })}
+          choose={(name) => updateUrl({ receiver: name })}
           options={[['', 'Any receiver'], ...new Set([...receivers, receiver].filter((name) => name !== ''))]}
         />
       )}

@@ -22,6 +22,12 @@ export default function Manual() {
   const [isListOpen, setListOpen] = useState(false)
   useEffect(() => setListOpen(false), [address])
 
+  const renderContent = () => {
+    if (search.trim() !== '') return <SearchResults query={search} />
+    if (name === contentsPage) return contents && <Contents {...contents} />
+    return <Article key={name} name={name} entries={groups.flatMap(({ entries }) => entries)} />
+  }
+
   return (
     <div class={styles.manual}>
       <div class={styles.side} data-open={isListOpen || undefined}>
@@ -40,15 +46,7 @@ export default function Manual() {
         <PageLinks groups={groups} here={name} />
       </div>
       <div>
-        <LoadBoundary>
-          {search.trim() !== '' ? (
-            <SearchResults query={search} />
-          ) : name === contentsPage ? (
-            contents && <Contents {...contents} />
-          ) : (
-            <Article key={name} name={name} entries={groups.flatMap(({ entries }) => entries)} />
-          )}
-        </LoadBoundary>
+        <LoadBoundary>{renderContent()}</LoadBoundary>
       </div>
     </div>
   )

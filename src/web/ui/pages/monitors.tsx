@@ -15,6 +15,11 @@ import { useFirst } from '../parts/fold-card.tsx'
 import styles from './targets/monitors.module.css'
 
 type Resource = MonitorsStatus['resources'][number]
+
+const rowsShownAtFirst = 200
+const rowsAddedPerClick = 500
+
+/** The text of each state's badge, and its `shape`, which chooses icon and colour. */
 const states = {
   rejected: { name: 'Rejected', shape: 'bad' },
   waiting: { name: 'Waiting', shape: 'waiting' },
@@ -39,16 +44,16 @@ async function loadMonitors(signal: AbortSignal): Promise<MonitorsStatus | 'disa
 
 export default function MonitorsPage() {
   const [search, setSearch] = useParameter('search')
-  const [chosen, choose] = useChoices('state')
+  const [chosenStates, toggleState] = useChoices('state')
   const { answer } = useLoad('monitors', loadMonitors, { everyMs: 10_000 })
   const { problems, resources } = answer === null || answer === 'disabled' ? { problems: [], resources: [] } : answer
-  const found = resources.filter(
+  const matching = resources.filter(
     (resource) =>
-      (chosen.length === 0 || chosen.includes(shownState(resource))) &&
+      (chosenStates.length === 0 || chosenStates.includes(shownState(resource))) &&
       matches(search, `${resource.kind} ${resource.namespace}/${resource.name} ${resource.reason}`),
   )
-  // The first 200 resources, and a button that shows 500 more
-  const [shown, more] = useFirst(found, 200, 500)
+  const [listed, moreButton] = useFirst(matching, rowsShownAtFirst, rowsAddedPerClick)
+
   if (answer === 'disabled')
     return (
       <>
@@ -69,8 +74,8 @@ export default function MonitorsPage() {
             name,
             count: resources.filter((resource) => shownState(resource) === value).length,
           }))}
-          chosen={chosen}
-          choose={choose}
+          chosen={chosenStates}
+          choose={toggleState}
           waits={answer === null}
         />
       </div>
@@ -85,25 +90,27 @@ export default function MonitorsPage() {
           No ServiceMonitor, PodMonitor, Probe, ScrapeConfig or PrometheusRule was found.
         </Empty>
       )}
-      {resources.length > 0 && found.length === 0 && <Empty icon={SearchX} title="No resource matches the filter." />}
+      {resources.length > 0 && matching.length === 0 && (
+        <Empty icon={SearchX} title="No resource matches the filter." />
+      )}
       <List class={styles.resources}>
-        {shown.map((resource) => (
-          <Row key={`${resource.kind} ${resource.namespace}/${resource.name}`} of={resource} />
+        {listed.map((resource) => (
+          <Row key={`${resource.kind} ${resource.namespace}/${resource.name}`} resource={resource} />
         ))}
       </List>
-      {more !== null && <p>{more}</p>}
+      {moreButton !== null && <p>{moreButton}</p>}
     </>
   )
 }
 
-function Row({ of }: { of: Resource }) {
-  const { kind, namespace, name, reason, scrapePools, targets, ruleGroups } = of
-  const state = shownState(of)
+function Row({ resource }: { resource: Resource }) {
+  const { kind, namespace, name, reason, scrapePools, targets, ruleGroups } = resource
+  const badge = states[shownState(resource)]
   return (
-    <li data-state={states[state].shape}>
+    <li data-state={badge.shape}>
       <span>
-        <State of={states[state].shape} isBadge>
-          {states[state].name}
+        <State of={badge.shape} isBadge>
+          {badge.name}
         </State>
       </span>
       <div class="name">

@@ -1,5 +1,7 @@
 // /notifications of an Alertmanager: alerts in their groups, the next flush of each group, and notifications that were
 // sent, suppressed or lost, and the receivers.
+//
+// An alert's fate is `active`, or the reason why it is suppressed: `silenced`, `inhibited` or `muted`.
 import { BellOff, CircleCheck, X } from 'lucide'
 import { useMemo, useState } from 'preact/hooks'
 import type { HistoryResponse } from '../../../../protocols/http/decision-responses.ts'
@@ -40,31 +42,41 @@ const views = [
   ['route', 'Routing'],
 ] as const
 
+const groupsShownAtFirst = 50
+const groupsAddedPerClick = 500
+/** If there are more groups than this, they begin folded. */
+const openGroupsMax = 20
+
 export default function NotificationsPage() {
   const [view, setView] = useParameter('view', 'now')
-  const loaded = useApi<readonly NamedSilence[]>(alertmanagerPath('api/v2/silences'), { everyMs: 10_000 })
-  const silences = loaded.answer?.data ?? []
+  const silenceList = useApi<readonly NamedSilence[]>(alertmanagerPath('api/v2/silences'), { everyMs: 10_000 })
+  const silences = silenceList.answer?.data ?? []
   // Only the history needs this request. The view of the groups gets its alerts with the groups
-  const alerts =
-    useApi<readonly SentAlert[]>(alertmanagerPath('api/v2/alerts'), { everyMs: 10_000, isEnabled: view === 'history' })
-      .answer?.data ?? []
+  const alertList = useApi<readonly SentAlert[]>(alertmanagerPath('api/v2/alerts'), {
+    everyMs: 10_000,
+    isEnabled: view === 'history',
+  })
+  const alerts = alertList.answer?.data ?? []
+
+  const renderView = () => {
+    if (view === 'route')
+      return (
+        <>
+          <RoutingTest />
+          <RoutingTree />
+        </>
+      )
+    if (view === 'receivers') return <Receivers />
+    if (view === 'history') return <History known={{ silences, alerts }} />
+    return <Groups silences={silences} reloadSilences={silenceList.again} />
+  }
+
   return (
     <>
       <PageHeader title="Notifications">
         <Segments label="Show" value={view} choose={setView} options={views} isTabs />
       </PageHeader>
-      {view === 'route' ? (
-        <>
-          <RoutingTest />
-          <RoutingTree />
-        </>
-      ) : view === 'receivers' ? (
-        <Receivers />
-      ) : view === 'history' ? (
-        <History known={{ silences, alerts }} />
-      ) : (
-        <Groups silences={silences} reloadSilences={loaded.again} />
-      )}
+      {renderView()}
     </>
   )
 }
@@ -79,61 +91,72 @@ function Groups({ silences, reloadSilences }: GroupsProps) {
   const matchers = /[=~]/.test(filter) ? readMatchers(filter) : null
   const flags = useFlags()
   /** Whether the user may flush a group at once. */
-  const takes = serves === 'alertmanager' ? may('admin') : takesOrders(flags)
+  const mayFlush = serves === 'alertmanager' ? may('admin') : takesOrders(flags)
   const { answer, state, again } = useApi<readonly SentGroup[]>(alertmanagerPath('api/v2/alerts/groups'), {
     parameters: { filter: (matchers ?? []).map(matcherText), ...(receiver !== '' && { receiver }) },
     everyMs: 10_000,
   })
+
   const flushes =
     useApi<readonly NextFlush[]>(alertmanagerPath('api/promhive/groups'), { everyMs: 10_000 }).answer?.data ?? []
   const flushesByKey = Map.groupBy(flushes, (flush) => keyOf(flush.receiver, flush.labels))
   // Receivers of different tenants may have the same name, so the owner's labels must match the group's alerts too
-  const flushOf = ({ receiver: { name }, labels, alerts: [first] }: (typeof groups)[number]): NextFlush | undefined =>
-    flushesByKey
-      .get(keyOf(name, labels))
-      ?.findLast(({ owner = {} }) => Object.entries(owner).every(([label, value]) => first?.labels[label] === value))
+  const flushOf = (group: (typeof groups)[number]): NextFlush | undefined => {
+    const [firstAlert] = group.alerts
+    const ownsAlerts = ({ owner = {} }: NextFlush): boolean =>
+      Object.entries(owner).every(([label, value]) => firstAlert?.labels[label] === value)
+    return flushesByKey.get(keyOf(group.receiver.name, group.labels))?.findLast(ownsAlerts)
+  }
+
   const history = useApi<HistoryResponse>(alertmanagerPath('api/promhive/history'), {
     parameters: deliveries,
     everyMs: 10_000,
   }).answer?.data
   // By the fingerprint of an alert: its last notification, if that failed
-  const lost = useMemo(() => lostMessages(history), [history])
+  const failedNotifications = useMemo(() => lostMessages(history), [history])
+
   // `customGrouping` and `group` come only from links in the format of Alertmanager's own UI
-  const [by, setBy] = useParameter('customGrouping')
-  const names = (parameters.get('group') ?? '').split(',').filter((one) => one !== '')
+  const [customGrouping, setCustomGrouping] = useParameter('customGrouping')
+  const groupingLabels = (parameters.get('group') ?? '').split(',').filter((name) => name !== '')
   const groups = useMemo(
-    () => (by === 'true' ? regrouped(answer?.data ?? [], names) : (answer?.data ?? [])),
-    [answer, by, names.join()],
+    () => (customGrouping === 'true' ? regrouped(answer?.data ?? [], groupingLabels) : (answer?.data ?? [])),
+    [answer, customGrouping, groupingLabels.join()],
   )
   const alerts = useMemo(() => groups.flatMap((group) => group.alerts), [groups])
   const known: Known = { silences, alerts }
   const counts = useMemo(() => {
-    const all = { active: 0, silenced: 0, inhibited: 0, muted: 0 }
-    for (const alert of alerts) all[fateOf(alert)]++
-    return all
+    const countByFate = { active: 0, silenced: 0, inhibited: 0, muted: 0 }
+    for (const alert of alerts) countByFate[fateOf(alert)]++
+    return countByFate
   }, [alerts])
-  /** How many groups are listed. */
-  const [groupsShown, setGroupsShown] = useState(50)
-  /** An alert's fate is `active`, or the reason why it is suppressed. By default, only active alerts are shown. */
-  const isShown = (fate: Fate): boolean => (parameters.get(fate) ?? String(fate === 'active')) === 'true'
+  const [groupLimit, setGroupLimit] = useState(groupsShownAtFirst)
+
+  const isShownByDefault = (fate: Fate): boolean => fate === 'active'
+  const isShown = (fate: Fate): boolean =>
+    parameters.has(fate) ? parameters.get(fate) === 'true' : isShownByDefault(fate)
   const toggle = (fate: Fate): void => {
     const next = new URLSearchParams(parameters)
     // The URL has a parameter only for a choice that differs from the default
-    if (isShown(fate) === (fate === 'active')) next.set(fate, String(!isShown(fate)))
+    if (isShown(fate) === isShownByDefault(fate)) next.set(fate, String(!isShown(fate)))
     else next.delete(fate)
     go(page, next, { replace: true })
   }
-  const shown = groups
-    .map((group) => ({
-      group,
-      alerts: group.alerts.filter(
-        (alert) =>
-          isShown(fateOf(alert)) &&
-          (matchers !== null || filter === '' || matches(filter, JSON.stringify([alert.labels, alert.annotations]))),
-      ),
-    }))
-    .filter((one) => one.alerts.length > 0)
-    .sort((a, b) => worstOf(a.alerts) - worstOf(b.alerts) || b.alerts.length - a.alerts.length)
+
+  const searchesText = matchers === null && filter !== ''
+  const isListed = (alert: SentAlert): boolean => {
+    if (!isShown(fateOf(alert))) return false
+    return !searchesText || matches(filter, JSON.stringify([alert.labels, alert.annotations]))
+  }
+  const shownGroups = groups
+    .map((group) => ({ group, alerts: group.alerts.filter(isListed) }))
+    .filter((entry) => entry.alerts.length > 0)
+    .sort((a, b) => worstSeverityRank(a.alerts) - worstSeverityRank(b.alerts) || b.alerts.length - a.alerts.length)
+
+  const reloadAll = (): void => {
+    reloadSilences()
+    again()
+  }
+
   return (
     <>
       <div class="bar">
@@ -149,15 +172,15 @@ function Groups({ silences, reloadSilences }: GroupsProps) {
             Receiver: {receiver}
           </Button>
         )}
-        {by === 'true' && (
-          <Button icon={X} title="Show the groups of the routes" onClick={() => setBy('')}>
-            Grouped by {names.join(', ') || 'nothing'}
+        {customGrouping === 'true' && (
+          <Button icon={X} title="Show the groups of the routes" onClick={() => setCustomGrouping('')}>
+            Grouped by {groupingLabels.join(', ') || 'nothing'}
           </Button>
         )}
       </div>
       <DeadReceivers history={history} />
       {state === 'current' &&
-        shown.length === 0 &&
+        shownGroups.length === 0 &&
         (alerts.length === 0 ? (
           <Empty icon={CircleCheck} title={filter === '' ? 'No alerts' : 'No alerts that match'} />
         ) : (
@@ -166,24 +189,24 @@ function Groups({ silences, reloadSilences }: GroupsProps) {
             {alerts.length === 1 ? 'one alert' : `${countText(alerts.length)} alerts`}.
           </Empty>
         ))}
-      {shown.slice(0, groupsShown).map(({ group, alerts: some }) => (
+      {shownGroups.slice(0, groupLimit).map(({ group, alerts: shownAlerts }) => (
         <Group
           key={keyOf(group.receiver.name, { ...group.labels, ...flushOf(group)?.owner })}
           group={group}
-          alerts={some}
+          alerts={shownAlerts}
           flush={flushOf(group)}
-          lost={lost}
+          lost={failedNotifications}
           deliveries={history?.decisions ?? []}
           known={known}
-          reload={() => [reloadSilences, again].forEach((load) => load())}
-          isOpenFirst={shown.length <= 20}
-          onFlushed={takes ? again : null}
+          reload={reloadAll}
+          isOpenFirst={shownGroups.length <= openGroupsMax}
+          onFlushed={mayFlush ? again : null}
         />
       ))}
-      {shown.length > groupsShown && (
+      {shownGroups.length > groupLimit && (
         <p class="hint">
-          {shown.length - groupsShown} more groups: filter to see them, or{' '}
-          <Button kind="link" onClick={() => setGroupsShown(groupsShown + 500)}>
+          {shownGroups.length - groupLimit} more groups: filter to see them, or{' '}
+          <Button kind="link" onClick={() => setGroupLimit(groupLimit + groupsAddedPerClick)}>
             show more
           </Button>
         </p>
@@ -196,4 +219,4 @@ const keyOf = (receiver: string, labels: LabelSet): string =>
   JSON.stringify([receiver, Object.entries(labels).sort(([a], [b]) => (a < b ? -1 : 1))])
 
 /** The rank of the worst severity. Lower is worse. */
-const worstOf = (alerts: readonly SentAlert[]): number => smallest(alerts.map(({ labels }) => rankOf(labels)))
+const worstSeverityRank = (alerts: readonly SentAlert[]): number => smallest(alerts.map(({ labels }) => rankOf(labels)))

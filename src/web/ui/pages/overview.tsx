@@ -23,13 +23,18 @@ import { Sites, useSites } from './overview/sites.tsx'
 import { Summary } from './overview/summary.tsx'
 import { isTrial } from '../navigation/address.ts'
 
+/** Graphs of a longer range are refreshed less often: they cost more, and change more slowly. */
+const shortRangeMsMax = 6 * 3_600_000
+const shortRangeRefreshMs = 30_000
+const longRangeRefreshMs = 120_000
+
 export default function OverviewPage() {
   // The last hour, or less while the server has only a few minutes of samples
   const firstRange = useFirstRange({ from: 'now-1h', to: 'now' })
-  const [chosen, choose] = useTimeRange(firstRange)
-  const { startMs, endMs } = resolveRange(chosen, nowMs())
-  // Graphs of more than six hours are refreshed less often: they cost more, and change more slowly
-  const range = useSampledRange(chosen, choose, useNow(endMs - startMs > 6 * 3_600_000 ? 120_000 : 30_000))
+  const [chosenRange, setRange] = useTimeRange(firstRange)
+  const { startMs, endMs } = resolveRange(chosenRange, nowMs())
+  const refreshTick = useNow(endMs - startMs > shortRangeMsMax ? longRangeRefreshMs : shortRangeRefreshMs)
+  const range = useSampledRange(chosenRange, setRange, refreshTick)
 
   const alerts = useAlerts()
   const targets = useApiState<TargetsOverview>('api/v1/targets/overview', {
@@ -47,27 +52,28 @@ export default function OverviewPage() {
   const Services = useLater(async () => (await import('./overview/services.tsx')).Services)
 
   const counts = targets.answer?.data.counts
-  const troubledJobs = [
-    ...alerts.firing.map(({ alert }) => alert.labels).filter((labels) => !isInformational(labels)),
-    ...(targets.answer?.data.pools ?? []).flatMap((pool) => pool.targets.map(({ labels }) => labels)),
-  ].flatMap((labels) => labels['job'] ?? [])
+  const mayShowNextStep = !isTenant && !isTrial
+  // `gaps` are the server's warnings that data is missing
+  const isComplete = alerts.loaded.answer !== null && alerts.loaded.gaps.length === 0 && targets.gaps.length === 0
+
+  const alertLabels = alerts.firing.map(({ alert }) => alert.labels).filter((labels) => !isInformational(labels))
+  const downTargetLabels = (targets.answer?.data.pools ?? []).flatMap((pool) =>
+    pool.targets.map(({ labels }) => labels),
+  )
+  const troubledJobs = [...alertLabels, ...downTargetLabels].flatMap((labels) => labels['job'] ?? [])
   return (
     <>
       <PageHeader title="Overview">
-        <TimePicker range={chosen} set={choose} isDefault={chosen === firstRange} />
+        <TimePicker range={chosenRange} set={setRange} isDefault={chosenRange === firstRange} />
       </PageHeader>
       <div>
         <LoadBoundary>
           <Summary {...{ alerts, targets, blindSpots, sites, machines, range }} />
         </LoadBoundary>
       </div>
-      {!isTenant &&
-        !isTrial &&
-        alerts.loaded.gaps.length + targets.gaps.length === 0 &&
-        alerts.loaded.answer !== null &&
-        counts !== undefined && (
-          <NextStep targets={counts.up + counts.down + counts.unknown} hasRules={alerts.rules.length > 0} />
-        )}
+      {mayShowNextStep && isComplete && counts !== undefined && (
+        <NextStep targets={counts.up + counts.down + counts.unknown} hasRules={alerts.rules.length > 0} />
+      )}
       <div class={styles.page}>
         <div class={styles.layout}>
           <div>
@@ -76,7 +82,7 @@ export default function OverviewPage() {
             <BlindSpots {...blindSpots} hasRules={alerts.rules.length > 0} />
           </div>
           <div class={styles.side}>
-            {Changes && <Changes chosen={chosen} range={range} />}
+            {Changes && <Changes chosen={chosenRange} range={range} />}
             <OverviewSection title="Dashboards" aside={<a href="dashboards">All dashboards</a>}>
               <Dashboards troubledJobs={troubledJobs} />
             </OverviewSection>

@@ -11,21 +11,19 @@ import { PageHeader } from '../design/page-header.tsx'
 import { CopyButton } from '../parts/copy-button.tsx'
 import { nowMs } from '../server/clock.ts'
 
+const navigations = performance.getEntriesByType('navigation') as PerformanceNavigationTiming[]
+const wasRedirected = navigations.some(({ redirectCount }) => redirectCount > 0)
 /** The expression, if the server redirected here from a URL of Prometheus 2, which notifications contain. Else null. */
-const linkedExpr = performance
-  .getEntriesByType('navigation')
-  .some((entry) => (entry as PerformanceNavigationTiming).redirectCount > 0)
-  ? new URLSearchParams(location.search).get('g0.expr')
-  : null
+const linkedExpr = wasRedirected ? new URLSearchParams(location.search).get('g0.expr') : null
 
 const rangeIn = (parameters: URLSearchParams, panel: number) =>
   readRange((name) => parameters.get(`g${panel}.${name}`) ?? '')
 
 /** Sets parameters of one panel. A list is a repeated parameter, and null removes one. */
-function write(parameters: URLSearchParams, panel: number, values: PanelValues): void {
+function writePanel(parameters: URLSearchParams, panel: number, values: PanelValues): void {
   for (const [name, value] of Object.entries(values)) {
     parameters.delete(`g${panel}.${name}`)
-    for (const one of [value ?? []].flat()) parameters.append(`g${panel}.${name}`, one)
+    for (const item of [value ?? []].flat()) parameters.append(`g${panel}.${name}`, item)
   }
 }
 
@@ -34,32 +32,39 @@ export default function QueryPage() {
   // If a notification has led here, the incidents of its alert are shown above the query
   const isLinked = linkedExpr !== null && parameters.get('g0.expr') === linkedExpr
   const OfAlert = useLaterIf(isLinked, async () => (await import('./query/query-of-alert.tsx')).OfAlert)
-  const numbers = new Set<number>()
+
+  // A panel is identified by the number in its parameters
+  const panelsInUrl = new Set<number>()
   for (const name of parameters.keys()) {
-    const found = /^g(\d+)\./.exec(name)
-    if (found !== null) numbers.add(Number(found[1]))
+    const [, panel] = /^g(\d+)\./.exec(name) ?? []
+    if (panel !== undefined) panelsInUrl.add(Number(panel))
   }
-  const panels = numbers.size === 0 ? [0] : [...numbers].sort((a, b) => a - b)
-  const set = (panel: number, values: PanelValues, replace = false): void => {
+  const panels = panelsInUrl.size === 0 ? [0] : [...panelsInUrl].sort((a, b) => a - b)
+
+  /** @param replace replaces the present entry in the browser's history. */
+  const updatePanel = (panel: number, values: PanelValues, replace = false): void => {
     const next = new URLSearchParams(location.search)
     // The empty panel of a new page is not in the URL yet
-    if (numbers.size === 0 && panel > 0) next.set('g0.expr', '')
-    write(next, panel, values)
+    if (panelsInUrl.size === 0 && panel > 0) next.set('g0.expr', '')
+    writePanel(next, panel, values)
     // Pins other panels without a range to the default. They would otherwise adopt the range just chosen for this one
     if ('range_input' in values && !replace)
       for (const other of panels)
-        if (rangeIn(next, other) === null) write(next, other, rangeValues(defaultRange, nowMs()))
+        if (rangeIn(next, other) === null) writePanel(next, other, rangeValues(defaultRange, nowMs()))
     go('query', next, { replace })
   }
-  const remove = (panel: number): void => {
+  const removePanel = (panel: number): void => {
     const next = new URLSearchParams(
       [...new URLSearchParams(location.search)].filter(([name]) => !name.startsWith(`g${panel}.`)),
     )
     go('query', next)
   }
-  const last = largest(panels)
-  const add = (): void =>
-    set(last + 1, { expr: '', ...rangeValues(rangeIn(parameters, last) ?? defaultRange, nowMs()) })
+  const lastPanel = largest(panels)
+  const addPanel = (): void => {
+    const range = rangeIn(parameters, lastPanel) ?? defaultRange
+    updatePanel(lastPanel + 1, { expr: '', ...rangeValues(range, nowMs()) })
+  }
+
   return (
     <>
       <PageHeader title="Query">
@@ -76,11 +81,11 @@ export default function QueryPage() {
           key={panel}
           parameters={parameters}
           prefix={`g${panel}.`}
-          set={(values, replace) => set(panel, values, replace)}
-          remove={panels.length > 1 ? () => remove(panel) : null}
+          set={(values, replace) => updatePanel(panel, values, replace)}
+          remove={panels.length > 1 ? () => removePanel(panel) : null}
         />
       ))}
-      <Button icon={Plus} onClick={add}>
+      <Button icon={Plus} onClick={addPanel}>
         Add panel
       </Button>
     </>
@@ -91,7 +96,9 @@ export default function QueryPage() {
 function sharedLink(panels: readonly number[]): string {
   const url = new URL(location.href)
   const now = nowMs()
-  for (const panel of panels)
-    write(url.searchParams, panel, rangeValues(fixedRange(rangeIn(url.searchParams, panel) ?? defaultRange, now), now))
+  for (const panel of panels) {
+    const range = rangeIn(url.searchParams, panel) ?? defaultRange
+    writePanel(url.searchParams, panel, rangeValues(fixedRange(range, now), now))
+  }
   return url.href
 }

@@ -29,6 +29,8 @@ import styles from './notifications/routes.module.css'
 /** Unsaved changes, with the version that they began from. */
 type Edited = Readonly<{ parts: SavedRoutesParts; version: string }>
 
+const noBody = null
+
 export default function RoutesPage() {
   // The tenants that the user may configure; null if the user is not restricted to some
   const tenants = tenantsWith('configure')
@@ -62,16 +64,17 @@ function Editor({ tenant }: { tenant: string }) {
   const [edited, setEdited] = useState(() => JSON.parse(draft(draftKey) ?? 'null') as Edited | null)
   const [outcome, setOutcome] = useState<Readonly<{ done?: string; problem?: string; isBusy?: boolean }>>({})
   const [isDeleting, setDeleting] = useState(false)
+
   /** Also keeps the changes in the browser, so that they survive a reload. Null discards them. */
   const edit = (next: Edited | null): void => {
     keepDraft(draftKey, next && JSON.stringify(next))
     setEdited(next)
   }
   /** @param version '' for the current one. */
-  const load = async (version = '') =>
-    JSON.parse(
-      await exchange('GET', `alertmanager/api/promhive/config?version=${version}`, null, tenantHeader(tenant)),
-    ) as SavedRoutesData
+  const load = async (version = ''): Promise<SavedRoutesData> => {
+    const path = `alertmanager/api/promhive/config?version=${version}`
+    return JSON.parse(await exchange('GET', path, noBody, tenantHeader(tenant))) as SavedRoutesData
+  }
   /** Disables the form during `work`. Afterwards, shows the message `done`, or the error. */
   const run = (work: () => Promise<void>, done = ''): void => {
     setOutcome({ isBusy: true })
@@ -80,6 +83,7 @@ function Editor({ tenant }: { tenant: string }) {
       (thrown: unknown) => setOutcome({ problem: messageOf(thrown) }),
     )
   }
+
   useEffect(() => run(async () => setSaved(await load())), [])
   if (saved === null) return <Problem text={outcome.problem ?? ''} waits />
 
@@ -91,22 +95,28 @@ function Editor({ tenant }: { tenant: string }) {
     setSaved(await load())
     edit(null)
   }
-  const change = async (method: 'POST' | 'DELETE'): Promise<void> => {
+  const sendChange = async (method: 'POST' | 'DELETE'): Promise<void> => {
     // The server refuses the change if someone else has saved since the editing began
     const condition = version === '' ? { 'If-None-Match': '*' } : { 'If-Match': `"${version}"` }
-    await exchange(method, 'mimir/api/v1/alerts', method === 'POST' ? JSON.stringify(parts) : null, {
-      ...tenantHeader(tenant),
-      ...condition,
-    })
+    const body = method === 'POST' ? JSON.stringify(parts) : noBody
+    await exchange(method, 'mimir/api/v1/alerts', body, { ...tenantHeader(tenant), ...condition })
     await reset()
   }
   /** Puts an earlier version into the editor. Saving it then replaces the current version. */
   const restore = async (earlier: string): Promise<void> =>
     edit({ parts: (await load(earlier)).parts ?? parts, version: saved.version })
+
   const isBusy = outcome.isBusy === true
+  const isSaved = saved.version !== ''
+  const statusText = (): string => {
+    if (edited !== null) return 'Changed, and not in use yet.'
+    if (outcome.done) return outcome.done
+    return isSaved ? '' : 'An example, which is not in use.'
+  }
+
   return (
     <>
-      {saved.version === '' && <p class="hint">There are none yet. The text below is only a starting point.</p>}
+      {!isSaved && <p class="hint">There are none yet. The text below is only a starting point.</p>}
       <Notice kind={saved.destinations.length === 0 ? 'warning' : 'info'}>
         {saved.destinations.length === 0
           ? 'No destination is allowed yet: an administrator adds them with --alertmanager.allowed-destination.'
@@ -122,22 +132,25 @@ function Editor({ tenant }: { tenant: string }) {
             change={(next) => edit({ parts: next, version })}
           />
           <div class="bar">
-            <Button kind="primary" icon={Save} disabled={isBusy} onClick={() => run(() => change('POST'), 'Saved.')}>
+            <Button
+              kind="primary"
+              icon={Save}
+              disabled={isBusy}
+              onClick={() => run(() => sendChange('POST'), 'Saved.')}
+            >
               Save
             </Button>
             <Button disabled={isBusy || edited === null} onClick={() => run(reset)}>
               Discard changes
             </Button>
             <span class="hint" role="status">
-              {edited !== null
-                ? 'Changed, and not in use yet.'
-                : outcome.done || (saved.version === '' && 'An example, which is not in use.')}
+              {statusText()}
             </span>
             <Button
               kind="danger"
               icon={Trash2}
               class="push"
-              disabled={isBusy || saved.version === ''}
+              disabled={isBusy || !isSaved}
               onClick={() => setDeleting(true)}
             >
               Delete
@@ -149,7 +162,7 @@ function Editor({ tenant }: { tenant: string }) {
       {isDeleting && (
         <Sure
           action="Delete the routes"
-          act={() => run(() => change('DELETE'), 'Deleted.')}
+          act={() => run(() => sendChange('DELETE'), 'Deleted.')}
           close={() => setDeleting(false)}
         >
           These receivers will get no more notifications, not even when a firing alert is resolved.

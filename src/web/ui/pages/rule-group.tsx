@@ -58,7 +58,7 @@ async function load(address: GroupAddress): Promise<Source & Readonly<{ versions
     callApi<readonly SavedGroupData[]>('api/promhive/saved_rules'),
     versionsOf(address),
   ])
-  const version = data.find((one) => groupLink(one) === groupLink(address))?.version ?? ''
+  const version = data.find((group) => groupLink(group) === groupLink(address))?.version ?? ''
   return { text: version === '' ? '' : await textOf(address, version), version, versions }
 }
 
@@ -70,6 +70,7 @@ function Editor({ opened }: { opened: GroupAddress }) {
   const [edited, setEdited] = useState(() => JSON.parse(draft(groupLink(opened)) ?? 'null') as Source | null)
   const [isDeleting, setDeleting] = useState(false)
   const { isBusy, problem, run } = useChange()
+
   const edit = (next: Source | null): void => {
     keepDraft(groupLink(opened), next && JSON.stringify(next))
     setEdited(next)
@@ -77,6 +78,7 @@ function Editor({ opened }: { opened: GroupAddress }) {
   }
   const reload = (): void => run(async () => setSaved(await load(opened)))
   useEffect(reload, [])
+
   const isNew = opened.name === ''
   const header = {
     title: isNew ? 'New rule group' : `Rule group ${opened.name}`,
@@ -92,9 +94,21 @@ function Editor({ opened }: { opened: GroupAddress }) {
 
   const { text, version } = edited ?? saved
   /** After the change has succeeded, discards the unsaved text and returns to the list of rules. */
-  const finish = (change: Promise<unknown>): void => run(() => change.then(() => (edit(null), goTo('rules'))))
+  const finish = (change: Promise<unknown>): void =>
+    run(() =>
+      change.then(() => {
+        edit(null)
+        goTo('rules')
+      }),
+    )
+  const submit = (event: Event): void => {
+    event.preventDefault()
+    finish(saveGroup(address, text, version))
+  }
+  /** Puts an earlier version into the editor. Saving it then replaces the current version. */
   const restore = (earlier: string): void =>
     run(async () => edit({ text: await textOf(opened, earlier), version: saved.version }))
+
   return (
     <>
       <PageHeader {...header}>
@@ -106,10 +120,7 @@ function Editor({ opened }: { opened: GroupAddress }) {
       </PageHeader>
       <SwitchedOff feature="Saving rules" />
       <div class={styles.layout} data-undimmed>
-        <form
-          class="form box"
-          onSubmit={(event) => (event.preventDefault(), finish(saveGroup(address, text, version)))}
-        >
+        <form class="form box" onSubmit={submit}>
           {isNew && (
             <TenantChoice right="configure" value={address.tenant} choose={(tenant) => setAddress({ tenant })} />
           )}
@@ -142,7 +153,7 @@ function Editor({ opened }: { opened: GroupAddress }) {
             </Button>
           </div>
         </form>
-        {saved.versions.length > 0 && <Versions all={saved.versions} current={saved.version} restore={restore} />}
+        {saved.versions.length > 0 && <Versions versions={saved.versions} current={saved.version} restore={restore} />}
       </div>
       {isDeleting && (
         <Sure
@@ -157,33 +168,35 @@ function Editor({ opened }: { opened: GroupAddress }) {
   )
 }
 
-type VersionsProps = Readonly<{ all: readonly VersionData[]; current: string; restore: (version: string) => void }>
+type VersionsProps = Readonly<{ versions: readonly VersionData[]; current: string; restore: (version: string) => void }>
 
-const Versions = ({ all, current, restore }: VersionsProps) => (
+const Versions = ({ versions, current, restore }: VersionsProps) => (
   <section>
     <h2>Versions</h2>
     <List>
-      {all.map(({ timeMs, version, author }, i) => (
+      {versions.map(({ timeMs, version, author }, i) => (
         <li key={i} class={styles.version}>
           <div>
             <time>{timeText(timeMs)}</time>
             {author !== '' && <div class="quiet small name">by {author}</div>}
           </div>
-          {version === '' ? (
-            <State of="off" isBadge>
-              deleted
-            </State>
-          ) : version === current ? (
-            <State of="good" isBadge>
-              current
-            </State>
-          ) : (
-            <Button isSmall onClick={() => restore(version)}>
-              Load into the editor
-            </Button>
-          )}
+          <BadgeOrRestoreButton version={version} current={current} restore={restore} />
         </li>
       ))}
     </List>
   </section>
 )
+
+function BadgeOrRestoreButton({
+  version,
+  current,
+  restore,
+}: Omit<VersionsProps, 'versions'> & Readonly<{ version: string }>) {
+  if (version === '') return <State of="off" isBadge children="deleted" />
+  if (version === current) return <State of="good" isBadge children="current" />
+  return (
+    <Button isSmall onClick={() => restore(version)}>
+      Load into the editor
+    </Button>
+  )
+}

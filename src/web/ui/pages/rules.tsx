@@ -24,13 +24,28 @@ import { countText, durationText, matches } from '../text.ts'
 import { GroupCard, isBroken, isInState, type Group, type Rule } from './rules/group-card.tsx'
 import { groupLink, savesRules } from './rules/requests.ts'
 
+/** If more groups are listed, only those with a broken rule begin unfolded. */
+const openGroupsMax = 8
+
 /** The rule's health for the filter: `err`, `ok`, `unknown`, or `empty` if it works but a selector finds no series. */
-const stateOf = (rule: Rule): string =>
-  isBroken(rule) ? 'err' : rule.health === 'ok' && rule.emptySelectors !== undefined ? 'empty' : rule.health
+function stateOf(rule: Rule): string {
+  if (isBroken(rule)) return 'err'
+  return rule.health === 'ok' && rule.emptySelectors !== undefined ? 'empty' : rule.health
+}
+
 /** All filter values that match a rule: its health, and `firing` if it fires. */
-const statesOf = (rule: Rule): readonly string[] => [stateOf(rule), ...(isInState(rule, 'firing') ? ['firing'] : [])]
+const statesOf = (rule: Rule): readonly string[] =>
+  isInState(rule, 'firing') ? [stateOf(rule), 'firing'] : [stateOf(rule)]
 /** The share of its interval that a group's evaluation takes. */
 const loadOf = (group: Group): number => group.evaluationTime / group.interval
+
+/** A group with those of its rules that pass the filters. */
+type FilteredGroup = Readonly<{ group: Group; rules: readonly Rule[] }>
+
+function brokenThenBusiestFirst(a: FilteredGroup, b: FilteredGroup): number {
+  const brokenFirst = Number(b.rules.some(isBroken)) - Number(a.rules.some(isBroken))
+  return brokenFirst || loadOf(b.group) - loadOf(a.group)
+}
 
 export default function RulesPage() {
   const flags = useFlags()
@@ -40,21 +55,17 @@ export default function RulesPage() {
 
   const groups = answer?.data.groups ?? []
   const rules = groups.flatMap((group) => group.rules)
-  const found = groups
-    .map((group) => ({
-      group,
-      rules: group.rules.filter(
-        (rule) =>
-          (health.length === 0 || statesOf(rule).some((state) => health.includes(state))) &&
-          matches(search, `${group.name} ${group.file} ${rule.name} ${rule.query}`),
-      ),
-    }))
-    .filter((one) => one.rules.length > 0)
-    .sort(
-      (a, b) => Number(b.rules.some(isBroken)) - Number(a.rules.some(isBroken)) || loadOf(b.group) - loadOf(a.group),
-    )
-  // `more` is a button that shows further groups, or null
-  const [shown, more] = useFirst(found, shownMax(), shownMax())
+  const passesFilters = (rule: Rule, group: Group): boolean => {
+    const hasChosenHealth = health.length === 0 || statesOf(rule).some((state) => health.includes(state))
+    return hasChosenHealth && matches(search, `${group.name} ${group.file} ${rule.name} ${rule.query}`)
+  }
+  const matchingGroups = groups
+    .map((group) => ({ group, rules: group.rules.filter((rule) => passesFilters(rule, group)) }))
+    .filter((entry) => entry.rules.length > 0)
+    .sort(brokenThenBusiestFirst)
+  // The list begins with this many groups, and each click on `moreButton` adds as many
+  const groupsPerPage = shownMax()
+  const [listedGroups, moreButton] = useFirst(matchingGroups, groupsPerPage, groupsPerPage)
 
   return (
     <>
@@ -90,8 +101,11 @@ export default function RulesPage() {
         />
       </div>
       <SavedProblems flags={flags} />
-      {found.length > 0 && (
-        <Figures groups={found.map(({ group }) => group)} rules={found.flatMap((one) => one.rules)} />
+      {matchingGroups.length > 0 && (
+        <Figures
+          groups={matchingGroups.map(({ group }) => group)}
+          rules={matchingGroups.flatMap((entry) => entry.rules)}
+        />
       )}
       {answer !== null && groups.length === 0 && isTenant && (
         <Empty icon={ListChecks} title="You have no rules of your own.">
@@ -107,17 +121,17 @@ export default function RulesPage() {
           backtest it.
         </Empty>
       )}
-      {groups.length > 0 && found.length === 0 && <Empty icon={SearchX} title="No rule matches the filter." />}
-      {shown.map(({ group, rules: some }) => (
+      {groups.length > 0 && matchingGroups.length === 0 && <Empty icon={SearchX} title="No rule matches the filter." />}
+      {listedGroups.map(({ group, rules: groupRules }) => (
         <GroupCard
           key={`${group.file} ${group.name}`}
           group={group}
-          rules={some}
-          opens={found.length <= 8 || some.some(isBroken)}
+          rules={groupRules}
+          opens={matchingGroups.length <= openGroupsMax || groupRules.some(isBroken)}
           ordered={again}
         />
       ))}
-      {more !== null && <p>{more}</p>}
+      {moreButton !== null && <p>{moreButton}</p>}
     </>
   )
 }
@@ -169,7 +183,7 @@ function Figures({ groups, rules }: Readonly<{ groups: readonly Group[]; rules: 
 function SavedProblems({ flags }: { flags: Flags | null }) {
   const groups = useApi<readonly SavedGroupData[]>('api/promhive/saved_rules', { everyMs: 15_000 }).answer?.data ?? []
   return groups
-    .filter(({ problem, conflict }) => problem + conflict !== '')
+    .filter(({ problem, conflict }) => problem !== '' || conflict !== '')
     .map((group) => (
       <Notice key={groupLink(group)}>
         The saved group {group.name}{' '}

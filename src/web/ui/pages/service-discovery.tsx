@@ -18,6 +18,11 @@ import { DiscoveredTargets } from './targets/discovered-targets.tsx'
 /** Each open pool makes a request, so only the first few small ones open by themselves. */
 const openPoolsMax = 8
 const smallPoolMax = 10
+/** If at most this many pools are listed, all of them open, whatever their size. */
+const fewPoolsMax = 3
+const fewSearchedPoolsMax = 20
+const poolsShownAtFirst = 100
+const poolsAddedPerClick = 500
 
 export default function DiscoveryPage() {
   const { answer } = useApi<Readonly<{ scrapePools: readonly string[] }>>('api/v1/scrape_pools', { everyMs: 30_000 })
@@ -28,44 +33,47 @@ export default function DiscoveryPage() {
   })
   // The failures of service discovery, each with its pool
   const troubles = useApi<readonly Trouble[]>('api/v1/targets/discovery', { everyMs: 30_000 }).answer?.data ?? []
-  const kept = useApi<TargetsOverview>('api/v1/targets/overview', { everyMs: 30_000 }).answer?.data
+  const overview = useApi<TargetsOverview>('api/v1/targets/overview', { everyMs: 30_000 }).answer?.data
+
   const [pool, setPool] = useParameter('pool')
   const [search, setSearch] = useParameter('search')
   // The chosen chips: `active` for kept targets, `dropped`, both or none
-  const [state, chooseState] = useChoices('state')
+  const [chosenStates, chooseState] = useChoices('state')
   const isSearched = search.trim() !== ''
-  const found = useApi<DiscoveredCounts>('api/promhive/discovered', {
+  const searchCounts = useApi<DiscoveredCounts>('api/promhive/discovered', {
     parameters: { search },
     everyMs: 30_000,
     isEnabled: isSearched,
   }).answer?.data
+
   // The numbers of targets by pool. During a search, only matching targets count
-  const keptIn: Counts = isSearched
-    ? new Map(Object.entries(found ?? {}).map(([name, { kept: count }]) => [name, count]))
-    : new Map(kept?.pools.map(({ name, up, down, unknown }) => [name, up + down + unknown]))
-  const droppedIn: Counts = isSearched
-    ? new Map(Object.entries(found ?? {}).map(([name, { dropped: count }]) => [name, count]))
+  const matchesByPool = Object.entries(searchCounts ?? {})
+  const keptByPool: Counts = isSearched
+    ? new Map(matchesByPool.map(([name, counts]) => [name, counts.kept]))
+    : new Map(overview?.pools.map(({ name, up, down, unknown }) => [name, up + down + unknown]))
+  const droppedByPool: Counts = isSearched
+    ? new Map(matchesByPool.map(([name, counts]) => [name, counts.dropped]))
     : new Map(Object.entries(dropped.answer?.data.droppedTargetCounts ?? {}))
   // Whether those numbers have arrived
-  const isCounted = isSearched ? found !== undefined : kept !== undefined && dropped.answer !== null
-  const fails = (name: string): boolean => troubles.some(({ scrapePool }) => scrapePool === name)
+  const isCounted = isSearched ? searchCounts !== undefined : overview !== undefined && dropped.answer !== null
+
+  const isFailing = (name: string): boolean => troubles.some(({ scrapePool }) => scrapePool === name)
   /** Whether the pool is listed. A search hides pools without a matching target in the chosen state. */
-  const isWanted = (name: string): boolean => {
+  const isListed = (name: string): boolean => {
     if (pool !== '' && name !== pool) return false
-    const has = { active: (keptIn.get(name) ?? 0) > 0, dropped: (droppedIn.get(name) ?? 0) > 0 }
-    if (state.join() === 'dropped') return has.dropped
-    return (
-      !isSearched ||
-      !isCounted ||
-      (has.active && state.join() !== 'dropped') ||
-      (has.dropped && state.join() !== 'active')
-    )
+    const hasKept = (keptByPool.get(name) ?? 0) > 0
+    const hasDropped = (droppedByPool.get(name) ?? 0) > 0
+    if (chosenStates.join() === 'dropped') return hasDropped
+    if (!isSearched || !isCounted) return true
+    return chosenStates.join() === 'active' ? hasKept : hasKept || hasDropped
   }
-  const pools = (answer?.data.scrapePools ?? [])
-    .filter(isWanted)
-    .toSorted((a, b) => Number(fails(b)) - Number(fails(a)))
-  // The first 100 pools. `more` is a button for 500 more, or null
-  const [shown, more] = useFirst(pools, 100, 500)
+  const failingFirst = (a: string, b: string): number => Number(isFailing(b)) - Number(isFailing(a))
+  const pools = (answer?.data.scrapePools ?? []).filter(isListed).toSorted(failingFirst)
+  const [listedPools, moreButton] = useFirst(pools, poolsShownAtFirst, poolsAddedPerClick)
+
+  // Until the counts of a search have arrived, `pools` still has those without a match
+  const isListFinal = !isSearched || isCounted
+  const opensAll = isListFinal && pools.length <= (search === '' ? fewPoolsMax : fewSearchedPoolsMax)
   return (
     <>
       <PageHeader
@@ -82,10 +90,10 @@ export default function DiscoveryPage() {
         />
         <Chips
           chips={[
-            { value: 'dropped', name: 'Dropped', count: sumOf(droppedIn) },
-            { value: 'active', name: 'Kept', count: sumOf(keptIn) },
+            { value: 'dropped', name: 'Dropped', count: sumOf(droppedByPool) },
+            { value: 'active', name: 'Kept', count: sumOf(keptByPool) },
           ]}
-          chosen={state}
+          chosen={chosenStates}
           choose={chooseState}
           waits={!isCounted}
         />
@@ -105,25 +113,24 @@ export default function DiscoveryPage() {
             title={isSearched || pool !== '' ? 'No discovered target matches the filter.' : 'No target was dropped.'}
           />
         ))}
-      {shown.map((name, i) => {
-        const keptCount = keptIn.get(name) ?? 0
-        const droppedCount = droppedIn.get(name) ?? 0
-        const isSmall = isCounted && keptCount + droppedCount <= smallPoolMax
+      {listedPools.map((name, i) => {
+        const keptCount = keptByPool.get(name) ?? 0
+        const droppedCount = droppedByPool.get(name) ?? 0
+        const targetCount = keptCount + droppedCount
+        const isSmall = isCounted && targetCount <= smallPoolMax
         return (
           <FoldCard
             key={`${name} ${search === '' ? '' : 'searched'}`}
             title={name}
-            opens={
-              (isSmall && i < openPoolsMax) || (pools.length <= (search === '' ? 3 : 20) && (!isSearched || isCounted))
-            }
+            opens={opensAll || (isSmall && i < openPoolsMax)}
             aside={
               <>
-                {fails(name) && (
+                {isFailing(name) && (
                   <State of="bad" isBadge>
                     discovery is failing
                   </State>
                 )}
-                {isCounted && keptCount + droppedCount === 0 && (
+                {isCounted && targetCount === 0 && (
                   <State of="warning" isBadge>
                     no targets
                   </State>
@@ -134,20 +141,20 @@ export default function DiscoveryPage() {
               isCounted && (
                 <>
                   {countText(keptCount)} kept{droppedCount > 0 && `, ${countText(droppedCount)} dropped`}
-                  <ShareBar shares={[['plain', keptCount]]} total={keptCount + droppedCount} />
+                  <ShareBar shares={[['plain', keptCount]]} total={targetCount} />
                 </>
               )
             }
           >
-            {() => <DiscoveredTargets pool={name} search={search} state={state} />}
+            {() => <DiscoveredTargets pool={name} search={search} state={chosenStates} />}
           </FoldCard>
         )
       })}
-      {more !== null && <p>{more}</p>}
+      {moreButton !== null && <p>{moreButton}</p>}
     </>
   )
 }
 
 type Counts = ReadonlyMap<string, number>
 
-const sumOf = (counts: Counts): number => [...counts.values()].reduce((all, one) => all + one, 0)
+const sumOf = (counts: Counts): number => [...counts.values()].reduce((sum, count) => sum + count, 0)

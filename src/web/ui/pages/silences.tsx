@@ -48,25 +48,25 @@ export default function SilencesPage() {
   const { parameters } = useAddress()
   const silences = useApi<readonly Silence[]>(alertmanagerPath('api/v2/silences'), { everyMs: 10_000 })
   const { answer } = silences
-  const silenced = useApi<readonly SentAlert[]>(alertmanagerPath('api/v2/alerts'), {
+  const suppressedAlerts = useApi<readonly SentAlert[]>(alertmanagerPath('api/v2/alerts'), {
     parameters: { active: 'false' },
     everyMs: 10_000,
   })
   const alertCountBySilence = useMemo(() => {
     const counts = new Map<string, number>()
-    for (const { status } of silenced.answer?.data ?? [])
-      for (const one of status.silencedBy) counts.set(one, (counts.get(one) ?? 0) + 1)
+    for (const { status } of suppressedAlerts.answer?.data ?? [])
+      for (const silenceId of status.silencedBy) counts.set(silenceId, (counts.get(silenceId) ?? 0) + 1)
     return counts
-  }, [silenced.answer])
+  }, [suppressedAlerts.answer])
   const schedules = useApi<readonly ScheduleResponse[]>(alertmanagerPath(schedulesPath), { everyMs: 10_000 })
   const intervals = useMutingIntervals()
   const reload = (): void => {
     schedules.again()
     silences.again()
-    silenced.again()
+    suppressedAlerts.again()
   }
 
-  const [state, chooseState] = useChoices('state')
+  const [chosenStates, chooseState] = useChoices('state')
   const [search, setSearch] = useParameter('search')
   const [id, setId] = useParameter('id')
 
@@ -79,7 +79,7 @@ export default function SilencesPage() {
     return () => window.clearTimeout(timer)
   }, [undo])
 
-  const all = answer?.data ?? []
+  const allSilences = answer?.data ?? []
   /** Sends a change. On success, reloads the list and offers `nextUndo`. */
   const run = (send: () => Promise<unknown>, nextUndo: Undo | null): void => {
     setFailure('')
@@ -107,7 +107,9 @@ export default function SilencesPage() {
   const template = templateOf(parameters, schedules.answer?.data ?? [])
   const needsTemplate = parameters.has('edit') || parameters.has('copy')
   // The form takes its initial values only once, so it waits for the silence or schedule that the URL names
-  const hasFormData = (id === '' || answer !== null) && (!needsTemplate || template !== undefined)
+  const waitsForSilence = id !== '' && answer === null
+  const waitsForTemplate = needsTemplate && template === undefined
+  const hasFormData = !waitsForSilence && !waitsForTemplate
   /** @param createdId '' if the form has created no silence. */
   const closeForm = (createdId: string): void => {
     // Replaces the history entry, because the back button must not offer to set the same silence again
@@ -121,22 +123,26 @@ export default function SilencesPage() {
   }
 
   // Expired silences are shown only if the user chooses that state, or selects one by its id
-  const wanted = state.length > 0 ? state : id === '' ? ['active', 'pending'] : ['active', 'pending', 'expired']
-  const filter = parameters.get('filter') ?? ''
-  const words = `${search} ${filter.replace(/^\{|\}$/g, '')}`.trim()
-  const isSelected = (one: Silence | ScheduleResponse): boolean =>
-    (id === '' || one.id === id) &&
-    matches(words, `${matchersText(one.matchers)} ${one.comment} ${one.createdBy} ${one.id}`)
+  const defaultStates = id === '' ? ['active', 'pending'] : ['active', 'pending', 'expired']
+  const shownStates = chosenStates.length > 0 ? chosenStates : defaultStates
+  const filterWithoutBraces = (parameters.get('filter') ?? '').replace(/^\{|\}$/g, '')
+  const searchText = `${search} ${filterWithoutBraces}`.trim()
+  const isSelected = (entry: Silence | ScheduleResponse): boolean =>
+    (id === '' || entry.id === id) &&
+    matches(searchText, `${matchersText(entry.matchers)} ${entry.comment} ${entry.createdBy} ${entry.id}`)
+
   const shownSchedules = (schedules.answer?.data ?? []).filter(isSelected)
   // The row of a schedule has its next windows, so their silences are shown only on request
-  const isInSchedule = (silence: Silence): boolean => state.length === 0 && isNextWindow(silence, shownSchedules)
-  const shown = all.filter((one) => wanted.includes(one.status.state) && isSelected(one) && !isInSchedule(one))
-  const shownIntervals = id === '' && intervals !== null ? intervals.filter(({ name }) => matches(words, name)) : []
-  // "No silences" must not suggest that nothing is muted
-  const isEmpty =
-    intervals !== null &&
-    [silences, schedules].every((loaded) => loaded.state === 'current') &&
-    shown.length + shownSchedules.length + shownIntervals.length === 0
+  const isInSchedule = (silence: Silence): boolean => chosenStates.length === 0 && isNextWindow(silence, shownSchedules)
+  const shownSilences = allSilences.filter(
+    (silence) => shownStates.includes(silence.status.state) && isSelected(silence) && !isInSchedule(silence),
+  )
+  const shownIntervals =
+    id === '' && intervals !== null ? intervals.filter(({ name }) => matches(searchText, name)) : []
+
+  // "No silences" suggests that nothing is muted, so it needs all three lists to be loaded and empty
+  const areListsCurrent = intervals !== null && silences.state === 'current' && schedules.state === 'current'
+  const isEmpty = areListsCurrent && [shownSilences, shownSchedules, shownIntervals].every((list) => list.length === 0)
   return (
     <>
       <PageHeader title="Silences">
@@ -148,7 +154,7 @@ export default function SilencesPage() {
       </PageHeader>
       {isEditing && hasFormData && (
         <FormDialog
-          silence={all.find((one) => one.id === id)}
+          silence={allSilences.find((silence) => silence.id === id)}
           template={template}
           parameters={parameters}
           done={closeForm}
@@ -159,9 +165,9 @@ export default function SilencesPage() {
         <Chips
           chips={stateChips(
             { active: 'Active', pending: 'Pending', expired: 'Expired' },
-            all.map(({ status }) => status.state),
+            allSilences.map(({ status }) => status.state),
           )}
-          chosen={state}
+          chosen={chosenStates}
           choose={chooseState}
           waits={answer === null}
         />
@@ -179,22 +185,24 @@ export default function SilencesPage() {
           </Notice>
         )}
       </div>
-      {isEmpty && <NoSilences id={id} hasOthers={all.length > 0} />}
+      {isEmpty && <NoSilences id={id} hasOthers={allSilences.length > 0} />}
       <div class={styles.container}>
-        {shown.length > 0 && (
+        {shownSilences.length > 0 && (
           <List>
-            {shown.slice(0, shownMax).map((silence) => (
+            {shownSilences.slice(0, shownMax).map((silence) => (
               <SilenceRow
                 key={silence.id}
                 silence={silence}
-                silenced={silenced.answer === null ? undefined : (alertCountBySilence.get(silence.id) ?? 0)}
+                silenced={suppressedAlerts.answer === null ? undefined : (alertCountBySilence.get(silence.id) ?? 0)}
                 expire={() => expire(silence)}
               />
             ))}
           </List>
         )}
       </div>
-      {shown.length > shownMax && <p class="hint">{shown.length - shownMax} more: filter to see them.</p>}
+      {shownSilences.length > shownMax && (
+        <p class="hint">{shownSilences.length - shownMax} more: filter to see them.</p>
+      )}
       {shownSchedules.length > 0 && <ScheduleList schedules={shownSchedules} run={(send) => run(send, null)} />}
       {shownIntervals.length > 0 && <MutingIntervals intervals={shownIntervals} />}
     </>
@@ -203,13 +211,14 @@ export default function SilencesPage() {
 
 /** @param id the selected silence; '' if none is selected. */
 function NoSilences({ id, hasOthers }: Readonly<{ id: string; hasOthers: boolean }>) {
+  const explanation = (): string => {
+    if (id !== '') return `There is no silence ${id}. Expired silences are deleted after some time.`
+    if (hasOthers) return 'None matches the filter. Expired silences are shown only on request.'
+    return 'A silence stops the notifications of matching alerts for a while, for example during maintenance.'
+  }
   return (
     <Empty icon={BellOff} title="No silences">
-      {id !== ''
-        ? `There is no silence ${id}. Expired silences are deleted after some time.`
-        : hasOthers
-          ? 'None matches the filter. Expired silences are shown only on request.'
-          : 'A silence stops the notifications of matching alerts for a while, for example during maintenance.'}
+      {explanation()}
     </Empty>
   )
 }
@@ -217,7 +226,7 @@ function NoSilences({ id, hasOthers }: Readonly<{ id: string; hasOthers: boolean
 /** Whether the silence is a future window of one of these schedules. The id of such a silence names its schedule. */
 function isNextWindow({ id, status }: Silence, schedules: readonly ScheduleResponse[]): boolean {
   const scheduleId = parseOccurrenceId(id)?.scheduleId
-  return status.state === 'pending' && schedules.some((one) => one.id === scheduleId)
+  return status.state === 'pending' && schedules.some((schedule) => schedule.id === scheduleId)
 }
 
 function templateOf(parameters: URLSearchParams, schedules: readonly ScheduleResponse[]): ScheduleTemplate | undefined {
@@ -229,7 +238,8 @@ type FormProps = Readonly<{
   silence: Silence | undefined
   template: ScheduleTemplate | undefined
   parameters: URLSearchParams
-  done: (id: string) => void
+  /** Closes the dialog. `createdId` is '' if nothing was created. */
+  done: (createdId: string) => void
 }>
 
 function FormDialog({ silence, template, parameters, done }: FormProps) {
@@ -237,10 +247,14 @@ function FormDialog({ silence, template, parameters, done }: FormProps) {
   const edited =
     silence === undefined ? null : { id: silence.status.state === 'expired' ? '' : silence.id, ...draftOf(silence) }
   const isWindow = edited !== null && parseOccurrenceId(edited.id) !== null
-  const silenceTitle = isWindow ? 'Edit one window' : edited?.id ? 'Edit silence' : 'New silence'
-  const scheduleTitle = template?.isReplaced ? 'Edit schedule' : 'Copy schedule'
+  const title = (): string => {
+    if (template !== undefined) return template.isReplaced ? 'Edit schedule' : 'Copy schedule'
+    if (isWindow) return 'Edit one window'
+    return edited?.id ? 'Edit silence' : 'New silence'
+  }
+
   return (
-    <Dialog title={template === undefined ? silenceTitle : scheduleTitle} close={() => done('')}>
+    <Dialog title={title()} close={() => done('')}>
       {isWindow && <p class="hint">This changes only this window. To change all, click Edit beside the schedule.</p>}
       {template?.isReplaced && <p class="hint">A new schedule replaces this one. Skipped windows will mute again.</p>}
       <SilenceForm

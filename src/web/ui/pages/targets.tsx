@@ -25,31 +25,47 @@ import { ChosenPool } from './targets/chosen-pool.tsx'
 import { healthShares, PoolCard, sizeOf } from './targets/pool-card.tsx'
 import styles from './targets/targets.module.css'
 
+const poolsShownAtFirst = 50
+const poolsAddedPerClick = 200
+/** If there are more pools than this, only the first `openFailingPoolsMax` may begin unfolded, if a target is down. */
+const openPoolsMax = 6
+const openFailingPoolsMax = 4
+
 export default function TargetsPage() {
   const [pool, setPool] = useParameter('pool')
   const [health, chooseHealth] = useChoices('health')
   const [search, setSearch] = useParameter('search')
   const flags = useFlags()
+  // An agent runs no queries. False also until the flags have arrived
+  const canQuery = flags?.['agent'] === 'false'
+
   // Sites are loaded separately: the target of a dead site is still up, because the blackbox exporter responds
-  const sites = useSites(flags?.['agent'] === 'false')
+  const sites = useSites(canQuery)
   const deadSites = sites.all.filter(({ state }) => state === 'down')
+
   const { answer, again } = useApi<TargetsOverview>('api/v1/targets/overview', {
     parameters: { scrapePool: pool, health, search },
     everyMs: 10_000,
   })
   const { counts, reasons, pools } = answer?.data ?? { counts: { up: 0, down: 0, unknown: 0 }, reasons: [], pools: [] }
-  const [shownPools, morePools] = useFirst(pools, 50, 200)
-  const listedSites = pool === '' && search === '' && (health.length === 0 || health.includes('down')) ? deadSites : []
-  const isFiltered = pool !== '' || search !== '' || health.length > 0
+  const [shownPools, morePools] = useFirst(pools, poolsShownAtFirst, poolsAddedPerClick)
+
+  const hasPoolOrSearch = pool !== '' || search !== ''
+  const isFiltered = hasPoolOrSearch || health.length > 0
+  const includesDown = health.length === 0 || health.includes('down')
+  const listedSites = includesDown && !hasPoolOrSearch ? deadSites : []
+
   // `count(up)`, as on the overview page, includes targets that agents scrape. This server has only their series
-  const hasTotal = flags?.['agent'] === 'false' && !isFiltered
+  const needsTotal = canQuery && !isFiltered
   const total = useApi<SeriesData>('api/v1/query', {
     parameters: { query: 'count(up)' },
     everyMs: 10_000,
-    isEnabled: hasTotal,
+    isEnabled: needsTotal,
   }).answer?.data
+  const [, upSeriesCount = 0] = total?.result[0]?.value ?? []
   // The number of targets that have an `up` series, but that this server does not scrape
-  const others = hasTotal && answer !== null ? Number(total?.result[0]?.value?.[1] ?? 0) - sizeOf(counts) : 0
+  const scrapedElsewhere = needsTotal && answer !== null ? Number(upSeriesCount) - sizeOf(counts) : 0
+
   return (
     <>
       <PageHeader title="Targets" />
@@ -70,16 +86,17 @@ export default function TargetsPage() {
       {answer !== null && pools.length > 0 && (
         <Figures of={answer.data} sitesDown={listedSites.length} sites={sites.all.length} />
       )}
-      {others > 0 && (
+      {scrapedElsewhere > 0 && (
         <p class="hint">
-          The overview counts <a href={queryLink('up', 'table')}>{counted(sizeOf(counts) + others, 'target')}</a>. This
-          page leaves out {countText(others)} that {others === 1 ? 'is' : 'are'} not scraped here, such as those of
-          agents.
+          The overview counts{' '}
+          <a href={queryLink('up', 'table')}>{counted(sizeOf(counts) + scrapedElsewhere, 'target')}</a>. This page
+          leaves out {countText(scrapedElsewhere)} that {scrapedElsewhere === 1 ? 'is' : 'are'} not scraped here, such
+          as those of agents.
         </p>
       )}
       <Sites loaded={sites.loaded} all={listedSites} />
       {reasons.length > 0 && (
-        <Reasons all={reasons} down={counts.down} choose={(words) => setSearch(search === words ? '' : words)} />
+        <Reasons reasons={reasons} down={counts.down} choose={(words) => setSearch(search === words ? '' : words)} />
       )}
       {pools.length > 0 && <h2>Scrape pools</h2>}
       {answer !== null &&
@@ -91,13 +108,13 @@ export default function TargetsPage() {
             The page <a href="service-discovery">Discovery</a> shows whether relabeling has dropped any.
           </Empty>
         ))}
-      {shownPools.map((one, i) => (
+      {shownPools.map((scrapePool, i) => (
         <PoolCard
-          key={one.name}
-          pool={one}
+          key={scrapePool.name}
+          pool={scrapePool}
           deadSites={deadSites}
-          opens={pools.length <= 6 || (one.down > 0 && i < 4)}
-          showAlone={pool === '' ? () => setPool(one.name) : null}
+          opens={pools.length <= openPoolsMax || (scrapePool.down > 0 && i < openFailingPoolsMax)}
+          showAlone={pool === '' ? () => setPool(scrapePool.name) : null}
           ordered={takesOrders(flags) ? again : null}
         />
       ))}
@@ -112,7 +129,7 @@ function Figures({
   sitesDown,
   sites,
 }: Readonly<{ of: TargetsOverview; sitesDown: number; sites: number }>) {
-  const failing = pools.filter(({ down }) => down > 0).length
+  const failingPoolCount = pools.filter(({ down }) => down > 0).length
   const listed = pools.flatMap(({ targets }) => targets)
   const [slowest] = listed
     .filter(({ health }) => health !== 'unknown')
@@ -125,7 +142,9 @@ function Figures({
         <ShareBar shares={healthShares(counts)} />
       </KeyFigure>
       <KeyFigure name="Targets down" value={countText(counts.down)}>
-        {failing > 0 && <State of="bad">in {failing === 1 ? '1 pool' : `${countText(failing)} pools`}</State>}
+        {failingPoolCount > 0 && (
+          <State of="bad">in {failingPoolCount === 1 ? '1 pool' : `${countText(failingPoolCount)} pools`}</State>
+        )}
       </KeyFigure>
       {sitesDown > 0 && (
         <KeyFigure name="Sites down" value={countText(sitesDown)} suffix={`of ${countText(sites)}`}>
@@ -133,7 +152,7 @@ function Figures({
         </KeyFigure>
       )}
       <KeyFigure name="Scrape pools" value={countText(pools.length)}>
-        {failing > 0 && `${countText(pools.length - failing)} without errors`}
+        {failingPoolCount > 0 && `${countText(pools.length - failingPoolCount)} without errors`}
       </KeyFigure>
       {slowest !== undefined && (
         <KeyFigure
@@ -147,13 +166,13 @@ function Figures({
   )
 }
 
-type ReasonsProps = Readonly<{ all: TargetsOverview['reasons']; down: number; choose: (words: string) => void }>
+type ReasonsProps = Readonly<{ reasons: TargetsOverview['reasons']; down: number; choose: (words: string) => void }>
 
-const Reasons = ({ all, down, choose }: ReasonsProps) => (
+const Reasons = ({ reasons, down, choose }: ReasonsProps) => (
   <section>
     <h2>Scrape errors</h2>
     <List class={styles.reasons}>
-      {all.map(({ reason, count }) => (
+      {reasons.map(({ reason, count }) => (
         <li key={reason}>
           <b class="number">{countText(count)}</b>
           <ShareBar shares={[['bad', count]]} total={down} />

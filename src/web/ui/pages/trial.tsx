@@ -29,14 +29,14 @@ import { countText } from '../text.ts'
 import { RemarkCard } from './trial/remark-card.tsx'
 import styles from './trial/trial.module.css'
 
-/** Resolves a path relative to the page, so that it works behind a prefix. */
-const addressOf = (path: string): string => new URL(path.slice(1), location.href).href
+/** Without its leading slash, the path is relative to the page, and so works behind a prefix. */
+const reportPath = trialPath.slice(1)
 
 export default function TrialPage() {
-  const report = useApi<TrialReport>(trialPath.slice(1), { everyMs: 5_000 }).answer?.data
+  const report = useApi<TrialReport>(reportPath, { everyMs: 5_000 }).answer?.data
   if (report === undefined) return <PageHeader title="Trial report" />
   const { prometheus, problems, obstacles, cost, progress } = report
-  const nothing = <p class="quiet">{progress === '' ? 'Nothing was found.' : 'Nothing was found yet.'}</p>
+  const nothingFound = <p class="quiet">{progress === '' ? 'Nothing was found.' : 'Nothing was found yet.'}</p>
   return (
     <div class={styles.report}>
       <PageHeader
@@ -44,7 +44,7 @@ export default function TrialPage() {
         aside={<Headline {...report} />}
         about={`Beside Prometheus ${prometheus.version} at ${prometheus.url}. ${readingText(report)}`}
       >
-        <WebLink to={addressOf(trialPath)} button={{}}>
+        <WebLink to={new URL(reportPath, location.href).href} button={{}}>
           JSON
         </WebLink>
       </PageHeader>
@@ -57,16 +57,16 @@ export default function TrialPage() {
       <p class="quiet">{scopeText(report)}</p>
       <Comparisons {...report} />
       <h2>What would not move?</h2>
-      {obstacles.length === 0 && nothing}
+      {obstacles.length === 0 && nothingFound}
       <RemarkCard title="Needs attention" all={obstacles} opens />
       <RemarkCard title="Switched off in the trial" all={report.switchedOff} />
       <h2>What does it cost?</h2>
       <Numbers columns={['Resource', '#Promhive', '#Prometheus', '#Ratio']} rows={costRows(report)} />
       <p class="quiet">{cost.note}</p>
       <h2>What did it find?</h2>
-      {listsOf(report).length === 0 && nothing}
-      {listsOf(report).map(([title, all]) => (
-        <RemarkCard key={title} title={title} all={all} opens />
+      {listsOf(report).length === 0 && nothingFound}
+      {listsOf(report).map(([title, remarks]) => (
+        <RemarkCard key={title} title={title} all={remarks} opens />
       ))}
       <h2>Next step</h2>
       <p>
@@ -107,9 +107,9 @@ function Comparisons(report: TrialReport) {
   return (
     <>
       <KeyFigures>
-        {(Object.keys(verdicts) as Verdict[]).map((one) => (
-          <KeyFigure key={one} name={verdicts[one]} value={countText(withVerdict(comparisons, one).length)}>
-            {meanings[one]}
+        {(Object.keys(verdicts) as Verdict[]).map((verdict) => (
+          <KeyFigure key={verdict} name={verdicts[verdict]} value={countText(withVerdict(comparisons, verdict).length)}>
+            {meanings[verdict]}
           </KeyFigure>
         ))}
       </KeyFigures>
@@ -117,13 +117,13 @@ function Comparisons(report: TrialReport) {
         columns={['Subject', ...Object.values(verdicts).map((title) => `#${title}`)]}
         rows={tallyOf(report).map(({ title, counts }) => [title, ...counts.map(countText)])}
       />
-      {(['different', 'version', 'unknown', 'equal'] as const).map((one) => (
+      {(['different', 'version', 'unknown', 'equal'] as const).map((verdict) => (
         <RemarkCard
-          key={one}
-          title={verdicts[one]}
-          all={withVerdict(comparisons, one)}
+          key={verdict}
+          title={verdicts[verdict]}
+          all={withVerdict(comparisons, verdict)}
           theirUrl={prometheus.url}
-          opens={one === 'different' || one === 'version'}
+          opens={verdict === 'different' || verdict === 'version'}
         />
       ))}
     </>

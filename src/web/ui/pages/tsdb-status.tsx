@@ -39,19 +39,24 @@ const windows = [
   ['2h', '2 hours'],
 ] as const
 
+const nameLengthMax = 80
+
+/** A scope restricts the page to the series of a job, a metric or a label. '' means no restriction. */
+const isUnrestricted = ({ job, metric, label }: Scope): boolean => job === '' && metric === '' && label === ''
+
 export default function TsdbPage() {
   const { parameters } = useAddress()
   const job = parameters.get('job') ?? ''
   const metric = parameters.get('metric') ?? ''
   const label = parameters.get('label') ?? ''
-  // The scope restricts the page to some series. '' means no restriction
   const scope = { job, metric, label }
   const [view, setView] = useParameter('view', 'disk')
-  if (job + metric + label !== '')
+
+  if (!isUnrestricted(scope))
     return (
       <>
         <PageHeader title="Storage" />
-        <Path scope={scope} />
+        <Breadcrumbs scope={scope} />
         {/* The key keeps the lists of one scope from being shown under the name of the next */}
         <Cardinality key={JSON.stringify(scope)} scope={scope} />
       </>
@@ -77,14 +82,14 @@ export default function TsdbPage() {
 
 function Disk() {
   // The form is loaded only if the admin API is enabled, and the user may use it
-  const Deleting = useLaterIf(
+  const DeleteSamples = useLaterIf(
     takesOrders(useFlags()),
     async () => (await import('./storage/delete-samples.tsx')).DeleteSamples,
   )
   return (
     <DiskUsage>
       <UnusedMetrics />
-      {Deleting !== null && <Deleting />}
+      {DeleteSamples !== null && <DeleteSamples />}
     </DiskUsage>
   )
 }
@@ -92,78 +97,86 @@ function Disk() {
 const AllSeries = ({ scope }: { scope: Scope }) => <Cardinality scope={scope} limits={useLimits()} />
 
 /** Breadcrumbs from all series down to the current scope. */
-function Path({ scope: { job, metric, label } }: { scope: Scope }) {
-  const steps: readonly (readonly [kind: string, name: string, scope: Scope])[] = [
-    ['job', job, { job, metric: '', label: '' }],
-    ['metric', metric, { job, metric, label: '' }],
-    ['label', label, { job, metric, label }],
-  ]
+function Breadcrumbs({ scope: { job, metric, label } }: { scope: Scope }) {
+  const steps = [
+    { kind: 'job', name: job, to: { job, metric: '', label: '' } },
+    { kind: 'metric', name: metric, to: { job, metric, label: '' } },
+    { kind: 'label', name: label, to: { job, metric, label } },
+  ].filter(({ name }) => name !== '')
   return (
     <div class={styles.path}>
       <ScopeLink to={{ job: '', metric: '', label: '' }}>All series</ScopeLink>
-      {steps
-        .filter(([, name]) => name !== '')
-        .map(([kind, name, to], i, shown) => (
-          <Fragment key={kind}>
-            <Icon of={ChevronRight} />
-            <span class="quiet">{kind}</span>{' '}
-            {i === shown.length - 1 ? (
-              <b>
-                <Long text={name} most={80} />
-              </b>
-            ) : (
-              <ScopeLink to={to}>{name}</ScopeLink>
-            )}
-          </Fragment>
-        ))}
+      {steps.map(({ kind, name, to }, i) => (
+        <Fragment key={kind}>
+          <Icon of={ChevronRight} />
+          <span class="quiet">{kind}</span>{' '}
+          {i === steps.length - 1 ? (
+            <b>
+              <Long text={name} most={nameLengthMax} />
+            </b>
+          ) : (
+            <ScopeLink to={to}>{name}</ScopeLink>
+          )}
+        </Fragment>
+      ))}
     </div>
   )
 }
 
 function Cardinality({ scope, limits }: Readonly<{ scope: Scope; limits?: LimitsResponse | undefined }>) {
   const { job, metric, label } = scope
-  // Whether the page covers all series
-  const isTop = job + metric + label === ''
+  const coversAllSeries = isUnrestricted(scope)
   const [window, setWindow] = useParameter('window', '1h')
+
   // The server also counts the series by each value of `focusLabel`
   const query = { 'match[]': selectorOf(scope), focusLabel: label === '' ? 'job' : label, limit: '20' }
   const status = useApi<TsdbStatusData>('api/v1/status/tsdb', { parameters: query })
-  const grown = useApi<GrowthData>('api/promhive/cardinality/growth', { parameters: { ...query, limit: '10', window } })
+  const growthRequest = useApi<GrowthData>('api/promhive/cardinality/growth', {
+    parameters: { ...query, limit: '10', window },
+  })
   const counts = status.answer?.data
-  const growth = grown.answer?.data
-  const listed = [...(growth?.seriesByMetricName ?? []), ...(counts?.seriesCountByMetricName ?? [])].map(
+  const growth = growthRequest.answer?.data
+
+  const listedMetrics = [...(growth?.seriesByMetricName ?? []), ...(counts?.seriesCountByMetricName ?? [])].map(
     ({ name }) => name,
   )
   // Which rules, dashboards and queries use the listed metrics is requested once both lists have arrived
-  const isKnown = counts !== undefined && grown.state !== 'loading' && label === ''
-  const used = useApi<MetricUseData>('api/promhive/cardinality/use', {
+  const areMetricsListed = counts !== undefined && growthRequest.state !== 'loading' && label === ''
+  const metricUseRequest = useApi<MetricUseData>('api/promhive/cardinality/use', {
     parameters: {
-      metric: [...new Set(listed)],
+      metric: [...new Set(listedMetrics)],
     },
-    isEnabled: isKnown && !isTenant,
+    isEnabled: areMetricsListed && !isTenant,
   })
-  const use = used.answer?.data
+  const metricUse = metricUseRequest.answer?.data
   if (counts === undefined) return null
 
-  const { seriesCountByFocusLabelValue: focused = [] } = counts
-  const metrics = {
+  const { seriesCountByFocusLabelValue: countsByFocusLabel = [] } = counts
+  const metricListProps = {
     what: 'Metric',
     scopeOf: (name: string): Scope => ({ job, metric: name, label: '' }),
-    note: (name: string) => <UseMark use={use?.metrics.find((one) => one.name === name)} />,
+    note: (name: string) => <UseMark use={metricUse?.metrics.find((entry) => entry.name === name)} />,
   }
-  const jobs = { what: 'Job', scopeOf: (name: string): Scope => ({ job: name, metric, label: '' }) }
-  const labels = { what: 'Label', unit: 'Values', scopeOf: (name: string): Scope => ({ job, metric, label: name }) }
-  const showsJobs = job + label === ''
-  const showsMetrics = metric + label === ''
+  const jobListProps = { what: 'Job', scopeOf: (name: string): Scope => ({ job: name, metric, label: '' }) }
+  const labelListProps = {
+    what: 'Label',
+    unit: 'Values',
+    scopeOf: (name: string): Scope => ({ job, metric, label: name }),
+  }
+
   const showsLabels = label === ''
-  /** Leaves out the labels that the scope fixes to one value. */
-  const ownLabels = <T extends Readonly<{ name: string }>>(rows: readonly T[]): T[] =>
-    rows.filter(({ name }) => (name !== '__name__' || metric === '') && (name !== 'job' || job === ''))
+  const showsJobs = showsLabels && job === ''
+  const showsMetrics = showsLabels && metric === ''
+  const isFixedByScope = (name: string): boolean =>
+    (name === '__name__' && metric !== '') || (name === 'job' && job !== '')
+  const varyingLabels = <T extends Readonly<{ name: string }>>(rows: readonly T[]): T[] =>
+    rows.filter(({ name }) => !isFixedByScope(name))
+
   return (
     <>
-      <Figures counts={counts} growth={growth} limits={limits} isTop={isTop} />
-      {isTop && <SeriesLimits data={limits} />}
-      {isTop && isTenant && <TenantLimits />}
+      <Figures counts={counts} growth={growth} limits={limits} coversAllSeries={coversAllSeries} />
+      {coversAllSeries && <SeriesLimits data={limits} />}
+      {coversAllSeries && isTenant && <TenantLimits />}
       <div class={styles.heading}>
         <h2>What grew</h2>
         <Segments value={window} choose={setWindow} options={windows} label="Time in which series count as new" />
@@ -172,16 +185,16 @@ function Cardinality({ scope, limits }: Readonly<{ scope: Scope; limits?: Limits
       {growth !== undefined && (
         <div class={classes('columns', styles.lists)}>
           {showsMetrics && (
-            <CountList title="Metrics with the most new series" rows={growth.seriesByMetricName} {...metrics} />
+            <CountList title="Metrics with the most new series" rows={growth.seriesByMetricName} {...metricListProps} />
           )}
           {showsJobs && (
-            <CountList title="Jobs with the most new series" rows={growth.seriesByFocusLabelValue} {...jobs} />
+            <CountList title="Jobs with the most new series" rows={growth.seriesByFocusLabelValue} {...jobListProps} />
           )}
           {showsLabels && metric !== '' && (
             <CountList
               title="Labels with the most values in new series"
-              rows={ownLabels(growth.newValuesByLabelName)}
-              {...labels}
+              rows={varyingLabels(growth.newValuesByLabelName)}
+              {...labelListProps}
             />
           )}
           {!showsLabels && (
@@ -192,35 +205,35 @@ function Cardinality({ scope, limits }: Readonly<{ scope: Scope; limits?: Limits
       <h2>Highest cardinality</h2>
       <div class={classes('columns', styles.lists)}>
         {showsMetrics && (
-          <CountList title="Metrics with the most series" rows={counts.seriesCountByMetricName} {...metrics} />
+          <CountList title="Metrics with the most series" rows={counts.seriesCountByMetricName} {...metricListProps} />
         )}
-        {showsJobs && <CountList title="Jobs with the most series" rows={focused} {...jobs} />}
+        {showsJobs && <CountList title="Jobs with the most series" rows={countsByFocusLabel} {...jobListProps} />}
         {showsLabels && (
           <CountList
             title="Labels with the most values"
-            rows={ownLabels(counts.labelValueCountByLabelName)}
-            {...labels}
+            rows={varyingLabels(counts.labelValueCountByLabelName)}
+            {...labelListProps}
           />
         )}
-        {!showsLabels && <CountList title="Values with the most series" what={label} rows={focused} />}
-        {isTop && (
+        {!showsLabels && <CountList title="Values with the most series" what={label} rows={countsByFocusLabel} />}
+        {coversAllSeries && (
           <CountList
             title="Label values with the most series"
             what="Label and value"
             rows={counts.seriesCountByLabelValuePair}
           />
         )}
-        {isTop && (
+        {coversAllSeries && (
           <CountList
             title="Labels that take the most memory"
             rows={counts.memoryInBytesByLabelName}
-            {...labels}
+            {...labelListProps}
             unit="Size"
             format={bytesText}
           />
         )}
       </div>
-      {metric !== '' && use !== undefined && <MetricUses data={use} job={job} />}
+      {metric !== '' && metricUse !== undefined && <MetricUses data={metricUse} job={job} />}
     </>
   )
 }
@@ -229,10 +242,10 @@ type FiguresProps = Readonly<{
   counts: TsdbStatusData
   growth: GrowthData | undefined
   limits: LimitsResponse | undefined
-  isTop: boolean
+  coversAllSeries: boolean
 }>
 
-function Figures({ counts, growth, limits, isTop }: FiguresProps) {
+function Figures({ counts, growth, limits, coversAllSeries }: FiguresProps) {
   // `totalSeries` counts the series in the scope, and `head.numSeries` all series in memory
   const { headStats: head, totalSeries = head.numSeries } = counts
   // The limits below are refreshed, so a count from the time of loading would soon contradict them
@@ -241,16 +254,20 @@ function Figures({ counts, growth, limits, isTop }: FiguresProps) {
     <KeyFigures>
       <KeyFigure
         name="Series in memory"
-        value={countText(isTop ? allSeries : totalSeries)}
-        suffix={isTop ? undefined : `of ${countText(head.numSeries)}`}
+        value={countText(coversAllSeries ? allSeries : totalSeries)}
+        suffix={coversAllSeries ? undefined : `of ${countText(head.numSeries)}`}
       >
-        {isTop ? 'including ended series' : <ShareBar shares={[['plain', totalSeries]]} total={head.numSeries} />}
+        {coversAllSeries ? (
+          'including ended series'
+        ) : (
+          <ShareBar shares={[['plain', totalSeries]]} total={head.numSeries} />
+        )}
       </KeyFigure>
       <KeyFigure name="New series" value={growth === undefined ? '–' : countText(growth.addedSeries)}>
         {growth !== undefined && `since ${clockText(growth.sinceMs)}`}
       </KeyFigure>
-      {isTop && !isTenant && <KeyFigure name="Label pairs" value={countText(head.numLabelPairs)} />}
-      {isTop && head.maxTime > 0 && (
+      {coversAllSeries && !isTenant && <KeyFigure name="Label pairs" value={countText(head.numLabelPairs)} />}
+      {coversAllSeries && head.maxTime > 0 && (
         <KeyFigure name="Samples in memory" value={roughly(head.maxTime - head.minTime)}>
           since {clockText(head.minTime)}
         </KeyFigure>
@@ -266,6 +283,7 @@ function Cause({ growth, scope }: { growth: GrowthData; scope: Scope }) {
     return (
       <p class="hint">No series has been added. Those that a new server finds in its first scrapes do not count.</p>
     )
+
   const { job, metric, label, labelValues } = cause
   return (
     <p class="name">

@@ -8,24 +8,27 @@ import { tests } from '../patterns/patterns.ts'
 export type Alert = AlertsData['alerts'][number]
 
 export const ruleOf = ({ labels }: Alert): string => labels['alertname'] ?? ''
-const activeMs = ({ activeAt }: Alert): number => Date.parse(activeAt)
+const activeSinceMs = ({ activeAt }: Alert): number => Date.parse(activeAt)
 
-const orders: Readonly<Record<AlertListOptions['order'], (a: Alert, b: Alert) => number>> = {
+const firingFirst = (a: Alert, b: Alert): number => Number(b.state === 'firing') - Number(a.state === 'firing')
+const mostSevereFirst = (a: Alert, b: Alert): number => rankOf(a.labels) - rankOf(b.labels)
+
+const comparators: Readonly<Record<AlertListOptions['order'], (a: Alert, b: Alert) => number>> = {
   name: (a, b) => ruleOf(a).localeCompare(ruleOf(b)),
   nameDescending: (a, b) => ruleOf(b).localeCompare(ruleOf(a)),
-  importance: (a, b) =>
-    Number(b.state === 'firing') - Number(a.state === 'firing') || rankOf(a.labels) - rankOf(b.labels),
-  oldest: (a, b) => activeMs(a) - activeMs(b),
-  newest: (a, b) => activeMs(b) - activeMs(a),
+  importance: (a, b) => firingFirst(a, b) || mostSevereFirst(a, b),
+  oldest: (a, b) => activeSinceMs(a) - activeSinceMs(b),
+  newest: (a, b) => activeSinceMs(b) - activeSinceMs(a),
 }
 
-/** `tests` runs a pattern that may be slow in a worker. That pattern matches nothing until its result has arrived. */
+/** A regular expression that may be slow runs in a worker, and matches nothing until its result has arrived. */
 function matches({ labels }: Alert, { name, value, isRegex, isEqual }: Matcher): boolean {
   const actual = labels[name] ?? ''
-  return (isRegex ? tests(`/^(?:${value})$/s`, actual) : actual === value) === isEqual
+  const isMatch = isRegex ? tests(`/^(?:${value})$/s`, actual) : actual === value
+  return isEqual ? isMatch : !isMatch
 }
 
-/** Matchers that cannot be parsed hide no alert. */
+/** `labels` is the text of label matchers. If it cannot be parsed, it hides no alert. */
 export function selectAlerts(
   alerts: readonly Alert[],
   { name, labels, states, order }: AlertListOptions,
@@ -34,5 +37,5 @@ export function selectAlerts(
   return alerts
     .filter((alert) => states.includes(alert.state) && ruleOf(alert).toLowerCase().includes(name.toLowerCase()))
     .filter((alert) => matchers.every((matcher) => matches(alert, matcher)))
-    .sort(orders[order])
+    .sort(comparators[order])
 }

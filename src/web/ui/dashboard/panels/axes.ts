@@ -4,14 +4,20 @@
 // The results are options for uPlot, which draws the plots. `isRelative` marks a time range that moves with the clock.
 import type uPlot from 'uplot'
 import { axisFont, timeTicks } from '../../graphs/canvas.ts'
-import { largest } from '../../graphs/extremes.ts'
+import { clamp, largest } from '../../graphs/extremes.ts'
 import { tickSteps } from '../../graphs/ticks.ts'
 import { axisTexts, type Lines } from './lines.ts'
 import type { Shown } from '../queries.ts'
 import type { PageColors } from '../theme-colors.ts'
 import type { Pointer } from '../../graphs/tooltip-card.tsx'
 
-const axisOf = (colors: PageColors): uPlot.Axis => ({
+/** uPlot numbers the sides of a plot clockwise from the top. */
+export const rightSide = 1
+const leftSide = 3
+/** The average width of a character in an axis label. */
+export const characterPx = 6.4
+
+const commonAxisStyle = (colors: PageColors): uPlot.Axis => ({
   stroke: colors.quiet,
   font: axisFont,
   ticks: { show: false },
@@ -25,23 +31,29 @@ const axisOf = (colors: PageColors): uPlot.Axis => ({
 export const plotHeightPx = (box: HTMLElement): number => Math.max(40, box.clientHeight)
 
 export const valueAxis = (colors: PageColors): uPlot.Axis => ({
-  ...axisOf(colors),
+  ...commonAxisStyle(colors),
   grid: { stroke: colors.rule, width: 1 },
-  // A low graph needs two numbers to have a scale
-  space: (_self, _axis, _min, _max, heightPx) => Math.max(12, Math.min(30, heightPx / 3)),
-  // Wide enough for the longest label, at about 6.4 px for a character
-  size: (_self, texts) => 10 + 6.4 * Math.max(3, largest((texts ?? []).map((text) => text.length))),
+  // The least distance between labels in px. It is smaller in a low graph, so that at least two labels fit
+  space: (_self, _axis, _min, _max, heightPx) => clamp(heightPx / 3, 12, 30),
+  // The width of the axis in px: enough for the longest label, and for at least three characters
+  size(_self, labels) {
+    const paddingPx = 10
+    const longestLabel = largest((labels ?? []).map((label) => label.length))
+    return paddingPx + characterPx * Math.max(3, longestLabel)
+  },
 })
 
 const dayMs = 86_400_000
 
 export function timeAxis(colors: PageColors, { startMs, endMs, isRelative }: Shown): uPlot.Axis {
-  // The last hours need no date, which would take a second line in every graph
+  // `timeTicks` puts the date in a second line of a label. The last 24 hours need no date, which saves a line
   const isRecent = isRelative && endMs - startMs <= dayMs
   return {
-    ...axisOf(colors),
+    ...commonAxisStyle(colors),
     grid: { stroke: colors.rule, width: 1 },
+    // The least distance between labels in px
     space: (_self, _axis, _min, _max, widthPx) => (isRecent && widthPx < 200 ? 56 : 70),
+    // The height of the axis in px, for one line or two
     size: isRecent ? 22 : 36,
     values: (...args: Parameters<typeof timeTicks>) =>
       timeTicks(...args).map((text) => (isRecent ? text.split('\n')[0]! : text)),
@@ -69,18 +81,18 @@ export function pointerOf({ over, cursor: { left = 0, top = 0 } }: uPlot): Point
 
 /** An axis for each scale. Unless its side is configured, the first is on the left and the others are on the right. */
 export function axesOfLines({ scales }: Lines, colors: PageColors): uPlot.Axis[] {
-  const firstLeft = [...scales.values()].findIndex(({ axis }) => axis !== 'right' && axis !== 'hidden')
+  const firstLeftIndex = [...scales.values()].findIndex(({ axis }) => axis !== 'right' && axis !== 'hidden')
   return [...scales].map(([name, display], i): uPlot.Axis => {
-    const isRight = display.axis === 'right' || (i !== firstLeft && display.axis !== 'left')
+    const isRight = display.axis === 'right' || (i !== firstLeftIndex && display.axis !== 'left')
+    const isLinear = (display.logBase ?? 0) === 0
     return {
       ...valueAxis(colors),
       scale: name,
-      // uPlot numbers the sides clockwise from the top
-      side: isRight ? 1 : 3,
+      side: isRight ? rightSide : leftSide,
       show: display.axis !== 'hidden',
       ...(i > 0 && { grid: { show: false } }),
       ...(display.axisLabel !== undefined && { label: display.axisLabel, labelSize: 18, labelFont: axisFont }),
-      ...((display.logBase ?? 0) === 0 && { incrs: tickSteps(display.unit) }),
+      ...(isLinear && { incrs: tickSteps(display.unit) }),
       values: (_self, ticks) => axisTexts(ticks, display),
     }
   })

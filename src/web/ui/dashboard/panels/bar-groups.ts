@@ -27,21 +27,22 @@ type JoinedTables = Readonly<{
   columns: readonly Readonly<{ item: Item; byKey: ReadonlyMap<string, Cell | undefined> }>[]
 }>
 
-export function barGroupsOf({ options }: Pick<PanelData, 'options'>, all: readonly Item[]): BarGroups {
-  const byFrame = Map.groupBy(all, ({ frame }) => frame)
+export function barGroupsOf({ options }: Pick<PanelData, 'options'>, allItems: readonly Item[]): BarGroups {
+  const byFrame = Map.groupBy(allItems, ({ frame }) => frame)
   const tables = Array.from(byFrame.values(), (items) => tableOf(items, options.xField))
   const { groups, columns } = joinTables(tables)
   const axis = tables[0]?.axis
   const isTime = tables.every((table) => table.axis?.field.kind === 'time')
 
-  // The time of an instant query says nothing about its bars
+  // An instant query has a single time, which would make a single group. So each series becomes a group instead
   const isInstant = (isTime || axis === undefined) && groups.size === 1
   if (options.hasBarPerSeries === true || isInstant) {
     const series = columns.map(({ item }) => item)
-    const reducer = (options.hasBarPerSeries && options.calcs?.[0]) || 'lastNotNull'
-    return groupPerSeries(series, reducer)
+    const configuredReducer = options.hasBarPerSeries ? options.calcs?.[0] : undefined
+    return groupPerSeries(series, configuredReducer || 'lastNotNull')
   }
 
+  // Times without any bar are left out, and the times of several tables are put in order
   const hasBars = (key: string): boolean => columns.some(({ byKey }) => typeof byKey.get(key) === 'number')
   const rows = [...groups].filter(([key]) => !isTime || hasBars(key))
   if (isTime && tables.length > 1) rows.sort(([, a], [, b]) => Number(a) - Number(b))
@@ -50,16 +51,16 @@ export function barGroupsOf({ options }: Pick<PanelData, 'options'>, all: readon
   const aligned = columns.map(({ item, byKey }) => ({ item, values: rows.map(([key]) => byKey.get(key) ?? null) }))
   return {
     names: groupNames(cells, axis, isTime),
-    items: itemsOf(aligned, options.stacking),
+    items: toTimeSeriesItems(aligned, options.stacking),
     kind: isTime ? 'times' : 'rows',
   }
 }
 
 /** The axis is the configured field, or else the first text, or else the first time. */
 function tableOf(items: readonly Item[], axisName: string | undefined): Table {
-  const first = (kind: Field['kind']) => items.find(({ field }) => field.kind === kind)
+  const firstOfKind = (kind: Field['kind']) => items.find(({ field }) => field.kind === kind)
   const configured = items.find(({ name, field }) => name === axisName || field.name === axisName)
-  const axis = configured ?? first('string') ?? first('time')
+  const axis = configured ?? firstOfKind('string') ?? firstOfKind('time')
 
   const numbers = items.filter(
     (item) => item !== axis && item.field.kind === 'number' && item.display.isHidden !== true,
@@ -71,8 +72,9 @@ function tableOf(items: readonly Item[], axisName: string | undefined): Table {
 function joinTables(tables: readonly Table[]): JoinedTables {
   const groups = new Map<string, Cell>()
   const columns = tables.flatMap(({ axis, numbers }) => {
-    const cells = axis?.field.values ?? numbers[0]?.field.values.map((_, i) => i + 1) ?? []
-    const keys = keysOf(cells)
+    const rowNumbers = (): number[] => numbers[0]?.field.values.map((_, i) => i + 1) ?? []
+    const cells = axis?.field.values ?? rowNumbers()
+    const keys = uniqueKeys(cells)
     for (const [i, key] of keys.entries()) groups.set(key, cells[i]!)
 
     return numbers.map((item) => ({ item, byKey: new Map(keys.map((key, i) => [key, item.field.values[i]])) }))
@@ -81,7 +83,7 @@ function joinTables(tables: readonly Table[]): JoinedTables {
 }
 
 /** Numbers the repetitions of each cell, so that two rows of one table stay two groups. */
-function keysOf(cells: readonly Cell[]): string[] {
+function uniqueKeys(cells: readonly Cell[]): string[] {
   const counts = new Map<Cell, number>()
   return cells.map((cell) => {
     const count = (counts.get(cell) ?? 0) + 1
@@ -102,12 +104,13 @@ function groupNames(cells: readonly Cell[], axis: Item | undefined, isTime: bool
 function groupPerSeries(items: readonly Item[], reducer: string): BarGroups {
   const columns = items.map((item) => ({
     item,
-    values: items.map((one) => (one === item ? reduced(item.field.values, reducer) : null)),
+    values: items.map((other) => (other === item ? reduced(item.field.values, reducer) : null)),
   }))
-  return { names: items.map(({ shortName }) => shortName), items: itemsOf(columns, 'normal'), kind: 'series' }
+  return { names: items.map(({ shortName }) => shortName), items: toTimeSeriesItems(columns, 'normal'), kind: 'series' }
 }
 
-function itemsOf(columns: readonly Column[], stacking = 'none'): Item[] {
+/** Gives each column a frame of its own, in which group number n has the time of n seconds. */
+function toTimeSeriesItems(columns: readonly Column[], stacking = 'none'): Item[] {
   const time: Field = {
     name: 'Time',
     kind: 'time',

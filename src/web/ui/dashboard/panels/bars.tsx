@@ -2,10 +2,10 @@
 //
 // A "single" is one value to show: a reduced series, or a cell of a table. Its `item` is that series or column with its
 // display settings.
-import { largest } from '../../graphs/extremes.ts'
+import { clamp, largest } from '../../graphs/extremes.ts'
 import { palettes, ratios, visible } from '../colors.ts'
 import { hasOwnName, rangeOf, shownValue, singlesOf, type Item } from '../fields.ts'
-import { choiceOf, Linked, type Linking } from './data-links.tsx'
+import { dataLinksFor, Linked, type Linking } from './data-links.tsx'
 import styles from './panel-bars.module.css'
 import type { PanelProps } from './props.ts'
 import type { Cell } from '../reduce.ts'
@@ -16,6 +16,8 @@ type Bar = Readonly<{ name: string; shortName?: string; value: Cell; item: Item 
 
 /** The width that an upright bar needs for its name and value. */
 const uprightPxMin = 56
+const nameLengthMax = 200
+const tooltipLengthMax = 1000
 
 /** `count` includes the bars that were left out. `linking` opens the data links of a value. */
 type BarsProps = Readonly<{ bars: readonly Bar[]; count: number; linking: Linking; isUpright?: boolean }>
@@ -23,24 +25,24 @@ type BarsProps = Readonly<{ bars: readonly Bar[]; count: number; linking: Linkin
 export function Bars({ bars, count, linking, isUpright = false }: BarsProps) {
   const colors = usePageColors()
   const numbers = bars.flatMap(({ value }) => (typeof value === 'number' && Number.isFinite(value) ? [value] : []))
-  const most = Math.max(0, largest(numbers))
+  const largestValue = Math.max(0, largest(numbers))
   return (
     <div class={isUpright ? styles.upright : styles.bars} tabIndex={0} role="group" aria-label="Values">
       {bars.map(({ name, shortName = name, value, item }, i) => {
         // The scale runs from 0 to the largest value, unless the dashboard configures its ends
-        const { min, max } = rangeOf({ min: 0, max: most || 1, ...item.display }, [])
+        const { min = 0, max = largestValue || 1 } = item.display
         const { text, color } = shownValue(value, item.display, {
           range: { min, max },
           index: item.index,
           theme: colors.theme,
         })
-        const share = typeof value === 'number' ? Math.max(0, Math.min(1, (value - min) / (max - min || 1))) : 0
+        const share = typeof value === 'number' ? clamp((value - min) / (max - min || 1), 0, 1) : 0
         return (
           <div key={i} data-value>
-            <span class={styles.name} title={name.slice(0, 1000)}>
-              {shortName.slice(0, 200)}
+            <span class={styles.name} title={name.slice(0, tooltipLengthMax)}>
+              {shortName.slice(0, nameLengthMax)}
             </span>
-            <span class={styles.track} title={name.slice(0, 1000)}>
+            <span class={styles.track} title={name.slice(0, tooltipLengthMax)}>
               <i
                 style={{
                   '--share': `${share * 100}%`,
@@ -49,7 +51,7 @@ export function Bars({ bars, count, linking, isUpright = false }: BarsProps) {
               />
             </span>
             <b>
-              <Linked choice={choiceOf(item, value, { name })} linking={linking}>
+              <Linked choice={dataLinksFor(item, value, { name })} linking={linking}>
                 {text}
               </Linked>
             </b>
@@ -65,7 +67,7 @@ export default function BarsPanel({ panel, answer, linking, widthPx }: PanelProp
   const { singles, count } = singlesOf(panel, answer.frames)
   const isUpright = panel.options.orientation === 'vertical' && singles.length * uprightPxMin <= widthPx
 
-  // The only bar needs no name, unless the file gives it one
+  // The only bar needs no name, unless the dashboard gives it one
   const isUnnamed = singles.length === 1 && panel.options.showsRows !== true && !hasOwnName(singles[0]!.item, panel)
   const hidesNames = isUnnamed || panel.options.namePlacement === 'hidden'
   const bars = hidesNames ? singles.map((single) => ({ ...single, shortName: '' })) : singles
@@ -81,20 +83,26 @@ export function HistogramPanel({ panel, answer }: PanelProps) {
   const values = items.flatMap(({ field }) =>
     field.values.filter((value): value is number => typeof value === 'number' && Number.isFinite(value)),
   )
-  const first = items[0]
-  if (first === undefined || values.length === 0) return null
-  const { min, max } = rangeOf(
-    {},
-    items.map(({ field }) => field),
-  )
+  const [firstItem] = items
+  if (firstItem === undefined || values.length === 0) return null
+
+  const fields = items.map(({ field }) => field)
+  const { min, max } = rangeOf({}, fields)
 
   const bucketWidth = (max - min) / bucketCount || 1
   const counts = new Array<number>(max === min ? 1 : bucketCount).fill(0)
-  for (const value of values) counts[Math.min(counts.length - 1, Math.floor((value - min) / bucketWidth))]!++
+  for (const value of values) {
+    // The largest value belongs to the last bucket
+    const bucket = Math.min(counts.length - 1, Math.floor((value - min) / bucketWidth))
+    counts[bucket]!++
+  }
 
-  const { unit, decimals } = first.display
+  const { unit, decimals } = firstItem.display
   const boundText = (i: number): string => withUnit(Math.min(max, min + i * bucketWidth), unit, decimals)
-  const most = largest(counts)
+  // The axis is labelled at its start, middle and end
+  const axisLabels = new Set([0, 0.5, 1].map((share) => boundText(share * counts.length)))
+  const largestCount = largest(counts)
+  const [barColor] = palettes[colors.theme]
   return (
     <div class={styles.histogram}>
       <div>
@@ -102,13 +110,13 @@ export function HistogramPanel({ panel, answer }: PanelProps) {
           const label = `${boundText(i)} – ${boundText(i + 1)}: ${count} values`
           return (
             <span key={i} role="img" aria-label={label} title={label} data-value>
-              <i style={{ height: `${(count / most) * 100}%`, background: palettes[colors.theme][0] }} />
+              <i style={{ height: `${(count / largestCount) * 100}%`, background: barColor }} />
             </span>
           )
         })}
       </div>
       <p>
-        {[...new Set([0, 0.5, 1].map((share) => boundText(share * counts.length)))].map((text) => (
+        {[...axisLabels].map((text) => (
           <span key={text}>{text}</span>
         ))}
       </p>

@@ -28,31 +28,32 @@ const loaders: Readonly<Partial<Record<PanelKind, () => Promise<Body>>>> = {
   alerts: async () => (await import('./lists.tsx')).AlertsPanel,
   dashboards: async () => (await import('./lists.tsx')).DashboardsPanel,
 }
-const loaded = new Map<PanelKind, Body>()
+const loadedBodies = new Map<PanelKind, Body>()
 
-const load = async (kind: PanelKind): Promise<Body | null> => {
-  const found = (await loaders[kind]?.()) ?? null
-  if (found !== null) loaded.set(kind, found)
-  return found
+const loadBody = async (kind: PanelKind): Promise<Body | null> => {
+  const body = (await loaders[kind]?.()) ?? null
+  if (body !== null) loadedBodies.set(kind, body)
+  return body
 }
 
 /** Number of panels that usually fit on the first screen. */
-const firstPanels = 12
+const panelsOnFirstScreen = 12
 
 /** Loads the code for the first panels, while the values of variables are still being requested. */
 export function loadFirstBodies(panels: readonly Readonly<{ kind: PanelKind }>[]): void {
-  for (const kind of new Set(panels.slice(0, firstPanels).map((one) => one.kind))) load(kind).catch(() => {})
+  for (const kind of new Set(panels.slice(0, panelsOnFirstScreen).map((panel) => panel.kind)))
+    loadBody(kind).catch(() => {})
 }
 
 /** Null until the code has been loaded. */
 export function useBody(kind: PanelKind, isWanted: boolean): Body | null {
   // The state only causes a new rendering when the code has arrived
-  const [, setLoaded] = useState<PanelKind | null>(null)
-  const body = loaded.get(kind) ?? null
+  const [, setLoadedKind] = useState<PanelKind | null>(null)
+  const body = loadedBodies.get(kind) ?? null
   useEffect(() => {
     if (isWanted && body === null)
-      load(kind).then(
-        () => setLoaded(kind),
+      loadBody(kind).then(
+        () => setLoadedKind(kind),
         () => {},
       )
   }, [isWanted, kind])
@@ -63,12 +64,15 @@ export function useBody(kind: PanelKind, isWanted: boolean): Body | null {
  * Whether the panel maps an empty result to a text of its own, such as `DOWN`. False if a query has failed.
  * An uncoloured `N/A` does not count: it was Grafana's default, and says less than the reason why there is no data.
  */
-export const mapsNoData = ({ kind, field }: PanelData, { problems }: PanelAnswer): boolean =>
-  ['stat', 'gauge', 'bars'].includes(kind) &&
-  problems.length === 0 &&
-  (field.mappings ?? []).some(
-    (one) => one.kind === 'special' && one.match.startsWith('null') && (one.text !== 'N/A' || one.color !== ''),
-  )
+export function mapsNoData({ kind, field }: PanelData, { problems }: PanelAnswer): boolean {
+  if (!['stat', 'gauge', 'bars'].includes(kind) || problems.length > 0) return false
+
+  return (field.mappings ?? []).some((mapping) => {
+    const mapsNull = mapping.kind === 'special' && mapping.match.startsWith('null')
+    const isGrafanaDefault = mapping.text === 'N/A' && mapping.color === ''
+    return mapsNull && !isGrafanaDefault
+  })
+}
 
 /** Kinds of panels without queries. */
 export const hasNoQueries = (kind: PanelKind): boolean => ['text', 'alerts', 'dashboards', 'none', 'row'].includes(kind)
@@ -86,11 +90,12 @@ export const hasNoNumbers = ({ items }: PanelAnswer): boolean => {
 export const isEmpty = ({ frames }: PanelAnswer): boolean =>
   !frames.some(({ fields }) => fields.some(({ values }) => values.length > 0))
 
-/** Explains why the first expression has no result, like the page /query. */
+/** Explains why the first expression has no result in the time range `shown`, like the page /query. */
 export function WhyEmpty({ answer, shown }: { answer: PanelAnswer; shown: Shown }) {
   const expr = answer.requests[0]?.expr ?? ''
   const explain = async (signal: AbortSignal) =>
     (await import('../../queries/why-empty.ts')).whyEmpty(expr, shown.endMs, answer.gaps, signal)
+  // With the key null, nothing is loaded
   const reason = useLoad(expr || null, explain).answer
   return <Message title="No data">{reason}</Message>
 }

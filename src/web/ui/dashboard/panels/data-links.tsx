@@ -11,24 +11,24 @@ import styles from './panel-frame.module.css'
 
 /** The links of a clicked value, and the data that is filled into their URLs. */
 export type LinkChoice = Readonly<{ links: readonly LinkData[]; row: Row }>
-/**
- * `time` is `from=…&to=…`. `choose` opens a list of links, below `anchor` or the panel's title. `scope` has the values
- * of the dashboard's variables.
- */
+/** What a panel needs to open data links. */
 export type Linking = Readonly<{
+  /** The values of the dashboard's variables. */
   scope: Scope
+  /** The time range, as `from=…&to=…`. */
   time: string
-  choose: (choice: LinkChoice, anchor?: HTMLElement) => void
+  /** Opens a menu of the links, below `anchor` or else below the panel's title. */
+  openMenu: (choice: LinkChoice, anchor?: HTMLElement) => void
 }>
 
-/** The links of one value of a series or column. @param more adds to the data for their URLs, such as a time. */
-export const choiceOf = (
+/** The links of one value of a series or column. @param extraData further data for their URLs, such as a time. */
+export const dataLinksFor = (
   { display, field, name }: Item,
   value: Cell | undefined,
-  more: Partial<Row> = {},
+  extraData: Partial<Row> = {},
 ): LinkChoice => ({
   links: display.links ?? [],
-  row: { value: String(value ?? ''), name, labels: field.labels, cells: [], ...more },
+  row: { value: String(value ?? ''), name, labels: field.labels, cells: [], ...extraData },
 })
 
 export const linkAttributes = ({ href, isElsewhere }: Followed) => ({
@@ -39,17 +39,23 @@ export const linkAttributes = ({ href, isElsewhere }: Followed) => ({
 type LinkedProps = Readonly<{ choice: LinkChoice; linking: Linking; label?: string; children: ComponentChildren }>
 
 /** Makes its content a link, or a button that lists the links if there are several. */
-export function Linked({ choice, linking: { scope, time, choose }, label, children }: LinkedProps) {
+export function Linked({ choice, linking: { scope, time, openMenu }, label, children }: LinkedProps) {
   const { links, row } = choice
   if (links.length === 0) return <>{children}</>
-  // `followed` fills in the URL. It returns null for a link that must not be opened, which the list then shows as text
-  const only = links.length === 1 ? followed(links[0]!, scope, time, row) : null
-  return only === null ? (
-    <Button kind="link" class={styles.link} aria-label={label} onClick={(event) => choose(choice, event.currentTarget)}>
+
+  // `followed` fills in the URL. It returns null for a link that must not be opened, which the menu then shows as text
+  const singleLink = links.length === 1 ? followed(links[0]!, scope, time, row) : null
+  return singleLink === null ? (
+    <Button
+      kind="link"
+      class={styles.link}
+      aria-label={label}
+      onClick={(event) => openMenu(choice, event.currentTarget)}
+    >
       {children}
     </Button>
   ) : (
-    <a class={styles.link} aria-label={label} title={readable(only.title, scope)} {...linkAttributes(only)}>
+    <a class={styles.link} aria-label={label} title={readable(singleLink.title, scope)} {...linkAttributes(singleLink)}>
       {children}
     </a>
   )

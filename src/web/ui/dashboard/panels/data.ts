@@ -27,40 +27,44 @@ export type PanelAnswer = Readonly<{
   /** Whether there are more series than a panel shows. */
   isCut: boolean
 }>
-/** `time` is the range as the user chose it, which a refresh does not change. */
+
 export type PanelInput = Readonly<{
   panel: PanelData
   /** The time range in ms, which moves with each refresh. */
   shown: Shown
+  /** The time range as the user chose it, which a refresh does not change. */
   time: string
   widthPx: number
   scrapeMs: number
   /** The values of the variables by name. */
   scope: Scope
-  /** They name the dashboard. */
+  /** HTTP headers that tell the server which dashboard sends the queries. */
   headers: RequestHeaders
 }>
 
-/** An arbitrary fixed range. Expressions made with it change with the user's choices, but not with the time. */
+/** With this arbitrary range and width, expressions change with the user's choices, but not with the time. */
 const fixedRange: Shown = { startMs: 0, endMs: 3_600_000, isRelative: false }
+const fixedWidthPx = 100
 
 /** @param isInView panels that are not in view send no queries. */
 export function usePanelAnswer(
   { panel, shown, time, widthPx, scrapeMs, scope, headers }: PanelInput,
   isInView: boolean,
 ): Loaded<PanelAnswer> {
-  const requestsFor = (range: Shown, width: number) =>
+  const buildRequests = (range: Shown, width: number) =>
     requestsOf(panel, range, width, scrapeMs, { ...scope, ...timesFor(range) })
-  const requests = requestsFor(shown, widthPx)
+  const requests = buildRequests(shown, widthPx)
   // The answer also depends on these settings, which change when the dashboard is edited
-  const settings = useMemo(
+  const settingsKey = useMemo(
     () =>
       JSON.stringify([panel.kind, panel.queries, panel.transformations, panel.field, panel.overrides, panel.options]),
     [panel],
   )
 
   const load = async (signal: AbortSignal): Promise<PanelAnswer> => {
-    const responses = Promise.allSettled(requests.map((one) => responseOf(one, signal, headersOfPanel(headers, panel))))
+    const responses = Promise.allSettled(
+      requests.map((request) => responseOf(request, signal, headersOfPanel(headers, panel))),
+    )
     const [results, { preparedFrames }] = await Promise.all([responses, import('./prepare.ts')])
     signal.throwIfAborted()
 
@@ -80,35 +84,33 @@ export function usePanelAnswer(
     }
   }
 
-  const loaded = useLoadState(`${time} ${settings}`, load, {
-    // The previous answer stays visible during a load only if the subject is the same
-    subject: JSON.stringify(requestsFor(fixedRange, 100).map(({ expr }) => expr)),
-    // A change of the tick refreshes the answer
-    tick: JSON.stringify(
-      requests.map(({ expr, legend, kind, startMs, endMs, stepMs }) => [expr, legend, kind, startMs, endMs, stepMs]),
-    ),
-    isPaused: !isInView,
-  })
+  // The previous answer stays visible during a load only if `subject` is the same
+  const subject = JSON.stringify(buildRequests(fixedRange, fixedWidthPx).map(({ expr }) => expr))
+  // A change of `tick` refreshes the answer
+  const tick = JSON.stringify(
+    requests.map(({ expr, legend, kind, startMs, endMs, stepMs }) => [expr, legend, kind, startMs, endMs, stepMs]),
+  )
+  const loaded = useLoadState(`${time} ${settingsKey}`, load, { subject, tick, isPaused: !isInView })
+
   // Passes the data to the dashboard editor, if this panel is selected there
   useReportedAnswer(panel.path, loaded.answer)
   return loaded
 }
 
-/** The panel with the values of variables in its transformations and in the settings of its fields. */
+/** The panel, with references to variables replaced in its transformations and in the settings of its fields. */
 export function usePanelWithValues(panel: PanelData, scope: Scope): PanelData {
-  const names = useMemo(
+  const variableNames = useMemo(
     () => [...new Set(namesIn(JSON.stringify([panel.transformations, panel.field, panel.overrides])))],
     [panel],
   )
-  // Only a change of the variables that these settings use makes a new panel object
-  const values = JSON.stringify(
-    inSettings(
-      names.map((name) => `$${name}`),
-      scope,
-    ),
-  )
+
+  // Only a change of the variables that these settings use makes a new panel object. `inSettings` replaces references
+  const references = variableNames.map((name) => `$${name}`)
+  const valuesKey = JSON.stringify(inSettings(references, scope))
   return useMemo(() => {
     const { transformations, field, overrides } = panel
-    return names.length === 0 ? panel : { ...panel, ...inSettings({ transformations, field, overrides }, scope) }
-  }, [panel, values])
+    return variableNames.length === 0
+      ? panel
+      : { ...panel, ...inSettings({ transformations, field, overrides }, scope) }
+  }, [panel, valuesKey])
 }

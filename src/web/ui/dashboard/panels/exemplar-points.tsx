@@ -8,6 +8,7 @@ import type { ExemplarsData } from '../../../../../protocols/http/prometheus-res
 import { Button } from '../../design/button.tsx'
 import { Label, Labels } from '../../design/labels.tsx'
 import { Popover } from '../../design/popover.tsx'
+import { clamp } from '../../graphs/extremes.ts'
 import { CopyButton } from '../../parts/copy-button.tsx'
 import { gapsIn } from '../../server/api.ts'
 import { useGaps, useLoadState } from '../../server/load.ts'
@@ -25,11 +26,11 @@ type ExemplarStyle = Readonly<{ color: string; display: FieldData; topPx: (value
  * A graph as it was last drawn. `locate` gets the letter of a query, and returns null if the graph does not show the
  * series.
  */
-export type ExemplarPlace = Readonly<{ plot: uPlot; locate: (ref: string, series: LabelSet) => ExemplarStyle | null }>
+export type ExemplarPlot = Readonly<{ plot: uPlot; locate: (ref: string, series: LabelSet) => ExemplarStyle | null }>
 export type ExemplarProps = Readonly<{ requests: readonly PanelRequest[]; linking: Linking }>
 
 /** The exemplars of the query with the letter `ref`. */
-type Found = Readonly<{ ref: string; data: ExemplarsData | undefined }>
+type QueryExemplars = Readonly<{ ref: string; data: ExemplarsData | undefined }>
 /** `labels` are the exemplar's own. `x` and `y` are pixels within `plot.over`, uPlot's element over the lines. */
 type Point = Readonly<{
   labels: LabelSet
@@ -46,16 +47,18 @@ const spacingPx = 24
 /** The Tab key stops at only this many points: those with the largest values. */
 const tabStopsMax = 5
 
+const areApart = (a: Point, b: Point): boolean => Math.abs(a.x - b.x) >= spacingPx || Math.abs(a.y - b.y) >= spacingPx
+
 /** The largest values first. They also win where points would overlap, because people look for the slow requests. */
-function pointsOf(found: readonly Found[], { plot, locate }: ExemplarPlace): Point[] {
+function layOutPoints(results: readonly QueryExemplars[], { plot, locate }: ExemplarPlot): Point[] {
   const { clientWidth, clientHeight } = plot.over
-  const all = found.flatMap(({ ref, data = [] }) =>
+  const candidates = results.flatMap(({ ref, data = [] }) =>
     data.flatMap(({ seriesLabels: series, exemplars }) => {
       const style = locate(ref, series)
       if (style === null) return []
       return exemplars.map(({ labels, value, timestamp }): Point => {
         // A value beyond the axis stays at its end
-        const y = Math.max(0, Math.min(clientHeight, style.topPx(Number(value))))
+        const y = clamp(style.topPx(Number(value)), 0, clientHeight)
         return {
           labels,
           series,
@@ -69,32 +72,39 @@ function pointsOf(found: readonly Found[], { plot, locate }: ExemplarPlace): Poi
     }),
   )
 
-  const kept: Point[] = []
-  for (const point of all.filter(({ x, y }) => x >= 0 && x <= clientWidth && y >= 0).sort((a, b) => b.value - a.value))
-    if (kept.every(({ x, y }) => Math.abs(x - point.x) >= spacingPx || Math.abs(y - point.y) >= spacingPx))
-      kept.push(point)
-  return kept
+  const withinPlot = candidates.filter(({ x, y }) => x >= 0 && x <= clientWidth && y >= 0)
+  const largestFirst = withinPlot.sort((a, b) => b.value - a.value)
+
+  const spacedPoints: Point[] = []
+  for (const point of largestFirst) if (spacedPoints.every((other) => areApart(point, other))) spacedPoints.push(point)
+  return spacedPoints
 }
 
 const titleOf = ({ value, timeMs, style: { display } }: Point): string =>
   `${withUnit(value, display.unit, display.decimals)} at ${timeText(timeMs)}`
 
-export function ExemplarPoints({ requests, place, linking }: ExemplarProps & Readonly<{ place: ExemplarPlace }>) {
+export function ExemplarPoints({
+  requests,
+  drawnPlot,
+  linking,
+}: ExemplarProps & Readonly<{ drawnPlot: ExemplarPlot }>) {
   const load = (signal: AbortSignal) =>
-    Promise.all(requests.map(async (one) => ({ ref: one.query.ref, ...(await exemplarsOf(one, signal)) })))
+    Promise.all(requests.map(async (request) => ({ ref: request.query.ref, ...(await exemplarsOf(request, signal)) })))
   // A change of the tick reloads the exemplars, while the previous ones stay visible
   const tick = JSON.stringify(requests.map(({ startMs, endMs }) => [startMs, endMs]))
   const { answer, problem } = useLoadState(JSON.stringify(requests.map(({ expr }) => expr)), load, { tick })
 
   // A failure is reported as a warning about missing data, because an error would replace the graph
-  const gaps = () =>
-    problem === '' ? gapsIn(answer?.flatMap(({ warnings }) => warnings) ?? []) : [`cannot load exemplars: ${problem}`]
-  useGaps(useMemo(gaps, [answer, problem]))
+  const missingDataWarnings = useMemo(() => {
+    if (problem !== '') return [`cannot load exemplars: ${problem}`]
+    return gapsIn(answer?.flatMap(({ warnings }) => warnings) ?? [])
+  }, [answer, problem])
+  useGaps(missingDataWarnings)
 
-  const points = useMemo(() => pointsOf(answer ?? [], place), [answer, place])
+  const points = useMemo(() => layOutPoints(answer ?? [], drawnPlot), [answer, drawnPlot])
   const [chosen, setChosen] = useState<Point | null>(null)
   // The popover is anchored to the box around the graph, because each refresh replaces the graph and its points
-  const anchor = useRef(place.plot.root.parentElement)
+  const anchor = useRef(drawnPlot.plot.root.parentElement)
 
   const buttons = points.map((point, i) => (
     <Button
@@ -113,12 +123,12 @@ export function ExemplarPoints({ requests, place, linking }: ExemplarProps & Rea
   ))
   return (
     <>
-      {createPortal(<>{buttons}</>, place.plot.over)}
+      {createPortal(<>{buttons}</>, drawnPlot.plot.over)}
       {chosen !== null && (
         <Popover
           anchor={anchor}
           label="Exemplar"
-          align={chosen.x > place.plot.width / 2 ? 'end' : 'start'}
+          align={chosen.x > drawnPlot.plot.width / 2 ? 'end' : 'start'}
           class={styles.details}
           close={() => setChosen(null)}
         >

@@ -2,16 +2,20 @@
 // only if the server stores any.
 import { storesExemplars, useFlags } from '../../server/flags.ts'
 import { later } from '../later.tsx'
-import type { ExemplarPlace, ExemplarProps } from './exemplar-points.tsx'
+import type { ExemplarPlot, ExemplarProps } from './exemplar-points.tsx'
 
-export type { ExemplarPlace }
+export type { ExemplarPlot }
 
 const ExemplarPoints = later(async () => (await import('./exemplar-points.tsx')).ExemplarPoints)
 
-/** `place` is the plot on which the points are positioned; null until it has been drawn. */
-export function Exemplars({ requests, place, ...others }: ExemplarProps & Readonly<{ place: ExemplarPlace | null }>) {
-  const wanted = requests.filter(({ kind, query }) => kind === 'range' && query.showsExemplars)
-  return storesExemplars(useFlags()) && wanted.length > 0 && place !== null ? (
-    <ExemplarPoints requests={wanted} place={place} {...others} />
-  ) : null
+/** `drawnPlot` is the plot on which the points are positioned; null until it has been drawn. */
+export function Exemplars({
+  requests,
+  drawnPlot,
+  ...others
+}: ExemplarProps & Readonly<{ drawnPlot: ExemplarPlot | null }>) {
+  const exemplarRequests = requests.filter(({ kind, query }) => kind === 'range' && query.showsExemplars)
+  const serverFlags = useFlags()
+  if (!storesExemplars(serverFlags) || exemplarRequests.length === 0 || drawnPlot === null) return null
+  return <ExemplarPoints requests={exemplarRequests} drawnPlot={drawnPlot} {...others} />
 }

@@ -5,13 +5,14 @@
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import uPlot, { type AlignedData } from 'uplot'
 import { timeText } from '../../text.ts'
-import { fitted, inChosenZone, zoomBy } from '../../graphs/canvas.ts'
-import { axesOfLines, plotHeightPx, pointerOf, sharedCursor, timeAxis } from './axes.ts'
-import { choiceOf } from './data-links.tsx'
-import { Exemplars, type ExemplarPlace } from './exemplars.tsx'
+import { fitted, hiddenCursor, inCanvasPixels, inChosenZone, zoomBy } from '../../graphs/canvas.ts'
+import { clamp } from '../../graphs/extremes.ts'
+import { axesOfLines, plotHeightPx, pointerOf, rightSide, sharedCursor, timeAxis } from './axes.ts'
+import { dataLinksFor } from './data-links.tsx'
+import { Exemplars, type ExemplarPlot } from './exemplars.tsx'
 import { TooltipCard } from './later-tooltip.ts'
-import { isBeside, Legend, useOnlyLine } from './legend.tsx'
-import { linesOf, scalesOfLines, type Line, type Lines } from './lines.ts'
+import { isLegendBeside, Legend, useSoloLine } from './legend.tsx'
+import { linesOf, noLine, scalesOfLines, type Line, type Lines } from './lines.ts'
 import { drawMarks, type Mark } from '../marks.ts'
 import styles from './panel-plot.module.css'
 import type { Pointer } from '../../graphs/tooltip-card.tsx'
@@ -20,8 +21,8 @@ import { drawThresholds } from './thresholds.ts'
 import { usePageColors, type PageColors } from '../theme-colors.ts'
 import { valueText } from '../fields.ts'
 
-/** `at` is the index of the time under the pointer, and `near` that of the nearest line. */
-type Pointed = Readonly<{ at: number; near: number | null; pointer: Pointer }>
+/** What is under the pointer. `nearestLine` is an index, or null if no line is near. */
+type Pointed = Readonly<{ timeIndex: number; nearestLine: number | null; pointer: Pointer }>
 
 /** The share of a step's width that a bar takes, given the number of steps. */
 const barShareOf = (count: number): number => (count > 50 ? 0.6 : 0.8)
@@ -29,20 +30,20 @@ const barShareOf = (count: number): number => (count > 50 ? 0.6 : 0.8)
 export default function GraphPanel({ panel, answer, shown, zoom, marks, linking, widthPx }: PanelProps) {
   const colors = usePageColors()
   const container = useRef<HTMLDivElement>(null)
-  const plot = useRef<uPlot | null>(null)
+  const plotRef = useRef<uPlot | null>(null)
   /** Gives the plot's handlers the current props, without a new plot at each rendering. */
   const latest = useRef({ zoom, marks, linking })
   latest.current = { zoom, marks, linking }
   /** The pointer's position, which is restored when a refresh replaces the plot. Null while it is outside. */
-  const pointer = useRef<Readonly<{ left: number; top: number }> | null>(null)
+  const lastCursor = useRef<Readonly<{ left: number; top: number }> | null>(null)
   const [pointed, setPointed] = useState<Pointed | null>(null)
   /** Lets `Exemplars` position its points on the plot. Null until a plot with exemplars has been drawn. */
-  const [exemplarPlace, setExemplarPlace] = useState<ExemplarPlace | null>(null)
+  const [exemplarPlot, setExemplarPlot] = useState<ExemplarPlot | null>(null)
 
   const drawn = useMemo(() => linesOf(answer.items, colors.theme), [answer, colors.theme])
   const { times, lines } = drawn
-  // A click in the legend shows one line alone. `only` is its index, or null
-  const { only, choose } = useOnlyLine(lines)
+  // A click in the legend shows one line alone. `soloIndex` is its index, or null
+  const { soloIndex, toggleSolo } = useSoloLine(lines)
 
   // Creates a new plot whenever data, range or colours change
   useEffect(() => {
@@ -50,78 +51,103 @@ export default function GraphPanel({ panel, answer, shown, zoom, marks, linking,
     if (box === null) return
 
     const size = { width: box.clientWidth, height: plotHeightPx(box) }
-    const chart = new uPlot(
-      { ...size, ...optionsOf(drawn, shown, colors, () => latest.current.marks) },
+    const plot = new uPlot(
+      { ...size, ...plotOptions(drawn, shown, colors, () => latest.current.marks) },
       [times, ...lines.map(({ column }) => column)] as unknown as AlignedData,
       box,
     )
 
-    // Tracks the pointer for the tooltip. -10 is uPlot's position for a hidden cursor
-    chart.over.addEventListener('pointerenter', () => (pointer.current = { left: -10, top: -10 }))
-    chart.over.addEventListener('pointerleave', () => ((pointer.current = null), setPointed(null)))
-    let near: number | null = null
+    // Tracks the pointer for the tooltip
+    plot.over.addEventListener('pointerenter', () => {
+      lastCursor.current = hiddenCursor
+    })
+    plot.over.addEventListener('pointerleave', () => {
+      lastCursor.current = null
+      setPointed(null)
+    })
+    let nearestLine: number | null = null
     // uPlot calls this hook when another line becomes the nearest to the pointer
-    chart.hooks.setSeries = [(_self: uPlot, index: number | null) => (near = index === null ? null : index - 1)]
-    chart.hooks.setCursor = [
+    plot.hooks.setSeries = [
+      (_self: uPlot, seriesIndex: number | null) => {
+        nearestLine = seriesIndex === null ? null : seriesIndex - 1
+      },
+    ]
+    plot.hooks.setCursor = [
       ({ cursor: { idx, left = 0, top = 0 } }: uPlot) => {
         // The cursor also follows the pointer in other graphs, which must not open a tooltip here
-        if (pointer.current === null) return
-        pointer.current = { left, top }
-        setPointed(typeof idx === 'number' ? { at: idx, near, pointer: pointerOf(chart) } : null)
+        if (lastCursor.current === null) return
+        lastCursor.current = { left, top }
+        setPointed(typeof idx === 'number' ? { timeIndex: idx, nearestLine, pointer: pointerOf(plot) } : null)
       },
     ]
 
     // A click offers the data links of the nearest line. uPlot swallows the click that ends a zoom
-    chart.over.addEventListener('click', () => {
-      const line = lines[near ?? (lines.length === 1 ? 0 : -1)]
-      const at = chart.cursor.idx
-      if (line?.item.display.links === undefined || typeof at !== 'number') return
-      latest.current.linking.choose(choiceOf(line.item, line.values[at], { timeMs: Math.round(times[at]! * 1000) }))
+    plot.over.addEventListener('click', () => {
+      const onlyLine = lines.length === 1 ? lines[0] : undefined
+      const line = nearestLine === null ? onlyLine : lines[nearestLine]
+      const timeIndex = plot.cursor.idx
+      if (line?.item.display.links === undefined || typeof timeIndex !== 'number') return
+
+      const timeMs = Math.round(times[timeIndex]! * 1000)
+      latest.current.linking.openMenu(dataLinksFor(line.item, line.values[timeIndex], { timeMs }))
     })
 
     if (answer.requests.some(({ query }) => query.showsExemplars))
-      chart.hooks.draw!.push(() => setExemplarPlace(exemplarPlaceIn(chart, lines)))
-    chart.hooks.setSelect = zoomBy((startMs, endMs) => latest.current.zoom(startMs, endMs))
+      plot.hooks.draw!.push(() => setExemplarPlot(exemplarPlotFor(plot, lines)))
+    plot.hooks.setSelect = zoomBy((startMs, endMs) => latest.current.zoom(startMs, endMs))
 
     // Keeps the plot as large as its box, until `dispose` destroys it
-    const dispose = fitted(chart, box, () => plotHeightPx(box))
-    plot.current = chart
-    if (pointer.current !== null) chart.setCursor(pointer.current)
+    const dispose = fitted(plot, box, () => plotHeightPx(box))
+    plotRef.current = plot
+    if (lastCursor.current !== null) plot.setCursor(lastCursor.current)
     return () => {
       dispose()
-      plot.current = null
+      plotRef.current = null
     }
   }, [drawn, shown.startMs, shown.endMs, colors])
 
-  useEffect(() => plot.current?.redraw(false), [marks])
+  useEffect(() => {
+    const rebuildsPaths = false
+    plotRef.current?.redraw(rebuildsPaths)
+  }, [marks])
 
   // Shows only the line that was chosen in the legend, or all lines. Runs again for each new plot
   useEffect(() => {
-    const chart = plot.current
-    if (chart === null) return
+    const plot = plotRef.current
+    if (plot === null) return
     for (const i of lines.keys()) {
-      const show = only === null || only === i
+      const show = soloIndex === null || soloIndex === i
       // Setting even an unchanged line would redraw the graph
-      if (chart.series[i + 1]!.show !== show) chart.setSeries(i + 1, { show })
+      if (plot.series[i + 1]!.show !== show) plot.setSeries(i + 1, { show })
     }
-  }, [only, drawn, shown.startMs, shown.endMs, colors])
+  }, [soloIndex, drawn, shown.startMs, shown.endMs, colors])
+
   return (
-    <div class={styles.frame} data-beside={isBeside(panel.options.legend, widthPx) || undefined}>
+    <div class={styles.frame} data-beside={isLegendBeside(panel.options.legend, widthPx) || undefined}>
       <div
         ref={container}
         class={styles.plot}
-        role={exemplarPlace === null ? 'img' : 'group'}
+        role={exemplarPlot === null ? 'img' : 'group'}
         aria-label={`Graph of ${lines.length} series${panel.title === '' ? '' : `: ${panel.title}`}`}
       />
-      {pointed !== null && pointed.at < times.length && <Values drawn={drawn} pointed={pointed} marks={marks} />}
-      <Exemplars requests={answer.requests} place={exemplarPlace} linking={linking} />
-      <Legend linking={linking} widthPx={widthPx} lines={lines} options={panel.options} only={only} choose={choose} />
+      {pointed !== null && pointed.timeIndex < times.length && (
+        <ValuesTooltip drawn={drawn} pointed={pointed} marks={marks} />
+      )}
+      <Exemplars requests={answer.requests} drawnPlot={exemplarPlot} linking={linking} />
+      <Legend
+        linking={linking}
+        widthPx={widthPx}
+        lines={lines}
+        options={panel.options}
+        soloIndex={soloIndex}
+        toggleSolo={toggleSolo}
+      />
     </div>
   )
 }
 
 /** An exemplar belongs to a visible line of its query whose labels agree with those of its series. */
-const exemplarPlaceIn = (plot: uPlot, lines: readonly Line[]): ExemplarPlace => ({
+const exemplarPlotFor = (plot: uPlot, lines: readonly Line[]): ExemplarPlot => ({
   plot,
   locate(ref, series) {
     const agrees = ([name, value]: readonly [string, string]): boolean => (series[name] ?? value) === value
@@ -140,64 +166,64 @@ const exemplarPlaceIn = (plot: uPlot, lines: readonly Line[]): ExemplarPlace => 
 })
 
 const tooltipRowsMax = 12
+const tooltipEventsMax = 5
 
-/** Events near this time: within a hundredth of the range. */
-function eventsAt(marks: readonly Mark[], times: readonly number[], at: number): readonly string[] {
+/** The texts of events near this time: within a hundredth of the range. */
+function eventsAt(marks: readonly Mark[], times: readonly number[], timeIndex: number): readonly string[] {
   // `times` are in seconds: × 1000 for ms, ÷ 100 for the hundredth
   const aroundMs = Math.max(1, ((times.at(-1) ?? 0) - times[0]!) * 10)
-  const ms = times[at]! * 1000
-  return [
-    ...new Set(
-      marks.filter(({ fromMs, toMs }) => fromMs - aroundMs <= ms && ms <= toMs + aroundMs).map(({ text }) => text),
-    ),
-  ].slice(0, 5)
+  const timeMs = times[timeIndex]! * 1000
+  const nearbyMarks = marks.filter(({ fromMs, toMs }) => fromMs - aroundMs <= timeMs && timeMs <= toMs + aroundMs)
+  return [...new Set(nearbyMarks.map(({ text }) => text))].slice(0, tooltipEventsMax)
 }
 
 /** Shows the values at the time under the pointer, the largest first, and emphasizes the nearest line. */
-function Values({
+function ValuesTooltip({
   drawn: { lines, times },
   pointed,
   marks,
 }: Readonly<{ drawn: Lines; pointed: Pointed; marks: readonly Mark[] }>) {
   const rows = lines
-    .map((line, i) => ({ line, i, value: line.values[pointed.at] }))
+    .map((line, i) => ({ line, i, value: line.values[pointed.timeIndex] }))
     .filter((row): row is { line: Line; i: number; value: number } => typeof row.value === 'number')
     .sort((a, b) => b.value - a.value)
-  const shown = rows.slice(0, tooltipRowsMax)
+  const listedRows = rows.slice(0, tooltipRowsMax)
   // The nearest line is always listed
-  const nearest = rows.slice(tooltipRowsMax).find(({ i }) => i === pointed.near)
-  if (nearest !== undefined) shown[tooltipRowsMax - 1] = nearest
+  const nearest = rows.slice(tooltipRowsMax).find(({ i }) => i === pointed.nearestLine)
+  if (nearest !== undefined) listedRows[tooltipRowsMax - 1] = nearest
+
   return (
     <TooltipCard
       pointer={pointed.pointer}
-      title={timeText(times[pointed.at]! * 1000)}
-      rows={shown.map(({ line: { color, item }, i, value }) => ({
+      title={timeText(times[pointed.timeIndex]! * 1000)}
+      rows={listedRows.map(({ line: { color, item }, i, value }) => ({
         color,
         name: item.shortName,
         value: valueText(value, item.display),
-        isNearest: i === pointed.near,
+        isNearest: i === pointed.nearestLine,
       }))}
       notes={[
         ...(rows.length > tooltipRowsMax ? [`${rows.length - tooltipRowsMax} more`] : []),
-        ...eventsAt(marks, times, pointed.at),
+        ...eventsAt(marks, times, pointed.timeIndex),
       ]}
     />
   )
 }
 
-function optionsOf(
+function plotOptions(
   drawn: Lines,
   shown: PanelProps['shown'],
   colors: PageColors,
-  marksNow: () => readonly Mark[],
+  currentMarks: () => readonly Mark[],
 ): Omit<uPlot.Options, 'width' | 'height'> {
   const { lines, times } = drawn
   const valueAxes = axesOfLines(drawn, colors)
   return {
     legend: { show: false },
-    // An axis on the right (side 1) takes the place of the padding there
-    padding: [8, valueAxes.some(({ side }) => side === 1) ? 0 : 8, 0, 0],
-    cursor: { ...sharedCursor(), focus: { prox: 20, dist: distanceOf }, points: { size: 7 } },
+    // Top, right, bottom and left. An axis takes the place of the padding on its side
+    padding: [8, valueAxes.some(({ side }) => side === rightSide) ? 0 : 8, 0, 0],
+    // A line within 20 px of the pointer is emphasized, and the others fade
+    cursor: { ...sharedCursor(), focus: { prox: 20, dist: focusDistancePx }, points: { size: 7 } },
     focus: { alpha: 0.4 },
     ...inChosenZone(),
     scales: {
@@ -207,13 +233,13 @@ function optionsOf(
     axes: [timeAxis(colors, shown), ...valueAxes],
     // A stacked line is filled only down to the line below it
     bands: lines.flatMap(({ below, color, item }, i) =>
-      below < 0
+      below === noLine
         ? []
-        : [{ series: [i + 1, below + 1] as [number, number], fill: filled(color, item.display.fillOpacity) }],
+        : [{ series: [i + 1, below + 1] as [number, number], fill: withOpacity(color, item.display.fillOpacity) }],
     ),
-    series: [{}, ...lines.map((line) => seriesOf(line, times.length, lines.length))],
+    series: [{}, ...lines.map((line) => seriesOptions(line, times.length, lines.length))],
     hooks: {
-      drawClear: [(self) => drawMarks(self, marksNow(), colors)],
+      drawClear: [(self) => drawMarks(self, currentMarks(), colors)],
       draw: [(self) => drawThresholds(self, lines, colors)],
     },
   }
@@ -223,32 +249,42 @@ function optionsOf(
  * The distance by which uPlot chooses the line to emphasize. It is infinite in graphs that only follow the pointer of
  * another graph, so that they emphasize none.
  */
-const distanceOf = (plot: uPlot, _series: number, _at: number, linePx: number, pointerPx: number): number =>
+const focusDistancePx = (plot: uPlot, _series: number, _at: number, linePx: number, pointerPx: number): number =>
   plot.over.matches(':hover') ? linePx - pointerPx : Infinity
 
 /** Appends an opacity in percent to a `#rrggbb` colour. */
-const filled = (color: string, opacity = 0): string =>
-  `${color}${Math.round(Math.max(0, Math.min(100, opacity)) * 2.55)
-    .toString(16)
-    .padStart(2, '0')}`
+function withOpacity(color: string, opacity = 0): string {
+  const alphaByte = Math.round(clamp(opacity, 0, 100) * 2.55)
+  return color + alphaByte.toString(16).padStart(2, '0')
+}
 
 /** More gradients than this are slow to draw, and cannot be distinguished. */
 const gradientLinesMax = 10
+/** Up to this opacity in percent, the fill of an unstacked line counts as light. */
+const lightFillOpacityMax = 25
+/** In graphs with at most this many lines, the default line width is increased. */
+const thickLinesMax = 30
+/** From this many lines on, isolated samples are not drawn as points. */
+const crowdedLinesMin = 100
+const barWidthPxMax = 60
 
 /** A fill that is strongest far from zero, so that overlapping areas stay clear. `opacity` is its average. */
-const faded = (color: string, opacity: number, scale: string) => (plot: uPlot) => {
+const gradientFill = (color: string, opacity: number, scale: string) => (plot: uPlot) => {
   const { top, height } = plot.bbox
-  const zero = (plot.valToPos(0, scale, true) - top) / height
-  if (!Number.isFinite(zero)) return filled(color, opacity)
+  /** Where the value 0 is: 0 at the top of the plot, and 1 at its bottom. */
+  const zeroOffset = (plot.valToPos(0, scale, inCanvasPixels) - top) / height
+  if (!Number.isFinite(zeroOffset)) return withOpacity(color, opacity)
 
   const gradient = plot.ctx.createLinearGradient(0, top, 0, top + height)
-  if (zero > 0) gradient.addColorStop(0, filled(color, opacity * 1.8))
-  gradient.addColorStop(Math.max(0, Math.min(1, zero)), filled(color, opacity * 0.2))
-  if (zero < 1) gradient.addColorStop(1, filled(color, opacity * 1.8))
+  const strong = withOpacity(color, opacity * 1.8)
+  const faint = withOpacity(color, opacity * 0.2)
+  if (zeroOffset > 0) gradient.addColorStop(0, strong)
+  gradient.addColorStop(clamp(zeroOffset, 0, 1), faint)
+  if (zeroOffset < 1) gradient.addColorStop(1, strong)
   return gradient
 }
 
-function seriesOf({ item: { display }, color, scale }: Line, pointCount: number, lineCount: number): uPlot.Series {
+function seriesOptions({ item: { display }, color, scale }: Line, pointCount: number, lineCount: number): uPlot.Series {
   const {
     drawStyle = 'line',
     lineWidth = 1,
@@ -259,41 +295,43 @@ function seriesOf({ item: { display }, color, scale }: Line, pointCount: number,
     spansGaps = false,
   } = display
   const isPoints = drawStyle === 'points'
-  const hasLightFill = drawStyle === 'line' && (display.stacking ?? 'none') === 'none' && fillOpacity <= 25
+  const isLine = drawStyle === 'line'
+  const width = lineWidth === 1 && lineCount <= thickLinesMax ? 1.5 : lineWidth
+
+  const isFilled = fillOpacity > 0 && !isPoints
+  const isStacked = (display.stacking ?? 'none') !== 'none'
+  const hasLightFill = isLine && !isStacked && fillOpacity <= lightFillOpacityMax
+  const hasGradient = hasLightFill && lineCount <= gradientLinesMax
   // Overlapping fills would add up to a grey area
   const opacity = hasLightFill ? fillOpacity / Math.sqrt(lineCount) : fillOpacity
+
+  const showsAllPoints = isPoints || pointsMode === 'always'
+  const showsIsolatedPoints = isLine && lineCount < crowdedLinesMin
   return {
     scale,
     stroke: color,
-    // The default width is increased unless the graph is crowded
-    width: isPoints ? 0 : lineWidth * (lineWidth === 1 && lineCount <= 30 ? 1.5 : 1),
+    width: isPoints ? 0 : width,
     spanGaps: spansGaps,
     ...(isDashed && { dash: [6, 4] }),
-    ...(fillOpacity > 0 &&
-      !isPoints && {
-        fill: hasLightFill && lineCount <= gradientLinesMax ? faded(color, opacity, scale) : filled(color, opacity),
-      }),
-    ...(drawStyle === 'bars' && { paths: uPlot.paths.bars!({ size: [barShareOf(pointCount), 60] }) }),
-    ...(isStepped && drawStyle === 'line' && { paths: uPlot.paths.stepped!({ align: 1 }) }),
+    ...(isFilled && { fill: hasGradient ? gradientFill(color, opacity, scale) : withOpacity(color, opacity) }),
+    ...(drawStyle === 'bars' && { paths: uPlot.paths.bars!({ size: [barShareOf(pointCount), barWidthPxMax] }) }),
+    ...(isStepped && isLine && { paths: uPlot.paths.stepped!({ align: 1 }) }),
     ...(isPoints && { paths: () => null }),
     points: {
       size: isPoints ? 5 : 4,
       ...(isPoints && { stroke: color, fill: color }),
-      show: (self, series) =>
-        isPoints ||
-        pointsMode === 'always' ||
-        (drawStyle === 'line' && lineCount < 100 && isSparse(self.data[series]!)),
+      show: (self, series) => showsAllPoints || (showsIsolatedPoints && isSparse(self.data[series]!)),
     },
   }
 }
 
 /** Whether all points have gaps around them, so that no line would be visible. */
 function isSparse(column: ArrayLike<number | null | undefined>): boolean {
-  let last = -2
+  let lastPointIndex = -Infinity
   for (let i = 0; i < column.length; i++) {
     if (typeof column[i] !== 'number') continue
-    if (last === i - 1) return false
-    last = i
+    if (lastPointIndex === i - 1) return false
+    lastPointIndex = i
   }
-  return last >= 0
+  return lastPointIndex >= 0
 }

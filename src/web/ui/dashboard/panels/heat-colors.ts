@@ -5,6 +5,9 @@ import { useLaterIf } from '../../navigation/later.ts'
 import { readColor } from '../colors.ts'
 import type { PageColors } from '../theme-colors.ts'
 
+const opacityMin = 0.08
+const opacityRange = 0.92
+
 /**
  * Returns a function that maps a share from 0 to 1 to a colour. Without a scheme, or until the scheme's code has been
  * loaded, it uses one colour with varying opacity.
@@ -16,8 +19,12 @@ export function useHeatScale(
   const schemes = useLaterIf(scheme !== undefined, () => import('./heat-schemes.ts'))
   return useMemo(() => {
     if (scheme !== undefined && schemes !== null) return schemes.schemeScale(scheme, isReversed, page.theme)
+
     const rgb = (readColor(fill, page.theme) ?? readColor('blue', page.theme)!).join(' ')
-    // A square root makes small counts visible next to large ones
-    return (share) => `rgb(${rgb} / ${(0.08 + 0.92 * Math.sqrt(share)).toFixed(2)})`
+    return (share) => {
+      // A square root makes small counts visible next to large ones
+      const opacity = opacityMin + opacityRange * Math.sqrt(share)
+      return `rgb(${rgb} / ${opacity.toFixed(2)})`
+    }
   }, [scheme, fill, isReversed, page, schemes])
 }

@@ -5,6 +5,7 @@ import { withUnit } from '../units.ts'
 import type { PanelProps } from './props.ts'
 
 type Heat = Readonly<{
+  /** In seconds. */
   times: readonly number[]
   /** From bottom to top. */
   rows: readonly Readonly<{ name: string; counts: readonly number[] }>[]
@@ -29,8 +30,8 @@ type Bucket = Readonly<{
 /** The number of rows if the heat map counts the values itself. */
 const rangeCount = 24
 
-const edgeOf = (name: string): number => (/\binf(inity)?\b/i.test(name) ? Infinity : Number.parseFloat(name))
-const countOf = (value: unknown): number => (typeof value === 'number' && Number.isFinite(value) ? value : 0)
+const parseEdge = (name: string): number => (/\binf(inity)?\b/i.test(name) ? Infinity : Number.parseFloat(name))
+const finiteOrZero = (value: unknown): number => (typeof value === 'number' && Number.isFinite(value) ? value : 0)
 const byEdge = (a: Bucket, b: Bucket): number => a.edge - b.edge
 
 function kindOf({ nativeBound, labels }: Item['field']): Bucket['kind'] {
@@ -38,35 +39,38 @@ function kindOf({ nativeBound, labels }: Item['field']): Bucket['kind'] {
   return 'le' in labels ? 'classic' : 'other'
 }
 
-const summedByEdge = (buckets: readonly Bucket[]): Bucket[] =>
-  Array.from(Map.groupBy(buckets, ({ edge }) => edge).values(), (same) =>
-    same.reduce((sum, { counts }) => ({ ...sum, counts: sum.counts.map((count, i) => count + counts[i]!) })),
-  ).sort(byEdge)
+const addCounts = (a: Bucket, b: Bucket): Bucket => ({ ...a, counts: a.counts.map((count, i) => count + b.counts[i]!) })
+
+/** Adds up the buckets that have the same upper bound, and sorts the sums by it. */
+function summedByEdge(buckets: readonly Bucket[]): Bucket[] {
+  const groups = Map.groupBy(buckets, ({ edge }) => edge)
+  return Array.from(groups.values(), (group) => group.reduce(addCounts)).sort(byEdge)
+}
 
 /**
  * Subtracts the lower buckets within each histogram before the histograms are added, because their bounds may differ.
  */
 function nonCumulative(buckets: readonly Bucket[]): readonly Bucket[] {
-  const all: Bucket[] = []
-  for (const own of Map.groupBy(buckets, ({ histogram }) => histogram).values()) {
-    let below = own[0]!.counts.map(() => 0)
+  const result: Bucket[] = []
+  for (const histogramBuckets of Map.groupBy(buckets, ({ histogram }) => histogram).values()) {
+    let below = histogramBuckets[0]!.counts.map(() => 0)
     // One bound may be written as both `1` and `1.0`
-    for (const bucket of summedByEdge(own)) {
+    for (const bucket of summedByEdge(histogramBuckets)) {
       // A bucket without a sample adds nothing to those below it
       const totals = bucket.counts.map((count, i) => Math.max(count, below[i]!))
-      all.push({ ...bucket, counts: totals.map((total, i) => total - below[i]!) })
+      result.push({ ...bucket, counts: totals.map((total, i) => total - below[i]!) })
       below = totals
     }
   }
-  return all
+  return result
 }
 
 /** Makes one row for each bound, if all series are buckets. */
-function combined(rows: readonly Bucket[], hasHeatmapFormat: boolean): readonly Bucket[] {
+function combineBuckets(rows: readonly Bucket[], hasHeatmapFormat: boolean): readonly Bucket[] {
   const { classic = [], native = [], other = [] } = Object.groupBy(rows, ({ kind }) => kind)
 
-  // Classic buckets include all lower ones. These are subtracted if the query's format asks for it, and beside native
-  // buckets, with which they could not be compared otherwise
+  // A classic bucket includes the counts of all lower ones, and a native bucket does not. So the lower counts are
+  // subtracted if both kinds are drawn together, and also if the query's format asks for it
   const subtractsBuckets = hasHeatmapFormat || native.length > 0
   return subtractsBuckets && other.length === 0 ? summedByEdge([...nonCumulative(classic), ...native]) : rows
 }
@@ -82,32 +86,32 @@ export function heatOf({ panel, answer }: Pick<PanelProps, 'panel' | 'answer'>):
   if (panel.options.countsItself === true) return countedValues(columns, seconds, unit)
 
   // Each series is a bucket
-  const nameOf = new Map(items.map((item): [Item['field'], string] => [item.field, item.shortName]))
+  const nameByField = new Map(items.map((item): [Item['field'], string] => [item.field, item.shortName]))
   const rows = fields.map(({ field, frame }, i): Bucket => {
     const { le, ...labels } = field.labels
-    const name = le === '+Inf' ? le : (nameOf.get(field) ?? '')
+    const name = le === '+Inf' ? le : (nameByField.get(field) ?? '')
     const histogram = JSON.stringify([frame.ref, labels])
     const bound = String(field.nativeBound ?? le ?? name)
     return {
       kind: kindOf(field),
-      edge: edgeOf(bound),
+      edge: parseEdge(bound),
       isNumeric: Number.isFinite(Number(bound)),
       name,
       histogram,
-      counts: columns[i]!.map(countOf),
+      counts: columns[i]!.map(finiteOrZero),
     }
   })
 
   const hasBounds = rows.every(({ edge }) => !Number.isNaN(edge))
   if (hasBounds) rows.sort(byEdge)
   const hasHeatmapFormat = panel.queries.some(({ format }) => format === 'heatmap')
-  const buckets = hasBounds ? combined(rows, hasHeatmapFormat) : rows
+  const buckets = hasBounds ? combineBuckets(rows, hasHeatmapFormat) : rows
 
-  const own = buckets.map(({ edge, isNumeric, name, counts }) => ({
+  const namedRows = buckets.map(({ edge, isNumeric, name, counts }) => ({
     name: hasBounds && isNumeric ? withUnit(edge, unit) : name,
     counts,
   }))
-  return { times: seconds, rows: own, edges: hasBounds ? buckets.map(({ edge }) => edge) : [] }
+  return { times: seconds, rows: namedRows, edges: hasBounds ? buckets.map(({ edge }) => edge) : [] }
 }
 
 /** Divides the span of all values into equal ranges, and counts the values in each at each time. */
@@ -129,12 +133,15 @@ function countedValues(
   const counts = Array.from({ length: rangeCount }, () => new Array<number>(times.length).fill(0))
   for (const column of columns)
     for (const [i, value] of column.entries())
-      if (typeof value === 'number' && Number.isFinite(value))
-        counts[Math.min(rangeCount - 1, Math.floor((value - low) / step))]![i]!++
+      if (typeof value === 'number' && Number.isFinite(value)) {
+        const row = Math.min(rangeCount - 1, Math.floor((value - low) / step))
+        const rowCounts = counts[row]!
+        rowCounts[i]!++
+      }
 
   return {
     times,
-    rows: counts.map((own, at) => ({ name: withUnit(low + at * step, unit), counts: own })),
-    edges: counts.map((_, at) => low + (at + 1) * step),
+    rows: counts.map((rowCounts, row) => ({ name: withUnit(low + row * step, unit), counts: rowCounts })),
+    edges: counts.map((_, row) => low + (row + 1) * step),
   }
 }

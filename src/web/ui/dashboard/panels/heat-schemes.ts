@@ -19,14 +19,22 @@ const fromDark: readonly HeatScheme[] = [
 ]
 const fromRed: readonly HeatScheme[] = ['Spectral', 'RdYlGn', 'Rainbow', 'Sinebow']
 
+/** The end of a scheme for low counts is left out, because it would look like an empty cell. */
+const skippedShare = 0.1
+const usedShare = 0.9
+
 /**
  * Returns the colour for a share from 0 to 1. Low counts get the end of the scheme that is closer to the page's
  * background.
  */
 export function schemeScale(scheme: HeatScheme, isReversed: boolean, theme: Theme): (share: number) => string {
   const interpolate = schemes[`interpolate${scheme}`]
-  // Schemes that begin with red are inverted in both themes, so that red means many. `isReversed` flips any result
-  const isInverted = (fromRed.includes(scheme) || fromDark.includes(scheme) === (theme === 'light')) !== isReversed
-  // The very end of a scheme would look like an empty cell
-  return (share) => interpolate(isInverted ? 0.9 * (1 - share) : 0.1 + 0.9 * share)
+
+  const beginsDark = fromDark.includes(scheme)
+  const beginsUnlikeBackground = theme === 'light' ? beginsDark : !beginsDark
+  // Schemes that begin with red are inverted in both themes, so that red means many
+  const isInvertedByDefault = fromRed.includes(scheme) || beginsUnlikeBackground
+  const isInverted = isReversed ? !isInvertedByDefault : isInvertedByDefault
+
+  return (share) => interpolate(isInverted ? usedShare * (1 - share) : skippedShare + usedShare * share)
 }

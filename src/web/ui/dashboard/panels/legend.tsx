@@ -1,31 +1,34 @@
-// The legend of a graph, with the figures that the file asks for. A click on a name shows only this line, and one on a
-// heading sorts.
+// The legend of a graph. A click on a name shows only that line, and a click on a heading sorts the entries.
 //
-// A figure is a statistic of a series. Grafana's option `calcs` lists their reducers, such as `max`. "The file" is the
-// dashboard's JSON.
+// A figure is a statistic that is shown beside a series. Grafana's option `calcs` lists their reducers, such as `max`.
 import { ArrowDown, ArrowUp, Link } from 'lucide'
 import { useMemo, useState } from 'preact/hooks'
 import type { PanelOptions } from '../../../../../protocols/http/dashboards/dashboards.ts'
-import { choiceOf, Linked, type Linking } from './data-links.tsx'
+import { dataLinksFor, Linked, type Linking } from './data-links.tsx'
 import { legendOrderOf, nameColumn, sortedIndexes, type LegendOrder } from './legend-order.ts'
 import type { Line } from './lines.ts'
 import { reduced } from '../reduce.ts'
-import { figureOf, valueText } from '../fields.ts'
+import { figureOf, valueText, type Item } from '../fields.ts'
 import { Button } from '../../design/button.tsx'
 import { Icon } from '../../design/icon.tsx'
 import styles from './panel-legend.module.css'
 
-/** The number of entries that are shown at first. Each click on "more" adds five times this number. */
-const entriesStep = 40
-const names: Readonly<Record<string, string>> = { lastNotNull: 'Last', firstNotNull: 'First', sum: 'Total' }
-const nameOf = (calc: string): string => names[calc] ?? calc.charAt(0).toUpperCase() + calc.slice(1)
+const entriesShownAtFirst = 40
+const entriesAddedPerClick = 200
+const nameLengthMax = 300
+const tooltipLengthMax = 1000
+const linkLabelLengthMax = 200
+
+const columnTitles: Readonly<Record<string, string>> = { lastNotNull: 'Last', firstNotNull: 'First', sum: 'Total' }
+const columnTitle = (calc: string): string => columnTitles[calc] ?? calc.charAt(0).toUpperCase() + calc.slice(1)
 
 type LegendProps = Readonly<{
   lines: readonly Line[]
   options: PanelOptions
   /** The index of the only line that is shown; null if all are. */
-  only: number | null
-  choose: (index: number) => void
+  soloIndex: number | null
+  /** Shows this line alone, or all lines again if it is alone already. */
+  toggleSolo: (index: number) => void
   /** Opens the data links of a series. */
   linking: Linking
   /** The width of the whole panel. */
@@ -34,28 +37,41 @@ type LegendProps = Readonly<{
 
 /** The most figures that are shown for each series. */
 const figuresMax = 12
+const nameColumnPx = 80
+const figureColumnPx = 64
 /** The approximate width of a table with short names. */
-const tablePx = (calcs: readonly string[]): number => 80 + 64 * calcs.length
+const tablePx = (calcs: readonly string[]): number => nameColumnPx + figureColumnPx * calcs.length
+/** The largest share of the panel's width that a legend beside the graph may take. */
+const besideShareMax = 0.55
 
 /**
  * Whether the legend is on the right of the graph. If its figures would take most of the panel there, it goes below.
  */
-export function isBeside(options: PanelOptions['legend'], widthPx: number): boolean {
-  return options?.placement === 'right' && tablePx(options.calcs) <= 0.55 * widthPx
+export function isLegendBeside(options: PanelOptions['legend'], widthPx: number): boolean {
+  return options?.placement === 'right' && tablePx(options.calcs) <= besideShareMax * widthPx
 }
 
 const keyOf = ({ item: { frame, field, name } }: Line): string =>
   JSON.stringify([frame.ref, field.name, field.labels, name])
 
-/** The index of the one line that is shown, or null for all, and what a click on a name does. */
-export function useOnlyLine(lines: readonly Line[]): Pick<LegendProps, 'only' | 'choose'> {
+/** Remembers which line the user has chosen to see alone. */
+export function useSoloLine(lines: readonly Line[]): Pick<LegendProps, 'soloIndex' | 'toggleSolo'> {
   // The selection is a key, because the next result may have another series at the same index
-  const [selected, setSelected] = useState<string | null>(null)
-  const only = useMemo(() => {
-    const index = selected === null ? -1 : lines.findIndex((line) => keyOf(line) === selected)
+  const [soloKey, setSoloKey] = useState<string | null>(null)
+  const soloIndex = useMemo(() => {
+    if (soloKey === null) return null
+    const index = lines.findIndex((line) => keyOf(line) === soloKey)
     return index < 0 ? null : index
-  }, [lines, selected])
-  return { only, choose: (index) => setSelected(only === index ? null : keyOf(lines[index]!)) }
+  }, [lines, soloKey])
+  return { soloIndex, toggleSolo: (index) => setSoloKey(soloIndex === index ? null : keyOf(lines[index]!)) }
+}
+
+/** Percentage changes (`diffperc`) and counts are shown without the unit of their series. */
+function figureText(item: Item, calc: string): string {
+  const value = figureOf(item, calc)
+  if (value === null) return '–'
+  if (calc === 'diffperc') return valueText(value, { unit: 'percent' })
+  return valueText(value, /count/i.test(calc) ? {} : item.display)
 }
 
 function Heading({
@@ -73,13 +89,13 @@ function Heading({
       onClick={() => sort({ column, isDescending })}
     >
       {isSorted && <Icon of={order.isDescending ? ArrowDown : ArrowUp} />}
-      {nameOf(column)}
+      {columnTitle(column)}
     </Button>
   )
 }
 
-export function Legend({ lines, options, only, choose, linking, widthPx }: LegendProps) {
-  const [entryLimit, setEntryLimit] = useState(entriesStep)
+export function Legend({ lines, options, soloIndex, toggleSolo, linking, widthPx }: LegendProps) {
+  const [entryLimit, setEntryLimit] = useState(entriesShownAtFirst)
   const { isShown = true, calcs = [], mode = 'list', placement = 'bottom' } = options.legend ?? {}
 
   const [chosenOrder, setOrder] = useState<LegendOrder | null>(null)
@@ -94,11 +110,12 @@ export function Legend({ lines, options, only, choose, linking, widthPx }: Legen
   )
   if (!isShown) return null
 
-  const all = indexes
+  const entries = indexes
     .map((index) => ({ line: lines[index]!, index }))
     .filter(({ line }) => line.item.display.isOutOfLegend !== true)
   const figures = calcs.slice(0, figuresMax)
-  const isTable = figures.length > 0 && (mode === 'table' || placement === 'right') && tablePx(figures) <= widthPx
+  const wantsTable = mode === 'table' || placement === 'right'
+  const isTable = wantsTable && figures.length > 0 && tablePx(figures) <= widthPx
   return (
     <div
       class={styles.legend}
@@ -115,49 +132,40 @@ export function Legend({ lines, options, only, choose, linking, widthPx }: Legen
           ))}
         </p>
       )}
-      {all.slice(0, entryLimit).map(({ line: { item, color }, index }) => (
-        <p key={index} class={styles.entry} data-hidden={(only !== null && only !== index) || undefined}>
+      {entries.slice(0, entryLimit).map(({ line: { item, color }, index }) => (
+        <p key={index} class={styles.entry} data-hidden={(soloIndex !== null && soloIndex !== index) || undefined}>
           <span>
             <Button
               kind="plain"
               class={styles.series}
-              aria-pressed={only === index}
-              title={item.name.slice(0, 1000)}
-              onClick={() => choose(index)}
+              aria-pressed={soloIndex === index}
+              title={item.name.slice(0, tooltipLengthMax)}
+              onClick={() => toggleSolo(index)}
             >
               <i style={{ background: color }} data-dashed={item.display.isDashed || undefined} />
-              <span>{item.shortName.slice(0, 300)}</span>
+              <span>{item.shortName.slice(0, nameLengthMax)}</span>
             </Button>
             {item.display.links !== undefined && (
               <Linked
-                choice={choiceOf(item, reduced(item.field.values, 'lastNotNull'))}
+                choice={dataLinksFor(item, reduced(item.field.values, 'lastNotNull'))}
                 linking={linking}
-                label={`Links of ${item.name.slice(0, 200)}`}
+                label={`Links of ${item.name.slice(0, linkLabelLengthMax)}`}
               >
                 <Icon of={Link} />
               </Linked>
             )}
           </span>
-          {figures.map((calc) => {
-            // Percentage changes (`diffperc`) and counts are shown without the unit of their series
-            const value = figureOf(item, calc)
-            return (
-              <b key={calc}>
-                {!isTable && <span class="quiet">{nameOf(calc)} </span>}
-                {value === null
-                  ? '–'
-                  : valueText(
-                      value,
-                      calc === 'diffperc' ? { unit: 'percent' } : /count/i.test(calc) ? {} : item.display,
-                    )}
-              </b>
-            )
-          })}
+          {figures.map((calc) => (
+            <b key={calc}>
+              {!isTable && <span class="quiet">{columnTitle(calc)} </span>}
+              {figureText(item, calc)}
+            </b>
+          ))}
         </p>
       ))}
-      {all.length > entryLimit && (
-        <Button kind="link" onClick={() => setEntryLimit(entryLimit + 5 * entriesStep)}>
-          {all.length - entryLimit} more
+      {entries.length > entryLimit && (
+        <Button kind="link" onClick={() => setEntryLimit(entryLimit + entriesAddedPerClick)}>
+          {entries.length - entryLimit} more
         </Button>
       )}
     </div>

@@ -1,7 +1,7 @@
 // Converts series to columns for uPlot: negated or stacked if wanted, each with the scale for its unit.
 //
-// An item is a series or column together with its display settings. "The file" is the dashboard's JSON. In a column,
-// null is a gap in the line. `undefined` is a time that only other queries have, across which the line continues.
+// An item is a series together with its display settings. In a column, null is a gap in the line. `undefined` is a time
+// that only other queries have, across which the line continues.
 import type uPlot from 'uplot'
 import type { FieldData } from '../../../../../protocols/http/dashboards/dashboards.ts'
 import { largest, smallest } from '../../graphs/extremes.ts'
@@ -13,6 +13,9 @@ import { reduced, type Cell } from '../reduce.ts'
 import { visible } from '../colors.ts'
 import { withUnit } from '../units.ts'
 
+/** In place of the index of a line. */
+export const noLine = -1
+
 export type Line = Readonly<{
   item: Item
   color: string
@@ -22,7 +25,7 @@ export type Line = Readonly<{
   column: readonly (number | null | undefined)[]
   /** The key of its axis in `scales`. */
   scale: string
-  /** Index of the line on which this one is stacked, or -1. */
+  /** Index of the line on which this one is stacked, or `noLine`. */
   below: number
 }>
 export type Lines = Readonly<{
@@ -35,7 +38,7 @@ export type Lines = Readonly<{
 
 type Series = Pick<Line, 'item' | 'values'>
 
-/** Values with the same unit share an axis, unless the file puts some of them on the other side. */
+/** The key of a line's axis. Lines share an axis if they have the same unit, side and logarithmic base. */
 const scaleOf = ({ unit = '', axis = '', logBase = 0 }: FieldData): string =>
   `${axis === 'right' ? 'right ' : ''}${unit} ${logBase}`
 
@@ -43,25 +46,28 @@ const scaleOf = ({ unit = '', axis = '', logBase = 0 }: FieldData): string =>
 const lineContrast = 3
 /** uPlot's number for a logarithmic scale. */
 const logarithmic = 3
+/** The space above and below the lines, as a share of their range. */
+const marginShare = 0.06
+const axisDigitsMax = 6
 
 export function linesOf(items: readonly Item[], theme: Theme): Lines {
   const itemByField = new Map(items.map((item) => [item.field, item]))
-  // Aligns the items' tables of results (frames) on common times. `columns[at]` has the values of `fields[at]`
+  // Aligns the items' tables of results (frames) on common times. `columns[i]` has the values of `fields[i]`
   const { times, columns, fields } = joined([...new Set(items.map(({ frame }) => frame))])
-  const shown = fields.flatMap(({ field }, at): Series[] => {
+  const visibleSeries = fields.flatMap(({ field }, fieldIndex): Series[] => {
     const item = itemByField.get(field)
     if (item === undefined || item.display.isHidden === true) return []
     // A constant series is drawn as a horizontal line at its first value
-    if (item.display.isConstant !== true) return [{ item, values: columns[at]! }]
+    if (item.display.isConstant !== true) return [{ item, values: columns[fieldIndex]! }]
     return [{ item, values: new Array<Cell>(times.length).fill(reduced(field.values, 'firstNotNull')) }]
   })
-  const totals = percentTotals(shown, times.length)
+  const totals = percentTotals(visibleSeries, times.length)
 
   const lines: Line[] = []
   const scales = new Map<string, FieldData>()
-  /** By group of stacked lines: the sums so far, and the last line. */
-  const stacks = new Map<string, { sums: Float64Array; last: number }>()
-  for (const { item, values } of shown) {
+  /** For each stack: the sums so far, and the index of the line that was added last. */
+  const stacks = new Map<string, { sums: Float64Array; topLine: number }>()
+  for (const { item, values } of visibleSeries) {
     const { display } = item
     const scale = scaleOf(display)
     if (!scales.has(scale))
@@ -70,20 +76,28 @@ export function linesOf(items: readonly Item[], theme: Theme): Lines {
     // Mirrors the values or converts them to percentages, if wanted. Values that cannot be drawn become gaps
     const sign = display.isNegative === true ? -1 : 1
     const total = display.stacking === 'percent' ? totals.get(stackKeyOf(item, values)) : undefined
+    const isLogarithmic = (display.logBase ?? 0) > 0
     let column = values.map((value, i) => {
-      if (typeof value !== 'number' || !Number.isFinite(value)) return value === undefined ? undefined : null
-      if ((display.logBase ?? 0) > 0 && value <= 0) return null
-      return (sign * value) / (total === undefined ? 1 : total[i]! / 100 || 1)
+      if (value === undefined) return undefined
+      if (typeof value !== 'number' || !Number.isFinite(value)) return null
+      if (isLogarithmic && value <= 0) return null
+      if (total === undefined) return sign * value
+      const onePercent = total[i]! / 100 || 1
+      return (sign * value) / onePercent
     })
 
-    let below = -1
+    let below = noLine
     if (display.stacking === 'normal' || display.stacking === 'percent') {
-      const stack = stacks.get(stackKeyOf(item, values)) ?? { sums: new Float64Array(times.length), last: -1 }
+      const stack = stacks.get(stackKeyOf(item, values)) ?? { sums: new Float64Array(times.length), topLine: noLine }
       stacks.set(stackKeyOf(item, values), stack)
-      below = stack.last
-      stack.last = lines.length
-      // At a gap in this line, the next one is stacked on the lines below
-      column = column.map((value, i) => (typeof value === 'number' ? (stack.sums[i]! += value) : value))
+      below = stack.topLine
+      stack.topLine = lines.length
+      column = column.map((value, i) => {
+        // At a gap in this line, the next one is stacked on the lines below
+        if (typeof value !== 'number') return value
+        stack.sums[i]! += value
+        return stack.sums[i]!
+      })
     }
 
     lines.push({ item, color: colorOf(item, theme), values, column, scale, below })
@@ -93,15 +107,16 @@ export function linesOf(items: readonly Item[], theme: Theme): Lines {
 
 /** The key of a line's stack. Negative values are stacked downwards, separately from positive ones. */
 function stackKeyOf({ display }: Item, values: Line['values']): string {
-  // `isNegative` mirrors a line, so the line is below zero if it is either mirrored or has negative values
-  const isBelow = values.some((value) => typeof value === 'number' && value < 0) !== (display.isNegative === true)
-  return [scaleOf(display), display.stackGroup ?? 'A', display.drawStyle === 'bars', isBelow].join(' ')
+  const hasNegativeValues = values.some((value) => typeof value === 'number' && value < 0)
+  const isMirrored = display.isNegative === true
+  const isBelowZero = isMirrored ? !hasNegativeValues : hasNegativeValues
+  return [scaleOf(display), display.stackGroup ?? 'A', display.drawStyle === 'bars', isBelowZero].join(' ')
 }
 
 /** For each stack of percentages, the sum of its values at each time. */
-function percentTotals(shown: readonly Series[], length: number): ReadonlyMap<string, Float64Array> {
+function percentTotals(visibleSeries: readonly Series[], length: number): ReadonlyMap<string, Float64Array> {
   const totals = new Map<string, Float64Array>()
-  for (const { item, values } of shown) {
+  for (const { item, values } of visibleSeries) {
     if (item.display.stacking !== 'percent') continue
     const sums = totals.get(stackKeyOf(item, values)) ?? new Float64Array(length)
     totals.set(stackKeyOf(item, values), sums)
@@ -127,10 +142,10 @@ export function scalesOfLines({ lines, scales }: Lines): uPlot.Scales {
       const { logBase = 0 } = display
       if (logBase > 0) return [name, { distr: logarithmic, log: logBase === 2 ? 2 : 10 }]
 
-      const own = lines.filter(({ scale }) => scale === name)
+      const linesOnScale = lines.filter(({ scale }) => scale === name)
       // Bars and stacks are compared by their heights, so their axis includes zero. That of plain lines need not: a
       // line from 66,600 to 67,000 would look flat
-      const includesZero = own.some(({ item, below }) => below >= 0 || item.display.drawStyle === 'bars')
+      const includesZero = linesOnScale.some(({ item, below }) => below !== noLine || item.display.drawStyle === 'bars')
       return [name, { range: (_, min, max) => axisRange(display, includesZero, min, max) }]
     }),
   )
@@ -138,7 +153,7 @@ export function scalesOfLines({ lines, scales }: Lines): uPlot.Scales {
 
 /**
  * The range of an axis: with some space around the lines, beginning at zero if they are near it, and within the limits
- * of the file.
+ * that the panel configures.
  */
 function axisRange(
   display: FieldData,
@@ -156,9 +171,12 @@ function axisRange(
   if (low === high) [low, high] = rangeOfFlatLine(low)
 
   // Adds a margin, except at an end that is zero. The lower margin never makes a positive axis negative
-  const margin = (high - low) * 0.06
-  low = display.min ?? (low >= 0 && low - margin < 0 ? 0 : low - (low === 0 ? 0 : margin))
-  high = display.max ?? high + (high === 0 ? 0 : margin)
+  const margin = (high - low) * marginShare
+  const lowWithMargin = low >= 0 ? Math.max(0, low - margin) : low - margin
+  const highWithMargin = high === 0 ? 0 : high + margin
+
+  low = display.min ?? lowWithMargin
+  high = display.max ?? highWithMargin
   return low < high ? [low, high] : [low, low + 1]
 }
 
@@ -170,14 +188,14 @@ function rangeOfFlatLine(value: number): [number, number] {
 /** Labels of an axis, with as many digits as are needed to distinguish them. */
 export function axisTexts(ticks: readonly (number | null)[], { unit, decimals }: FieldData): string[] {
   const texts = (digits?: number): string[] => ticks.map((tick) => (tick === null ? '' : withUnit(tick, unit, digits)))
-  const areDistinct = (found: readonly string[]): boolean => new Set(found).size === found.length
+  const areDistinct = (labels: readonly string[]): boolean => new Set(labels).size === labels.length
   const plain = durationTicks(ticks, unit) ?? texts()
   // A null is a tick that uPlot leaves unlabelled, as on a logarithmic axis
   if (areDistinct(plain) || ticks.includes(null)) return plain
 
-  for (let digits = decimals ?? 1; digits <= 6; digits++) {
-    const found = texts(digits)
-    if (areDistinct(found)) return found
+  for (let digits = decimals ?? 1; digits <= axisDigitsMax; digits++) {
+    const labels = texts(digits)
+    if (areDistinct(labels)) return labels
   }
   return plain
 }

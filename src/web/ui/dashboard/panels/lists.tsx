@@ -18,39 +18,48 @@ import { readMatchers } from '../../alerts/matchers.ts'
 import { followed } from '../links.ts'
 
 const entriesMax = 100
+const textLengthMax = 200
 
 export function AlertsPanel({ panel, scope }: PanelProps) {
   const loaded = useApi<AlertsData>('api/v1/alerts', { everyMs: 30_000 })
-  const written = panel.options.alertList!
+  const configured = panel.options.alertList!
   // Inserts the values of the dashboard's variables (`scope`) into the panel's filters
-  const options = { ...written, name: readable(written.name, scope), labels: inExpression(written.labels, scope) }
+  const options = {
+    ...configured,
+    name: readable(configured.name, scope),
+    labels: inExpression(configured.labels, scope),
+  }
   const active = loaded.answer?.data.alerts ?? []
   const alerts = selectAlerts(active, options)
 
-  const [, setSettled] = useState(0)
+  const [, setSettledCount] = useState(0)
   // Regular expressions of the filter that may be slow run in a worker. Renders again when their results have arrived
-  useLayoutEffect(() => void settlePatterns().then((hasRun) => hasRun && setSettled((count) => count + 1)))
+  useLayoutEffect(() => {
+    void settlePatterns().then((hasNewResults) => {
+      if (hasNewResults) setSettledCount((count) => count + 1)
+    })
+  })
 
   // An outdated or incomplete response does not prove that there are no alerts
-  const isKnown = isReliable(loaded) || alerts.length > 0
+  const canShowResult = isReliable(loaded) || alerts.length > 0
+
+  const renderResult = () => {
+    if (options.showsCount)
+      return (
+        <b class={styles.count} title="Rules with matching alerts">
+          {new Set(alerts.map(ruleOf)).size}
+        </b>
+      )
+    if (alerts.length > 0) return <AlertGroups alerts={alerts} rulesMax={options.rulesMax} groupBy={options.groupBy} />
+    return <Message icon={CircleCheck} title={active.length === 0 ? 'No alert is active.' : 'No alert matches.'} />
+  }
+
   return (
     <div class={styles.list} tabIndex={0} role="group" aria-label="Alerts">
       {readMatchers(options.labels) === null && (
-        <p class="quiet small">not shown: the invalid filter {options.labels.slice(0, 200)}</p>
+        <p class="quiet small">not shown: the invalid filter {options.labels.slice(0, textLengthMax)}</p>
       )}
-      {options.showsCount ? (
-        isKnown && (
-          <b class={styles.count} title="Rules with matching alerts">
-            {new Set(alerts.map(ruleOf)).size}
-          </b>
-        )
-      ) : alerts.length === 0 ? (
-        isKnown && (
-          <Message icon={CircleCheck} title={active.length === 0 ? 'No alert is active.' : 'No alert matches.'} />
-        )
-      ) : (
-        <AlertGroups alerts={alerts} rulesMax={options.rulesMax} groupBy={options.groupBy} />
-      )}
+      {canShowResult && renderResult()}
     </div>
   )
 }
@@ -60,9 +69,10 @@ function AlertGroups({
   rulesMax,
   groupBy,
 }: Readonly<{ alerts: readonly Alert[]; rulesMax: number; groupBy: readonly string[] }>) {
+  const allRules = [...new Set(alerts.map(ruleOf))]
   // A `rulesMax` of 0 means that the panel sets no limit
-  const rules = new Set([...new Set(alerts.map(ruleOf))].slice(0, rulesMax || entriesMax))
-  const listed = alerts.filter((alert) => rules.has(ruleOf(alert))).slice(0, entriesMax)
+  const listedRules = new Set(allRules.slice(0, rulesMax || entriesMax))
+  const listed = alerts.filter((alert) => listedRules.has(ruleOf(alert))).slice(0, entriesMax)
   const groups = Map.groupBy(listed, ({ labels }) => groupBy.map((name) => `${name}=${labels[name] ?? ''}`).join(', '))
 
   return (
@@ -71,7 +81,7 @@ function AlertGroups({
         <ul key={heading}>
           {heading !== '' && (
             <li>
-              <b>{heading.slice(0, 200)}</b>
+              <b>{heading.slice(0, textLengthMax)}</b>
             </li>
           )}
           {members.map((alert) => (
@@ -89,7 +99,7 @@ const AlertEntry = ({ alert }: Readonly<{ alert: Alert }>) => (
     <State of={alert.state === 'firing' ? 'bad' : 'waiting'} isBadge>
       {alert.state}
     </State>
-    <a href={alertLink(alert.labels)}>{ruleOf(alert).slice(0, 200)}</a>
+    <a href={alertLink(alert.labels)}>{ruleOf(alert).slice(0, textLengthMax)}</a>
     <Labels labels={alert.labels} without={['alertname']} />
     <span class="quiet push">{agoText(alert.activeAt)}</span>
   </li>
@@ -98,10 +108,10 @@ const AlertEntry = ({ alert }: Readonly<{ alert: Alert }>) => (
 export function DashboardsPanel({ panel, scope, time }: PanelProps) {
   const { answer } = useApi<DashboardList>('api/promhive/dashboards')
   const { search = '', tags = [], limit = 30, keepsTime = false, keepsVariables = false } = panel.options
-  const found = (answer?.data.dashboards ?? []).filter(
-    (one) =>
-      tags.every((tag) => one.tags.includes(tag)) &&
-      one.title.toLowerCase().includes(readable(search, scope).toLowerCase()),
+  const matching = (answer?.data.dashboards ?? []).filter(
+    (dashboard) =>
+      tags.every((tag) => dashboard.tags.includes(tag)) &&
+      dashboard.title.toLowerCase().includes(readable(search, scope).toLowerCase()),
   )
   /** Builds Grafana's link to a dashboard, which `followed` converts to that of this application. */
   const linkTo = (uid: string) =>
@@ -110,14 +120,14 @@ export function DashboardsPanel({ panel, scope, time }: PanelProps) {
   return (
     <div class={styles.list} tabIndex={0} role="group" aria-label="Dashboards">
       <ul>
-        {found.slice(0, limit).map(({ uid, title }) => (
+        {matching.slice(0, limit).map(({ uid, title }) => (
           <li key={uid}>
             <Icon of={LayoutDashboard} class="quiet" />
             <a href={linkTo(uid)!.href}>{title}</a>
           </li>
         ))}
       </ul>
-      {answer !== null && found.length === 0 && <Message title="No dashboard matches." />}
+      {answer !== null && matching.length === 0 && <Message title="No dashboard matches." />}
     </div>
   )
 }

@@ -34,10 +34,17 @@ type MenuProps = Readonly<{
 
 /** Limits the items "Draft an alert". For further queries, users can go through the query page. */
 const draftsMax = 4
+const tooltipLengthMax = 500
+const urlLengthMax = 60
+const nameLengthMax = 200
 
 export function PanelMenu({ title, answer, panel, linking, shown, link, maximize, close }: MenuProps) {
   const exprs = [...new Set((answer?.requests ?? []).map(({ expr }) => expr.trim()))]
   const items = answer?.items ?? []
+  /** The letter of the first query that has this expression. */
+  const queryLetter = (expr: string): string =>
+    answer!.requests.find((request) => request.expr.trim() === expr)!.query.ref
+
   return (
     <MenuItems>
       {maximize !== null && (
@@ -48,16 +55,16 @@ export function PanelMenu({ title, answer, panel, linking, shown, link, maximize
       {exprs.length > 0 && (
         <MenuItem
           icon={ChartLine}
-          href={`${queryLink(exprs, panel.kind === 'table' ? 'table' : 'graph')}&${whenText(shown)}`}
+          href={`${queryLink(exprs, panel.kind === 'table' ? 'table' : 'graph')}&${timeRangeParameters(shown)}`}
         >
           Open as a query
         </MenuItem>
       )}
       {exprs.slice(0, draftsMax).map((expr) => (
         <MenuItem key={expr} icon={BellPlus} href={`draft?${new URLSearchParams({ expr }).toString()}`}>
-          <span title={expr.slice(0, 500)}>
+          <span title={expr.slice(0, tooltipLengthMax)}>
             Draft an alert
-            {exprs.length > 1 && ` from ${answer!.requests.find((one) => one.expr.trim() === expr)!.query.ref}`}
+            {exprs.length > 1 && ` from ${queryLetter(expr)}`}
           </span>
         </MenuItem>
       ))}
@@ -87,24 +94,25 @@ function LinkList({
   close,
 }: LinksProps & Readonly<{ links: readonly LinkData[]; row?: Row }>) {
   return links.map((link, i) => {
-    const found = followed(link, scope, time, row)
-    return found === null ? (
+    const target = followed(link, scope, time, row)
+    return target === null ? (
       <p key={i} class={styles.text}>
-        not shown: the link to {link.url.slice(0, 60)}
+        not shown: the link to {link.url.slice(0, urlLengthMax)}
       </p>
     ) : (
       <MenuItem
         key={i}
-        icon={found.isElsewhere ? ExternalLink : LayoutDashboard}
-        {...linkAttributes(found)}
+        icon={target.isElsewhere ? ExternalLink : LayoutDashboard}
+        {...linkAttributes(target)}
         onClick={close}
       >
-        {readable(found.title, scope)}
+        {readable(target.title, scope)}
       </MenuItem>
     )
   })
 }
 
+/** The menu with the data links of a clicked value. */
 export const ChosenLinks = ({
   choice,
   anchor,
@@ -112,18 +120,18 @@ export const ChosenLinks = ({
 }: LinksProps & Readonly<{ choice: LinkChoice; anchor: HTMLElement }>) => (
   <Popover anchor={{ current: anchor }} label="Links" close={others.close}>
     <MenuItems>
-      <p class={styles.text}>{choice.row.name?.slice(0, 200)}</p>
+      <p class={styles.text}>{choice.row.name?.slice(0, nameLengthMax)}</p>
       <LinkList {...choice} {...others} />
     </MenuItems>
   </Popover>
 )
 
 /** The time range of the panel, in the form that /query has in its address. */
-function whenText({ startMs, endMs, isRelative }: Shown): string {
+function timeRangeParameters({ startMs, endMs, isRelative }: Shown): string {
   const range = `${Math.max(1, Math.round((endMs - startMs) / 1000))}s`
-  const end = new Date(endMs).toISOString().slice(0, 19).replace('T', ' ')
-  return new URLSearchParams([
-    ['g0.range_input', range],
-    ...(isRelative ? [] : [['g0.end_input', end] as [string, string]]),
-  ]).toString()
+  const end = new Date(endMs).toISOString().slice(0, 'YYYY-MM-DDThh:mm:ss'.length).replace('T', ' ')
+
+  const parameters = new URLSearchParams({ 'g0.range_input': range })
+  if (!isRelative) parameters.set('g0.end_input', end)
+  return parameters.toString()
 }

@@ -6,7 +6,7 @@ import styles from './panel-frame.module.css'
 type Props = Readonly<{ icon?: IconNode; title?: string; children?: string | null }>
 
 export const Message = ({ icon, title, children }: Props) => (
-  // A long explanation in a small panel can only be scrolled by keys if it takes the focus
+  // A message with an explanation can take the focus, so that keyboard users can scroll it in a small panel
   <div class={styles.message} tabIndex={children ? 0 : undefined} title={children ?? undefined}>
     {icon && <Icon of={icon} />}
     {title !== undefined && <b>{title}</b>}

@@ -38,7 +38,7 @@ type Props = Readonly<{
   scope: Scope
   /** The scrape interval, from which the steps of queries and `$__rate_interval` follow. */
   scrapeMs: number
-  /** They name the dashboard in the panel's queries. */
+  /** HTTP headers that tell the server which dashboard sends the queries. */
   headers: RequestHeaders
   /** Width of all 24 columns. */
   pageWidthPx: number
@@ -70,63 +70,68 @@ const ChosenLinks = later(async () => (await import('./menu.tsx')).ChosenLinks)
 const narrowPx = 640
 /** Numbers and gauges of at most this many columns stay side by side there. */
 const smallColumnsMax = 8
+/** Panels of at most this many columns have a tight header, without room for the text of a time override. */
+const tightColumnsMax = 3
 const gridColumns = 24
 const paddingPx = 24
 const widthPxMin = 100
+/** The key for `view` that maximizes no panel. */
+const allPanels = ''
+const tooltipLengthMax = 500
+const noteLengthMax = 2000
 
 const emptyAnswer: PanelAnswer = { requests: [], frames: [], items: [], problems: [], gaps: [], isCut: false }
 
 export function Panel(props: Props) {
-  const {
-    placed,
-    shown,
-    scope: pageScope,
-    scrapeMs,
-    headers,
-    pageWidthPx,
-    zoom,
-    marks,
-    annotations,
-    time,
-    view,
-    link,
-    isOffline,
-    isAlone,
-  } = props
+  const { placed, shown, scope: pageScope, scrapeMs, headers, pageWidthPx, time } = props
+  const { zoom, marks, annotations, view, link, isOffline, isAlone } = props
   const { place, key } = placed
   const scope = { ...pageScope, ...placed.scope }
   const panel = usePanelWithValues(placed.panel, scope)
-  const { place: element, isInView } = useInView()
+  const { place: sectionRef, isInView } = useInView()
   // The code of `Body` is loaded only once the panel has been in view
   const wasSeen = useRef(false)
   wasSeen.current ||= isInView
 
   const [x, y, width, height] = place
-  const outerPx = isAlone || pageWidthPx < narrowPx ? pageWidthPx : (pageWidthPx * width) / gridColumns
+  const fillsPageWidth = isAlone || pageWidthPx < narrowPx
+  const isTight = width <= tightColumnsMax
+  const isSmallValue = ['stat', 'gauge'].includes(panel.kind) && width <= smallColumnsMax
+  const outerPx = fillsPageWidth ? pageWidthPx : (pageWidthPx * width) / gridColumns
   const widthPx = Math.max(widthPxMin, Math.round(outerPx) - paddingPx)
 
   const loaded = usePanelAnswer({ panel, shown, time, widthPx, scrapeMs, scope, headers }, isInView)
   const isLoading = isInView && loaded.state !== 'current' && loaded.problem === ''
-  const isStale = loaded.answer !== null && (loaded.state === 'outdated' || isOffline) && panel.queries.length > 0
+  const hasQueryResults = loaded.answer !== null && panel.queries.length > 0
+  const isStale = hasQueryResults && (loaded.state === 'outdated' || isOffline)
 
-  // A click on a value calls `linking.choose`, which opens a menu of its data links at `anchor`
+  // A click on a value calls `linking.openMenu`, which lists its data links at `anchor`
   const header = useRef<HTMLElement>(null)
-  const [links, setLinks] = useState<Readonly<{ choice: LinkChoice; anchor: HTMLElement }> | null>(null)
-  const linking: Linking = { scope, time, choose: (choice, anchor = header.current!) => setLinks({ choice, anchor }) }
+  const [linkMenu, setLinkMenu] = useState<Readonly<{ choice: LinkChoice; anchor: HTMLElement }> | null>(null)
+  const linking: Linking = {
+    scope,
+    time,
+    openMenu: (choice, anchor = header.current!) => setLinkMenu({ choice, anchor }),
+  }
 
   const Body = useBody(panel.kind, wasSeen.current)
   // A panel may override the page's range with a length (`timeFrom`) or a shift of its own
   const panelRange = timeOfPanel(panel, shown, scope)
-  const hasOwnTime = (panel.timeFrom !== '' || panel.timeShift !== '') && panelRange.startMs !== shown.startMs
+  const hasTimeOverride = panel.timeFrom !== '' || panel.timeShift !== ''
+  const hasOwnTime = hasTimeOverride && panelRange.startMs !== shown.startMs
+
   const title = titleOf(panel, shown, widthPx, scrapeMs, scope)
   const answer = hasNoQueries(panel.kind) ? emptyAnswer : loaded.answer
   // The page's marks for the targets that this panel queries. If they are too many, only their `count` is shown
-  const events = marksFor(marks, answer?.requests ?? [], panel.kind)
-  const allMarks = useMarksOfPanel(annotations, panel.id, events.marks)
-  const needsHeader = title.trim() !== '' || isAlone || Boolean(props.tools) || (answer?.gaps.length ?? 0) > 0
+  const pageMarks = marksFor(marks, answer?.requests ?? [], panel.kind)
+  const allMarks = useMarksOfPanel(annotations, panel.id, pageMarks.marks)
+
+  const missingDataWarnings = answer?.gaps ?? []
+  const hasHeaderButtons = isAlone || Boolean(props.tools) || missingDataWarnings.length > 0
+  const needsHeader = title.trim() !== '' || hasHeaderButtons
   const style = { '--x': String(x + 1), '--y': String(y + 1), '--w': String(width), '--h': String(height) }
 
-  const content = (): ComponentChildren => {
+  const renderContent = (): ComponentChildren => {
     if (panel.kind === 'none') return null
     if (loaded.state === 'failed') return <LoadBoundary of={[loaded]} />
     if (answer === null || Body === null)
@@ -161,11 +166,11 @@ export function Panel(props: Props) {
 
   return (
     <section
-      ref={element}
+      ref={sectionRef}
       class={styles.panel}
       data-panel={panel.kind}
-      data-small={(['stat', 'gauge'].includes(panel.kind) && width <= smallColumnsMax) || undefined}
-      data-narrow={(width <= 3 && !isAlone && pageWidthPx >= narrowPx) || undefined}
+      data-small={isSmallValue || undefined}
+      data-narrow={(isTight && !fillsPageWidth) || undefined}
       data-untitled={!needsHeader || undefined}
       data-away={!isInView || undefined}
       data-transparent={panel.isTransparent || undefined}
@@ -180,9 +185,9 @@ export function Panel(props: Props) {
         <Hints
           description={readable(panel.description, scope)}
           ownTime={hasOwnTime ? panelRange : null}
-          ownTimeText={width > 3 ? readable(timeOverrideText(panel), scope) : ''}
-          unmarked={events.count}
-          gaps={answer?.gaps ?? []}
+          ownTimeText={isTight ? '' : readable(timeOverrideText(panel), scope)}
+          unmarked={pageMarks.count}
+          gaps={missingDataWarnings}
         />
         {isStale && (
           <span class={classes(styles.status, 'late')} title={loaded.problem}>
@@ -192,7 +197,7 @@ export function Panel(props: Props) {
         <span class="push" />
         {props.tools}
         {isAlone && view !== null && (
-          <Button kind="plain" isSmall icon={Minimize2} label="Show all panels" onClick={() => view('')} />
+          <Button kind="plain" isSmall icon={Minimize2} label="Show all panels" onClick={() => view(allPanels)} />
         )}
         <Dropdown
           label={`Menu of ${title || 'this panel'}`}
@@ -213,7 +218,7 @@ export function Panel(props: Props) {
           )}
         </Dropdown>
       </header>
-      {links !== null && <ChosenLinks {...links} linking={linking} close={() => setLinks(null)} />}
+      {linkMenu !== null && <ChosenLinks {...linkMenu} linking={linking} close={() => setLinkMenu(null)} />}
       {panel.missing !== '' &&
         (panel.kind === 'none' ? (
           <Message icon={CircleSlash}>{panel.missing}</Message>
@@ -226,7 +231,7 @@ export function Panel(props: Props) {
         <Problem key={text} text={text} />
       ))}
       {answer?.isCut === true && <p class={styles.remark}>Only the first series are shown.</p>}
-      {content()}
+      {renderContent()}
     </section>
   )
 }
@@ -247,7 +252,7 @@ type HintsProps = Readonly<{
   description: string
   /** Null if the panel has the range of the page. */
   ownTime: Shown | null
-  /** Stands beside the icon; '' if there is no room. */
+  /** The text beside the icon of the time override; '' if there is no room. */
   ownTimeText: string
   /** The number of events, if they are too many to mark. */
   unmarked: number
@@ -282,7 +287,7 @@ const Hints = ({ description, ownTime, ownTimeText: caption, unmarked, gaps }: H
         button={{ kind: 'plain', isSmall: true, class: styles.gaps, title: 'What is missing' }}
         text={<State of="warning">incomplete</State>}
       >
-        {() => <span role="note">{gaps.join(' ').slice(0, 2000)}</span>}
+        {() => <span role="note">{gaps.join(' ').slice(0, noteLengthMax)}</span>}
       </Dropdown>
     )}
   </>
@@ -300,10 +305,10 @@ const Hint = ({ icon, label, text, caption, isProminent = false }: HintProps) =>
       isSmall: true,
       icon,
       'aria-label': label,
-      title: text.slice(0, 500),
+      title: text.slice(0, tooltipLengthMax),
       class: isProminent ? styles.prominent : styles.hint,
     }}
   >
-    {() => <span role="note">{text.slice(0, 2000)}</span>}
+    {() => <span role="note">{text.slice(0, noteLengthMax)}</span>}
   </Dropdown>
 )

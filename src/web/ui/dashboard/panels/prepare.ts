@@ -8,7 +8,7 @@ import type { PanelRequest } from '../queries.ts'
 import type { QueryResponse } from '../requests.ts'
 
 /** These panels show steps without a sample as gaps. */
-const withGaps: readonly PanelKind[] = ['graph', 'timeline', 'heat']
+const kindsWithGaps: readonly PanelKind[] = ['graph', 'timeline', 'heat']
 
 /** `frames` are the results as tables, and `items` their fields with the settings that apply to each. */
 export async function preparedFrames(
@@ -19,13 +19,13 @@ export async function preparedFrames(
   const untransformed = answers.flatMap(({ request, data }) => framesOf(request, data, hasSeveralTables, panel.kind))
 
   // Few panels have transformations, so their code is loaded separately
-  const tables = panel.transformations.length > 0 ? await import('../transformations/tables.ts') : null
+  const transformer = panel.transformations.length > 0 ? await import('../transformations/tables.ts') : null
 
   // Regular expressions of the dashboard that may be slow run in a worker, and match nothing until their results have
   // arrived. So these steps are repeated until no result was missing.
   for (;;) {
-    const changed = tables?.transformed(untransformed, panel.transformations) ?? untransformed
-    const frames = withGaps.includes(panel.kind) ? changed.map(withPadding) : changed
+    const transformed = transformer?.transformed(untransformed, panel.transformations) ?? untransformed
+    const frames = kindsWithGaps.includes(panel.kind) ? transformed.map(withPadding) : transformed
     const items = itemsOf(panel, frames)
     requestPatterns(panel, items)
 

@@ -8,14 +8,14 @@ import { Icon } from '../../design/icon.tsx'
 import { largest } from '../../graphs/extremes.ts'
 import { hasOwnName, rangesOf, shownValue, singlesOf } from '../fields.ts'
 import { inkOn, ratios, visible } from '../colors.ts'
-import { compactCellsOf, fontSizeOf, nameWithin, stackedHeight, textWidthPx, useSize } from './cells.ts'
-import { choiceOf, Linked } from './data-links.tsx'
+import { layOutCompactCells, fittingFontPx, heightOnPhone, nameWithin, textWidthPx, useSize } from './cells.ts'
+import { dataLinksFor, Linked } from './data-links.tsx'
 import styles from './panel-values.module.css'
 import type { PanelProps } from './props.ts'
 import { usePageColors } from '../theme-colors.ts'
 import { reduced, type Cell } from '../reduce.ts'
 import { withUnit } from '../units.ts'
-import { lengthOf, ValueText } from './value-text.tsx'
+import { widthInCharacters, ValueText } from './value-text.tsx'
 
 /** From this size on, bold text needs less contrast, and so keeps a brighter colour. */
 const largeTextPx = 20
@@ -25,10 +25,24 @@ const captionHeightPx = 18
 const namedCell = { width: 72, height: 44 }
 /** The preferred width of a cell, divided by its height. */
 const cellAspect = 2.2
+/** The least height of a cell whose content is a single line. */
+const singleLineHeightPx = 24
+/** The space on both sides of a value that has a coloured background. */
+const filledPaddingPx = 8
+/** The height that two lines of text need, relative to the font size. */
+const twoLinesHeight = 2.3
+const sparklineHeightPxMin = 48
+/** The columns and the height of cells on phones. */
+const phoneList = { columns: 1, height: singleLineHeightPx }
+const phoneGrid = { columns: 3, height: 56 }
+
+const valueLengthMax = 300
+const nameLengthMax = 200
+const tooltipLengthMax = 1000
 
 export default function StatPanel({ panel, answer, linking }: PanelProps) {
   const colors = usePageColors()
-  const { place, size } = useSize()
+  const { ref, size } = useSize()
   const { singles, count } = singlesOf(panel, answer.frames)
   const { orientation, colorMode = 'value', graphMode = 'area', textMode = 'auto', showsChange = false } = panel.options
   const isFilled = colorMode.startsWith('background')
@@ -36,6 +50,7 @@ export default function StatPanel({ panel, answer, linking }: PanelProps) {
   const needsName =
     singles.length > 1 ||
     panel.field.displayName !== undefined ||
+    // In a panel without a title, a name that the dashboard gives to the only series takes the title's place
     (panel.title === '' && hasOwnName(singles[0]!.item, panel))
   const showsName = textMode === 'value_and_name' || (textMode === 'auto' && needsName)
 
@@ -46,47 +61,49 @@ export default function StatPanel({ panel, answer, linking }: PanelProps) {
     const { text, color } = shownValue(value, item.display, context)
     const content = textMode === 'name' ? single.shortName : text
     const largeText = textMode === 'none' ? '' : content
-    return { ...single, text: largeText.slice(0, 300), color: colorMode === 'none' ? '' : color }
+    return { ...single, text: largeText.slice(0, valueLengthMax), color: colorMode === 'none' ? '' : color }
   })
 
   /** The panel is too low for a name above the value, but wide enough for a name beside it. */
   const isFlat = size.height < namedCell.height && size.width > 2 * namedCell.width
   // In a list, each name stands beside its value
   const isList = showsName && (stats.length > 1 ? orientation === 'horizontal' : isFlat)
-  // The last argument is a cell's minimum size. An infinite width forces a single column
-  const cell = compactCellsOf(size, stats.length, cellAspect, {
+  const cellSizeMin = {
+    // An infinite width forces a single column
     width: isList ? Infinity : namedCell.width,
-    height: showsName && !isList ? namedCell.height : 24,
-  })
+    height: showsName && !isList ? namedCell.height : singleLineHeightPx,
+  }
+  const cell = layOutCompactCells(size, stats.length, cellAspect, cellSizeMin)
+
+  const captionsPx = (showsName ? captionHeightPx : 0) + (showsChange ? captionHeightPx : 0)
+  const paddingPx = isFilled ? filledPaddingPx : 0
   /** The part of a cell that is left for the value. */
-  const room = isList
+  const valueArea = isList
     ? { ...cell, width: cell.width / 2 }
-    : {
-        width: cell.width - (isFilled ? 8 : 0),
-        height: cell.height - (Number(showsName) + Number(showsChange)) * captionHeightPx,
-      }
-  const fontPx = fontSizeOf(room, largest(stats.map(({ text }) => lengthOf(text))))
+    : { width: cell.width - paddingPx, height: cell.height - captionsPx }
+  const fontPx = fittingFontPx(valueArea, largest(stats.map(({ text }) => widthInCharacters(text))))
   const isTiny = cell.width < namedCell.width
+  const showsSparklines = graphMode === 'area' && !isList && valueArea.height >= sparklineHeightPxMin
 
   const rows = Math.ceil(stats.length / cell.columns)
-  // More than half of the last row is out of view
-  const isScrolled = size.height > 0 && stats.length > cell.columns && (rows - 0.5) * cell.height > size.height
+  const isMeasured = size.height > 0
+  const isLastRowMostlyHidden = (rows - 0.5) * cell.height > size.height
+  const isScrolled = isMeasured && rows > 1 && isLastRowMostlyHidden
   const style = {
     '--columns': String(cell.columns),
     '--cell': `${Math.floor(cell.height)}px`,
-    // The height on phones, from the number of columns and the height of a cell there
-    '--stacked': stackedHeight(stats.length, isList ? 1 : 3, isList ? 24 : 56),
+    '--stacked': heightOnPhone(stats.length, isList ? phoneList : phoneGrid),
   }
 
   return (
     <>
-      <div ref={place} class={styles.cells} style={style} tabIndex={stats.length > 1 ? 0 : undefined}>
+      <div ref={ref} class={styles.cells} style={style} tabIndex={stats.length > 1 ? 0 : undefined}>
         {stats.map(({ name, shortName, value, item, text, color }, i) => {
           const textColor = visible(color, colors.theme, fontPx >= largeTextPx ? ratios.largeText : ratios.text)
           const hasBackground = isFilled && color !== ''
-          // A text that is too wide wraps if two lines fit
-          const isWrapped = textWidthPx(lengthOf(text), fontPx) > room.width && room.height > 2.3 * fontPx
-          const hasSparkline = graphMode === 'area' && !isList && room.height >= 48 && item.field.values.length > 2
+          const isTooWide = textWidthPx(widthInCharacters(text), fontPx) > valueArea.width
+          const isWrapped = isTooWide && valueArea.height > twoLinesHeight * fontPx
+          const hasSparkline = showsSparklines && item.field.values.length > 2
 
           return (
             <div
@@ -100,12 +117,12 @@ export default function StatPanel({ panel, answer, linking }: PanelProps) {
               data-list={isList || undefined}
             >
               {showsName && (
-                <span class={styles.name} title={name.slice(0, 1000)}>
-                  {isTiny ? shortName.slice(0, 200) : nameWithin(shortName, room.width)}
+                <span class={styles.name} title={name.slice(0, tooltipLengthMax)}>
+                  {isTiny ? shortName.slice(0, nameLengthMax) : nameWithin(shortName, valueArea.width)}
                 </span>
               )}
               <b style={{ fontSize: `${fontPx}px`, color: hasBackground ? '' : textColor }} title={text}>
-                <Linked choice={choiceOf(item, value)} linking={linking} {...(text === '' && { label: name })}>
+                <Linked choice={dataLinksFor(item, value)} linking={linking} {...(text === '' && { label: name })}>
                   {text === '' && item.display.links !== undefined ? <Icon of={Link} /> : <ValueText text={text} />}
                 </Linked>
               </b>
@@ -129,39 +146,40 @@ export default function StatPanel({ panel, answer, linking }: PanelProps) {
 /** The change from the first to the last value, such as `+5%`; '' if it cannot be calculated. */
 function changeText(values: readonly Cell[]): string {
   const change = Number(reduced(values, 'diffperc'))
-  return values.length > 0 && Number.isFinite(change) ? `${change > 0 ? '+' : ''}${withUnit(change, 'percent')}` : ''
+  if (values.length === 0 || !Number.isFinite(change)) return ''
+  return `${change > 0 ? '+' : ''}${withUnit(change, 'percent')}`
 }
 
 /** The size of a sparkline's view box, which is stretched to fit its cell. */
-const width = 100
-const height = 30
+const viewWidth = 100
+const viewHeight = 30
+const marginAbove = 2
+const marginBelow = 5
+const lineHeight = viewHeight - marginAbove - marginBelow
 
 function Sparkline({ values, color }: { values: readonly Cell[]; color: string }) {
-  const numbers = values.flatMap((value, i) =>
-    typeof value === 'number' && Number.isFinite(value) ? [[i, value] as const] : [],
+  const samples = values.flatMap((value, index) =>
+    typeof value === 'number' && Number.isFinite(value) ? [{ index, value }] : [],
   )
-  if (numbers.length < 2) return null
+  if (samples.length < 2) return null
 
   let low = Infinity
   let high = -Infinity
-  for (const [, value] of numbers) {
+  for (const { value } of samples) {
     low = Math.min(low, value)
     high = Math.max(high, value)
   }
 
-  // Leaves a margin of 5 units below the line, and 2 above
   const y = (value: number): number =>
-    high === low ? height / 2 : height - 5 - ((value - low) / (high - low)) * (height - 7)
-  const x = (i: number): string => ((i / (values.length - 1)) * width).toFixed(1)
-  const points = numbers.map(([i, value]) => `${x(i)},${y(value).toFixed(1)}`)
+    high === low ? viewHeight / 2 : viewHeight - marginBelow - ((value - low) / (high - low)) * lineHeight
+  const x = (i: number): string => ((i / (values.length - 1)) * viewWidth).toFixed(1)
+  const points = samples.map(({ index, value }) => `${x(index)},${y(value).toFixed(1)}`)
+  const bottomLeft = `${x(samples[0]!.index)},${viewHeight}`
+  const bottomRight = `${x(samples.at(-1)!.index)},${viewHeight}`
 
   return (
-    <svg viewBox={`0 0 ${width} ${height}`} preserveAspectRatio="none" aria-hidden="true">
-      <polygon
-        points={`${x(numbers[0]![0])},${height} ${points.join(' ')} ${x(numbers.at(-1)![0])},${height}`}
-        fill={color}
-        opacity="0.14"
-      />
+    <svg viewBox={`0 0 ${viewWidth} ${viewHeight}`} preserveAspectRatio="none" aria-hidden="true">
+      <polygon points={`${bottomLeft} ${points.join(' ')} ${bottomRight}`} fill={color} opacity="0.14" />
       <polyline
         points={points.join(' ')}
         fill="none"

@@ -10,10 +10,10 @@ import styles from './panel-text.module.css'
 import type { PanelProps } from './props.ts'
 
 /** Null if the text cannot be formatted. */
-async function format(text: string, isHtml: boolean, scope: Scope, time: string): Promise<Sanitized | null> {
+async function format(text: string, mode: string, scope: Scope, time: string): Promise<Sanitized | null> {
   const [{ sanitize }, markdown] = await Promise.all([
     import('../sanitize.ts'),
-    isHtml ? null : import('../markdown.ts'),
+    mode === 'html' ? null : import('../markdown.ts'),
   ])
   const html = markdown === null ? text : markdown.htmlOf(text)
   if (html === null) return null
@@ -28,6 +28,7 @@ export default function TextPanel({ panel, scope, time }: PanelProps) {
   const container = useRef<HTMLDivElement>(null)
   /** What the sanitizer has left out, such as "images". */
   const [missing, setMissing] = useState<readonly string[]>([])
+
   useEffect(() => {
     let isCurrent = true
     /** With null, shows the text without formatting. */
@@ -38,10 +39,14 @@ export default function TextPanel({ panel, scope, time }: PanelProps) {
       )
       setMissing(formatted?.missing ?? [])
     }
+
     if (mode === 'code') show(null)
-    else format(text, mode === 'html', scope, time).then(show, () => show(null))
-    return () => void (isCurrent = false)
+    else format(text, mode, scope, time).then(show, () => show(null))
+    return () => {
+      isCurrent = false
+    }
   }, [text, mode, time])
+
   return (
     <div class={styles.text} tabIndex={0} role="group" aria-label={panel.title || 'Text'}>
       <div ref={container} />

@@ -7,27 +7,38 @@ import { inkOn, type Theme } from '../colors.ts'
 import { isTransparent, rangeOf, shownValue, type Item } from '../fields.ts'
 import styles from './panel-timeline.module.css'
 import { TooltipCard, type Pointer } from '../../graphs/tooltip-card.tsx'
+import { clamp } from '../../graphs/extremes.ts'
 import type { PanelProps } from './props.ts'
 import { usePageColors } from '../theme-colors.ts'
 import { clockText, timeText } from '../../text.ts'
 
 const rowsMax = 60
+const nameLengthMax = 200
+const tooltipLengthMax = 1000
+const minuteMs = 60_000
+
+// Estimates that decide whether the text of a span fits into it
+const spansShareOfPanel = 0.7
+const characterPx = 7
+const textPaddingPx = 8
 
 type Span = { text: string; color: string; fromMs: number; toMs: number }
 
 export default function TimelinePanel({ panel, answer, shown, widthPx }: PanelProps) {
   const colors = usePageColors()
   const items = answer.items.filter(({ field, display }) => field.kind !== 'time' && display.isHidden !== true)
-  const merges = panel.options.mergesValues !== false
+  const mergesValues = panel.options.mergesValues !== false
   const rows = useMemo(
-    () => items.slice(0, rowsMax).map((item) => ({ item, spans: spansOf(item, merges, colors.theme) })),
-    [answer, merges, colors],
+    () => items.slice(0, rowsMax).map((item) => ({ item, spans: spansOf(item, mergesValues, colors.theme) })),
+    [answer, mergesValues, colors],
   )
   const [pointed, setPointed] = useState<Readonly<{ name: string; span: Span; pointer: Pointer }> | null>(null)
 
   const lengthMs = shown.endMs - shown.startMs || 1
-  const percentOf = (ms: number): number => Math.max(0, Math.min(100, ((ms - shown.startMs) / lengthMs) * 100))
+  const percentOf = (ms: number): number => clamp(((ms - shown.startMs) / lengthMs) * 100, 0, 100)
   const ticks = [0, 0.25, 0.5, 0.75, 1].map((part) => shown.startMs + part * lengthMs)
+  const ticksNeedSeconds = lengthMs / (ticks.length - 1) < minuteMs
+  const tickText = (ms: number): string => (ticksNeedSeconds ? timeText(ms).slice('YYYY-MM-DD '.length) : clockText(ms))
 
   return (
     <div
@@ -39,21 +50,21 @@ export default function TimelinePanel({ panel, answer, shown, widthPx }: PanelPr
     >
       {rows.map(({ item, spans }, i) => (
         <div key={i} class={styles.row} data-value>
-          <span class={styles.name} title={item.name.slice(0, 1000)}>
-            {item.shortName.slice(0, 200)}
+          <span class={styles.name} title={item.name.slice(0, tooltipLengthMax)}>
+            {item.shortName.slice(0, nameLengthMax)}
           </span>
           <span class={styles.spans} onPointerOut={() => setPointed(null)}>
             {spans.map((span) => {
               const { text, color, fromMs, toMs } = span
-              const width = percentOf(toMs) - percentOf(fromMs)
-              // An estimate: the spans take 70% of the panel's width, and a character 7 px
-              const hasRoom = (width / 100) * widthPx * 0.7 > 7 * text.length + 8
+              const widthPercent = percentOf(toMs) - percentOf(fromMs)
+              const spanPx = (widthPercent / 100) * widthPx * spansShareOfPanel
+              const hasRoom = spanPx > characterPx * text.length + textPaddingPx
               return (
                 <i
                   key={fromMs}
                   style={{
                     left: `${percentOf(fromMs)}%`,
-                    width: `${width}%`,
+                    width: `${widthPercent}%`,
                     background: color || colors.main,
                     color: color === 'transparent' ? colors.quiet : inkOn(color || colors.main),
                   }}
@@ -70,7 +81,7 @@ export default function TimelinePanel({ panel, answer, shown, widthPx }: PanelPr
       ))}
       <div class={styles.ticks}>
         {ticks.map((ms) => (
-          <span key={ms}>{lengthMs / 4 < 60_000 ? timeText(ms).slice(11) : clockText(ms)}</span>
+          <span key={ms}>{tickText(ms)}</span>
         ))}
       </div>
       {items.length > rowsMax && <p class="quiet small">{items.length - rowsMax} more</p>}
@@ -85,8 +96,8 @@ export default function TimelinePanel({ panel, answer, shown, widthPx }: PanelPr
   )
 }
 
-/** Each value lasts one step. @param merges whether adjacent values with the same text and colour are joined. */
-function spansOf(item: Item, merges: boolean, theme: Theme): readonly Span[] {
+/** Each value lasts one step. @param mergesValues whether adjacent values with the same text and colour are joined. */
+function spansOf(item: Item, mergesValues: boolean, theme: Theme): readonly Span[] {
   const { field, frame, display, index } = item
   const times = frame.fields.find(({ kind }) => kind === 'time')?.values ?? []
   const stepMs = Number(times[1] ?? 0) - Number(times[0] ?? 0)
@@ -99,9 +110,10 @@ function spansOf(item: Item, merges: boolean, theme: Theme): readonly Span[] {
     const { text, color: opaque } = shownValue(value, display, { range, index, theme })
     const color = isTransparent(value, display, range) ? 'transparent' : opaque
 
-    const last = spans.at(-1)
-    if (last !== undefined && merges && last.text === text && last.color === color && ms - last.toMs <= stepMs / 2)
-      last.toMs = ms + stepMs
+    const previous = spans.at(-1)
+    const looksLikePrevious = previous?.text === text && previous.color === color
+    const continuesPrevious = looksLikePrevious && ms - previous.toMs <= stepMs / 2
+    if (mergesValues && continuesPrevious) previous.toMs = ms + stepMs
     else spans.push({ text, color, fromMs: ms, toMs: ms + (stepMs || 1) })
   }
   return spans

@@ -2,53 +2,59 @@
 // loads the same file to run the block at its end.
 import { outcomeOf, type Job, type Outcome } from './outcome.ts'
 
-const timeoutMs = 1_000
+const jobTimeoutMs = 1_000
+const workerLoadTimeoutMs = 10_000
 
 /** Results in the order of the jobs; null if a pattern took too long. */
 export async function runAll(jobs: readonly Job[]): Promise<readonly (Outcome | null)[]> {
   const outcomes: (Outcome | null)[] = []
   /** Patterns that took too long are not tried again with other texts. */
-  const slow = new Set<string>()
+  const slowSources = new Set<string>()
   while (outcomes.length < jobs.length) {
-    if (slow.has(jobs[outcomes.length]!.source)) outcomes.push(null)
-    else {
-      await runSome(jobs.slice(outcomes.length), (outcome) => outcomes.push(outcome))
-      // If a job is left, the worker was stopped while running it
-      const next = jobs[outcomes.length]
-      if (next !== undefined) slow.add(next.source)
+    const nextJob = jobs[outcomes.length]!
+    if (slowSources.has(nextJob.source)) {
+      outcomes.push(null)
+      continue
     }
+
+    await runUntilTimeout(jobs.slice(outcomes.length), (outcome) => outcomes.push(outcome))
+    // If a job is left, the worker was stopped while running it
+    const stoppedJob = jobs[outcomes.length]
+    if (stoppedJob !== undefined) slowSources.add(stoppedJob.source)
   }
   return outcomes
 }
 
 /** Resolves when all jobs are done, or when one takes too long. */
-function runSome(jobs: readonly Job[], done: (outcome: Outcome) => void): Promise<void> {
+function runUntilTimeout(jobs: readonly Job[], onOutcome: (outcome: Outcome) => void): Promise<void> {
   return new Promise((resolve) => {
     const worker = new Worker(import.meta.url, { type: 'module' })
-    let count = 0
+    let doneCount = 0
     let timer = 0
-    const end = (): void => {
+    const stopWorker = (): void => {
       window.clearTimeout(timer)
       worker.terminate()
       resolve()
     }
-    const wait = (ms: number): void => {
+    const restartTimer = (ms: number): void => {
       window.clearTimeout(timer)
-      timer = window.setTimeout(end, ms)
+      timer = window.setTimeout(stopWorker, ms)
     }
-    worker.onerror = end
+
+    worker.onerror = stopWorker
     worker.onmessage = ({ data }: MessageEvent<Outcome | 'ready'>) => {
-      wait(timeoutMs)
+      restartTimer(jobTimeoutMs)
       if (data === 'ready') return worker.postMessage(jobs)
-      done(data)
-      if (++count === jobs.length) end()
+      onOutcome(data)
+      doneCount++
+      if (doneCount === jobs.length) stopWorker()
     }
-    // Loading the worker takes time as well
-    wait(10 * timeoutMs)
+    restartTimer(workerLoadTimeoutMs)
   })
 }
 
-if (typeof document === 'undefined' && typeof postMessage === 'function') {
+const isInWorker = typeof document === 'undefined' && typeof postMessage === 'function'
+if (isInWorker) {
   addEventListener('message', ({ data }: MessageEvent<readonly Job[]>) => {
     for (const job of data) postMessage(outcomeOf(job))
   })

@@ -19,7 +19,7 @@ export const column = (name: string, values: readonly Cell[], kind = kindOf(valu
 })
 
 /** A column with one cell for each element of `rows`. Without `kind`, its kind follows from the cells. */
-export const columnOf = <T>(
+export const buildColumn = <T>(
   name: string,
   rows: readonly T[],
   value: (row: T) => Cell | undefined,
@@ -32,32 +32,35 @@ export const columnOf = <T>(
   )
 
 /** The indexes of all rows. */
-export const rowsOf = ({ fields }: Frame): number[] => Array.from(fields[0]?.values ?? [], (_, i) => i)
+export const rowIndexes = ({ fields }: Frame): number[] => Array.from(fields[0]?.values ?? [], (_, i) => i)
 
-/**
- * An index outside of the column gives an empty cell. The result has only the cells at these indexes, in their order.
- */
-export const atRows = (field: Field, rows: readonly number[]): Field => ({
+/** The column with only the cells at these indexes, in their order. An index outside of it gives an empty cell. */
+export const pickCells = (field: Field, rows: readonly number[]): Field => ({
   ...field,
   values: rows.map((i) => field.values[i] ?? null),
 })
 
-export const withRows = (frame: Frame, rows: readonly number[]): Frame => ({
+/** The frame with only the rows at these indexes, in their order. */
+export const pickRows = (frame: Frame, rows: readonly number[]): Frame => ({
   ...frame,
-  fields: frame.fields.map((field) => atRows(field, rows)),
+  fields: frame.fields.map((field) => pickCells(field, rows)),
 })
 
-export const eachField = (frames: readonly Frame[], change: (field: Field, frame: Frame) => Field): readonly Frame[] =>
+export const mapFields = (frames: readonly Frame[], change: (field: Field, frame: Frame) => Field): readonly Frame[] =>
   frames.map((frame) => ({ ...frame, fields: frame.fields.map((field) => change(field, frame)) }))
 
 /** Finds a column by the name that users see. */
-export const shownAs = (name: string, frame: Frame): Field | undefined =>
+export const findByShownName = (name: string, frame: Frame): Field | undefined =>
   frame.fields.find((field) => nameOf(field, frame) === name)
 
 export const isTime = ({ kind }: Field): boolean => kind === 'time'
 
-/** The name by which later transformations and overrides select a frame that was made from others. */
-export const refOf = (id: string, frames: readonly Frame[]): string => [id, ...frames.map(({ ref }) => ref)].join('-')
+/**
+ * The `ref` of a frame that a transformation has made from others, such as `merge-A-B`. Later transformations and
+ * overrides select the frame by this name.
+ */
+export const combinedRef = (transformationId: string, frames: readonly Frame[]): string =>
+  [transformationId, ...frames.map(({ ref }) => ref)].join('-')
 
 /**
  * A cell as calculations and comparisons take it. NaN if it has no number. An empty cell counts as 0 in a column with

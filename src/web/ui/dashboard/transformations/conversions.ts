@@ -6,8 +6,8 @@ import { capitalized } from '../../text.ts'
 import { dateText } from '../../time/date-format.ts'
 import { isNamed, nameOf, type Field } from '../frames.ts'
 import type { Cell } from '../reduce.ts'
-import { eachField, isTime, type Transform } from './columns.ts'
-import { number, records, text, type Options } from './options.ts'
+import { mapFields, isTime, type Transform } from './columns.ts'
+import { readNumber, readRecords, readText, type Options } from './options.ts'
 import { readTime } from '../../time/read-time.ts'
 
 const converted = (field: Field, kind: Field['kind'], convert: (value: number | string) => Cell): Field => ({
@@ -15,16 +15,24 @@ const converted = (field: Field, kind: Field['kind'], convert: (value: number | 
   kind,
   values: field.values.map((value) => (value === null ? null : convert(value))),
 })
-const finite = (value: number | null): Cell => (Number.isFinite(value) ? value : null)
+const finiteOrNull = (value: number | null): Cell => (Number.isFinite(value) ? value : null)
+
+/** Commas are ignored as thousands separators. */
+const parseNumber = (value: number | string): number | null => readNumber(String(value).replaceAll(',', ''))
 
 /** A long number is in milliseconds, or with the format `X` in seconds. Four digits are a year. */
-function timeIn(value: number | string, format: string): number | null {
-  if (format === 'X') return (number(value) || NaN) * 1000
-  if (typeof value === 'number' || /^\d{5,}$/.test(value)) return Number(value)
-  return /\d{4}/.test(value) ? (readTime(value) ?? Date.parse(value)) : null
+function parseTimeMs(value: number | string, format: string): number | null {
+  if (format === 'X') return (readNumber(value) || NaN) * 1000
+  if (typeof value === 'number') return value
+
+  const isLongNumber = /^\d{5,}$/.test(value)
+  if (isLongNumber) return Number(value)
+
+  const hasYear = /\d{4}/.test(value)
+  return hasYear ? (readTime(value) ?? Date.parse(value)) : null
 }
 
-const asTexts = (field: Field, format: string): Field =>
+const toTextColumn = (field: Field, format: string): Field =>
   converted(field, 'string', (value) =>
     isTime(field) ? dateText(Number(value), format || 'YYYY-MM-DDTHH:mm:ssZ') : String(value),
   )
@@ -33,29 +41,33 @@ const asTexts = (field: Field, format: string): Field =>
  * The conversion to each target type. As in Grafana, later calculations read the empty cells of a converted number
  * column as 0 (`isEmptyZero`).
  */
-const types: Readonly<Record<string, (field: Field, dateFormat: string) => Field>> = {
+const convertersByType: Readonly<Record<string, (field: Field, dateFormat: string) => Field>> = {
   number: (field) => ({
-    ...converted(field, 'number', (value) => finite(number(String(value).replaceAll(',', '')))),
+    ...converted(field, 'number', (value) => finiteOrNull(parseNumber(value))),
     isEmptyZero: true,
   }),
-  time: (field, format) => (isTime(field) ? field : converted(field, 'time', (value) => finite(timeIn(value, format)))),
-  string: asTexts,
+  time: (field, format) =>
+    isTime(field) ? field : converted(field, 'time', (value) => finiteOrNull(parseTimeMs(value, format))),
+  string: toTextColumn,
   boolean: (field) => ({ ...field, kind: 'string', values: field.values.map((value) => String(Boolean(value))) }),
 }
 
-export const convertFieldType: Transform = (frames, options) =>
-  records(options['conversions']).reduce(
-    (before, { targetField, destinationType, dateFormat }) =>
-      eachField(before, (field, frame) =>
-        isNamed([text(targetField)], field, frame)
-          ? (types[text(destinationType)]?.(field, text(dateFormat)) ?? field)
-          : field,
-      ),
-    frames,
-  )
+export const convertFieldType: Transform = (frames, options) => {
+  let result = frames
+  for (const { targetField, destinationType, dateFormat } of readRecords(options['conversions'])) {
+    const convert = convertersByType[readText(destinationType)]
+    result = mapFields(result, (field, frame) => {
+      if (!isNamed([readText(targetField)], field, frame)) return field
+      return convert?.(field, readText(dateFormat)) ?? field
+    })
+  }
+  return result
+}
 
 export const formatTime: Transform = (frames, { timeField, outputFormat }) =>
-  eachField(frames, (field, frame) => (nameOf(field, frame) === timeField ? asTexts(field, text(outputFormat)) : field))
+  mapFields(frames, (field, frame) =>
+    nameOf(field, frame) === timeField ? toTextColumn(field, readText(outputFormat)) : field,
+  )
 
 const titleWords = (value: string): string[] => value.toLowerCase().split(' ').map(capitalized)
 
@@ -73,13 +85,13 @@ const textFormats: Readonly<Record<string, (value: string, options: Options) => 
   'Kebab Case': (value) => value.toLowerCase().replaceAll(' ', '-'),
   Trim: (value) => value.trim(),
   Substring: (value, { substringStart, substringEnd }) =>
-    value.substring(number(substringStart) ?? 0, number(substringEnd) ?? Infinity),
+    value.substring(readNumber(substringStart) ?? 0, readNumber(substringEnd) ?? Infinity),
 }
 
 export const formatString: Transform = (frames, options) => {
-  const format = textFormats[text(options['outputFormat']) || 'Upper Case']!
-  return eachField(frames, (field, frame) =>
-    isNamed([text(options['stringField'])], field, frame)
+  const format = textFormats[readText(options['outputFormat']) || 'Upper Case']!
+  return mapFields(frames, (field, frame) =>
+    isNamed([readText(options['stringField'])], field, frame)
       ? converted(field, 'string', (value) => format(String(value), options))
       : field,
   )

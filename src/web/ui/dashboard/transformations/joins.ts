@@ -3,12 +3,11 @@
 // A frame is a table of results, and a field is one of its columns. `options` is unchecked JSON from the dashboard's
 // file, with Grafana's names.
 //
-// `rowsOf` gives the indexes of a frame's rows. `withRows` and `atRows` pick rows of a frame or field by such indexes.
-// `refOf` names a result, so that later transformations can select it.
+// A frame's `ref` names the query or transformation that it comes from, so that later transformations can select it.
 import { isNamed, type Field, type Frame } from '../frames.ts'
 import type { Cell } from '../reduce.ts'
-import { atRows, columnOf, isTime, refOf, rowsOf, withRows, type Transform } from './columns.ts'
-import { text, texts } from './options.ts'
+import { pickCells, buildColumn, isTime, combinedRef, rowIndexes, pickRows, type Transform } from './columns.ts'
+import { readText, readTexts } from './options.ts'
 
 /** Repeated keys multiply rows, which must not freeze the page. */
 const joinedRowsMax = 1_000_000
@@ -25,96 +24,105 @@ export function merged(frames: readonly Frame[]): readonly Frame[] {
     tables.flatMap(({ fields }) => fields),
     ({ name }) => name,
   )
-  const common = [...byName.keys()].filter((name) =>
+  const keyNames = [...byName.keys()].filter((name) =>
     tables.every(({ fields }) => fields.some((field) => field.name === name)),
   )
-  if (frames.length < 2 || common.length === 0) return frames
+  if (frames.length < 2 || keyNames.length === 0) return frames
 
   const columns = new Map(Array.from(byName.keys(), (name): [string, Cell[]] => [name, []]))
   const rowsByKey = new Map<string, number[]>()
-  let count = 0
+  let rowCount = 0
   for (const table of tables) {
     // Pairs each column of this table (`values`) with the result's column of the same name (`cells`)
-    const own = table.fields.map(({ name, values }) => ({ values, cells: columns.get(name)! }))
-    const keys = common.map((name) => table.fields.findLast((field) => field.name === name)!)
-    for (const i of rowsOf(table)) {
+    const columnPairs = table.fields.map(({ name, values }) => ({ values, cells: columns.get(name)! }))
+    const keys = keyNames.map((name) => table.fields.findLast((field) => field.name === name)!)
+    for (const i of rowIndexes(table)) {
       const key = JSON.stringify(keys.map(({ values }) => values[i]))
       const candidates = rowsByKey.get(key) ?? []
       rowsByKey.set(key, candidates)
 
       const isCompatible = (row: number): boolean =>
-        own.every(({ values, cells }) => (cells[row] ?? null) === null || cells[row] === values[i])
+        columnPairs.every(({ values, cells }) => (cells[row] ?? null) === null || cells[row] === values[i])
       const rows = candidates.filter(isCompatible)
       if (rows.length === 0) {
-        candidates.push(count)
-        rows.push(count++)
+        candidates.push(rowCount)
+        rows.push(rowCount)
+        rowCount++
       }
-      for (const row of rows) for (const { values, cells } of own) cells[row] = values[i] ?? null
+      for (const row of rows) for (const { values, cells } of columnPairs) cells[row] = values[i] ?? null
     }
   }
 
-  const fields = Array.from(columns, ([name, cells]): Field => ({
-    ...byName.get(name)![0]!,
-    labels: {},
-    title: '',
-    values: Array.from({ length: count }, (_, i) => cells[i] ?? null),
-  }))
-  return [{ ref: refOf('merge', tables), fields }]
+  const fields = Array.from(columns, ([name, cells]): Field => {
+    const [firstField] = byName.get(name)!
+    const values = Array.from({ length: rowCount }, (_, i) => cells[i] ?? null)
+    return { ...firstField!, labels: {}, title: '', values }
+  })
+  return [{ ref: combinedRef('merge', tables), fields }]
 }
 
-/** The key column, and all others. */
-type Keyed = readonly [key: Field, ...rest: Field[]]
+/** A table that is divided into the column by which it is joined, and all others. */
+type KeyedTable = Readonly<{ key: Field; others: readonly Field[] }>
 
 /**
  * An outer join with one row for each key, in numeric order. If a table repeats a key, its last row wins. But if all
  * key columns are identical, the tables are put side by side, and keep all their rows.
  */
-function aligned(tables: readonly Keyed[]): readonly Field[] {
-  const first = tables[0]![0]
+function outerJoin(tables: readonly KeyedTable[]): KeyedTable {
+  const firstKey = tables[0]!.key
   const order = (a: Cell, b: Cell): number => Number(a) - Number(b)
-  const hasSameKeys = ([{ values }]: Keyed): boolean =>
-    values.length === first.values.length && values.every((value, i) => value === first.values[i])
+  const hasSameKeys = ({ key: { values } }: KeyedTable): boolean =>
+    values.length === firstKey.values.length && values.every((value, i) => value === firstKey.values[i])
 
   if (tables.every(hasSameKeys)) {
-    const frame = { ref: '', fields: [first, ...tables.flatMap((table) => table.slice(1))] }
-    const sortedRows = rowsOf(frame).sort((a, b) => order(first.values[a]!, first.values[b]!))
-    return withRows(frame, sortedRows).fields
+    const frame = { ref: '', fields: [firstKey, ...tables.flatMap(({ others }) => others)] }
+    const sortedRows = rowIndexes(frame).sort((a, b) => order(firstKey.values[a]!, firstKey.values[b]!))
+    const [key, ...others] = pickRows(frame, sortedRows).fields
+    return { key: key!, others }
   }
 
-  const values = [...new Set(tables.flatMap(([key]) => key.values))].sort(order)
-  const others = tables.flatMap(([key, ...rest]) => {
-    const rowOf = new Map(key.values.map((value, i) => [value, i]))
-    const rows = values.map((value) => rowOf.get(value) ?? noRow)
-    return rest.map((field) => atRows(field, rows))
+  const values = [...new Set(tables.flatMap(({ key }) => key.values))].sort(order)
+  const others = tables.flatMap(({ key, others: valueFields }) => {
+    const rowByKey = new Map(key.values.map((value, i) => [value, i]))
+    const rows = values.map((value) => rowByKey.get(value) ?? noRow)
+    return valueFields.map((field) => pickCells(field, rows))
   })
-  return [{ ...first, values }, ...others]
+  return { key: { ...firstKey, values }, others }
 }
 
 /** As in SQL, has a row for each pair of rows with the same key. */
-function paired([leftKey, ...left]: Keyed, [rightKey, ...right]: Keyed, isOuter: boolean): Keyed {
-  const partners = Map.groupBy(rightKey.values.keys(), (i) => rightKey.values[i] ?? null)
+function sqlJoin(left: KeyedTable, right: KeyedTable, { isOuter }: Readonly<{ isOuter: boolean }>): KeyedTable {
+  const leftKey = left.key
+  const rightKey = right.key
+  const rightRowsByKey = Map.groupBy(rightKey.values.keys(), (i) => rightKey.values[i] ?? null)
   const leftRows: number[] = []
   const rightRows: number[] = []
-  const add = (leftRow: number, rightRow: number): void => {
+  const addRow = (leftRow: number, rightRow: number): void => {
     if (leftRows.length === joinedRowsMax)
       throw new Error(`cannot join by ${leftKey.name}: the result has more than ${joinedRowsMax} rows`)
     leftRows.push(leftRow)
     rightRows.push(rightRow)
   }
 
-  const matched = new Set(leftKey.values.filter((key) => key !== null && partners.has(key)))
+  const matchedKeys = new Set(leftKey.values.filter((key) => key !== null && rightRowsByKey.has(key)))
   for (const [i, key] of leftKey.values.entries())
-    if (matched.has(key)) for (const row of partners.get(key)!) add(i, row)
+    if (matchedKeys.has(key)) for (const row of rightRowsByKey.get(key)!) addRow(i, row)
   if (isOuter) {
-    for (const [i, key] of leftKey.values.entries()) if (!matched.has(key)) add(i, noRow)
-    for (const [key, rows] of partners) if (!matched.has(key)) for (const row of rows) add(noRow, row)
+    for (const [i, key] of leftKey.values.entries()) if (!matchedKeys.has(key)) addRow(i, noRow)
+    for (const [key, rows] of rightRowsByKey) if (!matchedKeys.has(key)) for (const row of rows) addRow(noRow, row)
   }
 
   // After such a join, Grafana's calculations read empty cells as 0
-  const picked = (fields: readonly Field[], rows: readonly number[]): Field[] =>
-    fields.map((field) => ({ ...atRows(field, rows), isEmptyZero: true }))
-  const values = leftRows.map((row, i) => leftKey.values[row] ?? rightKey.values[rightRows[i]!] ?? null)
-  return [{ ...leftKey, values }, ...picked(left, leftRows), ...picked(right, rightRows)]
+  const pickJoinedCells = (fields: readonly Field[], rows: readonly number[]): Field[] =>
+    fields.map((field) => ({ ...pickCells(field, rows), isEmptyZero: true }))
+  const values = leftRows.map((leftRow, i) => {
+    const rightRow = rightRows[i]!
+    return leftKey.values[leftRow] ?? rightKey.values[rightRow] ?? null
+  })
+  return {
+    key: { ...leftKey, values },
+    others: [...pickJoinedCells(left.others, leftRows), ...pickJoinedCells(right.others, rightRows)],
+  }
 }
 
 /**
@@ -124,19 +132,19 @@ function paired([leftKey, ...left]: Keyed, [rightKey, ...right]: Keyed, isOuter:
 export const joinByField: Transform = (frames, options) => {
   if (frames.length < 2) return frames
 
-  const by = text(options['byField'])
-  const mode = text(options['mode']) || 'outer'
-  const tables = frames.flatMap((frame): Keyed[] => {
-    const key = frame.fields.find((field) => (by === '' ? isTime(field) : isNamed([by], field, frame)))
-    return key === undefined ? [] : [[key, ...frame.fields.filter((field) => field !== key)]]
+  const keyName = readText(options['byField'])
+  const mode = readText(options['mode']) || 'outer'
+  const tables = frames.flatMap((frame): KeyedTable[] => {
+    const key = frame.fields.find((field) => (keyName === '' ? isTime(field) : isNamed([keyName], field, frame)))
+    return key === undefined ? [] : [{ key, others: frame.fields.filter((field) => field !== key) }]
   })
   if (tables.length === 0) return []
 
-  const fields =
-    mode === 'outer' ? aligned(tables) : tables.reduce((left, right) => paired(left, right, mode === 'outerTabular'))
-  const frame = { ref: refOf('joinByField', frames), fields }
+  const joinPair = (left: KeyedTable, right: KeyedTable) => sqlJoin(left, right, { isOuter: mode === 'outerTabular' })
+  const { key, others } = mode === 'outer' ? outerJoin(tables) : tables.reduce(joinPair)
+  const frame = { ref: combinedRef('joinByField', frames), fields: [key, ...others] }
   // An inner join is empty if a frame lacks the key column
-  return [mode === 'inner' && tables.length < frames.length ? withRows(frame, []) : frame]
+  return [mode === 'inner' && tables.length < frames.length ? pickRows(frame, []) : frame]
 }
 
 export const joinedByTime = (frames: readonly Frame[]): readonly Frame[] =>
@@ -145,27 +153,34 @@ export const joinedByTime = (frames: readonly Frame[]): readonly Frame[] =>
 /** A column for each value of one label, and a row for each combination of the others. */
 export const joinByLabels: Transform = (frames, options) => {
   // The name of the label whose values become columns. Each cell is the last value of its series
-  const value = text(options['value'])
-  const series = frames.flatMap(({ fields }) => fields.filter(({ labels }) => value in labels))
-  const given = texts(options['join'])
-  const all = [...new Set(series.flatMap(({ labels }) => Object.keys(labels)))]
-  const by = given.length > 0 ? given : all.filter((name) => ![value, '__name__'].includes(name))
-  const rows = [...Map.groupBy(series, ({ labels }) => JSON.stringify(by.map((name) => labels[name]))).values()]
+  const columnLabel = readText(options['value'])
+  const series = frames.flatMap(({ fields }) => fields.filter(({ labels }) => columnLabel in labels))
+  const configuredLabels = readTexts(options['join'])
+  const allLabels = [...new Set(series.flatMap(({ labels }) => Object.keys(labels)))]
+  const keyLabels =
+    configuredLabels.length > 0
+      ? configuredLabels
+      : allLabels.filter((name) => ![columnLabel, '__name__'].includes(name))
+  const rowKey = ({ labels }: Field): string => JSON.stringify(keyLabels.map((name) => labels[name]))
+  /** The series of each row. */
+  const rows = [...Map.groupBy(series, rowKey).values()]
 
-  const keyColumns = by.map((name) => columnOf(name, rows, ([first]) => first!.labels[name] ?? ''))
-  const valueColumns = Array.from(new Set(series.map(({ labels }) => labels[value]!)), (name) =>
-    columnOf(name, rows, (row) => row.find(({ labels }) => labels[value] === name)?.values.at(-1)),
+  const keyColumns = keyLabels.map((name) => buildColumn(name, rows, ([first]) => first!.labels[name] ?? ''))
+  const columnNames = new Set(series.map(({ labels }) => labels[columnLabel]!))
+  const valueColumns = Array.from(columnNames, (name) =>
+    buildColumn(name, rows, (row) => row.find(({ labels }) => labels[columnLabel] === name)?.values.at(-1)),
   )
-  return [{ ref: refOf('joinByLabels', frames), fields: [...keyColumns, ...valueColumns] }]
+  return [{ ref: combinedRef('joinByLabels', frames), fields: [...keyColumns, ...valueColumns] }]
 }
 
 /** Puts the columns of all frames side by side. */
 export const concatenate: Transform = (frames) => {
   if (frames.length < 2) return frames
-  const longest = frames.map(rowsOf).reduce((a, b) => (b.length > a.length ? b : a))
+  // Shorter columns are filled up with empty cells
+  const rowsOfLongest = frames.map(rowIndexes).reduce((a, b) => (b.length > a.length ? b : a))
   // Setting the legend keeps the name `Time`. Equal names would otherwise be numbered, as they are after a join
   const fields = frames.flatMap((frame) =>
     frame.fields.map((field) => (isTime(field) ? { ...field, legend: field.name } : field)),
   )
-  return [withRows({ ref: '', fields }, longest)]
+  return [pickRows({ ref: '', fields }, rowsOfLongest)]
 }

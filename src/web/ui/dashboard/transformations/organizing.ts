@@ -7,17 +7,19 @@
 // `nameOf` gives that text.
 import { isNamed, nameOf, type Field, type Frame } from '../frames.ts'
 import { replacedBy, tests } from '../patterns/patterns.ts'
-import { eachField, isTime, type Transform } from './columns.ts'
-import { boolean, number, record, records, text, texts } from './options.ts'
+import { mapFields, isTime, type Transform } from './columns.ts'
+import { readBoolean, readNumber, readRecord, readRecords, readText, readTexts, type Options } from './options.ts'
 
-/** Null for a rule that names no column. */
-function matcherOf(rule: unknown, isByVariable: boolean): ((field: Field, frame: Frame) => boolean) | null {
-  const { names: listed, pattern: given, variable } = record(rule)
-  const usesVariable = isByVariable && text(variable) !== ''
+/**
+ * Returns a test for the columns that a rule names, by a list, a pattern or a variable. Null if it names no column.
+ */
+function buildMatcher(rule: unknown, isByVariable: boolean): ((field: Field, frame: Frame) => boolean) | null {
+  const { names: listedNames, pattern: configuredPattern, variable } = readRecord(rule)
+  const usesVariable = isByVariable && readText(variable) !== ''
   // Several values of a variable are written as `{a,b}`
-  const variableValues = text(variable).replace(/^\{(.*)\}$/, '$1')
-  const names = usesVariable ? variableValues.split(',') : texts(listed)
-  const pattern = usesVariable ? '' : text(given)
+  const variableValues = readText(variable).replace(/^\{(.*)\}$/, '$1')
+  const names = usesVariable ? variableValues.split(',') : readTexts(listedNames)
+  const pattern = usesVariable ? '' : readText(configuredPattern)
 
   if (names.length === 0 && pattern === '') return null
   return (field, frame) => isNamed(names, field, frame) || (pattern !== '' && tests(pattern, nameOf(field, frame)))
@@ -27,61 +29,84 @@ function matcherOf(rule: unknown, isByVariable: boolean): ((field: Field, frame:
  * Pins the name that a column has now. Columns with equal names are numbered, and later steps refer to `job 2` even
  * when `job 1` has been removed or moved.
  */
-const withLastingName = (field: Field, frame: Frame): Field =>
-  field.legend === '' && !field.title && nameOf(field, frame) !== field.name
-    ? { ...field, legend: nameOf(field, frame) }
-    : field
+function withPinnedName(field: Field, frame: Frame): Field {
+  if (field.legend !== '' || field.title) return field
+  const shownName = nameOf(field, frame)
+  return shownName === field.name ? field : { ...field, legend: shownName }
+}
 
 export const filterFieldsByName: Transform = (frames, options) => {
-  const isByVariable = boolean(options['byVariable'])
-  const include = matcherOf(options['include'], isByVariable)
-  const exclude = matcherOf(options['exclude'], isByVariable)
+  const isByVariable = readBoolean(options['byVariable'])
+  const include = buildMatcher(options['include'], isByVariable)
+  const exclude = buildMatcher(options['exclude'], isByVariable)
 
-  return eachField(frames, withLastingName).flatMap((frame) => {
-    const fields = frame.fields.filter((field) => include?.(field, frame) !== false && exclude?.(field, frame) !== true)
+  return mapFields(frames, withPinnedName).flatMap((frame) => {
+    const isIncluded = (field: Field): boolean => include === null || include(field, frame)
+    const isExcluded = (field: Field): boolean => exclude !== null && exclude(field, frame)
+    const fields = frame.fields.filter((field) => isIncluded(field) && !isExcluded(field))
     return fields.length === 0 ? [] : [{ ...frame, fields }]
   })
 }
 
-export const order: Transform = (frames, options) =>
-  eachField(frames, withLastingName).map((frame) => {
-    const placeOf = (field: Field): number =>
-      number(record(options['indexByName'])[nameOf(field, frame)]) ?? Number.MAX_SAFE_INTEGER
-    if (options['orderByMode'] !== 'auto')
-      return { ...frame, fields: frame.fields.toSorted((a, b) => placeOf(a) - placeOf(b)) }
+/** Columns without a configured position come last. */
+function sortedByPosition(frame: Frame, positionsByName: Options): Field[] {
+  const positionOf = (field: Field): number =>
+    readNumber(positionsByName[nameOf(field, frame)]) ?? Number.MAX_SAFE_INTEGER
+  return frame.fields.toSorted((a, b) => positionOf(a) - positionOf(b))
+}
 
-    // The time comes first. For other columns, the first rule that finds a difference decides
-    const { compare } = new Intl.Collator('en', { sensitivity: 'base', numeric: true })
-    const time = frame.fields.find(isTime)
-    const byRules = (a: Field, b: Field): number =>
-      records(options['orderBy']).reduce(
-        (found, { type, name, desc }) => {
-          const keyOf = (field: Field): string =>
-            type === 'name' ? nameOf(field, frame) : (field.labels[text(name)] ?? '')
-          return found || compare(keyOf(a), keyOf(b)) * (boolean(desc) ? -1 : 1)
-        },
-        Number(b === time) - Number(a === time),
-      )
-    return { ...frame, fields: frame.fields.toSorted(byRules) }
+/**
+ * The time comes first. For other columns, the first rule that finds a difference decides. A rule compares their names,
+ * or their values of one label.
+ */
+function sortedByRules(frame: Frame, rules: readonly Options[]): Field[] {
+  const { compare } = new Intl.Collator('en', { sensitivity: 'base', numeric: true })
+  const time = frame.fields.find(isTime)
+
+  return frame.fields.toSorted((a, b) => {
+    const timeFirst = Number(b === time) - Number(a === time)
+    if (timeFirst !== 0) return timeFirst
+
+    for (const { type, name, desc } of rules) {
+      const keyOf = (field: Field): string =>
+        type === 'name' ? nameOf(field, frame) : (field.labels[readText(name)] ?? '')
+      const difference = compare(keyOf(a), keyOf(b))
+      if (difference !== 0) return readBoolean(desc) ? -difference : difference
+    }
+    return 0
   })
+}
+
+export const order: Transform = (frames, { orderByMode, orderBy, indexByName }) =>
+  mapFields(frames, withPinnedName).map((frame) => ({
+    ...frame,
+    fields:
+      orderByMode === 'auto'
+        ? sortedByRules(frame, readRecords(orderBy))
+        : sortedByPosition(frame, readRecord(indexByName)),
+  }))
 
 export const rename: Transform = (frames, options) =>
-  eachField(frames, (field, frame) => {
-    const title = text(record(options['renameByName'])[nameOf(field, frame)])
+  mapFields(frames, (field, frame) => {
+    const titlesByName = readRecord(options['renameByName'])
+    const title = readText(titlesByName[nameOf(field, frame)])
     return title === '' ? field : { ...field, title }
   })
 
 export const organize: Transform = (frames, options) => {
   // Converts an option such as `{ job: true, pod: false }` to the list of its enabled names
-  const rule = (name: string) => ({
-    names: Object.entries(record(options[name])).flatMap(([key, isOn]) => (isOn ? [key] : [])),
+  const enabledNames = (name: string) => ({
+    names: Object.entries(readRecord(options[name])).flatMap(([key, isOn]) => (isOn ? [key] : [])),
   })
-  const filtered = filterFieldsByName(frames, { include: rule('includeByName'), exclude: rule('excludeByName') })
+  const filtered = filterFieldsByName(frames, {
+    include: enabledNames('includeByName'),
+    exclude: enabledNames('excludeByName'),
+  })
   return rename(order(filtered, options), options)
 }
 
 export const renameByRegex: Transform = (frames, { regex = '(.*)', renamePattern = '$1' }) =>
-  eachField(frames, (field, frame) => {
-    const title = replacedBy(text(regex), nameOf(field, frame), text(renamePattern))
+  mapFields(frames, (field, frame) => {
+    const title = replacedBy(readText(regex), nameOf(field, frame), readText(renamePattern))
     return title === nameOf(field, frame) ? field : { ...field, title }
   })

@@ -3,13 +3,13 @@
 // A frame is a table of results, and a field is one of its columns. A reducer is a function such as `max`. `options` is
 // unchecked JSON from the dashboard's file, with Grafana's names.
 //
-// `rowsOf` gives the indexes of a frame's rows, and `atRows` picks cells by them. `columnOf(name, list, cell)` makes a
-// column with one cell for each element. A frame's `ref` names the query or transformation that it comes from.
+// `buildColumn(name, list, cell)` makes a column with one cell for each element. A frame's `ref` names the query or
+// transformation that it comes from.
 import { reducerTitle } from '../../../../../protocols/http/dashboards/reducers.ts'
 import { isNamed, nameOf, type Field } from '../frames.ts'
 import { reduced } from '../reduce.ts'
-import { atRows, column, columnOf, isTime, refOf, rowsOf, type Transform } from './columns.ts'
-import { boolean, record, text, texts } from './options.ts'
+import { pickCells, column, buildColumn, isTime, combinedRef, rowIndexes, type Transform } from './columns.ts'
+import { readBoolean, readRecord, readText, readTexts } from './options.ts'
 
 /** These reducers give a time for times. For other columns, the kind follows from the results. */
 const kindAfter = (reducer: string, field: Field): 'time' | undefined =>
@@ -21,47 +21,51 @@ const labelNamesOf = (fields: readonly Field[]): string[] => [
 
 /** A row for each combination of values in the key columns, and a column for each aggregation. */
 export const groupBy: Transform = (frames, options) => {
-  const rules = record(options['fields'])
-  const names = Object.keys(rules).filter((name) => record(rules[name])['operation'] === 'groupby')
-  if (names.length === 0) return frames
+  const rules = readRecord(options['fields'])
+  const keyNames = Object.keys(rules).filter((name) => readRecord(rules[name])['operation'] === 'groupby')
+  if (keyNames.length === 0) return frames
 
   return frames.flatMap((frame) => {
-    const keys = frame.fields.filter((field) => isNamed(names, field, frame))
-    if (keys.length === 0) return []
+    const keyFields = frame.fields.filter((field) => isNamed(keyNames, field, frame))
+    if (keyFields.length === 0) return []
 
-    const keyOf = (row: number): string => JSON.stringify(keys.map(({ values }) => values[row] ?? ''))
-    const groups = [...Map.groupBy(rowsOf(frame), keyOf).values()]
+    const keyOf = (row: number): string => JSON.stringify(keyFields.map(({ values }) => values[row] ?? ''))
+    const groups = [...Map.groupBy(rowIndexes(frame), keyOf).values()]
 
-    const results = frame.fields.flatMap((field) => {
+    const aggregateColumns = frame.fields.flatMap((field) => {
       // The name by which the options refer to the column. With several frames, Grafana ignores legends in it
       const name = frames.length > 1 ? field.title || field.name : nameOf(field, frame)
-      const { operation, aggregations } = record(rules[name] ?? rules[field.name])
+      const { operation, aggregations } = readRecord(rules[name] ?? rules[field.name])
+      const reducers = readTexts(aggregations)
       // A key column can be aggregated too, but only by counting the rows of each group
-      const isWanted = operation === 'aggregate' || (operation === 'groupby' && texts(aggregations).join() === 'count')
-      return texts(isWanted ? aggregations : []).map((reducer) =>
-        columnOf(
+      const isCountedKey = operation === 'groupby' && reducers.join() === 'count'
+      if (operation !== 'aggregate' && !isCountedKey) return []
+
+      return reducers.map((reducer) =>
+        buildColumn(
           `${name} (${reducer})`,
           groups,
-          (rows) => reduced(atRows(field, rows).values, reducer),
+          (rows) => reduced(pickCells(field, rows).values, reducer),
           kindAfter(reducer, field),
         ),
       )
     })
 
     const firstRows = groups.map(([first]) => first!)
-    return [{ ...frame, fields: [...keys.map((key) => atRows(key, firstRows)), ...results] }]
+    return [{ ...frame, fields: [...keyFields.map((key) => pickCells(key, firstRows)), ...aggregateColumns] }]
   })
 }
 
 export const reduce: Transform = (frames, options) => {
-  const reducers = texts(options['reducers'] ?? ['max'])
+  const reducers = readTexts(options['reducers'] ?? ['max'])
   if (reducers.length === 0) return frames
 
   // Each frame keeps its columns, and has one row
   if (options['mode'] === 'reduceFields') {
-    const results = (field: Field): Field[] =>
+    const reducedColumns = (field: Field): Field[] =>
       reducers.map((reducer) => {
-        const { kind, values } = column('', [reduced(field.values, reducer)], kindAfter(reducer, field))
+        const result = reduced(field.values, reducer)
+        const { kind, values } = column(field.name, [result], kindAfter(reducer, field))
         return {
           ...field,
           kind,
@@ -69,34 +73,36 @@ export const reduce: Transform = (frames, options) => {
           labels: { ...field.labels, ...(reducers.length > 1 && { reducer: reducerTitle(reducer) }) },
         }
       })
-    const isWanted = (field: Field): boolean => !isTime(field) || boolean(options['includeTimeField'])
-    return frames.map((frame) => ({ ...frame, fields: frame.fields.filter(isWanted).flatMap(results) }))
+    const isWanted = (field: Field): boolean => !isTime(field) || readBoolean(options['includeTimeField'])
+    return frames.map((frame) => ({ ...frame, fields: frame.fields.filter(isWanted).flatMap(reducedColumns) }))
   }
 
   // One table, with a row for each field and a column for each reducer
-  const hasLabels = boolean(options['labelsToFields'])
+  const showsLabels = readBoolean(options['labelsToFields'])
   const rows = frames.flatMap((frame) =>
     frame.fields
       .filter((field) => !isTime(field))
-      .map((field) => (hasLabels ? field : { ...field, name: nameOf(field, frame) })),
+      .map((field) => (showsLabels ? field : { ...field, name: nameOf(field, frame) })),
   )
+  const labelNames = showsLabels ? labelNamesOf(rows) : []
   const fields = [
-    columnOf('Field', rows, ({ name }) => name),
-    ...labelNamesOf(hasLabels ? rows : []).map((name) => columnOf(name, rows, ({ labels }) => labels[name])),
-    ...reducers.map((reducer) => columnOf(reducerTitle(reducer), rows, ({ values }) => reduced(values, reducer))),
+    buildColumn('Field', rows, ({ name }) => name),
+    ...labelNames.map((name) => buildColumn(name, rows, ({ labels }) => labels[name])),
+    ...reducers.map((reducer) => buildColumn(reducerTitle(reducer), rows, ({ values }) => reduced(values, reducer))),
   ]
-  return [{ ref: refOf('reduce', frames), fields }]
+  return [{ ref: combinedRef('reduce', frames), fields }]
 }
 
 /** A row for each series, with the value that Grafana writes beside its sparkline. */
 export const timeSeriesTable: Transform = (frames, options) =>
-  [...Map.groupBy(frames, ({ ref }) => ref)].flatMap(([ref, own]) => {
+  [...Map.groupBy(frames, ({ ref }) => ref)].flatMap(([ref, queryFrames]) => {
     // Frames with text columns are no time series, and stay as they are
-    if (own.some(({ fields }) => fields.some(({ kind }) => kind === 'string'))) return own
+    if (queryFrames.some(({ fields }) => fields.some(({ kind }) => kind === 'string'))) return queryFrames
 
-    const rows = own.flatMap(({ fields }) => fields.filter(({ kind }) => kind === 'number'))
-    const reducer = text(record(options[ref])['stat']) || 'lastNotNull'
-    const names = labelNamesOf(rows).filter((name) => name !== '__name__')
-    const trend = columnOf(`Trend #${ref}`, rows, ({ values }) => reduced(values, reducer))
-    return [{ ref, fields: [...names.map((name) => columnOf(name, rows, ({ labels }) => labels[name] ?? '')), trend] }]
+    const rows = queryFrames.flatMap(({ fields }) => fields.filter(({ kind }) => kind === 'number'))
+    const reducer = readText(readRecord(options[ref])['stat']) || 'lastNotNull'
+    const labelNames = labelNamesOf(rows).filter((name) => name !== '__name__')
+    const labelColumns = labelNames.map((name) => buildColumn(name, rows, ({ labels }) => labels[name] ?? ''))
+    const trend = buildColumn(`Trend #${ref}`, rows, ({ values }) => reduced(values, reducer))
+    return [{ ref, fields: [...labelColumns, trend] }]
   })

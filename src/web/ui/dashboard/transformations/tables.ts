@@ -1,5 +1,5 @@
 // Transformations of results before they are shown, by Grafana's ids. Each takes frames and returns frames (tables).
-// The server passes on only those whose modes are supported: see src/web/dashboards/remarks/transformations.ts.
+// The server passes on only the supported ones: see src/web/dashboards/remarks/transformations.ts.
 import type { TransformationData } from '../../../../../protocols/http/dashboards/dashboards.ts'
 import { withoutPadding, type Frame } from '../frames.ts'
 import { tests } from '../patterns/patterns.ts'
@@ -8,7 +8,7 @@ import type { Transform } from './columns.ts'
 import { convertFieldType, formatString, formatTime } from './conversions.ts'
 import { extractFields } from './extraction.ts'
 import { concatenate, joinByField, joinByLabels, joinedByTime, merged } from './joins.ts'
-import { text } from './options.ts'
+import { readText } from './options.ts'
 import { filterFieldsByName, order, organize, rename, renameByRegex } from './organizing.ts'
 import { groupBy, reduce, timeSeriesTable } from './reductions.ts'
 import {
@@ -22,16 +22,19 @@ import {
 } from './reshaping.ts'
 import { filterByValue, limit, sortBy } from './rows.ts'
 
-/** @param selection `A|B`, or a pattern between slashes. */
+/**
+ * Whether a frame comes from one of the selected queries.
+ * @param selection their letters, such as `A|B`, or a pattern between slashes.
+ */
 const isOfQuery = (selection: string, { ref }: Frame): boolean =>
   selection.startsWith('/') ? tests(selection, ref) : selection.split('|').includes(ref)
 
 const filterByRefId: Transform = (frames, options) => {
-  const include = text(options['include'])
-  const exclude = text(options['exclude'])
-  return frames.filter(
-    (frame) => (include === '' || isOfQuery(include, frame)) && (exclude === '' || !isOfQuery(exclude, frame)),
-  )
+  const include = readText(options['include'])
+  const exclude = readText(options['exclude'])
+  const isIncluded = (frame: Frame): boolean => include === '' || isOfQuery(include, frame)
+  const isExcluded = (frame: Frame): boolean => exclude !== '' && isOfQuery(exclude, frame)
+  return frames.filter((frame) => isIncluded(frame) && !isExcluded(frame))
 }
 
 export const transformations: Readonly<Record<string, Transform>> = {
@@ -69,12 +72,12 @@ export const transformations: Readonly<Record<string, Transform>> = {
 }
 
 /** @throws if a result would be too large for a page. */
-export function transformed(frames: readonly Frame[], all: readonly TransformationData[]): readonly Frame[] {
+export function transformed(frames: readonly Frame[], pipeline: readonly TransformationData[]): readonly Frame[] {
   // Transformations do not see the steps at which a series has no sample
   let result: readonly Frame[] = frames.map(withoutPadding)
-  for (const { id, options } of all) {
+  for (const { id, options } of pipeline) {
     // A transformation may apply only to the results of some queries
-    const selection = text(options['frames'])
+    const selection = readText(options['frames'])
     const isUntouched = (frame: Frame): boolean => selection !== '' && !isOfQuery(selection, frame)
     const changed = transformations[id]!(
       result.filter((frame) => !isUntouched(frame)),
@@ -83,11 +86,9 @@ export function transformed(frames: readonly Frame[], all: readonly Transformati
 
     // As in Grafana, the untouched frames go back in at the first index above 0 that one of them had, or else at the
     // front. This decides the order of columns in a later join
-    const at = Math.max(
-      0,
-      result.findIndex((frame, i) => i > 0 && isUntouched(frame)),
-    )
-    result = [...changed.slice(0, at), ...result.filter(isUntouched), ...changed.slice(at)]
+    const untouchedIndex = result.findIndex((frame, i) => i > 0 && isUntouched(frame))
+    const insertAt = Math.max(0, untouchedIndex)
+    result = [...changed.slice(0, insertAt), ...result.filter(isUntouched), ...changed.slice(insertAt)]
   }
   return result
 }

@@ -3,7 +3,7 @@
 type Symbols = ReadonlyMap<string, string>
 const table = (symbols: Readonly<Record<string, string>>): Symbols => new Map(Object.entries(symbols))
 
-/** Units that are never scaled. Those whose id is their symbol, such as `dB`, need no entry. */
+/** Units that are never scaled. A unit whose id is its symbol, such as `dB`, needs no entry. */
 export const fixedSymbols = table({
   humidity: '%H', pixel: 'px', accMS2: 'm/sec²', accFS2: 'f/sec²', accG: 'g', degree: '°', radian: 'rad', dBm: 'dbm',
   areaM2: 'm²', areaF2: 'ft²', areaMI2: 'mi²', acres: 'ac', hectares: 'ha', m3: 'm³', Nm3: 'Nm³', dm3: 'dm³',
@@ -39,9 +39,14 @@ export const rateSymbols = table({
   mpm: 'msgs/m', recpm: 'rec/m', rowspm: 'rows/m',
 }) // prettier-ignore
 
-/** By the code after `currency`. Other currencies have their code as their symbol. */
+/**
+ * Symbols before the amount, by the code in an id such as `currencyUSD`. Currencies that neither of the following
+ * tables lists have their code as their symbol.
+ */
 export const leadingCurrencies = table({
   USD: '$', GBP: '£', EUR: '€', JPY: '¥', CNY: '¥', RUB: '₽', UAH: '₴', BRL: 'R$', CZK: 'czk', BTC: '฿', ZAR: 'R',
   INR: '₹', KRW: '₩', IDR: 'Rp', MYR: 'RM', PYG: '₲', ILS: '₪',
 }) // prettier-ignore
+
+/** Symbols after the amount. */
 export const trailingCurrencies = table({ DKK: 'kr', ISK: 'kr', NOK: 'kr', SEK: 'kr', VND: 'đ', TRY: '₺' })

@@ -14,19 +14,21 @@ import { allValue, shownText, type Held } from './variables.ts'
 const ValueList = later(async () => (await import('./value-list.tsx')).ValueList)
 const FilterForm = later(async () => (await import('./filter-form.tsx')).FilterForm)
 
+const textLengthMax = 200
+
 type Props = Readonly<{ held: Held; choose: (values: readonly string[]) => void }>
 type LabelledProps = Props & Readonly<{ label: string }>
 
 export function VariableControl({ held, choose }: Props) {
   const { variable } = held
   const label = variable.label || variable.name
-  if (variable.kind === 'filters') return <Filters held={held} label={label} choose={choose} />
-  if (variable.kind === 'text') return <Text held={held} label={label} choose={choose} />
-  return <Values held={held} label={label} choose={choose} />
+  if (variable.kind === 'filters') return <FiltersControl held={held} label={label} choose={choose} />
+  if (variable.kind === 'text') return <TextControl held={held} label={label} choose={choose} />
+  return <ValuesControl held={held} label={label} choose={choose} />
 }
 
-function Text({ held, label, choose }: LabelledProps) {
-  /** Kept until Enter or Tab applies it, because each refresh of the dashboard renders this field again. */
+function TextControl({ held, label, choose }: LabelledProps) {
+  // The typed text is kept until Enter or Tab applies it. Each refresh of the dashboard would otherwise overwrite it
   const [typed, setTyped] = useState<string | null>(null)
   const applied = held.chosen[0] ?? ''
   useLayoutEffect(() => setTyped(null), [applied])
@@ -43,18 +45,21 @@ function Text({ held, label, choose }: LabelledProps) {
   )
 }
 
-function Values({ held, label, choose }: LabelledProps) {
+function ValuesControl({ held, label, choose }: LabelledProps) {
   // `isAuto`: an interval that follows the time range. `allValue` stands for the choice "All"
   const { variable, chosen, isAuto = false } = held
   /** Several values are applied when the list closes, because each change makes all panels send their queries again. */
   const [pending, setPending] = useState<readonly string[] | null>(null)
-  const apply = (): void => {
+  const applyPending = (): void => {
     setPending(null)
-    if (pending !== null && pending.join('\0') !== chosen.join('\0'))
-      choose(pending.length === 0 && variable.hasAll ? [allValue] : pending)
+    const isChanged = pending !== null && pending.join('\0') !== chosen.join('\0')
+    if (!isChanged) return
+
+    // An empty selection means "All", if the variable offers that choice
+    choose(pending.length === 0 && variable.hasAll ? [allValue] : pending)
   }
 
-  const text = isAuto ? `auto (${chosen[0]})` : shownText(held).slice(0, 200) || 'None'
+  const text = isAuto ? `auto (${chosen[0]})` : shownText(held).slice(0, textLengthMax) || 'None'
   return (
     <Dropdown
       label={label}
@@ -64,7 +69,7 @@ function Values({ held, label, choose }: LabelledProps) {
         <span class={styles.value}>{text}</span>,
         <Icon of={ChevronDown} />,
       ]}
-      onClose={apply}
+      onClose={applyPending}
     >
       {(close) => (
         <ValueList
@@ -80,25 +85,25 @@ function Values({ held, label, choose }: LabelledProps) {
 }
 
 /** The matchers that users have added to all queries of the dashboard. `chosen` has each as `label|operator|value`. */
-function Filters({ held: { chosen, variable }, label, choose }: LabelledProps) {
+function FiltersControl({ held: { chosen, variable }, label, choose }: LabelledProps) {
   return (
     <span class={styles.filters} role="group" aria-label={label}>
       {chosen.map((text) => {
         const filter = readFilter(text)
         if (filter === null) return null
-        const name = `${filter.label} ${filter.operator} ${filter.value}`.slice(0, 200)
+        const name = `${filter.label} ${filter.operator} ${filter.value}`.slice(0, textLengthMax)
         return (
           <Button
             key={text}
             class={styles.variable}
             title="Remove this filter"
             aria-label={`Remove ${name}`}
-            onClick={() => choose(chosen.filter((one) => one !== text))}
+            onClick={() => choose(chosen.filter((other) => other !== text))}
           >
             <span class={styles.label}>
               {filter.label} {filter.operator}{' '}
             </span>
-            <span class={styles.value}>{filter.value.slice(0, 200)}</span>
+            <span class={styles.value}>{filter.value.slice(0, textLengthMax)}</span>
             <Icon of={X} />
           </Button>
         )

@@ -8,7 +8,8 @@ import { Choice } from '../../design/choices.tsx'
 import { useApi } from '../../server/load.ts'
 import { useForm } from '../../browser/drafts.ts'
 
-const offeredMax = 500
+const suggestionsMax = 500
+const allSeries = '{__name__!=""}'
 
 /** Suggestions for label names, or for the values of a label. The variable's `fixed` filters narrow them. */
 function useSuggestions(
@@ -16,20 +17,19 @@ function useSuggestions(
   { isWanted }: Readonly<{ isWanted: boolean }>,
   { fixed = [] }: VariableData,
 ): readonly string[] {
-  return (
-    useApi<readonly string[]>(path, {
-      parameters: {
-        limit: String(offeredMax),
-        ...(fixed.length > 0 && { 'match[]': withMatchers('{__name__!=""}', matchersOf(fixed)) }),
-      },
-      isEnabled: isWanted,
-    }).answer?.data ?? []
-  )
+  const parameters = {
+    limit: String(suggestionsMax),
+    ...(fixed.length > 0 && { 'match[]': withMatchers(allSeries, matchersOf(fixed)) }),
+  }
+  const { answer } = useApi<readonly string[]>(path, { parameters, isEnabled: isWanted })
+  return answer?.data ?? []
 }
 
 export function FilterForm({ variable, add }: Readonly<{ variable: VariableData; add: (filter: string) => void }>) {
   const id = useId()
-  const [wanted, setWanted, discard] = useForm<Filter>(`filter ${variable.name}`, {
+  const labelListId = `${id}l`
+  const valueListId = `${id}v`
+  const [filter, changeFilter, discard] = useForm<Filter>(`filter ${variable.name}`, {
     label: '',
     operator: '=',
     value: '',
@@ -37,8 +37,8 @@ export function FilterForm({ variable, add }: Readonly<{ variable: VariableData;
 
   const labels = useSuggestions('api/v1/labels', { isWanted: true }, variable)
   const values = useSuggestions(
-    `api/v1/label/${encodeURIComponent(wanted.label)}/values`,
-    { isWanted: labels.includes(wanted.label) },
+    `api/v1/label/${encodeURIComponent(filter.label)}/values`,
+    { isWanted: labels.includes(filter.label) },
     variable,
   )
   const preferredLabels = variable.options.map(({ value }) => value)
@@ -48,9 +48,9 @@ export function FilterForm({ variable, add }: Readonly<{ variable: VariableData;
 
   const submit = (event: Event): void => {
     event.preventDefault()
-    if (wanted.label.trim() === '') return
+    if (filter.label.trim() === '') return
     discard()
-    add(printFilter({ ...wanted, label: wanted.label.trim() }))
+    add(printFilter({ ...filter, label: filter.label.trim() }))
   }
   return (
     <form class={styles.filter} onSubmit={submit}>
@@ -58,32 +58,32 @@ export function FilterForm({ variable, add }: Readonly<{ variable: VariableData;
         ref={labelField}
         aria-label="Label"
         placeholder="Label"
-        list={`${id}l`}
-        value={wanted.label}
-        onInput={(event) => setWanted({ label: event.currentTarget.value })}
+        list={labelListId}
+        value={filter.label}
+        onInput={(event) => changeFilter({ label: event.currentTarget.value })}
       />
       <Choice
         aria-label="Comparison"
-        value={wanted.operator}
-        choose={(operator) => setWanted({ operator: operator as Filter['operator'] })}
+        value={filter.operator}
+        choose={(operator) => changeFilter({ operator: operator as Filter['operator'] })}
         options={operators}
       />
       <input
         aria-label="Value"
         placeholder="Value"
-        list={`${id}v`}
-        value={wanted.value}
-        onInput={(event) => setWanted({ value: event.currentTarget.value })}
+        list={valueListId}
+        value={filter.value}
+        onInput={(event) => changeFilter({ value: event.currentTarget.value })}
       />
       <Button type="submit" kind="primary">
         Add
       </Button>
-      <datalist id={`${id}l`}>
+      <datalist id={labelListId}>
         {[...new Set([...preferredLabels, ...labels])].map((name) => (
           <option key={name} value={name} />
         ))}
       </datalist>
-      <datalist id={`${id}v`}>
+      <datalist id={valueListId}>
         {values.map((value) => (
           <option key={value} value={value} />
         ))}

@@ -17,13 +17,22 @@ export type OptionsRequest = Readonly<{
 }>
 
 type Labels = Readonly<Record<string, string>>
-type Vector = Readonly<{
-  result: readonly Readonly<{ metric: Labels; value?: readonly [number, string] }>[] | readonly [number, string]
-}>
+type Sample = readonly [seconds: number, value: string]
+type Vector = readonly Readonly<{ metric: Labels; value?: Sample }>[]
 
+// Grafana's numbers for the order of options. The even number after each odd one is its descending order
+const unsorted = 0
+const alphabetical = 1
+const byFirstNumber = 3
+const ignoringCase = 5
+const natural = 7
+
+/** `label_values(selector, label)`, where the selector is optional. */
 const labelValuesQuery = /^label_values\((?:(.+),)?\s*([a-zA-Z_$]\w*)\s*\)$/s
 
-const texts = (data: unknown): readonly string[] => data as readonly string[]
+const leadingMetricName = /^\s*([\w:]+)\s*(?:\{|$)/
+
+const readTexts = (data: unknown): readonly string[] => data as readonly string[]
 
 /**
  * Translates Grafana's `label_values(…)`, `label_names(…)`, `metrics(…)` and `query_result(…)`. Any other text is a
@@ -35,57 +44,59 @@ export function optionsRequestOf(query: string, startMs: number, endMs: number):
   if (text === '') return null
   const range = { start: String(startMs / 1000), end: String(endMs / 1000) }
 
-  const values = labelValuesQuery.exec(text)
-  if (values !== null) {
-    const selector = values[1]?.trim() ?? ''
+  const [, selectorArgument = '', label] = labelValuesQuery.exec(text) ?? []
+  if (label !== undefined) {
+    const selector = selectorArgument.trim()
+    const selectsAll = selector === '' || selector === '{}'
     return {
-      path: `api/v1/label/${values[2]!}/values`,
-      parameters: { ...range, ...(!['', '{}'].includes(selector) && { 'match[]': selector }) },
-      read: texts,
+      path: `api/v1/label/${label}/values`,
+      parameters: selectsAll ? range : { ...range, 'match[]': selector },
+      read: readTexts,
     }
   }
 
-  const names = /^label_names\((.*)\)$/s.exec(text)
-  if (names !== null)
+  const [, namesSelector] = /^label_names\((.*)\)$/s.exec(text) ?? []
+  if (namesSelector !== undefined)
     return {
       path: 'api/v1/labels',
-      parameters: { ...range, ...(names[1]!.trim() !== '' && { 'match[]': names[1]! }) },
-      read: texts,
+      parameters: namesSelector.trim() === '' ? range : { ...range, 'match[]': namesSelector },
+      read: readTexts,
     }
 
-  const metrics = /^metrics\((.*)\)$/s.exec(text)
-  if (metrics !== null) {
-    const selector = `{__name__=~${JSON.stringify(`.*(?:${metrics[1]!}).*`)}}`
-    return { path: 'api/v1/label/__name__/values', parameters: { ...range, 'match[]': selector }, read: texts }
+  const [, metricPattern] = /^metrics\((.*)\)$/s.exec(text) ?? []
+  if (metricPattern !== undefined) {
+    const selector = `{__name__=~${JSON.stringify(`.*(?:${metricPattern}).*`)}}`
+    return { path: 'api/v1/label/__name__/values', parameters: { ...range, 'match[]': selector }, read: readTexts }
   }
 
-  const result = /^query_result\((.*)\)$/s.exec(text)
-  if (result !== null)
-    return { path: 'api/v1/query', parameters: { query: result[1]!, time: range.end }, read: readResult }
+  const [, expression] = /^query_result\((.*)\)$/s.exec(text) ?? []
+  if (expression !== undefined)
+    return { path: 'api/v1/query', parameters: { query: expression, time: range.end }, read: readResult }
+
   return {
     path: 'api/v1/series',
     parameters: { ...range, 'match[]': text },
-    read: (data) => (data as readonly Labels[]).map(seriesOf),
+    read: (data) => (data as readonly Labels[]).map(seriesText),
   }
 }
 
-function seriesOf(labels: Labels): string {
-  const { __name__: name = '', ...rest } = labels
-  return `${name}{${Object.entries(rest)
-    .map(([label, value]) => `${label}="${value}"`)
-    .join(',')}}`
+function seriesText(labels: Labels): string {
+  const { __name__: name = '', ...otherLabels } = labels
+  const pairs = Object.entries(otherLabels).map(([label, value]) => `${label}="${value}"`)
+  return `${name}{${pairs.join(',')}}`
 }
 
 /** Returns a line for each series: labels, value, and time in ms. Patterns of dashboards extract parts of it. */
 function readResult(data: unknown): readonly string[] {
-  const { result } = data as Vector
-  const line = (labels: string, [seconds, value]: readonly [number, string]): string =>
-    `${labels} ${value} ${Math.round(seconds * 1000)}`
+  const { result } = data as Readonly<{ result: Vector | Sample }>
+  const sampleText = ([seconds, value]: Sample): string => `${value} ${Math.round(seconds * 1000)}`
+
   // A scalar is a bare `[time, value]`
-  if (typeof result[0] === 'number') return [line('', result as readonly [number, string]).trim()]
-  return (result as Exclude<Vector['result'], readonly [number, string]>).map(({ metric, value }) =>
-    line(seriesOf(metric), value ?? [0, '']),
-  )
+  if (typeof result[0] === 'number') return [sampleText(result as Sample).trim()]
+
+  // A series of native histograms has no `value`
+  const emptySample: Sample = [0, '']
+  return (result as Vector).map(({ metric, value }) => `${seriesText(metric)} ${sampleText(value ?? emptySample)}`)
 }
 
 /**
@@ -95,8 +106,9 @@ function readResult(data: unknown): readonly string[] {
 function optionsIn(finds: Finds, text: string): readonly Option[] {
   if (finds.length === 0) return []
   const value = finds.find(({ groups }) => groups['value'] !== undefined)?.groups['value']
-  const shown = finds.find(({ groups }) => groups['text'] !== undefined)?.groups['text']
-  if (value !== undefined || shown !== undefined) return [{ value: (value ?? shown)!, text: (shown ?? value)! }]
+  const optionText = finds.find(({ groups }) => groups['text'] !== undefined)?.groups['text']
+  if (value !== undefined || optionText !== undefined)
+    return [{ value: (value ?? optionText)!, text: (optionText ?? value)! }]
 
   const withGroup = finds.filter(({ parts }) => parts.length > 1)
   if (withGroup.length === 0) return [{ text, value: text }]
@@ -109,43 +121,47 @@ export function optionsOf(
   finds: readonly Finds[] | null,
   sort: VariableData['sort'],
 ): readonly Option[] {
-  const all =
+  const candidates =
     finds === null
       ? answers.map((text) => ({ text, value: text }))
       : answers.flatMap((text, i) => optionsIn(finds[i] ?? [], text))
-  const unique = [...new Map(all.map((one) => [one.value, one])).values()]
-  return sorted(unique, sort)
+  const unique = [...new Map(candidates.map((option) => [option.value, option])).values()]
+  return sortOptions(unique, sort)
 }
 
-/** Adds the fixed options from the dashboard's JSON to those that the query has found. Drops found duplicates. */
+/** Adds the fixed options from the dashboard's JSON to the query's. A fixed one replaces any of the same value. */
 export function withFixedOptions(
-  found: readonly Option[],
+  queried: readonly Option[],
   { options, optionsOrder, sort }: VariableData,
 ): readonly Option[] {
-  const others = found.filter(({ value }) => !options.some((one) => one.value === value))
-  return optionsOrder === 'after'
-    ? [...others, ...options]
-    : sorted([...options, ...others], optionsOrder === 'sorted' ? sort : 0)
+  const others = queried.filter(({ value }) => !options.some((option) => option.value === value))
+  if (optionsOrder === 'after') return [...others, ...options]
+  return sortOptions([...options, ...others], optionsOrder === 'sorted' ? sort : unsorted)
 }
 
-const numberIn = (text: string): number => Number(/\d+/.exec(text)?.[0] ?? -1)
+/** A text without digits gives -1, so that it is sorted first. */
+const firstNumberIn = (text: string): number => Number(/\d+/.exec(text)?.[0] ?? -1)
 
-/**
- * @param sort Grafana's number: 0 unsorted, 1 alphabetical, 3 by the first number, 5 ignoring case, 7 natural. The even
- * number after each is its descending order.
- */
-function sorted(options: readonly Option[], sort: number): readonly Option[] {
-  if (sort === 0) return options
-  // Without the direction: 1 alphabetical, 2 by the first number, 3 ignoring case, 4 natural
-  const kind = Math.ceil(sort / 2)
-  const compare = (a: string, b: string): number => {
-    if (kind === 2) return numberIn(a) - numberIn(b)
-    if (kind === 3) return a.toLowerCase() < b.toLowerCase() ? -1 : Number(a.toLowerCase() > b.toLowerCase())
-    if (kind === 4) return a.localeCompare(b, 'en', { numeric: true })
-    return a < b ? -1 : Number(a > b)
-  }
+function compareCodeUnits(a: string, b: string): number {
+  if (a === b) return 0
+  return a < b ? -1 : 1
+}
+
+const comparators: Readonly<Record<number, (a: string, b: string) => number>> = {
+  [alphabetical]: compareCodeUnits,
+  [byFirstNumber]: (a, b) => firstNumberIn(a) - firstNumberIn(b),
+  [ignoringCase]: (a, b) => compareCodeUnits(a.toLowerCase(), b.toLowerCase()),
+  [natural]: (a, b) => a.localeCompare(b, 'en', { numeric: true }),
+}
+
+/** @param sort Grafana's number for the order. */
+function sortOptions(options: readonly Option[], sort: number): readonly Option[] {
+  if (sort === unsorted) return options
+
+  const isDescending = sort % 2 === 0
+  const compare = comparators[isDescending ? sort - 1 : sort] ?? compareCodeUnits
   const ascending = options.toSorted((a, b) => compare(a.text, b.text))
-  return sort % 2 === 0 ? ascending.toReversed() : ascending
+  return isDescending ? ascending.toReversed() : ascending
 }
 
 /** The options that a variable's pattern finds in these texts. @param pattern '' accepts all. */
@@ -159,7 +175,8 @@ export async function matchingOptions(
   // Repeats until no result from the worker was missing
   for (;;) {
     const finds = values.map((text) => findsOf(wholePattern(pattern), text))
-    if (!(await settlePatterns())) return optionsOf(values, finds, sort)
+    const wasIncomplete = await settlePatterns()
+    if (!wasIncomplete) return optionsOf(values, finds, sort)
   }
 }
 
@@ -177,28 +194,28 @@ export async function valuesForLabels(
 ): Promise<readonly (readonly [name: string, value: string])[]> {
   // The metric and label of each `label_values(metric, label)`. Any other variable stands for the label of its own name
   const sources = variables.map(({ name, kind, query, pattern }) => {
-    const [, selector = '', label] = (kind === 'query' ? labelValuesQuery.exec(query.trim()) : null) ?? []
-    const metric = /^\s*([\w:]+)\s*(?:\{|$)/.exec(selector)?.[1] ?? ''
+    const match = kind === 'query' ? labelValuesQuery.exec(query.trim()) : null
+    const [, selector = '', label] = match ?? []
+    const [, metric = ''] = leadingMetricName.exec(selector) ?? []
     return { name, metric, label: label ?? name, pattern: label === undefined ? '' : pattern }
   })
 
-  /** The value of the label `wanted` in the metric's series that have the known labels, if it is unique. */
-  const lookUp = async (metric: string, wanted: string): Promise<string | undefined> => {
-    const known = sources.filter((one) => one.metric === metric && one.label in labels)
-    if (metric === '' || known.length === 0) return undefined
-    const values = await labelValues(
-      wanted,
-      `${metric}{${known.map(({ label }) => `${label}=${JSON.stringify(labels[label])}`).join(',')}}`,
-    )
+  /** The value of `wantedLabel` in the metric's series that have the alert's labels. Undefined unless it is unique. */
+  const lookUp = async (metric: string, wantedLabel: string): Promise<string | undefined> => {
+    const sourcesWithValue = sources.filter((source) => source.metric === metric && source.label in labels)
+    if (metric === '' || sourcesWithValue.length === 0) return undefined
+
+    const matchers = sourcesWithValue.map(({ label }) => `${label}=${JSON.stringify(labels[label])}`)
+    const values = await labelValues(wantedLabel, `${metric}{${matchers.join(',')}}`)
     return values.length === 1 ? values[0] : undefined
   }
 
-  const found = sources.map(async ({ name, metric, label, pattern }) => {
+  const pendingEntries = sources.map(async ({ name, metric, label, pattern }) => {
     const value = labels[label] ?? (await lookUp(metric, label))
     if (value === undefined) return []
     // The variable's pattern may extract a part of the value, such as a host without its port
-    const [option] = await matchingOptions([value], pattern, 0)
+    const [option] = await matchingOptions([value], pattern, unsorted)
     return [[name, option?.value ?? value] as const]
   })
-  return (await Promise.all(found)).flat()
+  return (await Promise.all(pendingEntries)).flat()
 }

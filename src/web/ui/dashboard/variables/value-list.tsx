@@ -9,8 +9,9 @@ import styles from './dashboard-values.module.css'
 import { allValue, valuesOf, type Held } from './variables.ts'
 
 /** A variable with more options than this gets a search field. */
-const listedMax = 10
-const shownMax = 200
+const unsearchableOptionsMax = 10
+const listedOptionsMax = 200
+const textLengthMax = 200
 /** Stands for the choice "auto" of an interval, which follows the time range. `allValue` stands for "All". */
 const autoValue = '$__auto'
 
@@ -26,28 +27,28 @@ type Props = Readonly<{
 export function ValueList({ held, label, selected, select, close }: Props) {
   const { variable, options, isAuto = false } = held
   const [typed, setTyped] = useState('')
-  const search = useRef<HTMLInputElement>(null)
-  useEffect(() => search.current?.focus({ preventScroll: true }), [])
+  const searchField = useRef<HTMLInputElement>(null)
+  useEffect(() => searchField.current?.focus({ preventScroll: true }), [])
 
   const isSelected = (value: string): boolean => (isAuto ? value === autoValue : selected.includes(value))
   const toggle = (value: string): void => {
     if (!variable.isMulti) return select([value])
     // "All" excludes other choices. Switching it off leaves the first value selected
     if (value === allValue) return select(isSelected(value) ? valuesOf(held).slice(0, 1) : [allValue])
-    const others = selected.filter((one) => one !== value && one !== allValue)
+    const others = selected.filter((other) => other !== value && other !== allValue)
     select(isSelected(value) ? others : [...others, value])
   }
 
   const matching = options.filter(({ text }) => text.toLowerCase().includes(typed.trim().toLowerCase()))
+  const isCustom = (value: string): boolean =>
+    value !== allValue && value !== '' && !options.some((option) => option.value === value)
   /** Selected values that are not among the options. */
-  const customValues = isAuto
-    ? []
-    : selected.filter((value) => value !== allValue && value !== '' && !options.some((one) => one.value === value))
+  const customValues = isAuto ? [] : selected.filter(isCustom)
   const entries = [
     ...(variable.auto !== null && typed === '' ? [{ text: 'auto', value: autoValue }] : []),
     ...(variable.hasAll && typed === '' ? [{ text: 'All', value: allValue }] : []),
     ...customValues.map((value) => ({ text: value, value })),
-    ...matching.slice(0, shownMax),
+    ...matching.slice(0, listedOptionsMax),
   ]
 
   const onKeyDown = (event: KeyboardEvent): void => {
@@ -56,18 +57,18 @@ export function ValueList({ held, label, selected, select, close }: Props) {
     if (event.key !== 'Enter' || typed.trim() === '') return
     // The key would also press the button that gets the focus
     event.preventDefault()
+
     // Takes the only match, or else the exact match, or else the text itself
-    toggle(
-      (matching.length === 1 ? matching[0] : matching.find(({ text }) => text === typed.trim()))?.value ?? typed.trim(),
-    )
+    const match = matching.length === 1 ? matching[0] : matching.find(({ text }) => text === typed.trim())
+    toggle(match?.value ?? typed.trim())
     setTyped('')
   }
 
   return (
     <MenuItems>
-      {(variable.isMulti || options.length > listedMax) && (
+      {(variable.isMulti || options.length > unsearchableOptionsMax) && (
         <input
-          ref={search}
+          ref={searchField}
           class={styles.search}
           type="search"
           placeholder="Search or type a value"
@@ -81,16 +82,17 @@ export function ValueList({ held, label, selected, select, close }: Props) {
         {entries.map(({ text, value }) =>
           variable.isMulti ? (
             <label key={value}>
-              <input type="checkbox" checked={isSelected(value)} onChange={() => toggle(value)} /> {text.slice(0, 200)}
+              <input type="checkbox" checked={isSelected(value)} onChange={() => toggle(value)} />{' '}
+              {text.slice(0, textLengthMax)}
             </label>
           ) : (
             <MenuItem key={value} isChosen={isSelected(value)} onClick={() => toggle(value)}>
-              {text.slice(0, 200)}
+              {text.slice(0, textLengthMax)}
             </MenuItem>
           ),
         )}
         {matching.length === 0 && <p>{typed === '' ? 'No values found' : 'No match. Press Enter to use this text.'}</p>}
-        {matching.length > shownMax && <p>{matching.length - shownMax} more: type to find them</p>}
+        {matching.length > listedOptionsMax && <p>{matching.length - listedOptionsMax} more: type to find them</p>}
       </div>
       {variable.isMulti && (
         <div class={styles.footer}>

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { cellsOf, fontSizeOf, nameWithin } from '../../../../../src/web/ui/dashboard/panels/cells.ts'
+import { layOutCells, fittingFontPx, nameWithin } from '../../../../../src/web/ui/dashboard/panels/cells.ts'
 
 it.each([
   {
@@ -31,11 +31,11 @@ it.each([
     expected: { columns: 3, width: 72, height: 44 },
   },
 ])('$name', ({ width, height, count, expected }) => {
-  expect(cellsOf({ width, height }, count, 2.2, { width: 72, height: 44 })).toEqual(expected)
+  expect(layOutCells({ width, height }, count, 2.2, { width: 72, height: 44 })).toEqual(expected)
 })
 
 it('short numbers have one size, and only long texts are smaller', () => {
-  expect([1, 4, 7, 12, 100].map((length) => fontSizeOf({ width: 180, height: 105 }, length))).toEqual([
+  expect([1, 4, 7, 12, 100].map((length) => fittingFontPx({ width: 180, height: 105 }, length))).toEqual([
     32, 32, 32, 20, 10,
   ])
 })

@@ -10,10 +10,13 @@ import styles from '../editing-fields.module.css'
 const hues = ['red', 'orange', 'yellow', 'green', 'blue', 'purple']
 const colors = ['light-', '', 'dark-'].flatMap((shade) => hues.map((hue) => shade + hue))
 
+/** Every colour has at least this contrast ratio, so `visible` does not darken or lighten it. */
+const anyContrast = 1
+
 function Swatch({ color }: Readonly<{ color: string }>) {
-  // The colour's shade for this theme, which a contrast ratio of 1 leaves unchanged. '' if the text is not a colour
-  const background = visible(color, usePageColors().theme, 1)
-  return background === '' ? <Icon of={Ban} /> : <i class={styles.swatch} style={{ background }} />
+  const background = visible(color, usePageColors().theme, anyContrast)
+  const isColor = background !== ''
+  return isColor ? <i class={styles.swatch} style={{ background }} /> : <Icon of={Ban} />
 }
 
 type Props = Readonly<{
@@ -22,15 +25,15 @@ type Props = Readonly<{
   /** The colour that the button shows while `value` is ''. */
   automatic?: string
   /** One further choice that is not a colour, such as "Automatic". */
-  none: readonly [value: string, text: string]
+  noColor: Readonly<{ value: string; text: string }>
   set: (color: string) => void
 }>
 
-export const ColorChoice = ({ label, value, automatic = '', none: [none, noneText], set }: Props) => (
+export const ColorChoice = ({ label, value, automatic = '', noColor, set }: Props) => (
   <Dropdown
     label={label}
     text={<Swatch color={value || automatic} />}
-    button={{ class: styles.color, 'aria-label': `${label}: ${value || noneText}`, title: value || noneText }}
+    button={{ class: styles.color, 'aria-label': `${label}: ${value || noColor.text}`, title: value || noColor.text }}
   >
     {(close) => (
       <div class={styles.swatches}>
@@ -46,8 +49,8 @@ export const ColorChoice = ({ label, value, automatic = '', none: [none, noneTex
             <Swatch color={color} />
           </Button>
         ))}
-        <Button kind="plain" aria-pressed={value === none} onClick={() => (close(), set(none))}>
-          {noneText}
+        <Button kind="plain" aria-pressed={value === noColor.value} onClick={() => (close(), set(noColor.value))}>
+          {noColor.text}
         </Button>
       </div>
     )}

@@ -18,8 +18,9 @@ const schemes = Object.entries({
   'continuous-RdYlGr': 'Red to green, by value',
 })
 const coloringNames = [['none', 'None'], ['text', 'Text'], ['background', 'Background']] as const // prettier-ignore
-/** The number of series that are listed at first. Each click on "more" adds five times this number. */
-const seriesStep = 12
+const seriesListedAtFirst = 12
+const seriesAddedPerClick = 60
+const nameLengthMax = 200
 
 export const schemeOf = ({ kind, field }: PanelData): string =>
   field.colorMode ?? (kind === 'graph' || kind === 'pie' ? 'palette-classic' : 'thresholds')
@@ -28,7 +29,8 @@ export const schemeOf = ({ kind, field }: PanelData): string =>
 export function coloringOf({ kind, field, options }: PanelData): (typeof coloringNames)[number][0] | null {
   if (kind !== 'stat' && kind !== 'table') return null
   const mode = kind === 'stat' ? (options.colorMode ?? 'value') : (field.cell ?? 'auto')
-  return mode.includes('background') ? 'background' : mode === 'value' || mode === 'color-text' ? 'text' : 'none'
+  if (mode.includes('background')) return 'background'
+  return mode === 'value' || mode === 'color-text' ? 'text' : 'none'
 }
 
 /**
@@ -36,34 +38,32 @@ export function coloringOf({ kind, field, options }: PanelData): (typeof colorin
  * `isBusy` is true while edits are pending.
  */
 export function Colors({ draft, panel, result, isBusy, apply }: SettingsProps) {
-  const [count, setCount] = useState(seriesStep)
+  const [listedCount, setListedCount] = useState(seriesListedAtFirst)
   const { theme } = usePageColors()
   const scheme = schemeOf(panel)
   const coloring = coloringOf(panel)
+
   /** The colours that the panel's overrides assign, by the name of the series. */
-  const fixed = new Map(
-    panel.overrides.flatMap(({ matcher, match, field }) =>
-      matcher === 'byName' && field.color !== undefined ? [[match[0]!, field.color] as const] : [],
+  const fixedColors = new Map(
+    panel.overrides.flatMap(({ matcher, match: [seriesName], field }) =>
+      matcher === 'byName' && field.color !== undefined ? [[seriesName!, field.color] as const] : [],
     ),
   )
+
   const items = panel.kind === 'table' ? [] : (result?.items ?? []).filter(({ field }) => field.kind === 'number')
   /** The colour with which each series is drawn now, by its name. It may depend on the series' last value. */
-  const automatic = new Map(
-    items.map(({ field, frame, display, index }) => [
-      nameOf(field, frame),
-      colorFor(
-        reduced(field.values, 'lastNotNull'),
-        { colorMode: scheme, ...display },
-        rangeOf(display, [field]),
-        index,
-        theme,
-      ),
-    ]),
+  const automaticColors = new Map(
+    items.map(({ field, frame, display, index }) => {
+      const lastValue = reduced(field.values, 'lastNotNull')
+      const color = colorFor(lastValue, { colorMode: scheme, ...display }, rangeOf(display, [field]), index, theme)
+      return [nameOf(field, frame), color]
+    }),
   )
+
   // A series that has a colour is listed also while it has no data
-  const names = [...new Set([...automatic.keys(), ...fixed.keys()])]
+  const names = [...new Set([...automaticColors.keys(), ...fixedColors.keys()])]
   return (
-    <Group title="Colours" summary={fixed.size > 0 ? `${fixed.size} chosen` : ''}>
+    <Group title="Colours" summary={fixedColors.size > 0 ? `${fixedColors.size} chosen` : ''}>
       <ChoiceField
         label="Scheme"
         value={scheme}
@@ -80,21 +80,21 @@ export function Colors({ draft, panel, result, isBusy, apply }: SettingsProps) {
           set={(next) => apply({ coloring: next })}
         />
       )}
-      {names.slice(0, count).map((name) => (
+      {names.slice(0, listedCount).map((name) => (
         <Entry key={name}>
           <ColorChoice
-            label={`Colour of ${name.slice(0, 200)}`}
-            value={fixed.get(name) ?? ''}
-            automatic={automatic.get(name) ?? ''}
-            none={['', 'Automatic']}
+            label={`Colour of ${name.slice(0, nameLengthMax)}`}
+            value={fixedColors.get(name) ?? ''}
+            automatic={automaticColors.get(name) ?? ''}
+            noColor={{ value: '', text: 'Automatic' }}
             set={(color) => draft.apply({ kind: 'seriesColor', path: panel.path, name, color })}
           />
-          <span class="name">{name.slice(0, 200)}</span>
+          <span class="name">{name.slice(0, nameLengthMax)}</span>
         </Entry>
       ))}
-      {names.length > count && (
-        <Button kind="link" onClick={() => setCount(count + 5 * seriesStep)}>
-          {names.length - count} more
+      {names.length > listedCount && (
+        <Button kind="link" onClick={() => setListedCount(listedCount + seriesAddedPerClick)}>
+          {names.length - listedCount} more
         </Button>
       )}
     </Group>

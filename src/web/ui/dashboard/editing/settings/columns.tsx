@@ -10,15 +10,19 @@ import type { SettingsProps } from './props.ts'
 import { columnsOf } from './table-columns.ts'
 
 const columnsMax = 200
+const nameLengthMax = 200
 
 export function Columns({ draft, panel, result, isBusy, apply }: SettingsProps) {
   const { path, queries, transformations } = panel
-  const hasSeries = transformations.length === 0 && queries.some(({ format }) => format !== 'table')
-  const columns = useMemo(() => (hasSeries ? [] : columnsOf(panel, result?.untransformed ?? [])), [panel, result])
+  const returnsTimeSeries = transformations.length === 0 && queries.some(({ format }) => format !== 'table')
+  const columns = useMemo(
+    () => (returnsTimeSeries ? [] : columnsOf(panel, result?.untransformed ?? [])),
+    [panel, result],
+  )
   const isMerged = transformations.some(({ id }) => id === 'merge')
-  const hidden = columns.filter(({ isShown }) => !isShown).length
+  const hiddenCount = columns.filter(({ isShown }) => !isShown).length
   return (
-    <Group title="Columns" summary={hidden > 0 ? `${hidden} hidden` : ''} isOpenAtFirst>
+    <Group title="Columns" summary={hiddenCount > 0 ? `${hiddenCount} hidden` : ''} isOpenAtFirst>
       {(queries.length > 1 || isMerged) && (
         <CheckField
           label="Merge the queries into one table"
@@ -27,7 +31,7 @@ export function Columns({ draft, panel, result, isBusy, apply }: SettingsProps) 
           set={(next) => apply({ isMerged: next })}
         />
       )}
-      {hasSeries ? (
+      {returnsTimeSeries ? (
         <p class="hint small">
           The queries return time series, which have no columns to edit.{' '}
           <Button kind="link" onClick={() => apply({ queryFormat: 'table' })}>
@@ -46,9 +50,10 @@ export function Columns({ draft, panel, result, isBusy, apply }: SettingsProps) 
             isBusy={isBusy}
             set={(isOn) => draft.apply({ kind: 'column', path, name, isHidden: !isOn })}
           >
-            {name.slice(0, 200)} {isLocked && <span class="quiet small">(hidden by an override)</span>}
+            {name.slice(0, nameLengthMax)} {isLocked && <span class="quiet small">(hidden by an override)</span>}
           </CheckField>
-          {/* Applied only when complete: a half-typed title could equal another column's, and get its overrides */}
+          {/* `set`, which is called for each keystroke, does nothing, and `onChange` applies the complete title. A
+              half-typed title could equal another column's, and get its overrides */}
           <TextInput
             label={`Rename ${name}`}
             placeholder="Rename"

@@ -11,18 +11,21 @@ import { reducers } from './values.tsx'
 
 const styleNames = [['lines', 'Lines'], ['area', 'Area'], ['bars', 'Bars'], ['points', 'Points']] as const // prettier-ignore
 const stackings = [['none', 'Off'], ['normal', 'Stacked'], ['percent', '100 %']] as const // prettier-ignore
-const modes = [['hidden', 'Hidden'], ['list', 'List'], ['table', 'Table']] as const // prettier-ignore
+const modeNames = [['hidden', 'Hidden'], ['list', 'List'], ['table', 'Table']] as const // prettier-ignore
 const placements = [
   ['bottom', 'Bottom'],
   ['right', 'Right'],
 ] as const
 
-const styleOf = ({ drawStyle, fillOpacity = 0 }: FieldData) =>
-  drawStyle === 'bars' || drawStyle === 'points' ? drawStyle : fillOpacity > 0 ? 'area' : 'lines'
+function styleOf({ drawStyle, fillOpacity = 0 }: FieldData) {
+  if (drawStyle === 'bars' || drawStyle === 'points') return drawStyle
+  return fillOpacity > 0 ? 'area' : 'lines'
+}
 
 export function GraphStyle({ panel: { field }, isBusy, apply }: SettingsProps) {
   const stacking = field.stacking || 'none'
-  const summary = styleNames.find(([style]) => style === styleOf(field))![1] + (stacking === 'none' ? '' : ', stacked')
+  const [, styleName] = styleNames.find(([style]) => style === styleOf(field))!
+  const summary = stacking === 'none' ? styleName : `${styleName}, stacked`
   return (
     <Group title="Graph" summary={summary}>
       <SegmentsField
@@ -44,10 +47,16 @@ export function GraphStyle({ panel: { field }, isBusy, apply }: SettingsProps) {
 }
 
 export function Legend({ panel: { kind, options }, isBusy, apply }: SettingsProps) {
-  const { isShown = true, mode: given = 'list', placement = 'bottom', calcs = [] } = options.legend ?? {}
-  const mode = !isShown ? 'hidden' : given === 'table' ? 'table' : 'list'
-  // `chosen` has the user's choice already while the server is applying it
-  const [chosen, choose] = usePending({ value: calcs, isBusy, set: (legendReducers) => apply({ legendReducers }) })
+  const { isShown = true, mode: configuredMode = 'list', placement = 'bottom', calcs = [] } = options.legend ?? {}
+  const layout = configuredMode === 'table' ? 'table' : 'list'
+  const mode = isShown ? layout : 'hidden'
+  // `chosenReducers` has the user's choice already while the server is applying it
+  const [chosenReducers, chooseReducers] = usePending({
+    value: calcs,
+    isBusy,
+    set: (legendReducers) => apply({ legendReducers }),
+  })
+
   if (kind === 'heat')
     return (
       <Group title="Legend" summary={isShown ? 'Shown' : 'Hidden'}>
@@ -59,16 +68,25 @@ export function Legend({ panel: { kind, options }, isBusy, apply }: SettingsProp
         />
       </Group>
     )
-  // A table without values would be the same as a list
-  const setMode = (legendMode: typeof mode): void =>
-    apply({ legendMode, ...(legendMode === 'table' && chosen.length === 0 && { legendReducers: ['lastNotNull'] }) })
-  const offered = new Map([
-    ...reducers,
-    ...calcs.filter((calc) => !reducers.some(([known]) => known === calc)).map((calc) => [calc, calc] as const),
-  ])
+
+  const setMode = (legendMode: typeof mode): void => {
+    // A table without values would be the same as a list
+    const needsReducer = legendMode === 'table' && chosenReducers.length === 0
+    apply(needsReducer ? { legendMode, legendReducers: ['lastNotNull'] } : { legendMode })
+  }
+  const toggleReducer = (calc: string): void =>
+    chooseReducers(
+      chosenReducers.includes(calc) ? chosenReducers.filter((other) => other !== calc) : [...chosenReducers, calc],
+    )
+
+  // Besides the usual reducers, the buttons include any others that the panel already has
+  const reducerNames = new Map(reducers)
+  for (const calc of calcs) if (!reducerNames.has(calc)) reducerNames.set(calc, calc)
+
+  const [, modeName] = modeNames.find(([value]) => value === mode)!
   return (
-    <Group title="Legend" summary={modes.find(([one]) => one === mode)![1]}>
-      <SegmentsField label="Mode" value={mode} options={modes} isBusy={isBusy} set={setMode} />
+    <Group title="Legend" summary={modeName}>
+      <SegmentsField label="Mode" value={mode} options={modeNames} isBusy={isBusy} set={setMode} />
       {isShown && (
         <>
           <SegmentsField
@@ -79,12 +97,12 @@ export function Legend({ panel: { kind, options }, isBusy, apply }: SettingsProp
             set={(legendPlacement) => apply({ legendPlacement })}
           />
           <Setting label="Values" isGroup>
-            {[...offered].map(([calc, name]) => (
+            {[...reducerNames].map(([calc, name]) => (
               <Button
                 key={calc}
                 isSmall
-                aria-pressed={chosen.includes(calc)}
-                onClick={() => choose(chosen.includes(calc) ? chosen.filter((one) => one !== calc) : [...chosen, calc])}
+                aria-pressed={chosenReducers.includes(calc)}
+                onClick={() => toggleReducer(calc)}
               >
                 {name}
               </Button>

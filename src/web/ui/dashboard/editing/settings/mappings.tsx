@@ -12,7 +12,7 @@ import { useEntries } from './entry-list.ts'
 import type { SettingsProps } from './props.ts'
 
 const kindNames = { value: 'Value', range: 'Range', regex: 'Regex', special: 'Special value' }
-const specials = Object.entries({
+const specialValues = Object.entries({
   null: 'Null',
   nan: 'NaN',
   'null+nan': 'Null or NaN',
@@ -26,22 +26,19 @@ export function Mappings({ panel, isBusy, type }: SettingsProps) {
   const { entries, set, focusEvents } = useEntries(panel.field.mappings ?? [], isBusy, (mappings) => type({ mappings }))
   const add = (kind: MappingData['kind']): void => {
     // A new mapping of a value begins with the lowest whole number that has none yet
-    let unused = 0
-    while (entries.some(({ match }) => match === String(unused))) unused++
-    const match = { value: String(unused), range: '', regex: '.*', special: 'null' }[kind]
-    set([...entries, { kind, match, from: null, to: null, text: '', color: '' }])
+    let unusedValue = 0
+    while (entries.some(({ match }) => match === String(unusedValue))) unusedValue++
+
+    const initialMatchByKind = { value: String(unusedValue), range: '', regex: '.*', special: 'null' }
+    set([...entries, { kind, match: initialMatchByKind[kind], from: null, to: null, text: '', color: '' }])
   }
+
+  const texts = entries.map(({ text }) => text).filter(Boolean)
   return (
-    <Group
-      title="Value mappings"
-      summary={entries
-        .map(({ text }) => text)
-        .filter(Boolean)
-        .join(', ')}
-    >
+    <Group title="Value mappings" summary={texts.join(', ')}>
       <div {...focusEvents}>
         {entries.map((mapping, i) => {
-          const change = (some: Partial<MappingData>): void => set(entries.with(i, { ...mapping, ...some }))
+          const change = (changes: Partial<MappingData>): void => set(entries.with(i, { ...mapping, ...changes }))
           return (
             <Card
               key={`${i} of ${entries.length}`}
@@ -61,7 +58,7 @@ export function Mappings({ panel, isBusy, type }: SettingsProps) {
                 <ColorChoice
                   label="Colour"
                   value={mapping.color}
-                  none={['', 'Automatic']}
+                  noColor={{ value: '', text: 'Automatic' }}
                   set={(color) => change({ color })}
                 />
               </Setting>
@@ -84,11 +81,16 @@ export function Mappings({ panel, isBusy, type }: SettingsProps) {
   )
 }
 
-type ConditionProps = Readonly<{ mapping: MappingData; isBusy: boolean; change: (some: Partial<MappingData>) => void }>
+type ConditionProps = Readonly<{
+  mapping: MappingData
+  isBusy: boolean
+  change: (changes: Partial<MappingData>) => void
+}>
 
+/** The inputs that say which values a mapping replaces. */
 function Condition({ mapping: { kind, match, from, to }, isBusy, change }: ConditionProps) {
   const field = { label: kindNames[kind], value: match, isBusy, set: (text: string) => change({ match: text }) }
-  if (kind === 'special') return <ChoiceField {...field} options={specials} />
+  if (kind === 'special') return <ChoiceField {...field} options={specialValues} />
   if (kind !== 'range') return <TextField {...field} />
   return (
     <Setting label="Range" isGroup>

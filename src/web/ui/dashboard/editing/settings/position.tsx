@@ -10,7 +10,7 @@ import { Group } from '../sheet.tsx'
 import type { SettingsProps } from './props.ts'
 
 /** The label and the maximum of each number of a `Place`, in its order: x, y, width and height. */
-const limits = Object.entries({ Column: gridColumns - 1, Line: 99_999, Width: gridColumns, Height: gridHeightMax })
+const placeFields = Object.entries({ Column: gridColumns - 1, Line: 99_999, Width: gridColumns, Height: gridHeightMax })
 
 /** `place` is where the panel is drawn, which may differ from its position in the dashboard's JSON. */
 type Props = SettingsProps & Readonly<{ place: Place; sections: readonly Section[] }>
@@ -18,26 +18,27 @@ type Props = SettingsProps & Readonly<{ place: Place; sections: readonly Section
 export function Position({ draft, panel: { path }, place, sections, isBusy }: Props) {
   const [x, , width, height] = place
   const rows = titledRows(sections)
-  const own = sections.find(({ panels }) => panels.some(({ panel }) => panel.path === path))!
-  const moveToEnd = (value: string): void => {
-    const section = sections.find(({ index }) => String(index) === value)!
+  const currentSection = sections.find(({ panels }) => panels.some(({ panel }) => panel.path === path))!
+  const moveToEndOfSection = (sectionIndex: string): void => {
+    const section = sections.find(({ index }) => String(index) === sectionIndex)!
     draft.apply({ kind: 'move', path, row: section.index, place: [x, section.height, width, height] })
   }
+
   return (
-    <Group title="Position" summary={rows.includes(own) ? rowTitleOf(own) : ''}>
+    <Group title="Position" summary={rows.includes(currentSection) ? rowTitleOf(currentSection) : ''}>
       {sections.length > 1 && (
         <ChoiceField
           label="Row"
-          value={String(own.index)}
+          value={String(currentSection.index)}
           options={sections.map((section) => [
             String(section.index),
             rows.includes(section) ? rowTitleOf(section) : 'None',
           ])}
           isBusy={isBusy}
-          set={moveToEnd}
+          set={moveToEndOfSection}
         />
       )}
-      {limits.map(([name, countMax], i) => (
+      {placeFields.map(([name, countMax], i) => (
         <NumberField
           key={name}
           label={name}

@@ -45,22 +45,29 @@ function Query({
 }: Props & Readonly<{ index: number }>) {
   const { ref, expr, legend } = queries[index]!
   const name = ref || String(index + 1)
-  /** The text of the expression editor. The editor takes it over only when `version` changes. */
-  const [typed, setTyped] = useState({ text: expr, version: 0 })
-  const latest = useRef(typed)
-  latest.current = typed
-  const show = (text: string): void => setTyped({ text, version: latest.current.version + 1 })
+
+  /** The state of the expression editor. It takes `text` over only when `version` changes. */
+  const [editor, setEditor] = useState({ text: expr, version: 0 })
+  const latestEditor = useRef(editor)
+  latestEditor.current = editor
+  const replaceEditorText = (text: string): void => setEditor({ text, version: latestEditor.current.version + 1 })
+
   // Updates the editor if the expression has changed other than by typing, for example by an undo
-  useEffect(() => void (!isBusy && draft.problem === '' && expr !== latest.current.text && show(expr)), [expr, isBusy])
-  const set = (text: string): void => {
-    if (text === latest.current.text) return
-    setTyped({ ...latest.current, text })
+  useEffect(() => {
+    const areEditsApplied = !isBusy && draft.problem === ''
+    if (areEditsApplied && expr !== latestEditor.current.text) replaceEditorText(expr)
+  }, [expr, isBusy])
+
+  const handleTyping = (text: string): void => {
+    if (text === latestEditor.current.text) return
+    setEditor({ ...latestEditor.current, text })
     draft.type({ kind: 'query', path, index, expr: text })
   }
-  const build = (recipe: Recipe): void => {
-    show(promqlOf(recipe))
+  const applyRecipe = (recipe: Recipe): void => {
+    replaceEditorText(promqlOf(recipe))
     draft.derive((data) => editsFor(data, index, recipe, metrics!))
   }
+
   return (
     <Card
       title={`Query ${name}`}
@@ -70,17 +77,17 @@ function Query({
       {metrics !== null && (
         <QueryBuilder
           metrics={metrics}
-          recipe={recipeOf(typed.text, metrics)}
-          isEmpty={typed.text.trim() === ''}
+          recipe={recipeOf(editor.text, metrics)}
+          isEmpty={editor.text.trim() === ''}
           wantsBuckets={type === 'heatmap'}
           variables={draft.data!.dashboard.variables.map((variable) => variable.name)}
-          set={build}
+          set={applyRecipe}
         />
       )}
       <div class={styles.expression}>
         <Expression
-          {...typed}
-          set={set}
+          {...editor}
+          set={handleTyping}
           run={() => void draft.settled()}
           cancel={() => {}}
           wantsEditor

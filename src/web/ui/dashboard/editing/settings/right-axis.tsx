@@ -9,6 +9,7 @@ import { Group } from '../sheet.tsx'
 import type { SettingsProps } from './props.ts'
 import { unitNames } from './unit-names.ts'
 
+/** The choices for the unit of the right axis. Here, the empty unit means that the panel's unit applies. */
 const units = [
   ['', 'That of the panel'] as const,
   ['none', 'No unit'] as const,
@@ -16,25 +17,26 @@ const units = [
 ]
 
 /** The combined settings of all overrides for one query. `ref` is the query's letter. */
-const overriddenFor = ({ overrides }: PanelData, ref: string): FieldData =>
+const overriddenSettings = ({ overrides }: PanelData, ref: string): FieldData =>
   overrides
-    .filter(({ matcher, match }) => matcher === 'byFrameRefID' && match[0] === ref)
-    .reduce((all, { field }) => ({ ...all, ...field }), {})
+    .filter(({ matcher, match: [matchedRef] }) => matcher === 'byFrameRefID' && matchedRef === ref)
+    .reduce((merged, { field }) => ({ ...merged, ...field }), {})
 
 export function RightAxis({ draft, panel, isBusy }: SettingsProps) {
-  const queries = panel.queries.map(({ ref }) => ({ ref, ...overriddenFor(panel, ref) }))
-  const moved = queries.filter(({ axis }) => axis === 'right').map(({ ref }) => ref)
-  const set = (name: string, isOn: boolean, unit?: string): void =>
-    draft.apply({ kind: 'rightAxis', path: panel.path, name, isOn, unit })
+  const queries = panel.queries.map(({ ref }) => ({ ref, ...overriddenSettings(panel, ref) }))
+  const refsOnRightAxis = queries.filter(({ axis }) => axis === 'right').map(({ ref }) => ref)
+  const setRightAxis = (ref: string, { isOn, unit }: Readonly<{ isOn: boolean; unit?: string }>): void =>
+    draft.apply({ kind: 'rightAxis', path: panel.path, name: ref, isOn, unit })
+
   return (
-    <Group title="Right axis" summary={moved.join(', ')}>
+    <Group title="Right axis" summary={refsOnRightAxis.join(', ')}>
       {queries.map(({ ref, axis, unit = '' }) => (
         <Fragment key={ref}>
           <CheckField
             label={`Draw query ${ref} on the right axis`}
             value={axis === 'right'}
             isBusy={isBusy}
-            set={(isOn) => set(ref, isOn)}
+            set={(isOn) => setRightAxis(ref, { isOn })}
           />
           {axis === 'right' && (
             <ChoiceField
@@ -42,7 +44,7 @@ export function RightAxis({ draft, panel, isBusy }: SettingsProps) {
               value={unit}
               options={units}
               isBusy={isBusy}
-              set={(next) => set(ref, true, next)}
+              set={(next) => setRightAxis(ref, { isOn: true, unit: next })}
             />
           )}
         </Fragment>

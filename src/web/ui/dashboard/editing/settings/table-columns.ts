@@ -6,7 +6,7 @@
 import type { PanelData } from '../../../../../../protocols/http/dashboards/dashboards.ts'
 import { displayOf } from '../../fields.ts'
 import { nameOf, type Frame } from '../../frames.ts'
-import { record, text } from '../../transformations/options.ts'
+import { readRecord, readText } from '../../transformations/options.ts'
 import { transformed } from '../../transformations/tables.ts'
 
 export type Column = Readonly<{
@@ -19,26 +19,26 @@ export type Column = Readonly<{
 }>
 
 export function columnsOf(panel: PanelData, untransformed: readonly Frame[]): readonly Column[] {
-  const last = panel.transformations.at(-1)
-  // A list of one step or none. The option `frames` would restrict the step to some queries
-  const organize = last?.id === 'organize' && !('frames' in last.options) ? [last] : []
-  const frames = transformed(
-    untransformed,
-    panel.transformations.slice(0, panel.transformations.length - organize.length),
-  )
+  const lastStep = panel.transformations.at(-1)
+  // The option `frames` would restrict the step to some queries
+  const organizeStep = lastStep?.id === 'organize' && !('frames' in lastStep.options) ? lastStep : null
+  const earlierSteps = organizeStep === null ? panel.transformations : panel.transformations.slice(0, -1)
+  const frames = transformed(untransformed, earlierSteps)
+  const newTitles = readRecord(organizeStep?.options['renameByName'])
 
   // The panel without its overrides for single columns
   const withSharedOverrides = { ...panel, overrides: panel.overrides.filter(({ matcher }) => matcher !== 'byName') }
   const columns = frames.flatMap((frame) =>
     frame.fields.map((field): Column => {
       const name = nameOf(field, frame)
-      const title = text(record(organize[0]?.options['renameByName'])[name])
+      const title = readText(newTitles[name])
       const renamed = { ...field, title: title || name }
       const display = displayOf(panel, renamed, frame)
 
       // If `organize` hides this column, nothing remains of a frame with only this column
-      const isKept = transformed([{ ...frame, fields: [{ ...field, legend: name }] }], organize).length > 0
-      const isShown = isKept && display.isHidden !== true
+      const singleColumnFrame = { ...frame, fields: [{ ...field, legend: name }] }
+      const organized = transformed([singleColumnFrame], organizeStep === null ? [] : [organizeStep])
+      const isShown = organized.length > 0 && display.isHidden !== true
       return {
         name,
         title: display.displayName ?? title,

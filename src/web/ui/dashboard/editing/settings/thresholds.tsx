@@ -11,6 +11,9 @@ import { coloringOf, schemeOf } from './colors.tsx'
 import { useEntries } from './entry-list.ts'
 import type { SettingsProps } from './props.ts'
 
+/** Where the first threshold is added, counted in the distances between added thresholds. */
+const firstThresholdInDistances = 8
+
 export function Thresholds({ panel, isBusy, apply, type }: SettingsProps) {
   const { thresholds, unit } = panel.field
   const {
@@ -19,17 +22,26 @@ export function Thresholds({ panel, isBusy, apply, type }: SettingsProps) {
     focusEvents,
   } = useEntries(thresholds?.steps ?? [], isBusy, (next) => type({ thresholds: next }))
   const isPercentage = thresholds?.isPercentage === true
-  /** Appends a red threshold, one step above the last. The first one is at 80, or 0.8 for ratios. */
+
+  /** Appends a red threshold that is 10 above the last, or else at 80. For ratios, these are 0.1 and 0.8. */
   const add = (): void => {
-    // Begins with a green base if there are no steps, or only a base in the colour of plain text
-    const base = steps.every(({ color }, i) => i === 0 && color === 'text') ? [{ color: 'green', value: null }] : steps
-    const step = unit === 'percentunit' && !isPercentage ? 0.1 : 10
-    set([...base, { color: 'red', value: Number(((base.at(-1)!.value ?? 7 * step) + step).toPrecision(12)) }])
+    // There are no steps, or only a base in the colour of plain text
+    const lacksColoredBase = steps.every(({ color }, i) => i === 0 && color === 'text')
+    const lowerSteps = lacksColoredBase ? [{ color: 'green', value: null }] : steps
+
+    const distance = unit === 'percentunit' && !isPercentage ? 0.1 : 10
+    const lastValue = lowerSteps.at(-1)!.value
+    const value = lastValue === null ? firstThresholdInDistances * distance : lastValue + distance
+    // Rounding turns 0.30000000000000004 into 0.3
+    set([...lowerSteps, { color: 'red', value: Number(value.toPrecision(12)) }])
   }
-  // The thresholds have no effect, because the panel has another colour scheme or colours nothing
-  const isUnused =
-    panel.kind !== 'graph' && steps.length > 1 && (schemeOf(panel) !== 'thresholds' || coloringOf(panel) === 'none')
-  const summary = steps.flatMap(({ value }, i) => (i === 0 ? [] : [`${value}${isPercentage ? ' %' : ''}`])).join(', ')
+
+  const colorsNothing = coloringOf(panel) === 'none'
+  const ignoresThresholds = panel.kind !== 'graph' && (schemeOf(panel) !== 'thresholds' || colorsNothing)
+  const colorByThresholds = (): void => apply({ colorScheme: 'thresholds', ...(colorsNothing && { coloring: 'text' }) })
+
+  const stepsAboveBase = steps.slice(1)
+  const summary = stepsAboveBase.map(({ value }) => `${value}${isPercentage ? ' %' : ''}`).join(', ')
   return (
     <Group title="Thresholds" summary={summary}>
       <div {...focusEvents}>
@@ -38,7 +50,7 @@ export function Thresholds({ panel, isBusy, apply, type }: SettingsProps) {
             <ColorChoice
               label={i === 0 ? 'Base colour' : `Colour of threshold ${i}`}
               value={step.color}
-              none={['transparent', 'Transparent']}
+              noColor={{ value: 'transparent', text: 'Transparent' }}
               set={(color) => set(steps.with(i, { ...step, color }))}
             />
             <span class="quiet">{i === 0 ? 'Base' : 'From'}</span>
@@ -62,15 +74,10 @@ export function Thresholds({ panel, isBusy, apply, type }: SettingsProps) {
           </Entry>
         ))}
       </div>
-      {isUnused && (
+      {ignoresThresholds && stepsAboveBase.length > 0 && (
         <p class="hint small">
           The settings under Colours hide these thresholds.{' '}
-          <Button
-            kind="link"
-            onClick={() =>
-              apply({ colorScheme: 'thresholds', ...(coloringOf(panel) === 'none' && { coloring: 'text' }) })
-            }
-          >
+          <Button kind="link" onClick={colorByThresholds}>
             Show them
           </Button>
         </p>

@@ -19,9 +19,13 @@ export function Values(props: SettingsProps) {
   const { panel, isBusy, apply, type } = props
   const { kind, field, options } = panel
   const unit = unitIn(panel)
+  const reducesSeries = ['stat', 'gauge', 'bars', 'pie'].includes(kind) && options.showsRows !== true
+  const hasScale = ['graph', 'gauge', 'bars', 'stat'].includes(kind)
+  const isScaleEmpty = (field.min ?? -Infinity) >= (field.max ?? Infinity)
+
   return (
     <Group title="Values" summary={unit === '' ? '' : (unitNames.get(unit) ?? unit)}>
-      {['stat', 'gauge', 'bars', 'pie'].includes(kind) && options.showsRows !== true && (
+      {reducesSeries && (
         <ChoiceField
           label="Calculation"
           value={options.calcs?.[0] ?? 'lastNotNull'}
@@ -41,7 +45,7 @@ export function Values(props: SettingsProps) {
           set={(decimals) => type({ decimals })}
         />
       )}
-      {['graph', 'gauge', 'bars', 'stat'].includes(kind) && (
+      {hasScale && (
         <>
           <NumberField
             label="Minimum"
@@ -57,16 +61,14 @@ export function Values(props: SettingsProps) {
             isBusy={isBusy}
             set={(max) => type({ max })}
           />
-          {(field.min ?? -Infinity) >= (field.max ?? Infinity) && (
-            <Problem text="The minimum must be below the maximum." />
-          )}
+          {isScaleEmpty && <Problem text="The minimum must be below the maximum." />}
         </>
       )}
     </Group>
   )
 }
 
-/** A unit that the list lacks is kept, and any other one can be typed. */
+/** Chooses the unit from a list, or lets the user type any unit. If the list lacks the current unit, it is added. */
 function Unit({ panel, isBusy, apply, type }: SettingsProps) {
   const [isTyping, setTyping] = useState(false)
   const [unit, set] = usePending({ value: unitIn(panel), isBusy, set: (next) => apply({ unit: next }) })

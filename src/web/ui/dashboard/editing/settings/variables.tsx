@@ -15,7 +15,7 @@ import { CheckField, Setting, TextField } from '../fields.tsx'
 import { Card, Group } from '../sheet.tsx'
 
 /** The texts of the form for each kind of variable. `field` labels the input that defines its values. */
-const types = {
+const formsByType = {
   query: {
     title: 'Values of a label',
     field: 'Query',
@@ -33,20 +33,22 @@ export const Variables = ({ draft, variables }: Readonly<{ draft: Draft; variabl
     {variables.map(
       (variable) => variable.kind !== 'source' && <Variable key={variable.name} draft={draft} variable={variable} />,
     )}
-    <NewVariable draft={draft} taken={variables.map(({ name }) => name)} />
+    <NewVariable draft={draft} takenNames={variables.map(({ name }) => name)} />
   </Group>
 )
 
-/** Writes options as users type them: `eu, Asia : ap`. A file may have the values of a list only as saved options. */
-const listOf = ({ options }: VariableData): string =>
+/** Writes the options of a variable as users type them: `eu, Asia : ap`. */
+const optionsText = ({ options }: VariableData): string =>
   options.map(({ text, value }) => (text === value ? value : `${text} : ${value}`).replaceAll(',', '\\,')).join(', ')
 
 function Variable({ draft, variable }: Readonly<{ draft: Draft; variable: VariableData }>) {
   const { name, kind, isMulti, options } = variable
   const { isBusy } = draft
-  const type = variableTypes.find((one) => one === kind)
-  const edit = { kind: 'variable', name, type, query: variable.query || listOf(variable), isMulti } as const
-  const invalid = type === 'interval' ? options.find(({ value }) => durationMs(value) === null) : undefined
+  /** Undefined if the form cannot edit this kind of variable. */
+  const type = variableTypes.find((editableType) => editableType === kind)
+  // A dashboard's JSON may have the values of a list only as saved options, without a query
+  const edit = { kind: 'variable', name, type, query: variable.query || optionsText(variable), isMulti } as const
+  const invalidInterval = type === 'interval' ? options.find(({ value }) => durationMs(value) === null) : undefined
   return (
     <Card
       title={`Variable $${name}`}
@@ -57,14 +59,14 @@ function Variable({ draft, variable }: Readonly<{ draft: Draft; variable: Variab
         <p class="hint">This kind of variable is edited in the tab JSON.</p>
       ) : (
         <TextField
-          label={types[type].field}
+          label={formsByType[type].field}
           value={edit.query}
           isBusy={isBusy}
           set={(query) => draft.type({ ...edit, query })}
         />
       )}
-      {invalid !== undefined && <Problem text={`"${invalid.value}" is not a duration such as 5m.`} />}
-      {type !== undefined && types[type].allowsSeveral && (
+      {invalidInterval !== undefined && <Problem text={`"${invalidInterval.value}" is not a duration such as 5m.`} />}
+      {type !== undefined && formsByType[type].allowsSeveral && (
         <CheckField
           label="Several values, or all"
           value={isMulti}
@@ -77,7 +79,7 @@ function Variable({ draft, variable }: Readonly<{ draft: Draft; variable: Variab
   )
 }
 
-function NewVariable({ draft, taken }: Readonly<{ draft: Draft; taken: readonly string[] }>) {
+function NewVariable({ draft, takenNames }: Readonly<{ draft: Draft; takenNames: readonly string[] }>) {
   // `label` is the variable's name, and for a query also the label whose values it lists. `content` is the selector of
   // a query, or else the values
   const [form, change, discard] = useForm('new variable', { type: 'query' as VariableType, label: '', content: '' })
@@ -86,20 +88,22 @@ function NewVariable({ draft, taken }: Readonly<{ draft: Draft; taken: readonly 
   const content = form.content.trim()
   const isQuery = type === 'query'
   const labels = useApi<readonly string[]>('api/v1/labels', { parameters: { limit: '1000' } }).answer?.data ?? []
+  // Without a leading `$`, and without underscores at either end
   const name = label.replace(/^[$_]+|_+$/g, '')
-  const isTaken = taken.includes(name)
+  const isTaken = takenNames.includes(name)
 
   const add = (event: Event): void => {
     event.preventDefault()
-    const query = isQuery ? `label_values(${[content, label].filter((part) => part !== '').join(', ')})` : content
-    draft.apply({ kind: 'variable', name, type, query, isMulti: types[type].allowsSeveral })
+    const queryArguments = [content, label].filter((part) => part !== '')
+    const query = isQuery ? `label_values(${queryArguments.join(', ')})` : content
+    draft.apply({ kind: 'variable', name, type, query, isMulti: formsByType[type].allowsSeveral })
     discard()
   }
 
-  const usage =
-    type === 'interval'
-      ? `rate(…[$${name || 'interval'}])`
-      : `{${(isQuery ? label : name) || 'job'}=~"$${name || 'job'}"}`
+  // An example of the variable in a query, with placeholders until the user has typed a name
+  const exampleLabel = (isQuery ? label : name) || 'job'
+  const exampleSelector = `{${exampleLabel}=~"$${name || 'job'}"}`
+  const usage = type === 'interval' ? `rate(…[$${name || 'interval'}])` : exampleSelector
   return (
     <form onSubmit={add}>
       <Card title="New variable">
@@ -107,7 +111,7 @@ function NewVariable({ draft, taken }: Readonly<{ draft: Draft; taken: readonly 
           <Choice
             aria-label="Kind"
             value={type}
-            options={variableTypes.map((one) => [one, types[one].title] as const)}
+            options={variableTypes.map((option) => [option, formsByType[option].title] as const)}
             choose={(next) => change({ type: next as VariableType, content: '' })}
           />
         </Setting>
@@ -120,10 +124,12 @@ function NewVariable({ draft, taken }: Readonly<{ draft: Draft; taken: readonly 
             onInput={(event) => change({ label: event.currentTarget.value })}
           />
         </Setting>
-        <datalist id="labels">{isQuery && labels.map((one) => <option key={one} value={one} />)}</datalist>
-        <Setting label={isQuery ? 'In series' : types[type].field}>
+        <datalist id="labels">
+          {isQuery && labels.map((labelName) => <option key={labelName} value={labelName} />)}
+        </datalist>
+        <Setting label={isQuery ? 'In series' : formsByType[type].field}>
           <input
-            placeholder={types[type].placeholder}
+            placeholder={formsByType[type].placeholder}
             required={type === 'custom' || type === 'interval'}
             value={form.content}
             onInput={(event) => change({ content: event.currentTarget.value })}
