@@ -6,7 +6,11 @@ it('prometheus_tsdb_clean_start tells a clean start, a crash and a disabled lock
   onTestFinished(() => home.remove())
   const valueInRun = async (stopSignal, ...flags) => {
     const server = await home.start(...flags)
-    return server.metric('prometheus_tsdb_clean_start').finally(() => server.stop(stopSignal))
+    try {
+      return await server.metric('prometheus_tsdb_clean_start')
+    } finally {
+      await server.stop(stopSignal)
+    }
   }
 
   expect(await valueInRun('SIGKILL')).toBe(1)

@@ -458,8 +458,11 @@ function problemLines(status: ClusterStatus): string[] {
     )
 
   // Nodes of older releases omit these fields
-  const { natsFull = null, recordsKept, gone: lostSamples = null, warnings } = status
-  const spooledRecords = recordsKept ?? 0
+  const natsFull = status.natsFull ?? null
+  const spooledRecords = status.recordsKept ?? 0
+  const lostSamples = status.gone ?? null
+  const warnings = status.warnings ?? []
+
   if (natsFull !== null) lines.push(natsFullText(natsFull))
   if (spooledRecords > 0)
     lines.push(
@@ -467,7 +470,7 @@ function problemLines(status: ClusterStatus): string[] {
         'see its log for the reason',
     )
   if (lostSamples !== null) lines.push(describeGone(lostSamples))
-  for (const warning of warnings ?? []) lines.push(warning)
+  lines.push(...warnings)
 
   if (status.cutOff) lines.push(`${status.node} has no contact to the hive: this is the last known state`)
   return lines
