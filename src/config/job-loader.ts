@@ -93,7 +93,9 @@ export class JobLoader {
   /** Reports a job name that was used before. */
   #checkName(name: string, section: object, reader: Reader, kind: FileKind): void {
     const firstFile = this.#filesByJobName.get(name)
-    if (firstFile !== undefined && name !== '') {
+    if (firstFile === undefined) {
+      this.#filesByJobName.set(name, kind === 'main' ? 'main config file' : quote(reader.file))
+    } else if (name !== '') {
       const firstFileNote = kind === 'main' ? '' : `, first found in ${firstFile}`
       reader.problemIn(
         section,
@@ -101,7 +103,6 @@ export class JobLoader {
         `found multiple scrape configs with job name ${quote(name)}${firstFileNote}`,
       )
     }
-    this.#filesByJobName.set(name, kind === 'main' ? 'main config file' : quote(reader.file))
   }
 }
 

@@ -87,6 +87,7 @@ it('a job name is one over all files', () => {
     '/p.yml': 'scrape_config_files: ["*.yaml"]\nscrape_configs: [{job_name: a}]',
     '/x.yaml': 'scrape_configs: [{job_name: a}, {job_name: b}]',
     '/y.yaml': 'scrape_configs: [{job_name: b}]',
+    '/z.yaml': 'scrape_configs: [{job_name: b}]',
   })
   expect(loadConfig('/p.yml', files).problems).toMatchObject([
     {
@@ -95,6 +96,7 @@ it('a job name is one over all files', () => {
       message: 'found multiple scrape configs with job name "a", first found in main config file',
     },
     { file: '/y.yaml', line: 1, message: 'found multiple scrape configs with job name "b", first found in "/x.yaml"' },
+    { file: '/z.yaml', line: 1, message: 'found multiple scrape configs with job name "b", first found in "/x.yaml"' },
   ])
 })
 
