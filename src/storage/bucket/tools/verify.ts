@@ -36,8 +36,11 @@ export async function findProblems(
       try {
         const remoteBlock = await RemoteBlock.open(block, fetcher, new PageCache(pageCacheBytes), signal)
         const range = { startMs: block.minTime, endMs: block.maxTime - 1 }
-        await remoteBlock.read(allSeries, range, withChunks, signal, () => void seriesCount++)
-        remoteBlock.close()
+        try {
+          await remoteBlock.read(allSeries, range, withChunks, signal, () => void seriesCount++)
+        } finally {
+          remoteBlock.close()
+        }
 
         if (seriesCount < block.series) {
           const inIndex = `its index has ${seriesCount} series with samples in its time`
