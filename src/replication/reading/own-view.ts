@@ -43,7 +43,7 @@ export async function ownView(
     ...(membership.fullNodes.has(membership.number) && { isFull: true }),
     ends: ends.map(({ end }) => end),
     // Only while NATS lacks the hive's table: the members whose heartbeats still arrive
-    ...(membersInContact !== undefined && { membersWithoutTable: membersInContact }),
+    ...(membersInContact !== undefined && { here: membersInContact }),
     // Each replica's log and last offset; null without a replica
     places: shards.map((shard) => workers.positionOf(shard)),
     // The last record that this node wrote and no longer keeps for resending
