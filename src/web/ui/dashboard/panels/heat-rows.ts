@@ -145,3 +145,11 @@ function countedValues(
     edges: counts.map((_, row) => low + (row + 1) * step),
   }
 }
+
+/** The width of a heat map's only column, as for an instant query. */
+const singleColumnSeconds = 60
+
+/** The width of the cells: the distance between the first two times. */
+export function cellWidthSeconds([first, second]: Heat['times']): number {
+  return first === undefined || second === undefined ? singleColumnSeconds : second - first
+}

@@ -10,7 +10,7 @@ import { timeText } from '../../text.ts'
 import { plotHeightPx, pointerOf, sharedCursor, timeAxis, valueAxis } from './axes.ts'
 import { Exemplars, type ExemplarPlot } from './exemplars.tsx'
 import { useHeatScale } from './heat-colors.ts'
-import { heatOf } from './heat-rows.ts'
+import { cellWidthSeconds, heatOf } from './heat-rows.ts'
 import { Message } from './message.tsx'
 import styles from './panel-plot.module.css'
 import { TooltipCard, type Pointer } from '../../graphs/tooltip-card.tsx'
@@ -21,8 +21,6 @@ import { withUnit } from '../units.ts'
 /** The approximate distance between the labels of rows. */
 const labelDistancePx = 24
 const labelLengthMax = 24
-/** The width of the cells is the distance between the first two times. This stands in for a missing second one. */
-const fallbackSecondTime = 60
 /** The legend's gradient has this many sections. */
 const legendSections = 16
 
@@ -50,8 +48,7 @@ export default function HeatPanel({ panel, answer, shown, zoom, linking }: Panel
     const box = container.current
     if (box === null) return
 
-    const [firstTime = 0, secondTime = fallbackSecondTime] = times
-    const halfStep = (secondTime - firstTime) / 2
+    const halfStep = cellWidthSeconds(times) / 2
     const cells = times.flatMap((time, i) =>
       rows.flatMap(({ counts }, row) =>
         counts[i]! > 0
