@@ -1,15 +1,18 @@
-// Brings the bucket up to date, one window after the other, and records the result (src/storage/bucket/coverage.ts).
-// New windows, late samples and backfilled blocks all take this route, on a single server and in a hive.
+// Uploads the samples that the bucket lacks, one window after the other. A window is the time range of one uploaded
+// block, usually two hours. New samples, late samples and backfilled blocks all take this route. "The storage" is the
+// local data of a single server, or of all shards of a hive.
 //
-//   observe both sides ─▶ a pending window ─▶ blocks of all shards ─▶ what the bucket lacks of them ─▶ bucket ─▶ record
+//   update the coverage ─▶ pick a window ─▶ collect its samples ─▶ upload those the bucket lacks ─▶ record the result
 //
-// A window is the time range of one uploaded block, usually two hours. It is pending if the storage may have samples
-// that the bucket lacks, due once it is complete, and new if it reaches beyond the bucket's newest block. The record of
-// the pending times is the coverage.
+// The coverage (src/storage/bucket/coverage.ts) is a stored record of how the storage and the bucket differ:
 //
-// In the coverage, `uncovered` are times at which the storage may lack samples of the bucket, `lost` those whose blocks
-// the bucket has lost, and `expected` the blocks that it should have. Unlike a `Window`, a `TimeRange` includes its
-// end.
+//   pending     times at which the bucket may lack samples of the storage
+//   uncovered   times at which the storage may lack samples of the bucket
+//   expected    the blocks that the bucket should have
+//   lost        times at which an expected block has vanished or is damaged
+//
+// A window is uploaded when it is both pending and due, which normally means complete (see `#dueParts`). It is "new" if
+// it ends after this server's newest block in the bucket, and "earlier" otherwise.
 import type { TimeRange } from '../block-choice.ts'
 import { compared, neverMs, observed, type Comparison, type Observation } from '../coverage.ts'
 import type { HistoryStatus } from '../status.ts'
@@ -23,7 +26,7 @@ import { assert } from '../../../core/base/assert.ts'
 import { PromhiveError } from '../../../core/base/errors.ts'
 import type { Coverage } from '../../../../protocols/bus/history-messages.ts'
 
-/** The time [startMs, endMs). */
+/** The time [startMs, endMs). A `TimeRange` has the same fields, but includes its end. */
 export type Window = Readonly<{ startMs: number; endMs: number }>
 
 /** The samples of a server or a hive. Both methods throw UNAVAILABLE if some cannot be read at present. */
@@ -40,11 +43,11 @@ export type ShippingDependencies = Readonly<{
   clock: Pick<Clock, 'nowMs' | 'monotonicMs'>
   /** The length of a window. */
   rangeMs: number
-  /** For the blocks of a window. */
+  /** Where `storage.collect` puts the blocks of a window. */
   directory: string
   /**
-   * Stores the coverage. Its `target` names the bucket and the external labels. It is read before each wait, so that
-   * `record` can ignore a result if the target has changed meanwhile.
+   * Stores the coverage. `state.target` names the bucket and the external labels, which may change during an `await`.
+   * So it is read beforehand and passed to `state.record`, which ignores a result for a previous target.
    */
   state: HistoryState
   storage: ShippedStorage
@@ -54,34 +57,35 @@ export type ShippingDependencies = Readonly<{
   list: () => Promise<unknown>
   /** Uploads the samples of a window that the bucket lacks. The result's `source` is null if there were none. */
   ship: (window: CollectedWindow) => Promise<Comparison>
-  /** Marks a damaged block in the bucket for deletion. */
+  /** Marks a block in the bucket for deletion. Used for damaged blocks, whose samples were uploaded again. */
   discard: (ulid: string) => Promise<unknown>
 }>
 
 /** A run begins no further window after this time, so that a long backfill does not hold up new windows. */
 const runMsMax = 60_000
-/** How long an earlier window is skipped after it has failed. */
+/** How long a failed window is skipped. New windows may be retried sooner (see `#timeInNextWindow`). */
 const retryDelayMs = 5 * 60_000
 /**
- * How long a new window that fails holds up later ones, unless it is damaged. The fault may wait for an operator, while
- * the disk fills up.
+ * How long a failing new window may hold up later ones. There is a limit because the fault may need an operator, and
+ * the disk fills up meanwhile.
  */
 const stallMsMax = 3_600_000
+/** The most windows that `waiting` returns. */
 const listedWindowsMax = 10_000
 
 type FailedWindow = TimeRange &
   Readonly<{
     /** The time of the last attempt, on the monotonic clock. */
     failedAtMs: number
-    /** Whether a repeated attempt has met a corrupt block, so that the next one is unlikely to succeed. */
-    isDamaged: boolean
+    /** Whether the last attempt was a retry that failed with STORAGE_CORRUPT. The next one will probably fail too. */
+    isCorrupt: boolean
   }>
 
 export class Shipping {
   readonly #deps: ShippingDependencies
   /** The pending windows that have failed although the bucket worked, in the order of their last attempts. */
   #failedWindows: FailedWindow[] = []
-  /** Since when `#failedWindows` has had a new window, on the monotonic clock; null if it has none. */
+  /** The monotonic time since which new windows have been failing; null if `#failedWindows` has no new one. */
   #stalledSinceMs: number | null = null
   /** The end of this server's blocks in the bucket after this node's last upload; −∞ before the first. */
   shippedUntilMs = -Infinity
@@ -91,7 +95,7 @@ export class Shipping {
   }
 
   /**
-   * Records the changes of the storage and of the bucket's last list.
+   * Updates the coverage from the storage's blocks and the last listing of the bucket.
    * @param released intact blocks with a deletion mark. They are removed on purpose, and so do not count as lost.
    */
   async observe(released?: ReadonlySet<string>): Promise<Coverage> {
@@ -163,8 +167,9 @@ export class Shipping {
   }
 
   /**
-   * The damaged blocks of which the storage had all samples, and has uploaded them again.
-   * @param coverage observed with the last list.
+   * The bucket's damaged blocks that can be discarded: the storage had all of their samples (their time is not
+   * uncovered), and has uploaded them again (it is not pending).
+   * @param coverage must be based on the last listing of the bucket.
    */
   #replacedBlocks({ uncovered, pending }: Coverage): string[] {
     const rawBlocks = this.#deps.status().ownBlocks.filter(({ resolutionMs }) => resolutionMs === 0)
@@ -219,11 +224,11 @@ export class Shipping {
 
   #noteFailure(range: TimeRange, thrown: unknown): void {
     const failedAtMs = this.#deps.clock.monotonicMs()
-    const isCorrupt = thrown instanceof PromhiveError && thrown.code === 'STORAGE_CORRUPT'
-    const isDamaged = isCorrupt && touches(this.#failedWindows, range)
+    const hasFailedBefore = touches(this.#failedWindows, range)
+    const isCorrupt = hasFailedBefore && thrown instanceof PromhiveError && thrown.code === 'STORAGE_CORRUPT'
 
     const otherWindows = this.#failedWindows.filter(({ startMs }) => startMs !== range.startMs)
-    this.#failedWindows = [...otherWindows, { ...range, failedAtMs, isDamaged }]
+    this.#failedWindows = [...otherWindows, { ...range, failedAtMs, isCorrupt }]
     if (this.#isNew(range)) this.#stalledSinceMs ??= failedAtMs
   }
 
@@ -231,10 +236,7 @@ export class Shipping {
     return endMs >= this.#deps.status().uploadedUntilMs
   }
 
-  /**
-   * New windows come first, and in order, so that they leave no gaps. Of earlier ones, the newest matters most to
-   * queries, and those that have failed come last. A damaged new window is tried whenever no other is due.
-   */
+  /** The due part of the window to upload next; null if there is nothing to upload now. */
   #nextWindow({ pending }: Coverage): TimeRange | null {
     const timeMs = this.#timeInNextWindow(this.#dueParts(pending))
     if (timeMs === null) return null
@@ -242,27 +244,35 @@ export class Shipping {
     return duePart ?? null
   }
 
+  /** Picks the next window by the five priorities below, and returns a time within it; null if none qualifies. */
   #timeInNextWindow(dueRanges: readonly TimeRange[]): number | null {
-    const newRanges = difference(dueRanges, before(this.#deps.status().uploadedUntilMs))
     const nowMs = this.#deps.clock.monotonicMs()
+    const newRanges = difference(dueRanges, before(this.#deps.status().uploadedUntilMs))
+    const corruptWindows = this.#failedWindows.filter(({ isCorrupt }) => isCorrupt)
+    const uncorruptedNewRanges = difference(newRanges, corruptWindows)
 
-    // Failed windows keep their place in the order until they have held up the others for `stallMsMax`
+    // 1. If new windows have been failing for `stallMsMax`: the oldest new window that has not failed
     const hasStalledTooLong = this.#stalledSinceMs !== null && nowMs - this.#stalledSinceMs >= stallMsMax
-    const skipped = hasStalledTooLong ? this.#failedWindows : []
-    const damaged = this.#failedWindows.filter(({ isDamaged }) => isDamaged)
-    const undamaged = difference(newRanges, damaged)
-    const oldestNew = difference(undamaged, skipped)[0] ?? undamaged[0]
+    if (hasStalledTooLong) {
+      const [oldestUnfailed] = difference(uncorruptedNewRanges, this.#failedWindows)
+      if (oldestUnfailed !== undefined) return oldestUnfailed.startMs
+    }
+
+    // 2. The oldest new window, even if it has failed, so that the bucket gets no gaps. Only corrupt ones are skipped
+    const [oldestNew] = uncorruptedNewRanges
     if (oldestNew !== undefined) return oldestNew.startMs
 
+    // 3. Of the earlier windows that have not failed, the newest, because it matters most to queries
     const newestUnfailed = difference(dueRanges, this.#failedWindows).at(-1)
     if (newestUnfailed !== undefined) return newestUnfailed.endMs
 
-    const retried = this.#failedWindows.find(
+    // 4. The failed window that has waited longest, once `retryDelayMs` has passed
+    const toRetry = this.#failedWindows.find(
       (window) => nowMs - window.failedAtMs >= retryDelayMs && touches(dueRanges, window),
     )
-    if (retried !== undefined) return retried.startMs
+    if (toRetry !== undefined) return toRetry.startMs
 
-    // Any new windows that are left are damaged
+    // 5. The oldest corrupt new window (no other new ones are left). It is retried without a delay
     return newRanges[0]?.startMs ?? null
   }
 
