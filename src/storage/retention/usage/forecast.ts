@@ -196,7 +196,7 @@ class DiskModel {
       const atMs = nowMs + elapsedMs
       // While a rule waits for its delay, its series have the general retention
       const lifetimeInForce = (lifetime: Lifetime): Lifetime =>
-        atMs < lifetime.fromMs ? { ...general, key: lifetime.key } : lifetime
+        atMs < lifetime.effectiveAtMs ? { ...general, key: lifetime.key } : lifetime
       const oldBytes = pieces.reduce(
         (sum, piece) => sum + this.#bytesLeft(piece, lifetimeInForce(piece.lifetime), atMs),
         0,

@@ -10,11 +10,17 @@ export type RetentionPolicy = Readonly<{
   /** The retention time of all series; 0 means no limit. */
   generalMs: number
   rules: readonly RetentionRule[]
-  /** Changed rules act after a delay. Until `delayEndMs`, a sample goes only if these earlier sets remove it too. */
+  /**
+   * The versions of `rules` that were in force before. A change of the rules takes effect only after a delay: until
+   * `delayEndMs`, a rule removes a sample only if each of these versions would remove it too.
+   */
   earlier: readonly (readonly RetentionRule[])[]
-  /** Infinity if the rules are held for an unknown time. */
+  /** The time at which that delay ends. Infinity if that is unknown, because the rules or the delay are paused. */
   delayEndMs: number
-  /** Imported or restored samples, which the rules leave alone for a delay of their own. Default: none. */
+  /**
+   * The time ranges of imported or restored samples. Each has a delay of its own, during which no rule removes its
+   * samples. Default: none.
+   */
   arrivals?: readonly RetentionArrival[]
   /** The lengths to which blocks are merged under a general retention, the shortest first. */
   blockLengthsFor: (generalMs: number) => readonly number[]
@@ -23,10 +29,10 @@ export type RetentionPolicy = Readonly<{
 export type Lifetime = Readonly<{
   /** The index of the group's rule. For the series without a rule, it is the number of rules. */
   key: number
-  /** Infinity without a limit. */
+  /** How long samples are kept; Infinity without a limit. */
   timeMs: number
-  /** Before this moment, the group has the general retention. */
-  fromMs: number
+  /** The time at which this lifetime takes effect; −∞ if it has no delay. Until then, the general retention applies. */
+  effectiveAtMs: number
   /** Whether a rule removes the samples, and not the general retention, which removes only whole blocks. */
   isByRule: boolean
   /** Samples go in steps of this length, so they stay up to this much longer than their time. */
@@ -42,14 +48,14 @@ export function lifetimesOf(policy: RetentionPolicy): Lifetime[] {
   const { rules, earlier, delayEndMs, blockLengthsFor } = policy
   const generalMs = policy.generalMs > 0 ? policy.generalMs : Infinity
   const lengths = blockLengthsFor(policy.generalMs)
-  const general = { timeMs: generalMs, fromMs: -Infinity, isByRule: false, stepMs: lengths.at(-1)! }
+  const general = { timeMs: generalMs, effectiveAtMs: -Infinity, isByRule: false, stepMs: lengths.at(-1)! }
 
   const ruleLifetimes = rules.map(({ timeMs }, key): Lifetime => {
     if (timeMs >= generalMs) return { ...general, key }
-    // The rule need not wait for the delay if all earlier sets of rules remove its samples too
+    // The rule need not wait for the delay if all earlier versions of the rules remove its samples too
     const actsNow = earlier.every((earlierRules) => removesToo(earlierRules, rules, key))
-    const fromMs = actsNow ? -Infinity : delayEndMs
-    return { key, timeMs, fromMs, isByRule: true, stepMs: cutoffStepMs(timeMs, lengths[0]!) }
+    const effectiveAtMs = actsNow ? -Infinity : delayEndMs
+    return { key, timeMs, effectiveAtMs, isByRule: true, stepMs: cutoffStepMs(timeMs, lengths[0]!) }
   })
   return [...ruleLifetimes, { ...general, key: rules.length }]
 }
@@ -68,26 +74,35 @@ const unmergedBlocks = 2
 /** A merge makes blocks this many times as long. */
 const mergeFactor = 3
 
-/** Returns a function that gives the number of blocks within a time, which is counted back from now. */
+/** Blocks grow as they age. Those with an age from `startAgeMs` to `endAgeMs` have the length `lengthMs`. */
+type MergeStage = Readonly<{ lengthMs: number; startAgeMs: number; endAgeMs: number }>
+
+/** Returns a function that estimates how many blocks hold the last `historyMs` of samples. */
 export function blockCounter(lifetimes: readonly Lifetime[], shortestMs: number): (historyMs: number) => number {
-  // Blocks with an age from `fromMs` to `untilMs` have the length `lengthMs`
-  const stages: Readonly<{ lengthMs: number; fromMs: number; untilMs: number }>[] = []
-  for (let fromMs = 0, lengthMs = shortestMs; fromMs < Infinity; lengthMs *= mergeFactor) {
-    // Blocks of this length cannot be merged further until the groups with a step no longer than it have expired
-    const limiting = lifetimes.filter(({ stepMs }) => stepMs <= lengthMs)
-    const limitedUntilMs = largest(
-      limiting.map(({ isByRule, timeMs, stepMs }) => (isByRule ? timeMs + stepMs : Infinity)),
-    )
-    const untilMs = Math.max(fromMs, limitedUntilMs) + unmergedBlocks * lengthMs
-    stages.push({ lengthMs, fromMs, untilMs })
-    fromMs = untilMs
+  const stages: MergeStage[] = []
+  // The last stage never ends: its blocks have the greatest length that the general retention allows
+  for (let startAgeMs = 0, lengthMs = shortestMs; startAgeMs < Infinity; lengthMs *= mergeFactor) {
+    const mergeableAgeMs = Math.max(startAgeMs, mergeBlockedUntilAgeMs(lifetimes, lengthMs))
+    const endAgeMs = mergeableAgeMs + unmergedBlocks * lengthMs
+    stages.push({ lengthMs, startAgeMs, endAgeMs })
+    startAgeMs = endAgeMs
   }
 
   return (historyMs) =>
-    stages.reduce((sum, { lengthMs, fromMs, untilMs }) => {
-      const inStageMs = Math.max(0, Math.min(historyMs, untilMs) - fromMs)
+    stages.reduce((sum, { lengthMs, startAgeMs, endAgeMs }) => {
+      const inStageMs = Math.max(0, Math.min(historyMs, endAgeMs) - startAgeMs)
       return sum + inStageMs / lengthMs
     }, 0)
+}
+
+/**
+ * The age until which blocks of this length cannot be merged, because the result would be longer than the step of a
+ * group that still has samples in them (see `blockLengthAt`). −∞ if no group has so short a step.
+ */
+function mergeBlockedUntilAgeMs(lifetimes: readonly Lifetime[], lengthMs: number): number {
+  const limiting = lifetimes.filter(({ stepMs }) => stepMs <= lengthMs)
+  // A rule has removed its samples at most one step after `timeMs`. The general retention limits blocks of any age
+  return largest(limiting.map(({ isByRule, timeMs, stepMs }) => (isByRule ? timeMs + stepMs : Infinity)))
 }
 
 /** Whether the earlier rules surely remove the samples of `rules[index]` no later than that rule does. */

@@ -1,8 +1,8 @@
 // Shows for each retention rule what it matches on this disk, and what it will remove next.
 //
 // The series of one rule are a group, whose `key` is the rule's index. Its `Lifetime` keeps samples for `timeMs`,
-// removes them in steps of `stepMs`, and applies from `fromMs` on. `isByRule` is false if the general retention, which
-// removes only whole blocks, ends them instead.
+// removes them in steps of `stepMs`, and takes effect at `effectiveAtMs`. `isByRule` is false if the general retention,
+// which removes only whole blocks, ends them instead.
 import type { RulePreview, RuleRemoval } from '../../../../protocols/http/retention-preview.ts'
 import { smallest } from '../../../core/base/extremes.ts'
 import { emptyHeadPart } from '../../tsdb/sampling/head-groups.ts'
@@ -71,7 +71,7 @@ function nextRemoval(facts: ForecastFacts, lifetime: Lifetime): RuleRemoval | nu
  */
 function removalTimes(
   { policy, nowMs }: ForecastFacts,
-  { timeMs, fromMs, isByRule, stepMs }: Lifetime,
+  { timeMs, effectiveAtMs, isByRule, stepMs }: Lifetime,
   blocks: readonly GroupedBlock[],
   oldestMs: number,
 ): Readonly<{ atMs: number; untilMs: number }> | null {
@@ -90,7 +90,7 @@ function removalTimes(
   // Rules leave imported or restored blocks (arrivals) alone until their own delay ends
   const arrivals = isByRule ? (policy.arrivals ?? []) : []
   const delayingArrival = arrivals.find(({ startMs, endMs }) => startMs < firstEndMs && oldestMs <= endMs)
-  const atMs = Math.max(nowMs, fromMs, expiresAtMs, delayingArrival?.untilMs ?? -Infinity)
+  const atMs = Math.max(nowMs, effectiveAtMs, expiresAtMs, delayingArrival?.untilMs ?? -Infinity)
   if (!Number.isFinite(atMs)) return null
 
   const newestBlockEndMs = Math.floor((atMs - windowMs / 2) / windowMs) * windowMs
