@@ -372,7 +372,7 @@ export class WorkerShards {
       this.counters.histogramsAppended += shard.ingester.histogramsAppended - histogramsAppended
       this.counters.replicaDuplicates += shard.ingester.replicaDuplicates - replicaDuplicates
       schedule.applied(record.shard, sampleCount(counts) - samplesBefore, shard.head.seriesCreated - createdBefore)
-      hinted.applied(shard)
+      hinted.discardIfDelivered(shard)
 
       const ackStart = i * numbersPerAck
       offsets[ackStart] = record.shard

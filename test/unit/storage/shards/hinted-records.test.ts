@@ -192,7 +192,7 @@ describe('in a long outage', () => {
     applyFromLog(before, records[0])
     const query = hinted.openParts(null, [])
     for (const record of records) applyFromLog(main, record)
-    hinted.applied(main)
+    hinted.discardIfDelivered(main)
     expect(hinted.parts(null)).toEqual([])
     expect(read(before, query.parts)).toEqual(expected)
     query.close()

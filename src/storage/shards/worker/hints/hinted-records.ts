@@ -58,7 +58,7 @@ export class HintedRecords {
       // The checkpoint's name is no number, and counts as 0
       for (const name of names) this.#lastFolder = Math.max(this.#lastFolder, Number(name) || 0)
       this.#getOrCreate(mainShard).load()
-      this.applied(mainShard)
+      this.discardIfDelivered(mainShard)
     } catch (thrown) {
       this.#discardUnreadable(mainShard.id, messageOf(thrown))
     }
@@ -76,23 +76,29 @@ export class HintedRecords {
   }
 
   /**
-   * Discards a shard's hints once the log has delivered them all. Writers whose last hint arrived before `expiredMs`
-   * are not waited for.
+   * Discards a shard's hints if the log has delivered them all to the main shard.
+   * @param retentionCutoffMs retention has removed the shard's blocks before this time. A writer whose last hint
+   * arrived before it is not waited for, because the log never delivers the hints of a dead writer. By default, all
+   * writers are waited for.
    */
-  applied(mainShard: Shard, expiredMs = -Infinity): void {
+  discardIfDelivered(mainShard: Shard, retentionCutoffMs = -Infinity): void {
     const hints = this.#hintsByShard.get(mainShard.id)
     if (hints === undefined) return
     // A publisher is a writer, and `lastSequence` numbers its last hint
     for (const [publisher, { lastSequence }] of hints.open.shard.publishers) {
       const isDelivered = mainShard.hasPassed(publisher, lastSequence)
-      if (!isDelivered && hints.lastArrivalMs(publisher) >= expiredMs) return
+      const isStillNeeded = !isDelivered && hints.lastArrivalMs(publisher) >= retentionCutoffMs
+      if (isStillNeeded) return
     }
     this.forget(mainShard.id)
   }
 
-  /** @param expiredMs the end of the shard's newest block that retention has removed. */
-  maintain(mainShard: Shard, expiredMs: number): void {
-    this.applied(mainShard, expiredMs)
+  /**
+   * Discards a shard's hints if all are delivered or past retention, or else moves them to the disk if they are idle.
+   * @param retentionCutoffMs the end of the shard's newest block that retention has removed.
+   */
+  maintain(mainShard: Shard, retentionCutoffMs: number): void {
+    this.discardIfDelivered(mainShard, retentionCutoffMs)
     this.#hintsByShard.get(mainShard.id)?.saveIfIdle()
   }
 
@@ -207,12 +213,14 @@ export class HintedRecords {
 }
 
 /**
- * Returns the newest part first. If two hinted samples have the same time, the one that arrived first must win, and a
- * merge prefers the later part in the list. `isPending` makes the merge prefer a stored sample to any hinted one.
+ * A shard's hints as parts for a query's merge. Where several parts have a sample with the same time:
+ * - Among hints, the first to arrive must win. The merge takes the last part's sample, so the oldest part comes last.
+ * - A stored sample must win over any hint. The merge ensures this for parts that are marked `isPending`.
  */
 function partsOf({ heads, blocks }: ShardHints, viewOf: (shard: Shard) => ReadView | null): SeriesPart[] {
-  const parts = [...blocks.map(blockPart), ...heads.map((shard) => headPart(shard.head, { view: viewOf(shard) }))]
-  return parts.reverse().map((part) => ({ ...part, isPending: true }))
+  const headParts = heads.map((shard) => headPart(shard.head, { view: viewOf(shard) }))
+  const oldestFirst = [...blocks.map(blockPart), ...headParts]
+  return oldestFirst.toReversed().map((part) => ({ ...part, isPending: true }))
 }
 
 function blockPart(block: BlockReader): SeriesPart {
