@@ -21,7 +21,20 @@ export type BlockOriginsDependencies = Readonly<{ disk: Disk; logger: Logger; da
 /** The sizes and times of some files, as a string that is easy to compare. */
 type Stamp = string
 
+/** What the last run has written to the data directory's layout.json. */
+type PreviousLayout = Readonly<{
+  /** The identity of its hive. Neither a single server nor release 0.2 records one. */
+  hive: string | undefined
+  /**
+   * The oldest release that can read the directory. '' if none is recorded: the directory is new, or layout.json is
+   * damaged or from an early build of 0.1.0.
+   */
+  needs: string
+}>
+
 const scanEveryMs = 10_000
+/** While the server runs, a block is converted once so many consecutive scans have found its files unchanged. */
+const unchangedScansToConvert = 1
 
 /**
  * Marks the blocks in a directory as the hive's: those that an older release wrote, or the hive's first node while it
@@ -44,13 +57,8 @@ export class BlockOrigins {
     this.#deps = deps
   }
 
-  /**
-   * To be called before any block is opened.
-   * @param previous what the last run has recorded in the data directory. `hive`: the identity of its hive, which
-   * neither a single server nor release 0.2 records. `needs`: the release that the data needs; '' if nothing is
-   * recorded.
-   */
-  prepare(previous: Readonly<{ hive: string | undefined; needs: string }>): void {
+  /** To be called before any block is opened. */
+  prepare(previous: PreviousLayout): void {
     const { disk, dataDirectory, hive } = this.#deps
     if (previous.hive !== hive) {
       // This is the first start with this identity, so the blocks of existing replicas cannot have it yet
@@ -58,7 +66,8 @@ export class BlockOrigins {
       if (hasReplicas) claimBlocks(disk, dataDirectory, hive)
 
       // Release 0.2 applied no deletions to blocks that it did not read, so those must not be imported
-      const hasRunWithoutIdentity = previous.hive === undefined && previous.needs !== ''
+      const isRunRecorded = previous.needs !== ''
+      const hasRunWithoutIdentity = isRunRecorded && previous.hive === undefined
       if (hasRunWithoutIdentity) setAsideUnreadBlocks(this.#deps, readableMetas(disk, dataDirectory))
     }
     this.#scan({ unchangedScansMin: 0 })
@@ -67,7 +76,7 @@ export class BlockOrigins {
   /** Scans at regular intervals. Returns a function that stops the scans. */
   watch(clock: Clock, onConverted: () => void): () => void {
     return every(clock, scanEveryMs, () => {
-      const hasConverted = this.#scan({ unchangedScansMin: 1 })
+      const hasConverted = this.#scan({ unchangedScansMin: unchangedScansToConvert })
       if (hasConverted) onConverted()
     })
   }
@@ -85,9 +94,9 @@ export class BlockOrigins {
     this.#toConvert = new Map()
 
     let hasConverted = false
-    const names = unlessUnreadable(() => blockNames(disk, dataDirectory)) ?? []
+    const names = nullOnAnyError(() => blockNames(disk, dataDirectory)) ?? []
     for (const name of names) {
-      const block = unlessUnreadable(() => this.#inspect(name, checkedBefore.get(name)))
+      const block = nullOnAnyError(() => this.#inspect(name, checkedBefore.get(name)))
       if (block === null) continue
       const { needsConversion, stamp } = block
       if (!needsConversion) {
@@ -120,7 +129,7 @@ export class BlockOrigins {
     return { needsConversion: true, stamp: JSON.stringify([stats(path), stats(`${path}/chunks`)]) }
   }
 
-  /** Returns whether the block has become a foreign one. Only the first failure is logged. */
+  /** Returns whether the block has become a foreign one. A failure is logged only if `isFirstAttempt`. */
   #convert(name: string, isFirstAttempt: boolean): boolean {
     const { disk, logger, dataDirectory } = this.#deps
     try {
@@ -135,13 +144,20 @@ export class BlockOrigins {
     }
   }
 
-  /** The blocks whose conversion keeps failing. A successful one renames the block at its first unchanged scan. */
+  /**
+   * The blocks whose conversion has failed. A conversion renames the block, so one that a scan finds again after the
+   * first attempt has not been converted.
+   */
   get failed(): string[] {
-    const overdue = [...this.#toConvert].filter(([, { unchangedScans }]) => unchangedScans > 1)
+    const overdue = [...this.#toConvert].filter(([, { unchangedScans }]) => unchangedScans > unchangedScansToConvert)
     return overdue.map(([name]) => name)
   }
 }
 
+/**
+ * Skips blocks whose meta.json is absent, damaged or denied. A temporary error, such as too many open files, is thrown:
+ * the callers run only once, so a block that they skip would not be handled later.
+ */
 function readableMetas(disk: Disk, directory: string): BlockMeta[] {
   return blockNames(disk, directory).flatMap((name) => {
     const meta = unlessUnusable(() => readMeta(disk, `${directory}/${name}`))
@@ -149,8 +165,11 @@ function readableMetas(disk: Disk, directory: string): BlockMeta[] {
   })
 }
 
-/** Null after any error: the storage workers may remove a block at any time, and report unreadable ones themselves. */
-function unlessUnreadable<T>(read: () => T): T | null {
+/**
+ * For the scans, which can ignore even temporary errors, because the next scan tries again. The storage workers may
+ * remove a block at any time, and report unreadable ones themselves.
+ */
+function nullOnAnyError<T>(read: () => T): T | null {
   try {
     return read()
   } catch {
