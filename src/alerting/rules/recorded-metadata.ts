@@ -29,10 +29,13 @@ export type MetadataRule = Readonly<{
 }>
 export const plainMetadata: MetadataRule = { given: null, keepsSeries: null, isLabelled: false }
 
+/** Whether metadata is derived from the expression and its samples (--enable-feature=auto-recording-metadata). */
+export const derivesMetadata = (rule: MetadataRule): boolean => rule.keepsSeries !== null
+
 /** @param labels of the sample in the query's result. */
 export function recordedMetadata(rule: MetadataRule, labels: Labels, histogram: Histogram | null): Metadata {
   const given = rule.given ?? noMetadata
-  if (rule.keepsSeries === null) return given
+  if (!derivesMetadata(rule)) return given
 
   const isHistogram = histogram !== null
   const isStoredSeries = rule.keepsSeries && metricName(labels) !== ''

@@ -5,7 +5,7 @@ import { labelsKey, metricNameLabel } from '../../core/model/labels.ts'
 import { metricTypeLabel, metricUnitLabel, type Metadata } from '../../core/model/metadata.ts'
 import type { RulePairs } from './options.ts'
 import type { QueryVector } from './querying.ts'
-import { plainMetadata, recordedMetadata, type MetadataRule } from './recorded-metadata.ts'
+import { derivesMetadata, plainMetadata, recordedMetadata, type MetadataRule } from './recorded-metadata.ts'
 import type { RuleSamples } from './samples.ts'
 import { mergePairs, overrideLabels } from '../../core/model/label-changes.ts'
 
@@ -17,7 +17,8 @@ const removed = ''
  * Labels for type and unit describe the recorded series, not the series that it is calculated from.
  * Throws PromhiveError PROMQL_EXECUTION where two samples end up with the same labels,
  * or where there are more than `limit` (0 = any number).
- * The returned `metadata` is that of the last sample; null if there is none.
+ * @param metadataRule determines the metadata (type, unit and help text) of each recorded series.
+ * @returns the samples, and one `metadata` for the rule as a whole: that of its last sample, or null without samples.
  */
 export function recordSamples(
   name: string,
@@ -29,21 +30,22 @@ export function recordSamples(
   const histograms: readonly (Histogram | null)[] | null = vector.histograms ?? null
   // The changes to each sample's labels, as `[name, value, …]`
   const ruleChanges = mergePairs(labels, [metricNameLabel, name, metricTypeLabel, removed, metricUnitLabel, removed])
-  // Metadata can differ between samples only if it is derived from the expression
-  const isMetadataDerived = metadataRule.keepsSeries !== null
+  // Derived metadata can differ between samples. Otherwise it comes from the rule's file, and is the same for all
+  const canMetadataVary = derivesMetadata(metadataRule)
+  const addsTypeAndUnitLabels = metadataRule.isLabelled
 
   const recorded: Labels[] = []
-  let metadata: Metadata | null = null
+  let lastMetadata: Metadata | null = null
   let changes = ruleChanges
   for (let i = 0; i < vector.labels.length; i++) {
-    if (metadata === null || isMetadataDerived) {
-      const next = recordedMetadata(metadataRule, vector.labels[i]!, histograms?.[i] ?? null)
-      // With `isLabelled`, the recorded series get labels for their type and unit
-      if (metadataRule.isLabelled && (metadata?.type !== next.type || metadata.unit !== next.unit)) {
-        const type = next.type === 'unknown' ? removed : next.type
-        changes = mergePairs(ruleChanges, [metricTypeLabel, type, metricUnitLabel, next.unit])
+    if (lastMetadata === null || canMetadataVary) {
+      const metadata = recordedMetadata(metadataRule, vector.labels[i]!, histograms?.[i] ?? null)
+      // The previous sample's `changes` are reused as long as the type and the unit stay the same
+      if (addsTypeAndUnitLabels && !hasSameTypeAndUnit(lastMetadata, metadata)) {
+        const type = metadata.type === 'unknown' ? removed : metadata.type
+        changes = mergePairs(ruleChanges, [metricTypeLabel, type, metricUnitLabel, metadata.unit])
       }
-      metadata = next
+      lastMetadata = metadata
     }
     recorded.push(overrideLabels(vector.labels[i]!, changes))
   }
@@ -61,5 +63,9 @@ export function recordSamples(
       rule: name,
     })
   }
-  return { labels: recorded, values: vector.values, histograms, metadata }
+  return { labels: recorded, values: vector.values, histograms, metadata: lastMetadata }
+}
+
+function hasSameTypeAndUnit(previous: Metadata | null, next: Metadata): boolean {
+  return previous !== null && previous.type === next.type && previous.unit === next.unit
 }

@@ -13,7 +13,7 @@ import { dependencyFinder } from './dependencies.ts'
 import { isHeartbeat, readExpression } from './expression.ts'
 import type { RecordingRuleOptions, RuleFlags, RuleGroup, RulePairs } from './options.ts'
 import { isSureWhereSeen } from './partial-data.ts'
-import { keepsSeries, type MetadataRule } from './recorded-metadata.ts'
+import { derivesMetadata, keepsSeries, type MetadataRule } from './recorded-metadata.ts'
 import { WrittenSeriesSet } from './written-series.ts'
 
 export type Rule = {
@@ -177,8 +177,7 @@ export function statusOf(rule: Rule): RuleStatus {
   }
 
   const { alerting } = rule
-  // `keepsSeries` is null unless the feature auto-recording-metadata is on
-  const showsMetadata = rule.metadata !== null && rule.metadataRule.keepsSeries !== null
+  const showsMetadata = rule.metadata !== null && derivesMetadata(rule.metadataRule)
   if (alerting === null) return { kind: 'recording', ...common, ...(showsMetadata && { metadata: rule.metadata! }) }
 
   const alerts: AlertStatus[] = []
