@@ -23,11 +23,13 @@ export type Surroundings = Readonly<{
 
 export const shortenedTimelineNote = 'Events in the middle of this timeline were dropped.'
 
+const markdownSyntax = /[\\`*_[\]<>|#&~!$]/
 /**
- * Markdown's special characters, and one character each of `://`, `www.` and `@`. Escaping these interrupts an address,
- * which renderers would otherwise link together with the backslashes that follow it.
+ * The `@` of an email address, the `:` of `://` and the `.` of `www.`. Renderers turn such addresses into links, within
+ * which a backslash no longer escapes the next character. Escaping this one character prevents the link.
  */
-const characterToEscape = /[\\`*_[\]<>|#&~!$@]|:(?=\/\/)|(?<=www)\./gi
+const autolinkTrigger = /@|:(?=\/\/)|(?<=www)\./
+const characterToEscape = new RegExp(`${markdownSyntax.source}|${autolinkTrigger.source}`, 'gi')
 const breaksAndControls = /[\p{Cc}\p{Zl}\p{Zp}]+/gu
 const controlExceptLineFeedAndTab = /[^\P{Cc}\n\t]/gu
 /** A word that begins with a URL. It is a capturing group, so that `split` keeps it. */
@@ -102,12 +104,17 @@ const reasonTexts: Readonly<Record<string, string>> = {
 const withPrefix = (prefix: string, text: string): string => (text === '' ? '' : prefix + text)
 
 function notificationText(event: Extract<IncidentEvent, { kind: 'notified' }>): string {
-  const { receiver, integration, status, outcome, detail, reason = detail, error = '' } = event
-  const message = `${receiver} (${integration}) that it is ${status}`
-  if (outcome === 'failed') return `Failed to notify ${message}${withPrefix(': ', detail)}`
+  const { receiver, integration, status } = event
+  const whomAndWhat = `${receiver} (${integration}) that it is ${status}`
+  // The `detail` of a failed notification is its error
+  if (event.outcome === 'failed') return `Failed to notify ${whomAndWhat}${withPrefix(': ', event.detail)}`
 
-  const reasonText = status === 'firing' ? (reasonTexts[reason] ?? `: ${reason}`) : ''
-  return `Notified ${message}${reasonText}${withPrefix('. It was sent as plain text after: ', error)}`
+  // Older releases give no `reason`, but only a `detail` that begins with it
+  const reason = event.reason ?? event.detail
+  const whySent = status === 'firing' ? (reasonTexts[reason] ?? `: ${reason}`) : ''
+  // A notification that was sent has an `error` if plain text had to replace the configured message
+  const plainTextNote = withPrefix('. It was sent as plain text after: ', event.error ?? '')
+  return `Notified ${whomAndWhat}${whySent}${plainTextNote}`
 }
 
 export function eventText(event: IncidentEvent, hasFired: boolean, format: Format): string {
