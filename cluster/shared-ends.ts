@@ -1,6 +1,9 @@
-// Tracks the first and last offset of each shard's shared log, as far as one node knows them. It also detects that NATS
-// has lost records: an append then gets an offset that was already used. Readers past that offset would miss the new
-// record, so the append counts as `ambiguous`, which makes its writer retry, until the log is restarted.
+// Tracks the first and last offset of each shard's shared log, as far as one node knows them.
+//
+// It also detects that NATS has lost the newest records of a log: NATS then gives a new record an offset that was
+// already used. Readers that have passed this offset would never see the record. So the append is reported as
+// `ambiguous` (it may or may not be stored), and the writer retries it. Appends succeed again once some node has
+// restarted the log at an offset beyond all used ones.
 import type { AppendOutcome } from './ports.ts'
 import type { Offset, ShardId } from '../src/core/model/ids.ts'
 
@@ -54,9 +57,11 @@ export class SharedEnds {
     state.highestDurable = Math.max(state.highestDurable, offset)
   }
 
+  /** Notes the offset at which the shard's current log begins. An append that gets a lower one reveals a loss. */
   setLogStart(shard: ShardId, logStart: Offset): void {
     const state = this.#stateFor(shard)
-    // A log on other NATS servers may begin at a lower offset than the log that it replaces. That is not a loss
+    // After a move to other NATS servers, the new log may begin at a lower offset than the previous one. Forget the
+    // previous log's offsets, or appends to the new log would seem to reuse them
     if (logStart < state.logStart) state.highestDurable = 0
     state.logStart = logStart
     this.noteDurable(shard, logStart - 1)
