@@ -3,7 +3,7 @@
 import { isUtf8 } from 'node:buffer'
 import { accessSync, constants, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { unlessUnusable } from '../core/base/file-errors.ts'
+import { isShortage, unlessUnusable } from '../core/base/file-errors.ts'
 import { pathExists } from '../core/ports/node/exists.ts'
 import type { DashboardFiles } from '../web/dashboards/library.ts'
 import { isForeignFile } from '../core/ports/foreign-files.ts'
@@ -14,8 +14,6 @@ import { decodeUtf16 } from '../core/base/text-file.ts'
 const depthMax = 8
 /** Paths are relative to the directory of dashboards, so this is the directory itself. */
 const rootPath = ''
-/** What `whyReadOnly` returns for a file that can be saved. */
-const writable = ''
 
 /** Decodes UTF-16 or UTF-8. Invalid bytes become replacement characters, which `encodingProblem` then reports. */
 export function decodeDashboardFile(bytes: Uint8Array): string {
@@ -50,20 +48,22 @@ export function savedFiles(directory: string): DashboardFiles {
   }
 }
 
-/** Why a dashboard cannot be saved to this file, or below `rootPath`; `writable` if it can. */
-function whyReadOnly(directory: string, path: string): string {
-  // `unlessUnusable` gives null if an access below is denied, or the file is missing
-  const why = unlessUnusable(() => {
+/** Why a dashboard cannot be saved to this file, or below `rootPath`; null if it can. */
+function whyReadOnly(directory: string, path: string): string | null {
+  try {
     const file = join(realpathSync(directory), path)
     if (realpathSync(file) !== file) return 'its file is a link, as in a mounted ConfigMap'
     accessSync(file, constants.W_OK)
-    if (path === rootPath) return writable
+    if (path === rootPath) return null
 
     accessSync(dirname(file), constants.W_OK)
     // Saving would replace the invalid bytes
-    return isUtf8(readFileSync(file)) ? writable : 'its file is not in UTF-8'
-  })
-  return why ?? 'the server may not write its file'
+    return isUtf8(readFileSync(file)) ? null : 'its file is not in UTF-8'
+  } catch (thrown) {
+    // A temporary error, such as too many open files, says nothing about the file
+    if (isShortage(thrown)) throw thrown
+    return 'the server may not write its file'
+  }
 }
 
 function filesBelow(directory: string, folder: string, depth = 0): ReturnType<DashboardFiles['list']> {

@@ -38,7 +38,7 @@ function startWorld(count, seed = 1) {
             path.endsWith('.json') ? [{ path, sizeBytes: 1, version: hashOf(disk.read(`/d/${path}`)) }] : [],
           ),
       read: (path) => (disk.exists(`/d/${path}`) ? utf8Text(disk.read(`/d/${path}`)) : null),
-      whyReadOnly: () => '',
+      whyReadOnly: () => null,
     }
     const library = new DashboardLibrary([files], [], noJobs, clock)
     const connection = nats.connect(`n${number}`)

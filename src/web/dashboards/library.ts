@@ -46,10 +46,10 @@ export interface DashboardFiles {
   /** Null if the file has gone, or is a link to a place outside of the directory. */
   read(path: string): string | null
   /**
-   * The reason why the server cannot replace this file, or cannot add a file if `path` is ''. Returns '' if it can.
+   * The reason why the server cannot replace this file, or cannot add a file if `path` is ''. Null if it can.
    * Sources in ConfigMaps lack this method.
    */
-  whyReadOnly?(path: string): string
+  whyReadOnly?(path: string): string | null
   /** Precedes the paths in messages, to distinguish them from the paths of --web.dashboards. */
   readonly prefix?: string
 }
@@ -331,7 +331,8 @@ export class DashboardLibrary {
     try {
       const text = source.read(path)
       if (text === null) return failed('it cannot be read, or is a link that leads out of the directory')
-      const readOnly = isYaml(path) ? 'it is in a YAML file' : (source.whyReadOnly?.(path) ?? 'it is in a ConfigMap')
+      // In the API, `readOnly` is '' for a dashboard that can be changed
+      const readOnly = readOnlyReason(source, path) ?? ''
       const directory = path.split('/').slice(0, -1).join('/')
 
       const entries: Entry[] = []
@@ -414,4 +415,11 @@ function entryOf(document: Document, { path, defaultFolder, readOnly }: Location
 
   const queries = panelsWithoutRows.flatMap((panel) => panel.queries)
   return { listed, metrics: new Set(queries.flatMap(({ expr }) => [...metricsIn(expr)])) }
+}
+
+/** Why the dashboards in a file cannot be changed; null if they can. */
+function readOnlyReason(source: DashboardFiles, path: string): string | null {
+  if (isYaml(path)) return 'it is in a YAML file'
+  if (source.whyReadOnly === undefined) return 'it is in a ConfigMap'
+  return source.whyReadOnly(path)
 }

@@ -136,7 +136,7 @@ export class DashboardStore {
     const names = [name, `${nameOf(change.uid)}.${versionOf(change.uid)}.json`]
     const freeName = names.find((path) => given?.folder.has(path) === false)
     if (given !== null && freeName !== undefined) {
-      const isWritable = given.files.whyReadOnly?.(directoryItself) === ''
+      const isWritable = given.files.whyReadOnly?.(directoryItself) === null
       if (isWritable) return { ...given, path: freeName }
     }
 

@@ -31,6 +31,6 @@ export function tenantFiles(store: DocumentStore): DashboardFiles {
       return store.get(key)?.text ?? null
     },
     // No reason: these dashboards can always be saved
-    whyReadOnly: () => '',
+    whyReadOnly: () => null,
   }
 }
