@@ -168,7 +168,7 @@ export const mistakes = {
         histogramsRefused: 0,
         exemplarsOutOfOrder: 0,
         pending: true,
-        firstError: '',
+        firstError: null,
       }
       // Drops the results of evaluations that are nearly an interval late, but reports them as appended
       appender.append = (batch) => {

@@ -53,7 +53,7 @@ class CountingAppender implements Appender {
       firstOverLimit: null,
       exemplarsOutOfOrder: 0,
       pending: false,
-      firstError: '',
+      firstError: null,
     })
   }
 }

@@ -58,7 +58,7 @@ it('samples that are late are refused as before, also while others are ahead of 
     }
     return (await world.run(storage.appender.append(batch)))!.firstError
   }
-  expect([await put(startMs), await put(startMs - 1000)]).toEqual(['', 'out of order sample'])
-  expect([await put(startMs + 40 * hour), await put(startMs + 1000)]).toEqual(['', 'out of bounds'])
+  expect([await put(startMs), await put(startMs - 1000)]).toEqual([null, 'out of order sample'])
+  expect([await put(startMs + 40 * hour), await put(startMs + 1000)]).toEqual([null, 'out of bounds'])
   await world.run(storage.close())
 })

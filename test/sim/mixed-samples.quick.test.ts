@@ -82,7 +82,7 @@ describe('floats, histograms and staleness markers of one series', () => {
       const part = series.flatMap((list, i) =>
         list.slice(from, from + perAppend).map((sample) => ({ ...sample, handle: handles[i]! })),
       )
-      expect(await append(rig, part)).toMatchObject({ appended: part.length, firstError: '' })
+      expect(await append(rig, part)).toMatchObject({ appended: part.length, firstError: null })
     }
     expect(await readAll(rig)).toEqual(Object.fromEntries(series.map((list, i) => [`s${i}`, texts(list)])))
     await rig.world.run(rig.storage.close())
@@ -96,7 +96,7 @@ describe('floats, histograms and staleness markers of one series', () => {
       kind: kinds[(i % 2) ^ (i % 100 === 99 ? 3 : 0)]!,
       handle,
     }))
-    expect(await append(rig, samples)).toMatchObject({ appended: 32_000, firstError: '' })
+    expect(await append(rig, samples)).toMatchObject({ appended: 32_000, firstError: null })
     expect(rig.storage.appender.recordsAppended).toBeGreaterThan(1)
     expect((await readAll(rig))['long']).toEqual(texts(samples))
     await rig.world.run(rig.storage.close())

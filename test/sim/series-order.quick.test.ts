@@ -39,7 +39,7 @@ it.each([1, 3])('series come in the order of their creation, with %i workers', a
           timeMs,
         }),
       ),
-    ).toMatchObject({ firstError: '' })
+    ).toMatchObject({ firstError: null })
   }
   const ask = async (opened: Storage, query: string) => {
     const service = new QueryService({

@@ -40,7 +40,7 @@ it.each([
       length: 2, handles: Uint32Array.of(g, c), values: Float64Array.of(1, 2), times: null, timeMs, startTimes: Float64Array.of(0, began),
       histograms: [{ handle: h, timeMs, histogram, startTimeMs: began }],
     } // prettier-ignore
-    expect(await world.run(storage.appender.append(batch))).toMatchObject({ appended: 3, firstError: '' })
+    expect(await world.run(storage.appender.append(batch))).toMatchObject({ appended: 3, firstError: null })
     for (const name of ['c', 'h']) written.set(`${name} ${timeMs}`, startTimes ? began / 1000 : 0)
     written.set(`g ${timeMs}`, 0)
   }

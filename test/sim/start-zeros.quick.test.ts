@@ -33,7 +33,7 @@ it.each([
       zeros.before(columns, handle, baseMs + start, baseMs + time)
       columns.add(handle, baseMs + time, value)
     }
-    expect(await world.run(zeros.append(appender, columns))).toMatchObject({ firstError: '', outOfOrder: 0 })
+    expect(await world.run(zeros.append(appender, columns))).toMatchObject({ firstError: null, outOfOrder: 0 })
   }
   world.crash()
   expect([...(await world.run(readAll(await world.open()))).get('c').values()]).toEqual(values)
@@ -63,7 +63,7 @@ it.each([
       zeros.before(columns, handle, baseMs + start * 1000, baseMs + time * 1000)
       columns.add(handle, baseMs + time * 1000, value)
     }
-    expect(await world.run(zeros.append(appender, columns))).toMatchObject({ firstError: '' })
+    expect(await world.run(zeros.append(appender, columns))).toMatchObject({ firstError: null })
   }
   expect([...(await world.run(readAll(storage))).get('c').values()]).toEqual(values)
 }) // prettier-ignore

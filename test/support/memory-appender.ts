@@ -17,7 +17,7 @@ export const appended: AppendResult = {
   firstOverLimit: null,
   exemplarsOutOfOrder: 0,
   pending: false,
-  firstError: '',
+  firstError: null,
 }
 
 export class MemoryAppender implements Appender {

@@ -172,7 +172,7 @@ const nothingRefused: AppendResult = {
   firstOverLimit: null,
   exemplarsOutOfOrder: 0,
   pending: false,
-  firstError: '',
+  firstError: null,
 }
 
 /** Remembers what it was given, as text. `result` is what the next append answers; an Error is thrown. */

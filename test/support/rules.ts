@@ -88,7 +88,7 @@ export class RecordingAppender implements Appender {
       firstOverLimit: null,
       exemplarsOutOfOrder: 0,
       pending: false,
-      firstError: this.refusal,
+      firstError: refused === 0 ? null : this.refusal,
     })
   }
   /** The lines since the last call. */

@@ -200,9 +200,7 @@ function refusalReason(result: AppendResult, sampleCount: number): string {
   if (result.pending || result.appended >= sampleCount) return ''
   // The storage's own text for an exceeded limit is not shown, because it may quote series of other tenants
   if (result.overLimit > 0) return `a series limit has refused ${result.overLimit} of ${sampleCount} series`
-  return result.firstError === ''
-    ? `${sampleCount - result.appended} of ${sampleCount} samples were not appended`
-    : result.firstError
+  return result.firstError ?? `${sampleCount - result.appended} of ${sampleCount} samples were not appended`
 }
 
 /**

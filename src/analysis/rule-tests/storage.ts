@@ -209,11 +209,11 @@ class TestStorage implements RuleTestStorage, Appender {
 
   append(batch: SampleBatch): Promise<AppendResult> {
     let appended = 0
-    let firstError = ''
+    let firstError: string | null = null
     const add = (handle: SeriesHandle, timeMs: number, value: number, histogram: Histogram | null): void => {
       const problem = this.#add(this.#handles.get(handle)!, timeMs, value, histogram)
       if (problem === null) appended++
-      else firstError ||= problem
+      else firstError ??= problem
     }
 
     const noHistogram = null

@@ -124,8 +124,8 @@ export type AppendResult = Readonly<{
   exemplarsOutOfOrder: number
   /** The batch is durable, but was not applied in time, so the other numbers are unknown. */
   pending: boolean
-  /** The reason for the first refusal in Prometheus' words; '' if there was none. */
-  firstError: string
+  /** The reason for the first refusal in Prometheus' words; null if there was none. */
+  firstError: string | null
   /** Whether the first refused sample was too old or out of order, so that a longer window would have admitted it. */
   isFirstErrorLate?: boolean | undefined
 }>

@@ -172,9 +172,9 @@ export class OtlpReceiver {
       const limitMessage = limitMessages.find((text) => text !== null)
       if (limitMessage !== undefined) problems.push(limitMessage)
 
-      if (result !== null && (result.firstError !== '' || result.overLimit > 0)) {
-        if (result.firstError !== '') problems.push(result.firstError)
-        if (result.isFirstErrorLate) lateRefusal = result.firstError
+      if (result !== null && (result.firstError !== null || result.overLimit > 0)) {
+        if (result.firstError !== null) problems.push(result.firstError)
+        if (result.isFirstErrorLate) lateRefusal = result.firstError ?? undefined
         // the counts are of rejected samples, of which a histogram may have many
         const { outOfOrder, duplicate, outOfBounds, tooOld, overLimit } = result
         const rejectedSamples = outOfOrder + duplicate + outOfBounds + tooOld + overLimit

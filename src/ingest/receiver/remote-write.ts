@@ -293,7 +293,7 @@ export class WriteReceiver {
 
   async #appendV1(transaction?: Transaction): Promise<WriteOutcome> {
     const { columns, problems, firstInvalid } = this.#v1
-    // The messages of the decoder and of the storage are '' if they have found no problem.
+    // The decoder's messages are '' if it has found no problem.
     const invalidLabelsMessage = firstInvalid === '' ? '' : `invalid labels for series: ${firstInvalid}`
     let refusal = problems[0] ?? invalidLabelsMessage
     let lateRefusal: string | undefined
@@ -306,7 +306,7 @@ export class WriteReceiver {
         // Releases the handles of series that the cache does not keep. The append has copied the batch already.
         this.#v1.releaseLoose()
         const result = await appending
-        if (refusal === '' && result.isFirstErrorLate) lateRefusal = result.firstError
+        if (refusal === '' && result.isFirstErrorLate) lateRefusal = result.firstError ?? undefined
         const firstProblem = refusal || result.firstError
         const limitMessage = this.#v1.noteLimitRefusal(result)
         refusal = [firstProblem, limitMessage].filter((text) => text !== null && text !== '').join('\n')
@@ -344,8 +344,8 @@ export class WriteReceiver {
         written.samples -= refusedSampleCount(result) - result.histogramsRefused
         written.histograms -= result.histogramsRefused
         written.exemplars -= result.exemplarsOutOfOrder
-        if (result.firstError !== '') problems.push(result.firstError)
-        if (result.isFirstErrorLate) lateRefusal = result.firstError
+        if (result.firstError !== null) problems.push(result.firstError)
+        if (result.isFirstErrorLate) lateRefusal = result.firstError ?? undefined
       }
       this.#withoutMetadataCounter.inc(Math.min(withoutMetadata, written.samples + written.histograms))
     } catch (thrown) {

@@ -57,7 +57,7 @@ export function sumResults(results: readonly AppendResult[]): AppendResult {
     sum.histogramsRefused += result.histogramsRefused
     sum.exemplarsOutOfOrder += result.exemplarsOutOfOrder
     sum.pending ||= result.pending
-    sum.firstError ||= result.firstError
+    sum.firstError ??= result.firstError
   }
   return sum
 }

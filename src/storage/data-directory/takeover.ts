@@ -253,7 +253,7 @@ class GatheredBatch implements HeadSink {
       exemplars: this.#exemplars,
     })
 
-    if (this.firstRefusal === '') this.firstRefusal = result.firstError
+    if (this.firstRefusal === '') this.firstRefusal = result.firstError ?? ''
     this.#refused += result.outOfBounds + result.tooOld
     if (this.#acceptsLate) {
       this.#refused += result.outOfOrder + result.duplicate

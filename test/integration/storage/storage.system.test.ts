@@ -219,8 +219,8 @@ describe('what was refused', () => {
     const histogram = { ...staleHistogram, isFloat: false, count: 1, sum: 1, zeroCount: 1 }
     const first = { length: 1, handles: Uint32Array.of(a), values: Float64Array.of(0.1), times: null, timeMs: base }
     await storage.appender.append({ ...first, histograms: [{ handle: h, timeMs: base, histogram }] })
-    const rows: [refused: Promise<AppendResult>, firstError: string, counts: Partial<AppendResult>][] = [
-      [put(a, base, 0.1), '', { appended: 1, duplicate: 0 }],
+    const rows: [refused: Promise<AppendResult>, firstError: string | null, counts: Partial<AppendResult>][] = [
+      [put(a, base, 0.1), null, { appended: 1, duplicate: 0 }],
       [put(a, base, 1e21), `duplicate sample for timestamp ${base}; overrides not allowed: existing 0.1, new value 1e+21`, { duplicate: 1 }],
       [put(h, base, 2), `duplicate sample for timestamp ${base}; overrides not allowed: existing is a histogram, new value 2`, { duplicate: 1 }],
       [put(a, base - 1, 1), 'out of order sample', { outOfOrder: 1 }],

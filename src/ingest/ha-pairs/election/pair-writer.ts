@@ -475,7 +475,7 @@ const noCounts = {
   histogramsRefused: 0,
   exemplarsOutOfOrder: 0,
 }
-const nothingAppended: AppendResult = { ...noCounts, firstOverLimit: null, pending: false, firstError: '' }
+const nothingAppended: AppendResult = { ...noCounts, firstOverLimit: null, pending: false, firstError: null }
 
 function addResults(a: AppendResult, b: AppendResult): AppendResult {
   const counts = { ...noCounts }
@@ -484,7 +484,7 @@ function addResults(a: AppendResult, b: AppendResult): AppendResult {
     ...counts,
     firstOverLimit: a.firstOverLimit ?? b.firstOverLimit,
     pending: a.pending || b.pending,
-    firstError: a.firstError || b.firstError,
-    isFirstErrorLate: a.firstError === '' ? b.isFirstErrorLate : a.isFirstErrorLate,
+    firstError: a.firstError ?? b.firstError,
+    isFirstErrorLate: a.firstError === null ? b.isFirstErrorLate : a.isFirstErrorLate,
   }
 }

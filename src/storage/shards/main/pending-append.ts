@@ -37,8 +37,8 @@ export class PendingAppend {
   transaction: Transaction | null = null
   /** Time of the oldest sample. */
   oldestMs = Infinity
-  /** The reason for the first rejection of a sample; '' if there was none. */
-  firstError = ''
+  /** The reason for the first rejection of a sample; null if there was none. */
+  firstError: string | null = null
   isFirstErrorLate = false
   /** The error with which the append will reject; null if there is none. */
   failure: unknown = null
@@ -73,7 +73,7 @@ export class PendingAppend {
     else if (reason === outcome.outOfBounds) this.outOfBounds++
     else this.tooOld++
 
-    if (this.firstError !== '') return
+    if (this.firstError !== null) return
     this.firstError = refusalText(readDetails())
     this.isFirstErrorLate = lateOutcomes.includes(reason)
   }

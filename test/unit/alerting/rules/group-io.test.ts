@@ -154,7 +154,7 @@ describe('written series', () => {
     [{}, '2 of 3 samples were not appended'],
   ])('the result %j is reported as %j', async (result, refused) => {
     const { set, write, append } = start()
-    append.mockResolvedValue({ appended: 1, overLimit: 0, firstError: '', ...result })
+    append.mockResolvedValue({ appended: 1, overLimit: 0, firstError: null, ...result })
     expect(set.wasRefused).toBe(false)
     expect([await write('abc'), set.wasRefused, set.unsynced.size]).toEqual([{ refused }, refused !== '', 0])
   })
