@@ -9,6 +9,7 @@ import { findNode, hasLeft } from '../../../protocols/http/node-states.ts'
 import { natsFullText, troubledNatsServers, type ClusterStatus } from '../../../protocols/http/cluster-responses.ts'
 import type { RulesData, TargetsData } from '../../../protocols/http/prometheus-responses.ts'
 import { describeGone } from '../../replication/replicas/data-loss-logger.ts'
+import { appendAll } from '../../core/base/append-all.ts'
 import { largest } from '../../core/base/extremes.ts'
 import { denseNotice, hasDenseBlocks } from '../../storage/data-directory/dense-mark.ts'
 import { ApiClient } from './api-client.ts'
@@ -470,7 +471,7 @@ function problemLines(status: ClusterStatus): string[] {
         'see its log for the reason',
     )
   if (lostSamples !== null) lines.push(describeGone(lostSamples))
-  lines.push(...warnings)
+  appendAll(lines, warnings)
 
   if (status.cutOff) lines.push(`${status.node} has no contact to the hive: this is the last known state`)
   return lines

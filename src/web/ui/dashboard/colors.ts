@@ -36,7 +36,7 @@ export const palettes: Readonly<Record<Theme, readonly string[]>> = {
 /** For each prefix of a colour's name, the share of black (negative) or white (positive) that is mixed into the hue. */
 const shades: Readonly<Record<string, number>> = { dark: -0.35, 'semi-dark': -0.18, light: 0.25, 'super-light': 0.5 }
 
-const rgbFrom = (channel: (index: number) => number): Rgb => [channel(0), channel(1), channel(2)]
+const rgbFrom = (partAt: (index: number) => number): Rgb => [partAt(0), partAt(1), partAt(2)]
 
 /** @param share how much of `b` the result has, from 0 to 1. */
 const mixed = (a: Rgb, b: Rgb, share: number): Rgb => rgbFrom((i) => Math.round(a[i]! + (b[i]! - a[i]!) * share))
