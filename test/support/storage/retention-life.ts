@@ -175,8 +175,10 @@ export async function liveWithRules(seed: number, days: number) {
       await world.run(storage.close())
       disk.remove('/data/promhive/retention-rules.json')
       required = [{}, times]
-      editedMs = now()
-      excuse(delayMs + tickMs)
+      // The new delay begins only once the file of rules is back
+      const pausedMs = Math.max(0, missingUntilMs - now())
+      editedMs = now() + pausedMs
+      excuse(pausedMs + delayMs + tickMs)
       await reopen()
     },
   }
