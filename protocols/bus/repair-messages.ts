@@ -58,10 +58,15 @@ export type ForeignBlock = TimeSpan &
     sizes?: ImportSizes | null
   }>
 
+/** What a replica needs to know of a foreign block in order to import it. */
+export type ImportedBlock = TimeSpan & Pick<ForeignBlock, 'key' | 'arrivedMs'>
+
 /** The foreign blocks on a node, and for each of its replicas the keys of those that it has imported. */
 export type ImportState = Readonly<{
   blocks: readonly ForeignBlock[]
   imported: readonly (readonly [shard: ShardId, keys: readonly string[]])[]
+  /** The blocks of `imported`, for a replica that has missed their announcement. Releases before 0.10 send none. */
+  importedBlocks?: readonly (readonly [shard: ShardId, blocks: readonly ImportedBlock[]])[]
   /** The keys of the blocks that some of its replicas have yet to import. */
   pending: readonly string[]
   /** The deletions that apply to foreign blocks. Nodes that have not read them from a shard's log learn them here. */

@@ -5,6 +5,7 @@ import { seededRng } from '../../src/core/base/rng.ts'
 import { makeDurableDirectory, replaceFile } from '../../src/core/ports/disk.ts'
 import { simulatedDisk } from '../../src/core/ports/simulated/disk.ts'
 import { StorageVerification } from '../../src/replication/repair/verification.ts'
+import { repairOperations } from '../../src/storage/shards/shared/repair-operations.ts'
 import { blockNames } from '../../src/storage/tsdb/block/directory.ts'
 import { finishSteps } from '../../src/core/base/steps.ts'
 import { makeForeign } from '../../src/storage/tsdb/block/foreign.ts'
@@ -13,6 +14,7 @@ import { StoredHive, windowMs } from '../support/hive/stored-hive.ts'
 import { writeBlock } from '../support/tsdb/blocks.ts'
 
 const equal = [0, 1].map(() => ({ missing: 0, wrong: 0 }))
+const noNews = { blocks: [], deletions: [], gone: [] }
 const metasOn = (disk) => blockNames(disk, '/data').map((block) => readMeta(disk, `/data/${block}`))
 
 async function hiveOf(names: string, options = {}, seed = 1) {
@@ -303,4 +305,31 @@ it('a node that was drained while another was down does not undo a deletion when
   world.startNode('c')
   await hive.wait(15)
   expect(await hive.readReplicas()).toMatchObject(equal)
+})
+
+it('a replica that is down while a node imports and leaves gets the samples in the time of its head', async () => {
+  const hive = await hiveOf('abc', { shards: 4 })
+  const { world } = hive
+  await hive.write(1)
+  const { membership } = world.node('c')
+  const holder = () => membership.table.nodes.find(({ name }) => name === 'b')
+  world.crash('a')
+  // The comparison of replicas does not cover this time
+  await world.run(world.restartNode('b', () => hive.backfill('b', -1)))
+  await hive.wait(10)
+  await world.run(membership.drain(holder().number))
+  await hive.wait(120)
+  expect(holder().state).toBe('left')
+  world.crash('b')
+
+  world.startNode('a')
+  await hive.wait(30)
+  expect(await hive.readReplicas()).toMatchObject(equal)
+
+  // The replicas forget the import at different moments, which must not start it again
+  await hive.wait(60)
+  for (const { storage } of world.nodes)
+    expect(await world.run(storage.workers.requestAll(repairOperations.imports, noNews))).toSatisfy((states) =>
+      states.every(({ imported, pending }) => pending.length === 0 && imported.every(([, keys]) => keys.length === 0)),
+    )
 })

@@ -10,7 +10,7 @@
 // still need, and the deletions that apply to those blocks.
 import { otherNodes } from '../../../protocols/http/node-states.ts'
 import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
-import { nodeOf } from '../../../protocols/bus/cluster-table.ts'
+import { nodeOf, type TableRow } from '../../../protocols/bus/cluster-table.ts'
 import { allSupport } from '../../../protocols/bus/older-members.ts'
 import type { ForeignBlock, ImportState, Loss } from '../../../protocols/bus/repair-messages.ts'
 import type { NodeId, ShardId } from '../../core/model/ids.ts'
@@ -55,6 +55,8 @@ export class BlockImports {
   readonly #blocksByNode = new Map<NodeId, ReadonlyMap<string, readonly ForeignBlock[]>>()
   /** By key of an imported or pending block: since when no member has had the block. */
   #goneSinceMs = new Map<string, number>()
+  /** Replicas forget an import at different moments, and the first must not take that for a missed import. */
+  readonly #forgottenKeys = new Set<string>()
   #polling: Polling = { kind: 'active' }
   readonly #room: ImportRoom
   /** Measures what this node's foreign blocks will add to each shard. */
@@ -200,7 +202,19 @@ export class BlockImports {
   /** Takes note of another node's state, and returns this node's. */
   exchange(from: NodeId, state: ImportState): Promise<ImportState> {
     this.#noteState(from, state)
-    return this.#updateWorkers(state)
+    return this.#updateWorkers({ ...state, importedBlocks: this.#importsToFollow(from, state) })
+  }
+
+  /**
+   * What the in-sync replicas of another node have imported, and so this node's replicas need too. A draining node
+   * removes its blocks even if a member is down, which then learns of them only in this way. The comparison of replicas
+   * is no substitute, because it leaves out the time of the head.
+   */
+  #importsToFollow(from: NodeId, { importedBlocks = [] }: ImportState): NonNullable<ImportState['importedBlocks']> {
+    const { rows } = this.#deps.membership.table
+    return importedBlocks
+      .filter(([shard]) => rows[shard]?.ready.includes(from) === true)
+      .map(([shard, blocks]) => [shard, blocks.filter(({ key }) => !this.#forgottenKeys.has(key))])
   }
 
   #noteState(node: NodeId, state: ImportState): void {
@@ -214,7 +228,10 @@ export class BlockImports {
 
     const blocksByKey = Map.groupBy(state.blocks, ({ key }) => key)
     this.#blocksByNode.set(node, blocksByKey)
-    for (const { key } of state.blocks) this.#goneSinceMs.delete(key)
+    for (const { key } of state.blocks) {
+      this.#goneSinceMs.delete(key)
+      this.#forgottenKeys.delete(key)
+    }
     if (state.blocks.length > 0 || state.deletions.length > 0) this.#polling = { kind: 'active' }
   }
 
@@ -282,10 +299,13 @@ export class BlockImports {
     const { membership } = this.#deps
     return membership.table.rows.every((row, shard) => {
       const hasInSyncReplica = row.ready.length > 0
-      const isBeingCopied = row.learning.some((node) => membership.isAlive(node))
-      if (!hasInSyncReplica || isBeingCopied) return false
+      if (!hasInSyncReplica || this.#isBeingCopied(row)) return false
       return inSyncNodes(membership, shard).every((node) => hasImported(node, shard))
     })
+  }
+
+  #isBeingCopied({ learning }: TableRow): boolean {
+    return learning.some((node) => this.#deps.membership.isAlive(node))
   }
 
   /**
@@ -295,8 +315,12 @@ export class BlockImports {
   async #forget(gone: readonly string[]): Promise<void> {
     const nowMs = this.#deps.clock.monotonicMs()
     this.#goneSinceMs = new Map(gone.map((key) => [key, this.#goneSinceMs.get(key) ?? nowMs]))
-    const keysToForget = gone.filter((key) => nowMs - this.#goneSinceMs.get(key)! > rememberMs)
     for (const key of gone) this.#room.forcedKeys.delete(key)
+
+    // A copy that was interrupted during an import has yet to learn of it from the other replicas
+    if (this.#deps.membership.table.rows.some((row) => this.#isBeingCopied(row))) return
+    const keysToForget = gone.filter((key) => nowMs - this.#goneSinceMs.get(key)! > rememberMs)
+    for (const key of keysToForget) this.#forgottenKeys.add(key)
     if (keysToForget.length > 0) await this.#updateWorkers(noAnnouncements, keysToForget)
   }
 
@@ -326,14 +350,20 @@ export class BlockImports {
    * Passes announced blocks, deletions and the keys to forget to the storage workers. Returns this node's new state.
    */
   async #updateWorkers(
-    { blocks, deletions }: Pick<ImportState, 'blocks' | 'deletions'>,
+    { blocks, deletions, importedBlocks = [] }: Pick<ImportState, 'blocks' | 'deletions' | 'importedBlocks'>,
     keysToForget: readonly string[] = [],
   ): Promise<ImportState> {
     const { workers, membership } = this.#deps
-    const responses = await workers.requestAll(repairOperations.imports, { blocks, deletions, gone: keysToForget })
+    const responses = await workers.requestAll(repairOperations.imports, {
+      blocks,
+      deletions,
+      importedBlocks,
+      gone: keysToForget,
+    })
     const state = {
       blocks: responses.flatMap((response) => response.blocks).map((block) => this.#sizes.announced(block)),
       imported: responses.flatMap((response) => response.imported),
+      importedBlocks: responses.flatMap((response) => response.importedBlocks ?? []),
       pending: responses.flatMap((response) => response.pending),
       deletions: responses.flatMap((response) => response.deletions),
     }

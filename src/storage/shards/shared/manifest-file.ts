@@ -5,7 +5,7 @@
 // A loss is a time range in which the replica may lack samples. The ledger lists the deletions that it has applied. A
 // foreign block has series of all shards, such as one that Prometheus wrote.
 import type { BatchDeletion } from '../../../../protocols/bus/batch-parts.ts'
-import type { ForeignBlock, Loss, TimeSpan } from '../../../../protocols/bus/repair-messages.ts'
+import type { ForeignBlock, ImportedBlock, Loss, TimeSpan } from '../../../../protocols/bus/repair-messages.ts'
 import { msgpackCodec } from '../../../../protocols/msgpack.ts'
 import { crc32c } from '../../../core/base/crc32c.ts'
 import type { Cutoffs } from '../../../core/model/retention/cutoffs.ts'
@@ -61,6 +61,8 @@ export type Manifest = Readonly<{
    * block.
    */
   imported: readonly string[]
+  /** The blocks of `imported`, except those that a release before 0.10 has imported. */
+  importedBlocks?: readonly ImportedBlock[]
   /** See ledger.ts. */
   ledger: readonly LedgerEntry[]
   /** The first offset whose deletions the blocks may lack (../worker/block-deletions.ts). */

@@ -60,11 +60,12 @@ export const repairOperations = {
   acceptLoss: operation<Loss, null>('acceptLoss'),
   /**
    * Makes all replicas expect another node's foreign blocks, and forget that they have imported the blocks with the
-   * keys in `gone`.
+   * keys in `gone`. Replicas also expect the `importedBlocks` of their shards.
    */
-  imports: operation<Pick<ImportState, 'blocks' | 'deletions'> & Readonly<{ gone: readonly string[] }>, ImportState>(
-    'imports',
-  ),
+  imports: operation<
+    Pick<ImportState, 'blocks' | 'deletions' | 'importedBlocks'> & Readonly<{ gone: readonly string[] }>,
+    ImportState
+  >('imports'),
   /**
    * Links a foreign block under a new name, in the state in which it arrived. Returns the new name; null if the block
    * is gone or cannot be opened.

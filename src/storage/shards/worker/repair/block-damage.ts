@@ -8,7 +8,7 @@
 //
 // An import key identifies a foreign block in the manifests. To set a block aside is to stop serving it, and to keep
 // its files under another name.
-import type { ForeignBlock, Loss, TimeSpan } from '../../../../../protocols/bus/repair-messages.ts'
+import type { ForeignBlock, ImportedBlock, Loss, TimeSpan } from '../../../../../protocols/bus/repair-messages.ts'
 import { messageOf, PromhiveError } from '../../../../core/base/errors.ts'
 import { largest, smallest } from '../../../../core/base/extremes.ts'
 import type { Logger } from '../../../../core/base/logger.ts'
@@ -311,9 +311,9 @@ export class BlockDamage {
   }
 
   /** Notes that a replica must import its series from these blocks, unless it has done so. */
-  expectImports(shard: number, foreign: readonly ForeignBlock[]): void {
+  expectImports(shard: number, foreign: readonly (ImportedBlock & Readonly<{ ulid?: string }>)[]): void {
     const { manifests } = this.#deps
-    for (const { key, ulid, startMs, endMs, arrivedMs } of foreign)
+    for (const { key, ulid = key, startMs, endMs, arrivedMs } of foreign)
       manifests.addLoss(shard, {
         id: key,
         startMs,
@@ -349,7 +349,7 @@ export class BlockDamage {
   end({ shard, id, block, isImport }: Loss): void {
     const { blocks, manifests } = this.#deps
     if (block !== undefined) blocks.setAside(block)
-    if (isImport === true) manifests.change(shard, { imported: [...manifests.of(shard).imported, id] })
+    if (isImport === true) manifests.addImported(shard, id)
     manifests.removeLoss(shard, id)
     manifests.save(shard)
   }

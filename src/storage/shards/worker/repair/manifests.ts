@@ -145,6 +145,15 @@ export class Manifests {
     return true
   }
 
+  /** Lists the block of a pending import as imported. */
+  addImported(shard: number, key: string): void {
+    const { losses, imported, importedBlocks = [] } = this.of(shard)
+    const added = losses
+      .filter(({ id }) => id === key)
+      .map(({ startMs, endMs, arrivedMs }) => ({ key, startMs, endMs, arrivedMs }))
+    this.change(shard, { imported: [...imported, key], importedBlocks: [...importedBlocks, ...added] })
+  }
+
   removeLoss(shard: number, id: string): void {
     this.change(shard, { losses: this.of(shard).losses.filter((loss) => loss.id !== id) })
   }
@@ -158,13 +167,17 @@ export class Manifests {
 
   /** Forgets foreign blocks that no node has any more. */
   forgetImports(shard: number, keys: readonly string[]): void {
-    const { imported, ledger } = this.of(shard)
+    const { imported, importedBlocks = [], ledger } = this.of(shard)
     const isKept = (key: string): boolean => !keys.includes(key)
     const isUnaffected = imported.every(isKept) && ledger.every(({ imports = [] }) => imports.every(isKept))
     if (isUnaffected) return
 
     const narrowed = ledger.map(({ imports = [], ...deletion }) => ({ ...deletion, imports: imports.filter(isKept) }))
-    this.change(shard, { imported: imported.filter(isKept), ledger: narrowed })
+    this.change(shard, {
+      imported: imported.filter(isKept),
+      importedBlocks: importedBlocks.filter(({ key }) => isKept(key)),
+      ledger: narrowed,
+    })
   }
 
   /** The deletions of some shards, each once. @param shards has a 1 for each wanted shard; null: all. */

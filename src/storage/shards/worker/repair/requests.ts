@@ -63,7 +63,7 @@ export function repairRequests(state: WorkerState): RepairHandlers {
       return emptyResponse
     },
     // `expected` lists the foreign blocks to import, and `gone` the keys of those that no node has any more
-    imports({ blocks: expected, deletions, gone }) {
+    imports({ blocks: expected, deletions, gone, importedBlocks: importedElsewhere = [] }) {
       // Blocks that were copied over an imported one get new names, so that they are imported again
       damage.linkOverwrittenAsNew()
       damage.deleteInForeign(deletions)
@@ -72,12 +72,17 @@ export function repairRequests(state: WorkerState): RepairHandlers {
         // Records a loss for each of these blocks that the shard has yet to import
         damage.expectImports(shard, expected)
       }
+      for (const [shard, missed] of importedElsewhere) if (shards.has(shard)) damage.expectImports(shard, missed)
 
       // Other nodes remove their blocks on this response, so it lists only what is durable.
       const imported = Array.from(shards.keys(), (shard) => {
         const isDurable = manifests.save(shard)
         const keys = isDurable ? manifests.of(shard).imported : []
         return [shard, keys] as const
+      })
+      const importedBlocks = imported.map(([shard, keys]) => {
+        const durable = new Set(keys)
+        return [shard, manifests.of(shard).importedBlocks?.filter(({ key }) => durable.has(key)) ?? []] as const
       })
       const pendingImports = manifests.losses.filter(({ isImport }) => isImport)
       const pending = [...new Set(pendingImports.map(({ id }) => id))]
@@ -89,7 +94,9 @@ export function repairRequests(state: WorkerState): RepairHandlers {
         const imports = [...new Set([...(deletion.imports ?? []), ...earlierKeys])]
         return imports.length === 0 ? [] : [{ ...deletion, imports }]
       })
-      return { body: { blocks: managedForeignBlocks, imported, pending, deletions: deletionsWithBlocks } }
+      return {
+        body: { blocks: managedForeignBlocks, imported, importedBlocks, pending, deletions: deletionsWithBlocks },
+      }
     },
     deleteInBlocks({ keys, deletions }) {
       damage.deleteInBlocks(new Set(keys), deletions)
