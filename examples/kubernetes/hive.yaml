@@ -3378,7 +3378,7 @@ data:
         expr: |
           max by (kind, subject, since) (
             promhive_blind_spot{job="promhive"}
-            unless on (covered_by) label_replace(ALERTS, "covered_by", "$1", "alertname", "(.+)")
+            unless on (covered_by, rule) label_replace(ALERTS, "covered_by", "$1", "alertname", "(.+)")
             unless (promhive_blind_spot{kind="empty-job", subject='job "kubernetes-apiservers"'} and on () ALERTS{alertname="KubeAPIDown"})
             unless (promhive_blind_spot{kind="empty-job", subject=~'job "kubernetes-nodes(-cadvisor)?"'} and on () ALERTS{alertname="KubeletDown"})
           )

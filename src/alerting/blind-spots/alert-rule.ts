@@ -6,10 +6,10 @@ import { blindSpotMetricName } from '../rules/selectors/needs.ts'
 /** One item of `rules`, indented for its place in a rule file. */
 export const blindSpotRule = `      - alert: BlindSpot
         # covered_by names another rule that reports the entry. That rule must be active, because an entry may outlast
-        # its alert: MetricVanished, for example, ends when the target is replaced
+        # its alert: MetricVanished, for example, ends when the target is replaced. Its alert for another rule does not count
         expr: >-
           max by (kind, subject, since) (${blindSpotMetricName}
-          unless on (covered_by) label_replace(ALERTS, "covered_by", "$1", "alertname", "(.+)"))
+          unless on (covered_by, rule) label_replace(ALERTS, "covered_by", "$1", "alertname", "(.+)"))
         for: 5m
         keep_firing_for: 10m # a receiver that fails now and then notifies only once
         labels:

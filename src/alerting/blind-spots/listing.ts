@@ -78,7 +78,7 @@ export function blindSpotMetrics(records: readonly ReportedRecord[], alerts: Exi
   return [
     {
       name: blindSpotMetricName,
-      help: 'Is 1 for each blind spot, by kind, id and subject. Senders that fell silent together have the same label since. covered_by names another alerting rule that reports the entry.',
+      help: 'Is 1 for each blind spot, by kind, id and subject. Senders that fell silent together have the same label since. covered_by names another alerting rule that reports the entry, and rule the dead rule that its alert must name.',
       kind: 'gauge',
       samples: shown.map((record) => ({ suffix: '', labels: metricLabels(record, alerts), value: 1 })),
     },
@@ -103,17 +103,20 @@ function coveringAlert({ kind, labels, report }: ReportedRecord, alerts: Existin
 
 /** The entry's own labels are left out, because `job` and `instance` would collide with those of the scrape. */
 function metricLabels(record: ReportedRecord, alerts: ExistingAlerts): Labels {
-  const { id, kind, sinceMs, report } = record
+  const { id, kind, labels, sinceMs, report } = record
   const coveredBy = coveringAlert(record, alerts)
   // `since` makes each outage a new alert. Otherwise a second site would not notify while the same jobs of a first site
   // are still silent.
   const since = kind === 'silent-sender' ? printWholeSeconds(sinceMs) : undefined
+  // The covering rule has one alert for each dead rule, and `rule` lets BlindSpot find the one for this entry
+  const rule = coveredBy && labelValue(labels, 'rule')
   return labelsFromObject({
     id,
     kind,
     subject: report.subject,
     ...(since && { since }),
     ...(coveredBy && { covered_by: coveredBy }),
+    ...(rule && { rule }),
   })
 }
 

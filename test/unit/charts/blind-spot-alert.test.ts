@@ -37,13 +37,18 @@ describe.each([
   { origin: 'the chart', blindSpot: rules.filter(({ alert }) => alert === 'BlindSpot') },
   { origin: 'init', blindSpot: parse(blindSpotRuleFile).groups[0].rules },
 ])('the alert of $origin', ({ blindSpot }) => {
-  const entry = 'promhive_blind_spot{job="promhive", kind="dead-rule", covered_by="PromhiveRuleMetricVanished"}'
+  const entry =
+    'promhive_blind_spot{job="promhive", kind="dead-rule", rule="A", covered_by="PromhiveRuleMetricVanished"}'
+  const vanished = (rule: string) => `promhive_rule_metric_vanished{job="promhive", rule="${rule}"}`
   const both = [...rules.filter(({ alert }) => alert === 'PromhiveRuleMetricVanished'), ...blindSpot]
 
   it('leaves a vanished metric to its own alert', () =>
-    expectFiring(both, [entry, 'promhive_rule_metric_vanished{job="promhive"}'], ['PromhiveRuleMetricVanished']))
+    expectFiring(both, [entry, vanished('A')], ['PromhiveRuleMetricVanished']))
 
   it('fires for an entry that has outlasted that alert', () => expectFiring(both, [entry], ['BlindSpot']))
+
+  it('fires while that alert is about another rule', () =>
+    expectFiring(both, [entry, vanished('B')], ['BlindSpot', 'PromhiveRuleMetricVanished']))
 })
 
 /** Expects the names of the alerts that fire after the series have been 1 for 20 minutes. */

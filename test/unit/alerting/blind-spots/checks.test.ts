@@ -1,6 +1,7 @@
 // The checks for blind spots that need no samples, and how their entries are shown. test/sim/blind-spots.test.ts has
 // the others.
 import { describe, expect, it } from 'vitest'
+import { deadRule } from '../../../../src/alerting/blind-spots/dead-rules.ts'
 import { EmptyJobs } from '../../../../src/alerting/blind-spots/empty-jobs.ts'
 import {
   endAfterDelivery,
@@ -212,6 +213,15 @@ describe('an unscraped target', () => {
     expect(blindSpots.list(null).data).toHaveLength(1)
     expect(blindSpots.list(new Scope([{ name: 'env', kind: '!=', value: 'secret' }])).data).toEqual([])
   })
+})
+
+it('an entry that the alert for vanished metrics covers names its rule', () => {
+  const { records } = hiveOf(1).nodes[0]
+  const subject = deadRule({ name: 'g' }, { name: 'Lag', expr: 'lag > 1' }, { metric: 'lag' })
+  records.open(subject, { subject: 'Lag', message: '', alsoShownBy: 'vanished-metric' })
+  const rules = [{ kind: 'alert', name: 'Vanished', expr: 'promhive_rule_metric_vanished' }]
+  const [{ samples }] = blindSpotMetrics(records.listed(), existingAlerts([{ rules }]))
+  expect(labelsToObject(samples[0].labels)).toMatchObject({ covered_by: 'Vanished', rule: 'Lag' })
 })
 
 it.each([
