@@ -5,7 +5,7 @@
 // estimate.
 import type { Format } from '../../../../protocols/http/incident-text.ts'
 import { incidentsPath, type ListedIncident } from '../../../../protocols/http/incidents.ts'
-import { levelOf } from '../alerts/severity.ts'
+import { isInformational, levelOf } from '../alerts/severity.ts'
 import { nowMs } from '../server/clock.ts'
 import { chosenZone, durationText, seriesText, timeText, type LabelSet } from '../text.ts'
 
@@ -62,9 +62,9 @@ export function stateOf({ state, endReason, dataEnd, labels }: ListedIncident) {
   if (state === 'pending') return { of: 'waiting', word: 'pending' } as const
   if (state === 'cleared') return { of: 'off', word: 'never fired' } as const
   if (dataEnd !== undefined) return { of: 'warning', word: 'data ended' } as const
-  return endReason === 'resolved'
-    ? ({ of: 'good', word: 'resolved' } as const)
-    : ({ of: 'off', word: 'ended' } as const)
+  if (endReason !== 'resolved') return { of: 'off', word: 'ended' } as const
+  // The end of an informational alert need not be good news: a heartbeat such as `Watchdog` ends when something fails
+  return { of: isInformational(labels) ? 'off' : 'good', word: 'resolved' } as const
 }
 
 export const hasLabels = (labels: LabelSet, wanted: LabelSet): boolean =>

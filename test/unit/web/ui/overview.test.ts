@@ -97,6 +97,14 @@ it('lists alerts that begin together once, and leaves out what is outside of the
   ])
 })
 
+it.each([
+  ['critical', 'good'],
+  ['none', 'off'],
+])('shows the end of an alert with the severity %s as %s', (severity, level) => {
+  const incident = { id: 'a', labels: { alertname: 'A', severity }, firedMs: 1, endMs: 20, endReason: 'resolved' }
+  expect(alertChanges([incident], { startMs: 10, endMs: 30 })).toMatchObject([{ text: 'resolved', level }])
+})
+
 it('joins processes that start together, but not the starts of one process', () => {
   const event = (minute, instance, job, text = 'started') => ({
     atMs: minute * 60_000,

@@ -105,7 +105,7 @@ function Entry({ spot, onDismissed }: Readonly<{ spot: BlindSpot; onDismissed: (
       <div>
         <a href={kinds[kind].link(labels)}>{kinds[kind].name}</a>{' '}
         <time class="quiet" dateTime={since} title={timeText(Date.parse(since))}>
-          began {agoText(since)}
+          listed {agoText(since)}
         </time>
       </div>
       {may('silence') && (
