@@ -333,3 +333,61 @@ it('a replica that is down while a node imports and leaves gets the samples in t
       states.every(({ imported, pending }) => pending.length === 0 && imported.every(([, keys]) => keys.length === 0)),
     )
 })
+
+/** The names of the nodes with a replica of the first shard, and then those of the others. */
+function replicasFirst({ world }: StoredHive): string[] {
+  const { nodes, rows } = world.nodes[0].membership.table
+  const rank = ({ number }) => (rows[0].ready.includes(number) ? 0 : 1)
+  return nodes.toSorted((a, b) => rank(a) - rank(b)).map(({ name }) => name)
+}
+
+/** Imports samples in the time of the head, which the comparison of replicas does not cover. */
+async function importAndLeave(hive: StoredHive, name: string) {
+  const { world } = hive
+  await world.run(world.restartNode(name, () => hive.backfill(name, -1)))
+  await hive.wait(10)
+  const { membership } = world.node(name)
+  await world.run(membership.drain(membership.number))
+  await hive.wait(70)
+  expect(membership.table.nodes.find((node) => node.name === name).state).toBe('left')
+  world.crash(name)
+}
+
+it('a replica gets an import that it has missed while another member is down', async () => {
+  const hive = await hiveOf('abcd')
+  await hive.write(1)
+  const [returning, , holder, dead] = replicasFirst(hive)
+  hive.world.crash(returning)
+  hive.world.crash(dead)
+  await importAndLeave(hive, holder)
+
+  hive.world.startNode(returning)
+  await hive.wait(30)
+  expect(hive.losses).toEqual([])
+  expect(await hive.readReplicas()).toMatchObject(equal)
+})
+
+it('a partitioned replica gets the second import of a block whose first one it has forgotten', async () => {
+  const hive = await hiveOf('abc')
+  const { world } = hive
+  await hive.write(1)
+  const [returning, , holder] = replicasFirst(hive)
+  await world.run(world.restartNode(holder, () => hive.backfill(holder, -1)))
+  await hive.wait(40)
+  await hive.delete('3', 0, hive.nextMs + windowMs)
+  await hive.wait(12)
+
+  const setCut = (isCut: boolean) => {
+    world.nats.setCutOff(returning, isCut)
+    for (const name of world.names) {
+      world.network.setPartitioned(returning, name, isCut)
+      world.network.setPartitioned(name, returning, isCut)
+    }
+  }
+  setCut(true)
+  await hive.wait(10)
+  await importAndLeave(hive, holder)
+  setCut(false)
+  await hive.wait(30)
+  expect(await hive.readReplicas()).toMatchObject(equal)
+})

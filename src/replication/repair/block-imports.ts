@@ -12,7 +12,7 @@ import { otherNodes } from '../../../protocols/http/node-states.ts'
 import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
 import { nodeOf, type TableRow } from '../../../protocols/bus/cluster-table.ts'
 import { allSupport } from '../../../protocols/bus/older-members.ts'
-import type { ForeignBlock, ImportState, Loss } from '../../../protocols/bus/repair-messages.ts'
+import type { ForeignBlock, ImportedBlock, ImportState, Loss } from '../../../protocols/bus/repair-messages.ts'
 import type { NodeId, ShardId } from '../../core/model/ids.ts'
 import type { Peers } from '../peers/peers.ts'
 import { isEstablished } from '../../../actors/membership/member-machine.ts'
@@ -55,8 +55,11 @@ export class BlockImports {
   readonly #blocksByNode = new Map<NodeId, ReadonlyMap<string, readonly ForeignBlock[]>>()
   /** By key of an imported or pending block: since when no member has had the block. */
   #goneSinceMs = new Map<string, number>()
-  /** Replicas forget an import at different moments, and the first must not take that for a missed import. */
-  readonly #forgottenKeys = new Set<string>()
+  /**
+   * By `importIdentity`. Replicas forget an import at different moments, and the first must not take that for a missed
+   * import.
+   */
+  readonly #forgottenImports = new Set<string>()
   #polling: Polling = { kind: 'active' }
   readonly #room: ImportRoom
   /** Measures what this node's foreign blocks will add to each shard. */
@@ -103,6 +106,23 @@ export class BlockImports {
   /** Whether all members have said that they do not have a block. */
   isGone(key: string): boolean {
     return this.#goneSinceMs.has(key)
+  }
+
+  /**
+   * Whether no member is known to have a block. Unlike `isGone`, this does not wait for members that have been down
+   * since this node started.
+   */
+  seemsGone(key: string): boolean {
+    const { membership } = this.#deps
+    return [membership.number, ...this.#otherNodes].every((node) => {
+      const blocksByKey = this.#blocksByNode.get(node)
+      return blocksByKey === undefined ? !membership.isAlive(node) : !blocksByKey.has(key)
+    })
+  }
+
+  /** Whether a node has said that its replica of a shard has imported a block. */
+  hasImported(node: NodeId, shard: number, key: string): boolean {
+    return this.#states.get(node)?.imported.some(([id, keys]) => id === shard && keys.includes(key)) === true
   }
 
   /** Whether a node may still have a foreign block. A node that is known to have such a block gets time to restart. */
@@ -214,7 +234,7 @@ export class BlockImports {
     const { rows } = this.#deps.membership.table
     return importedBlocks
       .filter(([shard]) => rows[shard]?.ready.includes(from) === true)
-      .map(([shard, blocks]) => [shard, blocks.filter(({ key }) => !this.#forgottenKeys.has(key))])
+      .map(([shard, blocks]) => [shard, blocks.filter((block) => !this.#forgottenImports.has(importIdentity(block)))])
   }
 
   #noteState(node: NodeId, state: ImportState): void {
@@ -228,10 +248,7 @@ export class BlockImports {
 
     const blocksByKey = Map.groupBy(state.blocks, ({ key }) => key)
     this.#blocksByNode.set(node, blocksByKey)
-    for (const { key } of state.blocks) {
-      this.#goneSinceMs.delete(key)
-      this.#forgottenKeys.delete(key)
-    }
+    for (const { key } of state.blocks) this.#goneSinceMs.delete(key)
     if (state.blocks.length > 0 || state.deletions.length > 0) this.#polling = { kind: 'active' }
   }
 
@@ -294,13 +311,11 @@ export class BlockImports {
    * copy may have been made before its source imported the block, and would then need the block itself.
    */
   #isImported(key: string): boolean {
-    const hasImported = (node: NodeId, shard: number): boolean =>
-      this.#states.get(node)?.imported.some(([id, keys]) => id === shard && keys.includes(key)) === true
     const { membership } = this.#deps
     return membership.table.rows.every((row, shard) => {
       const hasInSyncReplica = row.ready.length > 0
       if (!hasInSyncReplica || this.#isBeingCopied(row)) return false
-      return inSyncNodes(membership, shard).every((node) => hasImported(node, shard))
+      return inSyncNodes(membership, shard).every((node) => this.hasImported(node, shard, key))
     })
   }
 
@@ -320,8 +335,13 @@ export class BlockImports {
     // A copy that was interrupted during an import has yet to learn of it from the other replicas
     if (this.#deps.membership.table.rows.some((row) => this.#isBeingCopied(row))) return
     const keysToForget = gone.filter((key) => nowMs - this.#goneSinceMs.get(key)! > rememberMs)
-    for (const key of keysToForget) this.#forgottenKeys.add(key)
-    if (keysToForget.length > 0) await this.#updateWorkers(noAnnouncements, keysToForget)
+    if (keysToForget.length === 0) return
+
+    const keys = new Set(keysToForget)
+    const listed = [...this.#states.values()].flatMap(({ importedBlocks = [] }) => importedBlocks)
+    for (const block of listed.flatMap(([, blocks]) => blocks))
+      if (keys.has(block.key)) this.#forgottenImports.add(importIdentity(block))
+    await this.#updateWorkers(noAnnouncements, keysToForget)
   }
 
   /** Links blocks under new names, which gives them keys that no replica has imported and no deletion names. */
@@ -370,6 +390,11 @@ export class BlockImports {
     this.#noteState(membership.number, state)
     return state
   }
+}
+
+/** Distinguishes an import from a later one of the same block, which has the same key. */
+function importIdentity({ key, arrivedMs }: ImportedBlock): string {
+  return `${key} ${arrivedMs}`
 }
 
 /** The keys of all blocks that a state mentions. */

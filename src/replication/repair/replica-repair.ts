@@ -172,7 +172,8 @@ export class ReplicaRepair {
   /** Describes all that could change the outcome of an attempt, as a string that is easy to compare. */
   #inputsOf(shard: ShardId, verified: TableRow['verified']): string {
     const { membership, replicas } = this.#deps
-    const losses = this.#lossesOf(shard).map(({ id }) => `${id} ${this.imports.holders(id).length}`)
+    const { imports } = this
+    const losses = this.#lossesOf(shard).map(({ id }) => [id, imports.holders(id).length, imports.seemsGone(id)])
     const awaitsThisNode = verified?.includes(membership.number) === false
     return JSON.stringify([
       losses,
@@ -287,12 +288,16 @@ export class ReplicaRepair {
       const tried = triedSources.get(id) ?? new Set()
       triedSources.set(id, tried)
       // If no node has the foreign block any more, the replicas that have imported it are the sources
-      const isFromBlock = isImport && !this.imports.isGone(id)
+      const isFromBlock = isImport && !this.imports.isGone(id) && !this.imports.seemsGone(id)
       if (isFromBlock && (await this.imports.awaitsRoom())) continue
 
+      // While a member that is down may have the block, a replica that has not imported it must not end the loss
+      const isSource = (node: NodeId): boolean =>
+        !isImport || this.imports.isGone(id) || this.imports.hasImported(node, shard, id)
+      const replicas = this.#otherReplicasOf(shard).filter(isSource)
       const sources: readonly Source[] = isFromBlock
         ? this.imports.holders(id)
-        : this.#otherReplicasOf(shard).map((node) => ({ node, block: null }))
+        : replicas.map((node) => ({ node, block: null }))
       for (const source of sources) {
         const loss = this.#lossesOf(shard).find((candidate) => candidate.id === id)
         if (loss === undefined || !this.#isInSync(shard)) break
