@@ -1,10 +1,11 @@
 // Imports of blocks that belong to another Promhive's shards, and imports while nodes are down or late.
-import { expect, it, onTestFinished } from 'vitest'
+import { expect, it, onTestFinished, vi } from 'vitest'
 import { filesBelow } from '../../src/core/ports/files-below.ts'
 import { seededRng } from '../../src/core/base/rng.ts'
 import { makeDurableDirectory, replaceFile } from '../../src/core/ports/disk.ts'
 import { simulatedDisk } from '../../src/core/ports/simulated/disk.ts'
 import { StorageVerification } from '../../src/replication/repair/verification.ts'
+import { Machine } from '../../src/simulation/machine.ts'
 import { repairOperations } from '../../src/storage/shards/shared/repair-operations.ts'
 import { blockNames } from '../../src/storage/tsdb/block/directory.ts'
 import { finishSteps } from '../../src/core/base/steps.ts'
@@ -341,6 +342,14 @@ function replicasFirst({ world }: StoredHive): string[] {
   return nodes.toSorted((a, b) => rank(a) - rank(b)).map(({ name }) => name)
 }
 
+function setCut({ world }: StoredHive, name: string, isCut: boolean) {
+  world.nats.setCutOff(name, isCut)
+  for (const other of world.names) {
+    world.network.setPartitioned(name, other, isCut)
+    world.network.setPartitioned(other, name, isCut)
+  }
+}
+
 /** Imports samples in the time of the head, which the comparison of replicas does not cover. */
 async function importAndLeave(hive: StoredHive, name: string) {
   const { world } = hive
@@ -377,17 +386,37 @@ it('a partitioned replica gets the second import of a block whose first one it h
   await hive.delete('3', 0, hive.nextMs + windowMs)
   await hive.wait(12)
 
-  const setCut = (isCut: boolean) => {
-    world.nats.setCutOff(returning, isCut)
-    for (const name of world.names) {
-      world.network.setPartitioned(returning, name, isCut)
-      world.network.setPartitioned(name, returning, isCut)
-    }
-  }
-  setCut(true)
+  setCut(hive, returning, true)
   await hive.wait(10)
   await importAndLeave(hive, holder)
-  setCut(false)
+  setCut(hive, returning, false)
   await hive.wait(30)
+  expect(await hive.readReplicas()).toMatchObject(equal)
+})
+
+it('a replica that lags behind its log does not apply an earlier deletion to an import that it has missed', async () => {
+  let lagging: Machine | null = null
+  const { connection } = Machine.prototype
+  const spy = vi.spyOn(Machine.prototype, 'connection').mockImplementation(function (this: Machine, inner) {
+    const { log, ...rest } = connection.call(this, inner)
+    const delayed = (handler) => (record) =>
+      this === lagging ? this.clock.after(4000, () => handler(record)) : handler(record)
+    const follow = (shard, from, handler, ...more) => log.follow(shard, from, delayed(handler), ...more)
+    return { ...rest, log: { ...log, follow } }
+  })
+  onTestFinished(() => spy.mockRestore())
+  const hive = await hiveOf('abc')
+  const { world } = hive
+  await hive.write(1)
+  const [returning, other, holder] = replicasFirst(hive)
+
+  setCut(hive, returning, true)
+  await hive.wait(10)
+  await hive.delete('3', 0, hive.nextMs + windowMs, world.node(other))
+  await hive.wait(12)
+  await importAndLeave(hive, holder)
+  lagging = world.machine(returning)
+  setCut(hive, returning, false)
+  await hive.wait(60)
   expect(await hive.readReplicas()).toMatchObject(equal)
 })

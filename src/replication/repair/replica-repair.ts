@@ -344,7 +344,7 @@ export class ReplicaRepair {
   }
 
   /** Adds the samples that a node has for a loss, in its replica or in the foreign block with this key. */
-  async #fillFrom({ shard, id, startMs, endMs }: Loss, node: NodeId, key: string | undefined): Promise<void> {
+  async #fillFrom({ shard, id, startMs, endMs, isImport }: Loss, node: NodeId, key: string | undefined): Promise<void> {
     const { membership, workers, replicas, disk, logger } = this.#deps
     const moveCountBefore = replicas.moveCount(shard)
     const span = { startMs, endMs }
@@ -352,7 +352,7 @@ export class ReplicaRepair {
 
     // Before an import, catch up with the log, which is a side effect of `summary`. Otherwise older deletions in the
     // log would apply to a block that arrived after them.
-    if (key !== undefined) await this.#comparison.summary(shard, membership.number)
+    if (isImport === true) await this.#comparison.summary(shard, membership.number)
     const position = { shard, total: membership.table.rows.length, offset: workers.appliedTo(shard) }
     makeDurableDirectory(disk, this.#root)
     try {
