@@ -3280,13 +3280,7 @@ data:
             to do.'
           summary: Promhive cannot see something that it should watch, or cannot deliver
             notifications.
-        expr: |
-          max by (kind, subject, since) (
-            promhive_blind_spot{job="promhive"}
-            unless on (covered_by, rule) label_replace(ALERTS, "covered_by", "$1", "alertname", "(.+)")
-            unless (promhive_blind_spot{kind="empty-job", subject='job "kubernetes-apiservers"'} and on () ALERTS{alertname="KubeAPIDown"})
-            unless (promhive_blind_spot{kind="empty-job", subject=~'job "kubernetes-nodes(-cadvisor)?"'} and on () ALERTS{alertname="KubeletDown"})
-          )
+        expr: max by (kind, subject, since) (promhive_blind_spot{job="promhive"})
         for: 5m
         keep_firing_for: 10m
         labels:

@@ -16,8 +16,6 @@ export type Report = Readonly<{
   /** A short name for the title of a notification. Entries with the same kind and subject share an alert. */
   subject: string
   message: string
-  /** Another metric that shows the same fault, so that an existing alert may already report it. */
-  alsoShownBy?: 'vanished-metric' | 'up'
   /** Set only for a rule that can no longer fire. The rule is repaired when one of the selectors has series. */
   rule?: Readonly<{ id: string; repairedBy: readonly (readonly Matcher[])[] }>
 }>

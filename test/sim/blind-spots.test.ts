@@ -151,9 +151,9 @@ describe('a sender', { timeout: 120_000 }, () => {
 
 describe('an empty job with a rule absent(up)', { timeout: 120_000 }, () => {
   it.each([
-    { name: 'is left to that rule', sent: [], notifications: 0 },
-    { name: 'notifies if an agent keeps that rule from firing', sent: [up('m')], notifications: 1 },
-  ])('$name', async ({ sent, notifications }) => {
+    { name: 'notifies although that rule fires', sent: [] },
+    { name: 'notifies if an agent keeps that rule from firing', sent: [up('m')] },
+  ])('$name', async ({ sent }) => {
     const estate = estateOf()
     estate.jobs['node'] = ['h']
     estate.rules = { Gone: 'absent(up{job="node"})' }
@@ -166,7 +166,7 @@ describe('an empty job with a rule absent(up)', { timeout: 120_000 }, () => {
     await estate.restart(3)
     await estate.pass(4)
     expect(labelsOf(estate)).toEqual([{ job: 'node' }])
-    expect(estate.notifications).toHaveLength(notifications)
+    expect(estate.notifications).toHaveLength(1)
   })
 })
 

@@ -54,17 +54,7 @@ groups:
           summary: A rule has no result, because its metric has vanished while the targets are up.
           description: '{{ $labels.rule }} needs {{ $labels.metric }}. /rules says when it ended, and suggests similar names.'
       - alert: BlindSpot
-        # covered_by names another rule that reports the entry. That rule must be active, because an entry may outlast
-        # its alert: PromhiveRuleMetricVanished, for example, ends when the pod is replaced. Its alert for another rule
-        # does not count. The jobs for API servers and kubelets get no covered_by, because their label `job` is not
-        # their name
-        expr: |
-          max by (kind, subject, since) (
-            promhive_blind_spot{job="promhive"}
-            unless on (covered_by, rule) label_replace(ALERTS, "covered_by", "$1", "alertname", "(.+)")
-            unless (promhive_blind_spot{kind="empty-job", subject='job "kubernetes-apiservers"'} and on () ALERTS{alertname="KubeAPIDown"})
-            unless (promhive_blind_spot{kind="empty-job", subject=~'job "kubernetes-nodes(-cadvisor)?"'} and on () ALERTS{alertname="KubeletDown"})
-          )
+        expr: max by (kind, subject, since) (promhive_blind_spot{job="promhive"})
         for: 5m
         keep_firing_for: 10m
         labels: { severity: warning }

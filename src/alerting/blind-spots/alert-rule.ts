@@ -1,15 +1,15 @@
 // The alerting rule that fires for each blind spot: a fault that keeps other alerts from firing or being delivered.
 // `promhive init` writes this rule, and the list of blind spots offers it to installations that lack it.
+//
+// The rule fires even if another alert, such as `MetricVanished`, reports the same fault. Yielding to that alert would
+// lose notifications: it may end before the entry does, stay pending for long, or share its name with another rule.
 import { manualLink } from '../../../protocols/http/manual.ts'
+import type { RuleGroup } from '../rules/options.ts'
 import { blindSpotMetricName } from '../rules/selectors/needs.ts'
 
 /** One item of `rules`, indented for its place in a rule file. */
 export const blindSpotRule = `      - alert: BlindSpot
-        # covered_by names another rule that reports the entry. That rule must be active, because an entry may outlast
-        # its alert: MetricVanished, for example, ends when the target is replaced. Its alert for another rule does not count
-        expr: >-
-          max by (kind, subject, since) (${blindSpotMetricName}
-          unless on (covered_by, rule) label_replace(ALERTS, "covered_by", "$1", "alertname", "(.+)"))
+        expr: max by (kind, subject, since) (${blindSpotMetricName})
         for: 5m
         keep_firing_for: 10m # a receiver that fails now and then notifies only once
         labels:
@@ -29,3 +29,11 @@ export const blindSpotRuleFile = `groups:
   - name: blind-spots
     rules:
 ${blindSpotRule}`
+
+const readsBlindSpots = new RegExp(`\\b${blindSpotMetricName}\\b`)
+
+/** Whether a rule alerts on the blind spots. Those of tenants do not count, because they do not notify the operator. */
+export function hasBlindSpotAlert(groups: readonly RuleGroup[]): boolean {
+  const operatorRules = groups.flatMap(({ owner, rules }) => (owner === undefined ? rules : []))
+  return operatorRules.some(({ kind, expr }) => kind === 'alert' && readsBlindSpots.test(expr))
+}

@@ -169,8 +169,7 @@ export class DeadRules {
     // The regression may be some minutes old, and repaired by now
     if (await this.#hasSeries(group, repairedBy)) return
 
-    const report = deadRuleReport({ group, rule }, text, repairedBy)
-    records.open(subject, cause === 'vanished' ? { ...report, alsoShownBy: 'vanished-metric' } : report)
+    records.open(subject, deadRuleReport({ group, rule }, text, repairedBy))
   }
 
   async #checkJoin(localRule: LocalRule, watch: JoinWatch, round: Round, periodMs: number): Promise<void> {

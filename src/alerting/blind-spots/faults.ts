@@ -10,14 +10,7 @@ import type { Round } from './round.ts'
 export type Fault = Readonly<{ labels: Labels; report: Report }>
 
 /** `reason` is a clause, and `advice` a sentence without its full stop. */
-type UnscrapedTarget = Readonly<{
-  job: string
-  instance: string
-  reason: string
-  advice: string
-  /** Whether the target gets samples of `up` with the value 0, so that an alert on `up` may already report it. */
-  isRecordedDown: boolean
-}>
+type UnscrapedTarget = Readonly<{ job: string; instance: string; reason: string; advice: string }>
 /** `owner` is the tenant of a saved configuration. */
 type FailingIntegration = Readonly<{ owner: string | null; receiver: string; integration: string }>
 
@@ -55,13 +48,10 @@ export function endAfterDelivery(records: BlindSpotRecords, { labels }: Fault, d
   if (isReported(record) && record.sinceMs < deliveredMs) records.end(record)
 }
 
-export function unscrapedTarget({ job, instance, reason, advice, isRecordedDown }: UnscrapedTarget): Fault {
+export function unscrapedTarget({ job, instance, reason, advice }: UnscrapedTarget): Fault {
   const subject = `${instance} of job ${quote(job)}`
   const report = { subject, message: `Nobody scrapes ${subject}: ${reason}. ${advice}.` }
-  return {
-    labels: labelsFromObject({ job, instance }),
-    report: isRecordedDown ? { ...report, alsoShownBy: 'up' } : report,
-  }
+  return { labels: labelsFromObject({ job, instance }), report }
 }
 
 /** The message leaves out the error, which may quote alerts of any tenant. */

@@ -2,16 +2,9 @@
 // A blind spot is a failure of the monitoring itself, such as a sender that has stopped or a job without targets.
 import type { ReportedRecord } from '../../../protocols/bus/blind-spot-records.ts'
 import type { BlindSpot } from '../../../protocols/http/blind-spots.ts'
-import { blindSpotRuleFile } from '../../alerting/blind-spots/alert-rule.ts'
-import {
-  blindSpotMetrics,
-  entryOf,
-  existingAlerts,
-  withinLimit,
-  type ExistingAlerts,
-} from '../../alerting/blind-spots/listing.ts'
+import { blindSpotRuleFile, hasBlindSpotAlert } from '../../alerting/blind-spots/alert-rule.ts'
+import { blindSpotMetrics, entryOf, withinLimit } from '../../alerting/blind-spots/listing.ts'
 import type { Subject } from '../../alerting/blind-spots/records.ts'
-import type { RuleGroup } from '../../alerting/rules/options.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import type { MetricFamily } from '../../core/base/metrics.ts'
@@ -27,9 +20,8 @@ export class BlindSpots implements BlindSpotsBackend {
   readonly store: BlindSpotStore
   readonly #loaded: RoleContext['loaded']
   readonly #logger: Logger
-  // Caches of values that are derived from the loaded configuration, keyed by the part that they are derived from
+  /** A cache, keyed by the selectors of the loaded configuration. */
   readonly #exemptions = new WeakMap<readonly (readonly Matcher[])[], Scope[]>()
-  readonly #alerts = new WeakMap<readonly RuleGroup[], ExistingAlerts>()
 
   constructor({ settings, ports, loaded }: RoleContext) {
     this.#loaded = loaded
@@ -51,7 +43,7 @@ export class BlindSpots implements BlindSpotsBackend {
   }
 
   metrics(): MetricFamily[] {
-    return blindSpotMetrics(this.store.records.listed(), this.#existingAlerts())
+    return blindSpotMetrics(this.store.records.listed())
   }
 
   /** @param scope the series that a tenant may see; null for the operator, who sees everything. */
@@ -59,7 +51,7 @@ export class BlindSpots implements BlindSpotsBackend {
     const visible = this.#visible(scope)
     const shown = withinLimit(visible)
     // An alerting rule is suggested only to the operator, because a tenant's rule could not read the metric
-    const lacksAlert = scope === null && this.#existingAlerts().list === undefined
+    const lacksAlert = scope === null && !hasBlindSpotAlert(this.#loaded().groups)
     return {
       data: shown.map(entryOf),
       omitted: visible.length - shown.length,
@@ -92,13 +84,6 @@ export class BlindSpots implements BlindSpotsBackend {
 
     const labelsWithKind = withLabel(labels, 'kind', kind)
     return exemptions.some((exemption) => exemption.includes(labelsWithKind))
-  }
-
-  /** Which of the loaded rules already alert on blind spots. `list` is set if one alerts on the whole list. */
-  #existingAlerts(): ExistingAlerts {
-    const { groups } = this.#loaded()
-    if (!this.#alerts.has(groups)) this.#alerts.set(groups, existingAlerts(groups))
-    return this.#alerts.get(groups)!
   }
 }
 

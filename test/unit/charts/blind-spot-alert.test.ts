@@ -13,11 +13,15 @@ const rules = ['kubernetes', 'promhive']
   .filter(({ alert }) => names.has(alert))
 
 it.each([
-  { empty: ['kubernetes-apiservers'], absent: 'apiserver', firing: ['KubeAPIDown'] },
-  { empty: ['kubernetes-nodes', 'kubernetes-nodes-cadvisor'], absent: 'kubelet', firing: ['KubeletDown'] },
+  { empty: ['kubernetes-apiservers'], absent: 'apiserver', firing: ['BlindSpot', 'KubeAPIDown'] },
+  {
+    empty: ['kubernetes-nodes', 'kubernetes-nodes-cadvisor'],
+    absent: 'kubelet',
+    firing: ['BlindSpot', 'BlindSpot', 'KubeletDown'],
+  },
   { empty: ['kubernetes-nodes-cadvisor'], firing: ['BlindSpot'] },
   { empty: ['billing'], absent: 'apiserver', firing: ['BlindSpot', 'KubeAPIDown'] },
-  { empty: ['kube-scheduler'], absent: 'kube-scheduler', firing: ['KubeSchedulerDown'] },
+  { empty: ['kube-scheduler'], absent: 'kube-scheduler', firing: ['BlindSpot', 'KubeSchedulerDown'] },
   { empty: ['kube-scheduler'], firing: ['BlindSpot'] },
 ])('the empty jobs $empty fire $firing if up is absent for $absent', async ({ empty, absent, firing }) => {
   const series = [
@@ -25,10 +29,7 @@ it.each([
     ...['apiserver', 'kubelet', 'kube-scheduler']
       .filter((job) => job !== absent)
       .map((job) => `up{job="${job}", metrics_path="/metrics"}`),
-    ...empty.map((job) => {
-      const coveredBy = job === 'kube-scheduler' ? ', covered_by="KubeSchedulerDown"' : ''
-      return `promhive_blind_spot{job="promhive", kind="empty-job", subject='job "${job}"'${coveredBy}}`
-    }),
+    ...empty.map((job) => `promhive_blind_spot{job="promhive", kind="empty-job", subject='job "${job}"'}`),
   ]
   await expectFiring(rules, series, firing)
 })
@@ -37,13 +38,12 @@ describe.each([
   { origin: 'the chart', blindSpot: rules.filter(({ alert }) => alert === 'BlindSpot') },
   { origin: 'init', blindSpot: parse(blindSpotRuleFile).groups[0].rules },
 ])('the alert of $origin', ({ blindSpot }) => {
-  const entry =
-    'promhive_blind_spot{job="promhive", kind="dead-rule", rule="A", covered_by="PromhiveRuleMetricVanished"}'
+  const entry = 'promhive_blind_spot{job="promhive", kind="dead-rule", subject="A"}'
   const vanished = (rule: string) => `promhive_rule_metric_vanished{job="promhive", rule="${rule}"}`
   const both = [...rules.filter(({ alert }) => alert === 'PromhiveRuleMetricVanished'), ...blindSpot]
 
-  it('leaves a vanished metric to its own alert', () =>
-    expectFiring(both, [entry, vanished('A')], ['PromhiveRuleMetricVanished']))
+  it('fires beside the alert for a vanished metric', () =>
+    expectFiring(both, [entry, vanished('A')], ['BlindSpot', 'PromhiveRuleMetricVanished']))
 
   it('fires for an entry that has outlasted that alert', () => expectFiring(both, [entry], ['BlindSpot']))
 
@@ -56,7 +56,10 @@ async function expectFiring(evaluated: readonly object[], series: readonly strin
   const query = {
     expr: 'count by (alertname) (ALERTS{alertstate="firing"})',
     eval_time: '20m',
-    exp_samples: firing.map((name) => ({ labels: `{alertname="${name}"}`, value: 1 })),
+    exp_samples: [...Map.groupBy(firing, (name) => name)].map(([name, { length }]) => ({
+      labels: `{alertname="${name}"}`,
+      value: length,
+    })),
   }
   const test = {
     rule_files: ['rules.yml'],

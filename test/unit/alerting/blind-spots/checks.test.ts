@@ -1,7 +1,7 @@
 // The checks for blind spots that need no samples, and how their entries are shown. test/sim/blind-spots.test.ts has
 // the others.
 import { describe, expect, it } from 'vitest'
-import { deadRule } from '../../../../src/alerting/blind-spots/dead-rules.ts'
+import { hasBlindSpotAlert } from '../../../../src/alerting/blind-spots/alert-rule.ts'
 import { EmptyJobs } from '../../../../src/alerting/blind-spots/empty-jobs.ts'
 import {
   endAfterDelivery,
@@ -9,7 +9,6 @@ import {
   listFaults,
   unscrapedTarget,
 } from '../../../../src/alerting/blind-spots/faults.ts'
-import { blindSpotMetrics, existingAlerts } from '../../../../src/alerting/blind-spots/listing.ts'
 import { BlindSpotRecords } from '../../../../src/alerting/blind-spots/records.ts'
 import { senderSeries } from '../../../../src/alerting/blind-spots/sender-series.ts'
 import { replacedTargets } from '../../../../src/alerting/blind-spots/successors.ts'
@@ -112,20 +111,6 @@ describe('a job', () => {
     expect(hive.pass(3, seeing(unknown, empty))).toEqual([{ job: 'j' }])
   })
 
-  it.each([
-    { expr: 'absent(up{job="j"})\n', coveredBy: 'Gone' },
-    { expr: 'absent(up{job="j"} == 1)', coveredBy: 'Gone' },
-    { expr: 'absent(up{job="other"})', coveredBy: undefined },
-    { expr: 'absent(up{job="j"}) and on () hour() > 8', coveredBy: undefined },
-  ])('without targets is covered by $expr: $coveredBy', ({ expr, coveredBy }) => {
-    const hive = hiveOf(1)
-    hive.pass(3, seeing(found))
-    hive.pass(3, seeing(empty))
-    const alerts = existingAlerts([{ rules: [{ kind: 'alert', name: 'Gone', expr }] }])
-    const [{ samples }] = blindSpotMetrics(hive.nodes[0].records.listed(), alerts)
-    expect(labelsToObject(samples[0].labels).covered_by).toBe(coveredBy)
-  })
-
   it('is not missed once its static targets are removed', () => {
     const { scrapeJobs } = configOf({ scrape_configs: [{ job_name: 'j', static_configs: [{ targets: [] }] }] })
     expect(scrapeJobsOf(scrapeJobs, { hasTargets: () => false }, {}).isConfigured(['job', 'j'])).toBe(false)
@@ -159,13 +144,7 @@ describe('a target that has ended without a marker', () => {
 })
 
 describe('an unscraped target', () => {
-  const fault = unscrapedTarget({
-    job: 'j',
-    instance: 'localhost:1',
-    reason: 'why',
-    advice: 'Act',
-    isRecordedDown: true,
-  })
+  const fault = unscrapedTarget({ job: 'j', instance: 'localhost:1', reason: 'why', advice: 'Act' })
   const knownTo =
     (knowing: number | null) =>
     ({ records, round }, index) =>
@@ -185,22 +164,10 @@ describe('an unscraped target', () => {
     const hive = hiveOf(2)
     hive.pass(1, knownTo(0))
     const lacking = (index: number) =>
-      unscrapedTarget({ job: 'j', instance: 'localhost:1', reason: 'new', advice: `${index}`, isRecordedDown: false })
+      unscrapedTarget({ job: 'j', instance: 'localhost:1', reason: 'new', advice: `${index}` })
     hive.pass(2, ({ records, round }, index) => listFaults(records, 'unscraped-target', [lacking(index)], round()))
     const listed = hive.nodes[1].records.listed().map(({ sinceMs, report }) => ({ sinceMs, report }))
     expect(listed).toEqual([{ sinceMs: 0, report: lacking(0).report }])
-  })
-
-  it.each([
-    { expr: 'up{job!="sites"} == 0', coveredBy: 'Down' },
-    { expr: 'up{job="other"} == 0', coveredBy: undefined },
-    { expr: 'up == 0', owner: ['team', 'a'], coveredBy: undefined },
-  ])('with up 0 is covered by $expr: $coveredBy', ({ expr, owner, coveredBy }) => {
-    const hive = hiveOf(1)
-    hive.pass(1, knownTo(0))
-    const alerts = existingAlerts([{ owner, rules: [{ kind: 'alert', name: 'Down', expr }] }])
-    const [{ samples }] = blindSpotMetrics(hive.nodes[0].records.listed(), alerts)
-    expect(labelsToObject(samples[0].labels).covered_by).toBe(coveredBy)
   })
 
   it('is hidden from a scope that only excludes some labels', () => {
@@ -215,13 +182,13 @@ describe('an unscraped target', () => {
   })
 })
 
-it('an entry that the alert for vanished metrics covers names its rule', () => {
-  const { records } = hiveOf(1).nodes[0]
-  const subject = deadRule({ name: 'g' }, { name: 'Lag', expr: 'lag > 1' }, { metric: 'lag' })
-  records.open(subject, { subject: 'Lag', message: '', alsoShownBy: 'vanished-metric' })
-  const rules = [{ kind: 'alert', name: 'Vanished', expr: 'promhive_rule_metric_vanished' }]
-  const [{ samples }] = blindSpotMetrics(records.listed(), existingAlerts([{ rules }]))
-  expect(labelsToObject(samples[0].labels)).toMatchObject({ covered_by: 'Vanished', rule: 'Lag' })
+it.each([
+  { kind: 'alert', expr: 'promhive_blind_spot > 0', hasAlert: true },
+  { kind: 'alert', expr: 'promhive_blind_spots_omitted > 0', hasAlert: false },
+  { kind: 'record', expr: 'count(promhive_blind_spot)', hasAlert: false },
+  { kind: 'alert', expr: 'promhive_blind_spot', owner: ['team', 'a'], hasAlert: false },
+])('the $kind $expr notifies the operator of blind spots: $hasAlert', ({ kind, expr, owner, hasAlert }) => {
+  expect(hasBlindSpotAlert([{ owner, rules: [{ kind, name: 'Own', expr }] }])).toBe(hasAlert)
 })
 
 it.each([
