@@ -39,15 +39,7 @@ export interface SimulatedDisk extends Disk {
 }
 
 export type DiskOperation =
-  | 'create'
-  | 'write'
-  | 'truncate'
-  | 'sync'
-  | 'make directory'
-  | 'rename'
-  | 'link'
-  | 'remove'
-  | 'sync directory'
+  'create' | 'write' | 'truncate' | 'sync' | 'make directory' | 'rename' | 'link' | 'remove' | 'sync directory'
 
 /** The verb for `failing`, by operation. */
 const verbs = {
@@ -531,12 +523,23 @@ class MemoryDisk implements SimulatedDisk {
     const entry = this.#find(path)
     if (!isDirectory(entry))
       throw new PromhiveError('NOT_FOUND', `cannot sync directory ${path}: no such file or directory`, { path })
-    const stillUnsynced: NameChange[] = []
-    for (const change of this.#unsyncedChanges) {
-      if (change.some(({ directory }) => directory === entry)) makeDurable(change)
-      else stillUnsynced.push(change)
+
+    // A rename from another directory needs the earlier changes of its old name too. If a crash applied these after it,
+    // the old name would come back, and a directory would have two parents
+    const synced = new Set<NameChange>()
+    const otherNames: NameChange = []
+    for (const change of this.#unsyncedChanges.toReversed()) {
+      const isNeeded = change.some(
+        ({ directory, name }) =>
+          directory === entry || otherNames.some((other) => other.directory === directory && other.name === name),
+      )
+      if (!isNeeded) continue
+      synced.add(change)
+      otherNames.push(...change.filter(({ directory }) => directory !== entry))
     }
-    this.#unsyncedChanges = stillUnsynced
+
+    for (const change of this.#unsyncedChanges) if (synced.has(change)) makeDurable(change)
+    this.#unsyncedChanges = this.#unsyncedChanges.filter((change) => !synced.has(change))
   }
 
   async syncNames(path: string): Promise<void> {

@@ -140,3 +140,14 @@ it('keeps synced content apart from later changes, also in a copy', () => {
   }
   expect([...outcomes(overwriteOriginal, () => shape(copy, '/d/a'))]).toEqual(['1'])
 })
+
+it('does not bring back the old name of a directory whose move was synced', () => {
+  const move = (disk: SimulatedDisk): void => {
+    disk.makeDirectory('/moved')
+    disk.rename('/moved', '/d/moved')
+    disk.syncDirectory('/d')
+  }
+  expect([...outcomes(move, (disk) => ['/moved', '/d/moved'].filter((path) => disk.exists(path)).join())]).toEqual([
+    '/d/moved',
+  ])
+})
