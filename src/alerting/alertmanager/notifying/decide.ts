@@ -74,7 +74,7 @@ export function decide(view: DecisionView): Decision {
   const mayAddAlerts = attempts === 0 && view.isBackup !== true && reason !== 'all alerts resolved'
   // Alerts from a partition may be known only to this peer, and may have ended by the next flush, so send them now
   const hasNewAlerts = reason === 'first notification' || reason === 'new alerts added'
-  const mustAddAlerts = snapshot.hasUnsharedAlerts && hasNewAlerts && !addsOnlyClosedAlerts(view)
+  const mustAddAlerts = snapshot.hasUnsharedAlerts && hasNewAlerts
   // No attempt has to have failed for this outcome: `failed` keeps the resolved alerts for the next flush
   if (byOther && !mayAddAlerts && !mustAddAlerts)
     return end('failed', 'another peer has sent the notification; further changes wait for the next flush')
@@ -145,16 +145,4 @@ export function hashesOf(
     else firing.push(alert.identity.hash)
   }
   return { firing, resolved }
-}
-
-/**
- * Whether all alerts that a notification would add have ended, and the receiver has just got their resolution. A
- * returning node also takes the alerts of the other side for unshared, and would page for them again after their end.
- */
-function addsOnlyClosedAlerts({ snapshot, entry }: DecisionView): boolean {
-  if (entry === null) return false
-  const notified = new Set(entry.firing)
-  const closed = new Set(entry.resolved).intersection(new Set(snapshot.endedUnshared))
-  const added = hashesOf(snapshot).firing.filter((hash) => !notified.has(hash))
-  return added.length > 0 && added.every((hash) => closed.has(hash))
 }

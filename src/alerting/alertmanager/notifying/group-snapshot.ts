@@ -43,8 +43,6 @@ export type GroupSnapshot = Readonly<{
    * peers may lack them, and so may never notify of them.
    */
   hasUnsharedAlerts: boolean
-  /** Hashes of those of these alerts that have ended since, and only count as firing. */
-  endedUnshared: readonly bigint[]
   /**
    * Silenced alerts whose resolution is sent all the same, to the receivers that were notified of them: see
    * `forReceiver`.
@@ -138,7 +136,6 @@ export function snapshotOf(
     monotonicMs: Math.floor(monotonicMs),
     notifiable,
     hasUnsharedAlerts: due !== undefined && due.size > 0,
-    endedUnshared: due === undefined || due.size === 0 ? [] : endedHashes(group, due, nowMs),
     followed,
     acknowledged,
     endedAcknowledgements,
@@ -150,11 +147,6 @@ export function snapshotOf(
     mutedBy,
     muteReason,
   }
-}
-
-function endedHashes(group: AlertGroup, due: ReadonlyMap<string, Alert>, nowMs: number): bigint[] {
-  const ended = Array.from(group.alerts()).filter((alert) => due.has(alert.identity.key) && isResolved(alert, nowMs))
-  return ended.map(({ identity }) => identity.hash)
 }
 
 /**
