@@ -115,7 +115,7 @@ async function live(seed: number) {
     stopDrained()
   }
 
-  for (const name of [...outages.keys()]) endOutage(name)
+  for (const name of outages.keys()) endOutage(name)
   await hive.wait(15)
   const story = () => history.join(', ')
   expect(await hive.settle().catch(String), story()).toBeUndefined()
