@@ -113,6 +113,9 @@ export class BlockImports {
    * since this node started.
    */
   seemsGone(key: string): boolean {
+    // A drained node that has returned is no member, but can have blocks
+    if (this.holders(key).length > 0) return false
+
     const { membership } = this.#deps
     return [membership.number, ...this.#otherNodes].every((node) => {
       const blocksByKey = this.#blocksByNode.get(node)
