@@ -105,23 +105,6 @@ it('leaves no page open for an outage that has ended during the partition', asyn
   expect(openAtPager(site)).toEqual(['Errors h0'])
 })
 
-it('does not page again for an outage that the majority resolves while the returning node awaits its turn', async () => {
-  const { site, states } = await hive()
-  const setUnplugged = (isUnplugged: boolean) => {
-    setCut(site, ['a', 'b', ...outside], isUnplugged, 'c')
-    site.world.nats.setCutOff('c', isUnplugged)
-  }
-  const ofOutage = (pages: string[]) => pages.filter((page) => page.startsWith('Errors h1'))
-  setUnplugged(true)
-  await site.pagesWithin(20)
-  states['h1'] = 'errors'
-  expect(ofOutage(await site.pagesWithin(90))).toEqual(['Errors h1 firing'])
-
-  setUnplugged(false)
-  delete states['h1']
-  expect(ofOutage(await site.pagesWithin(120))).toEqual(['Errors h1 resolved'])
-})
-
 it.each([
   { name: 'is being retried', overS: 60 },
   { name: 'has begun to wait for a connection', overS: 1 },

@@ -23,8 +23,6 @@ export class DueAlerts {
   readonly #wasPartitioned: boolean
   /** The peer's value when the flush began. It changes whenever the node returns from a partition. */
   readonly #rejoinedMs: number | undefined
-  /** The keys of the due alerts that may end during the flush, because they have paged already. */
-  readonly #paged = new Set<string>()
 
   constructor(group: AlertGroup, peer: PipelineDependencies['peer'], { notifiable, atMs }: GroupSnapshot) {
     this.#peer = peer
@@ -33,14 +31,6 @@ export class DueAlerts {
     this.#firing = new Map(firing.map((alert) => [alert.identity.key, alert]))
     this.#wasPartitioned = peer.isCutOff === true || peer.isRejoining === true
     this.#rejoinedMs = peer.rejoinedMs
-  }
-
-  /**
-   * Lets the alerts that have already paged end during the flush. A returning node has also fetched the alerts of the
-   * other side, and would otherwise page for them again after that side has sent their resolution.
-   */
-  notePaged(hasPaged: (alert: Alert) => boolean): void {
-    for (const [key, alert] of this.#firing) if (hasPaged(alert)) this.#paged.add(key)
   }
 
   /** The due alerts, all as firing, by the key of their identity. Empty without a partition. */
@@ -57,8 +47,7 @@ export class DueAlerts {
       const { key } = alert.identity
       const due = this.#firing.get(key)
       if (due === undefined) continue
-      if (!isResolved(alert, nowMs)) alerts.set(key, alert)
-      else if (!this.#paged.has(key)) alerts.set(key, { ...due, endsAt })
+      alerts.set(key, isResolved(alert, nowMs) ? { ...due, endsAt } : alert)
     }
     return alerts
   }

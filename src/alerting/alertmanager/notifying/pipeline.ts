@@ -154,7 +154,6 @@ export class Pipeline {
       const identities = [...first.notifiable, ...first.followed].map(({ identity }) => identity)
       const why = `peer ${peer.position() + 1} of ${peer.members().length}`
       decisions.note(group.key, 'waiting', first.atMs, identities, why)
-      due.notePaged(this.#notifiedIn(group))
       await this.#waitForTurn()
       await this.#ending.waitUnlessStopped(peer.settled)
       if (this.#ending.isStopping) return
@@ -196,12 +195,15 @@ export class Pipeline {
    * (unconfirmed.ts). Records the wait as a decision.
    */
   #awaitsRules(group: AlertGroup): boolean {
-    const { clock, decisions, peer } = this.#deps
+    const { clock, decisions, log, peer } = this.#deps
     const { resumedMs } = peer
     // `resumedMs` is the end of the downtime, and is set only while rules may still confirm alerts
     if (resumedMs === undefined) return false
 
-    const isNotified = this.#notifiedIn(group)
+    const entries = this.#receiversOf(group).map((receiver) => log.lookUp(group.key, nameOf(group, receiver)))
+    // For each integration, the hashes of the alerts that it was paged for
+    const notified = entries.map((entry) => new Set(entry === null ? [] : openHashes(entry)))
+    const isNotified = ({ identity }: Alert): boolean => notified.every((hashes) => hashes.has(identity.hash))
     const snapshot = snapshotOf(group, this.#options, clock.nowMs(), clock.monotonicMs())
     const awaited = awaitedAlerts(snapshot, { route: group.route, resumedMs, isNotified }, this.#options)
     if (awaited.length === 0) return false
@@ -210,15 +212,6 @@ export class Pipeline {
     const why = 'muted before the downtime, and not yet confirmed by its rule'
     decisions.note(group.key, 'held', snapshot.atMs, identities, why)
     return true
-  }
-
-  /** A test of whether all integrations have been paged for an alert, by the notification log as it is now. */
-  #notifiedIn(group: AlertGroup): (alert: Alert) => boolean {
-    const entries = this.#receiversOf(group).map((receiver) =>
-      this.#deps.log.lookUp(group.key, nameOf(group, receiver)),
-    )
-    const notified = entries.map((entry) => new Set(entry === null ? [] : openHashes(entry)))
-    return ({ identity }) => notified.every((hashes) => hashes.has(identity.hash))
   }
 
   /**

@@ -1,7 +1,9 @@
 // A flush that meets a partition delivers what Alertmanager's retries would, and later resolves it.
 import { expect, it } from 'vitest'
 import { readMatchers } from '../../../../../src/alerting/alertmanager/matching/matchers.ts'
+import { acknowledgementDraft } from '../../../../../src/alerting/alertmanager/muting/acknowledgements.ts'
 import { AlertGroup } from '../../../../../src/alerting/alertmanager/routing/alert-group.ts'
+import { momentOf } from '../../../../../src/core/model/moment.ts'
 import { busy, flushRig } from '../../../../support/alertmanager/flushes.ts'
 
 const matchers = (text) => readMatchers(text, 'fallback').matchers
@@ -86,6 +88,25 @@ it('pages an event although an earlier peer notifies of its group after the hold
   rig.put('-a')
   await otherNode(rig).flush('-a+b', 30_000)
   expect(sentBy(rig)).toEqual(['+a+b'])
+})
+
+it('pages an event although the log still lists its previous, acknowledged incident as firing', async () => {
+  const rig = flushRig({ position: 1 })
+  const { clock, group } = rig
+  await otherNode(rig).flush('+a', 1_000)
+  rig.put('+a')
+  const [alert] = group.alerts()
+  await rig.silences.set(acknowledgementDraft(alert, { name: 'me', note: '', endsAtMs: clock.nowMs() + 3_600_000 }))
+  await clock.advance(60_000)
+  const refired = { ...alert, startsAt: momentOf(clock.nowMs()) }
+  group.add(refired)
+
+  Object.assign(rig.peer, { isRejoining: true, sharesAlerts: true, settled: clock.sleep(5_000) })
+  await rig.flush('', 6_000)
+  rig.peer.isRejoining = false
+  group.add({ ...refired, endsAt: momentOf(clock.nowMs()) })
+  await clock.advance(30_000)
+  expect(sentBy(rig)).toEqual(['+a'])
 })
 
 it.each([
