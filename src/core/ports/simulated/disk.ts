@@ -535,7 +535,7 @@ class MemoryDisk implements SimulatedDisk {
       )
       if (!isNeeded) continue
       synced.add(change)
-      otherNames.push(...change.filter(({ directory }) => directory !== entry))
+      for (const changed of change) if (changed.directory !== entry) otherNames.push(changed)
     }
 
     for (const change of this.#unsyncedChanges) if (synced.has(change)) makeDurable(change)
