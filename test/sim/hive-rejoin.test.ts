@@ -1,6 +1,7 @@
 // The cable of a machine is pulled, and plugged in again. The machine `a` has the target on loopback. Flags have their
 // defaults, and intervals are 15 s.
 import { expect, it, onTestFinished, vi } from 'vitest'
+import { acknowledgementDraft } from '../../src/alerting/alertmanager/muting/acknowledgements.ts'
 import { equals } from '../../src/core/model/matcher.ts'
 import { Peers } from '../../src/replication/peers/peers.ts'
 import { notifiedWithin, started } from '../support/paging/cases.ts'
@@ -238,4 +239,48 @@ it('pages without any other node after the pager was down, although its timeout 
 
   setCut(site, ['pager'], false)
   expect(await site.pagesWithin(20)).toEqual(['Errors localhost firing'])
+})
+
+async function acknowledgeLoopback(site: Site, node: string) {
+  const { world } = site
+  const alertmanager = alertmanagerOf(site, node)
+  const alert = [...alertmanager.alerts()].find(({ identity }) => identity.labels.includes('localhost:80'))
+  const details = { name: 'Ada', note: '', endsAtMs: world.clock.nowMs() + 86_400_000 }
+  await world.run(alertmanager.silences.set(acknowledgementDraft(alert, details)))
+}
+
+it.each([45, 80])('pages for an acknowledged alert that fired again %i s before the return', async (beforeS) => {
+  const { site, states } = await hive({ groupIntervalMs: 120_000 })
+  states['localhost'] = 'errors'
+  expect(await site.pagesWithin(90)).toContain('Errors localhost firing')
+  await acknowledgeLoopback(site, 'b')
+  await site.pagesWithin(20)
+
+  // The other nodes still see the last sample of the first outage
+  const plugIn = unplug(site, remoteHosts)
+  await site.pagesWithin(30)
+  delete states['localhost']
+  await site.pagesWithin(40)
+  states['localhost'] = 'errors'
+  await site.pagesWithin(beforeS)
+  plugIn()
+  expect(await site.pagesWithin(300)).toEqual(['Errors localhost firing'])
+
+  // A node that has missed the resolution can acknowledge the new incident for all
+  await acknowledgeLoopback(site, 'c')
+  expect(await site.pagesWithin(150)).toEqual([])
+  for (const name of site.names) {
+    const alertmanager = alertmanagerOf(site, name)
+    const alert = [...alertmanager.alerts()].find(({ identity }) => identity.labels.includes('localhost:80'))
+    expect(alertmanager.suppressionOf(alert).silencedBy, name).toHaveLength(1)
+  }
+})
+
+it('does not take a step of the clock for a new incident of an acknowledged alert', async () => {
+  const { site, states } = await hive()
+  states['localhost'] = 'errors'
+  expect(await site.pagesWithin(90)).toContain('Errors localhost firing')
+  await acknowledgeLoopback(site, 'b')
+  site.world.clock.jumpWall(600_000)
+  expect(await site.pagesWithin(240)).toEqual([])
 })

@@ -15,6 +15,11 @@ export type Alert = Readonly<{
   startsAt: Moment
   /** Do not read this field directly: call `latestStartMs()`. Absent if the sender's update had no start. */
   latestStartMs?: number
+  /**
+   * The start that followed a resolution of the alert. It is later than `startsAt` if the other side of a partition has
+   * missed that resolution. Only in an embedded Alertmanager, and only while the alert fires.
+   */
+  refiredAtMs?: number
   /** The alert is resolved from this time on. */
   endsAt: Moment
   /** The sender gave no end, so the alert ends `resolve_timeout` after its last update. */
@@ -119,6 +124,11 @@ export function isHeld(alert: Alert, atMs: number): boolean {
  */
 export function latestStartMs(alert: Alert): number {
   return alert.latestStartMs ?? alert.startsAt.ms
+}
+
+/** The start of the current incident. Unlike `latestStartMs`, it does not advance when a sender merely restarts. */
+export function incidentStartMs({ startsAt, refiredAtMs = -Infinity }: Alert): number {
+  return Math.max(startsAt.ms, refiredAtMs)
 }
 
 /** The alert's `latestStartMs` after the update `next`. */

@@ -17,7 +17,7 @@ import { decodeAlert, encodeAlert, encodeAlerts } from './alert-encoding.ts'
 import type { AlertStore } from './alert-store.ts'
 import { confirmedUntilMs, isResolved, type Alert } from './alert.ts'
 import { afterClockStep, postedGraceMsMax, stepMsMin } from './clock-steps.ts'
-import { hasEnded, isNewer, maySweep, versionOf } from './versions.ts'
+import { hasEnded, isNewer, maySweep, versionOf, withRefireOf } from './versions.ts'
 
 /** The Alertmanager that has the alerts in memory. */
 export type AlertHolder = Readonly<{
@@ -131,10 +131,16 @@ export class DurableAlerts implements GossipedState {
     const adopted: Alert[] = []
     for (const received of alerts) {
       const stored = this.#holder.store.get(received.identity)
-      if (stored !== undefined && !isNewer(received, stored)) continue
+      if (stored !== undefined && !isNewer(received, stored)) {
+        const kept = withRefireOf(received, stored)
+        if (kept !== stored) adopted.push(kept)
+        continue
+      }
+
+      const newer = stored === undefined ? received : withRefireOf(stored, received)
       // An update from the future comes from a clock that is ahead, so its times are moved back
-      const aheadMs = received.updatedAtMs - nowMs
-      const alert = aheadMs < stepMsMin ? received : afterClockStep(received, -aheadMs, nowMs)
+      const aheadMs = newer.updatedAtMs - nowMs
+      const alert = aheadMs < stepMsMin ? newer : afterClockStep(newer, -aheadMs, nowMs)
       if (!hasEnded(alert)) adopted.push(renewed(alert, nowMs) ?? alert)
       else if (isResolved(alert, nowMs)) adopted.push(alert)
       else adopted.push({ ...alert, endsAt: momentOf(nowMs) })

@@ -5,7 +5,7 @@
 // Only alerts of the server's own rules have an `origin`; its `seenAtMs` is the last evaluation that returned the
 // alert. `confirmedUntilMs` is the time until which an alert is known to fire. Its `endsAt` can be later.
 import { labelsEqual } from '../../../core/model/labels.ts'
-import { confirmedUntilMs, isResolved, type Alert } from './alert.ts'
+import { confirmedUntilMs, incidentStartMs, isResolved, latestStartMs, type Alert } from './alert.ts'
 
 /**
  * Whether the alert was over at its last update. Otherwise `endsAt` is only the time at which it expires without
@@ -48,7 +48,33 @@ export function nextVersion(before: Alert | undefined, update: Alert): Alert | n
   // Keep the origin with the newer observation. A node that extends an alert before it has evaluated the rule does not
   // know when the alert was last seen.
   const origin = isOlder ? (before.origin ?? update.origin) : (update.origin ?? before.origin)
-  return { ...update, version, origin, confirmedUntilMs: confirmedMs }
+  const refiredAtMs = refiredAfter(before, update)
+  return {
+    ...update,
+    version,
+    origin,
+    confirmedUntilMs: confirmedMs,
+    ...(refiredAtMs !== undefined && { refiredAtMs }),
+  }
+}
+
+/** The alert's `refiredAtMs` after an update. */
+function refiredAfter(before: Alert, update: Alert): number | undefined {
+  if (hasEnded(update)) return undefined
+  if (!hasEnded(before)) return before.refiredAtMs
+  // An earlier start continues the incident: its sender has not seen the resolution
+  return update.startsAt.ms >= before.endsAt.ms ? update.startsAt.ms : undefined
+}
+
+/**
+ * Adds to a firing alert that it has fired again, if only another node's version of it says so. Versions cannot decide
+ * this: a node that has missed a resolution goes on confirming the old incident. Otherwise returns the same object.
+ */
+export function withRefireOf(other: Alert, alert: Alert): Alert {
+  const { refiredAtMs } = other
+  if (refiredAtMs === undefined || hasEnded(other) || hasEnded(alert)) return alert
+  if (refiredAtMs <= incidentStartMs(alert)) return alert
+  return { ...alert, refiredAtMs, latestStartMs: Math.max(latestStartMs(alert), refiredAtMs) }
 }
 
 /**

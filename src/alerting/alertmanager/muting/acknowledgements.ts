@@ -12,7 +12,8 @@
 // alerts.
 //
 // Four starts occur below:
-// - `alert.startsAt` and `latestStartMs(alert)`: the earliest and the latest that senders have reported for the alert;
+// - `incidentStartMs(alert)` and `latestStartMs(alert)`: the earliest and the latest that senders have reported since
+//   the alert's last resolution;
 // - an acknowledgement's `firingSinceMs`: the alert's latest start when it was acknowledged;
 // - an acknowledgement's `startsAtMs`: when the user acknowledged it.
 import {
@@ -20,7 +21,7 @@ import {
   printAcknowledgementComment,
 } from '../../../../protocols/http/acknowledgements.ts'
 import { labelPairs, labelsFrom } from '../../../core/model/labels.ts'
-import { AlertIdentity, isResolved, latestStartMs, type Alert } from '../alerts/alert.ts'
+import { AlertIdentity, incidentStartMs, isResolved, latestStartMs, type Alert } from '../alerts/alert.ts'
 import { silenceState, type Silence, type SilenceDraft, type Silences } from '../shared-state.ts'
 
 export type Acknowledgement = Readonly<{
@@ -109,9 +110,9 @@ export function silencesOf(alert: Alert, silences: Pick<Silences, 'matching'>, n
 
       if (!covers(acknowledgement, alert)) {
         // The acknowledgement is for an earlier start. Either the alert has fired again, or its sender has merely
-        // restarted, in which case `startsAt` has not advanced.
-        const hasFiredAgain = alert.startsAt.ms > acknowledgement.firingSinceMs
-        const unacknowledgedSinceMs = Math.min(alert.startsAt.ms, acknowledgement.endsAtMs)
+        // restarted, in which case the start of its incident has not advanced.
+        const hasFiredAgain = incidentStartMs(alert) > acknowledgement.firingSinceMs
+        const unacknowledgedSinceMs = Math.min(incidentStartMs(alert), acknowledgement.endsAtMs)
         if (hasFiredAgain) refiredAtMs = Math.max(refiredAtMs, unacknowledgedSinceMs)
         continue
       }

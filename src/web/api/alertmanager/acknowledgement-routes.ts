@@ -62,8 +62,8 @@ async function acknowledge(backend: AlertmanagerBackend, request: ApiRequest): P
   // The client may name the incident by `alertStartsAt`. If the alert has a later start, that incident is over.
   // `startsAt` alone does not show this: an alert that was posted without a start has its end there, which advances
   // with each update
-  const incidentStartMs = Math.min(alert.startsAt.ms, latestStartMs(alert))
-  if (alertStartsAt !== null && incidentStartMs > alertStartsAt.ms)
+  const startMs = Math.min(alert.startsAt.ms, latestStartMs(alert))
+  if (alertStartsAt !== null && startMs > alertStartsAt.ms)
     throw new PromhiveError(
       'NOT_FOUND',
       'cannot acknowledge: that incident has ended, and the alert has fired again since',
