@@ -1,5 +1,5 @@
 // The served manual is complete, every link into it has its page and anchor, and its search finds the right pages.
-import { readFileSync } from 'node:fs'
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join, matchesGlob } from 'node:path'
 import { expect, it } from 'vitest'
 import { parse } from 'yaml'
@@ -68,8 +68,17 @@ it.each([
   expect(deadOf([`${mergedPages.get(name)}#${anchor}`])).toEqual([])
 })
 
-/** Every page and heading below docs/ of release 0.9.0, as `NAME` or `NAME#ANCHOR`. Add those of later releases. */
-const releasedLinks = read('test/compatibility/released-manual-links.txt').trim().split('\n')
+const releasedLinksPath = 'test/compatibility/released-manual-links.txt'
+/** Every page and heading below docs/ of the releases since 0.9.0, as `NAME` or `NAME#ANCHOR`. */
+const releasedLinks = read(releasedLinksPath).trim().split('\n')
+
+// `npm run release:record` adds those of this checkout
+if (process.env['RECORD'] === 'checkout') {
+  const current = [...pages]
+    .filter(([name]) => existsSync(join(root, `docs/${name}.md`)))
+    .flatMap(([name, { page }]) => [name, ...page.headings.map(({ anchor }) => `${name}#${anchor}`)])
+  writeFileSync(join(root, releasedLinksPath), [...new Set([...releasedLinks, ...current])].join('\n') + '\n')
+}
 
 it('the links of earlier releases lead to their text in the served manual', () => {
   const followed = releasedLinks.map((link) => {
