@@ -276,7 +276,8 @@ export class ScrapeModel {
     const { isAgent, windowMinutes } = this.#settings
     const newest = this.#newest.get(subject)
     const isSent = this.#settings.forwarding === 2 || !String(sample.line?.value).includes(';-53;')
-    if (timeMs === newest?.timeMs) return void (isSent && value === newest.value && this.#sent.set(entry, true))
+    // A repetition is neither stored nor forwarded, even if it has the same value
+    if (timeMs === newest?.timeMs) return
     const at = this.#at(timeMs)
     const isInOrder = !(timeMs < newest?.timeMs) && (isAgent || timeMs > this.#nowMs - 60 * minute)
     if (isInOrder) this.#newest.set(subject, sample)
