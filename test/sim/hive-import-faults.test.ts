@@ -420,3 +420,21 @@ it('a replica that lags behind its log does not apply an earlier deletion to an 
   await hive.wait(60)
   expect(await hive.readReplicas()).toMatchObject(equal)
 })
+
+it.each([3, 10, 18])('a node that restarts %i s after a join does not fetch its own import again', async (afterS) => {
+  const hive = await hiveOf('a')
+  const { world } = hive
+  await hive.write(1)
+  await world.run(world.restartNode('a', () => hive.backfill('a')))
+  await hive.wait(17)
+  const before = hive.blocks('a')
+
+  // The new replica has copied the list of imports, and begins its own wait before it forgets them
+  world.startNode('b')
+  await hive.wait(afterS)
+  await world.run(world.restartNode('a', () => {}))
+  await hive.wait(60)
+
+  expect(hive.blocks('a')).toEqual(before)
+  expect(await hive.readReplicas()).toMatchObject(equal)
+})

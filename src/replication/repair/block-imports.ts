@@ -12,14 +12,14 @@ import { otherNodes } from '../../../protocols/http/node-states.ts'
 import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
 import { nodeOf, type TableRow } from '../../../protocols/bus/cluster-table.ts'
 import { allSupport } from '../../../protocols/bus/older-members.ts'
-import type { ForeignBlock, ImportedBlock, ImportState, Loss } from '../../../protocols/bus/repair-messages.ts'
+import type { ForeignBlock, ImportState, Loss } from '../../../protocols/bus/repair-messages.ts'
 import type { NodeId, ShardId } from '../../core/model/ids.ts'
 import type { Peers } from '../peers/peers.ts'
 import { isEstablished } from '../../../actors/membership/member-machine.ts'
 import { inSyncNodes } from '../../../actors/membership/membership.ts'
 import { lostMs, requestDeadlineMs } from '../../../actors/membership/timers.ts'
 import { operations } from '../../storage/shards/shared/operations.ts'
-import { repairOperations } from '../../storage/shards/shared/repair-operations.ts'
+import { repairOperations, type EndedImports } from '../../storage/shards/shared/repair-operations.ts'
 import { foreignBlocksWorker } from '../../storage/shards/shared/worker-protocol.ts'
 import type { PendingSize } from '../../../protocols/bus/heartbeat.ts'
 import { toleranceMs } from '../../../actors/membership/clock-check.ts'
@@ -55,11 +55,6 @@ export class BlockImports {
   readonly #blocksByNode = new Map<NodeId, ReadonlyMap<string, readonly ForeignBlock[]>>()
   /** By key of an imported or pending block: since when no member has had the block. */
   #goneSinceMs = new Map<string, number>()
-  /**
-   * By `importIdentity`. Replicas forget an import at different moments, and the first must not take that for a missed
-   * import.
-   */
-  readonly #forgottenImports = new Set<string>()
   #polling: Polling = { kind: 'active' }
   readonly #room: ImportRoom
   /** Measures what this node's foreign blocks will add to each shard. */
@@ -235,9 +230,7 @@ export class BlockImports {
    */
   #importsToFollow(from: NodeId, { importedBlocks = [] }: ImportState): NonNullable<ImportState['importedBlocks']> {
     const { rows } = this.#deps.membership.table
-    return importedBlocks
-      .filter(([shard]) => rows[shard]?.ready.includes(from) === true)
-      .map(([shard, blocks]) => [shard, blocks.filter((block) => !this.#forgottenImports.has(importIdentity(block)))])
+    return importedBlocks.filter(([shard]) => rows[shard]?.ready.includes(from) === true)
   }
 
   #noteState(node: NodeId, state: ImportState): void {
@@ -283,9 +276,10 @@ export class BlockImports {
     // A member that is down may return with a replica that has not imported a block, or with the block itself.
     const haveAllResponded = states.length === others.length
     if (haveAllResponded) {
-      const existingBlocks = [membership.number, ...others].flatMap((number) => this.#states.get(number)!.blocks)
-      const existingKeys = new Set(existingBlocks.map(({ key }) => key))
-      await this.#forget([...keys].filter((key) => !existingKeys.has(key)))
+      const memberStates = [membership.number, ...others].map((number) => this.#states.get(number)!)
+      const existingKeys = new Set(memberStates.flatMap(({ blocks }) => blocks.map(({ key }) => key)))
+      const gone = [...keys].filter((key) => !existingKeys.has(key))
+      await this.#forget(gone, memberStates)
     }
 
     // A drain must not wait for a member that is down.
@@ -329,22 +323,22 @@ export class BlockImports {
   /**
    * Forgets the imports of blocks that no member has. The same block can then be imported again, for example to undo a
    * deletion.
+   *
+   * This takes two steps. The replicas first stop announcing an import, and forget it only when no member announces it
+   * or is yet to. Otherwise the first replica to forget it would take it for a missed one, and fetch it again.
    */
-  async #forget(gone: readonly string[]): Promise<void> {
+  async #forget(gone: readonly string[], memberStates: readonly ImportState[]): Promise<void> {
     const nowMs = this.#deps.clock.monotonicMs()
     this.#goneSinceMs = new Map(gone.map((key) => [key, this.#goneSinceMs.get(key) ?? nowMs]))
     for (const key of gone) this.#room.forcedKeys.delete(key)
 
     // A copy that was interrupted during an import has yet to learn of it from the other replicas
     if (this.#deps.membership.table.rows.some((row) => this.#isBeingCopied(row))) return
-    const keysToForget = gone.filter((key) => nowMs - this.#goneSinceMs.get(key)! > rememberMs)
-    if (keysToForget.length === 0) return
+    const completed = gone.filter((key) => nowMs - this.#goneSinceMs.get(key)! > rememberMs)
+    if (completed.length === 0) return
 
-    const keys = new Set(keysToForget)
-    const listed = [...this.#states.values()].flatMap(({ importedBlocks = [] }) => importedBlocks)
-    for (const block of listed.flatMap(([, blocks]) => blocks))
-      if (keys.has(block.key)) this.#forgottenImports.add(importIdentity(block))
-    await this.#updateWorkers(noAnnouncements, keysToForget)
+    const announced = new Set(memberStates.flatMap(announcedOrPendingKeys))
+    await this.#updateWorkers(noAnnouncements, { completed, gone: completed.filter((key) => !announced.has(key)) })
   }
 
   /** Links blocks under new names, which gives them keys that no replica has imported and no deletion names. */
@@ -374,14 +368,14 @@ export class BlockImports {
    */
   async #updateWorkers(
     { blocks, deletions, importedBlocks = [] }: Pick<ImportState, 'blocks' | 'deletions' | 'importedBlocks'>,
-    keysToForget: readonly string[] = [],
+    endedImports: EndedImports = { gone: [] },
   ): Promise<ImportState> {
     const { workers, membership } = this.#deps
     const responses = await workers.requestAll(repairOperations.imports, {
       blocks,
       deletions,
       importedBlocks,
-      gone: keysToForget,
+      ...endedImports,
     })
     const state = {
       blocks: responses.flatMap((response) => response.blocks).map((block) => this.#sizes.announced(block)),
@@ -395,9 +389,9 @@ export class BlockImports {
   }
 }
 
-/** Distinguishes an import from a later one of the same block, which has the same key. */
-function importIdentity({ key, arrivedMs }: ImportedBlock): string {
-  return `${key} ${arrivedMs}`
+/** The keys of the imports that a node's replicas announce, or will announce once they have completed them. */
+function announcedOrPendingKeys({ importedBlocks = [], pending }: ImportState): string[] {
+  return [...importedBlocks.flatMap(([, blocks]) => blocks.map(({ key }) => key)), ...pending]
 }
 
 /** The keys of all blocks that a state mentions. */

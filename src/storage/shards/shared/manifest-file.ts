@@ -61,7 +61,7 @@ export type Manifest = Readonly<{
    * block.
    */
   imported: readonly string[]
-  /** The blocks of `imported`, except those that a release before 0.10 has imported. */
+  /** The blocks of `imported` that are still announced to other replicas. Releases before 0.10 list none. */
   importedBlocks?: readonly ImportedBlock[]
   /** See ledger.ts. */
   ledger: readonly LedgerEntry[]

@@ -34,6 +34,14 @@ export type Installation = Readonly<{ shard: number; id: string; path: string | 
 export type Measurement = Readonly<{ shards: number; directory: string }>
 type OfShard = Readonly<{ shard: number }>
 
+/** Keys of foreign blocks that no node has any more. */
+export type EndedImports = Readonly<{
+  /** The replicas stop announcing these in `importedBlocks`. */
+  completed?: readonly string[]
+  /** The replicas forget that they have imported these. */
+  gone: readonly string[]
+}>
+
 /** Where the response type is `… | null`, null comes from the workers that do not have the shard. */
 export const repairOperations = {
   /** Checks all files of a shard, or of all shards. Damage becomes losses. */
@@ -59,13 +67,12 @@ export const repairOperations = {
   /** Gives up the samples of a loss, and rewrites its block without what is unreadable. */
   acceptLoss: operation<Loss, null>('acceptLoss'),
   /**
-   * Makes all replicas expect another node's foreign blocks, and forget that they have imported the blocks with the
-   * keys in `gone`. Replicas also expect the `importedBlocks` of their shards.
+   * Makes all replicas expect another node's foreign blocks and the `importedBlocks` of their shards, and applies the
+   * `EndedImports`.
    */
-  imports: operation<
-    Pick<ImportState, 'blocks' | 'deletions' | 'importedBlocks'> & Readonly<{ gone: readonly string[] }>,
-    ImportState
-  >('imports'),
+  imports: operation<Pick<ImportState, 'blocks' | 'deletions' | 'importedBlocks'> & EndedImports, ImportState>(
+    'imports',
+  ),
   /**
    * Links a foreign block under a new name, in the state in which it arrived. Returns the new name; null if the block
    * is gone or cannot be opened.

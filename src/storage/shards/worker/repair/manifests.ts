@@ -165,19 +165,22 @@ export class Manifests {
     this.change(shard, { ledger: [...remaining, added] })
   }
 
+  /** Stops announcing these imports to replicas that may have missed them. They remain listed as imported. */
+  stopAnnouncingImports(shard: number, keys: ReadonlySet<string>): void {
+    const { importedBlocks = [] } = this.of(shard)
+    const remaining = importedBlocks.filter(({ key }) => !keys.has(key))
+    if (remaining.length < importedBlocks.length) this.change(shard, { importedBlocks: remaining })
+  }
+
   /** Forgets foreign blocks that no node has any more. */
   forgetImports(shard: number, keys: readonly string[]): void {
-    const { imported, importedBlocks = [], ledger } = this.of(shard)
+    const { imported, ledger } = this.of(shard)
     const isKept = (key: string): boolean => !keys.includes(key)
     const isUnaffected = imported.every(isKept) && ledger.every(({ imports = [] }) => imports.every(isKept))
     if (isUnaffected) return
 
     const narrowed = ledger.map(({ imports = [], ...deletion }) => ({ ...deletion, imports: imports.filter(isKept) }))
-    this.change(shard, {
-      imported: imported.filter(isKept),
-      importedBlocks: importedBlocks.filter(({ key }) => isKept(key)),
-      ledger: narrowed,
-    })
+    this.change(shard, { imported: imported.filter(isKept), ledger: narrowed })
   }
 
   /** The deletions of some shards, each once. @param shards has a 1 for each wanted shard; null: all. */

@@ -62,12 +62,14 @@ export function repairRequests(state: WorkerState): RepairHandlers {
       blocks.reload()
       return emptyResponse
     },
-    // `expected` lists the foreign blocks to import, and `gone` the keys of those that no node has any more
-    imports({ blocks: expected, deletions, gone, importedBlocks: importedElsewhere = [] }) {
+    // `expected` lists the foreign blocks to import
+    imports({ blocks: expected, deletions, completed, gone, importedBlocks: importedElsewhere = [] }) {
       // Blocks that were copied over an imported one get new names, so that they are imported again
       damage.linkOverwrittenAsNew()
       damage.deleteInForeign(deletions)
+      const completedKeys = new Set(completed)
       for (const shard of shards.keys()) {
+        manifests.stopAnnouncingImports(shard, completedKeys)
         manifests.forgetImports(shard, gone)
         // Records a loss for each of these blocks that the shard has yet to import
         damage.expectImports(shard, expected)
