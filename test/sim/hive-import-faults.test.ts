@@ -438,3 +438,45 @@ it.each([3, 10, 18])('a node that restarts %i s after a join does not fetch its 
   expect(hive.blocks('a')).toEqual(before)
   expect(await hive.readReplicas()).toMatchObject(equal)
 })
+
+it('a replica whose disk fills after an import does not make the other one fetch it again', async () => {
+  const hive = await hiveOf('abc')
+  const { world } = hive
+  await hive.write(1)
+  const [full, healthy, holder] = replicasFirst(hive)
+  await world.run(world.restartNode(holder, () => hive.backfill(holder)))
+  await hive.wait(15)
+  const before = hive.blocks(healthy)
+
+  // The manifest on the full disk goes on announcing the import
+  world.disk(full).setFree(0)
+  await hive.wait(40)
+  world.crash(full)
+  world.disk(full).setFree(2 ** 40)
+  world.startNode(full)
+  await hive.wait(60)
+
+  expect(hive.blocks(healthy)).toEqual(before)
+  expect(await hive.readReplicas()).toMatchObject(equal)
+})
+
+it('a replica that returns with a full disk still gets a missed import after a restart', async () => {
+  const hive = await hiveOf('abc')
+  const { world } = hive
+  await hive.write(1)
+  const [returning, , holder] = replicasFirst(hive)
+  setCut(hive, returning, true)
+  await hive.wait(6)
+  await importAndLeave(hive, holder)
+
+  // The replica can note its loss only in memory
+  world.disk(returning).setFree(0)
+  setCut(hive, returning, false)
+  await hive.wait(40)
+  world.crash(returning)
+  world.disk(returning).setFree(2 ** 40)
+  world.startNode(returning)
+  await hive.wait(30)
+
+  expect(await hive.readReplicas()).toMatchObject(equal)
+})

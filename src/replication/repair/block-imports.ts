@@ -324,8 +324,8 @@ export class BlockImports {
    * Forgets the imports of blocks that no member has. The same block can then be imported again, for example to undo a
    * deletion.
    *
-   * This takes two steps. The replicas first stop announcing an import, and forget it only when no member announces it
-   * or is yet to. Otherwise the first replica to forget it would take it for a missed one, and fetch it again.
+   * This takes two steps. The replicas stop announcing an import when no member needs it, and forget it when no member
+   * announces it. Otherwise the first replica to forget it would take it for a missed one, and fetch it again.
    */
   async #forget(gone: readonly string[], memberStates: readonly ImportState[]): Promise<void> {
     const nowMs = this.#deps.clock.monotonicMs()
@@ -334,10 +334,11 @@ export class BlockImports {
 
     // A copy that was interrupted during an import has yet to learn of it from the other replicas
     if (this.#deps.membership.table.rows.some((row) => this.#isBeingCopied(row))) return
-    const completed = gone.filter((key) => nowMs - this.#goneSinceMs.get(key)! > rememberMs)
+    const needed = new Set(memberStates.flatMap(({ pending }) => pending))
+    const completed = gone.filter((key) => !needed.has(key) && nowMs - this.#goneSinceMs.get(key)! > rememberMs)
     if (completed.length === 0) return
 
-    const announced = new Set(memberStates.flatMap(announcedOrPendingKeys))
+    const announced = new Set(memberStates.flatMap(announcedKeys))
     await this.#updateWorkers(noAnnouncements, { completed, gone: completed.filter((key) => !announced.has(key)) })
   }
 
@@ -389,9 +390,9 @@ export class BlockImports {
   }
 }
 
-/** The keys of the imports that a node's replicas announce, or will announce once they have completed them. */
-function announcedOrPendingKeys({ importedBlocks = [], pending }: ImportState): string[] {
-  return [...importedBlocks.flatMap(([, blocks]) => blocks.map(({ key }) => key)), ...pending]
+/** The keys of the imports that a node's replicas announce. */
+function announcedKeys({ importedBlocks = [] }: ImportState): string[] {
+  return importedBlocks.flatMap(([, blocks]) => blocks.map(({ key }) => key))
 }
 
 /** The keys of all blocks that a state mentions. */

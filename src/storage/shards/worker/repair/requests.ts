@@ -76,18 +76,20 @@ export function repairRequests(state: WorkerState): RepairHandlers {
       }
       for (const [shard, missed] of importedElsewhere) if (shards.has(shard)) damage.expectImports(shard, missed)
 
-      // Other nodes remove their blocks on this response, so it lists only what is durable.
+      // Other nodes remove their blocks on this response, so it lists only what is durable. The imports of a manifest
+      // that cannot be saved count as pending, because a restart brings back its older state.
+      const unsavedShards = new Set([...shards.keys()].filter((shard) => !manifests.save(shard)))
       const imported = Array.from(shards.keys(), (shard) => {
-        const isDurable = manifests.save(shard)
-        const keys = isDurable ? manifests.of(shard).imported : []
+        const keys = unsavedShards.has(shard) ? [] : manifests.of(shard).imported
         return [shard, keys] as const
       })
       const importedBlocks = imported.map(([shard, keys]) => {
         const durable = new Set(keys)
         return [shard, manifests.of(shard).importedBlocks?.filter(({ key }) => durable.has(key)) ?? []] as const
       })
-      const pendingImports = manifests.losses.filter(({ isImport }) => isImport)
-      const pending = [...new Set(pendingImports.map(({ id }) => id))]
+      const unsavedKeys = [...unsavedShards].flatMap((shard) => manifests.of(shard).imported)
+      const neededKeys = manifests.losses.filter(({ isImport }) => isImport).map(({ id }) => id)
+      const pending = [...new Set([...neededKeys, ...unsavedKeys])]
       const managedForeignBlocks = setup.worker === foreignBlocksWorker ? damage.foreignBlocks() : []
 
       // The deletions that affect foreign blocks, each with the keys of those blocks
