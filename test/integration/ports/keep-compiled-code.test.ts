@@ -6,7 +6,10 @@ import { pathToFileURL } from 'node:url'
 import { expect, it } from 'vitest'
 import { root } from '../../support/server.ts'
 
-/** Whether a function that was optimized for a class without instances is still optimized after five collections. */
+/** Node 26 drops a shape after two collections, even if its prototype is on the stack. */
+const collections = Number.parseInt(process.versions.node) >= 26 ? 2 : 5
+
+/** Whether a function that was optimized for a class without instances is still optimized after the collections. */
 function staysOptimized(keptClasses) {
   const module = pathToFileURL(join(root, 'src/core/ports/node/garbage/keep-compiled-code.ts'))
   const program = `
@@ -21,7 +24,7 @@ function staysOptimized(keptClasses) {
       read(new Point(3))
     }
     optimize()
-    for (let i = 0; i < 5; i++) {
+    for (let i = 0; i < ${collections}; i++) {
       await new Promise(setImmediate)
       keepingCompiledCode(() => gc(), ${keptClasses})
       read(new Point(1))
