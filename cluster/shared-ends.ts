@@ -21,6 +21,8 @@ type LogState = {
   logStart: Offset
 }
 
+export const logNotBegun: AppendOutcome = { kind: 'unavailable', why: 'the new log of the shard is not ready yet' }
+
 export class SharedEnds {
   readonly #shards = new Map<ShardId, LogState>()
 
@@ -49,6 +51,15 @@ export class SharedEnds {
   /** Whether the log is known to have lost its newest records, so that readers would miss records appended now. */
   isLost(shard: ShardId): boolean {
     return this.#shards.get(shard)?.isLost === true
+  }
+
+  /**
+   * Whether the log is known to have reached the offset at which the table says that it begins. A new log is listed
+   * before a replica has moved its stream there, and no reader would see the records that are appended in between.
+   */
+  hasBegun(shard: ShardId): boolean {
+    const { end, logStart } = this.#stateFor(shard)
+    return end >= logStart - 1
   }
 
   /** Notes that an offset was once durable, because a reader has reached it, possibly before this process started. */

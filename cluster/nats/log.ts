@@ -9,7 +9,7 @@ import { assert } from '../../src/core/base/assert.ts'
 import { messageOf, PromhiveError } from '../../src/core/base/errors.ts'
 import type { AppendOutcome, LogReadFailure, LogRecord, SharedLog } from '../ports.ts'
 import { readFailed } from '../read-failure.ts'
-import { SharedEnds } from '../shared-ends.ts'
+import { logNotBegun, SharedEnds } from '../shared-ends.ts'
 import { Feed } from './feed.ts'
 import type { NatsLink, StoreResponse } from './link.ts'
 import type { NatsMetrics } from './metrics.ts'
@@ -114,6 +114,10 @@ class NatsLog implements SharedLog {
       return { kind: 'unavailable', why: messageOf(thrown) }
     }
 
+    if (!this.#ends.hasBegun(shard)) {
+      await this.refresh(shard).catch(() => {})
+      if (!this.#ends.hasBegun(shard)) return logNotBegun
+    }
     if (this.#ends.isLost(shard)) {
       // A log that has lost its newest records would reuse offsets that readers have passed. So it takes no appends
       // until some node's `restart` has moved it beyond its previous end.

@@ -7,7 +7,7 @@ import type { Wire } from './wire.ts'
 import { PromhiveError } from '../../src/core/base/errors.ts'
 import type { AppendOutcome, LogReadFailure, LogRecord, SharedLog } from '../ports.ts'
 import { readFailed } from '../read-failure.ts'
-import { SharedEnds } from '../shared-ends.ts'
+import { logNotBegun, SharedEnds } from '../shared-ends.ts'
 import type { Stream } from './stream.ts'
 
 /** About what a NATS server accepts by default. */
@@ -51,6 +51,10 @@ export function simulatedSharedLog(
     publisher: number,
     sequence: number,
   ): Promise<AppendOutcome> => {
+    if (!ends.hasBegun(shard)) {
+      await refresh(shard).catch(() => {})
+      if (!ends.hasBegun(shard)) return logNotBegun
+    }
     if (ends.isLost(shard)) {
       // A log that has lost its newest records would reuse offsets that readers have passed. So it takes no appends
       // until some node's `restart` has moved it beyond its previous end.

@@ -97,8 +97,12 @@ type Decision = ReplicaPosition | null | 'undecided'
 const pollsMin = 3
 /** The time between polls while the table has no row for the child of a split. */
 const unlistedPollMs = 50
+/** For how long it may be assumed that a new log from which no replica has read is not created, read and lost again. */
+const freshMsMax = replyMs
 /** How long a replica that cannot be saved, as on a full disk, delays the start of a new log. */
 const saveWaitMsMax = 2 * takeOverMs
+/** How long a live node that has yet to split its replica delays the first log of the child. */
+const splitWaitMsMax = 2 * takeOverMs
 /** The base of a log for which no replica has been chosen yet. No replica ends at this offset. */
 const noBase = 0
 /** A shard's original log, which its row does not list. */
@@ -156,15 +160,29 @@ export class LogChanges {
     return null
   }
 
-  /** Tries to add the child of a split to the table. */
+  /** Tries to add the child of a split to the table, and then begins its log. */
   async #addChild(child: ShardId, replica: ReplicaPosition, isDropped: () => boolean): Promise<void> {
-    const { membership, logger } = this.#deps
-    const change = (table: ClusterTable): Partial<ClusterTable> | null =>
-      isDropped() ? null : this.#changeForChild(table, child, replica)
+    const { membership, log, clock, logger } = this.#deps
+    /** By the first offset of each log that this node has proposed: when it did so. */
+    const proposedMs = new Map<Offset, number>()
+    const change = (table: ClusterTable): Partial<ClusterTable> | null => {
+      const proposal = isDropped() ? null : this.#changeForChild(table, child, replica)
+      const row = proposal?.rows?.[child]
+      if (row !== undefined) proposedMs.set(logStartOf(row), clock.monotonicMs())
+      return proposal
+    }
 
     if (membership.isPartitioned || change(membership.table) === null) return
     await membership.addShard(change)
-    if (child < membership.table.rows.length) logger.info({ shard: parentOf(child), child }, 'A shard has split')
+    const row = membership.table.rows[child]
+    if (row === undefined) return
+    logger.info({ shard: parentOf(child), child }, 'A shard has split')
+
+    // Writes wait for the child's log. No replica can have read from a log that this node has only just chosen, so there
+    // is no need to ask the others (`#mayFollow`), which may be busy with their own half of the split.
+    const first = logStartOf(row)
+    const isJustChosen = clock.monotonicMs() - (proposedMs.get(first) ?? -Infinity) <= freshMsMax
+    if (isJustChosen && endsAtBase(row, replica) && !membership.isPartitioned) await log.restart(child, first)
   }
 
   /**
@@ -234,8 +252,21 @@ export class LogChanges {
       return null
     }
 
+    if (!isIntact && this.#awaitsSlowSplit(attempt, row, others)) return 'undecided'
     if (!this.#mayBecomeBase(row, replica, others, waitedMs)) return 'undecided'
     return this.#becomeBase(attempt, row, others, isIntact)
+  }
+
+  /**
+   * Whether the first log of a split's child has merely not begun, because another replica is slow to split or to
+   * respond. The log is not lost then, and replacing it would make that replica be copied again.
+   */
+  #awaitsSlowSplit({ replica, waitedMs }: Attempt, row: TableRow, others: ReplicaReports): boolean {
+    const { membership } = this.#deps
+    const isLogOfSplit = row.logs?.at(-1)?.splitMs !== undefined && endsAtBase(row, replica)
+    const hasBegun = others.positions.some(({ log }) => log === logStartOf(row))
+    const areAllAlive = row.ready.every((node) => membership.isAlive(node))
+    return isLogOfSplit && !hasBegun && areAllAlive && waitedMs < splitWaitMsMax
   }
 
   /**
@@ -376,7 +407,7 @@ export class LogChanges {
 
     // The responses count only if they are fresh: after a slow poll, a replica may have read from the log since it
     // responded. And if this node is partitioned, the stream may exist on NATS servers other than its own.
-    const areResponsesFresh = clock.monotonicMs() - startMs <= replyMs
+    const areResponsesFresh = clock.monotonicMs() - startMs <= freshMsMax
     return !isUnresponsive && areResponsesFresh && !membership.isPartitioned
   }
 

@@ -272,8 +272,8 @@ const waits = { position: 'undecided', events: [] }
 
 // prettier-ignore
 it.each([
-  ['is added by an in-sync replica', { ready: [2] }, {}, { position: started, atMs: 30, log: { base: 50, splitMs: 1_000_010 } }],
-  ['is added when a partition ends', { ready: [2] }, { partitionedMs: 120 }, { position: started, atMs: 180 }],
+  ['is added by an in-sync replica', { ready: [2] }, {}, { position: started, atMs: 40, log: { base: 50, splitMs: 1_000_010 } }],
+  ['is added when a partition ends', { ready: [2] }, { partitionedMs: 120 }, { position: started, atMs: 190 }],
   ['is not added by a learner', { ready: [3] }, {}, waits],
   ['is not added before its parent has split', { ready: [2] }, { parent: 'waiting' }, waits],
   ['is not added by a replica with records that the log lacks', continued(49, [2]), {}, waits],
@@ -352,4 +352,20 @@ it('keeps a replica that ends at the base if another node creates the stream dur
     position: started,
     events: ['begins', 'joined'],
   })
+})
+
+it('the node that adds a child begins its log without waiting for the other replica', async () => {
+  const { events } = await recover({ ready: [2, 3] }, { 3: { position: null } }, { shard: 1, untilMs: 25 })
+  expect(events).toEqual(['table', 'stream'])
+})
+
+// prettier-ignore
+it.each([
+  ['is still splitting', { 3: { position: null } }, 60_000],
+  ['responds slowly', { 3: { position: at(50), delayMs: 1_500 } }, 60_000],
+  ['is down', {}, 10_000],
+])('the first log of a child that has not begun is not replaced too early if the other replica %s', async (_, views, waitMs) => {
+  const row = () => ({ ready: [2, 3], logs: [{ first: second, base: 50, splitMs: 1 }] })
+  expect((await recover(row(), views, { untilMs: waitMs })).log.first).toBe(second)
+  expect((await recover(row(), views, { untilMs: waitMs + 10_000 })).log.first).toBe(third)
 })
