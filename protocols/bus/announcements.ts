@@ -19,7 +19,8 @@ export class AnnouncementReader {
   labels = new Uint8Array(1024)
   /** The offset in `labels` at which the encoded labels end. */
   to = 0
-  #view = viewOf(this.labels)
+  /** A view of `labels`. */
+  view = viewOf(this.labels)
   readonly #reader: ByteReader
 
   constructor(announcements: Uint8Array) {
@@ -59,13 +60,13 @@ export class AnnouncementReader {
       const grown = new Uint8Array(nextLength * 2)
       grown.set(this.labels)
       this.labels = grown
-      this.#view = viewOf(grown)
+      this.view = viewOf(grown)
     }
 
     const { labels } = this
     if (nextLength !== previousLength)
       labels.copyWithin(nextLength - suffixBytes, previousLength - suffixBytes, previousLength)
-    copyRange(view, position, this.#view, prefixBytes, middleBytes)
+    copyRange(view, position, this.view, prefixBytes, middleBytes)
     this.#reader.position = position + middleBytes
     this.to = nextLength
   }

@@ -203,6 +203,11 @@ export function appendedMsOf(record: Uint8Array): number {
   return new DataView(record.buffer, record.byteOffset).getFloat64(fieldOffset.appendedMs, true)
 }
 
+/** Dates a record that was encoded earlier than it is sent. */
+export function setAppendedMs(record: Uint8Array, appendedMs: number): void {
+  viewOf(record).setFloat64(fieldOffset.appendedMs, appendedMs, true)
+}
+
 /** Returns the series limits for a record with these announcements; null if none apply. */
 export type LimitsOf = (announcements: Uint8Array) => BatchLimits | null
 

@@ -16,11 +16,12 @@ import type { Logger } from '../../core/base/logger.ts'
 import type { Clock, Timer } from '../../core/ports/clock.ts'
 import type { HintRequest, SpooledId } from '../../../protocols/bus/peer-message.ts'
 import type { SendToPeer } from '../../../protocols/bus/peer-responses.ts'
-import { operations, type IdentifiedRecord, type RecordId } from '../../storage/shards/shared/operations.ts'
+import { operations, type RecordId } from '../../storage/shards/shared/operations.ts'
 import type { StorageWorkers } from '../../storage/shards/main/workers.ts'
 import { nodesWithFiles, type Membership } from '../../../actors/membership/membership.ts'
 import type { HiveLog } from '../writing/hive-log.ts'
 import { skippedBefore } from '../writing/log-sequences.ts'
+import { HintAnnouncer } from './hint-announcer.ts'
 import { backlogRecordsMin, type Spool } from './spool.ts'
 import { pollEveryMs, replyMs, requestDeadlineMs } from '../../../actors/membership/timers.ts'
 import type { NodeId, Offset, ShardId } from '../../core/model/ids.ts'
@@ -28,7 +29,7 @@ import { missingRecordsRequest } from '../peers/questions.ts'
 
 export type HintSenderDependencies = Readonly<{
   spool: Pick<Spool, 'isApplied' | 'unapplied' | 'unappliedRange'>
-  hiveLog: Pick<HiveLog, 'writer'>
+  hiveLog: Pick<HiveLog, 'writer' | 'status'>
   workers: Pick<StorageWorkers, 'requestOwner'>
   peers: Readonly<{ request: SendToPeer }>
   membership: Membership
@@ -54,6 +55,8 @@ type Delivered = SpooledId & Readonly<{ offset: Offset }>
  */
 type Recipient = {
   readonly delivered: Map<ShardId, Delivered>
+  /** For the shards whose replica is behind the log. */
+  readonly announcers: Map<ShardId, HintAnnouncer>
   /** Resolves after the next delivery. All callers that arrive during the present delivery share it. */
   nextDelivery: PromiseWithResolvers<void> | null
   isSending: boolean
@@ -67,8 +70,8 @@ type Recipient = {
 
 /** What the refusals of a node have shown during one delivery. */
 type Refusals = Readonly<{
-  /** The shards whose replica is not open. Their records must not fill the following requests. */
-  withoutReplica: Set<ShardId>
+  /** The shards whose replica is not open or must catch up. Their records must not fill the following requests. */
+  postponed: Set<ShardId>
   /** The shards whose replica may lack earlier records of the log, and thus their announcements. */
   behindLog: Set<ShardId>
 }>
@@ -82,8 +85,10 @@ type HintBatch = Readonly<{
   lastByShard: ReadonlyMap<ShardId, Delivered>
   /** The shards whose replica is assumed to have a preceding record from the log. */
   assumedCaughtUp: ReadonlySet<ShardId>
-  /** The request has reached its size limit, so the spool may have more records. */
+  /** The request has reached its size limit. */
   isFull: boolean
+  /** The spool may have records that the request leaves out. */
+  hasMore: boolean
 }>
 
 export class HintSender {
@@ -148,6 +153,9 @@ export class HintSender {
   /** Repeats the deliveries while spooled records are unapplied, to notice nodes that have lost their hints. */
   #poll(): void {
     const shards = this.#spooledShards()
+    for (const { announcers } of this.#recipients.values())
+      for (const shard of announcers.keys()) if (!shards.includes(shard)) announcers.delete(shard)
+
     const nodes = new Set(shards.flatMap((shard) => this.#queriedNodes(shard)))
     for (const node of nodes) void this.#scheduleDelivery(node)
     if (shards.length > 0) this.#pollLater()
@@ -167,6 +175,7 @@ export class HintSender {
     if (recipient === undefined) {
       recipient = {
         delivered: new Map(),
+        announcers: new Map(),
         nextDelivery: null,
         isSending: false,
         state: 'current',
@@ -201,7 +210,7 @@ export class HintSender {
       try {
         if (recipient.state === 'unresponsive') await this.#probe(node)
 
-        const refusals: Refusals = { withoutReplica: new Set(), behindLog: new Set() }
+        const refusals: Refusals = { postponed: new Set(), behindLog: new Set() }
         while (!this.#isStopped) {
           const hasMore = await this.#sendBatch(node, recipient.delivered, refusals)
           if (!hasMore) break
@@ -251,7 +260,7 @@ export class HintSender {
   /** Sends a node one request with records that it lacks. Returns whether another request should follow at once. */
   async #sendBatch(node: NodeId, delivered: Map<ShardId, Delivered>, refusals: Refusals): Promise<boolean> {
     const { membership, clock } = this.#deps
-    const shards = this.#spooledShardsOf(node).filter((shard) => !refusals.withoutReplica.has(shard))
+    const shards = this.#spooledShardsOf(node).filter((shard) => !refusals.postponed.has(shard))
     if (shards.length === 0) return false
     const batch = await this.#readBatch(node, shards, delivered, refusals)
 
@@ -264,21 +273,23 @@ export class HintSender {
     if (batch.isFull && isRemote && wasSlow) await clock.sleep(durationMs)
 
     for (const [shard, last] of batch.lastByShard) if (!refusedShards.includes(shard)) delivered.set(shard, last)
+    for (const { shard } of batch.records)
+      if (!refusedShards.includes(shard)) this.#recipients.get(node)!.announcers.delete(shard)
     const mustRetry = noteRefusals(refusedShards, batch, delivered, refusals)
-    return mustRetry || batch.isFull
+    return mustRetry || batch.hasMore
   }
 
   /**
    * Reads the next records for a node from the spool.
    *
    * A spooled record may use series that were announced in earlier records, which went through the log. The first
-   * request assumes that the replica has those, to save a round trip. If it refuses, the next one adds announcements.
+   * request assumes that the replica has those, to save a round trip. If it refuses, they may be announced first.
    */
   async #readBatch(
     node: NodeId,
     shards: readonly ShardId[],
     delivered: ReadonlyMap<ShardId, Delivered>,
-    { behindLog }: Refusals,
+    { behindLog, postponed }: Refusals,
   ): Promise<HintBatch> {
     const { spool } = this.#deps
     const records: HintRequest['records'][number][] = []
@@ -286,6 +297,7 @@ export class HintSender {
     const lastByShard = new Map<ShardId, Delivered>()
     const assumedCaughtUp = new Set<ShardId>()
     let bytes = 0
+    let hasMore = false
 
     for (const shard of shards) {
       const last = delivered.get(shard) ?? (await this.#findResumePoint(node, shard))
@@ -297,38 +309,49 @@ export class HintSender {
       for await (const { offset, ...record } of spool.unapplied(shard, last?.offset ?? beforeFirstOffset)) {
         // The publisher's previous record, if that went through the log instead of the spool
         const previousInLog = skippedBefore(record, lastByShard.get(shard))
-        let announcements: IdentifiedRecord[] = []
         if (previousInLog !== null) {
           const previous = { shard, ...previousInLog }
-          if (behindLog.has(shard)) {
-            announcements = await this.#missingAnnouncements(node, previous, record)
-          } else {
-            after.push(previous)
+          if (!behindLog.has(shard)) {
             assumedCaughtUp.add(shard)
+          } else if (lastByShard.get(shard) !== last) {
+            // Announcements must follow the records that this request already has
+            hasMore = true
+            break
+          } else if (!(await this.#prepareReplica(node, previous, record))) {
+            postponed.add(shard)
+            break
           }
+          after.push(previous)
         }
 
-        for (const hint of [...announcements, record]) {
-          records.push({ shard, record: hint })
-          bytes += hint.bytes.length
-        }
+        records.push({ shard, record })
+        bytes += record.bytes.length
         lastByShard.set(shard, { shard, offset, publisher: record.publisher, sequence: record.sequence })
         if (bytes > requestBytesMax) break
       }
       if (bytes > requestBytesMax) break
     }
 
-    return { records, after, lastByShard, assumedCaughtUp, isFull: bytes > requestBytesMax }
+    const isFull = bytes > requestBytesMax
+    return { records, after, lastByShard, assumedCaughtUp, isFull, hasMore: hasMore || isFull }
   }
 
-  /**
-   * Returns records that announce the labels of this node's series, or [] if the replica has `previous`. A replica that
-   * was behind when NATS failed may not know these series, and would drop their samples for the whole outage.
-   * @param previous the record before `record`, which went through the log.
-   */
-  async #missingAnnouncements(node: NodeId, previous: SpooledId, record: RecordId): Promise<IdentifiedRecord[]> {
-    const lackingShards = await this.#request(node, missingRecordsRequest([previous]))
-    return lackingShards.length === 0 ? [] : this.#deps.hiveLog.writer(previous.shard).announcementsFor(record)
+  /** Whether a replica that was behind the log can take a record now. See `HintAnnouncer.prepare`. */
+  async #prepareReplica(node: NodeId, previous: SpooledId, record: RecordId): Promise<boolean> {
+    const { hiveLog, membership, clock } = this.#deps
+    const { announcers } = this.#recipients.get(node)!
+    const { shard } = previous
+    const announcer =
+      announcers.get(shard) ??
+      new HintAnnouncer({
+        shard,
+        build: (before) => hiveLog.writer(shard).buildAnnouncements(before),
+        request: (request) => this.#request(node, request),
+        isLogDelivering: () => !hiveLog.status.isDown && !membership.isPartitioned && membership.isAlive(node),
+        clock,
+      })
+    announcers.set(shard, announcer)
+    return announcer.prepare(previous, record)
   }
 
   /**
@@ -376,7 +399,7 @@ function noteRefusals(
   refusedShards: readonly ShardId[],
   { assumedCaughtUp }: HintBatch,
   delivered: Map<ShardId, Delivered>,
-  { withoutReplica, behindLog }: Refusals,
+  { postponed, behindLog }: Refusals,
 ): boolean {
   let mustRetry = false
   for (const shard of refusedShards) {
@@ -390,7 +413,7 @@ function noteRefusals(
       mustRetry = true
     } else {
       // The node has yet to open its replica, so skip the shard until the next delivery
-      withoutReplica.add(shard)
+      postponed.add(shard)
     }
   }
   return mustRetry

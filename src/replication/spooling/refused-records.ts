@@ -196,7 +196,7 @@ export class RefusedRecords {
     const { hiveLog, workers, disk } = this.#deps
     const first = batch[0]!
     // Records name their series by refs, so the announcements of their labels go first
-    const records = [...hiveLog.writer(shard).announcementsFor(first), ...batch]
+    const records = [...(await hiveLog.writer(shard).announcementsFor(first)), ...batch]
 
     const temporaryDirectory = `${this.#directory}.tmp`
     disk.remove(temporaryDirectory)

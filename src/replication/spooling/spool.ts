@@ -9,13 +9,14 @@
 //   removed (up to `trimmed`) │ applied (up to `applied`) │ accepted by NATS (up to `sent`) │ still to be sent
 //
 // A record counts as applied once its ack has arrived. Its id is its publisher (one run of a node) and its sequence.
+import { doubledWaitMs, type BackOff } from '../../core/base/back-off.ts'
 import { messageOf } from '../../core/base/errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import type { Clock } from '../../core/ports/clock.ts'
 import { extendLateWindow, markSpooled } from '../../../protocols/bus/write-batch.ts'
 import type { IdentifiedRecord, RecordId } from '../../storage/shards/shared/operations.ts'
 import type { AppendOutcome, Log, LogRecord } from '../../../cluster/ports.ts'
-import { logAfterMs, recentMs, retryMs } from '../../../actors/membership/timers.ts'
+import { logAfterMs, recentMs, retryMs, slowRetryMs } from '../../../actors/membership/timers.ts'
 import type { Offset, ShardId } from '../../core/model/ids.ts'
 import { SpoolPace } from './spool-pace.ts'
 
@@ -42,6 +43,7 @@ export type SpoolDependencies = Readonly<{
   logger: Logger
 }>
 
+const retryBackOff: BackOff = { firstMs: retryMs, maxMs: slowRetryMs }
 const dayMs = 86_400_000
 /** The out-of-order window of spooled records. It is extended for a record that waits longer. */
 const lateWindowMs = 7 * dayMs
@@ -416,6 +418,7 @@ export class Spool {
     isCurrent: () => boolean,
   ): Promise<Offset | null> {
     const { send, clock } = this.#deps
+    let unansweredCount = 0
     while (isCurrent() && !this.#isStopped) {
       // However long the record has waited, shards must still accept its samples until a day from now.
       extendLateWindow(bytes, clock.nowMs() + dayMs)
@@ -424,7 +427,9 @@ export class Spool {
 
       this.#lastFailure = outcome.kind === 'tooBig' ? whyTooBig(bytes, outcome.bytesMax) : outcome.why
       this.#positionOf(shard).pace.reset()
-      await clock.sleep(retryMs)
+      // A refusal is cheap. But an append without a response may still wait in an overloaded NATS server
+      unansweredCount = outcome.kind === 'ambiguous' ? unansweredCount + 1 : 0
+      await clock.sleep(doubledWaitMs(retryBackOff, Math.max(0, unansweredCount - 1)))
     }
     return null
   }

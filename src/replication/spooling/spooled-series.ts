@@ -14,6 +14,9 @@ import type { ShardId } from '../../core/model/ids.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import { OpenSeries, type OpenSeriesEntry } from '../../storage/shards/main/open-series.ts'
 
+/** The size of the entries that are written at once. */
+const batchBytesMax = 1 << 20
+
 export class SpooledSeries {
   readonly #log: Log
   /** By shard and publisher: the series that earlier runs of this node have announced. */
@@ -104,11 +107,20 @@ export class SpooledSeries {
       else writeStates.set(entry, 'stored')
     }
 
-    const writes: Promise<void>[] = []
-    for (const entry of entries) {
-      if (!writeStates.has(entry)) writeStates.set(entry, write(entry))
+    // The first save has all series of the shard, so it pauses for the disk, which lets other work run
+    let writes: Promise<void>[] = []
+    let batchBytes = 0
+    for (const entry of entries.slice()) {
+      if (!writeStates.has(entry)) {
+        writeStates.set(entry, write(entry))
+        batchBytes += entry.announced.length
+      }
       const writing = writeStates.get(entry)!
       if (writing !== 'stored') writes.push(writing)
+      if (batchBytes < batchBytesMax) continue
+      await Promise.all(writes)
+      writes = []
+      batchBytes = 0
     }
     await Promise.all(writes)
   }

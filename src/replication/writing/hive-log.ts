@@ -12,6 +12,7 @@ import type { HiddenAppends } from '../../../protocols/bus/append-report.ts'
 import type { SpooledId } from '../../../protocols/bus/peer-message.ts'
 import { parentOf } from '../../../protocols/bus/shard-numbers.ts'
 import type { Logger } from '../../core/base/logger.ts'
+import { SliceQueue } from '../../core/base/slices.ts'
 import type { Offset, ShardId } from '../../core/model/ids.ts'
 import type { Clock } from '../../core/ports/clock.ts'
 import type { RecordLog } from '../../storage/shards/main/appender.ts'
@@ -89,6 +90,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
       spool,
       spoolSplit,
       series,
+      slices: new SliceQueue(clock),
       clock,
       invariants: deps.invariants,
       announcer: () => this.#announcer,
@@ -132,6 +134,12 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
   async resendAs(publisher: number): Promise<void> {
     this.#alias = publisher
     await Promise.all(this.#writers.map((writer) => writer.resend()))
+  }
+
+  /** A shard whose leader cannot keep up with its log; null if there is none. */
+  get laggingShard(): ShardId | null {
+    const shard = this.#shards.findIndex((state) => state?.writer.isLagging)
+    return shard < 0 ? null : shard
   }
 
   /** Whether NATS has accepted all records of all shards. */

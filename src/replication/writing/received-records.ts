@@ -13,6 +13,8 @@ import { crc32 } from '../../core/base/crc32.ts'
 import { messageOf } from '../../core/base/errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import { freeColumn } from '../../core/base/short-lived-columns.ts'
+import { takeSlices } from '../../core/base/slices.ts'
+import type { Steps } from '../../core/base/steps.ts'
 import type { Clock } from '../../core/ports/clock.ts'
 import { makeDurableDirectory, type Disk, type DiskFile } from '../../core/ports/disk.ts'
 import type { LogRecord } from '../../../cluster/ports.ts'
@@ -82,23 +84,34 @@ export class ReceivedRecords {
   /** Times the writes, so that the hive can detect a slow disk. */
   readonly writeTimer: SyncTimer
 
-  constructor(deps: ReceivedRecordsDependencies) {
+  private constructor(deps: ReceivedRecordsDependencies, isNew: boolean) {
     this.#deps = deps
+    this.isNew = isNew
     this.writeTimer = new SyncTimer(deps.clock)
+  }
 
-    const { disk, directory } = deps
+  /** Reads the files of earlier runs. They may have gigabytes, so the node sends its heartbeats in between. */
+  static async open(deps: ReceivedRecordsDependencies): Promise<ReceivedRecords> {
+    const { disk, directory, clock } = deps
     makeDurableDirectory(disk, directory)
-    for (const name of disk.list(directory).filter((name) => name.endsWith('.records'))) {
+    const names = disk.list(directory).filter((name) => name.endsWith('.records'))
+    const records = new ReceivedRecords(deps, names.length === 0)
+    await takeSlices(records.#loadFiles(names), clock)
+    return records
+  }
+
+  *#loadFiles(names: readonly string[]): Steps {
+    for (const name of names) {
       const fileNumber = Number.parseInt(name, 10) || 0
       this.#lastFileNumber = Math.max(this.#lastFileNumber, fileNumber)
 
-      const path = `${directory}/${name}`
+      const path = `${this.#deps.directory}/${name}`
       const lastOffsets = this.#readLastOffsets(path)
       for (const [shard, offset] of lastOffsets)
         this.#receivedTo.set(shard, Math.max(offset, this.#receivedTo.get(shard) ?? 0))
       this.#files.push({ path, lastOffsets })
+      yield
     }
-    this.isNew = this.#files.length === 0
   }
 
   #readLastOffsets(path: string): Map<number, number> {

@@ -21,6 +21,7 @@
 import type { AppendOutcome, SharedLog } from '../../../cluster/ports.ts'
 import type { LimitsOf } from '../../../protocols/bus/write-batch.ts'
 import { assert } from '../../core/base/assert.ts'
+import type { SliceQueue } from '../../core/base/slices.ts'
 import type { Offset, ShardId } from '../../core/model/ids.ts'
 import type { Clock } from '../../core/ports/clock.ts'
 import type { RecordLog } from '../../storage/shards/main/appender.ts'
@@ -29,9 +30,11 @@ import type { IdentifiedRecord, RecordId } from '../../storage/shards/shared/ope
 import type { SpoolSplit } from '../splitting/spool-split.ts'
 import { whyTooBig, type Spool } from '../spooling/spool.ts'
 import type { SpooledSeries } from '../spooling/spooled-series.ts'
+import { AckLag } from './ack-lag.ts'
 import { appenderSequenceOf, logSequenceOf, numberedBefore, spooledCopyOf } from './log-sequences.ts'
 import type { LogStatus } from './log-status.ts'
 import { RecentRecords, type SentRecord } from './recent-records.ts'
+import { RepeatedAnnouncements } from './repeated-announcements.ts'
 import { UnackedRecords } from './unacked-records.ts'
 import { spoolAfterMs, unackedMs } from '../../../actors/membership/timers.ts'
 import type { InvariantMonitor } from '../../../actors/membership/invariant-monitor.ts'
@@ -65,6 +68,8 @@ export type ShardWriterDependencies = Readonly<{
   spoolSplit: SpoolSplit
   /** Stores the announcements that spooled records need, so that a later run can repeat them. */
   series: SpooledSeries
+  /** Runs the building of announcements. */
+  slices: SliceQueue
   clock: Clock
   invariants: Pick<InvariantMonitor, 'check'>
   /** Null until the appender exists. The spool sends the records of earlier runs before that. */
@@ -78,7 +83,9 @@ export class ShardWriter {
   readonly #deps: ShardWriterDependencies
   /** An ack moves records from here to `#recent`. */
   readonly #unacked: UnackedRecords
+  readonly #announcements: RepeatedAnnouncements
   #recent = new RecentRecords()
+  #ackLag = new AckLag()
   #logStart: Offset | null = null
   #writtenTo: Offset = 0
   /** Incremented when resending begins. If it changes during an append, the record may be in the lost log. */
@@ -96,6 +103,11 @@ export class ShardWriter {
     this.#shard = shard
     this.#deps = deps
     this.#unacked = new UnackedRecords((record) => this.#recent.add(record, deps.clock.monotonicMs()), deps.invariants)
+    this.#announcements = new RepeatedAnnouncements({
+      build: (before) => this.buildAnnouncements(before),
+      append: ({ bytes, publisher, sequence }) => deps.log.append(shard, bytes, { publisher, sequence }),
+      clock: deps.clock,
+    })
   }
 
   /** The first offset of the shard's current log; null until this node has followed the split that adds the shard. */
@@ -122,6 +134,11 @@ export class ShardWriter {
    */
   get discardedTo(): Offset {
     return this.#recent.discardedTo
+  }
+
+  /** Whether the shard's leader applies records more slowly than they arrive. */
+  get isLagging(): boolean {
+    return this.#ackLag.isLagging(this.#deps.clock.monotonicMs())
   }
 
   /** Whether some records of this node may be known to replicas only as hints. */
@@ -209,6 +226,7 @@ export class ShardWriter {
     const mayDiscard = !spoolSplit.isCopyingFrom(this.#shard)
     if (!invariants.check(mayDiscard, 'an ack would discard records that a new shard still needs')) return
 
+    this.#ackLag.noteAck(offset, this.#deps.clock.monotonicMs())
     this.#unacked.ack(offset)
     this.#deps.spool.ack(this.#shard, offset)
   }
@@ -236,6 +254,8 @@ export class ShardWriter {
   resend(recent: readonly SentRecord[] = []): Promise<void> {
     this.#generation++
     this.announceAgain()
+    this.#announcements.startOver()
+    this.#ackLag = new AckLag()
     this.#writtenTo = 0
     this.#deps.spool.resend(this.#shard)
     this.#unacked.lose(recent)
@@ -289,10 +309,11 @@ export class ShardWriter {
     for await (const record of this.#deps.spool.unapplied(this.#shard, afterOffset)) records.push(record)
     for (const { record } of this.#unacked.all) records.push(record)
 
-    return records.flatMap((record, i) => {
+    const withAnnouncements = records.map(async (record, i) => {
       const isFirstOfPublisher = record.publisher !== records[i - 1]?.publisher
-      return isFirstOfPublisher ? [...this.announcementsFor(record), record] : [record]
+      return isFirstOfPublisher ? [...(await this.announcementsFor(record)), record] : [record]
     })
+    return (await Promise.all(withAnnouncements)).flat()
   }
 
   /**
@@ -338,6 +359,7 @@ export class ShardWriter {
   #updateResendProgress(record: IdentifiedRecord, offset: Offset, isFromResendQueue: boolean): void {
     const nowMs = this.#deps.clock.monotonicMs()
     const sent = { record, offset, sentMs: nowMs }
+    this.#ackLag.noteAccepted(offset, nowMs)
     this.#recent.noteAccepted(record)
     this.#unacked.resent(sent)
 
@@ -383,10 +405,8 @@ export class ShardWriter {
   /** Announces the series that were open before a record. Returns the failed outcome, or null to proceed. */
   async #announce(id: RecordId, publisher: number): Promise<AppendOutcome | null> {
     const generation = this.#generation
-    for (const { sequence, bytes } of this.announcementsFor(id)) {
-      const outcome = await this.#deps.log.append(this.#shard, bytes, { publisher, sequence })
-      if (outcome.kind !== 'ok') return outcome
-    }
+    const failure = await this.#announcements.sendBefore(id, { publisher, sequence: id.sequence })
+    if (failure !== null) return failure
     // The record must not follow announcements that may have gone to a lost log.
     if (generation !== this.#generation) return justReplaced
     this.#announcedPublisher = id.publisher
@@ -394,8 +414,13 @@ export class ShardWriter {
   }
 
   /** Records that announce the series that were open before a record. */
-  announcementsFor({ publisher, sequence }: RecordId): IdentifiedRecord[] {
-    const { log, series, clock, announcer } = this.#deps
+  async announcementsFor(id: RecordId): Promise<IdentifiedRecord[]> {
+    return numberedBefore(id, await this.buildAnnouncements(id))
+  }
+
+  /** Like `announcementsFor`, without sequences. */
+  async buildAnnouncements({ publisher, sequence }: RecordId): Promise<Uint8Array[]> {
+    const { log, series, slices, clock, announcer } = this.#deps
     const appender = publisher === announcer()?.publisher ? announcer() : null
     const openSeries = appender?.openSeries(this.#shard) ?? series.earlier(this.#shard, publisher)
     if (openSeries === undefined) return []
@@ -404,8 +429,7 @@ export class ShardWriter {
     // known which series that run has exempted from them.
     const limits = appender?.limitsOf(this.#shard)
     const bytesPerRecord = log.recordBytesMax / 2
-    const records = openSeries.recordsBefore(appenderSequenceOf(sequence), bytesPerRecord, clock.nowMs(), limits)
-    return numberedBefore({ publisher, sequence }, records)
+    return slices.run(openSeries.recordsBefore(appenderSequenceOf(sequence), bytesPerRecord, clock.nowMs(), limits))
   }
 
   /**

@@ -47,7 +47,7 @@ export async function openMemberLog(
   const hasSpooledRecords = (shard: ShardId): boolean => spoolLog.first(shard) <= spoolLog.end(shard)
   await series.load(shards.filter(hasSpooledRecords), logger)
 
-  const received = new ReceivedRecords({ disk, directory: `${dataDirectory}/promhive/received`, clock, logger })
+  const received = await ReceivedRecords.open({ disk, directory: `${dataDirectory}/promhive/received`, clock, logger })
   const spool = { log: spoolLog, bytes: () => spoolLog.size().bytes, bytesMax: spoolBytesMax, ...replicas }
   const hiveLog = new HiveLog({
     log,

@@ -47,7 +47,7 @@ export async function openHiveLog({
   const series = new SpooledSeries(await open('/announced', 'seriesMs'))
   const logStarts = Array(shards).fill(1)
   await series.load([...logStarts.keys()], logger)
-  const received = new ReceivedRecords({ disk, directory: '/received', clock, logger })
+  const received = await ReceivedRecords.open({ disk, directory: '/received', clock, logger })
   const spool = { log: spoolLog, bytes: () => 0, bytesMax: 1e9, show: async () => {}, appliedHere }
   const hiveLog = new HiveLog({
     log,

@@ -112,7 +112,7 @@ async function writeFiles(disk, record) {
   await places.write(endpoints)
   await places.writeBase(0, { offset: 1, publishers: [{ publisher: 1, sequence: 1, records: [record] }] }, startMs)
 
-  const received = new ReceivedRecords({ disk, directory: `${own}/received`, clock, logger })
+  const received = await ReceivedRecords.open({ disk, directory: `${own}/received`, clock, logger })
   received.take(0, { offset: 1, publisher: 1, sequence: 1, bytes: record })
   await received.close()
 }

@@ -22,8 +22,8 @@ it('has what came until a tenth of a second before a power cut, up to the first 
   const disk = simulatedDisk(seededRng(1))
   const clock = simulatedClock(1.7e12)
   const open = () =>
-    new ReceivedRecords({ disk, directory: '/received', clock, logger: silentLogger, fileBytes: 4_000 })
-  const before = open()
+    ReceivedRecords.open({ disk, directory: '/received', clock, logger: silentLogger, fileBytes: 4_000 })
+  const before = await open()
   expect(before.isNew).toBe(true)
   for (const offset of [5, 6, 7]) before.take(0, recordOf(offset))
   before.take(1, recordOf(1))
@@ -38,7 +38,7 @@ it('has what came until a tenth of a second before a power cut, up to the first 
   before.take(0, recordOf(11))
   disk.crash()
 
-  const received = open()
+  const received = await open()
   expect(received.isNew).toBe(false)
   expect(await Array.fromAsync(received.read(0, 6))).toEqual([6, 7, 8].map(recordOf))
   expect([await offsets(received, 0, 4), await offsets(received, 0, 10), await offsets(received, 1, 2)]).toEqual([
@@ -63,7 +63,7 @@ it('has what came until a tenth of a second before a power cut, up to the first 
 })
 
 /** A node with an empty disk. `durable` reads the offsets of a shard that would survive a power cut now. */
-function node(fileBytes?: number) {
+async function node(fileBytes?: number) {
   const disk = simulatedDisk(seededRng(1))
   const clock = simulatedClock(1.7e12, afterPromises)
   const logger = recordingLogger()
@@ -74,23 +74,23 @@ function node(fileBytes?: number) {
     openFiles.add(file)
     return { ...file, close: () => (openFiles.delete(file), file.close()) }
   }
-  const open = (on = disk) => new ReceivedRecords({ disk: on, directory: '/received', clock, logger, fileBytes })
-  const received = open()
+  const open = (on = disk) => ReceivedRecords.open({ disk: on, directory: '/received', clock, logger, fileBytes })
+  const received = await open()
   const write = (shard, ...some) => (some.forEach((offset) => received.take(shard, recordOf(offset))), received.write())
-  const durable = (shard = 0, from = 1) => offsets(open(afterPowerCut(disk)), shard, from)
+  const durable = async (shard = 0, from = 1) => offsets(await open(afterPowerCut(disk)), shard, from)
   const files = () => disk.list('/received').map((name) => Number.parseInt(name, 10))
   return { disk, clock, logger, openFiles, open, received, write, durable, files }
 }
 
 it.each(['write', 'close'])('has its records on disk when %s resolves', async (method) => {
-  const { received, durable, openFiles } = node()
+  const { received, durable, openFiles } = await node()
   received.take(0, recordOf(1))
   await received[method]()
   expect([await durable(), openFiles.size]).toEqual([[1], method === 'close' ? 0 : 1])
 })
 
 it('writes once for all records of a tenth of a second, and sooner on request', async () => {
-  const { disk, clock, received } = node()
+  const { disk, clock, received } = await node()
   const writesMs = new Set()
   disk.onOperation = () => writesMs.add(clock.monotonicMs())
   await received.write()
@@ -113,7 +113,7 @@ it.each([
   { name: 'writes more than 1 MiB at once', moreBytes: 1, hasFailed: false, written: [1] },
   { name: 'does not hurry after a failed write', moreBytes: 1, hasFailed: true, written: [] },
 ])('$name', async ({ moreBytes, hasFailed, written }) => {
-  const { disk, clock, received, write, durable } = node()
+  const { disk, clock, received, write, durable } = await node()
   disk.failing = () => (hasFailed ? 'I/O error' : null)
   await write(1, 1)
   disk.failing = null
@@ -128,7 +128,7 @@ it.each([
   ['the sync of its name', 'sync', 2],
   ['the sync of the records', 'sync', 3],
 ])('keeps its records if %s fails, and those that arrive meanwhile', async (_, failingVerb, nth) => {
-  const { disk, clock, received, write, durable, openFiles } = node()
+  const { disk, clock, received, write, durable, openFiles } = await node()
   let count = 0
   disk.failing = (verb) =>
     verb === failingVerb && ++count === nth ? (received.take(0, recordOf(2)), 'I/O error') : null
@@ -142,7 +142,7 @@ it.each([
 })
 
 it('retries once a second while the disk fails, and warns once for each outage', async () => {
-  const { disk, clock, logger, received, durable } = node()
+  const { disk, clock, logger, received, durable } = await node()
   for (const offset of [1, 2]) {
     disk.failing = () => 'I/O error'
     received.take(0, recordOf(offset))
@@ -156,10 +156,10 @@ it('retries once a second while the disk fails, and warns once for each outage',
 })
 
 it('stores a record once, also if it is read again after a restart', async () => {
-  const { disk, open, write, files } = node(1)
+  const { disk, open, write, files } = await node(1)
   await write(0, 1, 1)
   await write(0, 2)
-  const restarted = open()
+  const restarted = await open()
   restarted.take(0, recordOf(2))
   await restarted.write()
   expect(files().map((number) => disk.stat(`/received/0000000${number}.records`).sizeBytes)).toEqual([548, 548])
@@ -171,7 +171,7 @@ it('stores a record once, also if it is read again after a restart', async () =>
 })
 
 it('reads only the records of one shard, and only the files that have them', async () => {
-  const { disk, received, write } = node(1_088)
+  const { disk, received, write } = await node(1_088)
   await write(1, 1)
   for (const offset of [1, 2, 3]) await write(0, offset)
   await write(1, 2)
@@ -182,7 +182,7 @@ it('reads only the records of one shard, and only the files that have them', asy
 })
 
 it('removes a file when snapshots cover its records of all shards, unless it is the newest', async () => {
-  const { received, write, files } = node(1)
+  const { received, write, files } = await node(1)
   received.take(1, recordOf(1))
   await write(0, 1, 2)
   received.saved(0, 3)
@@ -210,7 +210,7 @@ it.each([
   { name: 'a damaged record', position: 1_000, bytes: [9], expected: [1] },
   { name: 'zeros instead of a part', position: 548, bytes: [0, 0, 0, 0, 0, 0, 0, 0], expected: [1] },
 ])('reads a file with $name only up to there', async ({ position, bytes, expected }) => {
-  const { disk, write, durable } = node()
+  const { disk, write, durable } = await node()
   for (const offset of [1, 2, 3]) await write(0, offset)
   disk.damage('/received/00000001.records', position, Uint8Array.from(bytes))
   expect(await durable()).toEqual(expected)
@@ -221,14 +221,14 @@ it.each([
   [551, [1]],
   [1_087, [1]],
 ])('reads the complete parts of a file that ends after %i bytes', async (sizeBytes, expected) => {
-  const { disk, logger, open, write } = node()
+  const { disk, logger, open, write } = await node()
   for (const offset of [1, 2]) await write(0, offset)
   disk.open('/received/00000001.records', 'append').truncate(sizeBytes)
-  expect([await offsets(open(), 0, 1), logger.lines]).toEqual([expected, []])
+  expect([await offsets(await open(), 0, 1), logger.lines]).toEqual([expected, []])
 })
 
 it('keeps the records of a later replica until its own snapshot covers them', async () => {
-  const { received, write, durable } = node(1)
+  const { received, write, durable } = await node(1)
   await write(0, 9)
   received.forget(0)
   await write(0, 1)
@@ -238,7 +238,7 @@ it('keeps the records of a later replica until its own snapshot covers them', as
 })
 
 it('stores no more records while over 64 MiB are waiting for the disk', async () => {
-  const { disk, received } = node()
+  const { disk, received } = await node()
   received.take(0, { ...recordOf(1), bytes: new Uint8Array(64 << 20) })
   received.take(0, recordOf(2))
   let writtenBytes = 0
@@ -248,7 +248,7 @@ it('stores no more records while over 64 MiB are waiting for the disk', async ()
 })
 
 it('does not fill a gap with the record of another shard', async () => {
-  const { write, durable } = node()
+  const { write, durable } = await node()
   await Promise.all([write(0, 1), write(1, 2), write(0, 3)])
   expect(await durable()).toEqual([1])
 })

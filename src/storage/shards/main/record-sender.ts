@@ -9,6 +9,7 @@
 // A record has a part for each append that shares it: the part's `owner`. In a hive, `outbox.openSeries` keeps the
 // announcements, so that they can be sent again if a log is lost.
 import { limits } from '../../../core/base/limits.ts'
+import { SliceQueue } from '../../../core/base/slices.ts'
 import { untilMark } from '../../../core/ports/clock.ts'
 import { readAnnouncements } from '../../../../protocols/bus/announcements.ts'
 import { modulusOf, parentOf, powerOfTwoBelow } from '../../../../protocols/bus/shard-numbers.ts'
@@ -64,6 +65,7 @@ export class RecordSender {
   readonly #acks: AckTracker
   readonly #outOfOrderWindowMs: () => number
   readonly #outboxes: ShardOutbox[]
+  readonly #slices: SliceQueue
   #isLingerTimerSet = false
   #isFlushQueued = false
 
@@ -78,6 +80,7 @@ export class RecordSender {
     this.#limits = writerLimits
     this.#acks = acks
     this.#outOfOrderWindowMs = outOfOrderWindowMs
+    this.#slices = new SliceQueue(options.clock)
     this.sealBytes = Math.min(sealBytesMax, (options.recordBytesMax ?? Infinity) / 2)
     this.#outboxes = Array.from({ length: powerOfTwoBelow(options.shards) }, (_, shard) =>
       newOutbox(shard, { keepsSeries: options.resendsFrom !== undefined }, options.recordBytesMax),
@@ -248,7 +251,7 @@ export class RecordSender {
         const { isDue, builder, openSeries, shard } = outbox
         // `tidy` drops the announcements that will never be resent. The queue must be empty for that, because
         // `resendsFrom` only knows the records that were passed to the log
-        if (openSeries?.needsTidying === true) openSeries.tidy(this.#options.resendsFrom!(shard))
+        if (openSeries?.needsTidying === true) void this.#slices.run(openSeries.tidy(this.#options.resendsFrom!(shard)))
         // a record with samples does not release refs, so pending releases get a record of their own if no samples are
         // waiting
         const shouldSeal = !builder.empty && (isDue || builder.releasesNow)

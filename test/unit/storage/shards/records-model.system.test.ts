@@ -1,5 +1,6 @@
 // From the appender through records to shards, against a Map. Appends are smaller and larger than a record may be.
 import { expect, it } from 'vitest'
+import { finishSteps } from '../../../../src/core/base/steps.ts'
 import { LogAppender } from '../../../../src/storage/shards/main/appender.ts'
 import { Arrivals } from '../../../../src/storage/shards/worker/arrivals.ts'
 import { OpenSeries } from '../../../../src/storage/shards/main/open-series.ts'
@@ -195,14 +196,14 @@ it('open series are announced again as they were, before and after their list is
     for (const ref of released) model.delete(ref)
     open.note({ sequence, announced: builder.announced(), released })
     if (open.needsTidying) {
-      open.tidy(sequence - 1)
+      finishSteps(open.tidy(sequence - 1))
       compactions++
     }
     models.set(sequence + 1, [...model.values()].sort())
     // The last two records may still be sent again.
     for (const before of [sequence - 1, sequence + 1]) {
       const got: string[] = []
-      for (const record of open.recordsBefore(before, 10_000, 0))
+      for (const record of finishSteps(open.recordsBefore(before, 10_000, 0)))
         readAnnouncements(decodeWriteBatch(record).announcements, (ref, bytes, from, to, createdUs) =>
           got.push(`${ref} ${decodeLabels(bytes.subarray(from, to)).join()} ${createdUs}`),
         )

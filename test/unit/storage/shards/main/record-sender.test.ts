@@ -1,5 +1,6 @@
 // Which records the appender sends to the log and when, and what it does with each outcome.
 import { describe, expect, it } from 'vitest'
+import { finishSteps } from '../../../../../src/core/base/steps.ts'
 import { readAnnouncements } from '../../../../../protocols/bus/announcements.ts'
 import { decodeWriteBatch, isClockCheck, modulusOfRecord } from '../../../../../protocols/bus/write-batch.ts'
 import { decodeLabels } from '../../../../../src/core/model/label-bytes.ts'
@@ -304,10 +305,9 @@ describe('a split', () => {
     appender.split()
     const [parent, child] = [0, 1].map((shard) =>
       namesIn(
-        ...appender
-          .openSeries(shard)
-          .recordsBefore(Infinity, Infinity, 0)
-          .map((bytes) => decodeWriteBatch(bytes)),
+        ...finishSteps(appender.openSeries(shard).recordsBefore(Infinity, Infinity, 0)).map((bytes) =>
+          decodeWriteBatch(bytes),
+        ),
       ),
     )
     expect([...parent, ...child].toSorted()).toEqual([...names, 'first'])
