@@ -611,7 +611,7 @@ export class NodeMembership implements Membership {
 
     // The sender is alive, even if polls by HTTP have failed
     this.#unreachedNodes.forgetFailures(number)
-    this.#warnings.checkSkew(number, this.clocks.skewMs(number))
+    this.#warnings.checkSkew(number, this.clocks.skewMs(number), this.#slowNodes.roundTripMsTo(number))
   }
 
   /** Recomputes leadership, and calls the handlers, if anything that `#describeLiveNodes` describes has changed. */

@@ -27,13 +27,16 @@ export class NodeWarnings {
     this.#logger = logger
   }
 
-  checkSkew(node: NodeId, skewMs: number): void {
-    const isSkewed = node !== this.#membership.number && Math.abs(skewMs) > skewMaxMs
-    if (!isSkewed) {
-      this.#skewed.delete(node)
-      return
-    }
-    if (this.#skewed.has(node)) return
+  /**
+   * @param skewMs how far the node's clock seems to be ahead of this one's.
+   * @param roundTripMs the last round trip to that node; undefined if there is no recent one.
+   */
+  checkSkew(node: NodeId, skewMs: number, roundTripMs: number | undefined): void {
+    // A clock also seems to be behind if its heartbeats are late, as when one of the two nodes is busy
+    const isBehind = -skewMs > skewMaxMs + (roundTripMs ?? Infinity)
+    const isSkewed = node !== this.#membership.number && (skewMs > skewMaxMs || isBehind)
+    if (Math.abs(skewMs) <= skewMaxMs) this.#skewed.delete(node)
+    if (!isSkewed || this.#skewed.has(node)) return
 
     this.#skewed.add(node)
     const name = nodeOf(this.#membership.table, node)?.name ?? node

@@ -47,6 +47,12 @@ export class RoundTrips {
     return { sentMs, echo: { node, sentMs: sentMs + offsetMs } }
   }
 
+  /** The last round trip to a node; undefined if there is no recent one. */
+  lastMsTo(node: NodeId): number | undefined {
+    const last = this.#measurements.get(node)
+    return last !== undefined && this.#clock.monotonicMs() - last.atMs < validMs ? last.roundTripMs : undefined
+  }
+
   /** The lower median: the time in which this node reaches a majority. A slow minority does not raise it. */
   get medianMs(): number | undefined {
     const recent = [...this.#measurements.values()].filter(({ atMs }) => this.#clock.monotonicMs() - atMs < validMs)

@@ -72,6 +72,10 @@ export class SlowNodes {
     return this.#declaredSlowPart === 'disk' || (this.#syncMs() ?? 0) > slowSyncMs
   }
 
+  roundTripMsTo(node: NodeId): number | undefined {
+    return this.#roundTrips.lastMsTo(node)
+  }
+
   noteHeartbeat({ number, latency }: Heartbeat): void {
     this.#reports.set(number, latency)
     if (latency !== undefined) this.#roundTrips.noteReport(number, latency)

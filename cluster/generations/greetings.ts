@@ -12,7 +12,7 @@ import { printAddress, type Address } from '../../src/core/model/net/address.ts'
 import type { Clock } from '../../src/core/ports/clock.ts'
 import type { PeerClient, PeerListener } from './ports.ts'
 import type { Roster } from './roster.ts'
-import { conflictKeptMs, greetingTimeoutMs, surveyTimeoutMs } from './timers.ts'
+import { busyMsMax, conflictKeptMs, greetingTimeoutMs, surveyTimeoutMs } from './timers.ts'
 
 export type GreetingDependencies = Readonly<{
   roster: Roster
@@ -37,6 +37,8 @@ const conflictTexts = {
 export class Greetings {
   readonly #deps: GreetingDependencies
   readonly #latestByNode = new Map<NodeId, Greeting>()
+  /** By node: when it last responded to a greeting. Only a greeting that times out leaves the entry in place. */
+  readonly #respondedMs = new Map<NodeId, number>()
   /** When each conflict was last seen, by its description. */
   readonly #conflictSeenMs = new Map<string, number>()
   readonly #addressesWithOtherSecret = new Set<string>()
@@ -53,6 +55,11 @@ export class Greetings {
   latestFrom(node: NodeId): Greeting | undefined {
     const isThisNode = node === this.#deps.roster.ownContact.node
     return isThisNode ? this.#deps.ownGreeting() : this.#latestByNode.get(node)
+  }
+
+  /** Whether a node has responded recently, and has merely been too slow for the greetings since. */
+  mayBeBusy(node: NodeId): boolean {
+    return this.#deps.clock.monotonicMs() - (this.#respondedMs.get(node) ?? -Infinity) < busyMsMax
   }
 
   /** Whether the node runs, but the last greeting has failed because the node has another secret. */
@@ -73,10 +80,16 @@ export class Greetings {
    * @param seeds further addresses at which a member may be.
    */
   async exchange(contacts: readonly Contact[], seeds: readonly Address[] = []): Promise<void> {
+    const { clock } = this.#deps
     const greetContact = async (contact: Contact): Promise<void> => {
+      const startMs = clock.monotonicMs()
       const greeting = await this.#greet(contact, greetingTimeoutMs)
       // Another node may have taken over the address
-      if (greeting?.node !== contact.node) this.#latestByNode.delete(contact.node)
+      if (greeting?.node === contact.node) return void this.#respondedMs.set(contact.node, clock.monotonicMs())
+
+      this.#latestByNode.delete(contact.node)
+      const isRefused = clock.monotonicMs() - startMs < greetingTimeoutMs / 2
+      if (isRefused) this.#respondedMs.delete(contact.node)
     }
     await Promise.all([...contacts.map(greetContact), ...seeds.map((seed) => this.#greet(seed, greetingTimeoutMs))])
   }

@@ -5,6 +5,7 @@ import { runsNats } from '../../protocols/bus/nats-generation.ts'
 import type { ClusterStatus } from '../../protocols/http/cluster-responses.ts'
 import { currentNodes } from '../../protocols/http/node-states.ts'
 import { singleMetric, type MetricFamily } from '../../src/core/base/metrics.ts'
+import type { NodeId } from '../../src/core/model/ids.ts'
 import type { Chores } from './chores.ts'
 import type { Greetings } from './greetings.ts'
 import type { HiveMember } from './ports.ts'
@@ -80,6 +81,7 @@ function* collectWarnings(status: ClusterStatus, { roster, greetings, chores }: 
 export function managedMetrics({ member, greetings }: StatusDependencies): MetricFamily[] {
   const nodes = currentNodes(member.table())
   const latestGreetings = nodes.flatMap(({ number }) => greetings.latestFrom(number) ?? [])
+  const isBusy = (node: NodeId): boolean => greetings.mayBeBusy(node) && member.isAlive(node) && !member.isPartitioned()
   // Missing and empty digests do not count
   const countDistinct = (digestOf: (greeting: Greeting) => string | undefined): number =>
     new Set(latestGreetings.map(digestOf).filter(Boolean)).size
@@ -99,7 +101,7 @@ export function managedMetrics({ member, greetings }: StatusDependencies): Metri
       samples: nodes.map(({ name, number }) => ({
         suffix: '',
         labels: ['member', name],
-        value: greetings.latestFrom(number) === undefined ? 0 : 1,
+        value: greetings.latestFrom(number) !== undefined || isBusy(number) ? 1 : 0,
       })),
     },
     singleMetric(

@@ -11,6 +11,8 @@ export const quietGreetingEveryMs = 10 * pollEveryMs
 export const greetingTimeoutMs = 2 * pollEveryMs
 /** For the greetings before `drain --dead`, which must tell a busy node from a dead one. */
 export const surveyTimeoutMs = 5 * greetingTimeoutMs
+/** A node whose heartbeats arrive counts as up for this long after its last response, while greetings time out. */
+export const busyMsMax = 4 * quietGreetingEveryMs
 /** A node of another hive is reported for this long after its last greeting. */
 export const conflictKeptMs = 6 * quietGreetingEveryMs
 /** Shared configuration files are read more often than greetings are sent, which carry their checksums. */

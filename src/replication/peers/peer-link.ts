@@ -24,6 +24,8 @@ export class PeerLink {
   readonly #unconfirmed = new Set<Promise<unknown>>()
   /** All requests share one ping at a time. */
   #pendingPing: Promise<PingResult> | null = null
+  /** When the node last responded to a request, by the monotonic clock. */
+  #lastResponseMs = -Infinity
 
   /** @param requestUptime sends a ping. Rejects unless the node responds within `pingEveryMs`. */
   constructor(clock: Clock, requestUptime: () => Promise<number>) {
@@ -32,7 +34,7 @@ export class PeerLink {
   }
 
   /**
-   * Calls `send` with the rest of the timeout as soon as the limit allows it. Calls `lost` if a ping fails or the node
+   * Calls `send` with the rest of the timeout as soon as the limit allows it. Calls `lost` if the node falls silent or
    * restarts before the response.
    */
   async request<T>(
@@ -58,22 +60,27 @@ export class PeerLink {
       const response = await pending
       // A failed request stays unconfirmed until a ping succeeds, because its connection may still be in the queue.
       this.#unconfirmed.delete(pending)
+      this.#lastResponseMs = this.#clock.monotonicMs()
       return response
     } finally {
       stopWatching()
     }
   }
 
-  /** Pings regularly, and calls `lost` if a ping fails or the node has restarted. Returns a stop function. */
+  /** Pings regularly, and calls `lost` if the node is silent or has restarted. Returns a stop function. */
   #watch(lost: () => void): () => void {
     const startMs = this.#clock.monotonicMs()
     let isStopped = false
     const check = async (): Promise<void> => {
+      const checkMs = this.#clock.monotonicMs()
       const result = await this.#ping()
       if (isStopped) return
       // An uptime below the age of the pending request means a restart
       const hasRestarted = result.kind === 'response' && result.uptimeMs < result.sentMs - startMs
-      if (result.kind === 'failure' || hasRestarted) lost()
+      // A busy node may respond on its open connections, and yet be too slow to accept the ping's. Cancelling the requests
+      // would close those too.
+      const isSilent = result.kind === 'failure' && this.#lastResponseMs < checkMs
+      if (isSilent || hasRestarted) lost()
       else timer = this.#clock.after(pingEveryMs, () => void check())
     }
     let timer = this.#clock.after(pingEveryMs, () => void check())
