@@ -21,6 +21,7 @@ import type { VerificationAction } from '../http/verification-responses.ts'
 import type { HiddenAppends, SpooledId } from './append-report.ts'
 import type { BatchDeletion, DeletionRequest } from './batch-parts.ts'
 import { olderFailureDetail } from './older-failures.ts'
+import type { ForwardedWrite } from './sender-claims.ts'
 
 /** Relative to the node's route prefix. */
 export const peerPath = '/promhive/peer'
@@ -95,6 +96,7 @@ export type PeerRequest =
   | (Omit<GossipRequest, 'kind'> & Readonly<{ kind: 'incidents' }>)
   | RepairRequest
   | PushgatewayRequest
+  | ForwardedWrite
   /** An admin command for the whole hive, which each node runs on its own data. */
   | AdminOrder
   /** Starts the transfer of a shard's files. They stay unchanged for `read` requests until `release`. */

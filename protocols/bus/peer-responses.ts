@@ -13,6 +13,7 @@ import type {
   ShardTransfer,
 } from './peer-message.ts'
 import type { ImportState } from './repair-messages.ts'
+import type { WriteResponse } from './sender-claims.ts'
 
 /**
  * The series that one publisher has announced up to a checkpoint. A publisher is a writing node's process. It announces
@@ -58,6 +59,7 @@ export type PeerResponses = Readonly<{
   imports: ImportState
   scrub: null
   pushgateway: PushgatewayResponses[keyof PushgatewayResponses]
+  write: WriteResponse
   cleanTombstones: null
   verify: NodeVerification
   /** Descriptions of what the snapshot lacks. */
@@ -92,7 +94,9 @@ export type OlderResponses = Readonly<{
   look: Pick<PeerView, 'isCutOff' | 'ends' | 'table'> & Partial<PeerView>
   copy: FileTransfer & Partial<ShardTransfer>
 }> &
-  Partial<Pick<PeerResponses, 'early' | 'snapshot' | 'window' | 'gossip' | 'verify' | 'pushgateway' | 'appends'>>
+  Partial<
+    Pick<PeerResponses, 'early' | 'snapshot' | 'window' | 'gossip' | 'verify' | 'pushgateway' | 'appends' | 'write'>
+  >
 
 /**
  * Attaches the type of an operation's response to an `ask` request, so that `PeerResponse` can find it. The field

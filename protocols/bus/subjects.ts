@@ -10,6 +10,7 @@ import type { DocumentDigests, DocumentLock, Version } from './document-messages
 import type { SentHeartbeat } from './heartbeat.ts'
 import type { HistorySummary, TargetCoverage } from './history-messages.ts'
 import type { Claim, Timeline } from './pair-claims.ts'
+import type { ClaimReport } from './sender-claims.ts'
 import { requestSubject, streamSubject, topic, type JsonBytes, type JsonText } from './subject.ts'
 
 /** One message with acks for one writing node. An ack says that a shard has applied the record at an offset. */
@@ -82,6 +83,8 @@ export const subjects = {
   losses: topic<LossReport>('hive.losses'),
   /** Repeated every few seconds. */
   setup: topic<SetupSummary>('hive.setup'),
+  /** Until a lost report is repeated, several nodes may decode the requests of one sender. */
+  senderClaims: topic<ClaimReport>('hive.senders'),
   /**
    * Sent after a deletion of series. It makes the nodes that receive remote write release their idle series. If it is
    * lost, the deleted series count towards the series limits for longer.

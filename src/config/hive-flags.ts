@@ -57,6 +57,10 @@ export const hiveFlagTable = onlyIn('server', {
     'true',
     'Split the shards when the nodes have outnumbered them for 30 minutes, or one has had over 2 million series for 3 hours. To prevent this, give all nodes --no-cluster.auto-split.',
   ),
+  'cluster.forward-writes': bool(
+    'true',
+    'Pass each request of remote write on to one node for its sender, so that a load balancer does not make every node cache all series. With --no-cluster.forward-writes, this node decodes the requests that reach it, and no others.',
+  ),
   'cluster.nats-credentials': text(
     { initial: '', placeholder: '<file>' },
     'File with NATS credentials: a .creds file (JWT) or an NKey seed. Users and tokens belong in --cluster.nats.',

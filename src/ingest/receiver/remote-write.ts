@@ -16,6 +16,7 @@ import { Transaction, type AppendResult, type Appender } from '../../core/model/
 import type { Scope } from '../../core/model/scope.ts'
 import { electedTargetsMax } from '../ha-pairs/election/elections.ts'
 import type { JournalLog } from '../ha-pairs/election/journal.ts'
+import { commonLabelHashes } from '../../../protocols/remote/common-labels.ts'
 import { ProtoReader } from '../../../protocols/remote/protobuf.ts'
 import { PairAppender, type PairOptions } from '../ha-pairs/election/pair-appender.ts'
 import { cacheSize, receivedIdleMs, type SeriesCache } from '../../../protocols/remote/series-cache.ts'
@@ -99,6 +100,8 @@ export class WriteReceiver {
   /** The buffer for decompressed messages, which requests reuse. */
   #buffer = new Uint8Array(initialBufferBytes)
   #view = new DataView(this.#buffer.buffer)
+  /** The body that `commonLabels` has left in the buffer, so that `receive` need not decompress it again. */
+  #bufferedBody: Uint8Array | null = null
   readonly #invalidLabelsCounter: Numbers
   readonly #withoutMetadataCounter: Numbers
 
@@ -178,6 +181,35 @@ export class WriteReceiver {
     return message
   }
 
+  get cachedSeries(): number {
+    return this.#v1.cache.size + this.#v2.cache.size
+  }
+
+  /** The hashes of the labels that the series of a request share; null if it has no series, or is invalid. */
+  commonLabels(message: WriteMessage, body: Uint8Array): number[] | null {
+    try {
+      this.#bufferedBody = null
+      const length = this.#decompress(body)
+      this.#bufferedBody = body
+      return commonLabelHashes(message === 'prometheus.WriteRequest' ? 1 : 2, this.#buffer, length)
+    } catch (thrown) {
+      if (thrown instanceof PromhiveError) return null
+      throw thrown
+    }
+  }
+
+  /** Fills the buffer, and returns the length of the message. */
+  #decompress(body: Uint8Array): number {
+    const isBuffered = body === this.#bufferedBody
+    this.#bufferedBody = null
+    const { length, body: compressedStart } = snappyLength(body, limits.remoteWriteDecompressedBytesMax)
+    if (isBuffered) return length
+
+    this.#reserve(length + decodeSlackBytes)
+    decodeSnappy(body, compressedStart, length, this.#buffer)
+    return length
+  }
+
   /** Never rejects. The caller may reuse `body` as soon as the call returns. */
   receive(message: WriteMessage, body: Uint8Array, scope: Scope | null = null): Promise<WriteOutcome> {
     noteWork('remote write')
@@ -189,10 +221,7 @@ export class WriteReceiver {
       // If the handling of replica labels was switched on or off, all cached series must be opened again.
       if (this.#pairAppender?.refresh() === true) this.#releaseAll()
 
-      const { length, body: compressedStart } = snappyLength(body, limits.remoteWriteDecompressedBytesMax)
-      this.#reserve(length + decodeSlackBytes)
-      decodeSnappy(body, compressedStart, length, this.#buffer)
-
+      const length = this.#decompress(body)
       if (!isV2 && length > wholeBytesMax) return this.#receiveInParts(length, scope)
       this.#restrictToScope(decoder, scope)
       decoder.decode(this.#buffer, this.#view, length, this.#options.nowMs())
@@ -260,6 +289,7 @@ export class WriteReceiver {
     if (buffer.length > this.#buffer.length) {
       this.#buffer = buffer
       this.#view = view
+      this.#bufferedBody = null
     }
 
     // Errors after which the sender should retry take precedence over errors of the sender.
@@ -395,6 +425,12 @@ function partEnds(bytes: Uint8Array, length: number): number[] {
     start = reader.at
   }
   return ends
+}
+
+/** The outcome of a request that the sender should repeat. */
+export function unavailableOutcome(message: WriteMessage, why: string): WriteOutcome {
+  const written = message === 'prometheus.WriteRequest' ? null : nothingWritten
+  return { status: 503, message: why, retryAfterSeconds: retrySecondsWhenUnavailable, written }
 }
 
 function errorOutcome(status: number, message: string): WriteOutcome {

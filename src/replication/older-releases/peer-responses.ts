@@ -44,6 +44,7 @@ export function currentResponse(node: NodeId, request: PeerRequest, response: un
     case 'appends':
     case 'window':
     case 'gossip':
+    case 'write':
       return response ?? refuse(`node ${node} has an older version`)
     case 'verify':
       return response ?? refuse('it runs a version before 0.3.0')

@@ -83,7 +83,7 @@ export type PeerResponderDependencies = Readonly<{
 }>
 
 /** The other kinds are handled elsewhere; gossip, for example, must work before the storage is open. */
-type StorageRequest = Exclude<PeerRequest, { kind: 'gossip' | 'rules' | 'incidents' }>
+type StorageRequest = Exclude<PeerRequest, { kind: 'gossip' | 'rules' | 'incidents' | 'write' }>
 
 /** The id of a transfer without files, which is never read. */
 const emptyTransferId = ''

@@ -67,6 +67,8 @@ export type MemberStorageDependencies = Readonly<{
   dataDirectory: string
   /** Whether this node asks for more shards when the hive has outgrown them. */
   autoSplit?: boolean
+  /** Whether this node shares its requests of remote write with the other nodes. */
+  forwardsWrites?: boolean
 }>
 
 /**

@@ -22,6 +22,7 @@ import {
   withDenseFormat,
 } from '../../../protocols/bus/older-members.ts'
 import type { ReplicaStatus } from '../../../protocols/http/cluster-responses.ts'
+import { HiveForwarder } from '../../replication/forwarding/hive-forwarder.ts'
 import { RecordAcks } from '../../replication/writing/record-acks.ts'
 import type { HiveLog } from '../../replication/writing/hive-log.ts'
 import { LogStatus } from '../../replication/writing/log-status.ts'
@@ -74,6 +75,8 @@ export class MemberStorage implements HivePart {
   readonly retentionRules: TableRuleAgreement
   /** Makes this node's replicas follow their logs, and handles those that cannot. */
   readonly recovery: ReplicaRecovery
+  /** Null unless `forwardsWrites` is set. */
+  readonly forwarder: HiveForwarder | null
   readonly #partsStarted = Promise.withResolvers<MemberParts>()
   /** Resolves if this process may no longer act as a member, once its samples are safe and it should exit. */
   readonly fenced = this.#partsStarted.promise.then(({ fenced }) => fenced)
@@ -90,6 +93,7 @@ export class MemberStorage implements HivePart {
   /** Null until the storage is open. */
   #parts: MemberParts | null = null
   #workers: StorageWorkers | null = null
+  #appender: LogAppender | null = null
   #lastRunEndedCleanly = true
   /** The log with its spool, and the received records. Null until `openLog` has resolved. */
   #localRecords: LocalRecords | null = null
@@ -119,6 +123,14 @@ export class MemberStorage implements HivePart {
     this.#acks = new RecordAcks(deps.bus, membership, deps.clock, this.#logStatus)
     this.#peers = new Peers(deps.http, membership, deps.clock)
     this.#rejoin = new Rejoin({ ...deps, requestUptime: (node) => this.#peers.requestUptime(node) })
+    this.forwarder =
+      deps.forwardsWrites === true
+        ? new HiveForwarder({
+            ...deps,
+            request: this.requestPeer,
+            lastOverloadMs: () => this.#appender?.lastOverloadMs ?? -Infinity,
+          })
+        : null
     this.held = shardsToOpen(deps)
     this.recovery = new ReplicaRecovery({
       ...deps,
@@ -248,6 +260,7 @@ export class MemberStorage implements HivePart {
     const { membership } = this.#deps
     this.#lastRunEndedCleanly = hasEndedCleanly
     this.#workers = workers
+    this.#appender = appender
     this.#connectAppender(appender)
     this.#parts = this.#startParts(workers, appender, limitBytes)
 
@@ -349,12 +362,13 @@ export class MemberStorage implements HivePart {
 
   metrics(): MetricFamily[] {
     const { membership } = this.#deps
-    return logMetrics({
+    const ofLogs = logMetrics({
       recordsSpooled: this.recordsSpooled,
       spoolRoomBytes: this.#localRecords?.spoolRoomBytes(),
       diskFreeBytes: membership.diskOf(membership.number)?.freeBytes,
       slowServer: this.#slowServers.server,
     })
+    return [...ofLogs, ...(this.forwarder?.metrics() ?? [])]
   }
 
   replicas(): readonly ReplicaStatus[] {
@@ -478,6 +492,7 @@ export class MemberStorage implements HivePart {
       // These three have the same form, so their kind only selects the handler
       if (request.kind === 'gossip' || request.kind === 'rules' || request.kind === 'incidents')
         return this.#gossipHandlers[request.kind]?.({ ...request, kind: 'gossip' })
+      if (request.kind === 'write') return this.forwarder?.respond(request)
 
       return this.#parts?.responder.respond(request, requesterGone)
     })
@@ -489,6 +504,11 @@ export class MemberStorage implements HivePart {
     if (!isScrape && !isAdmitted) return 'this node has joined the hive, and no member knows of it yet'
     // Null unless this node's clock is wrong
     return clocks.problem
+  }
+
+  whyOverloaded(): string | null {
+    const shard = this.#hiveLog.laggingShard
+    return shard === null ? null : `the hive is overloaded: shard ${shard} is behind its log`
   }
 
   /** Whether this node's clock may be wrong, compared with those of the other nodes. */

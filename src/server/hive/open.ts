@@ -102,6 +102,7 @@ export async function openHiveNode(
     http: managed?.http ?? http,
     dataDirectory,
     autoSplit: flags['cluster.auto-split'],
+    forwardsWrites: flags['web.enable-remote-write-receiver'] && flags['cluster.forward-writes'],
   })
   managed?.attach(hive.membership, storage)
   storage.watchAvailability()

@@ -37,7 +37,7 @@ export type BackendDependencies = ReadDependencies &
   IncidentDependencies &
   QueryCostsDependencies &
   ApiBackend['life'] &
-  Pick<ApiBackend, 'appender' | 'pairs' | 'metadata' | 'otlp' | 'profiles' | 'cluster' | 'alertmanager'> &
+  Pick<ApiBackend, 'appender' | 'forwarder' | 'pairs' | 'metadata' | 'otlp' | 'profiles' | 'cluster' | 'alertmanager'> &
   Readonly<{
     disk: Disk
     random: Random
@@ -116,6 +116,7 @@ export function apiBackend(deps: BackendDependencies): ApiBackend {
       verify: (action) => deps.admin().verify(action),
     },
     appender: deps.appender,
+    forwarder: deps.forwarder,
     pairs: deps.pairs,
     metadata: deps.metadata,
     otlp: deps.otlp,

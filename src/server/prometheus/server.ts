@@ -236,6 +236,7 @@ export class Server {
     if (this.#deps.member !== null) await this.#watchSetup(this.#deps.member, roles)
 
     this.#state = 'ready'
+    this.#api!.startForwarding()
     // Runs the reloads that were queued during the start
     this.#configuration.begin()
     this.#shared.notifications.remove(notices.starting)
@@ -372,6 +373,7 @@ export class Server {
     if (this.#state === 'ready') await member?.leave()
 
     this.#state = 'stopping'
+    member?.storage.forwarder?.stop()
     this.#shared.notifications.add(notices.stopping)
     this.#tasks.stop()
     this.#opened?.everyone?.close()
@@ -546,6 +548,7 @@ export class Server {
       random: this.#shared.random,
       metrics: this.#shared.metrics,
       appender: this.#shared.receiverAppender,
+      forwarder: member?.storage.forwarder ?? null,
       pairs: this.#shared.pairs,
       metadata: this.#shared.writtenMetadata,
       isMetadataShared: () => member !== null && hiveSupports(member.hive, 'writtenMetadata'),

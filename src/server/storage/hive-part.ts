@@ -58,6 +58,8 @@ export interface HivePart extends RetentionInHive {
    * before the next record.
    */
   announceAgain(shard: ShardId): void
+  /** Why received samples should be sent again later; null if the hive keeps up with them. */
+  whyOverloaded(): string | null
   /**
    * Called before appends to an unresponsive shard succeed without an ack. If the shard is about to split, this spools
    * their records, that is, keeps them on this node's disk, because they may have to be sent to the new shard too.

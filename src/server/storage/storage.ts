@@ -578,6 +578,7 @@ function newAppender(
       announceAgain: (shard: number) => hive.announceAgain(shard),
       beforeUnacked: (shard: number) => hive.beforeUnacked(shard),
       onReceived: () => hive.noteReceivedWrite(),
+      whyOverloaded: () => hive.whyOverloaded(),
     }),
   })
   appender.outOfOrderWindowMs = options.outOfOrderTimeWindowMs

@@ -51,6 +51,8 @@ export type AppenderOptions = Readonly<{
    * senders keep them. Scrapes and rules continue, because alerts depend on them.
    */
   whyNotDurable?: () => string | null
+  /** Why requests of remote write and OTLP are refused before they are decoded; null if the shards keep up. */
+  whyOverloaded?: () => string | null
   /**
    * A shard never rejects samples up to this age as too old. An append of older samples fails unless an in-sync replica
    * acks it. Default: no limit.

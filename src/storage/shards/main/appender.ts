@@ -45,6 +45,11 @@ export type { RecordLog }
 
 /** The most samples of one series that are added in one go, so that the size of the record is checked often enough. */
 const runMax = 4096
+/**
+ * In a hive, requests are refused while an earlier one has waited this long. They would time out at their senders, who
+ * would repeat them while they are still being written.
+ */
+const receivedWaitMsMax = 10_000
 /** The size of a record is checked only once per 2^14 floats. */
 const sizeCheckBits = 14
 const sizeCheckMask = (1 << sizeCheckBits) - 1
@@ -75,6 +80,8 @@ export class LogAppender implements Appender {
   appendsRefused = 0
   appends = 0
   activeAppends = 0
+  /** The monotonic time at which a request was last refused because this node or the shards were behind. */
+  lastOverloadMs = -Infinity
   /** Deletions that some shards have yet to apply. */
   activeDeletions = 0
   /** Set by `fence`. */
@@ -96,7 +103,13 @@ export class LogAppender implements Appender {
     this.#acks = new AckTracker(options, this.limits, () => this.outOfOrderWindowMs)
     this.#sender = new RecordSender(options, this.limits, this.#acks, () => this.outOfOrderWindowMs)
     this.#group =
-      options.sharesRecords === true ? new GroupCommit(options.clock, () => this.#sender.sendReceived()) : null
+      options.sharesRecords === true
+        ? new GroupCommit(
+            options.clock,
+            () => this.#sender.sendReceived(),
+            () => this.shards,
+          )
+        : null
     this.#updateRoutes()
     while (this.shards < options.shards) this.split()
   }
@@ -195,15 +208,11 @@ export class LogAppender implements Appender {
     const isReceivedExempt = false
     return {
       admit: () => {
-        const bytes = this.#sender.bytes + this.#acks.bytes
-        // `admit` is called before a request's samples are appended, and must leave room for them. Waiting records also
-        // take about twice their size. So the limit here is a quarter of the limit of `append`. But it is no less than
-        // what one worker's queue of unapplied records may hold
-        const { receivedBytesMax = Infinity } = this.#options
-        const admittedBytesMax = Math.min(receivedBytesMax, Math.max(unappliedBytesMax, receivedBytesMax / 4))
-        if (bytes <= admittedBytesMax) return
+        const reason = this.#whyNotAdmitted()
+        if (reason === null) return
         this.appendsRefused++
-        throw new PromhiveError('UNAVAILABLE', `cannot append samples: ${bytes} bytes are waiting for the log`)
+        this.lastOverloadMs = this.#options.clock.monotonicMs()
+        throw new PromhiveError('UNAVAILABLE', `cannot append samples: ${reason}`)
       },
       open: (labels, isExempt = isReceivedExempt) => this.open(labels, isExempt),
       openBytes: (labels) => this.openBytes(labels, isReceivedExempt),
@@ -218,6 +227,22 @@ export class LogAppender implements Appender {
         return this.#append(batch, 'now', this.#options.receivedBytesMax, group)
       },
     }
+  }
+
+  /** Why a received request should be refused before it is decoded; null if there is room for it. */
+  #whyNotAdmitted(): string | null {
+    const bytes = this.#sender.bytes + this.#acks.bytes
+    // `admit` is called before a request's samples are appended, and must leave room for them. Waiting records also
+    // take about twice their size. So the limit here is a quarter of the limit of `append`. But it is no less than
+    // what one worker's queue of unapplied records may hold
+    const { receivedBytesMax = Infinity, whyOverloaded } = this.#options
+    const admittedBytesMax = Math.min(receivedBytesMax, Math.max(unappliedBytesMax, receivedBytesMax / 4))
+    if (bytes > admittedBytesMax) return `${bytes} bytes are waiting for the log`
+
+    const waitedMs = this.#group?.longestWaitMs ?? 0
+    if (waitedMs > receivedWaitMsMax)
+      return `this node is overloaded: a write has waited for ${Math.round(waitedMs)} ms`
+    return whyOverloaded?.() ?? null
   }
 
   /**
@@ -323,7 +348,11 @@ export class LogAppender implements Appender {
       pending.settle()
       this.#sender.schedule(when)
     })
-    return group?.add(appending) ?? appending
+    if (group === null) return appending
+
+    const { length, times, histograms = [] } = batch
+    const timeMs = (length > 0 ? times?.[0] : histograms[0]?.timeMs) ?? batch.timeMs
+    return group.add(appending, { samples: length + histograms.length, timeMs })
   }
 
   #refuse({ length }: SampleBatch, reason: string): Promise<never> {

@@ -16,7 +16,7 @@ import { isWildcard, parseAddress, printAddress, splitHostPort } from '../../../
 import { trustAnyOf } from '../../../core/model/tls-as-in-go.ts'
 import { listenTcp } from '../../../core/ports/node/net/listen.ts'
 import type { AccessSource } from './access/options.ts'
-import { RequestPool } from './request-memory.ts'
+import { RequestMemory, RequestPool } from './request-memory.ts'
 import { ResponseMemory } from './response-memory.ts'
 import { allowHalfClose } from './half-close.ts'
 import { handleRejectedRequests } from './rejected-requests.ts'
@@ -82,6 +82,9 @@ type Server = HttpServer | HttpsServer | Http2SecureServer
 /** The limit for the request line and headers together, as in Go: URLs may contain long lists of matchers. */
 const headerBytesMax = 1 << 20
 
+/** `newRequestMemory` lets a request that has arrived in another way share the memory of this server's requests. */
+type RunningEdge = Api & Readonly<{ newRequestMemory: () => RequestMemory }>
+
 /**
  * Starts to listen. Throws PromhiveError UNAVAILABLE if an address can't be used, CONFIG_INVALID for an invalid web
  * configuration.
@@ -92,7 +95,7 @@ export async function startEdge(
   options: EdgeOptions,
   surfaceOf: (closing: AbortSignal) => Surface,
   tools: EdgeTools,
-): Promise<Api> {
+): Promise<RunningEdge> {
   const { clock, logger } = tools
   const webConfigFile =
     options.webConfig === null ? null : new WebConfigFile(options.webConfig.path, options.webConfig.files)
@@ -149,6 +152,7 @@ export async function startEdge(
     }
     return {
       addresses,
+      newRequestMemory: () => new RequestMemory(requestPool),
       close: async (graceMs = 5_000) => {
         closing.abort()
         await closeAll(servers, sessions, connections, clock, graceMs)

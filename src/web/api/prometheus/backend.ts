@@ -3,6 +3,7 @@
 // errorType (src/web/api/edge/envelope.ts). An AbortSignal aborts when the client disconnects or the server stops: the
 // function may then throw any error.
 import type { WrittenMetadata } from '../../../../protocols/remote/written-metadata.ts'
+import type { WriteForwarder } from '../../../ingest/receiver/forwarder.ts'
 import type { PairOptions } from '../../../ingest/ha-pairs/election/pair-appender.ts'
 import type { Appender } from '../../../core/model/appender.ts'
 import type { AssetsBackend } from '../edge/web-application.ts'
@@ -59,6 +60,8 @@ export interface ApiBackend {
   readonly admin: AdminBackend
   /** Receives samples of remote write. Used only with `enableRemoteWriteReceiver`. */
   readonly appender: Appender
+  /** Passes requests of remote write to other nodes; null outside a hive, or with --no-cluster.forward-writes. */
+  readonly forwarder: WriteForwarder | null
   /** Receives the metadata of remote write. Requests read it through `targets`, which filters it for tenants. */
   readonly metadata: WrittenMetadata
   /** Of two servers that send the same targets by remote write (an HA pair), elects the one to store samples from. */

@@ -46,15 +46,18 @@ import { savedDocumentRoutes } from './rules/saved-document-routes.ts'
 
 /** The dependencies of the API, besides its options and backend. */
 export type ApiTools = EdgeTools & Readonly<{ metrics: MetricsRegistry; notifications: Notifications }>
+import { forwardingReceiver } from './writes/reserved-write.ts'
 
 /**
- * The running API, with two functions of its remote-write receiver:
+ * The running API, with three functions of its remote-write receiver:
  * - `releaseIdle` forgets the series that were not sent for `idleMs`. The server calls it after a deletion, so that
  *   deleted series stop counting against the limits.
  * - `resumePairs` passes the receiver the journal in which it keeps its state for HA pairs, once the storage is open.
  *   An HA pair is two senders that scrape the same targets, whose samples are stored only once.
+ * - `startForwarding` lets the receiver share requests with the other nodes of a hive, once the server is ready.
  */
-export type PrometheusApi = Api & Readonly<{ releaseIdle(idleMs: number): void; resumePairs: WriteReceiver['resume'] }>
+export type PrometheusApi = Api &
+  Readonly<{ releaseIdle(idleMs: number): void; resumePairs: WriteReceiver['resume']; startForwarding(): void }>
 
 const apiPrefix = '/api/v1/'
 
@@ -110,6 +113,9 @@ export async function startApi(options: ApiOptions, backend: ApiBackend, tools: 
       releaseIdle: (idleMs) => receiver?.sweep(idleMs),
       // Without a receiver, nobody needs the journal, so it is closed
       resumePairs: (log) => receiver?.resume(log) ?? log.close(),
+      startForwarding() {
+        if (receiver !== null) backend.forwarder?.start(forwardingReceiver(receiver, options, api.newRequestMemory))
+      },
       close: async (graceMs) => {
         await api.close(graceMs)
         sweepTimer?.cancel()

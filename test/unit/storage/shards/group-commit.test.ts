@@ -1,20 +1,24 @@
 import { expect, it } from 'vitest'
 import { simulatedClock } from '../../../../src/core/ports/simulated/clock.ts'
-import { GroupCommit } from '../../../../src/storage/shards/main/group-commit.ts'
+import { budgetWaitMsMax, GroupCommit } from '../../../../src/storage/shards/main/group-commit.ts'
 
 const writeMs = 20
 
-function openLog() {
+function openLog(shards = 1) {
   const clock = simulatedClock()
   const waiting = []
   const log = { clock, flushes: 0, durations: [], write }
-  const group = new GroupCommit(clock, () => {
-    log.flushes++
-    for (const resolve of waiting.splice(0)) clock.after(writeMs, resolve)
-  })
-  async function write() {
+  const group = new GroupCommit(
+    clock,
+    () => {
+      log.flushes++
+      for (const resolve of waiting.splice(0)) clock.after(writeMs, resolve)
+    },
+    () => shards,
+  )
+  async function write({ samples = 2_000, ageMs = 0 } = {}) {
     const startMs = clock.monotonicMs()
-    await group.add(new Promise((resolve) => waiting.push(resolve)))
+    await group.add(new Promise((resolve) => waiting.push(resolve)), { samples, timeMs: clock.nowMs() - ageMs })
     log.durations.push(clock.monotonicMs() - startMs)
   }
   return log
@@ -49,4 +53,37 @@ it('after a burst, a busy sender regains its rate beside an occasional one', asy
   for (let ms = 45; ms < 200 * writeMs; ms += 45) log.clock.after(ms, () => void log.write())
   await log.clock.advance(200 * writeMs)
   expect(sent).toBeGreaterThan(190)
+})
+
+/** Sends a request at each interval for a minute, whatever the responses. */
+async function independentSenders(shards, everyMs, request) {
+  const log = openLog(shards)
+  for (let ms = 0; ms < 60_000; ms += everyMs) log.clock.after(ms, () => void log.write(request))
+  await log.clock.advance(61_000)
+  return { requests: log.durations.length, flushes: log.flushes, slowestMs: Math.max(...log.durations) }
+}
+
+it.each([
+  ['one shard', 1, 170, {}],
+  ['few requests', 16, 410, {}],
+  ['requests that reach few shards', 16, 170, { samples: 5 }],
+  ['requests that fill their records', 16, 170, { samples: 16_000 }],
+  ['senders that are behind', 16, 170, { ageMs: 11_000 }],
+])('independent senders do not wait: %s', async (_, shards, everyMs, request) => {
+  const { requests, flushes, slowestMs } = await independentSenders(shards, everyMs, request)
+  expect([flushes, slowestMs]).toEqual([requests, writeMs])
+})
+
+it.each([16, 256])('above the budget, independent senders share their records in %i shards', async (shards) => {
+  const { requests, flushes, slowestMs } = await independentSenders(shards, 170, {})
+  expect(flushes).toBeLessThan(requests * 0.6)
+  expect(slowestMs).toBeLessThanOrEqual(budgetWaitMsMax + writeMs)
+})
+
+it('above the budget, a busy sender keeps its rate', async () => {
+  const log = openLog(16)
+  const send = () => void log.write().then(send)
+  send()
+  await log.clock.advance(2_000 * writeMs)
+  expect(log.durations.length).toBeGreaterThan(1_990)
 })

@@ -1,16 +1,16 @@
 // The routes that receive samples: remote write (/api/v1/write) and OTLP (/api/v1/otlp/v1/metrics).
 import { otlpResponse, otlpTypes, type OtlpOutcome } from '../../../../../protocols/otlp/response.ts'
-import { snappyLength } from '../../../../../protocols/remote/snappy.ts'
 import { PromhiveError } from '../../../../core/base/errors.ts'
 import { limits } from '../../../../core/base/limits.ts'
 import { parsingCosts } from '../../../../core/base/memory/text-cost.ts'
 import type { Scope } from '../../../../core/model/scope.ts'
-import { wholeBytesMax } from '../../../../ingest/receiver/remote-write.ts'
+import type { WriteForwarder } from '../../../../ingest/receiver/forwarder.ts'
 import { plainError, type ApiResponse } from '../../edge/envelope.ts'
 import { decompress, readBody } from '../../edge/read-body.ts'
 import { MemoryRefusal } from '../../edge/request-memory.ts'
 import type { ApiRequest, Handler } from '../../edge/routes.ts'
 import { LateSenders } from './late-senders.ts'
+import { decompressedLength, memoryPerByte, receiveReserved } from './reserved-write.ts'
 import type { ApiRoute, Operation } from '../openapi-operation.ts'
 import type { EdgeOf } from '../prometheus-edge.ts'
 
@@ -22,7 +22,7 @@ export interface OtlpBackend {
   receive(contentType: string, body: Uint8Array, scope: Scope | null): Promise<OtlpOutcome>
 }
 
-type Edge = EdgeOf<Readonly<{ otlp: OtlpBackend | null }>>
+type Edge = EdgeOf<Readonly<{ otlp: OtlpBackend | null; forwarder: WriteForwarder | null }>>
 
 /**
  * For each path of Prometheus, the equivalent paths of Mimir, Thanos Receive and VictoriaMetrics. Their senders then
@@ -46,12 +46,6 @@ const pathAliases: Readonly<Record<string, readonly string[]>> = {
     '/insert/:account/opentelemetry/v1/metrics',
   ],
 }
-
-/**
- * The memory to reserve for each byte of a decompressed message, including its decoded samples. New series are not
- * included: they count against the head's limit.
- */
-const memoryPerByte = 5
 
 export function writeRoutes(edge: Edge): ApiRoute[] {
   const mainRoutes = receivingRoutes(edge)
@@ -97,15 +91,14 @@ function receivingRoutes(edge: Edge): ApiRoute[] {
         const body = await readBody(request, limits.remoteWriteCompressedBytesMax)
         if (body === null)
           return plainError(413, `request body exceeds the ${limits.remoteWriteCompressedBytesMax} bytes limit`)
-        const messageBytes = decompressedLength(body.bytes)
-        await memory.acquire(messageBytes * memoryPerByte)
+        // The forwarder decompresses the body too, so a request that can never fit is refused first
+        memory.expect(decompressedLength(body.bytes) * memoryPerByte)
 
-        const outcome = receiver.receive(messageType, body.bytes, scope)
-        body.release() // `receive` has copied what it needs before it returns its promise
-        // A message of up to `wholeBytesMax` is decoded by now, and a separate limit covers its samples while they wait
-        // for the log. A longer message may stay in memory until its samples are stored, so it keeps its reservation.
-        if (messageBytes <= wholeBytesMax) memory.release()
-        const { status, message, lateRefusal, written, retryAfterSeconds } = await outcome
+        const write = { message: messageType, body: body.bytes, scope }
+        const forwarded = (await edge.backend.forwarder?.forward(write, senderAddress(request))) ?? null
+        if (forwarded !== null) body.release()
+        const outcome = forwarded ?? (await receiveReserved(receiver, write, memory, body.release))
+        const { status, message, lateRefusal, written, retryAfterSeconds } = outcome
         lateSenders.note(request, lateRefusal)
 
         const headers: Record<string, string> = {}
@@ -166,13 +159,11 @@ function withPlainRefusals(handler: (request: ApiRequest) => Promise<ApiResponse
     })
 }
 
-/** 0 if the length is invalid, which the receiver reports. */
-function decompressedLength(body: Uint8Array): number {
-  try {
-    return snappyLength(body, limits.remoteWriteDecompressedBytesMax).length
-  } catch {
-    return 0
-  }
+/** The header need not be trusted, because it only decides which node of a hive decodes the request. */
+function senderAddress({ header, remoteAddress }: ApiRequest): string {
+  const [forwardedFor = ''] = header('x-forwarded-for').split(',', 1)
+  // Some balancers add the port, which changes with each connection
+  return forwardedFor.trim().replace(/^(\[.*\]|[\d.]+):\d+$/, '$1') || remoteAddress
 }
 
 async function receiveOtlp(
