@@ -266,6 +266,7 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
       refusal: () => maintenance.refusal(),
       // The log of a hive is on NATS
       whyNotDurable: () => (hive === undefined && directoryWatch.isGone() ? 'the data directory is gone' : null),
+      overdue: workers.overdue,
     })
     appenderForAcks = appender
 
@@ -551,7 +552,11 @@ function newAppender(
   log: RecordLog,
   publisher: number,
   shards: number,
-  { refusal, whyNotDurable }: Readonly<Record<'refusal' | 'whyNotDurable', () => string | null>>,
+  {
+    refusal,
+    whyNotDurable,
+    overdue,
+  }: Readonly<Record<'refusal' | 'whyNotDurable', () => string | null>> & Pick<StorageWorkers, 'overdue'>,
 ): LogAppender {
   const appender = new LogAppender({
     log,
@@ -568,6 +573,7 @@ function newAppender(
     refusal: (isScrape) => hive?.refusal(isScrape) ?? refusal(),
     whyNotDurable,
     storesStartTimes: options.startTimes ?? false,
+    ...(hive === undefined && { onOverdue: (shard: number, offset: number) => overdue.add(shard, offset) }),
     ...(hive !== undefined && {
       recordBytesMax: hive.recordBytesMax,
       forgetMs: hiveForgetMs,

@@ -28,7 +28,8 @@ export class LabelLists {
    * once the response has been sent.
    */
   async request(request: ListRequest, signal: Cancellation): Promise<ListResponse | null> {
-    const isCacheable = request.matchers.length === 0 && request.kind !== 'series'
+    // The counter does not show the series of acknowledged writes that the worker has yet to apply
+    const isCacheable = request.matchers.length === 0 && request.kind !== 'series' && this.#workers.overdue.isEmpty
     if (!isCacheable) return this.#workers.requestOnly(operations.listed, request, signal)
 
     const key = `${request.kind} ${request.limit} ${request.name}`

@@ -4,7 +4,8 @@
 //
 // An encoded record (`Sealed`, see shard-outbox.ts) has a part for each append that shares it: the part's `owner`. An
 // append settles when all its parts have ended. If no ack comes, two timeouts apply:
-// - After `appliedWaitMs`, the appends resolve as `pending`: their samples are durable, but queries may not see them.
+// - After `appliedWaitMs`, the appends resolve as `pending`: their samples are durable, but not yet applied. Queries
+//   then wait for them (overdue-records.ts), or in a hive may warn.
 // - After `forgetMs`, the record is dropped too, so that its size no longer counts against the limit for new appends.
 //
 // A ref is the number by which records name a series, once a record has announced its labels. A partial replica has
@@ -52,7 +53,10 @@ interface ShardAcks {
   forcedCheckMs: number
 }
 
-type AckOptions = Pick<AppenderOptions, 'clock' | 'appliedWaitMs' | 'forgetMs' | 'safeAgeMs' | 'announceAgain'>
+type AckOptions = Pick<
+  AppenderOptions,
+  'clock' | 'appliedWaitMs' | 'forgetMs' | 'safeAgeMs' | 'announceAgain' | 'onOverdue'
+>
 
 /**
  * In a clock check, a shard compares its newest sample with the writer's clock. If the sample is far ahead, the shard
@@ -130,14 +134,15 @@ export class AckTracker {
     }
 
     acks.waiting.set(offset, waiter)
-    if (acks.isUnresponsive) this.#stopWaiting(acks, waiter)
+    if (acks.isUnresponsive) this.#stopWaiting(acks, offset, waiter)
     if (!this.#isSweepScheduled) this.#sweepLater()
   }
 
   /** Lets a record's appends settle without its ack. */
-  #stopWaiting({ outbox }: ShardAcks, waiter: RecordWaiter): void {
+  #stopWaiting({ shard, outbox }: ShardAcks, offset: number, waiter: RecordWaiter): void {
     // Shows queries that this record may not be applied yet, although its appends have ended (unfinished-appends.ts)
     outbox.unackedSequence = Math.max(outbox.unackedSequence ?? 0, waiter.sequence)
+    this.#options.onOverdue?.(shard, offset)
     this.#failIfTooOld(waiter)
     resolveAsPending(waiter.parts)
     waiter.parts = []
@@ -212,7 +217,7 @@ export class AckTracker {
       if (offset >= first) break
       waiting.delete(offset)
       this.bytes -= waiter.size
-      this.#stopWaiting(acks, waiter)
+      this.#stopWaiting(acks, offset, waiter)
     }
   }
 
@@ -273,7 +278,7 @@ export class AckTracker {
             this.bytes -= waiter.size
           }
           acks.isUnresponsive = true
-          this.#stopWaiting(acks, waiter)
+          this.#stopWaiting(acks, offset, waiter)
         }
       }
       if (needsNextSweep) this.#sweepLater()

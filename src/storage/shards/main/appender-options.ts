@@ -42,6 +42,8 @@ export type AppenderOptions = Readonly<{
   announceAgain?: (shard: number) => void
   /** Called for a record of a shard whose acks are overdue, before its callers stop waiting for an ack. */
   beforeUnacked?: (shard: number) => Promise<void>
+  /** Called when the appends of the record at this offset resolve, although its shard has not acked it. */
+  onOverdue?: (shard: number, offset: number) => void
   /** Called for each append of remote write or OTLP. */
   onReceived?: () => void
   /** Why scrapes, or other writes, are currently rejected; null if they are accepted. */

@@ -1,6 +1,7 @@
 // Handles the message with which a storage worker acknowledges the records that it has applied (workers.ts).
 import type { FromWorker } from '../shared/worker-protocol.ts'
 import { noteApplied } from './held-shard.ts'
+import type { OverdueRecords } from './overdue-records.ts'
 import type { Running } from './running-worker.ts'
 import type { WorkerLoad } from './worker-load.ts'
 import type { WorkersOptions } from './workers-options.ts'
@@ -14,7 +15,7 @@ const unsplitModulus = 1
 export function handleAcks(
   running: Running,
   { offsets, refusals, areStored, recordBytes, applyingMs = 0 }: Extract<FromWorker, { kind: 'applied' }>,
-  load: WorkerLoad,
+  { load, overdue }: Readonly<{ load: WorkerLoad; overdue: OverdueRecords }>,
   options: Pick<WorkersOptions, 'replay' | 'onApplied'>,
 ): void {
   load.noteApplying(applyingMs)
@@ -38,6 +39,7 @@ export function handleAcks(
       held.allStoredFrom = isAllStored ? Math.min(held.allStoredFrom, offset) : Infinity
     }
     noteApplied(held, offset)
+    overdue.noteApplied(shard, offset)
 
     if (replay.done < replay.total) replay.done++
     options.onApplied(shard, offset, refusals?.get(i) ?? null, publisher, held?.modulus ?? unsplitModulus)

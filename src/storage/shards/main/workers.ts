@@ -11,6 +11,7 @@ import { noteWork } from '../../../core/base/thread/work.ts'
 import { backOffMs, restartDefault } from '../../../core/base/back-off.ts'
 import { failure, success, type Result } from '../../../core/base/result.ts'
 import { close, newShard, unfollow, whenOpened } from './held-shard.ts'
+import { OverdueRecords } from './overdue-records.ts'
 import { PendingRequests } from './pending-requests.ts'
 import {
   closeWorker,
@@ -67,6 +68,8 @@ export class StorageWorkers {
   readonly queryMemory: MemoryQueue
   /** The time ranges in which this node's replicas may lack samples. */
   readonly losses = new KnownLosses()
+  /** The acknowledged writes that reads must wait for. Always empty in a hive. */
+  readonly overdue = new OverdueRecords()
   /** The number of times a crashed worker was restarted. */
   restarts = 0
   readonly load: WorkerLoad
@@ -321,6 +324,16 @@ export class StorageWorkers {
     return this.#replacing === null ? task() : this.#replacing.then(() => this.#whenReplaced(task))
   }
 
+  /** Runs a task that reads samples, once the workers have all writes that have been acknowledged so far. */
+  #whenReadable<T>(signal: Cancellation | undefined, task: () => Promise<T>): Promise<T> {
+    // A worker that has ended or is recovering refuses the request at once
+    const isServing = ({ worker, restart }: Running): boolean => worker !== null && restart === null
+    return this.#whenReplaced(() => {
+      if (this.overdue.isEmpty || !this.#running.every(isServing)) return task()
+      return this.overdue.wait(signal).then(() => this.#whenReplaced(task))
+    })
+  }
+
   #workerOf(shard: number): Running {
     return this.#running[shard % this.#running.length]!
   }
@@ -467,6 +480,7 @@ export class StorageWorkers {
           held.allStoredFrom = Infinity
           held.log = message.log
           held.modulus = message.modulus
+          this.overdue.noteApplied(message.shard, message.applied)
           held.onOpened()
         }
         this.#snapshotEpoch = Math.max(this.#snapshotEpoch, message.publisher)
@@ -480,7 +494,7 @@ export class StorageWorkers {
         running.leaving.delete(message.shard)
         return
       case 'applied':
-        handleAcks(running, message, this.load, this.#options)
+        handleAcks(running, message, this, this.#options)
         return
       case 'snapshot':
         this.#options.others?.saved(message.shard, message.applied)
@@ -511,13 +525,12 @@ export class StorageWorkers {
     this.queryMemory.pool.setBorrowedBytes(running.index, 0)
     running.outbox.clear()
     for (const endLoadTask of running.endLoadTasks.splice(0)) endLoadTask()
-    this.#requests.rejectAllTo(
-      running.index,
-      new PromhiveError('UNAVAILABLE', `storage worker ${running.index} ended: ${why}`),
-    )
+    const ended = new PromhiveError('UNAVAILABLE', `storage worker ${running.index} ended: ${why}`)
+    this.#requests.rejectAllTo(running.index, ended)
     // The shards of a replaced worker belong to its successors
     if (running.isRetired) return
 
+    this.overdue.failWaitingReads(ended)
     for (const held of running.shards.values()) close(held)
     for (const removed of running.leaving.values()) removed()
     running.leaving.clear()
@@ -561,7 +574,7 @@ export class StorageWorkers {
     signal: Cancellation,
     shards?: readonly number[],
   ): Promise<A | null> {
-    return this.#whenReplaced(() =>
+    return this.#whenReadable(signal, () =>
       this.count === 1 ? this.#request(0, operation, body, signal, shards) : Promise.resolve(null),
     )
   }
@@ -650,7 +663,7 @@ export class StorageWorkers {
     request: Q,
     signal?: Cancellation,
   ): Promise<A[]> {
-    return this.#whenReplaced(() =>
+    return this.#whenReadable(signal, () =>
       Promise.all(this.#running.map(({ index }) => this.#request(index, operation, request, signal, shards))),
     )
   }
