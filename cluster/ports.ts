@@ -95,6 +95,12 @@ export type LogReadFailure = Readonly<
   | { kind: 'corrupt'; offset: Offset; why: string }
 >
 
+export type LogUsage = Readonly<{
+  bytes: number
+  /** The used share of the tightest limit that is known to apply to the log: 0 if there is none, 1 if NATS is full. */
+  usedShare: number
+}>
+
 /**
  * A log on NATS that all nodes write and read, so it also grows by other nodes' records and may be unavailable for a
  * while. `end` and `first` return the last known state, up to which `read` reads. `follow` waits during an outage. If
@@ -108,6 +114,8 @@ export interface SharedLog extends Log {
    * respond.
    */
   refresh(shard: ShardId): Promise<Readonly<{ first: Offset; end: Offset }>>
+  /** How much space a shard's log takes. Throws UNAVAILABLE if NATS does not respond. */
+  usage(shard: ShardId): Promise<LogUsage>
   /** Whether a shard's log exists. Throws UNAVAILABLE if NATS does not respond. */
   exists(shard: ShardId): Promise<boolean>
   /**

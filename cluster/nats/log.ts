@@ -7,11 +7,12 @@
 import type { StreamState } from '@nats-io/jetstream'
 import { assert } from '../../src/core/base/assert.ts'
 import { messageOf, PromhiveError } from '../../src/core/base/errors.ts'
-import type { AppendOutcome, LogReadFailure, LogRecord, SharedLog } from '../ports.ts'
+import type { AppendOutcome, LogReadFailure, LogRecord, LogUsage, SharedLog } from '../ports.ts'
 import { readFailed } from '../read-failure.ts'
 import { logNotBegun, SharedEnds } from '../shared-ends.ts'
 import { Feed } from './feed.ts'
 import type { NatsLink, StoreResponse } from './link.ts'
+import { usageOfStream } from './log-usage.ts'
 import type { NatsMetrics } from './metrics.ts'
 import type { HiveNames } from './names.ts'
 import { ReadAhead } from './read-ahead.ts'
@@ -167,6 +168,10 @@ class NatsLog implements SharedLog {
     const state = await this.#streams.state(this.#names.logStream(shard))
     // A missing stream counts as an empty log
     return this.#ends.update(shard, state === null ? emptyLogEnds : endsOfStream(state))
+  }
+
+  usage(shard: ShardId): Promise<LogUsage> {
+    return usageOfStream(this.#link, this.#names.logStream(shard))
   }
 
   async exists(shard: ShardId): Promise<boolean> {

@@ -125,6 +125,8 @@ export function simulatedSharedLog(
     end: (shard) => ends.end(shard),
     first: (shard) => ends.first(shard),
     refresh,
+    usage: (shard) =>
+      request(shard, 'ask for the log', ({ bytes, bytesMax }) => ({ bytes, usedShare: bytes / bytesMax })),
     exists: (shard) => request(shard, 'ask for the log', ({ isMissing }) => !isMissing),
     async leaderOf(shard, waitsForSync = false) {
       const syncMs = servers.syncMs[leaderIndex(shard)]!

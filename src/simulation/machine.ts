@@ -175,6 +175,7 @@ export class Machine {
         first: (shard) => log.first(shard),
         trim: (shard, before) => this.exchange(() => log.trim(shard, before)),
         refresh: (shard) => this.exchange(() => log.refresh(shard)),
+        usage: (shard) => this.exchange(() => log.usage(shard)),
         exists: (shard) => this.exchange(() => log.exists(shard)),
         leaderOf: (...lookup) => this.exchange(() => log.leaderOf(...lookup)),
         stepDown: (shard) => this.exchange(() => log.stepDown(shard)),
