@@ -52,6 +52,8 @@ export type MembershipOptions = Readonly<{
   mayFound?: boolean
   /** How long a new node waits for the first response of NATS. Default: a minute. */
   natsWaitMs?: number
+  /** How long a node may be down before its replicas are replaced. Default and minimum: `lostMs`. */
+  replaceAfterMs?: number
   /** The number of shards and of replicas per shard. Both apply only if this node founds the hive. */
   shards: number
   copies: number

@@ -7,7 +7,7 @@
 // A learner is a node that is building a replica. A partial replica has only the records that are still in the log, and
 // serves them while all in-sync replicas are down. A local target, such as localhost:9100, is a different program on
 // each machine. Each run of a node's process is an incarnation, whose number, the epoch, grows with each start.
-import type { ClusterTable, TableRow, StatedRules } from '../../protocols/bus/cluster-table.ts'
+import { nodeOf, type ClusterTable, type TableRow, type StatedRules } from '../../protocols/bus/cluster-table.ts'
 import type { DiskReport, ScrapeTrouble, SlowPart, WorkCosts } from '../../protocols/bus/heartbeat.ts'
 import type { SpooledId } from '../../protocols/bus/peer-message.ts'
 import { DiskSpace, listsShard } from '../../cluster/placement/disk-space.ts'
@@ -101,16 +101,30 @@ export function acknowledgerOf(membership: Pick<Membership, 'number' | 'table' |
   return partialReplicas?.find(isAlive) ?? leader
 }
 
-/** Whether this node is the live member with the lowest number, which does the tasks that only one node should do. */
-export function isPlanner(membership: Pick<Membership, 'number' | 'table' | 'isAlive'>): boolean {
+/** The live member with the lowest number, which does the tasks that only one node should do. */
+export function plannerOf(membership: Pick<Membership, 'table' | 'isAlive'>): NodeId | undefined {
   // The table's nodes are sorted by number
-  const planner = membership.table.nodes.find(({ number, state }) => state === 'member' && membership.isAlive(number))
-  return planner?.number === membership.number
+  return membership.table.nodes.find(({ number, state }) => state === 'member' && membership.isAlive(number))?.number
 }
 
-/** Whether a node has been unresponsive for so long that nothing waits for it, and others replace its replicas. */
+export function isPlanner(membership: Pick<Membership, 'number' | 'table' | 'isAlive'>): boolean {
+  return plannerOf(membership) === membership.number
+}
+
+/** Whether a node has been unresponsive for so long that nothing waits for it, except the replacement of its replicas. */
 export function isLost(membership: Pick<Membership, 'sinceHeartbeatMs'>, node: NodeId): boolean {
   return membership.sinceHeartbeatMs(node) > lostMs
+}
+
+/** How much longer a node may stay down before its replicas are replaced; 0 if the wait is over, or the node is drained. */
+export function replacementWaitMs(
+  membership: Pick<Membership, 'table' | 'replaceAfterMs' | 'absentMs' | 'sinceHeartbeatMs'>,
+  node: NodeId,
+): number {
+  if (nodeOf(membership.table, node)?.state !== 'member') return 0
+  // After its own start or partition, this node first listens for heartbeats until it would call the node lost
+  const untilLostMs = lostMs - membership.sinceHeartbeatMs(node)
+  return Math.max(0, untilLostMs, membership.replaceAfterMs - membership.absentMs(node))
 }
 
 /**
@@ -139,11 +153,12 @@ export function nodesWithFiles(membership: Pick<Membership, 'table' | 'diskOf'>,
 export function plannedRows(
   membership: Membership,
   table = membership.table,
-  isStarting?: (node: NodeId) => boolean,
+  isStarting: (node: NodeId) => boolean = () => false,
 ): readonly TableRow[] {
   const isNotLost = (node: NodeId): boolean => !isLost(membership, node)
   const isSlow = (node: NodeId): boolean => membership.slowPartOf(node) !== undefined
-  return planShards(table, isNotLost, diskSpaceOf(membership, table), isSlow, isStarting)
+  const isAwaited = (node: NodeId): boolean => replacementWaitMs(membership, node) > 0
+  return planShards(table, isNotLost, diskSpaceOf(membership, table), { isSlow, isStarting, isAwaited })
 }
 
 export function diskSpaceOf(membership: Pick<Membership, 'table' | 'diskOf'>, table = membership.table): DiskSpace {
@@ -230,6 +245,10 @@ export interface Membership {
   slowPartOf(node: NodeId): SlowPart | undefined
   /** The time since a node's last heartbeat; 0 for this node. */
   sinceHeartbeatMs(node: NodeId): number
+  /** Like `sinceHeartbeatMs`, but it does not restart when this node starts or reconnects (absences.ts). */
+  absentMs(node: NodeId): number
+  /** The planner's --cluster.replace-after, which applies to the whole hive. */
+  readonly replaceAfterMs: number
   /**
    * Whether another process may still believe that it leads a shard, and so answer queries without checking the end of
    * the log.

@@ -40,7 +40,8 @@ import { join, type Joined, type MembershipOptions, type MembershipDependencies 
 import { LostTable } from './lost-table.ts'
 import { isNatsMoving, RetiredLogs } from './retired-logs.ts'
 import { Liveness } from './liveness.ts'
-import { isLost, leaderOf, type KnownWork, type Membership } from './membership.ts'
+import { Absences } from './absences.ts'
+import { isLost, leaderOf, plannerOf, type KnownWork, type Membership } from './membership.ts'
 import type { LocalTable } from './local-table.ts'
 import { Planner } from './planner.ts'
 import { SlowNodes } from './slow-nodes.ts'
@@ -48,7 +49,7 @@ import { UnreachedNodes } from './unreached-nodes.ts'
 import { WorkAssigner } from './work-assigner.ts'
 import type { IdleReason } from './working-nodes.ts'
 import type { OwnWork } from './work-share.ts'
-import { busyPollMs, heartbeatEveryMs, unresponsiveMs } from './timers.ts'
+import { busyPollMs, heartbeatEveryMs, lostMs, unresponsiveMs } from './timers.ts'
 import type { NodeId, Offset, ShardId } from '../../src/core/model/ids.ts'
 import { currentHeartbeat, knowsOfJoin } from './older-nodes.ts'
 import { NodeWarnings } from './node-warnings.ts'
@@ -78,6 +79,8 @@ export class NodeMembership implements Membership {
   readonly #deps: MembershipDependencies
   readonly #localTable: LocalTable
   readonly #liveness: Liveness
+  readonly #absences: Absences
+  readonly #ownReplaceAfterMs: number
   readonly #lifeCycle = new LifeCycle(memberMachine)
   /**
    * Revision of the first table that this node saw after it started, or after it was taken back into the hive. A member
@@ -125,6 +128,8 @@ export class NodeMembership implements Membership {
     this.#deps = deps
     this.#localTable = localTable
     this.#liveness = new Liveness(deps.clock, number)
+    this.#absences = new Absences(deps.clock)
+    this.#ownReplaceAfterMs = options.replaceAfterMs ?? lostMs
     this.clocks = this.#liveness.clocks
     this.#incarnation = new OwnIncarnation(options.directory, this.#liveness.startMs, deps)
     this.#joinedRevision = this.table.revision
@@ -348,6 +353,17 @@ export class NodeMembership implements Membership {
     return this.#liveness.sinceHeartbeatMs(node)
   }
 
+  absentMs(node: NodeId): number {
+    return Math.max(this.sinceHeartbeatMs(node), this.#absences.absentMs(node))
+  }
+
+  get replaceAfterMs(): number {
+    const planner = plannerOf(this) ?? this.number
+    const heartbeat = planner === this.number ? undefined : this.#liveness.latestOf(planner)
+    if (heartbeat === undefined) return this.#ownReplaceAfterMs
+    return heartbeat.replaceAfterMs ?? lostMs
+  }
+
   isClaimed(shard: ShardId): boolean {
     if (this.isPartitioned) return false
     if (this.#incarnation.mayPredecessorLead) return true
@@ -529,6 +545,11 @@ export class NodeMembership implements Membership {
   /** Sends a heartbeat, and does all periodic work. Repeats every second until the process stops or is fenced. */
   #tick(): void {
     if (this.#isStopped) return
+    const otherMembers = currentNodes(this.table).filter(({ number }) => number !== this.number)
+    this.#absences.poll(
+      otherMembers.map(({ number }) => number),
+      this,
+    )
     this.#slowNodes.poll()
     this.#sendHeartbeat()
     this.#checkLiveNodes()
@@ -582,6 +603,8 @@ export class NodeMembership implements Membership {
       ...(scrapeTrouble !== undefined && { scrapes: scrapeTrouble }),
       ...(unapplied.length > 0 && { unapplied }),
       latency: this.#slowNodes.report(),
+      replaceAfterMs: this.#ownReplaceAfterMs,
+      ...this.#absences.report(),
       ...(this.fullNodes.has(this.number) && { isFull: true }),
       // The name on the wire for the shards that this node leads
       firsts: this.#ledShards,
@@ -604,6 +627,7 @@ export class NodeMembership implements Membership {
     // The assigner also passes the heartbeat to `#liveness`
     this.#assigner.noteHeartbeat(heartbeat)
     this.#slowNodes.noteHeartbeat(heartbeat)
+    this.#absences.noteHeartbeat(heartbeat)
 
     // A joining node is admitted, and may take writes, once a node with replicas or work has a table that lists it
     if (this.#isJoining && knowsOfJoin(heartbeat, this.#joinedRevision) && isEstablished(this.table, number))

@@ -3,7 +3,8 @@
 // compare-and-set.
 //
 // Work (targets and rule groups) is hashed into slots, which the table assigns to nodes. A row of the table lists the
-// replicas of one shard. A node is lost after a minute without a heartbeat, and its replicas are then replaced.
+// replicas of one shard. A node is lost after a minute without a heartbeat, and its replicas are replaced once it has
+// been down for --cluster.replace-after.
 import { PromhiveError } from '../../src/core/base/errors.ts'
 import { markLost } from '../../cluster/placement/lost-replicas.ts'
 import { planPartial } from '../../cluster/placement/plan-partial.ts'
@@ -15,7 +16,7 @@ import { assertPlan } from '../../protocols/bus/table-invariants.ts'
 import type { MembershipDependencies } from './joining.ts'
 import type { LocalTable } from './local-table.ts'
 import { isEstablished } from './member-machine.ts'
-import { diskSpaceOf, isLost, isPlanner, plannedRows, type Membership } from './membership.ts'
+import { diskSpaceOf, isLost, isPlanner, plannedRows, replacementWaitMs, type Membership } from './membership.ts'
 import { heartbeatEveryMs } from './timers.ts'
 import type { NodeId, ShardId } from '../../src/core/model/ids.ts'
 
@@ -87,6 +88,7 @@ export class Planner {
     const liveness = table.nodes.map(
       ({ number }) => `${membership.isAlive(number)} ${this.#isNotLost(number)} ${diskSpace.isFull(number)}`,
     )
+    const awaited = table.nodes.map(({ number }) => replacementWaitMs(membership, number) > 0)
     const slow = table.nodes.map(({ number }) => membership.slowPartOf(number))
     const starting = table.nodes.map(({ number }) => this.#isStarting(number))
     const heldDrains = table.nodes.filter(({ number, state }) => state === 'draining' && holdsDrain(number))
@@ -95,6 +97,7 @@ export class Planner {
       recentlyMovedSlots().size,
       heldDrains.length,
       ...liveness,
+      ...awaited,
       ...slow,
       ...starting,
       ...slotHolders(),

@@ -4,9 +4,9 @@
 // A shard's leader acknowledges (acks) its records to their writers, and serves its queries.
 // When a leader is cut off, in seconds since its last heartbeat arrived:
 //
-//   0 ──── 3 ──────────────── 5 ───────────────── 60
-//          partitionedMs      unresponsiveMs      lostMs
-//          it stops leading   another one leads   its replicas are replaced
+//   0 ──── 3 ──────────────── 5 ───────────────── 60 ───────────────────── 600
+//          partitionedMs      unresponsiveMs      lostMs                   --cluster.replace-after
+//          it stops leading   another one leads   nothing waits for it     its replicas are replaced
 
 // Failure detection
 
@@ -25,7 +25,10 @@ export const partitionedMs = 3 * heartbeatEveryMs
  * leader has noticed by then.
  */
 export const unresponsiveMs = partitionedMs + marginMs
-/** Time without a heartbeat after which a node's replicas are replaced by new ones on other nodes. */
+/**
+ * Time without a heartbeat after which queries, imports and recoveries no longer wait for a node, and it gets no new
+ * replicas. It is also the lowest value of --cluster.replace-after, and the fixed one of releases up to 0.10.
+ */
 export const lostMs = 60 * heartbeatEveryMs
 /** A disk whose syncs take longer than this is slow. */
 export const slowSyncMs = 1_000

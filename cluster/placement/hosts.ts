@@ -32,7 +32,7 @@ export class Hosts {
   readonly #zones: ReadonlyMap<NodeId, string>
   readonly #space: DiskSpace
 
-  /** @param isNotLost false for nodes that have been down for so long that their replicas are being replaced. */
+  /** @param isNotLost false for nodes that have been down for a minute. */
   constructor({ nodes, rows }: ClusterTable, isNotLost: (node: NodeId) => boolean, space: DiskSpace) {
     this.nodes = nodes
       .filter(({ number, state }) => state === 'member' && isNotLost(number))

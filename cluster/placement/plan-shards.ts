@@ -8,28 +8,38 @@
 // learners. Hosts are the members that may hold replicas, because they are neither draining nor lost (hosts.ts).
 //
 // A lost member stays in `ready` until others have replaced its replica, so that it continues from that replica when it
-// returns. Meanwhile it neither leads nor counts as a replica.
+// returns. Meanwhile it does not lead, and its replacement may wait (awaited-replicas.ts).
 import { nodeOf, type ClusterTable, type TableRow } from '../../protocols/bus/cluster-table.ts'
 import type { NodeId, ShardId } from '../../src/core/model/ids.ts'
+import { awaitedNodeOf } from './awaited-replicas.ts'
 import { balanceLeaders, balanceReplicas, withLeader, relieveNodeNearLimit, spreadOverZones } from './balance-shards.ts'
 import { DiskSpace } from './disk-space.ts'
 import { Hosts } from './hosts.ts'
 import { repairingNodes } from '../../protocols/bus/older-members.ts'
 
+type NodeTest = (node: NodeId) => boolean
+
+/** Each applies to no node by default. */
+export type NodeConditions = Readonly<{
+  /** Nodes that are much slower than the rest keep their replicas, but lead only the shards that no other node can. */
+  isSlow?: NodeTest
+  /** Balancing waits for the nodes that have yet to report which replicas they have. */
+  isStarting?: NodeTest
+  /** The members whose replicas are not replaced yet, even if they are lost. */
+  isAwaited?: NodeTest
+}>
+
+const never: NodeTest = () => false
+
 /**
- * @param isNotLost false for lost nodes: they have been unresponsive for so long that their replicas are replaced by
- * new ones on other nodes.
- * @param isSlow true for nodes that are much slower than the rest. They keep their replicas, but lead only the shards
- * that no other node can lead.
- * @param isStarting true for nodes that have yet to report which replicas they have. Balancing waits for them.
+ * @param isNotLost false for lost nodes: they have been unresponsive for so long that they are no hosts any more.
  * @returns the rows; the same array if there is nothing to do.
  */
 export function planShards(
   table: ClusterTable,
   isNotLost: (node: NodeId) => boolean,
   space = new DiskSpace(table),
-  isSlow: (node: NodeId) => boolean = () => false,
-  isStarting: (node: NodeId) => boolean = () => false,
+  { isSlow = never, isStarting = never, isAwaited = never }: NodeConditions = {},
 ): readonly TableRow[] {
   // Tracks each host's load during this step
   const hosts = new Hosts(table, isNotLost, space)
@@ -37,14 +47,15 @@ export function planShards(
 
   const mayLead = (node: NodeId): boolean => hosts.has(node) && !isSlow(node)
   const replicasWanted = Math.min(table.copies, hosts.nodes.length)
-  const step = { table, hosts, replicasWanted, isNotLost, isSlow, mayLead }
+  const step = { table, hosts, replicasWanted, isNotLost, isSlow, isAwaited, mayLead }
   const plans = table.rows.map((row, shard) => planRow(step, shard, row))
 
   const hasAnyRowChanged = plans.some(({ row }, shard) => row !== table.rows[shard])
   if (hasAnyRowChanged) return plans.map(({ row }) => row)
 
-  const areAllSettled = plans.every(({ isSettled }) => isSettled)
-  if (!areAllSettled || hosts.nodes.some(isStarting)) return table.rows
+  if (plans.some(({ state }) => state === 'changing') || hosts.nodes.some(isStarting)) return table.rows
+  // Replicas that were balanced without an awaited node would move again when it returns
+  if (plans.some(({ state }) => state === 'waiting')) return balanceLeaders(table.rows, hosts.nodes, mayLead)
 
   // All shards have their replicas. Only the first improvement that changes something is applied.
   for (const improve of [spreadOverZones, relieveNodeNearLimit, balanceReplicas]) {
@@ -62,15 +73,16 @@ type Step = Readonly<{
   replicasWanted: number
   isNotLost: (node: NodeId) => boolean
   isSlow: (node: NodeId) => boolean
+  isAwaited: (node: NodeId) => boolean
   mayLead: (node: NodeId) => boolean
 }>
 
-/**
- * Adds a missing replica or removes surplus ones, and replaces a lost or slow leader. The shard is settled if no
- * replica remains to be added, built or removed.
- */
-function planRow(step: Step, shard: ShardId, original: TableRow): Readonly<{ row: TableRow; isSettled: boolean }> {
-  const { hosts, replicasWanted, isNotLost } = step
+/** A shard is `changing` while a replica remains to be added, built or removed, and `waiting` for an awaited node. */
+type RowPlan = Readonly<{ row: TableRow; state: 'settled' | 'changing' | 'waiting' }>
+
+/** Adds a missing replica or removes surplus ones, and replaces a lost or slow leader. */
+function planRow(step: Step, shard: ShardId, original: TableRow): RowPlan {
+  const { table, hosts, replicasWanted, isNotLost, isAwaited } = step
   // Learners on draining or lost nodes are dropped. A row without changes must remain the same object.
   let row = original.learning.every(hosts.has)
     ? original
@@ -79,7 +91,9 @@ function planRow(step: Step, shard: ShardId, original: TableRow): Readonly<{ row
   // If all in-sync replicas are down, a learner has no source to copy from, and would only keep its node from building
   // others.
   const replicasOnHosts = row.ready.filter(hosts.has).length + row.learning.length
-  const needsLearner = replicasOnHosts < replicasWanted && row.ready.some(isNotLost)
+  const canGetReplica = replicasOnHosts < replicasWanted && row.ready.some(isNotLost)
+  const isWaiting = canGetReplica && awaitedNodeOf(row, table.copies, hosts.has, isAwaited) !== undefined
+  const needsLearner = canGetReplica && !isWaiting
   const learner = needsLearner ? hosts.chooseHost(shard, row) : undefined
   if (learner !== undefined) row = hosts.addLearner(shard, row, learner)
 
@@ -91,7 +105,8 @@ function planRow(step: Step, shard: ShardId, original: TableRow): Readonly<{ row
   if (leader !== undefined) row = withLeader(row, leader)
 
   const isComplete = !needsLearner && row.learning.length === 0 && row.ready.length >= replicasWanted
-  return { row, isSettled: isComplete && surplus.length === 0 }
+  if (!isComplete || surplus.length > 0) return { row, state: 'changing' }
+  return { row, state: isWaiting ? 'waiting' : 'settled' }
 }
 
 /** The surplus replicas to remove next. Those on draining or lost nodes go first. */

@@ -102,6 +102,10 @@ export type Heartbeat = ClockReading &
     unapplied?: readonly SpooledId[]
     /** Releases up to 0.5 omit it. */
     latency?: LatencyReport
+    /** The sender's --cluster.replace-after. Releases up to 0.10 omit it. */
+    replaceAfterMs?: number
+    /** The members that are down, and for how long (actors/membership/absences.ts). Releases up to 0.10 omit it. */
+    absences?: readonly (readonly [node: NodeId, absentMs: number])[]
   }>
 
 /** Builds of release 0.1 omit these fields. actors/membership/older-nodes.ts fills them in. */

@@ -45,6 +45,8 @@ export type ClusterNodeStatus = Readonly<{
   alive: boolean
   /** The time since it was last heard from. */
   silentSeconds: number
+  /** Set while the node is down, and the hive waits for it: the time until its replicas are copied to other nodes. */
+  replaceInSeconds?: number
   /** Set while others do the node's work, because this part of it is slow. */
   slow?: 'network' | 'disk' | undefined
   /** Set while the node's scrapes fail; `handed-over` once others have reached its targets, and scrape them. */
@@ -164,6 +166,10 @@ export type StopCheck = Readonly<{
   /** What the hive would lack without the node, although that is no reason to keep it running. */
   warnings?: readonly string[]
 }>
+
+/** Describes a node's `replaceInSeconds`. */
+export const replacementText = (name: string, seconds: number): string =>
+  `the replicas of ${name} are replaced in ${Math.ceil(seconds / 60)} min unless it returns`
 
 /** The message of the tool and the web application for `natsFull`. */
 export const natsFullText = (reason: string): string =>

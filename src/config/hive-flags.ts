@@ -1,7 +1,7 @@
 // Flags of `promhive serve` for members of a hive. A member needs either --cluster.secret-file or --cluster.nats.
 // A flag is declared as `kind(default or options, help)`; the first argument is optional, and `initial` is the default.
 // `onlyIn('server', …)` refuses the flags with --agent.
-import { bool, int, onlyIn, size, text } from './flag-table.ts'
+import { bool, duration, int, onlyIn, size, text } from './flag-table.ts'
 
 export const hiveFlagTable = onlyIn('server', {
   'cluster.secret-file': text(
@@ -48,6 +48,10 @@ export const hiveFlagTable = onlyIn('server', {
   'cluster.replicas': int(
     { initial: '2', alias: 'cluster.copies' },
     'Number of replicas of every shard, 1 to 3. Used only by the node that creates a hive. With --cluster.init, the default is 3.',
+  ),
+  'cluster.replace-after': duration(
+    '10m',
+    'How long a node may be down before its replicas are copied to other nodes, at least 1m. Its work moves within seconds, and a drain does not wait. Give all nodes the same value.',
   ),
   'cluster.shards': int(
     '16',

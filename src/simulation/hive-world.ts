@@ -5,6 +5,7 @@
 //
 // Nodes are connected by NATS, and Alertmanagers by gossip. A fault may make a node found a second hive of the same
 // name. When the hives meet, that node is displaced: it exits, and joins the first hive at its next start.
+import { lostMs } from '../../actors/membership/timers.ts'
 import { NodeMembership } from '../../actors/membership/node-membership.ts'
 import { startOver } from '../storage/data-directory/sealed-blocks.ts'
 import { startWorker } from '../../actors/storage-shard/worker.ts'
@@ -441,7 +442,7 @@ export class HiveWorld {
 
     // If the node has left a second hive, keeps only the blocks that it has saved for the first one
     startOver(ports.disk, '/data')
-    const { shards, openHistory } = this.#options
+    const { shards, openHistory, replaceAfterMs = lostMs } = this.#options
     const membership = await NodeMembership.open(
       {
         directory: '/data/promhive',
@@ -455,6 +456,7 @@ export class HiveWorld {
         copies: this.#options.replicas ?? 2,
         headBytes: this.#options.storage?.memory?.headBytes ?? Infinity,
         workSlots: 64,
+        replaceAfterMs: typeof replaceAfterMs === 'number' ? replaceAfterMs : replaceAfterMs(name),
       },
       { ...withFaults(), ...ports },
     )

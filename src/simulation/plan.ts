@@ -41,6 +41,8 @@ export type HivePlan = Readonly<{
   nodes?: readonly string[]
   /** Default: 2. */
   replicas?: number
+  /** --cluster.replace-after. Default: a minute. */
+  replaceAfterMs?: number
   /** Whether the hive only takes writes, also scrapes and evaluates rules, or also sends alerts. Default: alerts. */
   work?: Work
   /** Whether each node has an Alertmanager of its own, in place of two separate ones. */
@@ -98,6 +100,9 @@ const rebootsEvery = 3 * machinesEvery
 const unevenEvery = 11
 const denseSeed = 0xde45 * 2 ** 32
 const denseShare = 0.2
+const replaceAfterSeed = 0x4e91 * 2 ** 32
+/** The minimum, one that ends during a long absence, and the default of the flag. */
+const replaceAfterChoicesMs = [60_000, 90_000, 600_000]
 
 const byStartTime = (a: Fault, b: Fault): number => a.atMs - b.atMs
 
@@ -117,7 +122,12 @@ export function planOf(seed: number, hours = 0): HivePlan {
   let plan = hours > 0 ? planOfLength(seed, hours * 3_600_000) : shortPlan(seed)
   if (hasVariation(seed, denseSeed, denseShare)) plan = withDenseBlocks(plan)
   if (hours === 0 && seed % unevenEvery === 0) plan = withUnevenTargets(plan)
-  return plan
+  return withReplaceAfter(plan)
+}
+
+export function withReplaceAfter(plan: HivePlan): HivePlan {
+  const rng = seededRng(plan.seed + replaceAfterSeed).fork()
+  return { ...plan, replaceAfterMs: replaceAfterChoicesMs[rng.below(replaceAfterChoicesMs.length)]! }
 }
 
 /** Converts each block to the dense format, which is smaller, soon after it was written. */

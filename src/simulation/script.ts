@@ -8,6 +8,7 @@
 //
 // Only `start` at the beginning and `advance` take time. A script becomes a plan (plan.ts), so its run is checked for
 // the same guarantees as a run that is drawn from a seed.
+import { lostMs } from '../../actors/membership/timers.ts'
 import { parseDuration } from '../core/model/duration.ts'
 import { alertmanagers, hosts, type Work } from './configuration.ts'
 import { expectationOf, type Expectation } from './expectations.ts'
@@ -170,6 +171,7 @@ class Script {
         uneven: (text) => ({ targetsSeed: parseNumber(text) }),
         blocks: (text) => ({ chunkRangeMs: parseDurationMs(text) }),
         dense: (text) => ({ storage: { denseAfterMs: parseDurationMs(text) } }),
+        replace: (text) => ({ replaceAfterMs: parseDurationMs(text) }),
         snapshots: (text) => ({ snapshotEveryMs: parseDurationMs(text) }),
       }),
     }
@@ -178,6 +180,7 @@ class Script {
     if (![1, 2, 3].includes(replicas)) throw new Error('replicas must be 1, 2 or 3')
     if (shards < 1 || shards > 256 || !Number.isInteger(Math.log2(shards)))
       throw new Error('shards must be a power of two up to 256')
+    if ((this.#start.replaceAfterMs ?? lostMs) < lostMs) throw new Error('replace must be at least 1m')
     if (chunkRangeMs === 0 || snapshotEveryMs === 0) throw new Error('durations must be above 0')
   }
 
@@ -343,6 +346,7 @@ function printStart(plan: HivePlan): string {
   if (snapshotEveryMs !== undefined) text += ` snapshots=${snapshotEveryMs / 1000}s`
   if (plan.targetsSeed !== undefined) text += ` uneven=${plan.targetsSeed}`
   if (plan.storage?.denseAfterMs !== undefined) text += ` dense=${plan.storage.denseAfterMs / 1000}s`
+  if (plan.replaceAfterMs !== undefined) text += ` replace=${plan.replaceAfterMs / 1000}s`
   if (replicas !== 2) text += ` replicas=${replicas}`
   return text
 }

@@ -33,6 +33,8 @@ export type HiveWorldOptions = Readonly<{
   shards: number
   /** Default: 2. */
   replicas?: number
+  /** --cluster.replace-after, for all nodes or by name. Default: its minimum, which keeps runs short. */
+  replaceAfterMs?: number | ((name: string) => number)
   /** The time range of a new block. */
   chunkRangeMs: number
   /** By the name of the node. Default: no zones. */

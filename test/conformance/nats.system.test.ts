@@ -169,6 +169,22 @@ describe.skipIf(natsMissing !== '')(`nats-server${natsMissing === '' ? '' : ` ($
     expect(await appendWith(2 ** 40)).toEqual([2_000_000, 5])
   })
 
+  it('NATS: the usage of a log follows the limit of its stream, and a full server', async () => {
+    const appendAndMeasure = async ({ log }, shard: number, bytes: number) => {
+      await log.append(shard, new Uint8Array(bytes), { publisher: 1, sequence: 1 })
+      return log.usage(shard)
+    }
+    const unlimited = await natsNode(nats, newHive())
+    onTestFinished(unlimited.close)
+    expect(await appendAndMeasure(unlimited, 1, 90_000)).toEqual({ bytes: expect.closeTo(90_000, -3), usedShare: 0 })
+    unlimited.link.fullStorage.noteRejection('insufficient resources')
+    expect((await unlimited.log.usage(1)).usedShare).toBe(1)
+
+    const limited = await natsNode(nats, newHive(), { streamBytesMax: 1_000_000 })
+    onTestFinished(limited.close)
+    expect((await appendAndMeasure(limited, 1, 90_000)).usedShare).toBeCloseTo(0.09)
+  })
+
   it('NATS: a full stream refuses records until it is trimmed; a deleted one is made anew, and takes none in their places', async () => {
     const hive = newHive()
     const { log, link, close } = await natsNode(nats, hive, { streamBytesMax: 1_000_000 })

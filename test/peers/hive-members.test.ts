@@ -65,6 +65,9 @@ describe.skipIf(natsMissing !== '')(`members of a hive${natsMissing === '' ? '' 
     await expect(join('c', '--cluster.shards=12')).rejects.toThrow(
       'cannot use --cluster.shards=12: it must be a power of two up to 256',
     )
+    await expect(join('c', '--cluster.replace-after=59s')).rejects.toThrow(
+      'cannot use --cluster.replace-after=59s: it must be at least 1m',
+    )
     await expect(join('c', '--cluster.nats-credentials=/nowhere')).rejects.toThrow(
       'cannot read NATS credentials from /nowhere',
     )

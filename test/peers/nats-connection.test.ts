@@ -207,8 +207,10 @@ describe.skipIf(natsMissing !== '')(
         }
         await until('both have read everything', () => seen.join() === '25,25')
         const outcomes = []
-        for (let sequence = 1; sequence <= 6; sequence++)
+        for (let sequence = 1; sequence <= 6; sequence++) {
           outcomes.push((await small.log.append(1, new Uint8Array(9_000), { publisher: 1, sequence })).kind)
+          if (sequence === 2) expect((await small.log.usage(1)).usedShare).toBeCloseTo(18_000 / 50_000, 1)
+        }
         expect(new Set(outcomes)).toEqual(new Set(['ok', 'full']))
         second.log.follow(1, 1, () => {}, expect.fail)
         await until('what cannot be read is told', () => errors.length > 0)

@@ -9,7 +9,7 @@ import { calm } from '../../src/simulation/faults.ts'
 import { liveHive } from '../../src/simulation/hive-life.ts'
 import { HiveWorld } from '../../src/simulation/hive-world.ts'
 import { honest } from '../../src/simulation/mistakes.ts'
-import { rebootsPlan } from '../../src/simulation/plan.ts'
+import { rebootsPlan, withReplaceAfter } from '../../src/simulation/plan.ts'
 import { watchReplicaRemovals } from '../../src/simulation/replica-removals.ts'
 import { Workload } from '../../src/simulation/workload.ts'
 import { Gaps } from '../../src/storage/shards/shared/gaps.ts'
@@ -348,5 +348,5 @@ it('queries warn of the spool of a node that has stopped before it could send it
 })
 
 it.each(Array.from({ length: isLong ? 20 : 1 }, (_, i) => i + 1))('machines reboot in turn, seed %i', async (seed) => {
-  expect((await liveHive(rebootsPlan(seed))).violations).toEqual([])
+  expect((await liveHive(withReplaceAfter(rebootsPlan(seed)))).violations).toEqual([])
 })

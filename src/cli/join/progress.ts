@@ -1,6 +1,6 @@
 // The last step of `promhive join`: shows the progress until the new node has its replicas, and then the verdict
 // (`machineLoss`) on whether the hive would survive the loss of a machine.
-import type { ClusterStatus } from '../../../protocols/http/cluster-responses.ts'
+import { replacementText, type ClusterStatus } from '../../../protocols/http/cluster-responses.ts'
 import { currentNodes } from '../../../protocols/http/node-states.ts'
 import type { CommandDependencies } from './node-service.ts'
 
@@ -33,6 +33,11 @@ export async function followJoin(
   io.print(
     `${status.node} has joined. Nodes: ${names.join(', ')}. NATS runs on ${status.managedNats!.nodes.join(', ')}.`,
   )
+  for (const { name, replaceInSeconds } of status.nodes)
+    if (replaceInSeconds !== undefined)
+      io.print(
+        `${status.node} may get no copies yet: ${replacementText(name, replaceInSeconds)}. If it is gone for good, drain it.`,
+      )
   for (const line of [...(status.warnings ?? []), status.machineLoss!.text]) io.print(line)
 }
 
@@ -47,7 +52,9 @@ function isComplete(status: ClusterStatus): boolean {
   // copying no further one
   const localNode = findLocalNode(status)
   const hasDeadMember = status.nodes.some(({ state, alive }) => state === 'member' && !alive)
-  const hasFinishedCopying = localNode?.copying === 0 && localNode.shards > 0
+  // While the hive waits for a member, it moves no replicas to a new node
+  const isHiveWaiting = status.nodes.some(({ replaceInSeconds }) => replaceInSeconds !== undefined)
+  const hasFinishedCopying = localNode?.copying === 0 && (localNode.shards > 0 || isHiveWaiting)
   return status.settled || (hasDeadMember && hasFinishedCopying)
 }
 

@@ -14,10 +14,16 @@ import type { LocalTargetHome } from '../../../cluster/placement/local-target-ho
 import { shardsWithoutRoom } from '../../../cluster/placement/plan-shards.ts'
 import { wantedShards } from '../../../cluster/placement/plan-splits.ts'
 import type { ClusterTable, TableRow } from '../../../protocols/bus/cluster-table.ts'
-import type { ClusterNodeStatus, ClusterStatus, ReceiverStatus } from '../../../protocols/http/cluster-responses.ts'
+import {
+  replacementText,
+  type ClusterNodeStatus,
+  type ClusterStatus,
+  type ReceiverStatus,
+} from '../../../protocols/http/cluster-responses.ts'
 import { currentNodes } from '../../../protocols/http/node-states.ts'
 import { withoutCredentials } from '../../core/model/net/url.ts'
 import { goneStatus } from '../replicas/data-loss-logger.ts'
+import { replacementWaits } from './replacement-waits.ts'
 
 /** What other parts of this node add to the status. */
 export type NodeDetails = Readonly<{
@@ -39,7 +45,9 @@ export function clusterStatus(
   const names = new Map(table.nodes.map(({ number, name }) => [number, name]))
   const namesOf = (numbers: readonly number[]): string[] => numbers.map((number) => names.get(number) ?? String(number))
   const space = diskSpaceOf(membership)
-  const underWay = [...stepsLeft(membership, space), ...(details?.unsettled() ?? [])]
+  const waits = replacementWaits(membership)
+  const waitTexts = Array.from(waits, ([node, seconds]) => replacementText(names.get(node)!, seconds))
+  const underWay = [...stepsLeft(membership, space), ...waitTexts, ...(details?.unsettled() ?? [])]
   // Each node's share of the targets and rule groups, from 0 to 1
   const workShares = membership.workShares()
 
@@ -69,6 +77,7 @@ export function clusterStatus(
       slow: membership.slowPartOf(number),
       scrapes: membership.scrapeTroubleOf(number),
       silentSeconds: Math.round(membership.sinceHeartbeatMs(number) / 1000),
+      ...(waits.has(number) && { replaceInSeconds: waits.get(number)! }),
       shards: table.rows.filter(({ ready }) => ready.includes(number)).length,
       copying: table.rows.filter(({ learning }) => learning.includes(number)).length,
       workPercent: Math.round(100 * (workShares.get(number) ?? 0)),
@@ -121,7 +130,7 @@ function stepsLeft(membership: NodeMembership, space: DiskSpace): string[] {
   const verifyingCount = table.rows.filter(({ verified }) => verified !== undefined).length
   const underReplicated = underReplicatedShards(membership)
   const leaving = table.nodes.filter(({ state }) => state === 'draining')
-  // After `lostMs` without a heartbeat, the hive replaces a node's replicas
+  // After `lostMs` without a heartbeat, a node's replicas need room on other nodes
   const isNotLost = (node: number): boolean => membership.sinceHeartbeatMs(node) <= lostMs
   const wrongClocks = currentNodes(table).filter(
     ({ number }) => membership.isAlive(number) && membership.clocks.isWrong(number),

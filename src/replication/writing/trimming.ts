@@ -4,7 +4,8 @@
 // each of them has published an offset.
 //
 // A node that is down holds back the log for a while, because its replica will need the records to catch up. After
-// that it is ignored, and if it was the trimming node, the next node in the list takes over.
+// that it is ignored, and if it was the trimming node, the next node in the list takes over. --cluster.replace-after
+// prolongs the hold, for as long as the log has room (log-room.ts).
 import { smallest } from '../../core/base/extremes.ts'
 import { every, type Clock } from '../../core/ports/clock.ts'
 import type { Bus, SharedLog } from '../../../cluster/ports.ts'
@@ -13,13 +14,14 @@ import { publish, subscribe } from '../../../cluster/messaging.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
 import { abandonedMs, housekeepingEveryMs, lostMs } from '../../../actors/membership/timers.ts'
 import type { NodeId, Offset, ShardId } from '../../core/model/ids.ts'
-import type { TableRow } from '../../../protocols/bus/cluster-table.ts'
+import { nodeOf, type TableRow } from '../../../protocols/bus/cluster-table.ts'
+import { hasRoomForAbsentNodes } from './log-room.ts'
 
 export type TrimmingDependencies = Readonly<{
   bus: Bus
   clock: Clock
   membership: Membership
-  log: Pick<SharedLog, 'trim' | 'first' | 'refresh'>
+  log: Pick<SharedLog, 'trim' | 'first' | 'refresh' | 'usage'>
   /**
    * The first offset that this node needs for its replica or for remote write; undefined if it has no replica, or does
    * not know yet.
@@ -36,21 +38,52 @@ export function trimLogs({ bus, clock, membership, log, needed }: TrimmingDepend
   const noteNeeds = ({ node, needs }: NeededOffsets): void => void neededByNode.set(node, new Map(needs))
   const unsubscribe = subscribe(bus, subjects.neededOffsets, noteNeeds)
 
-  /** The nodes with an in-sync replica, except those that have been down for too long to keep the log for them. */
-  const awaitedInSyncNodes = ({ ready, learning, verified }: TableRow): NodeId[] => {
+  let isStopped = false
+  // A fenced process, which may no longer act as a member, must not report offsets for its node, because a newer
+  // process of that node may need other records.
+  const isRunning = (): boolean => !isStopped && membership.fence === null
+
+  /** The shards whose logs have run out of room during the present absence, and so lack the absent node's records. */
+  const releasedShards = new Set<ShardId>()
+
+  /**
+   * The nodes with an in-sync replica that hold back the log: `always`, or only `withRoom` in the log. The others have
+   * been down for too long.
+   */
+  const holdersOf = ({ ready, learning, verified }: TableRow): Record<'always' | 'withRoom', NodeId[]> => {
     // A replica is being replaced while a new one is built, or while the others are verified before it is dropped.
     const isReplacing = learning.length > 0 || verified !== undefined
     // The wait is longer during a replacement, which may find that the other replicas are damaged. It must end, because
     // a node that is down stays listed until its replica is replaced, and the log would fill the NATS servers.
     const downMsMax = isReplacing ? abandonedMs : lostMs
-    return ready.filter((node) => node === membership.number || membership.sinceHeartbeatMs(node) < downMsMax)
+    const holdsAlways = (node: NodeId): boolean =>
+      node === membership.number || membership.sinceHeartbeatMs(node) < downMsMax
+    const holdsWithRoom = (node: NodeId): boolean =>
+      nodeOf(membership.table, node)?.state === 'member' &&
+      membership.absentMs(node) < downMsMax + membership.replaceAfterMs - lostMs
+    return {
+      always: ready.filter(holdsAlways),
+      withRoom: ready.filter((node) => !holdsAlways(node) && holdsWithRoom(node)),
+    }
+  }
+
+  const releaseUnlessRoom = async (shard: ShardId): Promise<void> => {
+    // If NATS does not respond, it cannot trim the log either
+    const usage = await log.usage(shard).catch(() => null)
+    if (usage === null || hasRoomForAbsentNodes(usage, membership) || !isRunning()) return
+    releasedShards.add(shard)
+    trim(shard, membership.table.rows[shard]!)
   }
 
   const trim = (shard: ShardId, row: TableRow): void => {
-    const inSyncNodes = awaitedInSyncNodes(row)
+    const { always: inSyncNodes, withRoom } = holdersOf(row)
+    if (withRoom.length === 0) releasedShards.delete(shard)
+    const absentNodes = releasedShards.has(shard) ? [] : withRoom
+    if (absentNodes.length > 0 && inSyncNodes.includes(membership.number)) void releaseUnlessRoom(shard)
+
     // A node that has not published an offset yet may need the whole log.
     const neededBy = (node: NodeId): Offset => neededByNode.get(node)?.get(shard) ?? wholeLog
-    const firstNeeded = smallest([...inSyncNodes, ...row.learning].map(neededBy))
+    const firstNeeded = smallest([...inSyncNodes, ...absentNodes, ...row.learning].map(neededBy))
     if (firstNeeded <= log.first(shard)) return
 
     const [trimmingNode] = inSyncNodes
@@ -64,11 +97,9 @@ export function trimLogs({ bus, clock, membership, log, needed }: TrimmingDepend
   }
 
   const stop = every(clock, housekeepingEveryMs, () => {
-    const { number, table, fence } = membership
-    // A fenced process, which may no longer act as a member, must not report offsets for its node, because a newer
-    // process of that node may need other records.
-    if (fence !== null) return
+    if (!isRunning()) return
 
+    const { number, table } = membership
     const needs: [ShardId, Offset][] = []
     for (const shard of table.rows.keys()) {
       const offset = needed(shard)
@@ -81,6 +112,7 @@ export function trimLogs({ bus, clock, membership, log, needed }: TrimmingDepend
   })
 
   return () => {
+    isStopped = true
     stop()
     unsubscribe()
   }

@@ -20,6 +20,8 @@ import type { Bus, SharedLog, VersionedValue } from '../../../cluster/ports.ts'
 import { scopeOf } from '../../../protocols/bus/cluster-table.ts'
 import { isSealed } from '../../storage/data-directory/sealed-blocks.ts'
 import { readIdentity } from '../../../actors/membership/identity.ts'
+import { lostMs } from '../../../actors/membership/timers.ts'
+import { printDuration } from '../../core/model/duration.ts'
 import { NodeMembership } from '../../../actors/membership/node-membership.ts'
 import type { ManagedNode } from './managed/managed-node.ts'
 import { checkIsOnly, announcePresence } from '../../../actors/membership/one-process.ts'
@@ -127,6 +129,7 @@ export async function joinHive(options: JoinOptions, deps: JoinDependencies): Pr
         // The address and the certificate can change while the node runs
         reachedBy: () => ({ address: advertisedUrl(options, port, nats), certificate: options.certificate?.() ?? '' }),
         headBytes: options.headBytes,
+        replaceAfterMs: flags['cluster.replace-after'],
         setDataAside: options.setDataAside,
         ...(isPod && { natsWaitMs: podNatsWaitMs }),
         mayFound: managed?.mayFound ?? true,
@@ -193,8 +196,8 @@ export async function joinHive(options: JoinOptions, deps: JoinDependencies): Pr
 }
 
 export function checkHiveFlags(flags: ServeFlags): void {
-  const refuse = (name: keyof ServeFlags, why: string): never => {
-    throw new PromhiveError('CONFIG_INVALID', `cannot use --${name}=${redactUrl(String(flags[name]))}: ${why}`)
+  const refuse = (name: keyof ServeFlags, why: string, value = redactUrl(String(flags[name]))): never => {
+    throw new PromhiveError('CONFIG_INVALID', `cannot use --${name}=${value}: ${why}`)
   }
 
   const shards = flags['cluster.shards']
@@ -203,6 +206,10 @@ export function checkHiveFlags(flags: ServeFlags): void {
 
   const replicas = flags['cluster.replicas']
   if (replicas < 1 || replicas > 3) refuse('cluster.replicas', 'it must be 1, 2 or 3')
+
+  const replaceAfterMs = flags['cluster.replace-after']
+  if (replaceAfterMs < lostMs)
+    refuse('cluster.replace-after', `it must be at least ${printDuration(lostMs)}`, printDuration(replaceAfterMs))
 
   // With external NATS the address is a URL. A hive that runs NATS itself takes a host and a port instead
   const hasExternalNats = flags['cluster.nats'] !== ''

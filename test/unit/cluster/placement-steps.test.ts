@@ -88,6 +88,23 @@ it.each([
   expectPlan(planShards(table, isThere, space), table, expected)
 })
 
+// prettier-ignore
+it.each([
+  ['keeps its replica, but not as the leader', '21', { down: [2] }, '12'],
+  ['does not replace it', '12', { down: [2] }, null],
+  ['replaces it as a learner', '1+2', { down: [2] }, '1+3'],
+  ['replaces a node whose wait is over', '12 13', { count: 4, down: [2, 3], awaited: [2] }, '12 13+4'],
+  ['replaces it if a second replica is down', '123', { count: 5, copies: 3, down: [2, 3] }, '123+4'],
+  ['adds a replica that the shard lacks anyway', '12', { count: 4, copies: 3, down: [2] }, '12+3'],
+  ['adds only that one', '12+3', { count: 4, copies: 3, down: [2] }, null],
+  ['replaces it, so that another node can be drained', '12+3', { count: 4, down: [2], draining: [1] }, '12+34'],
+  ['moves no replica for balance', '12 13 13 13', { count: 4, down: [2] }, '12 31 31 13'],
+])('while a node is awaited, the planner %s', (_, rows, { awaited, ...options }, expected) => {
+  const { table, isThere, space } = hive(rows, options)
+  const isAwaited = (node) => (awaited ?? options.down).includes(node)
+  expectPlan(planShards(table, isThere, space, { isAwaited }), table, expected)
+})
+
 it.each([
   ['1', { limits: [0, 9, 9] }, [0]],
   ['1', { limits: [0, 9, 10] }, []],

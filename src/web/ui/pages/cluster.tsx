@@ -8,6 +8,7 @@ import { manualTopics } from '../../../../protocols/http/manual-topics.ts'
 import { currentNodes } from '../../../../protocols/http/node-states.ts'
 import {
   natsFullText,
+  replacementText,
   troubledNatsServers,
   type ClusterStatus,
   type ReplicaStatus,
@@ -94,6 +95,10 @@ export default function ClusterPage() {
           </b>{' '}
           {unavailableCount > 0 && lostShardsText(unavailableCount)}
           {underReplicatedCount > 0 && shortShardsText({ underReplicatedCount, unavailableCount }, status)}
+          {downMembers.map(
+            ({ name, replaceInSeconds }) =>
+              replaceInSeconds !== undefined && ` ${sentence(replacementText(name, replaceInSeconds))}`,
+          )}
         </Notice>
       )}
       {status.warnings?.map((text) => (

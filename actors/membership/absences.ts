@@ -1,0 +1,53 @@
+// Measures for how long the other nodes have been down, to decide when their replicas are replaced.
+//
+// The time since a node's last heartbeat (liveness.ts) would not do: it restarts at 0 when this node starts or
+// reconnects, so a planner that did either every few minutes would never replace anything. This count only pauses while
+// this node is partitioned, and a node that has just started takes it over from the heartbeats of the others.
+import type { Heartbeat } from '../../protocols/bus/heartbeat.ts'
+import type { NodeId } from '../../src/core/model/ids.ts'
+import type { Clock } from '../../src/core/ports/clock.ts'
+import { partitionedMs, unresponsiveMs } from './timers.ts'
+
+export class Absences {
+  readonly #clock: Pick<Clock, 'monotonicMs'>
+  #absentMs = new Map<NodeId, number>()
+  /** The nodes from which this process has received a heartbeat. It needs no other node's count for them. */
+  readonly #heardFrom = new Set<NodeId>()
+  #polledMs: number
+
+  constructor(clock: Pick<Clock, 'monotonicMs'>) {
+    this.#clock = clock
+    this.#polledMs = clock.monotonicMs()
+  }
+
+  /** Accurate to about one heartbeat. */
+  absentMs(node: NodeId): number {
+    return this.#absentMs.get(node) ?? 0
+  }
+
+  /** To be called with every heartbeat that this node sends. */
+  poll(otherMembers: readonly NodeId[], { isPartitioned }: Readonly<{ isPartitioned: boolean }>): void {
+    const nowMs = this.#clock.monotonicMs()
+    // After a longer pause, this process has stalled, and has missed heartbeats itself
+    const listenedMs = isPartitioned ? 0 : Math.min(nowMs - this.#polledMs, partitionedMs)
+    this.#polledMs = nowMs
+    this.#absentMs = new Map(otherMembers.map((node) => [node, this.absentMs(node) + listenedMs]))
+  }
+
+  noteHeartbeat({ number, absences = [] }: Pick<Heartbeat, 'number' | 'absences'>): void {
+    this.#heardFrom.add(number)
+    this.#absentMs.delete(number)
+    // Small differences are ignored, because nodes that poll at different moments would keep raising each other's counts
+    for (const [node, absentMs] of absences)
+      if (!this.#heardFrom.has(node) && absentMs > this.absentMs(node) + unresponsiveMs)
+        this.#absentMs.set(node, absentMs)
+  }
+
+  /** This node's part of its heartbeat. */
+  report(): Pick<Heartbeat, 'absences'> {
+    const absences = [...this.#absentMs]
+      .filter(([, absentMs]) => absentMs > unresponsiveMs)
+      .map(([node, absentMs]) => [node, Math.round(absentMs)] as const)
+    return absences.length === 0 ? {} : { absences }
+  }
+}
