@@ -51,7 +51,8 @@ const searchPath = [
   '/usr/sbin',
 ].join(delimiter)
 /** With these variables, tests would run another program, do less, or rewrite the records that they check. */
-const ignoredVariables = /^(TWIN.*|KUBE_TEST_CONTEXT|LAUNCHER|PROMHIVE_IMAGE|RECORD|RELEASE|ROWS)$/
+const ignoredVariables =
+  /^(TWIN.*|BLOCK|INTERVAL|KUBE_TEST_CONTEXT|LAUNCHER|MEMORY|PROMHIVE_IMAGE|RECORD|RELEASE|REPLICAS|ROUTING|ROWS|SERIES|SHARDS|STEPS)$/
 const env = {
   ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !ignoredVariables.test(name))),
   PATH: searchPath,

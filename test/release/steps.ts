@@ -144,6 +144,7 @@ export const stepsOf = (commit: string): readonly Step[] => [
   ...machineSteps('machines', 'twin/machine-failures', { ...rowsInTurn, other: otherRows }),
   ...machineSteps('joined', 'twin/joined-machines', rowsInTurn),
   { name: 'hive-life', command: vitest('twin/hive-life'), peers: [prometheus, alertmanager, nats] },
+  { name: 'hive-under-load', command: vitest('bench/hive-under-load'), peers: [nats] },
   inContainers('images', 'images'),
   inContainers('containers', 'compose', 'joined-hive'),
   onKubelet('kubelet-hive', 'hive'),
