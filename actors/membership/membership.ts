@@ -111,12 +111,12 @@ export function isPlanner(membership: Pick<Membership, 'number' | 'table' | 'isA
   return plannerOf(membership) === membership.number
 }
 
-/** Whether a node has been unresponsive for so long that nothing waits for it, except the replacement of its replicas. */
+/** Whether a node has been unresponsive for so long that only the replacement of its replicas still waits for it. */
 export function isLost(membership: Pick<Membership, 'sinceHeartbeatMs'>, node: NodeId): boolean {
   return membership.sinceHeartbeatMs(node) > lostMs
 }
 
-/** How much longer a node may stay down before its replicas are replaced; 0 if the wait is over, or the node is drained. */
+/** How much longer a node may be down before its replicas are replaced; 0 once the wait is over, or it is drained. */
 export function replacementWaitMs(
   membership: Pick<Membership, 'table' | 'replaceAfterMs' | 'absentMs' | 'sinceHeartbeatMs'>,
   node: NodeId,

@@ -104,7 +104,7 @@ export type Heartbeat = ClockReading &
     latency?: LatencyReport
     /** The sender's --cluster.replace-after. Releases up to 0.10 omit it. */
     replaceAfterMs?: number
-    /** The members that are down, and for how long (actors/membership/absences.ts). Releases up to 0.10 omit it. */
+    /** The members that are down, and for how long (cluster/placement/absences.ts). Releases up to 0.10 omit it. */
     absences?: readonly (readonly [node: NodeId, absentMs: number])[]
   }>
 

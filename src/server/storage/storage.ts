@@ -262,12 +262,8 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
     // Every start takes a higher epoch, so that shards forget the series numbers (refs) of earlier runs
     const publisher = hive?.publisher(workers.publisher, cleanStart) ?? (workers.publisher + 1) % publisherEpochs
     const directoryWatch = new DirectoryWatch(dataDirectory, deps)
-    const appender: LogAppender = newAppender(options, deps, log, publisher, layout.shards, {
-      refusal: () => maintenance.refusal(),
-      // The log of a hive is on NATS
-      whyNotDurable: () => (hive === undefined && directoryWatch.isGone() ? 'the data directory is gone' : null),
-      overdue: workers.overdue,
-    })
+    const appenderParts = { refusal: (): string | null => maintenance.refusal(), directoryWatch, workers }
+    const appender: LogAppender = newAppender(options, deps, log, publisher, layout.shards, appenderParts)
     appenderForAcks = appender
 
     const logFiles: LogFiles = embeddedLog ?? noFiles
@@ -545,18 +541,20 @@ function ruleDelayAtStart({ retentionRules, dataDirectory }: StorageOptions, dis
   return disk.exists(delayRecordPath(dataDirectory)) ? 'continues' : 'begins'
 }
 
-/** `refusal` tells why appends are refused at present, and `whyNotDurable` why they would not survive a restart. */
+type AppenderParts = Readonly<{
+  /** Why appends are refused at present. */
+  refusal: () => string | null
+  directoryWatch: DirectoryWatch
+  workers: StorageWorkers
+}>
+
 function newAppender(
   options: StorageOptions,
   { clock, logger, hive }: StorageDependencies,
   log: RecordLog,
   publisher: number,
   shards: number,
-  {
-    refusal,
-    whyNotDurable,
-    overdue,
-  }: Readonly<Record<'refusal' | 'whyNotDurable', () => string | null>> & Pick<StorageWorkers, 'overdue'>,
+  { refusal, directoryWatch, workers }: AppenderParts,
 ): LogAppender {
   const appender = new LogAppender({
     log,
@@ -571,9 +569,10 @@ function newAppender(
     outstandingBytesMax,
     receivedBytesMax: Math.min(outstandingBytesMax, options.memory?.scrapeBytes ?? Infinity),
     refusal: (isScrape) => hive?.refusal(isScrape) ?? refusal(),
-    whyNotDurable,
+    // The log of a hive is on NATS
+    whyNotDurable: () => (hive === undefined && directoryWatch.isGone() ? 'the data directory is gone' : null),
     storesStartTimes: options.startTimes ?? false,
-    ...(hive === undefined && { onOverdue: (shard: number, offset: number) => overdue.add(shard, offset) }),
+    ...(hive === undefined && { onOverdue: (shard: number, offset: number) => workers.overdue.add(shard, offset) }),
     ...(hive !== undefined && {
       recordBytesMax: hive.recordBytesMax,
       forgetMs: hiveForgetMs,

@@ -61,9 +61,13 @@ export function newWorkers(
   })
 }
 
+/** Whether the worker runs, and is not recovering from a crash. */
+export const isServing = ({ worker, restart }: Running): boolean => worker !== null && restart === null
+
 /** Whether the worker runs, and all its shards follow their logs. */
-export function isSteady({ worker, restart, leaving, shards }: Running): boolean {
-  if (worker === null || restart !== null || leaving.size > 0) return false
+export function isSteady(running: Running): boolean {
+  const { leaving, shards } = running
+  if (!isServing(running) || leaving.size > 0) return false
   // `cancelFollow` is set only while a shard follows its log
   return shards.values().every(({ cancelFollow, replay }) => cancelFollow !== null && replay === null)
 }

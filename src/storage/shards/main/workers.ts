@@ -23,7 +23,7 @@ import {
 } from '../shared/operations.ts'
 import type { DecisionRange } from '../shared/decisions.ts'
 import type { ReplicaPosition } from './other-replicas.ts'
-import { isSteady, newWorkers, type Running } from './running-worker.ts'
+import { isServing, isSteady, newWorkers, type Running } from './running-worker.ts'
 import { combinedState, type InheritedState } from '../shared/inherited-state.ts'
 import {
   foreignBlocksWorker,
@@ -326,9 +326,8 @@ export class StorageWorkers {
 
   /** Runs a task that reads samples, once the workers have all writes that have been acknowledged so far. */
   #whenReadable<T>(signal: Cancellation | undefined, task: () => Promise<T>): Promise<T> {
-    // A worker that has ended or is recovering refuses the request at once
-    const isServing = ({ worker, restart }: Running): boolean => worker !== null && restart === null
     return this.#whenReplaced(() => {
+      // A worker that is not serving refuses the request at once
       if (this.overdue.isEmpty || !this.#running.every(isServing)) return task()
       return this.overdue.wait(signal).then(() => this.#whenReplaced(task))
     })

@@ -1,12 +1,16 @@
 // Measures for how long the other nodes have been down, to decide when their replicas are replaced.
 //
-// The time since a node's last heartbeat (liveness.ts) would not do: it restarts at 0 when this node starts or
-// reconnects, so a planner that did either every few minutes would never replace anything. This count only pauses while
-// this node is partitioned, and a node that has just started takes it over from the heartbeats of the others.
+// The time since a node's last heartbeat (actors/membership/liveness.ts) would not do: it restarts at 0 when this node
+// starts or reconnects, so a planner that did either every few minutes would never replace anything. This count only
+// pauses while this node is partitioned, and a node that has just started takes it from the heartbeats of the others.
 import type { Heartbeat } from '../../protocols/bus/heartbeat.ts'
 import type { NodeId } from '../../src/core/model/ids.ts'
 import type { Clock } from '../../src/core/ports/clock.ts'
-import { partitionedMs, unresponsiveMs } from './timers.ts'
+
+/** Shorter absences are not reported, and smaller differences between two nodes' counts are ignored. */
+const toleranceMs = 5_000
+/** After a longer pause between two polls, this process has stalled, and has missed heartbeats itself. */
+const pollGapMsMax = 3_000
 
 export class Absences {
   readonly #clock: Pick<Clock, 'monotonicMs'>
@@ -28,8 +32,7 @@ export class Absences {
   /** To be called with every heartbeat that this node sends. */
   poll(otherMembers: readonly NodeId[], { isPartitioned }: Readonly<{ isPartitioned: boolean }>): void {
     const nowMs = this.#clock.monotonicMs()
-    // After a longer pause, this process has stalled, and has missed heartbeats itself
-    const listenedMs = isPartitioned ? 0 : Math.min(nowMs - this.#polledMs, partitionedMs)
+    const listenedMs = isPartitioned ? 0 : Math.min(nowMs - this.#polledMs, pollGapMsMax)
     this.#polledMs = nowMs
     this.#absentMs = new Map(otherMembers.map((node) => [node, this.absentMs(node) + listenedMs]))
   }
@@ -37,16 +40,15 @@ export class Absences {
   noteHeartbeat({ number, absences = [] }: Pick<Heartbeat, 'number' | 'absences'>): void {
     this.#heardFrom.add(number)
     this.#absentMs.delete(number)
-    // Small differences are ignored, because nodes that poll at different moments would keep raising each other's counts
+    // Without the tolerance, nodes that poll at different moments would keep raising each other's counts
     for (const [node, absentMs] of absences)
-      if (!this.#heardFrom.has(node) && absentMs > this.absentMs(node) + unresponsiveMs)
-        this.#absentMs.set(node, absentMs)
+      if (!this.#heardFrom.has(node) && absentMs > this.absentMs(node) + toleranceMs) this.#absentMs.set(node, absentMs)
   }
 
   /** This node's part of its heartbeat. */
   report(): Pick<Heartbeat, 'absences'> {
     const absences = [...this.#absentMs]
-      .filter(([, absentMs]) => absentMs > unresponsiveMs)
+      .filter(([, absentMs]) => absentMs > toleranceMs)
       .map(([node, absentMs]) => [node, Math.round(absentMs)] as const)
     return absences.length === 0 ? {} : { absences }
   }
