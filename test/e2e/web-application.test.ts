@@ -456,6 +456,7 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
       other.route(`**/api/${path}*`, (route) => route.fulfill({ json: { status: 'success', data } }))
     const node = { zone: '', address: '', state: 'member', silentSeconds: 90, shards: 2, copying: 0, workPercent: 50 }
     const nodes = ['a', 'b', 'c'].map((name, number) => ({ ...node, name, number, alive: name !== 'c' }))
+    Object.assign(nodes[2], { replaceInSeconds: 510 })
     const shards = [['a', 'b'], ['b', 'c'], ['c']].map((ready) => ({ ready, copying: [] }))
     await respond('v1/status/flags', { 'cluster.nats': 'nats://127.0.0.1' })
     await respond('v1/cluster', {
@@ -472,7 +473,7 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
     await other.goto(`${server.url}/cluster`)
     await other.getByText('700 behind').waitFor()
     expect(await other.getByRole('alert').innerText()).toMatch(
-      /^No response from c\. 1 shard has no live replica.* 1 more has fewer/,
+      /^No response from c\. 1 shard has no live replica.* 1 more has fewer.*\. The replicas of c are replaced in 9 min/,
     )
     await other.getByRole('button', { name: 'Under-replicated' }).click()
     await other.getByText('Shard 0').waitFor({ state: 'detached' })

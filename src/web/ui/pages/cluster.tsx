@@ -21,7 +21,7 @@ import { KeyFigure, KeyFigures } from '../parts/key-figures.tsx'
 import { ShareBar } from '../parts/share-bar.tsx'
 import { isHive, useFlags } from '../server/flags.ts'
 import { useApi } from '../server/load.ts'
-import { sentence } from '../text.ts'
+import { capitalized, sentence } from '../text.ts'
 import { isDown, lagText, shardHealth } from './cluster/hive-health.ts'
 import { Moves, Nodes, Shards } from './cluster/hive-parts.tsx'
 
@@ -97,7 +97,7 @@ export default function ClusterPage() {
           {underReplicatedCount > 0 && shortShardsText({ underReplicatedCount, unavailableCount }, status)}
           {downMembers.map(
             ({ name, replaceInSeconds }) =>
-              replaceInSeconds !== undefined && ` ${sentence(replacementText(name, replaceInSeconds))}`,
+              replaceInSeconds !== undefined && ` ${sentence(capitalized(replacementText(name, replaceInSeconds)))}`,
           )}
         </Notice>
       )}
