@@ -15,6 +15,7 @@ import { readableDefaults } from '../tool/readable-defaults.ts'
 type Options = Readonly<{
   list?: true
   seconds?: number
+  series?: number
   html?: string
   keep?: true
   node: readonly string[]
@@ -48,6 +49,7 @@ export function commandLine(): Command {
     .argument('[scenario...]', 'scenarios to run; default: all')
     .option('--list', 'list the scenarios')
     .option('--seconds <number>', 'duration of the faults, for scenarios without a duration of their own', wholeNumber)
+    .option('--series <number>', 'number of series in the scenario reshard; default: 400000', wholeNumber)
     .option('--html <file>', 'also write the report as a page with a timeline')
     .option(
       '--node <URL>',
@@ -80,6 +82,7 @@ function parse(argv: readonly string[]): { names: readonly string[]; options: Op
   if (hasNodes !== hasPids) program.error('error: testing your own installation requires both --node and --pid')
   if (options.kill === true && !hasPids) program.error('error: --kill requires --pid')
   if (hasNodes && program.args.length > 0) program.error('error: scenarios cannot be combined with --node')
+  if (hasNodes && options.series !== undefined) program.error('error: --series cannot be combined with --node')
   // `refusal` says why a process must not be suspended or killed, or gives null
   for (const reason of options.pid.map(refusal)) if (reason !== null) program.error(`error: ${reason}`)
 
@@ -140,6 +143,7 @@ async function run(scenario: Scenario, options: Options): Promise<Result> {
   console.log(`${scenario.name}: ${scenario.about}`)
   const result = await runScenario(scenario, {
     seconds: options.seconds ?? null,
+    series: options.series ?? null,
     keep: options.keep === true,
     onLine: (line) => console.log(line),
   })

@@ -3,6 +3,7 @@
 import snappy from 'snappyjs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { encodeWriteV1 } from '../../../protocols/remote/write-encode.ts'
+import { remoteWrite } from './node-api.ts'
 
 export type WrittenSample = {
   readonly timeMs: number
@@ -20,7 +21,6 @@ export const seriesPerClient = 10
 const pauseMs = 100
 const responseMsMax = 5_000
 const acceptedStatus = 204
-const noResponse = { status: 0, text: '' }
 /** How long a client that is stopped may still retry its last sample. */
 const retryAfterStopMs = 30_000
 
@@ -71,7 +71,7 @@ export class Client {
       for (let tries = 0; mayRetry(); tries++) {
         const nodes = this.#nodeUrls()
         sample.nodeUrl = nodes[nodeIndex % nodes.length]!
-        const response = await post(sample.nodeUrl, body)
+        const response = await remoteWrite(sample.nodeUrl, body, responseMsMax)
         if (response.status === acceptedStatus) {
           sample.ackedMs = Date.now()
           break
@@ -111,20 +111,4 @@ export function writtenRange(clients: readonly Client[]): string {
   const firstMs = clients.reduce((first, { written }) => Math.min(first, written[0]?.timeMs ?? first), Date.now())
   const spareSeconds = 3_600
   return `${Math.ceil((Date.now() - firstMs) / 1000) + spareSeconds}s`
-}
-
-/** Sends a remote write request. Never throws. */
-async function post(url: string, body: Uint8Array<ArrayBuffer>): Promise<{ status: number; text: string }> {
-  const headers = { 'Content-Encoding': 'snappy', 'Content-Type': 'application/x-protobuf' }
-  try {
-    const response = await fetch(`${url}/api/v1/write`, {
-      method: 'POST',
-      headers,
-      body,
-      signal: AbortSignal.timeout(responseMsMax),
-    })
-    return { status: response.status, text: (await response.text()).trim() }
-  } catch {
-    return noResponse
-  }
 }

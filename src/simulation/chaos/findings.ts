@@ -37,12 +37,19 @@ export type Figures = {
 
 /** The highest values of these figures that do not count as violations. `judge` has the figures that must be 0. */
 export type Limits = Readonly<{
+  slowestWriteSeconds: number
   longestGapSeconds: number
   doublePages: number
   ruleSlotsMissed: number
   catchUpSeconds: number
 }>
-export const defaultLimits: Limits = { longestGapSeconds: 12, doublePages: 0, ruleSlotsMissed: 0, catchUpSeconds: 60 }
+export const defaultLimits: Limits = {
+  slowestWriteSeconds: Infinity,
+  longestGapSeconds: 12,
+  doublePages: 0,
+  ruleSlotsMissed: 0,
+  catchUpSeconds: 60,
+}
 
 type Report = (problem: string) => void
 
@@ -148,6 +155,8 @@ export function judge(figures: Figures, limits: Limits): string[] {
   if (lost > 0) violations.push(`${lost} acknowledged samples are lost`)
   if (wrong > 0) violations.push(`${wrong} samples are there that nobody wrote`)
   if (silent > 0) violations.push(`${silent} answers lacked samples without a warning`)
+  if (figures.slowestWriteSeconds > limits.slowestWriteSeconds)
+    violations.push(`a write took ${seconds(figures.slowestWriteSeconds)}`)
   if (longestGapSeconds > limits.longestGapSeconds)
     violations.push(`a host was not scraped for ${seconds(longestGapSeconds)}`)
   if (ruleSlotsMissed > limits.ruleSlotsMissed) violations.push(`${ruleSlotsMissed} evaluations of a rule are missing`)

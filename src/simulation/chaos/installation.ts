@@ -40,6 +40,8 @@ export type Needs = Readonly<{
   natsServers: number
   nodes: number
   alertmanagers: number
+  /** The number of shards with which the hive begins. Default: 4. */
+  shards?: number
   /** The number of replicas of each shard. Default: 2. */
   replicas?: number
   /** Whether each node runs its embedded Alertmanager, in which a team has saved routes. */
@@ -145,7 +147,7 @@ export class Installation {
         `--cluster.nats=${this.natsAddresses.join()}`,
         `--cluster.name=${name}`,
         `--cluster.address=http://127.0.0.1:${proxyPort}`,
-        '--cluster.shards=4',
+        `--cluster.shards=${this.#needs.shards ?? 4}`,
         `--cluster.replicas=${this.#needs.replicas ?? 2}`,
         '--storage.workers=1',
         '--web.enable-remote-write-receiver',

@@ -1,4 +1,4 @@
-// A client for the HTTP API of a node: queries, and the status of the hive. Throws if a request times out.
+// A client for the HTTP API of a node: writes, queries, and the status of the hive. Throws if a request times out.
 import type { ClusterStatus } from '../../../protocols/http/cluster-responses.ts'
 
 const responseMsMax = 10_000
@@ -28,6 +28,26 @@ async function request<T>(
   return data
 }
 
+/** Sends a compressed remote-write request. Never throws: the status is 0 if there is no response. */
+export async function remoteWrite(
+  url: string,
+  body: Uint8Array<ArrayBuffer>,
+  timeoutMs: number,
+): Promise<{ status: number; text: string }> {
+  const headers = { 'Content-Encoding': 'snappy', 'Content-Type': 'application/x-protobuf' }
+  try {
+    const response = await fetch(`${url}/api/v1/write`, {
+      method: 'POST',
+      headers,
+      body,
+      signal: AbortSignal.timeout(timeoutMs),
+    })
+    return { status: response.status, text: (await response.text()).trim() }
+  } catch {
+    return { status: 0, text: '' }
+  }
+}
+
 /** Raw samples of a selector with a range. */
 export async function samples(url: string, query: string): Promise<Series[]> {
   const { result } = await request<{ result: { metric: Record<string, string>; values: Point[] }[] }>(url, 'query', {
@@ -39,22 +59,31 @@ export async function samples(url: string, query: string): Promise<Series[]> {
   }))
 }
 
-/** Runs an instant query. Returns the values by one label, and whether the response is marked as partial. */
+/**
+ * Runs an instant query. Returns the values by one label, whether the response is marked as partial, and whether it has
+ * infos, such as that a node which receives writes does not respond.
+ */
 export async function valuesBy(
   url: string,
   label: string,
   query: string,
   timeMs: number,
-): Promise<Readonly<{ values: ReadonlyMap<string, number>; isPartial: boolean }>> {
+): Promise<Readonly<{ values: ReadonlyMap<string, number>; isPartial: boolean; hasInfos: boolean }>> {
   const form = new URLSearchParams({ query, time: String(timeMs / 1000) })
   const response = await fetch(`${url}/api/v1/query?${form}`, { signal: AbortSignal.timeout(responseMsMax) })
   if (!response.ok) throw new Error(`${url}: ${response.status} ${await response.text()}`)
-  const { data, warnings = [] } = (await response.json()) as {
+  const {
+    data,
+    warnings = [],
+    infos = [],
+  } = (await response.json()) as {
     data: { result: { metric: Record<string, string>; value: Point }[] }
     warnings?: string[]
+    infos?: string[]
   }
   const values = new Map(data.result.map(({ metric, value }) => [metric[label] ?? '', pointValue(value)]))
-  return { values, isPartial: warnings.some((warning) => warning.startsWith('partial response')) }
+  const isPartial = warnings.some((warning) => warning.startsWith('partial response'))
+  return { values, isPartial, hasInfos: infos.length > 0 }
 }
 
 /** Runs an instant query, and returns the value of each series. */
@@ -71,6 +100,10 @@ export const clusterStatus = (url: string): Promise<ClusterStatus> => request(ur
  */
 export const sendCommand = (url: string, verb: string, node: string): Promise<unknown> =>
   request(url, `cluster/${verb}`, { node }, 'POST')
+
+/** Orders the hive to split its shards until there are this many. Does not wait for that. */
+export const reshard = (url: string, shards: number): Promise<unknown> =>
+  request(url, 'cluster/reshard', { shards: String(shards) }, 'POST')
 
 /** Runs a range query that ends now, only for its load, and drops the result. */
 export async function rangeQuery(

@@ -49,6 +49,11 @@ export class Program {
     return this.#children.at(-1)!.pid!
   }
 
+  /** What the program has logged in all its runs. */
+  output(): string {
+    return this.#children.map((child) => child.output()).join('')
+  }
+
   /** Resolves when the program is ready. @throws Error with the program's output if it ends before. */
   async start(): Promise<void> {
     const { name, command, environment, directory, readyPath } = this.#options

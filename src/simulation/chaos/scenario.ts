@@ -1,11 +1,13 @@
 // Runs a scenario of `promhive chaos`: starts an installation, waits until it works, causes faults, lets it recover,
 // and checks the guarantees. Meanwhile two clients write samples, and an `Asker` checks the query results of every
 // node. Hosts are the eight scrape targets, and the pager is the webhook that records their notifications, the pages.
+// A scenario with `series` also has a `BulkLoad`, whose samples count in the same figures.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { messageOf } from '../../core/base/errors.ts'
 import { largest } from '../../core/base/extremes.ts'
 import { pollEveryMs, catchUp, isSettled, until } from './catch-up.ts'
 import { Asker } from './asker.ts'
+import { BulkLoad } from './bulk-load.ts'
 import { createClients, seriesPerClient, type Client } from './client.ts'
 import {
   checkPages,
@@ -26,6 +28,8 @@ export type Scenario = Readonly<{
   name: string
   about: string
   needs: Needs
+  /** The number of series that all nodes receive by remote write, beside those of the clients. Default: none. */
+  series?: number
   /** Duration of the faults. */
   seconds: number
   /** The reason why the scenario cannot run on this machine; null if it can. */
@@ -69,7 +73,7 @@ const downDuringFaultsHost = 'h1'
 
 export async function runScenario(
   scenario: Scenario,
-  options: Readonly<{ seconds: number | null; keep: boolean; onLine: (line: string) => void }>,
+  options: Readonly<{ seconds: number | null; series: number | null; keep: boolean; onLine: (line: string) => void }>,
 ): Promise<Result> {
   const { name, about, needs, limits, run } = scenario
   const timeline = new Timeline(options.onLine)
@@ -79,11 +83,14 @@ export async function runScenario(
   let installation: Installation | null = null
   let clients: Client[] = []
   let asker: Asker | null = null
+  let load: BulkLoad | null = null
 
   try {
     const endStartEvent = timeline.begin('all', 'start')
     installation = await Installation.open(needs, timeline)
     const { nodes, hosts, pager } = installation
+    if (scenario.series !== undefined)
+      load = await filledLoad(installation, options.series ?? scenario.series, timeline, report)
     clients = createClients(nodes)
     for (const client of clients) client.start()
     hosts.down.add(alwaysDownHost)
@@ -94,6 +101,7 @@ export async function runScenario(
     // Cause the faults
     const faultsStartMs = Date.now()
     asker = new Asker(nodes, clients, timeline)
+    load?.start()
     const stage: Stage = {
       installation,
       timeline,
@@ -110,30 +118,34 @@ export async function runScenario(
     const catchUpSeconds = await catchUp(nodes, clients)
     endCatchUpEvent()
     await asker.stop()
-    await Promise.all(clients.map((client) => client.stop()))
+    await Promise.all([...clients.map((client) => client.stop()), load?.stop()])
 
     // Check the guarantees
     const expectedPages = new Map<string, 'firing' | 'resolved'>()
     if (installation.notifies) expectedPages.set(alwaysDownHost, 'firing')
     if (installation.notifies && faultsDurationMs > notifiedMsMax) expectedPages.set(downDuringFaultsHost, 'resolved')
-    const range = rangeSince(timeline.startMs)
     const sampleChecks = []
-    for (const node of nodes) if (node.isRunning) sampleChecks.push(await checkSamples(node, clients, range, report))
+    for (const node of nodes.filter(({ isRunning }) => isRunning)) {
+      const ofClients = await checkSamples(node, clients, rangeSince(timeline.startMs), report)
+      const ofLoad = (await load?.check(node)) ?? { lost: 0, wrong: 0 }
+      sampleChecks.push({ lost: ofClients.lost + ofLoad.lost, wrong: ofClients.wrong + ofLoad.wrong })
+    }
     // Counts the scrapes and rule evaluations that were missed
-    const slots = await checkSlots(nodes[0]!.url, range, faultsStartMs, timeline)
+    const slots = await checkSlots(nodes[0]!.url, rangeSince(timeline.startMs), faultsStartMs, timeline)
     // Pages are counted right after this wait, because a late page may still be followed by one that corrects it
     for (let waitedMs = 0; waitedMs < warmUpMsMax; waitedMs += pollEveryMs) {
       if (checkPages(pager, expectedPages).missedPages === 0) break
       await sleep(pollEveryMs)
     }
 
+    const writesOfClients = clients.reduce((sum, { acknowledged }) => sum + acknowledged.length, 0)
     figures = {
-      acknowledged: clients.reduce((sum, { acknowledged }) => sum + acknowledged.length, 0) * seriesPerClient,
+      acknowledged: writesOfClients * seriesPerClient + (load?.acknowledged ?? 0),
       lost: largest(sampleChecks.map(({ lost }) => lost)),
       wrong: largest(sampleChecks.map(({ wrong }) => wrong)),
-      silent: asker.silentlyIncomplete,
-      partial: asker.partial,
-      slowestWriteSeconds: largest(clients.map(({ slowestMs }) => slowestMs)) / 1000,
+      silent: asker.silentlyIncomplete + (load?.silentlyIncomplete ?? 0),
+      partial: asker.partial + (load?.partial ?? 0),
+      slowestWriteSeconds: largest([...clients, load].map((writer) => writer?.slowestMs ?? 0)) / 1000,
       ...slots,
       ...checkPages(pager, expectedPages),
       catchUpSeconds,
@@ -148,7 +160,7 @@ export async function runScenario(
   }
 
   for (const client of clients) void client.stop()
-  await asker?.stop()
+  await Promise.all([asker?.stop(), load?.stop()])
   const isKept = installation !== null && options.keep && violations.length > 0
   await installation?.close(isKept)
   return {
@@ -161,6 +173,21 @@ export async function runScenario(
     broken: violations,
     kept: isKept ? installation!.directory : '',
   }
+}
+
+/** Fills the hive before the clients start, so that this burst does not count in the figures. */
+async function filledLoad(
+  { nodes }: Installation,
+  series: number,
+  timeline: Timeline,
+  report: (problem: string) => void,
+): Promise<BulkLoad> {
+  await until('the hive has settled', warmUpMsMax, () => isSettled(nodes))
+  const endEvent = timeline.begin('hive', `receives ${series} series through each node`)
+  const load = new BulkLoad(nodes, series, report)
+  await load.fill()
+  endEvent()
+  return load
 }
 
 /** Waits until every host is scraped, all replicas are complete, and the first notification has arrived. */

@@ -1,6 +1,7 @@
 // All scenarios of `promhive chaos`, in the order in which they run. `wait` waits for the scenario's `seconds`.
 import { alertScenarios } from './alert-scenarios.ts'
 import { embeddedScenarios } from './embedded-scenarios.ts'
+import { loadScenarios } from './load-scenarios.ts'
 import { machineScenarios } from './machine-scenarios.ts'
 import { movedNatsScenarios } from './moved-nats-scenarios.ts'
 import { natsScenarios } from './nats-scenarios.ts'
@@ -24,6 +25,7 @@ export const scenarios: readonly Scenario[] = [
   ...natsScenarios,
   ...machineScenarios,
   ...slowScenarios,
+  ...loadScenarios,
   ...movedNatsScenarios,
   ...alertScenarios,
   ...embeddedScenarios,
