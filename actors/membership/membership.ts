@@ -158,7 +158,13 @@ export function plannedRows(
   const isNotLost = (node: NodeId): boolean => !isLost(membership, node)
   const isSlow = (node: NodeId): boolean => membership.slowPartOf(node) !== undefined
   const isAwaited = (node: NodeId): boolean => replacementWaitMs(membership, node) > 0
-  return planShards(table, isNotLost, diskSpaceOf(membership, table), { isSlow, isStarting, isAwaited })
+  return planShards(table, isNotLost, diskSpaceOf(membership, table), {
+    isSlow,
+    isStarting,
+    isAwaited,
+    isCatchingUp: (node) => membership.isCatchingUp(node),
+    isDown: (node) => !membership.isAlive(node),
+  })
 }
 
 export function diskSpaceOf(membership: Pick<Membership, 'table' | 'diskOf'>, table = membership.table): DiskSpace {
@@ -243,6 +249,8 @@ export interface Membership {
   isAlive(node: NodeId): boolean
   /** What is slow about a live node that gives its work and its leadership to others; undefined for all other nodes. */
   slowPartOf(node: NodeId): SlowPart | undefined
+  /** Whether a node's start takes long, so that writes to the shards that it leads would wait for its replicas. */
+  isCatchingUp(node: NodeId): boolean
   /** The time since a node's last heartbeat; 0 for this node. */
   sinceHeartbeatMs(node: NodeId): number
   /** Like `sinceHeartbeatMs`, but it does not restart when this node starts or reconnects (absences.ts). */

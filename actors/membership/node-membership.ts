@@ -49,7 +49,7 @@ import { UnreachedNodes } from './unreached-nodes.ts'
 import { WorkAssigner } from './work-assigner.ts'
 import type { IdleReason } from './working-nodes.ts'
 import type { OwnWork } from './work-share.ts'
-import { busyPollMs, heartbeatEveryMs, lostMs, unresponsiveMs } from './timers.ts'
+import { busyPollMs, heartbeatEveryMs, lostMs, quickStartMs, unresponsiveMs } from './timers.ts'
 import type { NodeId, Offset, ShardId } from '../../src/core/model/ids.ts'
 import { currentHeartbeat, knowsOfJoin } from './older-nodes.ts'
 import { NodeWarnings } from './node-warnings.ts'
@@ -322,6 +322,12 @@ export class NodeMembership implements Membership {
 
   slowPartOf(node: NodeId): SlowPart | undefined {
     return this.#slowNodes.partOf(node)
+  }
+
+  isCatchingUp(node: NodeId): boolean {
+    if (node !== this.number) return this.isAlive(node) && this.#liveness.latestOf(node)?.isCatchingUp === true
+    const uptimeMs = this.#deps.clock.monotonicMs() - this.#liveness.startMs
+    return uptimeMs > quickStartMs && this.#storage.isCatchingUp()
   }
 
   scrapeTroubleOf(node: NodeId): ScrapeTrouble | undefined {
@@ -606,6 +612,7 @@ export class NodeMembership implements Membership {
       replaceAfterMs: this.#ownReplaceAfterMs,
       ...this.#absences.report(),
       ...(this.fullNodes.has(this.number) && { isFull: true }),
+      ...(this.isCatchingUp(this.number) && { isCatchingUp: true }),
       // The name on the wire for the shards that this node leads
       firsts: this.#ledShards,
       revision: this.table.revision,

@@ -90,7 +90,7 @@ export class Planner {
     )
     const awaited = table.nodes.map(({ number }) => replacementWaitMs(membership, number) > 0)
     const slow = table.nodes.map(({ number }) => membership.slowPartOf(number))
-    const starting = table.nodes.map(({ number }) => this.#isStarting(number))
+    const starting = table.nodes.map(({ number }) => `${this.#isStarting(number)} ${membership.isCatchingUp(number)}`)
     const heldDrains = table.nodes.filter(({ number, state }) => state === 'draining' && holdsDrain(number))
     return [
       table.revision,

@@ -12,6 +12,8 @@ export type StorageFacts = Readonly<{
   isLogUnresponsive: () => boolean
   /** Whether NATS accepts no records, because it is down or full. */
   isNatsRefusing: () => boolean
+  /** Whether the replicas have yet to catch up with their logs after this node's start. */
+  isCatchingUp: () => boolean
   /** The disk space that this node's heartbeats report. */
   diskReport: () => DiskReport | undefined
   /** How long this node's recent disk syncs took, which reveals a slow disk. */
@@ -29,6 +31,7 @@ export function beforeStorageOpens(isAlive: (node: NodeId) => boolean): StorageF
   return {
     isLogUnresponsive: () => false,
     isNatsRefusing: () => false,
+    isCatchingUp: () => true,
     diskReport: () => undefined,
     syncMs: () => undefined,
     unapplied: () => [],

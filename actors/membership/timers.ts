@@ -43,6 +43,8 @@ export const slowSyncMs = 1_000
 export const claimedMsMax = unresponsiveMs + heartbeatEveryMs
 /** How long a former leader keeps sending acks, so that writers get acks while the new leader still holds them back. */
 export const ackGraceMs = claimedMsMax + marginMs
+/** A node that starts within this time leads its shards at once, because their former leaders still send acks. */
+export const quickStartMs = ackGraceMs / 2
 /** How long a new leader may still lack records that its predecessor acknowledged. */
 export const settledMs = ackGraceMs + marginMs
 

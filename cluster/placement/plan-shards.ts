@@ -15,6 +15,7 @@ import { awaitedNodeOf } from './awaited-replicas.ts'
 import { balanceLeaders, balanceReplicas, withLeader, relieveNodeNearLimit, spreadOverZones } from './balance-shards.ts'
 import { DiskSpace } from './disk-space.ts'
 import { Hosts } from './hosts.ts'
+import { isMarkedLost } from './lost-replicas.ts'
 import { repairingNodes } from '../../protocols/bus/older-members.ts'
 
 type NodeTest = (node: NodeId) => boolean
@@ -25,6 +26,9 @@ export type NodeConditions = Readonly<{
   isSlow?: NodeTest
   /** Balancing waits for the nodes that have yet to report which replicas they have. */
   isStarting?: NodeTest
+  /** A node that is catching up after its start leaves its shards to another leader, unless that one `isDown`. */
+  isCatchingUp?: NodeTest
+  isDown?: NodeTest
   /** The members whose replicas are not replaced yet, even if they are lost. */
   isAwaited?: NodeTest
 }>
@@ -39,15 +43,15 @@ export function planShards(
   table: ClusterTable,
   isNotLost: (node: NodeId) => boolean,
   space = new DiskSpace(table),
-  { isSlow = never, isStarting = never, isAwaited = never }: NodeConditions = {},
+  { isSlow = never, isStarting = never, isAwaited = never, isCatchingUp = never, isDown = never }: NodeConditions = {},
 ): readonly TableRow[] {
   // Tracks each host's load during this step
   const hosts = new Hosts(table, isNotLost, space)
   if (hosts.nodes.length === 0) return table.rows
 
-  const mayLead = (node: NodeId): boolean => hosts.has(node) && !isSlow(node)
+  const mayLead = (node: NodeId): boolean => hosts.has(node) && !isSlow(node) && !isCatchingUp(node)
   const replicasWanted = Math.min(table.copies, hosts.nodes.length)
-  const step = { table, hosts, replicasWanted, isNotLost, isSlow, isAwaited, mayLead }
+  const step = { table, hosts, replicasWanted, isNotLost, isSlow, isAwaited, isCatchingUp, isDown, mayLead }
   const plans = table.rows.map((row, shard) => planRow(step, shard, row))
 
   const hasAnyRowChanged = plans.some(({ row }, shard) => row !== table.rows[shard])
@@ -74,13 +78,15 @@ type Step = Readonly<{
   isNotLost: (node: NodeId) => boolean
   isSlow: (node: NodeId) => boolean
   isAwaited: (node: NodeId) => boolean
+  isCatchingUp: (node: NodeId) => boolean
+  isDown: (node: NodeId) => boolean
   mayLead: (node: NodeId) => boolean
 }>
 
 /** A shard is `changing` while a replica remains to be added, built or removed, and `waiting` for an awaited node. */
 type RowPlan = Readonly<{ row: TableRow; state: 'settled' | 'changing' | 'waiting' }>
 
-/** Adds a missing replica or removes surplus ones, and replaces a lost or slow leader. */
+/** Adds a missing replica or removes surplus ones, and replaces a leader that is lost, slow or behind. */
 function planRow(step: Step, shard: ShardId, original: TableRow): RowPlan {
   const { table, hosts, replicasWanted, isNotLost, isAwaited } = step
   // Learners on draining or lost nodes are dropped. A row without changes must remain the same object.
@@ -121,9 +127,11 @@ function surplusReplicas({ table, hosts, replicasWanted }: Step, { ready }: Tabl
 }
 
 /** Undefined if the leader stays. */
-function newLeader({ isNotLost, isSlow, mayLead }: Step, { ready }: TableRow): NodeId | undefined {
+function newLeader({ isNotLost, isSlow, isCatchingUp, isDown, mayLead }: Step, row: TableRow): NodeId | undefined {
+  const { ready } = row
   const leader = ready[0]!
   if (!isNotLost(leader)) return ready.find(mayLead) ?? ready.find(isNotLost)
+  if (isCatchingUp(leader)) return ready.find((node) => mayLead(node) && !isDown(node) && !isMarkedLost(row, node))
   return isSlow(leader) ? ready.find(mayLead) : undefined
 }
 

@@ -91,6 +91,8 @@ export type Heartbeat = ClockReading &
     idleMs?: number
     /** Missing while the process is starting. */
     disk?: DiskReport
+    /** The sender has started some seconds ago, and its replicas still lag behind their logs. */
+    isCatchingUp?: true
     /** Neither NATS nor the sender's disk has room for its samples (actors/membership/full-nodes.ts). */
     isFull?: true
     /** The sender's new samples wait behind older ones on its disk (actors/membership/backlogged-nodes.ts). */

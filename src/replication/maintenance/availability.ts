@@ -55,6 +55,7 @@ export class Availability {
    * number of records that the replica has yet to receive.
    */
   readonly #bestProgress = new Map<ShardId, Readonly<{ bytesFetched: number; behind: number }>>()
+  #hasCaughtUp = false
   #timer: Timer | null = null
   #isStopped = false
 
@@ -67,6 +68,11 @@ export class Availability {
   /** What this node waits for; null once it is available. */
   get reason(): string | null {
     return this.#reason
+  }
+
+  /** Whether this node's in-sync replicas have yet to reach the ends of their logs for the first time. */
+  get isCatchingUp(): boolean {
+    return this.#reason !== null && !this.#hasCaughtUp
   }
 
   /** Checks now, and then every second until this node is available. */
@@ -134,6 +140,7 @@ export class Availability {
     )
     const checks = await Promise.allSettled(assigned.map((shard) => this.#catchUp(shard)))
     const notInSync = assigned.filter((_, i) => checks[i]!.status === 'rejected')
+    this.#hasCaughtUp ||= !notInSync.some((shard) => membership.table.rows[shard]!.ready.includes(membership.number))
     if (notInSync.length === 0) return null
 
     return {

@@ -185,6 +185,7 @@ export function startMemberParts(deps: MemberStorageDependencies & OpenMember): 
     await workers.requestAll(operations.maintain, null)
   }
   const availability = new Availability({ ...deps, replicas, own: localReader })
+  membership.attachStorage({ isCatchingUp: () => availability.isCatchingUp })
   const responder = new PeerResponder({
     ...deps,
     availability,

@@ -95,3 +95,27 @@ it('many long requests to a healthy node block neither each other nor a short on
   await clock.advance(61_000)
   for (const { status } of await Promise.all(requests)) expect(status).toBe('fulfilled')
 })
+
+it.each([
+  ['responds to other requests', true, 'answered'],
+  ['is silent', false, 'given up'],
+])('a long request to a node that fails its pings and %s', async (_, isResponding, outcome) => {
+  const clock = simulatedClock(1.7e12)
+  const durationsMs = { ping: 2_000, release: 500, copy: 10_000 }
+  const request = async ({ body, signal }) => {
+    const { kind } = decodePeerMessage(body)
+    await clock.sleep(durationsMs[kind])
+    if (kind === 'ping' || signal.aborted) throw new Error('no response')
+    return { status: 200, body: encodePeerMessage({}) }
+  }
+  const peers = new Peers({ client: () => ({ request }) }, membership, clock)
+  const asked = peers.request(2, { kind: 'copy', shard: 0 }, 600_000).then(
+    () => 'answered',
+    () => 'given up',
+  )
+  for (let second = 0; second <= 10; second++) {
+    if (isResponding) void peers.request(2, { kind: 'release' }, 1_000)
+    await clock.advance(1_000)
+  }
+  expect(await asked).toBe(outcome)
+})
