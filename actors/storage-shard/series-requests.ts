@@ -16,6 +16,7 @@ import { labelNames, labelValues, seriesInRange, writeSeriesJson } from '../../s
 import { selectSeries } from '../../src/storage/tsdb/head/select.ts'
 import { finishSteps } from '../../src/core/base/steps.ts'
 import { writeLabelSets } from '../../src/storage/shards/shared/label-sets-json.ts'
+import { packSamples } from '../../src/storage/shards/shared/packed-samples.ts'
 import { chunksOf } from '../../src/storage/shards/worker/chunks.ts'
 import { federationOf, latestOf } from '../../src/storage/shards/worker/latest.ts'
 import { storedSeries } from '../../src/storage/shards/worker/readable-series.ts'
@@ -46,6 +47,7 @@ export type SeriesOperation =
   | 'federate'
   | 'lastFloats'
   | 'samples'
+  | 'packedSamples'
   | 'chunks'
   | 'exemplars'
 
@@ -157,6 +159,11 @@ export function seriesRequests(state: WorkerState): Handlers<SeriesOperation> {
     samples(request, context) {
       if (request.isInternal !== true) queried.exported(request.matchers)
       return { body: readSamples(seriesSource(context), request, context) }
+    },
+    packedSamples(request, context) {
+      if (request.isInternal !== true) queried.exported(request.matchers)
+      const parts = packSamples(readSamples(seriesSource(context), request, context))
+      return { body: parts, transfer: parts.map(({ buffer }) => buffer as ArrayBuffer) }
     },
     chunks(request, context) {
       queried.exported(request.matchers)

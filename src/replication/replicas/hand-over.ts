@@ -20,6 +20,7 @@ import { implies, readLedgers, reapplying, requestsOf } from '../../storage/shar
 import { seriesTest, type DeletedTimes } from '../../storage/bucket/deletions.ts'
 import type { LogAppender } from '../../storage/shards/main/appender.ts'
 import { overlaps } from '../../storage/shards/shared/losses.ts'
+import { unpackPart } from '../../storage/shards/shared/packed-samples.ts'
 import { descendsFrom, sparingLaterSamples } from './lost-deletions.ts'
 import type { LedgerEntry } from '../../storage/shards/shared/manifest-file.ts'
 import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
@@ -78,11 +79,11 @@ export async function handOver(
     for (let startMs = span.fromMs; startMs <= span.toMs && isWanted(); startMs += readRangeMs) {
       const times = { startMs, endMs: startMs + readRangeMs - 1 }
       const query = { matchers: allSeries, ...times, samplesMax: Infinity, isInternal: true }
-      const series = (await workers.requestAbout([shard], operations.samples, query)).flat()
-      if (series.length === 0) continue
+      const parts = (await workers.requestAbout([shard], operations.packedSamples, query)).flat()
+      if (parts.length === 0) continue
 
       const { missed, guard } = deletionsIn(times, localLedger, await readLedgers(holders))
-      for (const batch of batchesOf(series)) {
+      for (const batch of batchesOf(parts)) {
         await retryWhile(isWanted, clock, () => {
           // Allow samples as old as the oldest of this hand-over, with a margin
           const lateMs = clock.nowMs() - span.fromMs + readRangeMs
@@ -144,10 +145,10 @@ async function retryWhile(isWanted: () => boolean, clock: Clock, attempt: () => 
 
 type Batch = { series: SeriesColumns[]; samples: number }
 
-/** Divides series into batches of about `samplesPerBatch` samples. */
-function* batchesOf(series: readonly SeriesColumns[]): Generator<Batch> {
+/** Divides packed series into batches of about `samplesPerBatch` samples. */
+function* batchesOf(parts: readonly Uint8Array[]): Generator<Batch> {
   let batch: Batch = { series: [], samples: 0 }
-  for (const columns of series) {
+  for (const columns of parts.values().flatMap(unpackPart)) {
     batch.series.push(columns)
     batch.samples += columns.times.length
     if (batch.samples < samplesPerBatch) continue

@@ -9,6 +9,7 @@
 // A shard's first log starts at offset 1. A later log, which replaces one that NATS has lost or belongs to the child of
 // a split, starts at a much higher offset. So the first offset, `logStart`, also identifies a log.
 import { Serial } from '../../core/base/serial.ts'
+import { takeSlices } from '../../core/base/slices.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import type { RemoteWriteOptions } from '../../config/remote-config.ts'
 import type { Labels } from '../../core/model/labels.ts'
@@ -22,6 +23,7 @@ import { defaultBounds, RemoteWrite, type RemoteWriteDependencies } from '../../
 import type { PositionsFile } from '../../storage/remote-write/positions-file.ts'
 import type { Section } from '../../storage/remote-write/sections.ts'
 import { operations, type SeriesColumns } from '../../storage/shards/shared/operations.ts'
+import { unpackSamples } from '../../storage/shards/shared/packed-samples.ts'
 import type { StorageWorkers } from '../../storage/shards/main/workers.ts'
 import type { HiveLog } from '../writing/hive-log.ts'
 import { SplitSending } from './split-sending.ts'
@@ -362,6 +364,7 @@ export class ShardSender {
         return offset === undefined ? null : file.readBase(shard, offset)
       },
       ageMsMax: remoteWrite.ageMsMax ?? defaultBounds.ageMsMax,
+      clock: remoteWrite.clock,
     }
     const sentLog = new SentLog({
       shard,
@@ -400,9 +403,9 @@ export class ShardSender {
    * and from the shards that have split off since. Throws UNAVAILABLE.
    */
   async #storedSamples(startMs: number, endMs: number): Promise<SeriesColumns[]> {
-    const { shard, membership, workers } = this.#deps
+    const { shard, membership, workers, remoteWrite } = this.#deps
     const range = { matchers: allSeries, startMs, endMs, samplesMax: Infinity, isInternal: true }
-    const localSamples = await workers.requestAbout([shard], operations.samples, range)
+    const localParts = await workers.requestAbout([shard], operations.packedSamples, range)
     // In a split, the replica drops the child's series before the table lists the child. In between, neither shard's
     // read would return those series.
     // A split doubles the replica's modulus, which is null meanwhile.
@@ -411,7 +414,8 @@ export class ShardSender {
     if (isSplitting) throw new PromhiveError('UNAVAILABLE', `shard ${shard} is splitting`)
 
     const movedSamples = await this.#splits.movedSamples(range)
-    return [...localSamples.flat(), ...movedSamples]
+    const localSamples = await takeSlices(unpackSamples(localParts.flat()), remoteWrite.clock)
+    return localSamples!.value.concat(movedSamples)
   }
 
   /**

@@ -13,6 +13,8 @@
 import { offsetsPerLog } from '../../../protocols/bus/cluster-table.ts'
 import { WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
 import type { Base } from '../../../protocols/bus/peer-responses.ts'
+import { takeSlices, type SliceClock } from '../../core/base/slices.ts'
+import type { Steps } from '../../core/base/steps.ts'
 import { labelBytes } from '../../core/model/label-bytes.ts'
 import { labelsKey } from '../../core/model/labels.ts'
 import { publisherEpochs } from '../../storage/shards/shared/publishers.ts'
@@ -29,6 +31,7 @@ const reservedOffsets = 2 ** 30
 const firstSecond = 1_577_836_800
 /** Samples are read from the storage in time ranges of this length. */
 const spanMs = 60_000
+const seriesPerStep = 1024
 /** No real node has this number. */
 const rebuildingNode = 2 ** 20
 /** The publisher id of rebuilt records, before an epoch is added. */
@@ -48,6 +51,7 @@ export type StoredRecordsDependencies = Readonly<{
    * limit.
    */
   ageMsMax: number
+  clock: SliceClock
 }>
 
 /** The first of the reserved offsets just below the range of the log that starts at `logStart`. */
@@ -75,7 +79,7 @@ function encodedTimeMs(offset: Offset): number {
  * refs of earlier calls.
  */
 export async function* storedRecords(
-  { since, samples, base, ageMsMax }: StoredRecordsDependencies,
+  { since, samples, base, ageMsMax, clock }: StoredRecordsDependencies,
   from: Offset,
   logStart: Offset,
   epoch: number,
@@ -99,10 +103,14 @@ export async function* storedRecords(
     const series = await samples(startMs, Math.min(toMs, startMs + spanMs - 1))
     // For each series, the index of its next sample
     const nextIndexes = new Uint32Array(series.length)
+    const addSamplesUntil = function* (endMs: number): Steps {
+      for (let i = 0; i < series.length; i++) {
+        nextIndexes[i] = addSamples(builder, refs, series[i]!, nextIndexes[i]!, endMs)
+        if ((i + 1) % seriesPerStep === 0) yield
+      }
+    }
     for (let secondStartMs = startMs; secondStartMs < startMs + spanMs; secondStartMs += 1000) {
-      const secondEndMs = secondStartMs + 1000
-      for (let i = 0; i < series.length; i++)
-        nextIndexes[i] = addSamples(builder, refs, series[i]!, nextIndexes[i]!, secondEndMs)
+      await takeSlices(addSamplesUntil(secondStartMs + 1000), clock)
       if (!builder.empty) yield finishRecord(secondStartMs)
     }
   }

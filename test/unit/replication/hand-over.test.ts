@@ -1,6 +1,7 @@
 // The samples that only a diverged replica has reach the log. They keep their start times, also when remote write reads
 // them.
 import { expect, it } from 'vitest'
+import { packSamples } from '../../../src/storage/shards/shared/packed-samples.ts'
 import { handOver } from '../../../src/replication/replicas/hand-over.ts'
 import { storedRecords } from '../../../src/replication/sending/stored-records.ts'
 import { decodeWriteBatch } from '../../../protocols/bus/write-batch.ts'
@@ -37,7 +38,11 @@ it('keeps start times in the log, after a replica has diverged', async () => {
     release: () => {},
     append: async (batch) => batches.push(batch),
   }
-  const workers = { modulusOf: () => 1, requestOwner: async () => span, requestAbout: async () => [series] }
+  const workers = {
+    modulusOf: () => 1,
+    requestOwner: async () => span,
+    requestAbout: async () => [packSamples(series)],
+  }
   await handOver({ workers, holders, appender, clock: simulatedClock(nowMs) }, 0, 0, () => true)
   expect(batches.map(startsOf)).toEqual([[[0, 5], [7]]])
 })
@@ -66,7 +71,7 @@ it('releases the series that it has opened if the replica fails', async () => {
     append: async () => {},
   }
   const requestAbout = async (_, __, { startMs = nowMs }) =>
-    startMs === nowMs ? [series] : Promise.reject(new Error('the worker has failed'))
+    startMs === nowMs ? [packSamples(series)] : Promise.reject(new Error('the worker has failed'))
   const workers = {
     modulusOf: () => 1,
     requestOwner: async () => ({ fromMs: nowMs, toMs: nowMs + 3_600_000 }),
@@ -114,7 +119,7 @@ async function handedOver(stored, { own = [], others = [], failure = (_ms) => nu
     modulusOf: () => 2,
     requestOwner: async () => ({ fromMs: Math.min(...all), toMs: Math.max(...all) }),
     requestAbout: async (_, { name }, range) =>
-      name === 'status' ? [{ ledger: range.withLedger ? own : [] }] : (reads++, [read(range)]),
+      name === 'status' ? [{ ledger: range.withLedger ? own : [] }] : (reads++, [packSamples(read(range))]),
   }
   const appender = {
     open: ([, name]) => names.push(name) - 1,

@@ -62,6 +62,7 @@ const rangeOperations = new Set([
   'federate',
   'lastFloats',
   'samples',
+  'packedSamples',
   'chunks',
 ])
 

@@ -212,6 +212,8 @@ export const operations = {
   /** The newest float of each series in the range, even if it is a staleness marker. */
   lastFloats: operation<RangeRequest, LastSamples>('lastFloats'),
   samples: operation<SamplesRequest, readonly SeriesColumns[]>('samples'),
+  /** Like `samples`, in the form of packed-samples.ts. */
+  packedSamples: operation<SamplesRequest, readonly Uint8Array[]>('packedSamples'),
   chunks: operation<ChunksRequest, readonly SeriesChunks[]>('chunks'),
   exemplars: operation<SelectRequest, readonly SeriesWithExemplars[]>('exemplars'),
 
