@@ -484,6 +484,7 @@ export class HiveWorld {
       return machine.exchange(() => new Promise((resolve) => machine.pass(() => resolve(respond()))))
     }
     stopServing = links.attach(servePeer, membership, member)
+    member.watchAvailability()
 
     const incidents = new Incidents(this.#configuration(this.newestVersion).settings, {
       ...ports,

@@ -7,15 +7,10 @@ import { StoredHive } from '../support/hive/stored-hive.ts'
 const names = ['a', 'b', 'c']
 
 class Pods extends StoredHive {
-  readonly #watched = new WeakSet()
-
   /** The reason for a 503, or null. */
   probe(name) {
     const member = this.world.node(name)?.member
-    if (member === undefined) return 'starting'
-    if (!this.#watched.has(member)) member.watchAvailability()
-    this.#watched.add(member)
-    return member.whyNotAvailable()
+    return member === undefined ? 'starting' : member.whyNotAvailable()
   }
 
   /** Returns the seconds until this many of the nodes are available. */

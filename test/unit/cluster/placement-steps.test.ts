@@ -106,6 +106,16 @@ it.each([
 })
 
 it.each([
+  ['leaves its shards to the other replicas', '12 21', [], '21 21'],
+  ['gets none for the sake of balance', '21 21', [], null],
+  ['keeps those whose other replica is down', '12 21', [2], null],
+])('a node that is catching up %s', (_, rows, down, expected) => {
+  const { table, isThere, space } = hive(rows, { count: 2 })
+  const conditions = { isCatchingUp: (node) => node === 1, isDown: (node) => down.includes(node) }
+  expectPlan(planShards(table, isThere, space, conditions), table, expected)
+})
+
+it.each([
   ['1', { limits: [0, 9, 9] }, [0]],
   ['1', { limits: [0, 9, 10] }, []],
   ['1', { count: 1 }, []],

@@ -28,6 +28,7 @@ it.each([
     isAlive: (node) => !down.includes(node),
     sinceHeartbeatMs: () => 0,
     slowPartOf: () => undefined,
+    isCatchingUp: () => false,
     diskOf: () => undefined,
     changeServers: vi.fn(),
   }
@@ -51,6 +52,7 @@ it('reports a move of NATS until the node has contact through the new servers', 
     isPartitioned: false,
     isAlive: () => true,
     slowPartOf: () => undefined,
+    isCatchingUp: () => false,
   }
   const storage = { isOpen: true, saveRecords: async () => {} }
   const greetings = { latestFrom: () => ({ problem: '', preparation: { id: next.id, isSaved: true } }) }
