@@ -186,13 +186,22 @@ export function checkTls(tls: ValueOf<typeof tlsServerConfig>, checks: WebConfig
   else if (hasCa && clientAuth === 'NoClientCert')
     report(wholeSection, "client CA's have been configured without a Client Auth Policy")
 
+  // An item that is null names nothing. A list of only such items permits nothing, so it must not mean the defaults
+  const namesIn = (listKey: 'cipher_suites' | 'curve_preferences'): readonly string[] => {
+    const names = tls[listKey].filter((name) => name !== '')
+    if (names.length === 0 && tls[listKey].length > 0) report(listKey, 'the list has only empty items')
+    return names
+  }
+
   const { client_auth_type: _, ...otherSettings } = tls
-  // A version is '' only if the file sets it to null, which lifts that bound. A missing key has its default.
+  // A version is '' if the file sets it to null. Go then uses its own defaults, which are those of a missing key
   return Object.freeze({
     ...plainOptions(otherSettings),
     key: tls.key.reveal(),
     clientAuth: clientAuth as ClientAuth,
-    minVersion: tls.min_version === '' ? ('TLS10' as const) : tls.min_version,
+    cipherSuites: namesIn('cipher_suites'),
+    curvePreferences: namesIn('curve_preferences'),
+    minVersion: tls.min_version === '' ? ('TLS12' as const) : tls.min_version,
     maxVersion: tls.max_version === '' ? ('TLS13' as const) : tls.max_version,
   })
 }

@@ -31,6 +31,22 @@ rate_limit: {interval: 1s, burst: 5}
 })
 
 it.each([
+  ['min_version: null', { minVersion: 'TLS12', maxVersion: 'TLS13' }],
+  ['min_version: TLS10, max_version: null', { minVersion: 'TLS10', maxVersion: 'TLS13' }],
+  ['cipher_suites: null, curve_preferences: []', { cipherSuites: [], curvePreferences: [] }],
+  ['cipher_suites: [null, TLS_AES_128_GCM_SHA256]', { cipherSuites: ['TLS_AES_128_GCM_SHA256'] }],
+  ['curve_preferences: [X25519, null]', { curvePreferences: ['X25519'] }],
+  ['client_auth_type: null, client_allowed_sans: null', { clientAuth: 'NoClientCert', clientAllowedSans: null }],
+  ['client_auth_type: RequireAnyClientCert, client_allowed_sans: []', { clientAllowedSans: [] }],
+])('reads the empty values in %s as Prometheus does', (settings, tls) => {
+  expect(parseWebConfig(`tls_server_config: {cert: c, key: k, ${settings}}`, 'w').config).toMatchObject({ tls })
+})
+
+it.each([
+  [
+    'tls_server_config: {cert: c, key: k, cipher_suites: [null]}',
+    ['w:1:38: tls_server_config.cipher_suites: the list has only empty items'],
+  ],
   [
     'basic_auth_users: {a: plain}',
     ['w:1:20: basic_auth_users.a: crypto/bcrypt: hashedSecret too short to be a bcrypted password'],
