@@ -198,7 +198,7 @@ function checkCommands(check: Command, verb: Verb, features: () => PromqlFeature
       return checkDashboards(paths, { lintFatal, queryFeatures: queries ? features() : undefined }, io)
     },
   )
-    .option('--queries', "also list panels' queries that are not PromQL, such as those in MetricsQL", false)
+    .option('--queries', 'also list queries of panels, variables and annotations that are not PromQL', false)
     .option('--lint-fatal', 'exit with status 3 if there are any', false)
 
   verb(

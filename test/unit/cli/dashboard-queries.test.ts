@@ -36,3 +36,46 @@ it('`check dashboards` lists such queries only on request', () => {
   expect(check({ lintFatal: true, queryFeatures: stableFeatures })).toBe(3)
   expect(lines.join('\n')).toMatch(/"Load": not PromQL \(unknown function with name "median"\): median\(up\)/)
 })
+
+it.each([
+  ['query_result(topk_max(5, up))', 'topk_max(5, up)'],
+  ['label_values({job="a" or job="b"}, instance)', '{job="a" or job="b"}'],
+  ['label_names({job="a" or job="b"})', '{job="a" or job="b"}'],
+  ['up{job="a" or job="b"}', 'up{job="a" or job="b"}'],
+  ['query_result(topk(5, up{job=~"$job"}))', null],
+  ['label_values(up{job="a", env=~"$env"}, instance)', null],
+  ['label_values({}, instance)', null],
+  ['label_values(instance)', null],
+  ['label_names()', null],
+  ['metrics(node_.*, or not)', null],
+  ['', null],
+])('`check dashboards --queries` checks the variable %j', (query, reported) => {
+  const list = [
+    { name: 'host', type: 'query', query },
+    { name: 'size', type: 'custom', query: 'a b,c' },
+    { name: 'logs', type: 'query', datasource: { type: 'mysql' }, query: 'SELECT name FROM hosts' },
+  ]
+  const remarks = queryRemarksOn({ templating: { list } })
+  expect(remarks).toEqual(reported === null ? [] : [['variable "host"', reported]])
+})
+
+it('`check dashboards --queries` checks annotations', () => {
+  const list = [
+    { name: 'restarts', expr: 'changes(up)' },
+    { name: 'alerts', target: { expr: 'ALERTS{job="$job"}' } },
+    { name: 'logs', datasource: { type: 'loki' }, expr: '{job="a"} |= "error"' },
+  ]
+  expect(queryRemarksOn({ annotations: { list } })).toEqual([['annotation "restarts"', 'changes(up)']])
+})
+
+/** What each remark concerns, and its expression. */
+function queryRemarksOn(dashboard: object): string[][] {
+  const { path, remove } = temporaryDirectory()
+  onTestFinished(remove)
+  writeFileSync(`${path}/a.json`, JSON.stringify({ title: 'A', panels: [], ...dashboard }))
+  const lines: string[] = []
+  const print = (line: string) => void lines.push(line)
+  const io = { print, printError: print, readFile: readFileSync }
+  expect(checkDashboards([path], { lintFatal: false, queryFeatures: stableFeatures }, io)).toBe(0)
+  return Array.from(lines.join('\n').matchAll(/^ +(.*): not PromQL \(.*\): (.*)$/gm), (match) => match.slice(1))
+}

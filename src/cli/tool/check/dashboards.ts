@@ -3,7 +3,7 @@
 // settings are applied.
 import { statSync } from 'node:fs'
 import { join } from 'node:path'
-import type { PanelData } from '../../../../protocols/http/dashboards/dashboards.ts'
+import type { DashboardData, PanelData } from '../../../../protocols/http/dashboards/dashboards.ts'
 import { messageOf } from '../../../core/base/errors.ts'
 import { limits } from '../../../core/base/limits.ts'
 import type { PromqlFeatures } from '../../../promql/ast.ts'
@@ -12,6 +12,7 @@ import { documentsOf, encodingProblem } from '../../../web/dashboards/documents.
 import { dashboardFiles, decodeDashboardFile } from '../../../server/dashboard-files.ts'
 import { expressionProblem } from './expression-problem.ts'
 import { exitCodes, type CheckIo, type ExitCode } from './io.ts'
+import { expressionOfVariable } from './variable-query.ts'
 
 /** With `queryFeatures`, queries that are not PromQL are remarks too. */
 export type DashboardChecks = Readonly<{ lintFatal: boolean; queryFeatures?: PromqlFeatures | undefined }>
@@ -69,20 +70,22 @@ function printRemarks(file: string, queryFeatures: PromqlFeatures | undefined, i
   for (const { dashboard, name } of documents) {
     // Where the dashboard is stored, and whether it can be edited, does not affect the remarks
     const origin = { uid: name || file, folder: '', isOwn: false, readOnly: '' }
-    const { title, missing, panels: panelsAndRows } = dashboardOf(dashboard, origin)
+    const data = dashboardOf(dashboard, origin)
+    const { title, panels: panelsAndRows } = data
+    const dashboardRemarks = remarksOnDashboard(data, queryFeatures)
     // Rows are only headings, so they do not count as panels
     const panels = panelsAndRows.filter(({ kind }) => kind !== 'row')
     const panelsWithRemarks = panels
       .map((panel) => ({ panel, remarks: remarksOn(panel, queryFeatures) }))
       .filter(({ remarks }) => remarks.length > 0)
-    if (panelsWithRemarks.length === 0 && missing === '') {
+    if (panelsWithRemarks.length === 0 && dashboardRemarks.length === 0) {
       print(`  SUCCESS: "${title}": ${panels.length} panels found`)
       continue
     }
 
     hasRemarks = true
     print(`  WARNING: "${title}": ${panelsWithRemarks.length} of ${panels.length} panels have remarks`)
-    if (missing !== '') print(`    dashboard: ${missing}`)
+    for (const remark of dashboardRemarks) print(`    ${remark}`)
     for (const { panel, remarks } of panelsWithRemarks)
       for (const remark of remarks) print(`    ${panel.path} "${panel.title}": ${remark}`)
   }
@@ -92,9 +95,28 @@ function printRemarks(file: string, queryFeatures: PromqlFeatures | undefined, i
 function remarksOn({ missing, queries }: PanelData, queryFeatures: PromqlFeatures | undefined): string[] {
   const remarks = missing === '' ? [] : [missing]
   if (queryFeatures === undefined) return remarks
-  for (const { expr } of queries) {
-    const problem = expressionProblem(expr, queryFeatures)
-    if (problem !== null) remarks.push(`not PromQL (${problem}): ${expr}`)
+  return [...remarks, ...queries.flatMap(({ expr }) => remarkOnQuery(expr, queryFeatures) ?? [])]
+}
+
+/** The remarks that concern no panel, each with what it concerns. */
+function remarksOnDashboard(
+  { missing, variables, annotations }: Pick<DashboardData, 'missing' | 'variables' | 'annotations'>,
+  queryFeatures: PromqlFeatures | undefined,
+): string[] {
+  const remarks = missing === '' ? [] : [`dashboard: ${missing}`]
+  if (queryFeatures === undefined) return remarks
+
+  const check = (owner: string, expr: string | null): void => {
+    const remark = expr === null ? null : remarkOnQuery(expr, queryFeatures)
+    if (remark !== null) remarks.push(`${owner}: ${remark}`)
   }
+  for (const { kind, name, query } of variables)
+    if (kind === 'query') check(`variable "${name}"`, expressionOfVariable(query))
+  for (const { name, expr } of annotations) check(`annotation "${name}"`, expr)
   return remarks
+}
+
+function remarkOnQuery(expr: string, features: PromqlFeatures): string | null {
+  const problem = expressionProblem(expr, features)
+  return problem === null ? null : `not PromQL (${problem}): ${expr}`
 }
