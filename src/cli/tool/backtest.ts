@@ -24,7 +24,8 @@ import { runningRoutes } from '../../analysis/backtest/running-routes.ts'
 import { decodeSeries, type Source } from '../../analysis/backtest/source.ts'
 import { ruleChecks } from '../../server/prometheus/rule-checks.ts'
 import { layOutColumns } from '../amtool/columns.ts'
-import { ApiClient, readNamedTime, secondsText, serverOf, type ApiServer } from './api-client.ts'
+import { ApiClient, secondsText, serverOf, type ApiServer } from './api-client.ts'
+import { readStrictTime } from './time-flags.ts'
 import { exitCodes, type CheckIo, type ExitCode } from './check/io.ts'
 import type { FileEnvironment } from './expand-env-option.ts'
 
@@ -66,7 +67,7 @@ export async function backtestFiles(
   if (flags.lastMs <= 0) throw new PromhiveError('BAD_REQUEST', '--last must be a positive duration')
 
   const nowMs = ports.clock.nowMs()
-  const endMs = flags.end === '' ? nowMs : Math.min(nowMs, readNamedTime('end', flags.end))
+  const endMs = flags.end === '' ? nowMs : Math.min(nowMs, readStrictTime('end', flags.end, nowMs))
 
   const client = new ApiClient(flags.server, ports.http, io)
   try {

@@ -10,6 +10,7 @@ import { parseGoFloat } from '../../../core/model/number-text.ts'
 import type { PromqlFeatures } from '../../../promql/ast.ts'
 import type { RuleGroup } from '../../../alerting/rules/options.ts'
 import { ApiClient, readNamedTime, secondsText } from '../api-client.ts'
+import { timeMistake } from '../time-flags.ts'
 import { exitCodes, type ExitCode } from '../check/io.ts'
 import { ruleChecks } from '../../../server/prometheus/rule-checks.ts'
 import { newUlid, progressOf, toolPorts, type ToolIo } from '../tool-io.ts'
@@ -42,7 +43,13 @@ export async function createFromRules(
   options: CreateFromRulesOptions,
   io: ToolIo,
 ): Promise<ExitCode> {
-  const endMs = options.end === '' ? toolPorts.clock.nowMs() - defaultEndAgeMs : readNamedTime('end', options.end)
+  const nowMs = toolPorts.clock.nowMs()
+  // promtool accepts such times, so they only get a warning
+  for (const name of ['start', 'end'] as const) {
+    const mistake = timeMistake(name, options[name], nowMs)
+    if (mistake !== null) io.printError(`WARNING: ${mistake}`)
+  }
+  const endMs = options.end === '' ? nowMs - defaultEndAgeMs : readNamedTime('end', options.end)
   const startMs = readNamedTime('start', options.start)
   if (startMs >= endMs) throw new PromhiveError('BAD_REQUEST', 'start time is not before end time')
 
