@@ -66,6 +66,20 @@ export class ApiClient {
     return decodeResponse(isPostRefused ? await sendGet() : response)
   }
 
+  /** Like `request`, for an action that responds without content. */
+  async post(path: string, parameters: readonly [string, string][]): Promise<void> {
+    const response = await this.#client.request({
+      method: 'POST',
+      url: `${this.#baseUrl}${path}`,
+      headers: { ...this.#headers, 'Content-Type': 'application/x-www-form-urlencoded' },
+      body: utf8Bytes(new URLSearchParams(parameters).toString()),
+      timeoutMs: defaultTimeoutMs,
+      bodyBytesMax: adapterBodyLimit,
+    })
+    // Decoded only to throw the server's error
+    if (response.status !== 204) decodeResponse(response)
+  }
+
   /** Like `request`, for a response that is not JSON. */
   async download(path: string, parameters: Readonly<Record<string, string>>): Promise<Uint8Array> {
     const url = `${this.#baseUrl}${path}?${new URLSearchParams(parameters).toString()}`

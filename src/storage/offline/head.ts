@@ -49,6 +49,8 @@ export type HeadSet = Readonly<{
   append(index: number, into: SampleColumns): void
 }>
 
+type ShardFilter = (id: number) => boolean
+
 /** A closed range of offsets whose records cannot be read. */
 type LostRecords = { from: number; until: number; why: string }
 type SpanFailure = Extract<ReturnType<LogReader['span']>, { failure: unknown }>['failure']
@@ -64,6 +66,7 @@ export class OwnHead {
   readonly #disk: Disk
   readonly #path: string
   readonly #report: ReportProblem
+  readonly #readsShard: ShardFilter
   readonly #head: Head
   readonly #shards = new Map<number, Shard>()
   /** By shard. Only needed to know which deletions the shard has applied before. */
@@ -77,19 +80,21 @@ export class OwnHead {
   /**
    * Null if no Promhive has used the directory. `disk` may be read-only. Throws STORAGE_NEWER if a newer Promhive has
    * used it.
+   * @param readsShard selects the shards to read, by their ids.
    */
-  static load(disk: Disk, path: string, report: ReportProblem): OwnHead | null {
+  static load(disk: Disk, path: string, report: ReportProblem, readsShard: ShardFilter = () => true): OwnHead | null {
     const isEmpty = (folder: string): boolean => disk.list(`${path}/promhive/${folder}`).length === 0
     if (isEmpty('log') && isEmpty('shards')) return null
 
     refuseNewerFormats(disk, `${path}/promhive`)
-    return new OwnHead(disk, path, report)
+    return new OwnHead(disk, path, report, readsShard)
   }
 
-  private constructor(disk: Disk, path: string, report: ReportProblem) {
+  private constructor(disk: Disk, path: string, report: ReportProblem, readsShard: ShardFilter) {
     this.#disk = disk
     this.#path = path
     this.#report = report
+    this.#readsShard = readsShard
     this.#logger = problemLogger(report)
 
     // All chunks are read into memory, because their files may be replaced or removed at any time
@@ -105,11 +110,16 @@ export class OwnHead {
     this.#head = new Head(chunks, { samplesPerChunk, chunkRangeMs: findChunkRangeMs(disk, path) })
 
     const buffer = new FileBuffer()
-    for (const id of listShardIds(disk, path)) this.#loadShard(id, buffer)
+    for (const id of listShardIds(disk, path).filter(readsShard)) this.#loadShard(id, buffer)
 
     // Load all chunks now, which is a side effect of `isLost`. No chunk has been freed, so the ids are 0 to `live` - 1
     for (let chunk = 0; chunk < chunks.live; chunk++) chunks.isLost(chunk)
     this.#head.index()
+  }
+
+  /** The time of the oldest sample; Infinity if there is none. */
+  get minTime(): number {
+    return this.#head.minTime
   }
 
   /** Reads a shard's newest valid snapshot into the head, and its manifest. */
@@ -145,7 +155,7 @@ export class OwnHead {
     const log = await viewLog(this.#disk, `${this.#path}/promhive/log`, noPause)
     try {
       for (const damage of log.damage) this.#report(`the log is damaged: ${damage}`)
-      const shardIds = new Set([...this.#shards.keys(), ...log.shards.keys()])
+      const shardIds = new Set([...this.#shards.keys(), ...log.shards.keys().filter(this.#readsShard)])
       for (const id of shardIds) this.#replayShard(log, this.#getOrCreateShard(id))
     } finally {
       for (const { file } of log.segments) file.close()

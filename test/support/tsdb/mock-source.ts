@@ -18,6 +18,8 @@ export class MockSource {
   url = ''
   protocol: 'export' | 'remote read' = 'export'
   compresses = true
+  /** Like -dedup.minScrapeInterval: of the requested samples, only the last of each such interval is returned. */
+  deduplicationMs = 0
   limits = { series: Infinity, samples: Infinity }
   /** Reports an exceeded limit after the status and a series. */
   refusesLate = false
@@ -65,9 +67,18 @@ export class MockSource {
 
   #select(matchers: readonly Matcher[], startMs: number, endMs: number): SourceSeries[] {
     const compiled = matchers.map((matcher) => compileMatcher(matcher))
+    // VictoriaMetrics drops a pattern that matches everything, and then selects the series that have a name
+    const needsName = matchers.every(({ kind, value }) => kind === '=~' && value === '.*')
+    const intervalOf = (ms: number | undefined) => Math.ceil(ms / this.deduplicationMs)
+    const isKept = ([ms]: SourceSeries['samples'][number], i: number, samples: SourceSeries['samples']) =>
+      this.deduplicationMs === 0 || intervalOf(ms) !== intervalOf(samples[i + 1]?.[0])
     return this.series
+      .filter(({ metric }) => !needsName || '__name__' in metric)
       .filter(({ metric }) => compiled.every((matcher) => matcher.matches(metric[matcher.name] ?? '')))
-      .map(({ metric, samples }) => ({ metric, samples: samples.filter(([ms]) => ms >= startMs && ms <= endMs) }))
+      .map(({ metric, samples }) => ({
+        metric,
+        samples: samples.filter(([ms]) => ms >= startMs && ms <= endMs).filter(isKept),
+      }))
       .filter(({ samples }) => samples.length > 0)
   }
 

@@ -174,6 +174,66 @@ it.each(faults)('reads a window again after %s', async (_, compresses, fault) =>
   await expectEachSampleOnce()
 })
 
+it('completes if the source deduplicates, and still notices a response that is cut off', async () => {
+  const { source, data, waits, run } = await setUp()
+  source.compresses = false
+  source.deduplicationMs = 7 * minuteMs
+  let responses = 0
+  const withoutLastLine = (body: Buffer) => body.subarray(0, body.lastIndexOf('\n', -2) + 1)
+  source.send = (response, body) => response.end(++responses === 1 ? withoutLastLine(body) : body)
+  await run()
+  expect(waits).toHaveLength(1)
+
+  const stored = Object.values(await storedSamples(disk, data))
+  expect(stored).toHaveLength(6)
+  for (const samples of stored) {
+    const times = samples.map((sample) => parseInt(sample))
+    const kept = source.series[0].samples.map(([ms]) => ms).filter((ms) => ms % source.deduplicationMs === 0)
+    expect(times).toEqual(expect.arrayContaining([...kept, endMs]))
+  }
+})
+
+it('notices a missing line that has as many samples as deduplication could add', async () => {
+  const [long, short] = seriesOf(2)
+  const lastSample = { ...short, samples: short.samples.slice(-1) }
+  const { source, waits, run, expectEachSampleOnce } = await setUp([lastSample, long])
+  source.compresses = false
+  let responses = 0
+  source.send = (response, body) => response.end(++responses === 1 ? firstLine(body) : body)
+  await run()
+  expect(waits).toHaveLength(1)
+  await expectEachSampleOnce()
+})
+
+const [exact, rounded] = [3994.4707707986627, 3994.4707708]
+const idleCounter = (value: number, times: number[]): SourceSeries => ({
+  metric: { __name__: 'idle_total' },
+  samples: times.map((ms) => [ms, value]),
+})
+
+it('gives rounded values that of the next stored sample, also through blocks that lack the series', async () => {
+  const { source, server, data, run } = await setUp([idleCounter(exact, [endMs + hourMs])])
+  source.protocol = 'remote read'
+  const later = { server: { ...server, url: `${source.url}?exact` }, end: String((endMs + hourMs) / 1000) }
+  expect(await run(later)).not.toContain('round')
+
+  const times = [endMs - 72 * hourMs, endMs - hourMs]
+  source.protocol = 'export'
+  source.series = [idleCounter(rounded, times), ...seriesOf(1, times[0], 6 * hourMs)]
+  const output = await run({ start: String(times[0] / 1000), maxBlockMs: 18 * hourMs })
+  expect(output).toContain("Changed 2 values of at least 1 series by no more than the source's rounding")
+  expect(output).not.toContain('repair-resets')
+  const stored = await storedSamples(disk, data)
+  expect(stored['{__name__="idle_total"}']).toEqual([...times, endMs + hourMs].map((ms) => `${ms}=${exact}`))
+})
+
+it('names the repair if it has nothing to compare rounded values with, or cannot read it', async () => {
+  const { data, run } = await setUp()
+  expect(await run({ match: ['large'] })).toMatch(/WARNING: .* has none of these series yet.*repair-resets/)
+  writeFileSync(`${data}/${blockNames(disk, data)[0]}/meta.json`, '{')
+  expect(await run()).toMatch(/Imported 2,166 [^]*WARNING: cannot compare .*corrupted block.*repair-resets/)
+})
+
 it('waits as long as the source asks', async () => {
   const { source, waits, run } = await setUp()
   source.compresses = false
@@ -308,7 +368,10 @@ it('warns of the retention first', async () => {
 
 it.each([
   [{ start: 'yesterday' }, 'error parsing start time'],
-  [{ start: String(startMs) }, 'start time is not before end time, or is in the future'],
+  [{ start: String(endMs / 1000 + 1) }, 'start time is not before end time, or is in the future'],
+  [{ start: String(startMs) }, 'If these are milliseconds'],
+  [{ end: String(endMs) }, 'If these are milliseconds'],
+  [{ start: '20250101' }, 'For the date, write --start=2025-01-01T00:00:00Z'],
   [{ match: ['rate(up[5m])'] }, 'parse error'],
   [{ match: ['{}'] }, 'selects nothing'],
   [{ concurrency: 0 }, 'between 1 and 16'],

@@ -35,6 +35,7 @@ export function tsdbCommands(
   addBlockCommands(tsdb, verb, io)
   addDumpCommands(tsdb, verb, io)
   addExportCommand(tsdb, verb, io)
+  addRepairCommand(tsdb, verb, io)
   addBenchCommands(group(tsdb, 'bench', 'Measures the storage.'), verb, io)
   addCreateCommands(
     group(tsdb, 'create-blocks-from', 'Creates blocks from samples of other sources.'),
@@ -135,6 +136,28 @@ function addExportCommand(tsdb: Command, verb: Verb, io: ToolIo): void {
     .argument('<directory>', 'data directory, snapshot or backup of Promhive')
     .argument('[target]', 'a new directory, or that of a stopped Prometheus; default: the same directory')
     .option('--prepare', 'only rewrite dense blocks for a later export, while the server still runs', false)
+}
+
+function addRepairCommand(tsdb: Command, verb: Verb, io: ToolIo): void {
+  verb(
+    tsdb,
+    'repair-resets',
+    'Removes the false counter resets that an import from VictoriaMetrics has left in a running server.',
+    async (directory: string | undefined, flags: RepairResetsFlags) => {
+      const { repairResets } = await import('./repair-resets.ts')
+      setSmallHeapFlags()
+      const server = { url: flags.url, httpConfigFile: flags['http.config.file'], headers: {} }
+      await repairResets({ ...flags, server, dataDirectory: directory ?? defaultDirectory }, io)
+      return exitCodes.success
+    },
+  )
+    .argument('[directory]', `data directory of that server, default ${defaultDirectory}`)
+    .option('--url <url>', 'URL of the server', defaultUrl(io))
+    .option('--http.config.file <file>', httpConfigHelp, '')
+    .option('--start <time>', 'RFC 3339 or Unix seconds, default the start of the imports into the directory')
+    .option('--end <time>', 'RFC 3339 or Unix seconds, default their end')
+    .addOption(matchOption().default([], 'names that end in _total, _sum, _count or _bucket'))
+    .option('--dry-run', 'only count the values that would change', false)
 }
 
 function addBenchCommands(bench: Command, verb: Verb, io: ToolIo): void {
@@ -252,7 +275,13 @@ function addCreateCommands(create: Command, verb: Verb, features: () => PromqlFe
       // On a large machine, V8 would let garbage take more memory than the import needs
       setSmallHeapFlags()
       const server = { url, httpConfigFile: flags['http.config.file'], headers: flags.header }
-      await createFromUrl({ ...sharedFlags(), ...flags, server, dataDirectory: directory ?? defaultDirectory }, io)
+      const ownUrl = flags['server.url']
+      const ownServer =
+        ownUrl === undefined
+          ? undefined
+          : { url: ownUrl, httpConfigFile: flags['server.http.config.file'], headers: {} }
+      const dataDirectory = directory ?? defaultDirectory
+      await createFromUrl({ ...sharedFlags(), ...flags, server, ownServer, dataDirectory }, io)
       return exitCodes.success
     },
   )
@@ -262,6 +291,8 @@ function addCreateCommands(create: Command, verb: Verb, features: () => PromqlFe
     .addOption(matchOption().default([], 'all series'))
     .option('--http.config.file <file>', httpConfigHelp, '')
     .addOption(headerOption())
+    .option('--server.url <url>', 'for a hive: URL of a node, whose samples are compared with rounded values')
+    .option('--server.http.config.file <file>', 'like --http.config.file, for --server.url', '')
     .option('--concurrency <count>', 'number of requests at a time, at most 16', readInteger, 1)
     .option('--dry-run', 'only estimate the time and the disk space', false)
 }
@@ -293,6 +324,16 @@ type CreateFromUrlFlags = {
   match: string[]
   header: Record<string, string>
   concurrency: number
+  dryRun: boolean
+  'http.config.file': string
+  'server.url'?: string
+  'server.http.config.file': string
+}
+type RepairResetsFlags = {
+  url: string
+  start?: string
+  end?: string
+  match: string[]
   dryRun: boolean
   'http.config.file': string
 }

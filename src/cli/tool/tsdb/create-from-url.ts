@@ -3,24 +3,25 @@
 //
 // The command imports samples from another server (the source), one window of time after the other. It builds blocks in
 // a folder of its own in the data directory (`Staging`), and records there which times are done, so that it can resume.
-import { mkdtempSync, realpathSync } from 'node:fs'
+import { mkdtempSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { pipeline, Readable } from 'node:stream'
-import { createGunzip } from 'node:zlib'
 import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
+import { metricNameLabel } from '../../../core/model/labels.ts'
 import { Room, spareBytes } from '../../../core/ports/disk-reserve.ts'
-import { makeDurableDirectory, type DiskLock } from '../../../core/ports/disk.ts'
 import type { HttpClient } from '../../../core/ports/http.ts'
 import { isUnsent } from '../../../core/ports/http-request.ts'
+import { DirectoryNeighbours } from '../../../storage/offline/import/directory-neighbours.ts'
 import { divideSelector } from '../../../storage/offline/import/divide-selector.ts'
 import { estimateImport } from '../../../storage/offline/import/estimate.ts'
 import { statusOf, waitForRetry } from '../../../storage/offline/import/failures.ts'
 import { addressOf, findSource } from '../../../storage/offline/import/find-source.ts'
+import { withMargins, type NeighbourReader } from '../../../storage/offline/import/neighbours.ts'
 import type { RunBlockDependencies } from '../../../storage/offline/import/run-blocks.ts'
 import { RemoteReadSource } from '../../../storage/offline/import/remote-read-source.ts'
+import { readServerNeighbours } from '../../../storage/offline/import/server-source.ts'
 import { externalLabelsOf } from '../../../storage/offline/import/source-api.ts'
 import type { Source } from '../../../storage/offline/import/source.ts'
-import { lockFile, readImportState, Staging } from '../../../storage/offline/import/staging.ts'
+import { readImportState, Staging } from '../../../storage/offline/import/staging.ts'
 import { totalMs, uncovered, type TimeRange } from '../../../storage/offline/import/time-ranges.ts'
 import { WindowReader } from '../../../storage/offline/import/windows.ts'
 import { readStatedRetention } from '../../../storage/retention/stated-retention.ts'
@@ -28,12 +29,22 @@ import { loginAdvice } from '../../init/local-service.ts'
 import { oneLine, sizeText } from '../terminal-text.ts'
 import { newUlid, sleep, toolPorts, type ToolIo } from '../tool-io.ts'
 import { planImport, requestedRange, type ImportFlags, type ImportPlan } from './import-plan.ts'
+import { gunzip, inLockedFolder, type ImportPorts, type WorkPaths } from './import-ports.ts'
 import { ImportReport, rangesText, timeText } from './import-report.ts'
+import { OwnServer } from './own-server.ts'
 import { giveToOwner } from './owner.ts'
 import { warnOfRetention } from './retention-warnings.ts'
 
-export type ImportPorts = typeof toolPorts & Readonly<{ sleep(ms: number): Promise<void> }>
-type Context = Readonly<{ flags: ImportFlags; plan: ImportPlan; client: HttpClient; ports: ImportPorts; io: ToolIo }>
+type Context = Readonly<{
+  flags: ImportFlags
+  plan: ImportPlan
+  client: HttpClient
+  ownServer: OwnServer | null
+  ports: ImportPorts
+  io: ToolIo
+}>
+
+const anySeries = [{ name: metricNameLabel, kind: '=~', value: '.*' }] as const
 
 /** Throws a PromhiveError that says what is missing. */
 export async function createFromUrl(
@@ -49,11 +60,15 @@ export async function createFromUrl(
   if (readStatedRetention(ports.disk, flags.dataDirectory) === null)
     io.printError(unknownRetentionWarning(flags.dataDirectory))
 
-  const context = { flags, plan, client: ports.http.client(plan.http), ports, io }
+  const ownServer = flags.ownServer === undefined ? null : new OwnServer(flags.ownServer, ports, io)
+  const context = { flags, plan, client: ports.http.client(plan.http), ownServer, ports, io }
   try {
-    await (flags.dryRun ? runDryRun(context) : importInFolder(context))
+    const folder = { parent: flags.dataDirectory, folder: plan.folder, what: 'the same import' }
+    if (flags.dryRun) await runDryRun(context)
+    else await inLockedFolder(folder, ports, (paths) => importMissing(context, paths))
   } finally {
     await context.client.close()
+    await ownServer?.close()
   }
 }
 
@@ -92,39 +107,8 @@ async function runDryRun(context: Context): Promise<void> {
   }
 }
 
-/** Creates and locks the import's folder, runs the import, and removes the folder if it stays empty. */
-async function importInFolder(context: Context): Promise<void> {
-  const { flags, plan, ports } = context
-  const { disk } = ports
-  makeDurableDirectory(disk, `${flags.dataDirectory}/${plan.folder}`)
-  const dataDirectory = realpathSync(flags.dataDirectory)
-  const directory = `${dataDirectory}/${plan.folder}`
-  // The import deletes leftover files from its folder, so the folder must not be a link to another place
-  if (realpathSync(directory) !== directory) throw new PromhiveError('BAD_REQUEST', `${directory} is a symbolic link`)
-
-  const lock = await lockFolder(directory, ports)
-  try {
-    await importMissing(context, dataDirectory, directory)
-  } finally {
-    lock.release()
-    if (disk.list(directory).length === 0) disk.remove(directory)
-    else giveToOwner(dataDirectory, directory)
-  }
-}
-
-async function lockFolder(directory: string, { disk }: ImportPorts): Promise<DiskLock> {
-  try {
-    const lock = disk.lock(`${directory}/${lockFile}`)
-    await lock.settled
-    return lock
-  } catch (thrown) {
-    if (!(thrown instanceof PromhiveError && thrown.code === 'UNAVAILABLE')) throw thrown
-    throw new PromhiveError('UNAVAILABLE', `the same import is already running in ${directory}`, {}, thrown)
-  }
-}
-
 /** Imports those parts of the requested range that no earlier run has imported. */
-async function importMissing(context: Context, dataDirectory: string, directory: string): Promise<void> {
+async function importMissing(context: Context, { dataDirectory, directory }: WorkPaths): Promise<void> {
   const { flags, plan, ports, io } = context
   const { disk, clock } = ports
   const nowMs = clock.nowMs()
@@ -136,9 +120,11 @@ async function importMissing(context: Context, dataDirectory: string, directory:
   // 'resumable' work may take nothing of the disk's reserve
   const writerDeps = blockWriterDependencies(directory, new Room(disk, directory, 'resumable'), report, ports)
   const prepareBlock = (path: string): void => giveToOwner(dataDirectory, path)
+  const readNeighbours = await openNeighbours(context, writerDeps, report)
+  const { onBlocks, onResetsRemoved } = report
   const staging = new Staging(
-    { dataDirectory, blockMs: plan.blockMs, nowMs },
-    { ...writerDeps, prepareBlock, onBlocks: report.onBlocks },
+    { dataDirectory, blockMs: plan.blockMs, nowMs, purpose: 'import' },
+    { ...writerDeps, prepareBlock, readNeighbours, onBlocks, onResetsRemoved },
   )
   try {
     if (missing.length > 0) {
@@ -146,7 +132,7 @@ async function importMissing(context: Context, dataDirectory: string, directory:
       for (const part of missing) await staging.import(part, reader, report.onWindow)
     }
     // Moves the remaining blocks into the data directory
-    staging.publish()
+    await staging.finish()
   } catch (thrown) {
     staging.removeLeftovers()
     // `staged` times have been read, but their blocks are not in the data directory yet
@@ -176,9 +162,24 @@ function blockWriterDependencies(
   return { disk, directory, room, newUlid, onWritten: report.onWritten }
 }
 
+/** Returns the reader of Promhive's own samples, with which rounded values are compared. */
+async function openNeighbours(
+  { flags, plan, ownServer }: Context,
+  writerDeps: RunBlockDependencies,
+  report: ImportReport,
+): Promise<NeighbourReader> {
+  if (ownServer === null) {
+    const selectors = plan.selectors.length > 0 ? plan.selectors : [anySeries]
+    const deps = { ...writerDeps, onUnreadable: report.onUnreadableNeighbours }
+    return new DirectoryNeighbours(flags.dataDirectory, selectors, deps).read
+  }
+  const { selectors, deps } = await ownServer.storedSeries(plan.selectors, writerDeps, report)
+  return (range) => readServerNeighbours(selectors, { range, times: withMargins(range) }, deps)
+}
+
 /** Finds out which protocol the source speaks, with retries, and returns a reader of its samples. */
 async function openReader(
-  { flags, plan, client, ports, io }: Context,
+  { flags, plan, client, ownServer, ports, io }: Context,
   missing: readonly TimeRange[],
   writerDeps: RunBlockDependencies,
   { onReceived, onRead, onRetry, onRefusal }: ImportReport,
@@ -200,6 +201,9 @@ async function openReader(
   io.print(`Reading ${source.protocol} of ${url} ${rangesText(missing)}.`)
   io.flush()
 
+  const isHive = ports.disk.exists(`${flags.dataDirectory}/promhive/member.json`)
+  if (source.isRounded && isHive && ownServer === null) io.printError(hiveWarning)
+
   const address = addressOf(url, search)
   const externalLabels = source instanceof RemoteReadSource ? await externalLabelsOf(address, deps) : []
   if (externalLabels.length > 0) io.printError(externalLabelsWarning(externalLabels))
@@ -216,10 +220,9 @@ async function openReader(
   )
 }
 
-function gunzip(pieces: Iterable<Uint8Array>): AsyncIterable<Uint8Array> {
-  // The callback can ignore errors, because they also reach the reader of the returned stream
-  return pipeline(Readable.from(pieces, { objectMode: false }), createGunzip({ chunkSize: 1 << 20 }), () => {})
-}
+const hiveWarning =
+  "WARNING: the directory has only a part of the hive's samples, so the source's rounding may add false counter " +
+  'resets. Interrupt the import, and repeat it with --server.url, the URL of a node.'
 
 function unknownRetentionWarning(dataDirectory: string): string {
   return (

@@ -11,11 +11,14 @@ import { addressOf } from '../../../storage/offline/import/find-source.ts'
 import { printSelector } from '../../../storage/offline/import/source-api.ts'
 import type { Selector } from '../../../storage/offline/import/source.ts'
 import type { TimeRange } from '../../../storage/offline/import/time-ranges.ts'
-import { withServerDefaults, readNamedTime, serverOf, type ApiServer } from '../api-client.ts'
+import { withServerDefaults, serverOf, type ApiServer } from '../api-client.ts'
+import { readStrictTime } from '../time-flags.ts'
 import type { ToolIo } from '../tool-io.ts'
 
 export type ImportFlags = Readonly<{
   server: ApiServer
+  /** The Promhive that gets the samples, if its own are to be read from it instead of its directory. */
+  ownServer?: ApiServer | undefined
   dataDirectory: string
   start: string
   end?: string
@@ -44,7 +47,9 @@ export type ImportPlan = Readonly<{
 const concurrencyMax = 16
 const dayMs = 86_400_000
 /** The longest blocks that a server makes by default. */
-const blockMsDefault = compatibleBlockMs(31 * dayMs)
+export const blockMsDefault = compatibleBlockMs(31 * dayMs)
+/** Matches `ImportPlan.folder`. */
+export const importFolderPattern = /^import-[\da-f]{12}$/
 
 export function planImport(flags: ImportFlags, io: Pick<ToolIo, 'readFile'>): ImportPlan {
   const { server, concurrency } = flags
@@ -85,8 +90,8 @@ function chooseBlockMs({ maxBlockMs, allowsIncompatibleDuration }: ImportFlags):
  * @param startedMs when the import first ran, which is the default of --end.
  */
 export function requestedRange({ start, end }: ImportFlags, startedMs: number, nowMs: number): TimeRange {
-  const startMs = readNamedTime('start', start)
-  const lastMs = end === undefined ? startedMs : Math.min(readNamedTime('end', end), nowMs)
+  const startMs = readStrictTime('start', start, nowMs)
+  const lastMs = end === undefined ? startedMs : Math.min(readStrictTime('end', end, nowMs), nowMs)
   if (startMs >= lastMs)
     throw new PromhiveError('BAD_REQUEST', 'start time is not before end time, or is in the future')
   return { startMs: Math.max(0, startMs), endMs: Math.floor(lastMs) + 1 }

@@ -1,9 +1,11 @@
 // What `tsdb create-blocks-from url` prints: a line for each window and block, the progress, and the result.
 // The command reads samples from another server (the source). A window is one range of time that it reads at once.
 import { messageOf } from '../../../core/base/errors.ts'
+import { largest } from '../../../core/base/extremes.ts'
 import { printDuration } from '../../../core/model/duration.ts'
 import type { Clock } from '../../../core/ports/clock.ts'
 import type { Estimate } from '../../../storage/offline/import/estimate.ts'
+import type { ResetCounts } from '../../../storage/offline/import/reset-remover.ts'
 import { joinRanges, lengthMs, totalMs, type TimeRange } from '../../../storage/offline/import/time-ranges.ts'
 import type { Window } from '../../../storage/offline/import/windows.ts'
 import type { BlockMeta } from '../../../storage/tsdb/block/meta.ts'
@@ -34,6 +36,10 @@ export class ImportReport {
   /** Whether a refusal by the source has been printed for the current window. */
   #hasPrintedRefusal = false
   #written = { samples: 0, blocks: 0, duplicates: 0 }
+  /** One for each block of rounded samples. */
+  readonly #resetCounts: ResetCounts[] = []
+  /** Why some of Promhive's own samples could not be compared with rounded ones. */
+  #neighbourProblem: string | null = null
 
   constructor(missing: readonly TimeRange[], isQuiet: boolean, clock: Clock, io: ToolIo) {
     this.#io = io
@@ -88,6 +94,12 @@ export class ImportReport {
     }
   }
 
+  readonly onResetsRemoved = (counts: ResetCounts): void => void this.#resetCounts.push(counts)
+
+  readonly onUnreadableNeighbours = (problem: string): void => {
+    this.#neighbourProblem ??= problem
+  }
+
   /** @param skipped the times that an earlier run has imported. */
   printResult(skipped: readonly TimeRange[], recordPath: string): void {
     const { samples, blocks, duplicates } = this.#written
@@ -106,8 +118,43 @@ export class ImportReport {
       this.#io.print(
         `Dropped ${countText(duplicates)} duplicates: their series already had a sample with the same timestamp.`,
       )
+    if (this.#resetCounts.length > 0) this.#printRounding()
     if (this.emptyRanges.length > 0)
       this.#io.printError(`WARNING: the source has no samples ${rangesText(this.emptyRanges)}`)
+  }
+
+  printRepair(): void {
+    const changed = this.#changedText()
+    if (this.#resetCounts.length === 0) this.#io.print('The server has no such samples.')
+    else this.#io.print(changed === null ? 'Found no false resets.' : `To remove false resets, ${changed} must change.`)
+  }
+
+  #printRounding(): void {
+    const changed = this.#changedText()
+    if (changed !== null)
+      this.#io.print(`Changed ${changed} by no more than the source's rounding, to avoid false counter resets.`)
+
+    const repair = '`promhive tool tsdb repair-resets`'
+    // The newest block comes first. Later ones always have neighbours: the first samples of the one before
+    if (this.#neighbourProblem !== null)
+      this.#io.printError(
+        `WARNING: cannot compare the rounded values with all samples in the directory: ${oneLine(this.#neighbourProblem)}. ` +
+          `Counters may have false resets, which ${repair} removes.`,
+      )
+    else if (this.#resetCounts[0]!.comparedSeries === 0)
+      this.#io.printError(
+        'WARNING: the source has rounded its values, and Promhive has none of these series yet. ' +
+          `Once it continues them, run ${repair}, or idle counters may keep a false reset.`,
+      )
+  }
+
+  /** Null if no value was changed. Each block counts its series, so only the largest number of them is known. */
+  #changedText(): string | null {
+    const samples = this.#resetCounts.reduce((sum, { changedSamples }) => sum + changedSamples, 0)
+    if (samples === 0) return null
+    const series = this.#resetCounts.map(({ changedSeries }) => changedSeries).filter((count) => count > 0)
+    const qualifier = series.length > 1 ? 'at least ' : ''
+    return `${countText(samples)} values of ${qualifier}${countText(largest(series))} series`
   }
 
   printEstimate({ samples, diskBytes, durationMs }: Estimate, spareBytes: number): void {

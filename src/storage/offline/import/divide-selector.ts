@@ -68,7 +68,8 @@ export function dividingPattern(values: readonly string[]): string {
   return `(?s)${literalPrefix}[${lowest}-${highest}].*`
 }
 
-function escapeCharacter(code: number): string {
+/** A pattern for exactly this code point. */
+export function escapeCharacter(code: number): string {
   const character = String.fromCodePoint(code)
   return /\w/.test(character) ? character : `\\x{${code.toString(16)}}`
 }

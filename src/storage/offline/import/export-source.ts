@@ -11,6 +11,7 @@ import type { TimeRange } from './time-ranges.ts'
 const lineBytesMax = 8 * 1024 * 1024
 /** How much of an incomplete line an error shows. */
 const excerptBytes = 200
+const unusedMetricName = 'unused_name_that_selects_all_others'
 const parameters = {
   max_rows_per_line: '12000',
   // A cluster must fail instead of leaving out a storage node
@@ -19,8 +20,12 @@ const parameters = {
 
 export class ExportSource implements Source {
   readonly protocol = "VictoriaMetrics' export"
-  /** VictoriaMetrics also stores series without a name. */
-  readonly allSeries: Selector = [{ name: metricNameLabel, kind: '=~', value: '.*' }]
+  readonly isRounded = true
+  /**
+   * VictoriaMetrics also stores series without a name. It leaves them out for a pattern that matches everything. The
+   * negation of one that matches nothing would lose named series, because it simplifies patterns inexactly.
+   */
+  readonly allSeries: Selector = [{ name: metricNameLabel, kind: '!=', value: unusedMetricName }]
   readonly #address: SourceAddress
   readonly #deps: DownloadDependencies
   readonly #columns = new SampleColumns()
@@ -39,7 +44,7 @@ export class ExportSource implements Source {
         throw new PromhiveError('DECODE', 'the response is a web page instead of an export')
 
       const leftover = await response.consume(lineBytesMax, (bytes) =>
-        readExportLines(bytes, columns, (labels) => visit(labels, columns)),
+        readExportLines(bytes, columns, (labels) => visit(labels, columns, response.isGzip)),
       )
       if (leftover.length > 0) {
         const text = new TextDecoder().decode(leftover.subarray(0, excerptBytes))

@@ -21,9 +21,12 @@ const frameBytesMax = 16 << 20
 const samplesBytesMax = 16 << 20
 /** A long series is visited in parts of about so many samples, because decoded histograms are large. */
 const samplesPerVisit = 6_000
+/** Series are only passed on from responses that show their end. */
+const hasEndMarker = true
 
 export class RemoteReadSource implements Source {
   readonly protocol = 'remote read'
+  readonly isRounded = false
   readonly allSeries: Selector = [{ name: metricNameLabel, kind: '!=', value: '' }]
   readonly #url: string
   readonly #deps: DownloadDependencies
@@ -117,10 +120,10 @@ export class RemoteReadSource implements Source {
     for (const chunk of chunks) {
       decodeRemoteChunk(chunk, -Infinity, Infinity, columns)
       if (columns.length < samplesPerVisit) continue
-      visit(labels, columns)
+      visit(labels, columns, hasEndMarker)
       columns.clear()
     }
-    if (columns.length > 0) visit(labels, columns)
+    if (columns.length > 0) visit(labels, columns, hasEndMarker)
   }
 }
 
@@ -140,5 +143,5 @@ async function readSamples(response: SavedResponse, queryCount: number, visit: S
     throw new PromhiveError('DECODE', `the response has ${results.length} results for ${queryCount} queries`)
 
   const [selectedSeries] = results
-  for (const series of selectedSeries!) visit(series.labels, columnsOf(series))
+  for (const series of selectedSeries!) visit(series.labels, columnsOf(series), hasEndMarker)
 }

@@ -28,6 +28,7 @@ const bufferBytesDefault = 64 << 20
 const entryBytes = 100
 /** The buffer is larger than its limit by this factor, to have room for the series that fills it. */
 const bufferMargin = 1.1
+const joinedRunsMax = 64
 
 // oxlint-disable no-control-regex
 /**
@@ -154,6 +155,22 @@ export function writeRun(sorted: Iterable<RunSeries>, { disk, directory, newUlid
     disk.remove(file.path)
     throw thrown
   }
+}
+
+/** Replaces runs by a single one, or returns none for none. Opens only a limited number of files at a time. */
+export function joinRuns(names: readonly string[], deps: RunDependencies): string[] {
+  const runs = [...names]
+  while (runs.length > 1) {
+    const joined = runs.splice(0, joinedRunsMax)
+    deps.room.check(runBytes(joined, deps))
+    runs.push(writeRun(mergeRuns(joined, deps), deps))
+    removeRuns(joined, deps)
+  }
+  return runs
+}
+
+export function runBytes(names: readonly string[], { disk, directory }: RunDependencies): number {
+  return names.reduce((sum, name) => sum + disk.stat(`${directory}/${name}`).sizeBytes, 0)
 }
 
 export function removeRuns(names: readonly string[], { disk, directory }: RunDependencies): void {

@@ -6,8 +6,11 @@ import type { TimeRange } from './time-ranges.ts'
 
 export type Selector = readonly Matcher[]
 
-/** May be called several times for a series. The columns are in any order, and valid only during the call. */
-export type SeriesVisitor = (labels: Labels, columns: SampleColumns) => void
+/**
+ * May be called several times for a series. The columns are in any order, and valid only during the call.
+ * `hasEndMarker` is that of the `ReadOutcome`.
+ */
+export type SeriesVisitor = (labels: Labels, columns: SampleColumns, hasEndMarker: boolean) => void
 
 export type ReadOutcome = Readonly<{
   /**
@@ -22,6 +25,8 @@ export type ReadOutcome = Readonly<{
 export interface Source {
   /** The name of the protocol, for messages. */
   readonly protocol: string
+  /** Whether the values may have been rounded, see rounding.ts. */
+  readonly isRounded: boolean
   /** The selector that matches every series of this kind of server. */
   readonly allSeries: Selector
   /**

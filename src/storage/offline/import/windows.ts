@@ -14,6 +14,7 @@ import { copySample, encodeChunks } from '../../tsdb/chunks/encode.ts'
 import { inOrder } from '../database.ts'
 import { downloadBytesMax } from './download.ts'
 import { isCutOff, isRefusal, waitForRetry, type RetryDependencies } from './failures.ts'
+import { ResponseTally } from './response-tally.ts'
 import { mergeRuns, RunBuffer, type RunDependencies } from './runs.ts'
 import type { Selector, Source } from './source.ts'
 import { divideRange, lengthMs, type TimeRange } from './time-ranges.ts'
@@ -37,6 +38,7 @@ export type Window = Readonly<{
   series: number
   samples: number
   tookMs: number
+  isRounded: boolean
 }>
 
 /** What the requests of a window have returned. */
@@ -86,7 +88,7 @@ export class WindowReader {
         const tookMs = clock.monotonicMs() - startedMs
         this.#grow(range, load, tookMs)
         const series = mergeRuns(runs, this.#deps).reduce((count) => count + 1, 0)
-        return { range, runs, series, samples: load.samples, tookMs }
+        return { range, runs, series, samples: load.samples, tookMs, isRounded: this.#deps.source.isRounded }
       }
 
       this.#buffer.discard()
@@ -164,31 +166,33 @@ export class WindowReader {
   }
 
   async #read(selector: Selector, range: TimeRange, load: Load): Promise<void> {
-    let samples = 0
-    const { hasEndMarker, responseBytes } = await this.#deps.source.read(selector, range, (labels, received) => {
+    const tally = new ResponseTally()
+    const outcome = await this.#deps.source.read(selector, range, (labels, received, hasEndMarker) => {
+      if (!hasEndMarker) tally.noteNewest(labels, received)
       const columns = this.#clipToRange(received, range)
       if (columns.length === 0) return
       checkLabels(labels)
       this.#buffer.add(labels, encodeChunks(inOrder(columns)))
-      samples += columns.length
-      this.#deps.onRead(range, samples)
+      tally.samples += columns.length
+      this.#deps.onRead(range, tally.samples)
     })
-    if (!hasEndMarker) await this.#confirmCount(selector, range, samples)
-    load.samples += samples
-    load.responseBytes += responseBytes
+    if (!outcome.hasEndMarker) await this.#confirm(selector, range, tally)
+    load.samples += tally.samples
+    load.responseBytes += outcome.responseBytes
   }
 
   /** Counts the samples again. The same request might be cut off at the same place, so this one is made in halves. */
-  async #confirmCount(selector: Selector, range: TimeRange, expected: number): Promise<void> {
-    let samples = 0
+  async #confirm(selector: Selector, range: TimeRange, first: ResponseTally): Promise<void> {
+    const repeat = new ResponseTally()
     for (const half of divideRange(range, 2))
-      await this.#deps.source.read(selector, half, (_, received) => {
-        samples += this.#clipToRange(received, half).length
+      await this.#deps.source.read(selector, half, (labels, received) => {
+        repeat.noteNewest(labels, received)
+        repeat.samples += this.#clipToRange(received, half).length
       })
-    if (samples !== expected)
+    if (!first.isConfirmedBy(repeat))
       throw new PromhiveError(
         'DECODE',
-        `a response is incomplete: it had ${expected} samples, and its repeat ${samples}`,
+        `a response is incomplete: it had ${first.samples} samples, and its repeat ${repeat.samples}`,
       )
   }
 

@@ -10,6 +10,7 @@ import { SampleColumns } from '../../../../src/core/model/samples.ts'
 import { Room } from '../../../../src/core/ports/disk-reserve.ts'
 import { makeDurableDirectory, type Disk } from '../../../../src/core/ports/disk.ts'
 import { simulatedDisk } from '../../../../src/core/ports/simulated/disk.ts'
+import { writeState } from '../../../../src/core/ports/state-file.ts'
 import { dividingPattern } from '../../../../src/storage/offline/import/divide-selector.ts'
 import { writeBlocks } from '../../../../src/storage/offline/import/run-blocks.ts'
 import { keyOf, labelsOf, RunBuffer } from '../../../../src/storage/offline/import/runs.ts'
@@ -28,28 +29,35 @@ function dependenciesOf(disk: Disk) {
   const room = new Room(disk, directory, 'addition')
   const nothing = () => {}
   const newUlid = () => ulidFrom(0, String(ulids++))
-  return { disk, directory, room, newUlid, onWritten: nothing, prepareBlock: nothing, onBlocks: nothing }
+  const callbacks = { onWritten: nothing, prepareBlock: nothing, onBlocks: nothing, onResetsRemoved: nothing }
+  return { disk, directory, room, newUlid, ...callbacks, readNeighbours: async () => [] }
 }
 
 /** Each series has a sample in each millisecond. The buffer is so small that a window has two runs. */
-function runsOf(disk: Disk, { startMs, endMs }: TimeRange): string[] {
+function runsOf(disk: Disk, { startMs, endMs }: TimeRange, valueAt = (ms: number) => ms): string[] {
   const buffer = new RunBuffer(dependenciesOf(disk), 200)
   const columns = new SampleColumns()
-  for (let ms = startMs; ms < endMs; ms++) columns.push(ms, ms)
+  for (let ms = startMs; ms < endMs; ms++) columns.push(ms, valueAt(ms))
   for (const name of names) buffer.add(['__name__', name], encodeChunks(columns))
   return buffer.finish()
 }
 
-/** Reads windows of two milliseconds. */
-async function importUntil(disk: Disk, untilMs: number, blockMs: number): Promise<void> {
-  const staging = new Staging({ dataDirectory: '/data', blockMs, nowMs: 0 }, dependenciesOf(disk))
+/** Reads windows of two milliseconds. With `roundedAt`, their values are rounded ones. */
+async function importUntil(
+  disk: Disk,
+  untilMs: number,
+  blockMs: number,
+  roundedAt?: (ms: number) => number,
+): Promise<void> {
+  const staging = new Staging({ dataDirectory: '/data', blockMs, nowMs: 0, purpose: 'import' }, dependenciesOf(disk))
   const readNewest = async ({ endMs }: TimeRange) => {
     const range = { startMs: endMs - 2, endMs }
-    return { range, runs: runsOf(disk, range), series: names.length, samples: 2 * names.length, tookMs: 1 }
+    const counts = { series: names.length, samples: 2 * names.length }
+    return { range, runs: runsOf(disk, range, roundedAt), ...counts, tookMs: 1, isRounded: roundedAt !== undefined }
   }
   for (const range of uncovered({ startMs: 0, endMs: untilMs }, staging.state.imported))
     await staging.import(range, { readNewest }, () => {})
-  staging.publish()
+  await staging.finish()
 }
 
 async function expectEachSampleOnce(disk: Disk, untilMs: number, path = '/data'): Promise<void> {
@@ -72,6 +80,32 @@ it('imports each sample once, at whichever operation the machine crashes', async
   }
 })
 
+it('carries a corrected value into all older blocks, at whichever operation the machine crashes', async () => {
+  const [higher, lower] = [1234567.8900000001, 1234567.89]
+  const importAll = (disk: Disk) => importUntil(disk, 6, 2, (ms) => (ms < 5 ? higher : lower))
+  const samples = Array.from({ length: 6 }, (_, ms) => `${ms}=${lower}`)
+  const undisturbed = simulatedDisk(seededRng(0))
+  await importAll(undisturbed)
+  for (let at = 0; at < undisturbed.operations; at++) {
+    const disk = simulatedDisk(seededRng(at))
+    disk.stopAt(at)
+    await importAll(disk).catch(() => {})
+    disk.crash()
+    await importAll(disk)
+    expect(Object.values(await storedSamples(disk, '/data'))).toEqual(names.map(() => samples))
+    expect(disk.list(directory)).toEqual(['state.json'])
+  }
+})
+
+it('resumes the state of release 0.10', async () => {
+  const disk = simulatedDisk(seededRng(0))
+  const staged = [{ startMs: 2, endMs: 4 }]
+  const state = { startedMs: 0, imported: staged, staged, runs: runsOf(disk, staged[0]), stagedSamples: 6, blocks: [] }
+  writeState(disk, `${directory}/state.json`, { shape: (value) => value }, state)
+  await importUntil(disk, 4, 2)
+  await expectEachSampleOnce(disk, 4)
+})
+
 it('merges the runs of many windows into one block', async () => {
   const disk = simulatedDisk(seededRng(0))
   let filesMax = 0
@@ -86,7 +120,7 @@ it('merges the runs of many windows into one block', async () => {
 
 it('begins another block after too many series', async () => {
   const disk = simulatedDisk(seededRng(0))
-  const blocks = writeBlocks(runsOf(disk, { startMs: 0, endMs: 5 }), dependenciesOf(disk), 2)
+  const blocks = writeBlocks(runsOf(disk, { startMs: 0, endMs: 5 }), dependenciesOf(disk), { seriesMax: 2 })
   expect(blocks.map(({ stats }) => stats.numSeries)).toEqual([2, 1])
   await expectEachSampleOnce(disk, 5, directory)
 })
