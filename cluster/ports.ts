@@ -133,8 +133,8 @@ export interface SharedLog extends Log {
   /**
    * Declares that a shard's log has been created and begins at `first` or later. If it goes missing, only `restart`
    * creates it again; until then, appends are `unavailable` and `follow` fails with `regressed`. Appends are also
-   * `unavailable` until the log has reached `first`. A record that still gets a lower offset went to another log, so its
-   * append is `ambiguous`.
+   * `unavailable` until the log has reached `first`. A record that still gets a lower offset went to another log, so
+   * its append is `ambiguous`.
    */
   expect(shard: ShardId, first: Offset): void
   /**

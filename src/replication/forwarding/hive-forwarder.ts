@@ -26,7 +26,7 @@ export type HiveForwarderDependencies = SenderOwnersDependencies &
     logger: Logger
   }>
 
-/** A node with fewer cached series claims no senders. They cost it little, and its writes then depend on no other node. */
+/** A node with fewer cached series claims no senders. They cost little, and its writes need no other node. */
 export const claimingSeriesMin = 50_000
 /** Below the 30 s after which senders give up. */
 const forwardDeadlineMs = 20_000

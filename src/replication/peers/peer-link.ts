@@ -77,8 +77,8 @@ export class PeerLink {
       if (isStopped) return
       // An uptime below the age of the pending request means a restart
       const hasRestarted = result.kind === 'response' && result.uptimeMs < result.sentMs - startMs
-      // A busy node may respond on its open connections, and yet be too slow to accept the ping's. Cancelling the requests
-      // would close those too.
+      // A busy node may respond on its open connections, and yet be too slow to accept the ping's. Cancelling the
+      // requests would close those too.
       const isSilent = result.kind === 'failure' && this.#lastResponseMs < checkMs
       if (isSilent || hasRestarted) lost()
       else timer = this.#clock.after(pingEveryMs, () => void check())

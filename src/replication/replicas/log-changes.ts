@@ -178,8 +178,8 @@ export class LogChanges {
     if (row === undefined) return
     logger.info({ shard: parentOf(child), child }, 'A shard has split')
 
-    // Writes wait for the child's log. No replica can have read from a log that this node has only just chosen, so there
-    // is no need to ask the others (`#mayFollow`), which may be busy with their own half of the split.
+    // Writes wait for the child's log. No replica can have read from a log that this node has only just chosen, so
+    // there is no need to ask the others (`#mayFollow`), which may be busy with their own half of the split.
     const first = logStartOf(row)
     const isJustChosen = clock.monotonicMs() - (proposedMs.get(first) ?? -Infinity) <= freshMsMax
     if (isJustChosen && endsAtBase(row, replica) && !membership.isPartitioned) await log.restart(child, first)
