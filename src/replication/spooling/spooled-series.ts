@@ -14,7 +14,7 @@ import type { ShardId } from '../../core/model/ids.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import { OpenSeries, type OpenSeriesEntry } from '../../storage/shards/main/open-series.ts'
 
-/** The size of the entries that are written at once. */
+/** The size of the entries that are written or read at once. */
 const batchBytesMax = 1 << 20
 
 export class SpooledSeries {
@@ -31,14 +31,23 @@ export class SpooledSeries {
     this.#log = log
   }
 
-  /** Reads the series that earlier runs of this node have stored. `shards` are those whose spool has records. */
-  async load(shards: readonly ShardId[], logger: Logger): Promise<void> {
+  /**
+   * Reads the series that earlier runs of this node have stored.
+   * @param shards those whose spool has records.
+   * @param pause is awaited regularly, so that other work can run.
+   */
+  async load(shards: readonly ShardId[], logger: Logger, pause: () => Promise<void>): Promise<void> {
+    let batchBytes = 0
     for (const shard of shards) {
       const entries: (OpenSeriesEntry & Readonly<{ publisher: number }>)[] = []
       try {
         for await (const { publisher, bytes } of this.#log.read(shard, this.#log.first(shard))) {
           const entry = decodePeerMessage(bytes.slice()) as OpenSeriesEntry
           entries.push({ ...entry, publisher })
+          batchBytes += bytes.length
+          if (batchBytes < batchBytesMax) continue
+          await pause()
+          batchBytes = 0
         }
       } catch (thrown) {
         logger.warn(

@@ -38,14 +38,16 @@ export async function openMemberLog(
   // A failure is only logged, at the end, because the node also starts without NATS
   const logChecks = await Promise.allSettled(membership.table.rows.map((_, shard) => checkLog(shard, status, deps)))
 
-  const spoolLog = await openEmbeddedLog({ disk, directory: `${dataDirectory}/promhive/kept` })
-  const seriesLog = await openEmbeddedLog({ disk, directory: `${dataDirectory}/promhive/announced` })
+  // These logs may have gigabytes, so the node sends its heartbeats in between
+  const pause = (): Promise<void> => clock.sleep(0)
+  const spoolLog = await openEmbeddedLog({ disk, directory: `${dataDirectory}/promhive/kept`, pause })
+  const seriesLog = await openEmbeddedLog({ disk, directory: `${dataDirectory}/promhive/announced`, pause })
   const series = new SpooledSeries(seriesLog)
 
   // The table has one row for each shard. Only shards with spooled records need their labels
   const shards = [...membership.table.rows.keys()]
   const hasSpooledRecords = (shard: ShardId): boolean => spoolLog.first(shard) <= spoolLog.end(shard)
-  await series.load(shards.filter(hasSpooledRecords), logger)
+  await series.load(shards.filter(hasSpooledRecords), logger, pause)
 
   const received = await ReceivedRecords.open({ disk, directory: `${dataDirectory}/promhive/received`, clock, logger })
   const spool = { log: spoolLog, bytes: () => spoolLog.size().bytes, bytesMax: spoolBytesMax, ...replicas }

@@ -18,7 +18,7 @@ async function node() {
   const log = await slowLog(clock)
   const start = async () => {
     const spooled = new SpooledSeries(log)
-    await spooled.load([0, 1], silentLogger)
+    await spooled.load([0, 1], silentLogger, async () => {})
     return spooled
   }
   /** Resolves with the entries of a publisher that a restart finds as soon as `work` has ended. */
