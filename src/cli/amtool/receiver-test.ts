@@ -1,5 +1,5 @@
 // `receiver test`: sends a notification of an invented alert. With a configuration file, this program sends it.
-// Otherwise the server does, and records the result as the receiver's last delivery.
+// Otherwise the server does, and records a success as the receiver's last delivery.
 import { receiverTestPath, type ReceiverTestResponse, type TestResult } from '../../../protocols/http/deliveries.ts'
 import { openReceivers } from '../../alerting/alertmanager/receivers/open.ts'
 import type { ReceiverDependencies } from '../../alerting/alertmanager/receivers/dependencies.ts'

@@ -1,4 +1,4 @@
-// Tests a receiver of a running configuration, and records the results as deliveries.
+// Tests a receiver of a running configuration, and records a success as a delivery.
 // A delivery is the result of an attempt, from which users see whether an integration is failing. In the code, a
 // `Receiver` is one integration, such as `slack[0]`.
 import type { TestResult } from '../../../../protocols/http/deliveries.ts'
@@ -27,8 +27,8 @@ export function runReceiverTest(
   const test = async (receiver: Receiver): Promise<TestResult> => {
     const attempt = deliveries.begin(receiver)
     const result = await sendWithin(receiver, notification, timeoutMs, clock)
+    // A failure is only returned: no notification was lost, and the invented alert may lack a label that templates need
     if (result.kind === 'sent') attempt.succeeded({ isTest: true })
-    else attempt.failed(result.message, { hasGivenUp: !result.retry })
     return { integration: `${receiver.integration}[${receiver.index}]`, error: testProblem(result) }
   }
   return Promise.all(integrationsToTest(name, integrations, wanted).map(test))

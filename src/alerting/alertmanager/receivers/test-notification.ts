@@ -38,7 +38,8 @@ export function testNotification(receiver: string, alert: TestAlert, externalUrl
   return {
     groupKey: `{}:{alertname="TestNotification", test="${nowMs}"}`,
     receiver,
-    groupLabels: ['alertname', labels.alertname],
+    // As with `group_by: [...]`, so that templates find the given labels wherever they look for them
+    groupLabels: labelsFromObject(labels),
     routeLabels: [],
     alerts: [
       {

@@ -29,8 +29,9 @@ export function alertmanagerRoutes({ backend: { alertmanager }, options }: Pick<
   // no embedded Alertmanager, or if that has a web configuration of its own
   if (alertmanager === null) return [noAlertmanagerRoute]
 
-  // A route at `base + path` that calls the Alertmanager's handler for `path`
-  const forward = (base: string, method: string, path: string, right: Route['right']): Route => ({
+  // A route at `base + path` that calls the Alertmanager's handler for `path`. The flags that enable the right `gate`
+  // enable the route
+  const forward = (base: string, method: string, path: string, right: Route['right'], gate = right): Route => ({
     methods: [method],
     path: base + path,
     label: base + path.replace('*', '*path'),
@@ -40,7 +41,7 @@ export function alertmanagerRoutes({ backend: { alertmanager }, options }: Pick<
     ownBody: method === 'POST' && right !== 'admin',
     api: right === 'read',
     handler: (request) => {
-      demandEnabled(options, right, request)
+      demandEnabled(options, gate, request)
       const handlerPath = path === '/*' ? `/${request.parameters['*'] ?? ''}` : path
       const handler = alertmanager(`${right} ${method} ${handlerPath}`)
       return handler?.(request) ?? plainError(404, '404 page not found')
@@ -61,7 +62,8 @@ export function alertmanagerRoutes({ backend: { alertmanager }, options }: Pick<
       alsoAtRoot: !options.routePrefix.startsWith('/alertmanager'),
     })),
     forward('/alertmanager', 'POST', '/api/promhive/groups/flush', 'admin'),
-    forward('/alertmanager', 'POST', `/${receiverTestPath}`, 'admin'),
+    // A test deletes nothing, so it needs no admin API. With an access file, it still needs the right `admin`
+    forward('/alertmanager', 'POST', `/${receiverTestPath}`, 'admin', 'silence'),
     { ...forward('/alertmanager', 'POST', `/${savedReceiverTestPath}`, 'configure'), ownBody: false },
     ...['POST', 'DELETE'].map((method) =>
       forward('/alertmanager', method, `/${acknowledgementPath(':fingerprint')}`, 'silence'),
@@ -80,7 +82,7 @@ export function alertmanagerRoutes({ backend: { alertmanager }, options }: Pick<
 }
 
 /** Throws unless the server's flags or its access file allow requests with this right at the server's address. */
-function demandEnabled(options: Edge['options'], right: Route['right'], { caller }: ApiRequest): void {
+function demandEnabled(options: Edge['options'], right: Route['right'], { caller, path }: ApiRequest): void {
   if (right === 'read') return
   if (right === 'configure') {
     if (options.enableConfigApi) return
@@ -99,11 +101,12 @@ function demandEnabled(options: Edge['options'], right: Route['right'], { caller
   const flag = right === 'silence' ? '--web.enable-silences' : '--web.enable-admin-api'
   throw new PromhiveError(
     'UNAVAILABLE',
-    `${refusalOpening(right)} the Alertmanager’s own address; start this server with ${flag} to use this one as well`,
+    `${refusalOpening(right, path)} the Alertmanager’s own address; start this server with ${flag} to use this one as well`,
   )
 }
 
-function refusalOpening(right: Route['right']): string {
+function refusalOpening(right: Route['right'], path: string): string {
+  if (path.endsWith(receiverTestPath)) return 'receivers are tested at'
   if (right === 'silence') return 'silences are set at'
   return right === 'write' ? 'alerts are sent to' : 'this is done at'
 }

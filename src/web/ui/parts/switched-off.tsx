@@ -10,7 +10,7 @@ const features = {
   'Editing dashboards': ['web.enable-dashboard-editing', 'edit'],
   'Saving rules': ['web.enable-config-api', 'configure'],
   'Saving routes': ['web.enable-config-api', 'configure'],
-  'Testing receivers': ['web.enable-admin-api', 'admin'],
+  'Testing receivers': ['web.enable-silences', 'admin'],
 } as const
 
 export function SwitchedOff({ feature }: { feature: keyof typeof features }) {

@@ -236,6 +236,23 @@ test('a refused notification shows in the API until a test succeeds', async () =
   }
 })
 
+test('a test has its labels as group labels, and its failure does not make the receiver failing', async () => {
+  const rig = await startAlertmanager(yamlOf('old'))
+  try {
+    rig.responses.push({ kind: 'failed', retry: false, reason: 'clientError', message: 'no address' })
+    const failed = await rig.ask('POST', '/api/promhive/receivers/test?receiver=team')
+    expect(failed.body).toEqual({ results: [{ integration: 'webhook[0]', error: 'no address' }] })
+    await rig.clock.advance(600_000)
+    const { body } = await rig.ask('GET', '/api/promhive/deliveries')
+    expect(body.integrations).toMatchObject([{ isFailing: false, failure: null }])
+
+    await rig.ask('POST', '/api/promhive/receivers/test?receiver=team&label=email_to%3Ddb')
+    expect(rig.told.at(-1).groupLabels).toEqual(['alertname', 'TestNotification', 'email_to', 'db'])
+  } finally {
+    await rig.close()
+  }
+})
+
 test('an earlier delivery of a group does not end its failure, but a later one by a peer does', async () => {
   const { clock, log, receiver, refuse, state } = node()
   refuse()

@@ -13,6 +13,7 @@ import {
   type ReceiverTestResponse,
 } from '../../../../../protocols/http/deliveries.ts'
 import { Button } from '../../design/button.tsx'
+import { Summary } from '../../design/disclosure.tsx'
 import { Empty } from '../../design/empty.tsx'
 import { List } from '../../design/list.tsx'
 import { State } from '../../design/state.tsx'
@@ -22,7 +23,7 @@ import { SwitchedOff } from '../../parts/switched-off.tsx'
 import { messageOf } from '../../server/api.ts'
 import { may, tenantHeader, tenantsWith } from '../../server/caller.ts'
 import { exchange } from '../../server/changes.ts'
-import { editsRoutes, takesOrders, useFlags } from '../../server/flags.ts'
+import { editsRoutes, setsSilences, useFlags } from '../../server/flags.ts'
 import { useApi } from '../../server/load.ts'
 import { alertmanagerPath } from '../../server/where-alertmanagers-are.ts'
 import { sinceText } from '../../text.ts'
@@ -33,6 +34,7 @@ export function Receivers() {
   const receivers = Map.groupBy(answer?.data.integrations ?? [], ({ owner, receiver }) =>
     JSON.stringify([owner, receiver]),
   )
+  const flags = useFlags()
   if (answer === null) return null
   if (receivers.size === 0)
     return (
@@ -47,7 +49,7 @@ export function Receivers() {
           <Receiver key={key} integrations={integrations} onTested={again} />
         ))}
       </List>
-      {serves !== 'alertmanager' && <SwitchedOff feature="Testing receivers" />}
+      {serves !== 'alertmanager' && !setsSilences(flags) && <SwitchedOff feature="Testing receivers" />}
     </>
   )
 }
@@ -59,17 +61,19 @@ function Receiver({ integrations, onTested }: Readonly<{ integrations: Integrati
   // '' if the receiver belongs to no tenant
   const [tenant = ''] = Object.values(owner ?? {})
   const flags = useFlags()
-  const mayTestFile = serves === 'alertmanager' ? may('admin') : takesOrders(flags)
+  const mayTestFile = may('admin') && (serves === 'alertmanager' || setsSilences(flags))
   // `tenantsWith` gives null if the right is not restricted to some tenants
   const mayTestSaved = editsRoutes(flags) && (tenantsWith('configure')?.includes(tenant) ?? true)
   const mayTest = owner === undefined ? mayTestFile : mayTestSaved
   const [outcome, setOutcome] = useState<Outcome | null>(null)
+  const [labelsText, setLabelsText] = useState('')
 
   const sendTest = (): void => {
     const path = alertmanagerPath(owner === undefined ? receiverTestPath : savedReceiverTestPath)
     setOutcome({ kind: 'waiting', text: 'Sending…' })
     const body = null
-    exchange('POST', `${path}?${new URLSearchParams({ receiver }).toString()}`, body, tenantHeader(tenant))
+    const parameters = new URLSearchParams([['receiver', receiver], ...labelParameters(labelsText)])
+    exchange('POST', `${path}?${parameters.toString()}`, body, tenantHeader(tenant))
       .then((text) => setOutcome(outcomeOf(JSON.parse(text) as ReceiverTestResponse)))
       .catch((thrown: unknown) => setOutcome({ kind: 'bad', text: messageOf(thrown) }))
       .finally(onTested)
@@ -90,9 +94,26 @@ function Receiver({ integrations, onTested }: Readonly<{ integrations: Integrati
       {integrations.map((status) => (
         <LastDelivery key={status.integration} {...status} />
       ))}
+      {mayTest && (
+        <details>
+          <Summary>Labels of the test</Summary>
+          <textarea
+            aria-label={`Labels of the test of ${receiver}`}
+            rows={3}
+            placeholder="One NAME=VALUE in each line, if templates need them"
+            value={labelsText}
+            onInput={(event) => setLabelsText(event.currentTarget.value)}
+          />
+        </details>
+      )}
       <div role="status">{outcome !== null && <State of={outcome.kind}>{outcome.text}</State>}</div>
     </li>
   )
+}
+
+function labelParameters(text: string): string[][] {
+  const lines = text.split('\n').map((line) => line.trim())
+  return lines.filter((line) => line !== '').map((line) => ['label', line])
 }
 
 function outcomeOf({ results }: ReceiverTestResponse): Outcome {
