@@ -45,7 +45,7 @@ export type SelectorSource = Readonly<{
   lookbackMs: number
   /** Whether rules also get current series by remote read. The checks see only the series in the shards. */
   readsRemote: () => boolean
-  /** For how long a label must have existed for its loss to count (--blind-spots.expect-after). */
+  /** For how long a metric or label must have existed for its loss to count (--blind-spots.expect-after). */
   expectAfterMs: number
   /** Whether a user has dismissed or exempted the blind spot of a vanished metric. */
   isWaived: (group: RuleGroup, rule: RuleOptions, metric: string) => boolean

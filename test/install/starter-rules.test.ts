@@ -49,7 +49,7 @@ const runbooks = {
   SiteDown: '/manual?page=runbook-targets#a-site-is-down',
   CertificateExpiresSoon: '/manual?page=runbook-targets#a-certificate-expires',
   SitesNotProbed: '/manual?page=runbook-targets#sites-are-not-probed',
-  MetricVanished: '/manual?page=runbook-server#a-metric-has-vanished',
+  BlindSpot: '/manual?page=runbook-server#there-is-a-blind-spot',
 }
 const otherAnnotations = {
   CertificateExpiresSoon: { promhive_check_selectors: 'false' },
@@ -98,7 +98,7 @@ it.skipIf(missing)(`alerts for sites say what is wrong ${missing}`, () => {
   }
 })
 
-it('the alert for a vanished metric names it and its rule, and outlasts a restart', () => {
+it('a vanished metric fires one alert, which names its rule, and outlasts a restart', () => {
   const { path, remove } = temporaryDirectory()
   onTestFinished(remove)
   writeFileSync(
@@ -106,23 +106,20 @@ it('the alert for a vanished metric names it and its rule, and outlasts a restar
     machineRules({ diskPercent: 90, downAfterMs: 300_000 }, 'promhive tool backtest'),
   )
   const input_series = [
-    {
-      series: 'promhive_rule_metric_vanished{rule_group="f;g", rule="Busy", metric="load"}',
-      values: '1+0x15 stale _x2 1+0x5',
-    },
-  ]
-  const summary = 'load has vanished, so the rule Busy has no result: the page Rules says more'
+    'promhive_rule_metric_vanished{rule_group="f;g", rule="Busy", metric="load"}',
+    'promhive_blind_spot{id="1", kind="dead-rule", subject="Busy"}',
+  ].map((series) => ({ series, values: '1+0x15 stale _x2 1+0x5' }))
+  const summary = 'The rule Busy can no longer have a result: the overview says more'
   const exp_alerts = [
     {
-      exp_labels: { rule: 'Busy', metric: 'load', severity: 'warning' },
-      exp_annotations: { summary, runbook_url: runbooks.MetricVanished },
+      exp_labels: { kind: 'dead-rule', subject: 'Busy', severity: 'warning' },
+      exp_annotations: { summary, runbook_url: runbooks.BlindSpot },
     },
   ]
-  const alert_rule_test = ['11m', '18m', '20m'].map((eval_time) => ({
-    eval_time,
-    alertname: 'MetricVanished',
-    exp_alerts,
-  }))
+  const alert_rule_test = ['11m', '18m', '20m'].flatMap((eval_time) => [
+    { eval_time, alertname: 'BlindSpot', exp_alerts },
+    { eval_time, alertname: 'MetricVanished', exp_alerts: [] },
+  ])
   writeFileSync(
     join(path, 'test.yml'),
     JSON.stringify({ rule_files: ['machines.yml'], tests: [{ interval: '1m', input_series, alert_rule_test }] }),

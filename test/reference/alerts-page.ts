@@ -28,6 +28,9 @@ export function alertsPage(): Files {
       siteRules(thresholds),
       heartbeatRules,
     ].flatMap(describeFile),
+    '### MetricVanished',
+    paragraph(`Releases before 0.11 wrote this rule, which reads \`promhive_rule_metric_vanished\`. \`BlindSpot\` reports
+      the same fault. [What to do](../${runbookEntry('MetricVanished')}).`),
 
     '## Alerts of a hive',
     '[`examples/hive-rules.yml`](../../examples/hive-rules.yml) has these rules, for a hive that runs NATS itself.',

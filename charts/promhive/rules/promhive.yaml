@@ -43,9 +43,11 @@ groups:
         expr: |
           max by (rule, metric) (promhive_rule_metric_vanished{
             job="promhive",
-            metric!~"kube_(job|horizontalpodautoscaler|persistentvolume|poddisruptionbudget|resourcequota|statefulset).*",
-            metric!~"kube_(node_spec_taint|pod_status_reason|pod_container_status_waiting_reason)|kubelet_volume_stats_.+",
-            metric!~"(prometheus_remote_storage|prometheus_sd|promhive_history|promhive_kubernetes)_.+"
+            metric!~"kube_(job|cronjob|daemonset|statefulset|replicationcontroller|horizontalpodautoscaler|poddisruptionbudget).*",
+            metric!~"kube_(persistentvolume|volumeattachment|resourcequota|limitrange|ingress|networkpolicy|certificatesigningrequest).*",
+            metric!~"kube_(node_spec_taint|pod_status_reason|pod_status_unschedulable|pod_deletion_timestamp|pod_completion_time)",
+            metric!~"kube_pod_(init_container_|container_status_(waiting_reason|terminated_reason|last_terminated_)).*",
+            metric!~"(kubelet_volume_stats|prometheus_remote_storage|prometheus_sd|promhive_history|promhive_kubernetes)_.+"
           })
         for: 10m
         keep_firing_for: 5m

@@ -168,16 +168,6 @@ ${serviceRules.join('')}${pushRule}
           summary: 'Retention rules on {{ $labels.instance }} have been held for two days: the page Storage says why'
           runbook_url: ${runbook('runbook-server#retention-rules-are-held')}
 
-      - alert: MetricVanished
-        expr: max by (rule, metric) (promhive_rule_metric_vanished)
-        for: 10m
-        keep_firing_for: 5m # rules are checked anew after a restart
-        labels:
-          severity: warning
-        annotations:
-          summary: '{{ $labels.metric }} has vanished, so the rule {{ $labels.rule }} has no result: the page Rules says more'
-          runbook_url: ${runbook('runbook-server#a-metric-has-vanished')}
-
 ${blindSpotRule}`
 }
 

@@ -5,7 +5,7 @@ import type { EmptySelector } from '../../../../protocols/bus/status.ts'
 import { diagnose, selectorText, stillHolds, type Diagnosis } from './diagnosis.ts'
 import { findRegression, vanishedMetric, type Regression } from './regression.ts'
 import type { Selector, StoredSeries } from './stored-series.ts'
-import { lackingSource, type ExpectedSource } from './vanishing.ts'
+import { findEstablishedJobs, lackingSource, type ExpectedSource } from './vanishing.ts'
 
 /** After this time, a diagnosis is made again, because its text may be outdated. */
 const diagnosisAgeMsMax = 3 * 3_600_000
@@ -20,6 +20,8 @@ type Emptiness = Readonly<{
   expiresMs: number
   /** A target that is up but no longer has the metric; null if there is none. */
   lacking: ExpectedSource | null
+  /** The jobs among the diagnosis' sources that had the metric for long enough for its loss to be a regression. */
+  establishedJobs: ReadonlySet<string>
   /** A cause other than a vanished metric. */
   regression: Regression | null
 }>
@@ -34,7 +36,7 @@ export class SelectorWatch {
   /** Since when the storage has failed for this selector, on the monotonic clock; null if the last check worked. */
   #failingSinceMs: number | null = null
 
-  /** @param expectAfterMs for how long a label must have existed, for its loss to count. */
+  /** @param expectAfterMs for how long a metric or label must have existed, for its loss to count. */
   constructor(selector: Selector, expectAfterMs: number) {
     this.selector = selector
     this.#expectAfterMs = expectAfterMs
@@ -74,7 +76,7 @@ export class SelectorWatch {
       const regression = mayHaveLostLabel
         ? await findRegression(stored, this.selector, diagnosis, this.#expectAfterMs)
         : previous.regression
-      return { ...previous, lacking: await lackingSource(stored, diagnosis.sources), regression }
+      return { ...previous, lacking: await findLacking(stored, diagnosis, previous.establishedJobs), regression }
     }
 
     if (await stored.isCurrent(this.selector)) return null
@@ -84,16 +86,17 @@ export class SelectorWatch {
     // The diagnosis of an ended metric expires soon, because a new name appears only with the next scrapes
     const validMs = diagnosis.reason === 'ended' ? backoffFactor * (monotonicMs - sinceMs) : Infinity
     const expiresMs = monotonicMs + Math.min(validMs, diagnosisAgeMsMax)
-    const lacking = await lackingSource(stored, diagnosis.sources)
+    const establishedJobs = await findEstablishedJobs(stored, diagnosis.sources, this.#expectAfterMs)
+    const lacking = await findLacking(stored, diagnosis, establishedJobs)
     const regression = await findRegression(stored, this.selector, diagnosis, this.#expectAfterMs)
-    return { sinceMs, diagnosis, expiresMs, lacking, regression }
+    return { sinceMs, diagnosis, expiresMs, lacking, establishedJobs, regression }
   }
 
   /** Why the selector no longer works; null if it does, never did, or may be empty for a good reason. */
   get regression(): Regression | null {
     if (this.#emptiness === null) return null
-    const { lacking, regression } = this.#emptiness
-    return lacking === null ? regression : vanishedMetric(this.selector, lacking)
+    const { lacking, establishedJobs, regression } = this.#emptiness
+    return lacking !== null && establishedJobs.has(lacking.job) ? vanishedMetric(this.selector, lacking) : regression
   }
 
   /**
@@ -116,4 +119,17 @@ export class SelectorWatch {
       ...(lacking !== null && { vanished: { metric: lacking.metric, job: lacking.job, instance: lacking.instance } }),
     }
   }
+}
+
+/** Prefers a target of an established job, so that a short-lived one does not hide a regression. */
+function findLacking(
+  stored: StoredSeries,
+  { sources }: Diagnosis,
+  establishedJobs: ReadonlySet<string>,
+): Promise<ExpectedSource | null> {
+  const rank = ({ job }: ExpectedSource): number => (establishedJobs.has(job) ? 0 : 1)
+  return lackingSource(
+    stored,
+    sources.toSorted((a, b) => rank(a) - rank(b)),
+  )
 }

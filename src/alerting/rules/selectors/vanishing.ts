@@ -10,7 +10,7 @@ import { equals } from '../../../core/model/matcher.ts'
 import { matcherOfValues } from '../../../core/model/scope.ts'
 import { exactName } from './needs.ts'
 import { renamedNames } from './renamed-names.ts'
-import { precisionMs, type InstantSample, type Selector, type StoredSeries } from './stored-series.ts'
+import { epochMs, precisionMs, type InstantSample, type Selector, type StoredSeries } from './stored-series.ts'
 
 /**
  * A target that should expose `metric`. Its scrapes from `sinceMs` on show whether it does. `newNames` are similar
@@ -20,6 +20,8 @@ export type ExpectedSource = Readonly<{
   job: string
   instance: string
   metric: string
+  /** When the metric has ended. */
+  lastMs: number
   sinceMs: number
   newNames: readonly string[]
 }>
@@ -104,7 +106,7 @@ async function sourcesInJob(stored: StoredSeries, ending: Ending): Promise<Expec
   const newNames = await findNewNames(stored, ending)
   const renaming = newNames.length === 0 ? [] : await renamingInstances(stored, ending, newNames, firstScrapeMs)
   const expected = renaming.length > 0 ? renaming : await steadyInstances(stored, ending, firstScrapeMs)
-  return expected.map((instance) => ({ job, instance, metric, sinceMs, newNames }))
+  return expected.map((instance) => ({ job, instance, metric, lastMs, sinceMs, newNames }))
 }
 
 /** The former targets that had the metric whenever they were up. */
@@ -178,6 +180,23 @@ async function healthyInstances(
   const scraped = samples.filter((sample) => metricName(sample.labels) === 'up' && sample.timeMs >= sinceMs)
   const down = samples.filter(({ value }) => value === 0)
   return new Set(scraped.map(instanceOf)).difference(new Set(down.map(instanceOf)))
+}
+
+/**
+ * The jobs of the sources that had the metric for at least `expectAfterMs` before its end. The job counts, and not
+ * the target, because pods may be replaced more often.
+ */
+export async function findEstablishedJobs(
+  stored: StoredSeries,
+  sources: readonly ExpectedSource[],
+  expectAfterMs: number,
+): Promise<Set<string>> {
+  const established = new Set<string>()
+  for (const source of sources) {
+    const inJob = [...metricSelector(source.metric), equals('job', source.job)]
+    if (await stored.hasSamples(inJob, epochMs, source.lastMs - expectAfterMs)) established.add(source.job)
+  }
+  return established
 }
 
 /** The first of the sources that is up and lacks its metric; null if none is. */
