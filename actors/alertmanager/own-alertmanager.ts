@@ -17,6 +17,8 @@ export type OwnAlertmanager = StoredAlerts &
     take: (alerts: readonly OutgoingAlert[]) => boolean
     /** The last deliveries of each integration. */
     deliveries: () => readonly IntegrationDeliveries[]
+    /** Ends the failure of an integration, because a user has dismissed it. */
+    endFailure: (integration: IntegrationDeliveries) => void
     /** The metric that says which integrations are failing. */
     deliveryMetrics: () => MetricFamily[]
     /** Whether a URL leads to this Alertmanager's HTTP API. Missing if it has no such API. */
@@ -37,6 +39,7 @@ export function ownAlertmanager(
   return {
     lacksAlerts,
     deliveries: () => alertmanager.deliveries.list(),
+    endFailure: (integration) => alertmanager.deliveries.dismissFailure(integration),
     deliveryMetrics: () => alertmanager.deliveries.metrics(),
     rulesStarted: (intervalMs) => peer.rulesStarted(intervalMs),
     take(alerts) {

@@ -28,6 +28,18 @@ export type SubjectState =
   /** The subject is a blind spot. It is `open` until a user dismisses it. */
   | Readonly<{ state: 'open' | 'dismissed'; sinceMs: number; report: Report }>
 
+/** The client that sends a target. Release 0.10 drops this when it changes a record, so it may be missing. */
+export type TargetSource = Readonly<{
+  id: string
+  /** The first request of this source to the process that has recorded it. */
+  sinceMs: number
+  /** The source that has sent the target before. */
+  formerId?: string
+}>
+
+/** Something that users should see, but that notifies nobody. */
+export type Note = Readonly<{ labels: Labels; sinceMs: number; message: string }>
+
 type RecordHead = Readonly<{
   id: string
   kind: BlindSpotKind
@@ -42,11 +54,15 @@ export type SubjectRecord = RecordHead &
     firstSeenMs: number
     /** The node of a hive that has last observed the subject; null for a server that is alone. */
     node: number | null
+    source?: TargetSource
   }>
 export type ReportedRecord = SubjectRecord & Readonly<{ state: 'open' | 'dismissed' }>
 
-/** A tombstone: it keeps older versions of the record on other nodes from bringing the subject back. */
-export type EndedRecord = RecordHead & Readonly<{ state: 'ended'; expiresMs: number }>
+/**
+ * A tombstone: it keeps older versions of the record on other nodes from bringing the subject back. A note is part of a
+ * tombstone, so that it expires with it, and release 0.10 ignores it.
+ */
+export type EndedRecord = RecordHead & Readonly<{ state: 'ended'; expiresMs: number; note?: Note }>
 
 export type BlindSpotRecord = SubjectRecord | EndedRecord
 

@@ -27,7 +27,10 @@ export type BlindSpot = Readonly<{
   message: string
 }>
 
-/** The most entries of each kind in the list and in the metric. */
+/** Something that may be a blind spot, but notifies nobody, and is not in the metric. It ends by itself. */
+export type BlindSpotNote = Omit<BlindSpot, 'id'>
+
+/** The most entries of each kind in the list and in the metric, and the most notes of each kind. */
 export const blindSpotsPerKindMax = 100
 
 export type BlindSpotsResponse = Readonly<{
@@ -36,7 +39,15 @@ export type BlindSpotsResponse = Readonly<{
   data: readonly BlindSpot[]
   /** The number of entries beyond the limit. */
   omitted: number
+  /** The newest first. Targets that have stopped together share one note. Missing before release 0.11. */
+  notes?: readonly BlindSpotNote[]
   /** A rule file with the alert `BlindSpot`. Present only while no alerting rule reads the metric of the list. */
   suggestedRule?: string
   warnings?: readonly string[]
 }>
+
+/** Puts one entry of each kind first, so that the many targets of one dead site cannot hide a failing receiver. */
+export function everyKindFirst<Entry extends Pick<BlindSpot, 'kind'>>(entries: readonly Entry[]): Entry[] {
+  const byKind = [...Map.groupBy(entries, ({ kind }) => kind).values()]
+  return [...byKind.map(([first]) => first!), ...byKind.flatMap((ofKind) => ofKind.slice(1))]
+}

@@ -17,7 +17,7 @@
   ]
 version-changes: [src/core/model, src/core/yaml, src/promql]
 retention: [src/core/base, src/core/model, src/core/yaml, src/core/schema, src/promql, src/alerting/rules]
-blind-spots: [src/core/model, src/core/schema, src/promql]
+blind-spots: [src/core/model, src/core/schema, protocols/http, src/promql]
 saved: [src/core/base, src/core/ports, protocols/http, protocols/bus/document-messages.ts]
 operator:
   [

@@ -19,7 +19,7 @@ import type { Labels } from '../core/model/labels.ts'
 import type { NameValidation, RelabelRule } from '../ingest/relabel/rule.ts'
 import { isNull } from '../core/yaml/scalar.ts'
 import type { Matcher } from '../core/model/matcher.ts'
-import { finishExemptions } from './blind-spots/section.ts'
+import { exemptionWarnings, finishAgentLabels, finishExemptions } from './blind-spots/section.ts'
 import { finishAlerting } from './alerting-config.ts'
 import type { AlertmanagerDiscovery } from './alerting-config.ts'
 import { type ConfigFiles, baseDirectoryOf, readText } from './config-files.ts'
@@ -78,13 +78,15 @@ export type PrometheusConfig = Readonly<{
   otlp: OtlpOptions
   /** The selectors of `blind_spots.exempt`. They match the labels and `kind` of expected gaps in monitoring. */
   blindSpotExemptions: readonly (readonly Matcher[])[]
+  /** `blind_spots.agent_labels`, or its default: the labels that tell apart agents which share an address. */
+  blindSpotAgentLabels: readonly string[]
   /** The configuration with defaults, and with secrets as `<secret>`, for /api/v1/status/config. */
   yaml: string
   /** The jobs of scrape_config_files, which `yaml` does not contain, printed in the same way. By job name. */
   includedJobYaml: ReadonlyMap<string, string>
   /** All files that were read, for the checksum of --config.auto-reload. */
   files: readonly string[]
-  /** Warnings for the log, about environment variables that are not set or not replaced. */
+  /** Warnings for the log, such as about environment variables that are not set or not replaced. */
   warnings: readonly string[]
   /** How the file uses environment variables, with the warnings about them. */
   variables: VariableUse
@@ -161,7 +163,8 @@ function* parseConfigSteps(source: string, path: string, options: LoadOptions, j
     : yield* readSteps(prometheusConfig, tree.root, reader, rootPath)
   if (value === undefined) return { config: null, problems: reader.problems }
 
-  const warnings: string[] = []
+  const blindSpotExemptions = finishExemptions(value.blind_spots)
+  const warnings = exemptionWarnings(blindSpotExemptions)
   const global = finishGlobal(value.global, reader, {
     features: options.features ?? {},
     env: options.env,
@@ -233,7 +236,8 @@ function* parseConfigSteps(source: string, path: string, options: LoadOptions, j
     storage: storage.options,
     tracing: finishTracing(value.tracing),
     otlp: finishOtlp(value.otlp),
-    blindSpotExemptions: finishExemptions(value.blind_spots),
+    blindSpotExemptions,
+    blindSpotAgentLabels: finishAgentLabels(value.blind_spots),
     yaml: yield* printConfig(printed, mainJobs),
     includedJobYaml: new Map(included.jobs.map(({ job, yaml }) => [job.options.jobName, yaml])),
     files: Object.freeze([path, ...included.files]),
@@ -314,7 +318,7 @@ function checkAgent(value: PrometheusValue, reader: Reader): void {
   if (value.alerting.alertmanagers.length > 0 || value.alerting.alert_relabel_configs.length > 0) refuse('alerting')
   if (value.rule_files.length > 0) refuse('rule_files')
   if (value.remote_read.length > 0) refuse('remote_read')
-  if (value.blind_spots.exempt.length > 0) refuse('blind_spots')
+  if (value.blind_spots.exempt.length > 0 || value.blind_spots.agent_labels !== null) refuse('blind_spots')
 }
 
 function globFiles(pattern: string, { glob }: ConfigFiles, problems: ConfigProblem[]): readonly string[] {

@@ -60,6 +60,7 @@ const harmless = {
   'src/core/ports/node/lock.ts: readFileSync(': 'names the holder of a lock, where the system shows it',
   'src/core/ports/node/stalls/thread-state.ts: readFileSync(': 'the time does not count, and the check is repeated',
   'src/core/ports/node/stalls/thread-state.ts: readlinkSync(': 'needs no descriptor, and fails only without /proc',
+  'src/server/blind-spots/scrape-jobs.ts: disk.exists(': 'the file counts as unreadable, which is listed',
   'src/server/fallback-files.ts: readFileSync(': 'throws the error that made it look for the copy',
   'src/server/prometheus/config-files.ts: globSync(': 'the directory is listed first',
   'src/server/storage/directory-watch.ts: disk.exists(': 'the last result stays, and the check is repeated',

@@ -12,6 +12,7 @@ import {
   labelsKey,
   mergeLabels,
   metricNameLabel,
+  printLabels,
   withoutLabels,
   type Labels,
 } from '../../core/model/labels.ts'
@@ -45,7 +46,6 @@ export type DeadRuleDependencies = Readonly<{
   queryOf: (group: RuleGroup) => JoinQuery
   /** Runs long work in slices. */
   run: (steps: Steps<void>) => Promise<unknown>
-  onFailure: (thrown: unknown) => void
 }>
 
 /** A rule that this node evaluates. */
@@ -60,8 +60,10 @@ type LocalRule = Readonly<{
 /** Metrics that may vanish without a fault: with the last object of their kind, or a section of the configuration. */
 const endingByDesign = new RegExp(
   [
-    '^kube_(job|horizontalpodautoscaler|persistentvolume|poddisruptionbudget|resourcequota|statefulset)',
-    '^kube_(node_spec_taint|pod_status_reason|pod_container_status_waiting_reason)$',
+    '^kube_(job|cronjob|daemonset|statefulset|replicationcontroller|horizontalpodautoscaler|poddisruptionbudget)',
+    '^kube_(persistentvolume|volumeattachment|resourcequota|limitrange|ingress|networkpolicy|certificatesigningrequest)',
+    '^kube_(node_spec_taint|pod_status_reason|pod_status_unschedulable|pod_deletion_timestamp|pod_completion_time)$',
+    '^kube_pod_(init_container_|container_status_(waiting_reason|terminated_reason|last_terminated_))',
     '^(kubelet_volume_stats|prometheus_remote_storage|prometheus_sd|promhive_history|promhive_kubernetes)_',
   ].join('|'),
 )
@@ -98,8 +100,11 @@ export class DeadRules {
     this.#deps = deps
   }
 
+  /** Checks all rules, and then rejects if the check of one has failed. */
   async check(rules: CheckedRules, round: Round): Promise<void> {
-    const { records, run, onFailure } = this.#deps
+    const { records, run } = this.#deps
+    const failures: unknown[] = []
+    const onFailure = (thrown: unknown): void => void failures.push(thrown)
     if (rules.own !== this.#appliedGroups) await run(this.#rebuild(rules))
 
     // A listed or dismissed entry ends if its rule was changed or removed, or if one of the selectors in `repairedBy`
@@ -120,6 +125,7 @@ export class DeadRules {
     const periodMs = joinPeriodMs(rules.periodMs, round.expectAfterMs)
     for (const localRule of this.#localRules.values())
       for (const watch of localRule.joins) await this.#checkJoin(localRule, watch, round, periodMs).catch(onFailure)
+    if (failures.length > 0) throw failures[0]
   }
 
   /** Rebuilds the state for new rules. The joins of unchanged rules keep their state. */
@@ -192,9 +198,10 @@ function deadRuleReport(
   cause: string,
   repairedBy: readonly Selector[] = [],
 ): Report {
+  const subject = !group.owner?.length ? rule.name : `${rule.name} of ${printLabels(group.owner)}`
   return {
-    subject: rule.name,
-    message: `The rule ${rule.name} can have no result. ${cause} Correct the rule, or dismiss this entry.`,
+    subject,
+    message: `The rule ${subject} can have no result. ${cause} Correct the rule, or dismiss this entry.`,
     rule: { id: ruleId(group, rule), repairedBy },
   }
 }

@@ -12,6 +12,8 @@ export type ScrapeJobs = Readonly<{
   withTargets: readonly Labels[]
   /** False once a user has removed the job, its file or its static targets. */
   isConfigured: (job: Labels) => boolean
+  /** Whether the job has a `file`, and its directory cannot be read. */
+  isUnreadable: (job: Labels) => boolean
 }>
 
 export class EmptyJobs {
@@ -24,7 +26,8 @@ export class EmptyJobs {
   }
 
   /** No job counts as missing unless the round `isSteady`: after a start, discovery may not have caught up yet. */
-  check({ withTargets, isConfigured }: ScrapeJobs, round: Round): void {
+  check(jobs: ScrapeJobs, round: Round): void {
+    const { withTargets, isConfigured, isUnreadable } = jobs
     const records = this.#records
     this.#notePresent(withTargets, round)
 
@@ -36,17 +39,17 @@ export class EmptyJobs {
       if (!isConfigured(record.labels)) {
         // The nodes of a hive may have different jobs, so a record that another live node has observed is left to it
         if (round.mayForget(record)) records.end(record)
-      } else if (namesWithTargets.has(labelValue(record.labels, 'job'))) {
+      } else if (namesWithTargets.has(labelValue(record.labels, 'job')) && !isUnreadable(record.labels)) {
         // Another file still has targets of this job
-        if (record.state !== 'expected') records.set(record, { state: 'expected' })
-      } else if (round.isSteady) this.#noteAbsent(record, round)
+        if (record.state !== 'expected' && record.state !== 'dismissed') records.set(record, { state: 'expected' })
+      } else if (round.isSteady) this.#noteAbsent(record, jobs, round)
     }
   }
 
   /** A missing job is listed only after a lookback, because a rollout may end all pods before it starts new ones. */
-  #noteAbsent(record: SubjectRecord, { nowMs, lookbackMs }: Round): void {
+  #noteAbsent(record: SubjectRecord, jobs: ScrapeJobs, { nowMs, lookbackMs }: Round): void {
     if (record.state === 'expected') this.#records.set(record, { state: 'missing', sinceMs: nowMs })
-    else if (record.state === 'missing' && nowMs - record.sinceMs >= lookbackMs) this.#open(record)
+    else if (record.state === 'missing' && nowMs - record.sinceMs >= lookbackMs) this.#open(record, jobs)
   }
 
   /** Marks the jobs with targets as expected. That also ends the blind spot of a job whose targets have returned. */
@@ -59,19 +62,22 @@ export class EmptyJobs {
       this.#presentSinceMs.set(job.id, sinceMs)
 
       const state = this.#records.get(job)?.state ?? 'ended'
-      const hasRecord = state !== 'ended'
-      const isExpected = hasRecord || nowMs - sinceMs >= expectAfterMs
+      // A short return does not undo a dismissal
+      const wasExpected = state !== 'ended' && state !== 'dismissed'
+      const isExpected = wasExpected || nowMs - sinceMs >= expectAfterMs
       if (isExpected && state !== 'expected') this.#records.set(job, { state: 'expected' })
     }
   }
 
-  #open(job: Subject): void {
+  #open(job: Subject, { isUnreadable }: ScrapeJobs): void {
     const subject = `job ${quote(labelValue(job.labels, 'job'))}`
     const file = labelValue(job.labels, 'file')
-    const advice =
-      file === ''
-        ? 'The page Service discovery shows what is found and dropped. Remove the job or dismiss this entry if that is on purpose.'
-        : `Its file ${file} is empty. Restore or delete that file.`
+    let advice = `Its file ${file} is empty or cannot be read. Restore or delete that file.`
+    if (file === '')
+      advice =
+        'The page Service discovery shows what is found and dropped. Remove the job or dismiss this entry if that is on purpose.'
+    else if (isUnreadable(job.labels))
+      advice = `The directory of its file ${file} cannot be read. Check its owner and mode.`
     this.#records.open(job, {
       subject,
       message: `The ${subject} has lost all its targets, so its alerts cannot fire. ${advice}`,

@@ -1,6 +1,6 @@
 // Lists as blind spots the faults that other parts already track: targets that no node scrapes, and failing receivers.
 // A blind spot is a fault that keeps alerts from firing or being delivered. Each is an entry in a list for users.
-import type { Report } from '../../../protocols/bus/blind-spot-records.ts'
+import type { Note, Report } from '../../../protocols/bus/blind-spot-records.ts'
 import type { BlindSpotKind } from '../../../protocols/http/blind-spots.ts'
 import { labelsFromObject, quote, withLabel, type Labels } from '../../core/model/labels.ts'
 import { isReported, subjectId, type BlindSpotRecords, type Subject } from './records.ts'
@@ -13,6 +13,8 @@ export type Fault = Readonly<{ labels: Labels; report: Report }>
 type UnscrapedTarget = Readonly<{ job: string; instance: string; reason: string; advice: string }>
 /** `owner` is the tenant of a saved configuration. */
 type FailingIntegration = Readonly<{ owner: string | null; receiver: string; integration: string }>
+
+const heartbeatWarning = 'A heartbeat that watches this receiver stops while all its integrations fail.'
 
 /**
  * Opens an entry for each of `faults`, and ends the other entries of this kind. A dismissed entry stays dismissed for
@@ -48,6 +50,48 @@ export function endAfterDelivery(records: BlindSpotRecords, { labels }: Fault, d
   if (isReported(record) && record.sinceMs < deliveredMs) records.end(record)
 }
 
+/**
+ * Applies a dismissal to an integration that has failed since `failingSinceMs`. A dismissal ends the failure itself,
+ * and covers no later one. If it only hid the entry, the heartbeat would stop while the list is empty.
+ */
+export function settleDismissal(
+  records: BlindSpotRecords,
+  { labels }: Fault,
+  failingSinceMs: number,
+  endFailure: () => void,
+): void {
+  const kind = 'failing-receiver'
+  const record = records.get({ kind, id: subjectId(kind, labels) })
+  if (record?.state !== 'dismissed') return
+  // The version is the time of the dismissal
+  if (failingSinceMs <= record.version) endFailure()
+  else records.end(record)
+}
+
+/**
+ * Notes for the receivers of the configuration file whose integrations are all failing and exempt. Such a receiver has
+ * no entry, although it stops a heartbeat.
+ */
+export function exemptReceiverNotes(
+  records: BlindSpotRecords,
+  integrations: readonly (FailingIntegration & Readonly<{ isFailing: boolean; failure: { sinceMs: number } | null }>)[],
+): (Note & Readonly<{ kind: BlindSpotKind }>)[] {
+  const kind = 'failing-receiver'
+  const isExempt = (integration: FailingIntegration): boolean => {
+    const { labels } = failingReceiver(integration, '')
+    return records.isExempt({ id: subjectId(kind, labels), kind, labels })
+  }
+  const ofFile = integrations.filter(({ owner }) => owner === null)
+  return [...Map.groupBy(ofFile, ({ receiver }) => receiver)]
+    .filter(([, all]) => all.every((integration) => integration.isFailing && isExempt(integration)))
+    .map(([receiver, all]) => ({
+      kind,
+      labels: labelsFromObject({ receiver }),
+      sinceMs: all.reduce((ms, { failure }) => Math.max(ms, failure!.sinceMs), 0),
+      message: `Notifications to the exempt receiver ${quote(receiver)} are not delivered. ${heartbeatWarning}`,
+    }))
+}
+
 export function unscrapedTarget({ job, instance, reason, advice }: UnscrapedTarget): Fault {
   const subject = `${instance} of job ${quote(job)}`
   const report = { subject, message: `Nobody scrapes ${subject}: ${reason}. ${advice}.` }
@@ -63,7 +107,7 @@ export function failingReceiver({ owner, receiver, integration }: FailingIntegra
     labels: hasTenant ? withLabel(labels, tenantLabel, owner) : labels,
     report: {
       subject,
-      message: `Notifications to ${subject} are not delivered. The page Notifications shows the error under Receivers. Correct it, and send a test there.`,
+      message: `Notifications to ${subject} are not delivered. The page Notifications shows the error under Receivers. Correct it, and send a test there. ${heartbeatWarning}`,
     },
   }
 }

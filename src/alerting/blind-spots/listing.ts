@@ -1,9 +1,22 @@
 // Presents the open blind spots (faults that keep alerts from firing or being delivered) as a list and as metrics. Both
 // show at most `blindSpotsPerKindMax` entries of each kind.
-import type { ReportedRecord } from '../../../protocols/bus/blind-spot-records.ts'
-import { blindSpotKinds, blindSpotsPerKindMax, type BlindSpot } from '../../../protocols/http/blind-spots.ts'
+import type { Note, ReportedRecord } from '../../../protocols/bus/blind-spot-records.ts'
+import {
+  blindSpotKinds,
+  blindSpotsPerKindMax,
+  type BlindSpot,
+  type BlindSpotKind,
+  type BlindSpotNote,
+} from '../../../protocols/http/blind-spots.ts'
 import type { MetricFamily } from '../../core/base/metrics.ts'
-import { compareText, labelsFromObject, labelsToObject, type Labels } from '../../core/model/labels.ts'
+import {
+  compareText,
+  labelPairs,
+  labelsFromObject,
+  labelsToObject,
+  labelValue,
+  type Labels,
+} from '../../core/model/labels.ts'
 import { blindSpotMetricName } from '../rules/selectors/needs.ts'
 
 /** The entries that are shown, in their order. */
@@ -29,6 +42,22 @@ function fairShare(records: readonly ReportedRecord[]): ReportedRecord[] {
 
 export function entryOf({ id, kind, labels, sinceMs, report }: ReportedRecord): BlindSpot {
   return { id, kind, labels: labelsToObject(labels), since: new Date(sinceMs).toISOString(), message: report.message }
+}
+
+/** The notes that are shown. Those with the same text and start become one, which has their common labels. */
+export function shownNotes(notes: readonly (Note & Readonly<{ kind: BlindSpotKind }>)[]): BlindSpotNote[] {
+  const newestFirst = notes.toSorted((a, b) => b.sinceMs - a.sinceMs || compareText(a.message, b.message))
+  const groups = [...Map.groupBy(newestFirst, ({ sinceMs, message }) => `${sinceMs} ${message}`).values()]
+  return blindSpotKinds
+    .flatMap((kind) => groups.filter(([first]) => first!.kind === kind).slice(0, blindSpotsPerKindMax))
+    .sort(([a], [b]) => b!.sinceMs - a!.sinceMs)
+    .map((group) => {
+      const { kind, labels, sinceMs, message } = group[0]!
+      const common = [...labelPairs(labels)].filter(([name, value]) =>
+        group.every((note) => labelValue(note.labels, name) === value),
+      )
+      return { kind, labels: labelsToObject(common.flat()), since: new Date(sinceMs).toISOString(), message }
+    })
 }
 
 export function blindSpotMetrics(records: readonly ReportedRecord[]): MetricFamily[] {

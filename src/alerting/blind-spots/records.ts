@@ -8,10 +8,13 @@
 // the subject back.
 import type {
   BlindSpotRecord,
+  EndedRecord,
+  Note,
   Report,
   ReportedRecord,
   SubjectRecord,
   SubjectState,
+  TargetSource,
 } from '../../../protocols/bus/blind-spot-records.ts'
 import { blindSpotKinds, type BlindSpotKind } from '../../../protocols/http/blind-spots.ts'
 import { sha256Hex } from '../../core/base/digests.ts'
@@ -54,6 +57,8 @@ export class BlindSpotRecords {
   readonly #records = new Map(blindSpotKinds.map((kind) => [kind, new Map<string, BlindSpotRecord>()]))
   /** The records in the state `open`, by id. They have this index because each scrape of the server lists them. */
   readonly #open = new Map<string, ReportedRecord>()
+  /** The ended records that have a note, by id. */
+  readonly #noted = new Map<string, EndedRecord>()
 
   constructor(deps: RecordsDependencies) {
     this.#deps = deps
@@ -82,6 +87,18 @@ export class BlindSpotRecords {
     return [...this.#open.values()].filter((record) => !this.#deps.isExempt(record))
   }
 
+  /** The notes that have not expired. */
+  notes(): (Note & Readonly<{ kind: BlindSpotKind }>)[] {
+    const nowMs = this.#deps.nowMs()
+    return [...this.#noted.values()].flatMap(({ kind, note, expiresMs }) =>
+      expiresMs > nowMs ? [{ kind, ...note! }] : [],
+    )
+  }
+
+  isExempt(subject: Subject): boolean {
+    return this.#deps.isExempt(subject)
+  }
+
   /** Whether a user has dismissed or exempted the subject. */
   isWaived(subject: Subject): boolean {
     return this.get(subject)?.state === 'dismissed' || this.#deps.isExempt(subject)
@@ -91,8 +108,14 @@ export class BlindSpotRecords {
   set({ id, kind, labels }: Subject, state: SubjectState): void {
     const { nowMs, node } = this.#deps
     const stored = this.get({ kind, id })
-    const firstSeenMs = stored === undefined || stored.state === 'ended' ? nowMs() : stored.firstSeenMs
-    this.#write({ id, kind, labels, firstSeenMs, node, version: this.#versionAfter(stored), ...state })
+    const watched = stored?.state === 'ended' ? undefined : stored
+    const history = { firstSeenMs: watched?.firstSeenMs ?? nowMs(), ...(watched?.source && { source: watched.source }) }
+    this.#write({ id, kind, labels, ...history, node, version: this.#versionAfter(stored), ...state })
+  }
+
+  setSource(record: SubjectRecord, source: TargetSource | null): void {
+    const { source: _, ...rest } = record
+    this.#write({ ...rest, ...(source && { source }), version: this.#versionAfter(record) })
   }
 
   /** Lists a blind spot, unless it is listed, dismissed or exempt. */
@@ -113,6 +136,24 @@ export class BlindSpotRecords {
     this.#write({ id, kind, state: 'ended', expiresMs, version: this.#versionAfter(stored) })
   }
 
+  /** Forgets a subject, and shows a note about it for a day, or until it is seen again. */
+  note({ id, kind, labels }: Subject, message: string, sinceMs: number): void {
+    const expiresMs = this.#deps.nowMs() + unreportedLifetimeMs
+    const version = this.#versionAfter(this.get({ kind, id }))
+    this.#write({ id, kind, state: 'ended', expiresMs, version, note: { labels, sinceMs, message } })
+  }
+
+  hasNote({ id }: Subject): boolean {
+    return (this.#noted.get(id)?.expiresMs ?? -Infinity) > this.#deps.nowMs()
+  }
+
+  removeNote({ id }: Subject): void {
+    const stored = this.#noted.get(id)
+    if (stored === undefined) return
+    const { note: _, ...tombstone } = stored
+    this.#write({ ...tombstone, version: this.#versionAfter(stored) })
+  }
+
   /** Adopts a record from the file or from another node. Returns whether it was newer than the stored one. */
   merge(record: BlindSpotRecord): boolean {
     const records = this.#records.get(record.kind)
@@ -124,6 +165,8 @@ export class BlindSpotRecords {
     records.set(record.id, record)
     if (record.state === 'open') this.#open.set(record.id, record)
     else this.#open.delete(record.id)
+    if (record.state === 'ended' && record.note !== undefined) this.#noted.set(record.id, record)
+    else this.#noted.delete(record.id)
     return true
   }
 
@@ -131,8 +174,10 @@ export class BlindSpotRecords {
   sweep(): void {
     const nowMs = this.#deps.nowMs()
     for (const record of this.all()) {
-      if (record.state === 'ended' && record.expiresMs < nowMs) this.#records.get(record.kind)!.delete(record.id)
-      else if (isReported(record) && this.#deps.isExempt(record)) this.end(record)
+      if (record.state === 'ended' && record.expiresMs < nowMs) {
+        this.#records.get(record.kind)!.delete(record.id)
+        this.#noted.delete(record.id)
+      } else if (isReported(record) && this.#deps.isExempt(record)) this.end(record)
     }
   }
 

@@ -1,5 +1,9 @@
-// Finds senders of remote write and OTLP whose samples have stopped without a staleness marker, and lists them as blind
-// spots (records.ts).
+// Finds senders of remote write and OTLP whose samples have stopped, and lists them as blind spots (records.ts).
+//
+// A missing staleness marker is no evidence of a fault: agents write none for a removed job, for what changes while
+// they restart, or for federated samples. But a live agent reports a dead target with `up` 0. So a target that stops is
+// listed only if its agent has stopped too (live-agents.ts), and otherwise gets a note. OTLP has no such `up`, so a job
+// that stops is always listed.
 //
 // The receiving endpoints report which senders exist, when they open a series (`noteReceived`). Stored samples cannot
 // show that, because a federated `up`, or that of a target which was removed during a restart, also ends without a
@@ -7,9 +11,9 @@
 //
 // A sender's record is `new` when it is first seen, and `expected` once it has sent for `expectAfterMs`. If it then
 // falls silent, the record is `open`: listed for users. It is "reported" while it is open or dismissed. A sender is
-// either a target of an agent, or an OTLP job. A successor is a similar new target that replaces one that has ended.
-import type { Report, SubjectRecord } from '../../../protocols/bus/blind-spot-records.ts'
-import { labelValue, metricNameLabel, quote, type Labels } from '../../core/model/labels.ts'
+// either a target of an agent, or an OTLP job. A successor is a similar new pod that replaces one that has ended.
+import type { SubjectRecord } from '../../../protocols/bus/blind-spot-records.ts'
+import { labelPairs, labelValue, metricNameLabel, type Labels } from '../../core/model/labels.ts'
 import { equals } from '../../core/model/matcher.ts'
 import { matcherOfValues } from '../../core/model/scope.ts'
 import type {
@@ -19,10 +23,12 @@ import type {
   Selector,
   SeriesReads,
 } from '../rules/selectors/stored-series.ts'
+import { LiveAgents, type SampledTarget } from './live-agents.ts'
 import { isReported, type BlindSpotRecords, type Subject } from './records.ts'
 import type { Round } from './round.ts'
+import { namedGroups, silentSenderReport, stoppedTargetsNote } from './sender-reports.ts'
 import { isTarget, senderMetrics, senderOf } from './sender-series.ts'
-import { replacedTargets, returnedPods, type Predecessor } from './successors.ts'
+import { isPod, replacedPods, returnedPods, type Predecessor } from './successors.ts'
 
 export type SenderDependencies = Readonly<{
   records: BlindSpotRecords
@@ -33,6 +39,8 @@ export type SenderDependencies = Readonly<{
   downMs: (fromMs: number, toMs: number) => number
   /** '' if there are no tenants. */
   tenantLabel: () => string
+  /** `blind_spots.agent_labels`. */
+  agentLabels: () => readonly string[]
   /** Is called for each sender that is not watched because of a limit. */
   onRefused: () => void
 }>
@@ -66,7 +74,7 @@ const allSenderSelectors = senderMetrics.map((name) => [equals(metricNameLabel, 
 const confirmingChecks = 2
 /** How long the old and the new pod may run side by side, in lookbacks. */
 const rolloutLookbacks = 2
-/** How long a retired target can claim a successor, in lookbacks from its `replacedFromMs`. */
+/** How long a retired pod can claim a successor, in lookbacks from its `replacedFromMs`. */
 const retiredLookbacks = 6
 
 export class SilentSenders {
@@ -74,7 +82,7 @@ export class SilentSenders {
   /** By id. */
   #suspects = new Map<string, Suspect>()
   /**
-   * Targets that have recently ended on purpose. Each claims its successor first, so that the same new target does not
+   * Pods that have recently ended on purpose. Each claims its successor first, so that the same new pod does not
    * also count as the replacement of a silent one.
    */
   #retired: Predecessor[] = []
@@ -85,15 +93,24 @@ export class SilentSenders {
     this.#deps = deps
   }
 
-  /** To be called for each series with one of `senderMetrics` that a receiver opens. */
-  noteReceived(series: Labels): void {
+  /**
+   * To be called for each series with one of `senderMetrics` that a receiver opens.
+   * @returns the id of the target for which the series stands; null for other series.
+   */
+  noteReceived(series: Labels): string | null {
     const { records, tenantLabel, onRefused } = this.#deps
     const sender = senderOf(series, tenantLabel())
-    if (sender === null || records.get(sender) !== undefined) return
+    if (sender === null) return null
 
-    const chars = sender.labels.reduce((sum, text) => sum + text.length, 0)
-    if (chars > senderLimits.labelCharsMax || records.count(sender.kind) >= senderLimits.recordsMax) onRefused()
-    else records.set(sender, { state: 'new' })
+    if (records.get(sender) === undefined) {
+      const chars = sender.labels.reduce((sum, text) => sum + text.length, 0)
+      if (chars > senderLimits.labelCharsMax || records.count(sender.kind) >= senderLimits.recordsMax) {
+        onRefused()
+        return null
+      }
+      records.set(sender, { state: 'new' })
+    }
+    return isTarget(sender) ? sender.id : null
   }
 
   /** Forgets unconfirmed suspicions, when another node takes over the checks. */
@@ -117,24 +134,34 @@ export class SilentSenders {
       return
     }
 
-    const aliveIds = await this.#notePresent(allSenderSelectors, round)
-    this.#allReadAtMs = round.nowMs
+    const alive = await this.#notePresent(allSenderSelectors, round)
     // Soon after a start, a freeze or a partition, senders may not have caught up, so none counts as silent
-    if (!round.isSteady) return
+    if (!round.isSteady) {
+      this.#allReadAtMs = round.nowMs
+      return
+    }
 
-    const aliveTargets = senders.filter((record) => isTarget(record) && aliveIds.has(record.id))
-    const listed = senders.filter(isReported).filter(({ id }) => !aliveIds.has(id))
+    const aliveTargets = senders.filter((record) => isTarget(record) && alive.has(record.id))
+    const listed = senders.filter(isReported).filter(({ id }) => !alive.has(id))
     // Ends the entries of pods whose workload has come back under new names
     for (const record of returnedPods(listed, aliveTargets)) records.end(record)
 
-    const missing = senders.filter((record) => !isReported(record) && !aliveIds.has(record.id))
+    const missing = senders.filter((record) => !isReported(record) && !alive.has(record.id))
     const lastSamples = await this.#lastSamples(missing, round)
+    const scrapedJobIds = await this.#scrapedJobIds(missing, lastSamples, round)
+    this.#allReadAtMs = round.nowMs
+
     for (const record of missing) {
       // Another node may have changed the record during the read
       if (records.get(record) !== record) continue
       const last = lastSamples.get(record.id)
       // A sender is forgotten if it has no recent sample at all, has ended with a staleness marker, or was short-lived
-      if (last === undefined || last.isMarker || !isExpected(record, last.timeMs, round)) {
+      if (
+        last === undefined ||
+        last.isMarker ||
+        scrapedJobIds.has(record.id) ||
+        !isExpected(record, last.timeMs, round)
+      ) {
         this.#retire(record, last?.timeMs ?? round.nowMs, round)
         continue
       }
@@ -147,21 +174,23 @@ export class SilentSenders {
     const retiredKeptFromMs = round.nowMs - retiredLookbacks * round.lookbackMs
     this.#retired = this.#retired.filter(({ replacedFromMs }) => replacedFromMs > retiredKeptFromMs)
     const isAnyConfirmed = this.#suspects.values().some(({ checks }) => checks >= confirmingChecks)
-    if (isAnyConfirmed) this.#report(aliveIds, round)
+    if (isAnyConfirmed) this.#report(alive, round)
   }
 
-  /** Updates the records of the senders that have a current sample, and returns their ids. */
-  async #notePresent(selectors: readonly Selector[], round: Round): Promise<Set<string>> {
+  /** Updates the records of the senders that have a current sample, and returns the time of that sample by id. */
+  async #notePresent(selectors: readonly Selector[], round: Round): Promise<Map<string, number>> {
     const { nowMs, lookbackMs } = round
     const { records, latest, tenantLabel } = this.#deps
-    const aliveIds = new Set<string>()
+    const alive = new Map<string, number>()
     const note = ({ labels, timeMs }: InstantSample): void => {
       const sender = senderOf(labels, tenantLabel())
       const record = sender && records.get(sender)
       if (!sender || !record) return
-      aliveIds.add(sender.id)
-      if (record.state === 'ended') records.set(sender, { state: 'new' })
-      else if (isReported(record) || (record.state === 'new' && isExpected(record, timeMs, round)))
+      alive.set(sender.id, Math.max(timeMs, alive.get(sender.id) ?? -Infinity))
+      // What was gone on purpose begins anew, so that a short return does not undo the dismissal
+      if (record.state === 'dismissed') records.end(record)
+      if (record.state === 'ended' || record.state === 'dismissed') records.set(sender, { state: 'new' })
+      else if (record.state === 'open' || (record.state === 'new' && isExpected(record, timeMs, round)))
         records.set(sender, { state: 'expected' })
     }
 
@@ -169,7 +198,7 @@ export class SilentSenders {
       const range = { startMs: nowMs - lookbackMs, endMs: nowMs + readAheadMs }
       for (const sample of await latest({ matchers: [selector], ...range, limit: noSeriesLimit })) note(sample)
     }
-    return aliveIds
+    return alive
   }
 
   /** The newest sample or staleness marker of each sender, by id. */
@@ -188,6 +217,28 @@ export class SilentSenders {
   }
 
   /**
+   * The jobs whose last `target_info` was scraped from a target. They are no OTLP jobs: `up` speaks for that target,
+   * and is judged with its agent.
+   */
+  async #scrapedJobIds(
+    senders: readonly SubjectRecord[],
+    lastSamples: ReadonlyMap<string, LastSample>,
+    { lookbackMs }: Round,
+  ): Promise<Set<string>> {
+    const ids = new Set<string>()
+    for (const job of senders.filter((record) => !isTarget(record))) {
+      const last = lastSamples.get(job.id)
+      const instance = last === undefined ? '' : labelValue(last.labels, 'instance')
+      if (last === undefined || instance === '') continue
+      const ofJob = Array.from(labelPairs(job.labels), ([name, value]) => equals(name, value))
+      const selector = [equals(metricNameLabel, 'up'), equals('instance', instance), ...ofJob]
+      const scrapes = await this.#deps.lastSamples(selector, last.timeMs - lookbackMs, last.timeMs + lookbackMs)
+      if (scrapes.length > 0) ids.add(job.id)
+    }
+    return ids
+  }
+
+  /**
    * After a long downtime, the storage refuses the oldest part of a backlog as too old. The sender's last sample then
    * stays the same while it catches up, so it gets time in proportion to the downtime.
    */
@@ -197,39 +248,48 @@ export class SilentSenders {
     return silentWhileUpMs < Math.min(downMs * backlogShareOfDowntime, backlogMsMax)
   }
 
-  /** Stops watching a sender. A target is remembered for a while in `#retired`. */
+  /** Stops watching a sender. A pod is remembered for a while in `#retired`. */
   #retire(record: SubjectRecord, lastMs: number, round: Round): void {
     this.#deps.records.end(record)
-    if (isTarget(record)) this.#retired.push(asPredecessor(record, lastMs, round))
+    if (isPod(record)) this.#retired.push(asPredecessor(record, lastMs, round))
   }
 
   /**
-   * Opens blind spots for the suspects that no new target has replaced. The last samples of a site are spread over a
-   * scrape interval, so its targets may become suspects in two successive checks. The later ones are reported with the
-   * earlier ones, so that there is only one notification.
+   * Opens blind spots for the suspects whose agent has stopped. The last samples of a site are spread over a scrape
+   * interval, so its targets may become suspects in two successive checks. The later ones are reported with the earlier
+   * ones, so that there is only one notification.
+   * @param alive the time of the current sample of each sender that has one, by id.
    */
-  #report(aliveIds: ReadonlySet<string>, round: Round): void {
-    const { records, tenantLabel } = this.#deps
+  #report(alive: ReadonlyMap<string, number>, round: Round): void {
+    const { records, tenantLabel, agentLabels } = this.#deps
+    const placeLabels = [tenantLabel(), ...agentLabels()]
     const reportable = [...this.#suspects.values()].filter(
       ({ record, checks }) => checks > 0 && records.get(record) === record,
     )
     const predecessors = reportable.map(({ record, lastMs }) => asPredecessor(record, lastMs, round))
-    const successors = records.subjects('silent-sender').filter((record) => isTarget(record) && aliveIds.has(record.id))
-    const replaced = replacedTargets([...this.#retired, ...predecessors], successors, tenantLabel())
+    const aliveTargets = records.subjects('silent-sender').filter((record) => isTarget(record) && alive.has(record.id))
+    const replaced = replacedPods([...this.#retired, ...predecessors], aliveTargets, placeLabels)
+    const sampled = aliveTargets.map((record): SampledTarget => ({ record, lastMs: alive.get(record.id)! }))
+    const agents = new LiveAgents(sampled, agentLabels())
 
     const silent: Suspect[] = []
+    const stopped: Suspect[] = []
     for (const [i, suspect] of reportable.entries()) {
-      if (isTarget(suspect.record) && replaced.has(predecessors[i]!))
-        this.#retire(suspect.record, suspect.lastMs, round)
-      else silent.push(suspect)
+      const { record, lastMs } = suspect
+      const predecessor = predecessors[i]!
+      const agentLastMs = agents.newestSampleMs(suspect, predecessor.replacedFromMs)
+      if (replaced.has(predecessor) || records.isExempt(record)) this.#retire(record, lastMs, round)
+      else if (agentLastMs === null) silent.push(suspect)
+      else if (agentLastMs > lastMs + round.lookbackMs) stopped.push(suspect)
+      // The agent's other samples may be the last ones before it died. Within a lookback, they advance or expire
+      else this.#suspects.set(record.id, { ...suspect, checks: 0 })
     }
 
-    const silentByJob = Map.groupBy(silent, ({ record }) => labelValue(record.labels, 'job'))
-    for (const jobSuspects of silentByJob.values()) {
-      const isAloneInJob = jobSuspects.length === 1
-      for (const suspect of jobSuspects)
-        records.open(suspect.record, silentSenderReport(suspect, isAloneInJob), round.nowMs)
-    }
+    for (const { subject, members } of namedGroups(silent, placeLabels))
+      for (const suspect of members)
+        records.open(suspect.record, silentSenderReport(suspect, subject, placeLabels), round.nowMs)
+    for (const { subject, members } of namedGroups(stopped, placeLabels))
+      for (const { record } of members) records.note(record, stoppedTargetsNote(subject), round.nowMs)
   }
 }
 
@@ -237,7 +297,7 @@ function isExpected({ state, firstSeenMs }: SubjectRecord, lastMs: number, { exp
   return state === 'expected' || lastMs - firstSeenMs >= expectAfterMs
 }
 
-/** Describes an ended target. Only a target that was first seen from `replacedFromMs` on can have replaced it. */
+/** Describes an ended target. Only a pod or agent first seen from `replacedFromMs` on can have replaced it. */
 function asPredecessor({ labels, firstSeenMs }: SubjectRecord, lastMs: number, round: Round): Predecessor {
   const rolloutStartMs = lastMs - rolloutLookbacks * round.lookbackMs
   // Targets that began together do not replace each other, so a successor must begin after this one's midlife
@@ -255,22 +315,5 @@ function* senderSelectors(senders: readonly Subject[]): Iterable<Selector> {
       const instanceMatcher = matcherOfValues('instance', instances.slice(i, i + instancesPerRead))
       yield [equals(metricNameLabel, 'up'), equals('job', job), instanceMatcher]
     }
-  }
-}
-
-function silentSenderReport({ record, lastMs }: Suspect, isAloneInJob: boolean): Report {
-  const job = `job ${quote(labelValue(record.labels, 'job'))}`
-  const target = `${labelValue(record.labels, 'instance')} of ${job}`
-  const lastMinute = new Date(lastMs).toISOString().slice(0, 'YYYY-MM-DDThh:mm'.length)
-  const since = `since ${lastMinute.replace('T', ' ')} UTC`
-  const advice = 'or dismiss this entry if it is gone on purpose.'
-  if (!isTarget(record))
-    return {
-      subject: job,
-      message: `No instance of ${job} has sent samples ${since}, so its alerts cannot fire. Check the service and its collector, ${advice}`,
-    }
-  return {
-    subject: isAloneInJob ? target : `several targets of ${job}`,
-    message: `No sample of ${target} has arrived ${since}, so its alerts cannot fire. Check the agent that sends it, ${advice}`,
   }
 }

@@ -1,6 +1,6 @@
-// Finds the targets that have been replaced. An agent writes no staleness markers for itself, or for what changes while
-// it restarts, so a rollout of agents, a renamed job or a new external label ends `up` just as a dead machine does. The
-// difference is that a similar target begins at about the same time.
+// Finds the pods that have been replaced. An agent that runs in or beside a pod ends with it, and writes no staleness
+// markers, so a rollout ends `up` just as a dead machine does. The difference is that a similar pod begins at about the
+// same time. Other targets have no successors: a machine that joins a job says nothing about one that has died.
 import { labelPairs, labelsKey, labelValue, valuesKey, withoutLabels, type Labels } from '../../core/model/labels.ts'
 
 type Target = Readonly<{ labels: Labels }>
@@ -11,7 +11,7 @@ export type Predecessor = Readonly<{ labels: Labels; replacedFromMs: number }>
 const podNameLabels = ['pod', 'pod_name', 'kubernetes_pod_name', 'k8s_pod_name']
 const nodeLabels = ['node', 'kubernetes_node', 'k8s_node_name']
 /** The labels in which the pods of one workload usually differ. */
-const podLabels = new Set([
+export const podLabels = new Set([
   ...podNameLabels,
   ...nodeLabels,
   'instance',
@@ -28,55 +28,47 @@ const podLabels = new Set([
   'helm_sh_chart',
 ])
 
-const jobLabel = new Set(['job'])
-
-const isPod = ({ labels }: Target): boolean => podNameLabels.some((name) => labelValue(labels, name) !== '')
+export const isPod = ({ labels }: Target): boolean => podNameLabels.some((name) => labelValue(labels, name) !== '')
 const workloadKey = ({ labels }: Target): string => labelsKey(withoutLabels(labels, podLabels))
-const keyWithoutJob = ({ labels }: Target): string => labelsKey(withoutLabels(labels, jobLabel))
 
 /**
  * Returns a key function for pods that may differ in any label, such as a commit hash. A label value that also occurs
  * on an older target, such as the cluster's name, is not specific to one rollout. So the key has only such values,
- * besides job, namespace and tenant.
+ * besides job, namespace and `placeLabels`.
  */
-function sharedLabelsKeyFunction(older: readonly Target[], tenantLabel: string): (pod: Target) => string {
+function sharedLabelsKeyFunction(older: readonly Target[], placeLabels: readonly string[]): (pod: Target) => string {
   const pairKeys = ({ labels }: Target) => Array.from(labelPairs(withoutLabels(labels, podLabels)), labelsKey)
   const shared = new Set(older.flatMap(pairKeys))
   return (pod) =>
     labelsKey([
-      valuesKey(pod.labels, ['job', 'namespace', tenantLabel]),
+      valuesKey(pod.labels, ['job', 'namespace', ...placeLabels]),
       ...pairKeys(pod).filter((pair) => shared.has(pair)),
     ])
 }
 
 /**
- * Returns those of the `ended` targets that a new, similar target has replaced. Each successor replaces at most one
- * target, and earlier ones in `ended` have priority.
+ * Returns those of the `ended` pods that a new, similar pod has replaced. Each successor replaces at most one
+ * pod, and earlier ones in `ended` have priority.
  * @param successors all targets that are alive.
+ * @param placeLabels the tenant's label and the agent labels, which no rollout changes.
  */
-export function replacedTargets(
+export function replacedPods(
   ended: readonly Predecessor[],
   successors: readonly Successor[],
-  tenantLabel: string,
+  placeLabels: readonly string[],
 ): Set<Predecessor> {
   const earliestReplacementMs = ended.reduce((ms, { replacedFromMs }) => Math.min(ms, replacedFromMs), Infinity)
   const older = successors.filter(({ firstSeenMs }) => firstSeenMs < earliestReplacementMs)
-  const recent = successors.filter(({ firstSeenMs }) => firstSeenMs >= earliestReplacementMs)
-  const instanceKey = ({ labels }: Target) => valuesKey(labels, ['job', 'instance', tenantLabel])
-  // The ways in which a new target can be similar to an ended one. They are tried in this order, and two targets are
-  // similar if their keys are equal.
-  const comparisons = [
-    { keyOf: workloadKey, targets: ended },
-    { keyOf: instanceKey, targets: ended },
-    { keyOf: keyWithoutJob, targets: ended },
-    { keyOf: sharedLabelsKeyFunction(older, tenantLabel), targets: ended.filter(isPod) },
-  ]
+  const recent = successors.filter((target) => isPod(target) && target.firstSeenMs >= earliestReplacementMs)
+  // The ways in which a new pod can be similar to an ended one. They are tried in this order, and two pods are similar
+  // if their keys are equal.
+  const comparisons = [workloadKey, sharedLabelsKeyFunction(older, placeLabels)]
 
   const replaced = new Set<Predecessor>()
   const unused = new Set(recent.sort((a, b) => a.firstSeenMs - b.firstSeenMs))
-  for (const { keyOf, targets } of comparisons) {
+  for (const keyOf of comparisons) {
     const successorsByKey = Map.groupBy(unused, keyOf)
-    for (const target of targets) {
+    for (const target of ended.filter(isPod)) {
       if (replaced.has(target)) continue
       const candidates = successorsByKey.get(keyOf(target)) ?? []
       const index = candidates.findIndex(({ firstSeenMs }) => firstSeenMs >= target.replacedFromMs)

@@ -1,6 +1,6 @@
 // `promhive status`: what the overview of the web application says, in a few lines. It fails only if the server does
 // not respond.
-import { blindSpotsPath, type BlindSpotsResponse } from '../../../protocols/http/blind-spots.ts'
+import { blindSpotsPath, everyKindFirst, type BlindSpotsResponse } from '../../../protocols/http/blind-spots.ts'
 import { incidentsPath, type IncidentList, type ListedIncident } from '../../../protocols/http/incidents.ts'
 import type { RuntimeInfoData } from '../../../protocols/http/prometheus-responses.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
@@ -68,11 +68,13 @@ export async function printStatus(flags: StatusFlags, io: ToolIo): Promise<void>
     if (blindSpots !== null && blindSpots.data.length > 0) {
       const { data, omitted, suggestedRule } = blindSpots
       const total = data.length + omitted
-      const lines = data.map(({ id, message }) => `${id} ${message}`)
+      const lines = everyKindFirst(data).map(({ id, message }) => `${id} ${message}`)
       printSection(`Blind spots: ${total}`, lines, total)
       io.print('  If one is gone on purpose: promhive dismiss ID')
       if (suggestedRule !== undefined) io.print('  No rule alerts on this list. The overview offers one.')
     }
+    const notes = everyKindFirst(blindSpots?.notes ?? []).map(({ message }) => message)
+    if (notes.length > 0) printSection(`Notes that notify nobody: ${notes.length}`, notes)
 
     const { timeZoneData } = await get<RuntimeInfoData>('/api/v1/status/runtimeinfo', { time_zone_data: '1' })
     if (timeZoneData !== undefined) io.print(`Time zone data: ${oneLine(timeZoneData)}`)

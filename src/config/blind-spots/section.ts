@@ -1,9 +1,11 @@
 // The section `blind_spots` of prometheus.yml, which Prometheus does not have. Its list `exempt` has label selectors
 // for the blind spots that the user expects, such as jobs that scale to zero (docs/blind-spots.md). A blind spot is
 // something that monitoring has stopped seeing, such as a job without targets.
+import { blindSpotKinds } from '../../../protocols/http/blind-spots.ts'
 import { metricNameLabel } from '../../core/model/labels.ts'
 import type { Matcher } from '../../core/model/matcher.ts'
-import { field, list, struct, text, type Schema, type ValueOf } from '../../core/schema/schema.ts'
+import { compileMatchers } from '../../core/model/matching.ts'
+import { field, list, optional, struct, text, type Schema, type ValueOf } from '../../core/schema/schema.ts'
 import { parseMetricSelector } from '../../promql/parse/parse.ts'
 
 const example = `'{job="batch"}'`
@@ -26,9 +28,28 @@ const selector: Schema<string> = {
   },
 }
 
-export const blindSpotsConfig = struct('config.BlindSpots', { exempt: field(list(selector)) })
+export const blindSpotsConfig = struct('config.BlindSpots', {
+  exempt: field(list(selector)),
+  agent_labels: field(optional(list(text()))),
+})
+
+/** The external labels with which agents are usually told apart. */
+const defaultAgentLabels = ['cluster', 'datacenter', 'prometheus', 'region', 'site']
+
+export function finishAgentLabels({ agent_labels }: ValueOf<typeof blindSpotsConfig>): readonly string[] {
+  return agent_labels ?? defaultAgentLabels
+}
 
 /** Returns the matchers of each selector in `exempt`. The schema has already checked that they parse. */
 export function finishExemptions({ exempt }: ValueOf<typeof blindSpotsConfig>): (readonly Matcher[])[] {
   return exempt.map((written) => parseMetricSelector(written).matchers!)
+}
+
+/** Warns of selectors that exempt nothing, because their `kind` is mistyped. */
+export function exemptionWarnings(exemptions: readonly (readonly Matcher[])[]): string[] {
+  return exemptions.flatMap((matchers, i) => {
+    const ofKind = compileMatchers(matchers.filter(({ name }) => name === 'kind'))
+    if (blindSpotKinds.some((kind) => ofKind.every(({ matches }) => matches(kind)))) return []
+    return `blind_spots.exempt[${i}] exempts nothing, because its kind is none of ${blindSpotKinds.join(', ')}`
+  })
 }

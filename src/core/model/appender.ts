@@ -40,6 +40,11 @@ export interface Appender {
    * another one.
    */
   isRefused(handle: SeriesHandle): boolean
+  /**
+   * The ids of the targets whose `up` is in the batch, for the checks for blind spots. Only the appender of received
+   * samples has this. To be called before the handles are released.
+   */
+  targetsIn?(batch: Pick<SampleBatch, 'length' | 'handles'>): string[]
   /** Releases a handle, which must not be used again. Earlier appends are not affected. */
   release(handle: SeriesHandle): void
   /**

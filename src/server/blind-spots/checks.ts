@@ -8,19 +8,28 @@ import type { RuleManager } from '../../../actors/rule-group/manager.ts'
 import type { ScrapeManager } from '../../../actors/scrape-pool/manager.ts'
 import { taskItem } from '../../../cluster/placement/work-item.ts'
 import type { SubjectRecord } from '../../../protocols/bus/blind-spot-records.ts'
+import { nodeOf } from '../../../protocols/bus/cluster-table.ts'
 import { hiveSupports } from '../../../protocols/bus/older-members.ts'
+import type { BlindSpotKind } from '../../../protocols/http/blind-spots.ts'
 import { currentNodes } from '../../../protocols/http/node-states.ts'
 import { DeadRules } from '../../alerting/blind-spots/dead-rules.ts'
 import { EmptyJobs } from '../../alerting/blind-spots/empty-jobs.ts'
-import { endAfterDelivery, failingReceiver, listFaults, unscrapedTarget } from '../../alerting/blind-spots/faults.ts'
+import {
+  endAfterDelivery,
+  failingReceiver,
+  listFaults,
+  settleDismissal,
+  unscrapedTarget,
+} from '../../alerting/blind-spots/faults.ts'
 import type { BlindSpotRecords } from '../../alerting/blind-spots/records.ts'
 import type { Round } from '../../alerting/blind-spots/round.ts'
 import { senderSeries } from '../../alerting/blind-spots/sender-series.ts'
 import { senderLimits, SilentSenders } from '../../alerting/blind-spots/silent-senders.ts'
+import { forgetSourcesOfScraped } from '../../alerting/blind-spots/target-sources.ts'
 import type { RuleGroup } from '../../alerting/rules/options.ts'
 import type { JoinQuery } from '../../alerting/rules/selectors/join-watch.ts'
 import { StoredSeries } from '../../alerting/rules/selectors/stored-series.ts'
-import { messageOf, PromhiveError } from '../../core/base/errors.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
 import { takeSlices } from '../../core/base/slices.ts'
 import type { NodeId } from '../../core/model/ids.ts'
 import { labelPairs } from '../../core/model/labels.ts'
@@ -31,6 +40,7 @@ import { lastSampleReads, selectorReads } from '../../storage/query/selector-rea
 import { shardsQueryable } from '../../storage/query/shards-queryable.ts'
 import type { RoleContext } from '../prometheus/role-parts.ts'
 import type { DurableRuleStore } from '../rule-store.ts'
+import { CheckFailures } from './check-failures.ts'
 import { scrapeJobsOf } from './scrape-jobs.ts'
 
 export type CheckedParts = Readonly<{
@@ -66,6 +76,7 @@ export class BlindSpotChecks {
   readonly #silentSenders: SilentSenders
   readonly #emptyJobs: EmptyJobs
   readonly #deadRules: DeadRules
+  readonly #failures: CheckFailures
   readonly #abort = new AbortController()
   readonly #lookbackMs: number
   readonly #tickMs: number
@@ -79,7 +90,7 @@ export class BlindSpotChecks {
   /** The last time that this node may have missed data, as during its start, a freeze or a partition. */
   #lastDisturbedMs = 0
   /** The checks that are still reading samples. A slow check skips its next turns, and does not delay the others. */
-  readonly #runningChecks = new Set<SilentSenders | DeadRules>()
+  readonly #runningChecks = new Set<BlindSpotKind>()
   #hasWarnedOfLimit = false
 
   constructor(context: RoleContext, parts: CheckedParts) {
@@ -103,6 +114,7 @@ export class BlindSpotChecks {
       lastSamples: lastSampleReads(shards, signal),
       downMs: (fromMs, toMs) => ruleStore.uptime.downMs(fromMs, toMs),
       tenantLabel: () => ports.scopeLabel?.() ?? '',
+      agentLabels: () => context.loaded().config.blindSpotAgentLabels,
       onRefused: () => this.#warnOfLimit(),
     })
     this.#emptyJobs = new EmptyJobs(records)
@@ -112,14 +124,19 @@ export class BlindSpotChecks {
       stored: (owner) => new StoredSeries(reads, { nowMs: ports.clock.nowMs(), lookbackMs, owner, nativeAsClassic }),
       queryOf: (group) => this.#queryOf(group),
       run: (steps) => takeSlices(steps, ports.clock, () => !signal.aborted),
-      onFailure: (thrown) => this.#logFailure(thrown),
     })
+    const membership = ports.hive?.membership
+    const node = () => (membership && nodeOf(membership.table, membership.number)?.name) ?? null
+    this.#failures = new CheckFailures({ ...ports, records, node, toleratedMs: lookbackMs })
   }
 
-  /** To be called with the encoded labels of each series that remote write or OTLP begins to write. */
-  noteReceived(labels: Uint8Array): void {
+  /**
+   * To be called with the encoded labels of each series that remote write or OTLP begins to write.
+   * @returns the id of the watched target whose `up` this is; null for other series.
+   */
+  noteReceived(labels: Uint8Array): string | null {
     const series = senderSeries(labels)
-    if (series !== null) this.#silentSenders.noteReceived(series)
+    return series && this.#silentSenders.noteReceived(series)
   }
 
   start(): void {
@@ -143,11 +160,7 @@ export class BlindSpotChecks {
     const delayMs = untilMark(clock, this.#tickMs)
     this.#timer = clock.after(delayMs, () => {
       this.#tickLater()
-      try {
-        this.#tick()
-      } catch (thrown) {
-        this.#logFailure(thrown)
-      }
+      this.#tick()
     })
   }
 
@@ -157,23 +170,28 @@ export class BlindSpotChecks {
     const { clock, disk, hive } = ports
     const round = this.#beginRound()
 
-    this.#checkReceivers(round)
-    const unscrapedTargets = hive?.membership.unscrapedTargets.map(unscrapedTarget) ?? []
-    // `listFaults` opens an entry for each fault, and ends the other entries of that kind
-    listFaults(records, 'unscraped-target', unscrapedTargets, round)
-    this.#emptyJobs.check(scrapeJobsOf(loaded().config.scrapeJobs, scrapes, disk), round)
+    this.#run('failing-receiver', () => this.#checkReceivers(round))
+    this.#run('unscraped-target', () => {
+      const unscrapedTargets = hive?.membership.unscrapedTargets.map(unscrapedTarget) ?? []
+      listFaults(records, 'unscraped-target', unscrapedTargets, round)
+    })
+    this.#run('empty-job', () => this.#emptyJobs.check(scrapeJobsOf(loaded().config.scrapeJobs, scrapes, disk), round))
 
     this.#tickCount++
     if (this.#tickCount % ticksPerRead !== 0) return
 
-    // The rules with the results of their selector checks; null while these are not known
-    const checkedRules = rules.checked()
-    if (checkedRules !== null)
-      this.#startUnlessRunning(this.#deadRules, () => this.#deadRules.check(checkedRules, round))
-
-    if (this.#isResponsibleForSenders())
-      this.#startUnlessRunning(this.#silentSenders, () => this.#silentSenders.check(round))
-    else this.#silentSenders.reset()
+    this.#startUnlessRunning('dead-rule', async () => {
+      // The rules with the results of their selector checks; null while these are not known
+      const checkedRules = rules.checked()
+      if (checkedRules !== null) await this.#deadRules.check(checkedRules, round)
+    })
+    this.#startUnlessRunning('silent-sender', async () => {
+      const isOncePerLookback = this.#tickCount % ticksPerLookback === 0
+      if (isOncePerLookback && records.count('silent-sender') > 0)
+        forgetSourcesOfScraped(records, scrapes.activeTargets())
+      if (this.#isResponsibleForSenders()) await this.#silentSenders.check(round)
+      else this.#silentSenders.reset()
+    })
 
     if (clock.monotonicMs() - this.#lastSweepMs < sweepEveryMs) return
     this.#lastSweepMs = clock.monotonicMs()
@@ -191,19 +209,20 @@ export class BlindSpotChecks {
   #checkReceivers(round: Round): void {
     const { ownAlertmanager, scopeLabel } = this.#context.ports
     const { records } = this.#parts
-    const integrations = ownAlertmanager?.deliveries() ?? []
     const tenantLabel = scopeLabel?.() ?? ''
 
     const hasEntries = records.subjects('failing-receiver').length > 0
-    if (hasEntries) {
-      // End the entries of the integrations that have delivered since
-      for (const integration of integrations) {
+    if (hasEntries && ownAlertmanager) {
+      for (const integration of ownAlertmanager.deliveries()) {
         const { failure, lastSuccess } = integration
-        if (failure !== null || lastSuccess === null) continue
-        endAfterDelivery(records, failingReceiver(integration, tenantLabel), lastSuccess.atMs)
+        const fault = failingReceiver(integration, tenantLabel)
+        if (failure !== null)
+          settleDismissal(records, fault, failure.sinceMs, () => ownAlertmanager.endFailure(integration))
+        else if (lastSuccess !== null) endAfterDelivery(records, fault, lastSuccess.atMs)
       }
     }
 
+    const integrations = ownAlertmanager?.deliveries() ?? []
     const faults = integrations
       .filter(({ isFailing }) => isFailing)
       .map((integration) => failingReceiver(integration, tenantLabel))
@@ -248,13 +267,26 @@ export class BlindSpotChecks {
     return !isObserverMember || membership.sinceHeartbeatMs(node as NodeId) > this.#graceMs
   }
 
+  /** Runs a check that reads no samples. Its failure does not end the other checks. */
+  #run(kind: BlindSpotKind, check: () => void): void {
+    try {
+      check()
+      this.#failures.passed(kind)
+    } catch (thrown) {
+      this.#failures.failed(kind, thrown)
+    }
+  }
+
   /** Starts a check that reads samples, unless its previous run has not ended. */
-  #startUnlessRunning(check: SilentSenders | DeadRules, run: () => Promise<void>): void {
-    if (this.#runningChecks.has(check)) return
-    this.#runningChecks.add(check)
-    void run()
-      .catch((thrown: unknown) => this.#logFailure(thrown))
-      .finally(() => this.#runningChecks.delete(check))
+  #startUnlessRunning(kind: BlindSpotKind, check: () => Promise<void>): void {
+    if (this.#runningChecks.has(kind)) return
+    this.#runningChecks.add(kind)
+    void check()
+      .then(() => this.#failures.passed(kind))
+      .catch((thrown: unknown) => {
+        if (!this.#abort.signal.aborted) this.#failures.failed(kind, thrown)
+      })
+      .finally(() => this.#runningChecks.delete(kind))
   }
 
   /**
@@ -276,13 +308,6 @@ export class BlindSpotChecks {
       if (incompleteReasons !== undefined) throw new PromhiveError('UNAVAILABLE', incompleteReasons.join('; '))
       return labels
     }
-  }
-
-  #logFailure(thrown: unknown): void {
-    // An expected failure needs no warning here, because evaluations of rules report the same failures of the storage
-    const isExpected = thrown instanceof PromhiveError || this.#abort.signal.aborted
-    const level = isExpected ? 'debug' : 'warn'
-    this.#context.ports.logger[level]({ err: messageOf(thrown) }, 'Cannot check for blind spots')
   }
 
   #warnOfLimit(): void {

@@ -3,10 +3,11 @@
 import type { ReportedRecord } from '../../../protocols/bus/blind-spot-records.ts'
 import type { BlindSpot } from '../../../protocols/http/blind-spots.ts'
 import { blindSpotRuleFile, hasBlindSpotAlert } from '../../alerting/blind-spots/alert-rule.ts'
-import { blindSpotMetrics, entryOf, withinLimit } from '../../alerting/blind-spots/listing.ts'
+import { exemptReceiverNotes } from '../../alerting/blind-spots/faults.ts'
+import { blindSpotMetrics, entryOf, shownNotes, withinLimit } from '../../alerting/blind-spots/listing.ts'
 import type { Subject } from '../../alerting/blind-spots/records.ts'
+import { TargetSources } from '../../alerting/blind-spots/target-sources.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
-import type { Logger } from '../../core/base/logger.ts'
 import type { MetricFamily } from '../../core/base/metrics.ts'
 import { labelValue, quote, withLabel } from '../../core/model/labels.ts'
 import type { Matcher } from '../../core/model/matcher.ts'
@@ -19,19 +20,21 @@ import { BlindSpotStore } from './store.ts'
 export class BlindSpots implements BlindSpotsBackend {
   readonly store: BlindSpotStore
   readonly #loaded: RoleContext['loaded']
-  readonly #logger: Logger
+  readonly #ports: RoleContext['ports']
+  readonly #sources: TargetSources
   /** A cache, keyed by the selectors of the loaded configuration. */
   readonly #exemptions = new WeakMap<readonly (readonly Matcher[])[], Scope[]>()
 
   constructor({ settings, ports, loaded }: RoleContext) {
     this.#loaded = loaded
-    this.#logger = ports.logger
+    this.#ports = ports
     this.store = new BlindSpotStore({
       ...ports,
       dataDirectory: settings.dataDirectory,
       node: ports.hive?.membership.number ?? null,
       isExempt: (subject) => this.#isExempt(subject),
     })
+    this.#sources = new TargetSources(this.store.records, settings.flags['query.lookback-delta'])
     if (!settings.isAgent) ports.metrics.collect(() => this.metrics())
 
     // The server also exposes the Alertmanager's metric of deliveries, which the heartbeat alert of `promhive init`
@@ -46,15 +49,25 @@ export class BlindSpots implements BlindSpotsBackend {
     return blindSpotMetrics(this.store.records.listed())
   }
 
+  noteSource(sourceId: string, targetIds: readonly string[]): void {
+    this.#sources.note(sourceId, targetIds, Math.floor(this.#ports.clock.nowMs()))
+  }
+
   /** @param scope the series that a tenant may see; null for the operator, who sees everything. */
   list(scope: Scope | null): BlindSpotList {
     const visible = this.#visible(scope)
     const shown = withinLimit(visible)
     // An alerting rule is suggested only to the operator, because a tenant's rule could not read the metric
     const lacksAlert = scope === null && !hasBlindSpotAlert(this.#loaded().groups)
+    const { records } = this.store
+    const notes = [
+      ...records.notes(),
+      ...exemptReceiverNotes(records, this.#ports.ownAlertmanager?.deliveries() ?? []),
+    ].filter((note) => scope === null || isWithin(scope, note))
     return {
       data: shown.map(entryOf),
       omitted: visible.length - shown.length,
+      notes: shownNotes(notes),
       ...(lacksAlert && { suggestedRule: blindSpotRuleFile }),
     }
   }
@@ -63,7 +76,7 @@ export class BlindSpots implements BlindSpotsBackend {
     const record = this.#visible(scope).find((candidate) => candidate.id === id)
     if (record === undefined) throw new PromhiveError('NOT_FOUND', `there is no blind spot with the id ${quote(id)}`)
     this.store.records.dismiss(record)
-    this.#logger.info({ id, kind: record.kind, subject: record.report.subject }, 'A blind spot was dismissed')
+    this.#ports.logger.info({ id, kind: record.kind, subject: record.report.subject }, 'A blind spot was dismissed')
     await this.store.whenWritten()
     return entryOf(record)
   }
@@ -92,7 +105,7 @@ export class BlindSpots implements BlindSpotsBackend {
  * matching the scope is enough. Any other entry must also have every label that the scope names. Otherwise a scope such
  * as {env!="secret"} would include the operator's entries.
  */
-function isWithin(scope: Scope, { kind, labels }: Subject): boolean {
+function isWithin(scope: Scope, { kind, labels }: Omit<Subject, 'id'>): boolean {
   if (!scope.includes(labels)) return false
 
   const hasLabel = (name: string): boolean => labelValue(labels, name) !== ''

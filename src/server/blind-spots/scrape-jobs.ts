@@ -56,8 +56,21 @@ export function scrapeJobsOf(
       const jobsInFile = jobsByFile.get(file)
       if (jobsInFile !== undefined) return jobsInFile.has(job)
       // The file yields no targets now, which is a fault as long as it exists and a job reads its directory
-      return addedDirectories.has(directoryOf(file)) && disk.exists(file)
+      return addedDirectories.has(directoryOf(file)) && stateOfFile(disk, file) !== 'absent'
     },
+    isUnreadable(labels) {
+      const file = labelValue(labels, 'file')
+      return file !== '' && stateOfFile(disk, file) === 'unreadable'
+    },
+  }
+}
+
+/** A file in a directory that cannot be read may well exist, and its targets are lost. */
+function stateOfFile(disk: Disk, file: string): 'present' | 'absent' | 'unreadable' {
+  try {
+    return disk.exists(file) ? 'present' : 'absent'
+  } catch {
+    return 'unreadable'
   }
 }
 

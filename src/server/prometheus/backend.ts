@@ -97,6 +97,7 @@ export function apiBackend(deps: BackendDependencies): ApiBackend {
     blindSpots: {
       list: (scope) => deps.blindSpots().list(scope),
       dismiss: (id, scope) => deps.blindSpots().dismiss(id, scope),
+      noteSource: (sourceId, targetIds) => deps.blindSpots().noteSource(sourceId, targetIds),
     },
     status: statusBackend(deps),
     admin: {

@@ -342,7 +342,7 @@ export class Server {
 
     const roles = createRoles(context, history)
     receiverAppender.onSamples = () => roles.ruleStore.noteReceived()
-    receiverAppender.onSeries = (labels) => roles.blindSpotChecks?.noteReceived(labels)
+    receiverAppender.onSeries = (labels) => roles.blindSpotChecks?.noteReceived(labels) ?? null
     // Sizes this thread's caches, now that the number of workers is known
     limitThreadCaches(settings.memory, storage.workers.count)
 

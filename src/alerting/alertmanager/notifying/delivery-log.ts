@@ -132,6 +132,11 @@ export class DeliveryLog implements GossipedState {
     for (const name of integrations) this.#ownFailures.end(keyOf(name))
   }
 
+  /** Ends the failure of an integration on all nodes. Its next failed attempt begins a new one. */
+  dismissFailure(integration: IntegrationName): void {
+    this.#endFailure(keyOf(integration))
+  }
+
   /** Covers only the main configuration. The names of receivers that users have saved may belong to tenants. */
   metrics(): MetricFamily[] {
     const samples = this.list()

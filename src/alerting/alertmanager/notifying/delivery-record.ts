@@ -1,8 +1,8 @@
 // What is known of the deliveries of one integration, and how two nodes' records of it are merged.
 //
-// A failure lasts from the first failed attempt until a success or a change of the integration's settings. Events are
-// compared by `order`, a logical clock: the wall time, raised if necessary above all events that the node knows. So a
-// clock that is wrong or steps back cannot hide an event.
+// A failure lasts from the first failed attempt until a success, a change of the integration's settings, or a
+// dismissal. Events are compared by `order`, a logical clock: the wall time, raised if necessary above all events that
+// the node knows. So a clock that is wrong or steps back cannot hide an event.
 //
 // A success ends every failure that began before it, even one with later attempts. A node that was cut off, and failed
 // while the others delivered, therefore does not bring its failure into the hive.
@@ -59,7 +59,7 @@ export function afterSuccess(record: DeliveryRecord, success: SharedSuccess): De
   return { success: { ...record.success, ...success, order }, failure: null, clearedOrder: order }
 }
 
-/** The record after the integration's settings have changed, or it was removed. */
+/** The record after the integration's settings have changed, it was removed, or its failure was dismissed. */
 export function afterChange(record: DeliveryRecord, nowMs: number): DeliveryRecord {
   return { ...record, failure: null, clearedOrder: nextOrder(record, nowMs) }
 }

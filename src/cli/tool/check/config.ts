@@ -1,4 +1,5 @@
 // `promhive tool check config`: checks prometheus.yml with the output of promtool. Source: prometheus cmd/promtool.
+import { exemptionWarnings } from '../../../config/blind-spots/section.ts'
 import { dirname } from 'node:path'
 import { appendAll } from '../../../core/base/append-all.ts'
 import { loadConfig } from '../../../config/prometheus-config.ts'
@@ -99,7 +100,8 @@ function checkConfigFile(file: string, options: CheckConfigOptions, io: CheckIo)
   })
   if (loaded.config === null) return { config: null, ruleFiles: [], problems: loaded.problems.map(explainProblem) }
   const { config } = loaded
-  for (const warning of config.variables.warnings) io.printError(`  WARNING: ${warning}`)
+  for (const warning of [...config.variables.warnings, ...exemptionWarnings(config.blindSpotExemptions)])
+    io.printError(`  WARNING: ${warning}`)
   if (options.syntaxOnly) return { config, ruleFiles: [], problems: [...staticProblems(config)] }
 
   const problems: string[] = []

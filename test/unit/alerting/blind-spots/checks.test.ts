@@ -11,13 +11,15 @@ import {
 } from '../../../../src/alerting/blind-spots/faults.ts'
 import { BlindSpotRecords } from '../../../../src/alerting/blind-spots/records.ts'
 import { senderSeries } from '../../../../src/alerting/blind-spots/sender-series.ts'
-import { replacedTargets } from '../../../../src/alerting/blind-spots/successors.ts'
+import { replacedPods } from '../../../../src/alerting/blind-spots/successors.ts'
+import { TargetSources } from '../../../../src/alerting/blind-spots/target-sources.ts'
 import { labelBytes } from '../../../../src/core/model/label-bytes.ts'
 import { labelsFromObject, labelsToObject } from '../../../../src/core/model/labels.ts'
 import { Scope } from '../../../../src/core/model/scope.ts'
 import { BlindSpots } from '../../../../src/server/blind-spots/list.ts'
 import { scrapeJobsOf } from '../../../../src/server/blind-spots/scrape-jobs.ts'
 import { configurationOf } from '../../../../src/simulation/configuration.ts'
+import { sourceOf } from '../../../../src/web/api/prometheus/writes/request-source.ts'
 
 /** Nodes that get each other's records at once. Each round takes one lookback. */
 function hiveOf(count: number) {
@@ -85,10 +87,22 @@ describe('a file of promhive add', () => {
     hive.pass(3, check({ a: 'db', b: 'node', c: 'node' }))
     expect(hive.pass(3, check(after))).toEqual(listed)
   })
+
+  it('is listed if its directory cannot be read, although its job has other targets', () => {
+    const hive = hiveOf(1)
+    hive.pass(3, check({ a: 'node', b: 'node' }))
+    const scrapes = { targetGroups: () => [{ labels: ['__meta_filepath', pathOf('b'), 'job', 'node'] }] }
+    const exists = () => {
+      throw new Error('EACCES')
+    }
+    hive.pass(3, ({ jobs, round }) => jobs.check(scrapeJobsOf(scrapeJobs, scrapes, { exists }), round()))
+    const messages = hive.nodes[0].records.listed().map(({ report }) => report.message)
+    expect(messages).toEqual([expect.stringContaining(`The directory of its file ${pathOf('a')} cannot be read`)])
+  })
 })
 
 describe('a job', () => {
-  const found = { withTargets: [['job', 'j']], isConfigured: () => true }
+  const found = { withTargets: [['job', 'j']], isConfigured: () => true, isUnreadable: () => false }
   const empty = { ...found, withTargets: [] }
   const seeing =
     (...views) =>
@@ -102,6 +116,18 @@ describe('a job', () => {
     hive.pass(3, seeing(found, found))
     expect(hive.pass(5, seeing(empty, found))).toEqual([])
     expect(hive.pass(3, seeing(empty, empty))).toEqual([{ job: 'j' }])
+  })
+
+  it('stays dismissed if it returns only briefly', () => {
+    const hive = hiveOf(1)
+    const { records } = hive.nodes[0]
+    hive.pass(3, seeing(found))
+    hive.pass(3, seeing(empty))
+    records.dismiss(records.listed()[0])
+    hive.pass(1, seeing(found))
+    expect(hive.pass(3, seeing(empty))).toEqual([])
+    hive.pass(3, seeing(found))
+    expect(hive.pass(3, seeing(empty))).toEqual([{ job: 'j' }])
   })
 
   it('is watched although another node does not have it', () => {
@@ -123,7 +149,9 @@ describe('a target that has ended without a marker', () => {
   const newPod = { ...pod, instance: 'new', pod: 'new', commit: '2' }
 
   it.each([
-    { by: 'itself in a renamed job', ended: machine, next: { ...machine, job: 'hosts' }, isReplaced: true },
+    { by: 'another machine of its job', ended: machine, next: { ...machine, instance: 'n' }, isReplaced: false },
+    { by: 'the same address at a new site', ended: machine, next: { ...machine, site: 'c' }, isReplaced: false },
+    { by: 'a pod of a new site', ended: pod, next: { ...newPod, site: 'c' }, isReplaced: false },
     {
       by: 'a machine of a new site',
       ended: machine,
@@ -138,7 +166,7 @@ describe('a target that has ended without a marker', () => {
       { labels: labelsFromObject({ job: 'db', instance: 'db', site: 'b' }), firstSeenMs: 0 },
       { labels: labelsFromObject(next), firstSeenMs: 20 },
     ]
-    const replaced = replacedTargets([{ labels: labelsFromObject(ended), replacedFromMs: 10 }], alive, '')
+    const replaced = replacedPods([{ labels: labelsFromObject(ended), replacedFromMs: 10 }], alive, ['', 'site'])
     expect(replaced.size > 0).toBe(isReplaced)
   })
 })
@@ -172,7 +200,7 @@ describe('an unscraped target', () => {
 
   it('is hidden from a scope that only excludes some labels', () => {
     const { settings, loaded } = configurationOf({ '/prometheus.yml': '' }, [])
-    const ports = { disk: { exists: () => false }, hive: null, metrics: { collect() {} } }
+    const ports = { disk: { exists: () => false }, hive: null, clock: { nowMs: () => 0 }, metrics: { collect() {} } }
     const blindSpots = new BlindSpots({ settings, ports, loaded: () => loaded })
     const hive = hiveOf(1)
     hive.pass(1, knownTo(0))
@@ -207,4 +235,63 @@ it.each([
   { exempt: ['{}'], problem: 'select labels of the entries' },
 ])('the exemption $exempt is refused', ({ exempt, problem }) => {
   expect(() => configOf({ blind_spots: { exempt } })).toThrow(problem)
+})
+
+it.each([
+  { selector: '{kind="silent_sender"}', warnings: 1 },
+  { selector: '{kind=~"sender|job"}', warnings: 1 },
+  { selector: '{kind="silent-sender"}', warnings: 0 },
+  { selector: '{kind!="dead-rule"}', warnings: 0 },
+  { selector: '{job="a"}', warnings: 0 },
+])('the exemption $selector has $warnings warnings', ({ selector, warnings }) => {
+  expect(configOf({ blind_spots: { exempt: [selector] } }).warnings).toHaveLength(warnings)
+})
+
+it('a note expires after a day', () => {
+  let nowMs = 0
+  const records = new BlindSpotRecords({ nowMs: () => nowMs, node: null, publish() {}, isExempt: () => false })
+  records.note({ id: 'a', kind: 'silent-sender', labels: [] }, 'Stopped', nowMs)
+  nowMs = 86_399_000
+  expect(records.notes()).toHaveLength(1)
+  nowMs = 86_400_000
+  expect(records.notes()).toEqual([])
+})
+
+it('two sources that take turns with a target change its record only once one of them stops', () => {
+  let nowMs = 0
+  const sources = []
+  const publish = ({ source }) => source && sources.push(source.id)
+  const records = new BlindSpotRecords({ nowMs: () => nowMs, node: null, publish, isExempt: () => false })
+  records.set({ id: 't', kind: 'silent-sender', labels: [] }, { state: 'expected' })
+  const targets = new TargetSources(records, 300_000)
+  for (; nowMs < 3_600_000; nowMs += 60_000) for (const source of ['a', 'b']) targets.note(source, ['t'], nowMs)
+  expect(sources).toEqual(['a'])
+  for (let i = 0; i < 4; i++, nowMs += 60_000) targets.note('b', ['t'], nowMs)
+  expect(sources).toEqual(['a', 'b'])
+})
+
+describe('two requests', () => {
+  const source = ({ address = '10.0.0.1', user = '', tenant = '', ...headers }) =>
+    sourceOf({
+      caller: null,
+      webUser: () => user,
+      scope: tenant === '' ? null : { text: tenant },
+      remoteAddress: address,
+      header: (name) => headers[name] ?? '',
+    })
+  const forwarded = (chain: string, address = '10.0.0.1') => ({ 'x-forwarded-for': chain, address })
+
+  it.each([
+    { a: { 'user-agent': 'Prometheus/2.42.0+ds' }, b: { 'user-agent': 'Prometheus/3.14.0' }, isSame: true },
+    { a: { 'user-agent': 'Prometheus/3.14.0' }, b: { 'user-agent': 'vmagent' }, isSame: false },
+    { a: {}, b: { address: '10.0.0.2' }, isSame: false },
+    { a: { user: 'a' }, b: { user: 'b' }, isSame: false },
+    { a: { tenant: 'a' }, b: { tenant: 'b' }, isSame: false },
+    { a: { 'x-real-ip': '10.1.0.1' }, b: { 'x-real-ip': '10.1.0.2' }, isSame: false },
+    { a: forwarded('10.1.0.1, 10.0.0.9'), b: forwarded('10.1.0.2, 10.0.0.9'), isSame: false },
+    { a: forwarded('10.1.0.1:4001'), b: forwarded('10.1.0.1:4002', '10.0.0.2'), isSame: true },
+    { a: forwarded('fd00::1'), b: forwarded('fd00::2'), isSame: false },
+  ])('$a and $b have the same source: $isSame', ({ a, b, isSame }) => {
+    expect(source(a) === source(b)).toBe(isSame)
+  })
 })

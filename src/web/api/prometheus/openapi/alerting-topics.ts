@@ -107,7 +107,7 @@ export const blindSpots: ApiTopic = {
       path: '/api/promhive/blind-spots',
       right: 'read',
       summary: 'List blind spots',
-      description: 'Lists up to 100 of each kind. `omitted` counts the rest.',
+      description: 'Lists up to 100 of each kind. `omitted` counts the rest. `notes` notify nobody.',
       response: bareJson(typeNamed('BlindSpotsResponse')),
     },
     {
@@ -217,9 +217,10 @@ export const alertmanager: ApiTopic = {
       methods: ['POST'],
       path: '/alertmanager/api/promhive/receivers/test',
       right: 'admin',
-      needs: adminApi,
+      needs: '--web.enable-silences',
       summary: 'Test a receiver',
-      description: 'Makes one attempt for each integration. A failed attempt is reported in `error`, with status 200.',
+      description:
+        'Makes one attempt for each integration. A failed attempt is reported in `error`, with status 200, and does not make the receiver failing.',
       parameters: receiverTest,
       response: bareJson(typeNamed('ReceiverTestResponse')),
     },

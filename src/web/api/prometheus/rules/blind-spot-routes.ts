@@ -14,11 +14,13 @@ import type { Route } from '../../edge/routes.ts'
 
 export type BlindSpotList = Omit<BlindSpotsResponse, 'status'>
 
-/** Both methods see only the entries whose labels are within `scope`; null allows all. */
+/** `list` and `dismiss` see only the entries whose labels are within `scope`; null allows all. */
 export interface BlindSpotsBackend {
   list(scope: Scope | null): BlindSpotList
   /** Rejects with NOT_FOUND. */
   dismiss(id: string, scope: Scope | null): Promise<BlindSpot>
+  /** Records that a request from this source (`sourceOf`) has had the `up` of these targets. */
+  noteSource(sourceId: string, targetIds: readonly string[]): void
 }
 
 export function blindSpotRoutes({ blindSpots }: Readonly<{ blindSpots: BlindSpotsBackend }>): Route[] {

@@ -4,8 +4,10 @@ import { useState } from 'preact/hooks'
 import {
   blindSpotsPath,
   dismissalPath,
+  everyKindFirst,
   type BlindSpot,
   type BlindSpotKind,
+  type BlindSpotNote,
   type BlindSpotsResponse,
 } from '../../../../../protocols/http/blind-spots.ts'
 import { manualLink } from '../../../../../protocols/http/manual.ts'
@@ -52,8 +54,13 @@ export function useBlindSpots() {
   // A trial notifies nobody, and has no such list
   const loaded = useApiState<readonly BlindSpot[]>(relative(blindSpotsPath), { everyMs: 10_000, isEnabled: !isTrial })
   // `omitted` counts the spots beyond the server's limit. `suggestedRule` is absent if a rule alerts on blind spots
-  const { data: all = [], omitted = 0, suggestedRule } = (loaded.answer ?? {}) as Partial<BlindSpotsResponse>
-  return { loaded, all, omitted, suggestedRule }
+  const {
+    data: all = [],
+    omitted = 0,
+    notes = [],
+    suggestedRule,
+  } = (loaded.answer ?? {}) as Partial<BlindSpotsResponse>
+  return { loaded, all, omitted, notes, suggestedRule }
 }
 
 /**
@@ -64,13 +71,15 @@ export function BlindSpots({
   loaded,
   all,
   omitted,
+  notes,
   suggestedRule,
   hasRules,
 }: ReturnType<typeof useBlindSpots> & Readonly<{ hasRules: boolean }>) {
   const [rowsMax, setRowsMax] = useState(initialRowCount)
   const maySuggestRule = !isTenant && (hasRules || all.length > 0)
   const offeredRule = maySuggestRule ? suggestedRule : undefined
-  if (all.length === 0 && offeredRule === undefined) return <WithoutRows title="Blind spots" loaded={loaded} />
+  if (all.length === 0 && notes.length === 0 && offeredRule === undefined)
+    return <WithoutRows title="Blind spots" loaded={loaded} />
 
   const shown = everyKindFirst(all).slice(0, rowsMax)
   return (
@@ -82,17 +91,12 @@ export function BlindSpots({
         {omitted > 0 && shown.length === all.length && (
           <li class="quiet">{countText(omitted)} more are beyond the limit of this list.</li>
         )}
+        {notes.length > 0 && <Notes notes={notes} />}
         {offeredRule !== undefined && <RuleOffer rule={offeredRule} />}
       </List>
       <ShowMore count={Math.min(rowsPerClick, all.length - rowsMax)} show={() => setRowsMax(rowsMax + rowsPerClick)} />
     </OverviewSection>
   )
-}
-
-/** Puts one entry of each kind first, so that the many targets of one dead site cannot hide a failing receiver. */
-function everyKindFirst(all: readonly BlindSpot[]): BlindSpot[] {
-  const byKind = [...Map.groupBy(all, ({ kind }) => kind).values()]
-  return [...byKind.map(([first]) => first!), ...byKind.flatMap((spots) => spots.slice(1))]
 }
 
 function Entry({ spot, onDismissed }: Readonly<{ spot: BlindSpot; onDismissed: () => void }>) {
@@ -124,12 +128,28 @@ function Entry({ spot, onDismissed }: Readonly<{ spot: BlindSpot; onDismissed: (
       {isConfirming && (
         <Sure action="Dismiss" act={() => send(relative(dismissalPath(id)), {})} close={() => setConfirming(false)}>
           Is this on purpose? {kinds[kind].name} <code>{seriesText(labels)}</code> is then no longer listed or notified,
-          until it has worked again.
+          until {kind === 'failing-receiver' ? 'it fails again' : 'it has worked again'}.
         </Sure>
       )}
     </li>
   )
 }
+
+const Notes = ({ notes }: Readonly<{ notes: readonly BlindSpotNote[] }>) => (
+  <li>
+    <details class={styles.notes} open={notes.length <= initialRowCount}>
+      <Summary>Notes that notify nobody: {countText(notes.length)}</Summary>
+      {notes.map(({ since, message }) => (
+        <p key={`${since} ${message}`}>
+          <time class="quiet" dateTime={since} title={timeText(Date.parse(since))}>
+            {agoText(since)}
+          </time>{' '}
+          <Long text={message} most={500} />
+        </p>
+      ))}
+    </details>
+  </li>
+)
 
 const RuleOffer = ({ rule }: { rule: string }) => (
   <li>

@@ -1,0 +1,69 @@
+// Records from which source each watched target arrives. A source is a client of remote write or OTLP, as far as its
+// requests tell it from others. The node that has served a request calls this, whichever node has decoded it.
+import type { SubjectRecord } from '../../../protocols/bus/blind-spot-records.ts'
+import { metricNameLabel, withLabel, type Labels } from '../../core/model/labels.ts'
+import { isReported, type BlindSpotRecords } from './records.ts'
+import { senderOf } from './sender-series.ts'
+
+/** The most sources whose first request is remembered. */
+const sourcesMax = 100_000
+
+export class TargetSources {
+  readonly #records: BlindSpotRecords
+  readonly #handOverMs: number
+  /** When each source has first sent a target to this process. */
+  readonly #firstRequestMs = new Map<string, number>()
+  /** When the recorded source has last sent the target to this process. */
+  readonly #confirmedMs = new WeakMap<SubjectRecord, number>()
+
+  constructor(records: BlindSpotRecords, lookbackMs: number) {
+    this.#records = records
+    // Shorter than the lookback, so that a replaced agent's targets have moved before one of them can be missed
+    this.#handOverMs = lookbackMs / 2
+  }
+
+  /** @param targetIds the records of the targets whose `up` was in a request of `sourceId`. */
+  note(sourceId: string, targetIds: readonly string[], nowMs: number): void {
+    const sinceMs = this.#firstRequestMs.get(sourceId) ?? this.#addSource(sourceId, nowMs)
+    for (const id of targetIds) {
+      const record = this.#records.get({ kind: 'silent-sender', id })
+      // Only stored samples end an entry, because these may have been refused
+      if (record === undefined || record.state === 'ended' || isReported(record)) continue
+
+      const recorded = record.source
+      if (recorded === undefined) this.#records.setSource(record, { id: sourceId, sinceMs })
+      else if (recorded.id === sourceId) this.#confirmedMs.set(record, nowMs)
+      else if (this.#hasSourceStopped(record, nowMs))
+        this.#records.setSource(record, { id: sourceId, sinceMs, formerId: recorded.id })
+    }
+  }
+
+  /** Both servers of an HA pair send the same targets. Without a wait, each of their requests would change records. */
+  #hasSourceStopped(record: SubjectRecord, nowMs: number): boolean {
+    const lastMs = this.#confirmedMs.get(record) ?? record.version
+    // The clock may have been set back
+    return Math.abs(nowMs - lastMs) >= this.#handOverMs
+  }
+
+  #addSource(sourceId: string, nowMs: number): number {
+    if (this.#firstRequestMs.size >= sourcesMax) this.#firstRequestMs.delete(this.#firstRequestMs.keys().next().value!)
+    this.#firstRequestMs.set(sourceId, nowMs)
+    return nowMs
+  }
+}
+
+/**
+ * Forgets the source of each target that this node now scrapes itself, with the same labels. Its `up` would otherwise
+ * show forever that its former agent is alive.
+ */
+export function forgetSourcesOfScraped(
+  records: BlindSpotRecords,
+  scraped: readonly Readonly<{ labels: Labels }>[],
+): void {
+  const noTenantLabel = ''
+  for (const { labels } of scraped) {
+    const target = senderOf(withLabel(labels, metricNameLabel, 'up'), noTenantLabel)
+    const record = target && records.get(target)
+    if (record && record.state !== 'ended' && record.source !== undefined) records.setSource(record, null)
+  }
+}

@@ -1,0 +1,24 @@
+// Tells the clients that write samples from each other, so that the checks for blind spots know whose targets stop.
+import { sha256Hex } from '../../../../core/base/digests.ts'
+import type { ApiRequest } from '../../edge/routes.ts'
+
+type Request = Pick<ApiRequest, 'caller' | 'webUser' | 'remoteAddress' | 'scope' | 'header'>
+
+/** The same on all nodes of a hive, and after an upgrade of the client. */
+export function sourceOf(request: Request): string {
+  const { caller, webUser, scope, header } = request
+  const product = header('user-agent').replaceAll(/\d[\w.+-]*/g, '')
+  const identity = [caller?.name ?? webUser(), scope?.text ?? '', addressOf(request), product]
+  return sha256Hex(JSON.stringify(identity)).slice(0, 16)
+}
+
+/**
+ * The headers of any proxy count, not only those of a trusted one. They grant nothing: a client that forges them can
+ * only pass for another with the same login and tenant, whose samples it could write anyway.
+ */
+function addressOf({ header, remoteAddress }: Request): string {
+  const [forwardedFor = ''] = header('x-forwarded-for').split(',')
+  // Some load balancers append the client's port, which changes with each connection
+  const withoutPort = forwardedFor.trim().replace(/^([\d.]+|\[.*\]):\d+$/, '$1')
+  return withoutPort || header('x-real-ip') || remoteAddress
+}
