@@ -41,6 +41,7 @@ export type WriteResponse = Readonly<{
   status: number
   message: string
   lateRefusal?: string | undefined
+  targetIds?: readonly string[]
   retryAfterSeconds: number
   written: Readonly<{ samples: number; histograms: number; exemplars: number }> | null
 }>

@@ -10,6 +10,8 @@ export type OtlpOutcome = Readonly<{
   message: string
   /** The line of `message` that refuses a sample as too old or out of order, if there is one. */
   lateRefusal?: string | undefined
+  /** The targets whose `up` the request has had (`Appender.targetsIn`). */
+  targetIds?: readonly string[]
   /** The number of data points that were not written. With status 200, all others were. */
   rejected: number
   /** 0 unless the sender should retry. */

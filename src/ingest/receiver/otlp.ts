@@ -153,6 +153,7 @@ export class OtlpReceiver {
     // The message about the first refused sample, if that was too old or out of order.
     let lateRefusal: string | undefined
     const unlistedProblems = decoder.problemCount - problems.length
+    const targetIds = this.#deps.appender.targetsIn?.(decoder.columns) ?? []
 
     try {
       const { appender } = this.#deps
@@ -191,7 +192,7 @@ export class OtlpReceiver {
     const message = problems.join('\n')
     const isWhollyRejected = rejectedPoints === points && points > 0
     const outcome = isWhollyRejected ? badRequest(message) : { ...accepted, message, rejected: rejectedPoints }
-    return { ...outcome, lateRefusal }
+    return { ...outcome, lateRefusal, ...(targetIds.length > 0 && { targetIds }) }
   }
 
   #reportWarnings({ naming, emptyWithSum, emptyMetrics, emptyName, infiniteBounds }: OtlpDecoder): void {

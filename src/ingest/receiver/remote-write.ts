@@ -65,6 +65,8 @@ export type WriteOutcome = Readonly<{
   message: string
   /** The line of `message` that refuses a sample as too old or out of order, if there is one. */
   lateRefusal?: string | undefined
+  /** The targets whose `up` the request has had (`Appender.targetsIn`). */
+  targetIds?: readonly string[]
   retryAfterSeconds: number
   written: Readonly<{ samples: number; histograms: number; exemplars: number }> | null
 }>
@@ -237,7 +239,13 @@ export class WriteReceiver {
     }
 
     this.#countInvalid(decoder)
-    return isV2 ? this.#appendV2() : this.#appendV1()
+    const targetIds = this.#targetsIn(decoder)
+    const appending = isV2 ? this.#appendV2() : this.#appendV1()
+    return targetIds.length === 0 ? appending : appending.then((outcome) => ({ ...outcome, targetIds }))
+  }
+
+  #targetsIn({ columns }: WriteDecoder): string[] {
+    return this.#options.appender.targetsIn?.(columns) ?? []
   }
 
   #restrictToScope(decoder: WriteDecoder, scope: Scope | null): void {
@@ -263,6 +271,7 @@ export class WriteReceiver {
     this.#view = new DataView(this.#buffer.buffer)
 
     const appends: Promise<WriteOutcome>[] = []
+    const targetsOfParts: string[][] = []
     // Makes all parts visible to queries together.
     const transaction = new Transaction()
     let decodeFailure: WriteOutcome | null = null
@@ -276,6 +285,7 @@ export class WriteReceiver {
         this.#restrictToScope(this.#v1, scope)
         this.#v1.decode(buffer, view, end, nowMs, start)
         this.#countInvalid(this.#v1)
+        targetsOfParts.push(this.#targetsIn(this.#v1))
         appends.push(this.#appendV1(transaction))
         start = end
       }
@@ -295,7 +305,9 @@ export class WriteReceiver {
     // Errors after which the sender should retry take precedence over errors of the sender.
     const serverError = outcomes.find(({ status }) => status >= 500)
     const firstError = outcomes.find(({ status }) => status !== 204)
-    return serverError ?? decodeFailure ?? firstError ?? outcomes[0]!
+    const outcome = serverError ?? decodeFailure ?? firstError ?? outcomes[0]!
+    const targetIds = targetsOfParts.flat()
+    return targetIds.length === 0 ? outcome : { ...outcome, targetIds }
   }
 
   /** Continues the journal of HA pairs. Must be called when the storage is open, before the first request. */

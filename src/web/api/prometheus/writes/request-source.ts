@@ -8,15 +8,16 @@ type Request = Pick<ApiRequest, 'caller' | 'webUser' | 'remoteAddress' | 'scope'
 export function sourceOf(request: Request): string {
   const { caller, webUser, scope, header } = request
   const product = header('user-agent').replaceAll(/\d[\w.+-]*/g, '')
-  const identity = [caller?.name ?? webUser(), scope?.text ?? '', addressOf(request), product]
+  const identity = [caller?.name ?? webUser(), scope?.text ?? '', senderAddress(request), product]
   return sha256Hex(JSON.stringify(identity)).slice(0, 16)
 }
 
 /**
  * The headers of any proxy count, not only those of a trusted one. They grant nothing: a client that forges them can
- * only pass for another with the same login and tenant, whose samples it could write anyway.
+ * only pass for another with the same login and tenant, whose samples it could write anyway, or choose the
+ * node of a hive that decodes its request.
  */
-function addressOf({ header, remoteAddress }: Request): string {
+export function senderAddress({ header, remoteAddress }: Request): string {
   const [forwardedFor = ''] = header('x-forwarded-for').split(',')
   // Some load balancers append the client's port, which changes with each connection
   const withoutPort = forwardedFor.trim().replace(/^([\d.]+|\[.*\]):\d+$/, '$1')

@@ -10,9 +10,11 @@ import { decompress, readBody } from '../../edge/read-body.ts'
 import { MemoryRefusal } from '../../edge/request-memory.ts'
 import type { ApiRequest, Handler } from '../../edge/routes.ts'
 import { LateSenders } from './late-senders.ts'
+import { senderAddress, sourceOf } from './request-source.ts'
 import { decompressedLength, memoryPerByte, receiveReserved } from './reserved-write.ts'
 import type { ApiRoute, Operation } from '../openapi-operation.ts'
 import type { EdgeOf } from '../prometheus-edge.ts'
+import type { BlindSpotsBackend } from '../rules/blind-spot-routes.ts'
 
 export interface OtlpBackend {
   /**
@@ -22,7 +24,13 @@ export interface OtlpBackend {
   receive(contentType: string, body: Uint8Array, scope: Scope | null): Promise<OtlpOutcome>
 }
 
-type Edge = EdgeOf<Readonly<{ otlp: OtlpBackend | null; forwarder: WriteForwarder | null }>>
+type Edge = EdgeOf<
+  Readonly<{
+    otlp: OtlpBackend | null
+    forwarder: WriteForwarder | null
+    blindSpots: Pick<BlindSpotsBackend, 'noteSource'>
+  }>
+>
 
 /**
  * For each path of Prometheus, the equivalent paths of Mimir, Thanos Receive and VictoriaMetrics. Their senders then
@@ -98,8 +106,9 @@ function receivingRoutes(edge: Edge): ApiRoute[] {
         const forwarded = (await edge.backend.forwarder?.forward(write, senderAddress(request))) ?? null
         if (forwarded !== null) body.release()
         const outcome = forwarded ?? (await receiveReserved(receiver, write, memory, body.release))
-        const { status, message, lateRefusal, written, retryAfterSeconds } = outcome
+        const { status, message, lateRefusal, targetIds, written, retryAfterSeconds } = outcome
         lateSenders.note(request, lateRefusal)
+        if (targetIds) edge.backend.blindSpots.noteSource(sourceOf(request), targetIds)
 
         const headers: Record<string, string> = {}
         if (written !== null) {
@@ -135,6 +144,7 @@ function receivingRoutes(edge: Edge): ApiRoute[] {
         const contentType = header('content-type').split(';')[0]!.trim().toLowerCase()
         const outcome = await receiveOtlp(edge, request, contentType, header('content-encoding').toLowerCase())
         lateSenders.note(request, outcome.lateRefusal)
+        if (outcome.targetIds) edge.backend.blindSpots.noteSource(sourceOf(request), outcome.targetIds)
 
         const { contentType: responseType, body } = otlpResponse(outcome, contentType)
         const headers: Record<string, string> =
@@ -157,13 +167,6 @@ function withPlainRefusals(handler: (request: ApiRequest) => Promise<ApiResponse
       if (thrown instanceof MemoryRefusal) return thrown.response()
       throw thrown
     })
-}
-
-/** The header need not be trusted, because it only decides which node of a hive decodes the request. */
-function senderAddress({ header, remoteAddress }: ApiRequest): string {
-  const [forwardedFor = ''] = header('x-forwarded-for').split(',', 1)
-  // Some balancers add the port, which changes with each connection
-  return forwardedFor.trim().replace(/^(\[.*\]|[\d.]+):\d+$/, '$1') || remoteAddress
 }
 
 async function receiveOtlp(
