@@ -19,6 +19,12 @@ const access = {
   ],
 }
 
+async function send({ url }: Server, series: Record<string, string>, moreHeaders = {}): Promise<void> {
+  const headers = { ...moreHeaders, 'Content-Encoding': 'snappy', 'Content-Type': 'application/x-protobuf' }
+  const body = compressed(encodeV1([{ labels: Object.entries(series), samples: [[1, Date.now()]] }]))
+  expect((await fetch(`${url}/api/v1/write`, { method: 'POST', headers, body })).status).toBe(204)
+}
+
 /** Both servers of an HA pair send the same target. */
 async function sendPair({ url }: Server): Promise<void> {
   for (const copy of ['a', 'b']) {
@@ -38,16 +44,22 @@ async function sendOtlp({ url }: Server): Promise<void> {
   expect((await fetch(`${url}/api/v1/otlp/v1/metrics`, { method: 'POST', headers, body })).status).toBe(200)
 }
 
-it("the server's own metrics show a failing receiver, for the heartbeat", async () => {
+it("the server's own metrics show a failing receiver for the heartbeat, but no failed test", async () => {
   const receiver = createServer((_, response) => response.writeHead(401).end())
   await once(receiver.listen(0, '127.0.0.1'), 'listening')
   const url = `http://127.0.0.1:${(receiver.address() as AddressInfo).port}/`
-  const routes = { route: { receiver: 'team' }, receivers: [{ name: 'team', webhook_configs: [{ url }] }] }
-  const home = new ServerHome({ config: '', files: { 'alertmanager.yml': JSON.stringify(routes) } })
+  const routes = {
+    route: { receiver: 'team', group_wait: '0s' },
+    receivers: [{ name: 'team', webhook_configs: [{ url }] }],
+  }
+  const rules = { groups: [{ name: 'g', interval: '1s', rules: [{ alert: 'Real', expr: 'trigger' }] }] }
+  const files = { 'alertmanager.yml': JSON.stringify(routes), 'rules.yml': JSON.stringify(rules) }
+  const home = new ServerHome({ config: 'rule_files: [rules.yml]', files })
   const server = await home.start(
     `--alertmanager.config.file=${home.path}/alertmanager.yml`,
     '--alertmanager.web.listen-address=127.0.0.1:0',
-    '--web.enable-admin-api',
+    '--web.enable-silences',
+    '--web.enable-remote-write-receiver',
   )
   onTestFinished(async () => {
     await server.stop('SIGKILL')
@@ -58,8 +70,12 @@ it("the server's own metrics show a failing receiver, for the heartbeat", async 
 
   expect(await server.metric(failing)).toBe(0)
   const body = new URLSearchParams({ receiver: 'team' })
-  await fetch(`${server.url}/alertmanager/api/promhive/receivers/test`, { method: 'POST', body })
-  expect(await server.metric(failing)).toBe(1)
+  const tested = await fetch(`${server.url}/alertmanager/api/promhive/receivers/test`, { method: 'POST', body })
+  expect(await tested.json()).toMatchObject({ results: [{ error: expect.stringContaining('401') }] })
+  expect(await server.metric(failing)).toBe(0)
+
+  await send(server, { __name__: 'trigger' })
+  await expect.poll(() => server.metric(failing)).toBe(1)
 })
 
 it('silent senders are listed for their tenants, dismissed, and restored', { timeout: 240_000 }, async () => {
@@ -67,8 +83,10 @@ it('silent senders are listed for their tenants, dismissed, and restored', { tim
     'access.yml': JSON.stringify(access),
     'client.yml': `authorization: { credentials: ${tokenOf('admin')} }`,
   }
-  const home = new ServerHome({ config: '', files })
-  const restored = new ServerHome({ config: '', files })
+  // The live agent below stops before the test does
+  const config = `blind_spots: { exempt: ['{job="kept"}'] }`
+  const home = new ServerHome({ config, files })
+  const restored = new ServerHome({ config, files })
   let server: Server
   onTestFinished(async () => {
     await server?.stop('SIGKILL')
@@ -99,17 +117,24 @@ it('silent senders are listed for their tenants, dismissed, and restored', { tim
   }
 
   await start(home)
+  // A live agent with the login and the proxy of the pair. It stops sending one job
+  const sendLive = (job: string) =>
+    send(server, { __name__: 'up', instance: 'office', job }, { ...bearer('shop'), 'X-Forwarded-For': '10.0.0.1' })
   for (let i = 0; i < 10; i++) {
-    await Promise.all([sendPair(server), sendOtlp(server)])
+    await Promise.all([sendPair(server), sendOtlp(server), sendLive('kept'), sendLive('removed')])
     await new Promise((resolve) => setTimeout(resolve, 500))
   }
-  await expect.poll(async () => (await list('admin')).data, { timeout: 120_000, interval: 500 }).toHaveLength(2)
+  const sendAndList = () => sendLive('kept').then(() => list('admin'))
+  await expect
+    .poll(sendAndList, { timeout: 120_000, interval: 500 })
+    .toMatchObject({ data: { length: 2 }, notes: { length: 1 } })
 
   const ofShop = await list('shop')
   const labels = { instance: 'till-1', job: 'tills', team: 'shop' }
   expect(ofShop).toEqual({
     status: 'success',
     omitted: 0,
+    notes: [expect.objectContaining({ labels: { instance: 'office', job: 'removed', team: 'shop' } })],
     data: [expect.objectContaining({ kind: 'silent-sender', labels })],
   })
   const [till] = ofShop.data
@@ -117,7 +142,9 @@ it('silent senders are listed for their tenants, dismissed, and restored', { tim
   expect((await list('admin')).suggestedRule).toContain('alert: BlindSpot')
   const metrics = await (await fetch(`${server.url}/metrics`, { headers: bearer('admin') })).text()
   expect(metrics).toContain(`promhive_blind_spot{id="${till.id}",kind="silent-sender",`)
-  expect((await run('status')).log).toContain(`${till.id} ${till.message}`)
+  const status = await run('status')
+  expect(status.log).toContain(`${till.id} ${till.message}`)
+  expect(status.log).toContain('Samples of office of job "removed" {team="shop"} have stopped')
 
   expect((await request('viewer', `/${till.id}/dismiss`, 'POST')).status).toBe(403)
   expect((await request('bank', `/${till.id}/dismiss`, 'POST')).status).toBe(404)

@@ -221,6 +221,7 @@ describe.skipIf(missing !== '')(`the overview ${missing}`, () => {
       `--alertmanager.config.file=${otherHome.path}/am.yml`,
       '--alertmanager.web.listen-address=127.0.0.1:0',
       '--query.lookback-delta=10s',
+      '--web.enable-silences',
     )
     onTestFinished(() => other.stop('SIGKILL').then(() => otherHome.remove()))
     const listed = async () => (await (await fetch(`${other.url}/api/promhive/blind-spots`)).json()).data
@@ -240,6 +241,30 @@ describe.skipIf(missing !== '')(`the overview ${missing}`, () => {
     await screenshot(page, 'overview-blind-spot-phone', { fullPage: true })
     await page.setViewportSize(viewport)
 
+    await page.goto(`${other.url}/notifications?view=receivers`)
+    await page.getByText('Labels of the test').click()
+    await page.getByLabel('Labels of the test of team').fill('email_to=db@example.org\nteam=a b')
+    const [test] = await Promise.all([
+      page.waitForRequest(/receivers\/test/),
+      page.getByRole('button', { name: 'Send a test' }).click(),
+    ])
+    expect(new URL(test.url()).searchParams.getAll('label')).toEqual(['email_to=db@example.org', 'team=a b'])
+    await page.getByText(/The test has failed.*404/).waitFor()
+    await expectAccessible(page)
+    await screenshot(page, 'receiver-test')
+
+    const note = {
+      kind: 'silent-sender',
+      labels: {},
+      since: new Date().toISOString(),
+      message: '<b>It</b> has stopped.',
+    }
+    await page.route(/api\/promhive\/blind-spots$/, async (route) =>
+      route.fulfill({ json: { ...(await (await route.fetch()).json()), notes: [note] } }),
+    )
+    await page.goto(`${other.url}/overview`)
+    await list.getByText(note.message).waitFor()
+    await screenshot(page, 'overview-blind-spot-note')
     await list.getByRole('button', { name: 'Dismiss' }).click()
     await page.getByRole('dialog').getByRole('button', { name: 'Dismiss' }).click()
     await eventually(headline).toBe('No targets, and no alerts firing')

@@ -1,6 +1,7 @@
 // Blind spots on whole servers in virtual time. Each event and fault of the month happens once, with short timers;
 // blind-spots.long.test.ts has the whole month.
-import { describe, expect, it, onTestFinished } from 'vitest'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import { EmptyJobs } from '../../src/alerting/blind-spots/empty-jobs.ts'
 import { equals } from '../../src/core/model/matcher.ts'
 import { Scope } from '../../src/core/model/scope.ts'
 import { Estate } from '../support/blind-spots/estate.ts'
@@ -30,8 +31,13 @@ it('a hive is quiet through failovers, and all its nodes have the same list', { 
   await month.expectQuiet('the start', 4)
   const events = month.events(0)
   const faults = month.faults()
-  for (const name of ['each node fails over', 'NATS is unreachable']) await month.liveEvent(name, events[name])
-  for (const name of ['a job loses its targets', 'an OTLP service is shut down'])
+  for (const name of [
+    'each node fails over',
+    'NATS is unreachable',
+    'an agent moves to another machine, and its targets go on',
+  ])
+    await month.liveEvent(name, events[name])
+  for (const name of ['a job loses its targets', 'an OTLP service is shut down', 'an agent dies behind a relay'])
     await month.liveFault(name, faults[name], 2)
 })
 
@@ -52,7 +58,7 @@ describe('a sender', { timeout: 120_000 }, () => {
     expect(estate.notifications).toHaveLength(1)
   })
 
-  it('stays dismissed over a restart, and is expected again once it has returned', async () => {
+  it('stays dismissed over a restart, and is expected again once it has returned for long enough', async () => {
     const estate = estateOf()
     const agent = estate.addAgent([up('m')])
     estate.start()
@@ -64,7 +70,7 @@ describe('a sender', { timeout: 120_000 }, () => {
     expect(await estate.pass(5)).toEqual([])
 
     agent.isAlive = true
-    await estate.pass(1)
+    await estate.pass(3.2)
     agent.isAlive = false
     expect(await estate.pass(3)).toHaveLength(1)
   })
@@ -103,6 +109,98 @@ describe('a sender', { timeout: 120_000 }, () => {
     relabelled.series = [up('same', { site: 'bergen' })]
     await estate.pass(4)
     expect(labelsOf(estate)).toEqual([{ instance: 'dead', job: 'node' }])
+  })
+
+  it.each([
+    { agentLabels: undefined, listed: [] },
+    { agentLabels: ['instance'], listed: [{ instance: 'dead', job: 'node', team: 'a' }] },
+  ])('behind a shared address, with the agent labels $agentLabels', async ({ agentLabels, listed }) => {
+    const estate = estateOf()
+    estate.agentLabels = agentLabels
+    const [dying] = ['dead', 'alive'].map((name) =>
+      Object.assign(estate.addAgent([up(name, { team: 'a' })]), { source: 'nat' }),
+    )
+    estate.start()
+    await estate.pass(4)
+    dying.isAlive = false
+    await estate.pass(4)
+    await estate.restart()
+    await estate.pass(3)
+    expect(labelsOf(estate)).toEqual(listed)
+    expect(estate.notifications).toHaveLength(listed.length)
+
+    const notes = listed.length > 0 ? [] : [expect.stringMatching(/dead of job "node" \{team="a"\}.*agent_labels/)]
+    expect(estate.notes()).toEqual(notes)
+    expect(estate.notes(new Scope([equals('team', 'a')]))).toEqual(notes)
+    expect(estate.notes(new Scope([equals('team', 'b')]))).toEqual([])
+  })
+
+  it('is not hidden by the other server of an HA pair, or by the agent that has sent it before', async () => {
+    const estate = estateOf()
+    const server = estate.addAgent([up('shared', { replica: 'a' }), up('only-a')])
+    estate.addAgent([up('shared', { replica: 'b' })])
+    const former = estate.addAgent([up('stays'), up('moves')])
+    const later = estate.addAgent([])
+    estate.start()
+    await estate.pass(4)
+    later.series = former.series.splice(1)
+    await estate.pass(1)
+    server.isAlive = later.isAlive = false
+    await estate.pass(4)
+    expect(
+      labelsOf(estate)
+        .map(({ instance }) => instance)
+        .sort(),
+    ).toEqual(['moves', 'only-a'])
+  })
+
+  it('is not hidden by a target that the server has taken over from its agent', async () => {
+    const estate = estateOf()
+    const agent = estate.addAgent([up('stays'), up('moves:80')])
+    estate.setPage('moves', 'm 1')
+    estate.start()
+    await estate.pass(4)
+    agent.series.pop()
+    estate.jobs['node'] = ['moves']
+    estate.reload()
+    await estate.pass(2)
+    agent.isAlive = false
+    await estate.pass(4)
+    expect(labelsOf(estate)).toEqual([{ instance: 'stays', job: 'node' }])
+  })
+
+  it('is listed with all targets of its dead agent, although one of them was scraped long before the end', async () => {
+    const estate = estateOf()
+    const agent = estate.addAgent([up('fast'), up('slow', { job: 'slow' })])
+    agent.slowJobs.set('slow', 4)
+    estate.start()
+    await estate.pass(3.9)
+    agent.isAlive = false
+    await estate.pass(4)
+    expect(labelsOf(estate)).toHaveLength(2)
+    expect(estate.notes()).toEqual([])
+  })
+
+  it('is none if its live agent has lost it while the server was down', async () => {
+    const estate = estateOf()
+    const agent = estate.addAgent([up('stays'), up('removed', { job: 'old' })])
+    estate.start()
+    await estate.pass(4)
+    const restarted = estate.restart(2)
+    agent.series.pop()
+    await restarted
+    expect(await estate.pass(5)).toEqual([])
+    expect(estate.notes()).toHaveLength(1)
+  })
+
+  it('that is an OTLP job is listed although its collector lives', async () => {
+    const estate = estateOf()
+    const collector = estate.addAgent([up('collector'), { __name__: 'target_info', job: 'shop', instance: 'i' }])
+    estate.start()
+    await estate.pass(4)
+    collector.series.pop()
+    await estate.pass(4)
+    expect(labelsOf(estate)).toEqual([{ job: 'shop' }])
   })
 
   it('ends when its workload returns with new pods, but not when a machine or a node is added', async () => {
@@ -146,6 +244,62 @@ describe('a sender', { timeout: 120_000 }, () => {
     estate.reload()
     await estate.pass(0.2)
     expect(labelsOf(estate)).toEqual([])
+  })
+})
+
+it('a check that keeps failing gets a note, and does not end the others', { timeout: 120_000 }, async () => {
+  const estate = estateOf()
+  const agent = estate.addAgent([up('m')])
+  estate.start()
+  await estate.pass(4)
+  const check = vi.spyOn(EmptyJobs.prototype, 'check').mockImplementation(() => {
+    throw new Error('broken')
+  })
+  onTestFinished(() => check.mockRestore())
+  agent.isAlive = false
+  await estate.pass(4)
+  expect(estate.notifications).toHaveLength(1)
+  expect(estate.notes()).toEqual([expect.stringContaining('The check for empty-job keeps failing')])
+
+  check.mockRestore()
+  await estate.pass(0.2)
+  expect(estate.notes()).toEqual([])
+})
+
+describe('a failing receiver', { timeout: 120_000 }, () => {
+  async function refusing() {
+    const estate = estateOf()
+    estate.jobs['j'] = ['h']
+    estate.rules = { Short: 'm > 0' }
+    estate.chatStatus = 400
+    estate.setPage('h', 'm 1')
+    estate.start()
+    await estate.pass(2)
+    estate.setPage('h', 'm 0')
+    await estate.pass(3)
+    expect(labelsOf(estate)).toEqual([{ integration: 'webhook[0]', receiver: 'chat' }])
+    return estate
+  }
+
+  it('no longer stops the heartbeat after a dismissal, and is listed again with its next failure', async () => {
+    const estate = await refusing()
+    expect(estate.failingReceivers()).toEqual(['chat'])
+    await estate.dismissAll()
+    expect(await estate.pass(1)).toEqual([])
+    expect(estate.failingReceivers()).toEqual([])
+
+    estate.setPage('h', 'm 1')
+    await estate.pass(2)
+    expect(labelsOf(estate)).toHaveLength(1)
+  })
+
+  it('that is exempt has a note about the heartbeat', async () => {
+    const estate = await refusing()
+    estate.exempt = ['{receiver="chat"}']
+    estate.reload()
+    await estate.pass(0.2)
+    expect(labelsOf(estate)).toEqual([])
+    expect(estate.notes()).toEqual([expect.stringMatching(/exempt receiver "chat".*heartbeat/)])
   })
 })
 
@@ -203,6 +357,12 @@ describe('a rule', { timeout: 120_000 }, () => {
     },
     { name: 'with a fallback', expr: 'a / b or c', before: 'a{x="1"} 1\nb{x="1"} 1', after: 'a{y="1"} 1\nb{x="1"} 1' },
     { name: 'whose join never had a pair', expr: 'a / b', before: 'a{x="1"} 1\nb 1', after: 'a{y="1"} 1\nb 1' },
+    {
+      name: 'on the last CronJob',
+      expr: 'kube_cronjob_spec_suspend',
+      before: 'kube_cronjob_spec_suspend 0',
+      after: 'o 1',
+    },
     { name: 'on the last Kubernetes job', expr: 'kube_job_active', before: 'kube_job_active 0', after: 'other 1' },
   ])('$name', async ({ expr, record, before, after, says }) => {
     const estate = estateOf()
@@ -220,6 +380,20 @@ describe('a rule', { timeout: 120_000 }, () => {
     estate.reload()
     await estate.pass(1)
     expect(labelsOf(estate)).toEqual([])
+  })
+
+  it.each([
+    { lookbacks: 1, listed: 0 },
+    { lookbacks: 3, listed: 1 },
+  ])('whose metric ends after $lookbacks lookbacks has $listed entries', async ({ lookbacks, listed }) => {
+    const estate = estateOf()
+    estate.jobs['j'] = ['h']
+    estate.rules = { Rule: 'alarm_active > 1' }
+    estate.setPage('h', 'ok 1\nalarm_active 1')
+    estate.start()
+    await estate.pass(lookbacks)
+    estate.setPage('h', 'ok 1')
+    expect(await estate.pass(10)).toHaveLength(listed)
   })
 
   it.each([

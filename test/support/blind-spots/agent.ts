@@ -7,17 +7,28 @@ export type SentLabels = Readonly<Record<string, string>>
 
 /** A backlog takes a twentieth of its length to send. */
 const scrapesPerRequest = 20
+let agentCount = 0
 
 export class Agent {
   /** The series that it sends, all with the value 1. */
   series: SentLabels[]
   /** A dead agent loses its backlog, and writes no staleness markers. */
   isAlive = true
+  /** Stands for its address. Agents behind a relay have the same one. */
+  source = `agent-${++agentCount}`
+  /** Series with such a job are scraped only once in so many intervals. */
+  readonly slowJobs = new Map<string, number>()
+  #scrapeCount = 0
   readonly #clock: Clock
   #scrapes: { labels: SentLabels; value: number; timeMs: number }[][] = []
   #ending: SentLabels[] = []
 
-  constructor(series: SentLabels[], clock: Clock, intervalMs: number, send: (body: Uint8Array) => Promise<boolean>) {
+  constructor(
+    series: SentLabels[],
+    clock: Clock,
+    intervalMs: number,
+    send: (body: Uint8Array, source: string) => Promise<boolean>,
+  ) {
     this.series = series
     this.#clock = clock
     let isSending = false
@@ -28,7 +39,7 @@ export class Agent {
       if (isSending) return
       isSending = true
       const sent = this.#scrapes.slice(0, scrapesPerRequest)
-      void send(requestOf(sent.flat())).then((isDelivered) => {
+      void send(requestOf(sent.flat()), this.source).then((isDelivered) => {
         isSending = false
         if (isDelivered) this.#scrapes.splice(0, sent.length)
       })
@@ -44,8 +55,10 @@ export class Agent {
 
   #scrape(): void {
     const timeMs = Math.floor(this.#clock.nowMs())
+    this.#scrapeCount++
+    const due = this.series.filter(({ job }) => this.#scrapeCount % (this.slowJobs.get(job) ?? 1) === 0)
     this.#scrapes.push([
-      ...this.series.map((labels) => ({ labels, value: 1, timeMs })),
+      ...due.map((labels) => ({ labels, value: 1, timeMs })),
       ...this.#ending.splice(0).map((labels) => ({ labels, value: staleNaN, timeMs })),
     ])
   }

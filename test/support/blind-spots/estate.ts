@@ -35,6 +35,7 @@ export class Estate {
   /** Expressions by the name of their rule. A name with a colon is recorded. */
   rules: Record<string, string> = {}
   exempt: string[] = []
+  agentLabels: string[] | undefined
   /** For each notification with firing alerts, their summaries. */
   readonly notifications: string[][] = []
   /** What the last notification said is firing. */
@@ -82,7 +83,7 @@ export class Estate {
   }
 
   addAgent(series: SentLabels[]): Agent {
-    return new Agent(series, this.world.clock, this.intervalMs, (body) => this.#write(body))
+    return new Agent(series, this.world.clock, this.intervalMs, (body, source) => this.#write(body, source))
   }
 
   /** Writes the configuration, which running servers load. */
@@ -102,7 +103,7 @@ export class Estate {
       global: { scrape_interval: interval, evaluation_interval: `${lookbackMs / 5}ms` },
       rule_files: ['/rules.yml'],
       scrape_configs: [{ job_name: 'promhive', static_configs: [{ targets: ['self:80'] }] }, ...discovered],
-      blind_spots: { exempt: this.exempt },
+      blind_spots: { exempt: this.exempt, agent_labels: this.agentLabels },
     }
 
     const { groups } = parse(blindSpotRuleFile)
@@ -157,6 +158,17 @@ export class Estate {
     return this.servers.map(({ roles }) => roles.blindSpots.list(scope).data)
   }
 
+  /** The messages of the first server's notes. */
+  notes(scope: Scope | null = null): string[] {
+    return this.servers[0].roles.blindSpots.list(scope).notes.map(({ message }) => message)
+  }
+
+  /** The receivers for which the metric that the heartbeat reads is 1. */
+  failingReceivers(): string[] {
+    const [{ samples }] = this.servers[0].alertmanager.alertmanager.deliveries.metrics()
+    return samples.filter(({ value }) => value === 1).map(({ labels }) => labels.at(-1))
+  }
+
   async dismissAll(): Promise<void> {
     const { blindSpots } = this.servers.at(-1)!.roles
     while (blindSpots.list(null).data.length > 0)
@@ -170,10 +182,14 @@ export class Estate {
       .join('\n')
   }
 
-  /** Sends to the running servers in turn, like a load balancer. Resolves to false if the sender has to retry. */
-  async #write(body: Uint8Array): Promise<boolean> {
+  /**
+   * Sends to the running servers in turn, like a load balancer. In a hive, the next one decodes the request. Resolves
+   * to false if the sender has to retry.
+   */
+  async #write(body: Uint8Array, source: string): Promise<boolean> {
     const { servers, world } = this
-    const server = servers[this.#requests++ % servers.length]
+    const reached = servers[this.#requests++ % servers.length]
+    const server = servers[this.#requests % servers.length]
     if (server === undefined) return false
     if (!this.#receivers.has(server))
       this.#receivers.set(
@@ -184,7 +200,9 @@ export class Estate {
     const outcome = this.#receivers.get(server)!.receive('prometheus.WriteRequest', body)
     // A request to a crashed server gets no response. With a short lookback, 30 s without samples would be a real fault
     const timeout = world.clock.sleep(Math.min(30_000, this.options.lookbackMs / 2)).then(() => ({ status: 504 }))
-    return (await Promise.race([outcome, timeout])).status < 500
+    const { status, targetIds } = await Promise.race([outcome, timeout])
+    if (targetIds && this.servers.includes(reached)) reached.roles.blindSpots.noteSource(source, targetIds)
+    return status < 500
   }
 
   #alertmanagerConfiguration() {

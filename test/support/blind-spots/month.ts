@@ -8,7 +8,7 @@ import type { Estate } from './estate.ts'
 /** `wait` lets time pass, and expects an empty list throughout. */
 type Event = (wait: (lookbacks: number) => Promise<void>) => Promise<void>
 /** Without `repair`, the fault is dismissed. `undo` then prepares for the next time. */
-type Fault = Readonly<{ summary: RegExp; cause: () => void; repair?: () => void; undo?: () => void }>
+type Fault = Readonly<{ summary: RegExp; cause: () => void; repair?: () => void; undo?: () => unknown }>
 
 /** Long enough for the slowest check, which is that of rules, for the alert's `for`, and for `group_interval`. */
 const noticeTime = 11
@@ -19,7 +19,7 @@ const brokerPage = (queue = 'queue', pool = 'pool', lag = 'replica_lag') =>
 
 export class Month {
   readonly #estate: Estate
-  readonly #agents: Record<'cluster' | 'site' | 'pairA' | 'pairB' | 'collector', Agent>
+  readonly #agents: Record<'cluster' | 'site' | 'pairA' | 'pairB' | 'collector' | 'office' | 'berlin' | 'db', Agent>
   /** Makes new names for pods and instances. */
   #generation = 0
 
@@ -42,7 +42,13 @@ export class Month {
     }
 
     const pair = (replica: string) => estate.addAgent([up('node', 'paired', { replica })])
+    const behindRelay = (site: string) =>
+      Object.assign(estate.addAgent([up('shops', 'localhost:9100', { site })]), { source: 'relay' })
+    behindRelay('paris')
     this.#agents = {
+      office: estate.addAgent([up('printers', 'p1'), up('agent', 'office-0')]),
+      berlin: behindRelay('berlin'),
+      db: estate.addAgent([up('machines', 'db1')]),
       cluster: estate.addAgent([up('agent', 'agent-0', { pod: 'agent-0' }), up('pods', 'pod-0', { pod: 'pod-0' })]),
       site: estate.addAgent(
         Array.from({ length: 12 }, (_, i) => up(i < 10 ? 'node' : 'ipmi', `m${i}`, { site: 'oslo' })),
@@ -64,7 +70,7 @@ export class Month {
   events(downtime: number): Record<string, Event> {
     const estate = this.#estate
     const { world, options } = estate
-    const { cluster, pairA, collector } = this.#agents
+    const { cluster, pairA, collector, office } = this.#agents
     const steady = options.expectAfter + 1
     return {
       'pods are rolled out': async (wait) => {
@@ -80,7 +86,32 @@ export class Month {
         await wait(0.4)
         const id = ++this.#generation
         cluster.series = ['agent', 'pods'].map((job) => up(job, `${job}-${id}`, { pod: `${job}-${id}` }))
+        cluster.source = `cluster-${id}`
         cluster.isAlive = true
+      },
+      // No event of a live agent writes a staleness marker, as with Prometheus, or with any agent that restarts for it
+      'a live agent loses and renames jobs, scrapes less often, and federates a target that goes away': async (
+        wait,
+      ) => {
+        const before = office.series
+        const exporter = (job: string) => [up(job, 'app'), { ...up(job, 'app'), __name__: 'target_info' }]
+        const lasting = [...before, up('slow', 's'), up('federated', 'stays')]
+        office.series = [...lasting, up('retired', 'r'), up('federated', 'goes'), ...exporter('old-name')]
+        await wait(steady)
+        office.series = [...lasting, ...exporter('new-name')]
+        office.slowJobs.set('slow', 6 * (options.intervalsPerLookback ?? 5))
+        await wait(10)
+        for (const name of ['r of job "retired"', 'goes of job "federated"', 'app of job "old-name"'])
+          expect(estate.notes()).toContainEqual(expect.stringContaining(`Samples of ${name} have stopped`))
+        office.series = before
+        office.slowJobs.clear()
+      },
+      'an agent moves to another machine, and its targets go on': async (wait) => {
+        office.isAlive = false
+        await wait(0.4)
+        office.source = `office-${++this.#generation}`
+        office.series = [up('printers', 'p1'), up('agent', office.source)]
+        office.isAlive = true
       },
       'targets are removed, and a short-lived one dies': async (wait) => {
         cluster.series.push(up('batch', 'removed'))
@@ -150,7 +181,7 @@ export class Month {
 
   faults(): Record<string, Fault> {
     const estate = this.#estate
-    const { site, pairA, pairB, collector } = this.#agents
+    const { site, pairA, pairB, collector, berlin, db } = this.#agents
     const dying = (...agents: Agent[]) => ({
       cause: () => agents.forEach((agent) => (agent.isAlive = false)),
       repair: () => agents.forEach((agent) => (agent.isAlive = true)),
@@ -161,6 +192,24 @@ export class Month {
     })
     return {
       'a site dies': { summary: /^No samples arrive from several targets of job "(node|ipmi)"/, ...dying(site) },
+      'an agent dies behind a relay': {
+        summary: /^No samples arrive from localhost:9100 of job "shops" \{site="berlin"\}/,
+        ...dying(berlin),
+      },
+      'an agent dies while another machine joins its job, and returns briefly after its dismissal': {
+        summary: /^No samples arrive from db1 of job "machines"/,
+        cause: () => {
+          db.isAlive = false
+          estate.addAgent([up('machines', `new-${++this.#generation}`)])
+        },
+        undo: async () => {
+          db.isAlive = true
+          await this.expectQuiet('the return', 1)
+          db.isAlive = false
+          await this.expectQuiet('after the return', 4)
+          db.isAlive = true
+        },
+      },
       'a job loses its targets': {
         summary: /^The job "billing" has lost all its targets/,
         cause: () => (estate.jobs['billing'] = []),
@@ -220,7 +269,7 @@ export class Month {
     expect(estate.firing, name).toEqual([])
     expect(estate.notifications.splice(0), name).toHaveLength(1)
 
-    undo?.()
+    await undo?.()
     await this.expectQuiet(`after: ${name}`, estate.options.expectAfter + 1)
   }
 }
