@@ -105,6 +105,8 @@ it('keeps blocks, late samples, exemplars and deletions, with several workers', 
 
 it('reports the rejected samples of records that are in flight', { timeout }, async () => {
   const { world, first, split, shards } = await startHive(['a', 'b'], { shards: 1 })
+  // NATS keeps the order of a node's messages. An ack that is overtaken would count as lost, with its rejections
+  world.nats.busFaults.delayMs = [3, 3]
   const write = writer(first().storage)
   const timeMs = world.clock.nowMs()
   await world.run(write(timeMs, 0))

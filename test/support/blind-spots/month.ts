@@ -97,7 +97,8 @@ export class Month {
         const exporter = (job: string) => [up(job, 'app'), { ...up(job, 'app'), __name__: 'target_info' }]
         const lasting = [...before, up('slow', 's'), up('federated', 'stays')]
         office.series = [...lasting, up('retired', 'r'), up('federated', 'goes'), ...exporter('old-name')]
-        await wait(steady)
+        // Targets that return, as when this event repeats, are noticed only by the next read of all senders
+        await wait(steady + 1)
         office.series = [...lasting, ...exporter('new-name')]
         office.slowJobs.set('slow', 6 * (options.intervalsPerLookback ?? 5))
         await wait(10)
