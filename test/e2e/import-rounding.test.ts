@@ -1,5 +1,5 @@
 // Rounded values of a mock of VictoriaMetrics meet the exact ones of real servers: in an import, and in its repair.
-import { existsSync } from 'node:fs'
+import { cpSync, existsSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { buffer } from 'node:stream/consumers'
@@ -139,6 +139,24 @@ describe('a single server', { timeout: waitMs }, () => {
 
     expect(await tsdb('repair-resets', data, `--url=${server.url}`)).toMatchObject({ code: 0 })
     await expect.poll(() => totals(server), polling).toEqual(withLateSample)
+  })
+
+  it('is not repaired through a copy of its directory, where it would never find the corrected samples', async () => {
+    const { server, data, home } = await startServer('--web.enable-admin-api')
+    await importUncorrected(server, data)
+    const copy = `${home.path}/copy`
+    cpSync(`${data}/promhive/layout.json`, `${copy}/promhive/layout.json`)
+    const result = await tsdb('repair-resets', copy, `--url=${server.url}`, ...range)
+    expect(result).toMatchObject({ code: 1, log: expect.stringContaining(`its data directory is ${data} on`) })
+    expect(await totals(server)).toEqual({ ...correct, resets: history.length })
+  })
+
+  it.each(['size: 1GB', 'percentage: 90'])('is not repaired with the retention %s', async (limit) => {
+    const home = new ServerHome({ config: `storage: { tsdb: { retention: { ${limit} } } }` })
+    const server = await home.start('--web.enable-admin-api')
+    onTestFinished(() => server.stop('SIGKILL').then(() => home.remove()))
+    const result = await tsdb('repair-resets', home.dataDirectory, `--url=${server.url}`, ...range)
+    expect(result).toMatchObject({ code: 1, log: expect.stringContaining('remove the size limit') })
   })
 
   it.each([

@@ -1,6 +1,6 @@
 // For `tsdb repair-resets`: deletes in a server those samples of which a block has corrected copies, and no others.
 import { PromhiveError } from '../../../core/base/errors.ts'
-import { labelPairs, labelValue, metricName, metricNameLabel, type Labels } from '../../../core/model/labels.ts'
+import { metricName, metricNameLabel, type Labels } from '../../../core/model/labels.ts'
 import { equals } from '../../../core/model/matcher.ts'
 import { SampleColumns } from '../../../core/model/samples.ts'
 import { isStaleAt } from '../../../core/model/staleness.ts'
@@ -10,44 +10,73 @@ import type { BlockMeta } from '../../../storage/tsdb/block/meta.ts'
 import { PageCache } from '../../../storage/tsdb/block/pages.ts'
 import { BlockReader } from '../../../storage/tsdb/block/reader.ts'
 import { secondsText, type ApiClient } from '../api-client.ts'
+import { groupSeries, groupSeriesMax, matchersOf } from './series-groups.ts'
 
 /** `samples` does not count staleness markers, like `count_over_time`. */
+type Copy = Readonly<{ labels: Labels; samples: number }>
 type Original = Readonly<{ selector: string; samples: number }>
 
-const seriesPerRequest = 50
+const selectorsPerRequest = 50
 const cacheBytes = 16 << 20
 /** Series without a name keep their samples, because the server cannot list the labels of only these. */
 const anyName = { name: metricNameLabel, kind: '!=', value: '' } as const
+
+/** How many selectors `deleteOriginals` sends for these blocks. */
+export function countSelectors(blockPaths: readonly string[], disk: Disk): number {
+  return blockPaths.reduce((sum, path) => sum + groupSeries(readCopies(path, disk).copies).length, 0)
+}
 
 /**
  * Returns false if some series were left alone, because the server has more samples of them than the block. May be
  * repeated, as long as the server has not got the block.
  */
 export async function deleteOriginals(blockPath: string, api: ApiClient, disk: Disk): Promise<boolean> {
+  const { meta, copies } = readCopies(blockPath, disk)
+  const namesByMetric = new Map<string, readonly string[]>()
+  const originalOf = async (group: readonly Copy[]): Promise<Original> => {
+    const { labels } = group[0]!
+    const metric = metricName(labels)
+    if (!namesByMetric.has(metric)) namesByMetric.set(metric, await labelNamesOf(labels, meta, api))
+    const selector = printSelector(matchersOf(group, namesByMetric.get(metric)!))
+    return { selector, samples: group.reduce((sum, { samples }) => sum + samples, 0) }
+  }
+
+  let hasDeletedAll = true
+  for (const groups of requestsOf(groupSeries(copies))) {
+    const originals: Original[] = []
+    for (const group of groups) originals.push(await originalOf(group))
+    if (await hasOtherSamples(originals, meta, api)) hasDeletedAll = false
+    else await deleteSeries(originals, meta, api)
+  }
+  return hasDeletedAll
+}
+
+function readCopies(blockPath: string, disk: Disk): Readonly<{ meta: BlockMeta; copies: Copy[] }> {
   const block = BlockReader.open(disk, new PageCache(cacheBytes), blockPath)
   try {
     const { meta } = block
     const series = block.select({ matchers: [anyName], startMs: meta.minTime, endMs: meta.maxTime })
-    const namesByMetric = new Map<string, readonly string[]>()
     const columns = new SampleColumns()
-    const batch: Original[] = []
-    let hasDeletedAll = true
-    for (let i = 0; i < series.length; i++) {
-      const labels = series.labels(i)
-      const metric = metricName(labels)
-      if (!namesByMetric.has(metric)) namesByMetric.set(metric, await labelNamesOf(labels, meta, api))
+    const copies = Array.from({ length: series.length }, (_, i) => {
       series.read(i, columns)
-      batch.push({ selector: exactSelector(labels, namesByMetric.get(metric)!), samples: countSamples(columns) })
-      if (batch.length < seriesPerRequest && i < series.length - 1) continue
-
-      const originals = batch.splice(0)
-      if (await hasOtherSamples(originals, meta, api)) hasDeletedAll = false
-      else await deleteSeries(originals, meta, api)
-    }
-    return hasDeletedAll
+      return { labels: series.labels(i), samples: countSamples(columns) }
+    })
+    return { meta, copies }
   } finally {
     block.close()
   }
+}
+
+/** Lets small groups share a request. */
+function* requestsOf(groups: readonly Copy[][]): Iterable<Copy[][]> {
+  let request: Copy[][] = []
+  for (const group of groups) {
+    request.push(group)
+    if (request.length < selectorsPerRequest && request.flat().length < groupSeriesMax) continue
+    yield request
+    request = []
+  }
+  if (request.length > 0) yield request
 }
 
 /** The names of the labels that series of the same metric have in the server. */
@@ -55,12 +84,6 @@ async function labelNamesOf(labels: Labels, meta: BlockMeta, api: ApiClient): Pr
   const selector = printSelector([equals(metricNameLabel, metricName(labels))])
   const { data } = await api.request('POST', '/api/v1/labels', [['match[]', selector], ...timeParameters(meta)])
   return data as string[]
-}
-
-/** A selector also matches series with further labels, unless it demands their absence. */
-function exactSelector(labels: Labels, metricLabelNames: readonly string[]): string {
-  const names = new Set([...labelPairs(labels).map(([name]) => name), ...metricLabelNames])
-  return printSelector(Array.from(names, (name) => equals(name, labelValue(labels, name))))
 }
 
 function countSamples({ bits, length }: SampleColumns): number {

@@ -31,7 +31,7 @@ export class OwnServer {
   }
 
   /** The `data` of a response of /api/v1/status/. */
-  async status(name: 'config' | 'flags'): Promise<Readonly<Record<string, string | undefined>>> {
+  async status(name: 'config' | 'flags' | 'runtimeinfo'): Promise<Readonly<Record<string, string | undefined>>> {
     try {
       return (await this.api.request('GET', `/api/v1/status/${name}`)).data as Record<string, string>
     } catch (thrown) {

@@ -20,12 +20,13 @@ import { blockNames } from '../../../storage/tsdb/block/directory.ts'
 import type { ApiServer } from '../api-client.ts'
 import { newUlid, sleep, toolPorts, type ToolIo } from '../tool-io.ts'
 import { readStrictTime } from '../time-flags.ts'
-import { deleteOriginals } from './delete-originals.ts'
+import { countSelectors, deleteOriginals } from './delete-originals.ts'
 import { blockMsDefault, importFolderPattern } from './import-plan.ts'
 import { inLockedFolder, type ImportPorts, type WorkPaths } from './import-ports.ts'
 import { ImportReport, rangesText } from './import-report.ts'
 import { OwnServer } from './own-server.ts'
 import { giveToOwner } from './owner.ts'
+import { checkDirectory, checkSelectorCount, checkSettings } from './repair-checks.ts'
 
 export type RepairFlags = Readonly<{
   server: ApiServer
@@ -50,7 +51,8 @@ export async function repairResets(
 
   const server = new OwnServer(flags.server, ports, io)
   try {
-    if (!flags.dryRun) await checkServer(server)
+    if (!flags.dryRun) await checkSettings(server)
+    await checkDirectory(server, flags.dataDirectory, ports.disk)
     const folder = { parent: flags.dataDirectory, folder: 'repair-resets', what: 'a repair' }
     await inLockedFolder(folder, ports, (paths) => repair({ flags, server, ports, io }, paths))
   } finally {
@@ -58,20 +60,8 @@ export async function repairResets(
   }
 }
 
-/** Throws unless the server can delete exactly the samples that are replaced. */
-async function checkServer(server: OwnServer): Promise<void> {
-  const flags = await server.status('flags')
-  const refuse = (why: string): PromhiveError => new PromhiveError('BAD_REQUEST', `cannot repair ${server.url}: ${why}`)
-  if (flags['web.enable-admin-api'] !== 'true')
-    throw refuse('start it with --web.enable-admin-api, which is needed to delete the rounded samples')
-  if (flags['objstore.config-file'] || flags['objstore.config'])
-    throw refuse('it reads a bucket, whose samples may be downsampled or belong to other servers')
-  if (flags['query.external-labels'] === 'true' && (await server.externalLabelNames()).length > 0)
-    throw refuse('start it without --query.external-labels, with which a deletion may select other series')
-}
-
 async function repair(context: Context, paths: WorkPaths): Promise<void> {
-  const { flags, ports, io } = context
+  const { flags, server, ports, io } = context
   const { disk } = ports
   const reading = `${paths.directory}/reading`
   const ready = `${paths.directory}/ready`
@@ -85,8 +75,10 @@ async function repair(context: Context, paths: WorkPaths): Promise<void> {
   try {
     disk.remove(reading)
     await writeCorrected(context, range, reading)
+    const blockPaths = blockNames(disk, reading).map((ulid) => `${reading}/${ulid}`)
+    checkSelectorCount(server, countSelectors(blockPaths, disk))
     if (flags.dryRun) return io.print('This was a dry run: nothing has changed.')
-    if (blockNames(disk, reading).length === 0) return
+    if (blockPaths.length === 0) return
     disk.rename(reading, ready)
     disk.syncDirectory(paths.directory)
   } finally {
