@@ -31,7 +31,7 @@ export type SubjectState =
 /** The client that sends a target. Release 0.10 drops this when it changes a record, so it may be missing. */
 export type TargetSource = Readonly<{
   id: string
-  /** The first request of this source to the process that has recorded it. */
+  /** The first request of this source to the process that has recorded it; 0 if the source may be older. */
   sinceMs: number
   /** The source that has sent the target before. */
   formerId?: string

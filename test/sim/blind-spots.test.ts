@@ -135,6 +135,32 @@ describe('a sender', { timeout: 120_000 }, () => {
     expect(estate.notes(new Scope([equals('team', 'b')]))).toEqual([])
   })
 
+  it('is not hidden by the other server of its pair, which a restart has made look new', async () => {
+    const estate = estateOf()
+    const server = estate.addAgent([up('shared', { replica: 'a' }), up('only-a')])
+    const standby = estate.addAgent([])
+    estate.start()
+    await estate.pass(1)
+    standby.series = [up('shared', { replica: 'b' })]
+    await estate.pass(4)
+    await estate.restart()
+    await estate.pass(0.3)
+    server.isAlive = false
+    await estate.pass(8)
+    expect(labelsOf(estate)).toEqual([{ instance: 'only-a', job: 'node' }])
+  })
+
+  it('is not hidden by a new machine that also scrapes itself on localhost', async () => {
+    const estate = estateOf()
+    const dying = estate.addAgent([up('localhost:8429'), up('db')])
+    estate.start()
+    await estate.pass(4)
+    dying.isAlive = false
+    estate.addAgent([up('localhost:8429'), up('laptop')])
+    await estate.pass(4)
+    expect(labelsOf(estate)).toEqual([{ instance: 'db', job: 'node' }])
+  })
+
   it('is not hidden by the other server of an HA pair, or by the agent that has sent it before', async () => {
     const estate = estateOf()
     const server = estate.addAgent([up('shared', { replica: 'a' }), up('only-a')])

@@ -4,7 +4,8 @@
 // agents behind a relay or a shared address. The evidence is a stored `up`, and not a mere request: an agent whose
 // samples are refused, or arrive too late for rules, is as silent as a dead one.
 import type { SubjectRecord } from '../../../protocols/bus/blind-spot-records.ts'
-import { labelsKey, valuesKey, type Labels } from '../../core/model/labels.ts'
+import { labelsKey, labelValue, valuesKey, type Labels } from '../../core/model/labels.ts'
+import { isLoopbackUrl } from '../../core/model/net/url.ts'
 
 /** A target with the time of its last sample. */
 export type SampledTarget = Readonly<{ record: SubjectRecord; lastMs: number }>
@@ -35,7 +36,8 @@ export class LiveAgents {
         firstTargetMs: Math.min(firstSeenMs, known?.firstTargetMs ?? Infinity),
       })
 
-      if (source.formerId === undefined) continue
+      // A target on loopback is another one on each machine, so it shows no replacement
+      if (source.formerId === undefined || isLoopbackUrl(`http://${labelValue(labels, 'instance')}`)) continue
       const formerAgent = this.#agentKey(source.formerId, labels)
       this.#laterSourceIds.set(formerAgent, (this.#laterSourceIds.get(formerAgent) ?? new Set<string>()).add(source.id))
     }

@@ -7,10 +7,14 @@ import { senderOf } from './sender-series.ts'
 
 /** The most sources whose first request is remembered. */
 const sourcesMax = 100_000
+const unknownSinceMs = 0
 
 export class TargetSources {
   readonly #records: BlindSpotRecords
+  readonly #lookbackMs: number
   readonly #handOverMs: number
+  /** The time of the first request of any source. */
+  #startMs: number | null = null
   /** When each source has first sent a target to this process. */
   readonly #firstRequestMs = new Map<string, number>()
   /** When the recorded source has last sent the target to this process. */
@@ -18,6 +22,7 @@ export class TargetSources {
 
   constructor(records: BlindSpotRecords, lookbackMs: number) {
     this.#records = records
+    this.#lookbackMs = lookbackMs
     // Shorter than the lookback, so that a replaced agent's targets have moved before one of them can be missed
     this.#handOverMs = lookbackMs / 2
   }
@@ -47,8 +52,11 @@ export class TargetSources {
 
   #addSource(sourceId: string, nowMs: number): number {
     if (this.#firstRequestMs.size >= sourcesMax) this.#firstRequestMs.delete(this.#firstRequestMs.keys().next().value!)
-    this.#firstRequestMs.set(sourceId, nowMs)
-    return nowMs
+    this.#startMs ??= nowMs
+    // A source that turns up right after a start may have run for long, and must not pass for a replacement
+    const sinceMs = nowMs - this.#startMs < this.#lookbackMs ? unknownSinceMs : nowMs
+    this.#firstRequestMs.set(sourceId, sinceMs)
+    return sinceMs
   }
 }
 
