@@ -23,7 +23,7 @@ export type SenderOwnersDependencies = Readonly<{
   bus: Bus
   membership: Pick<
     Membership,
-    'number' | 'table' | 'isAlive' | 'isPartitioned' | 'fullNodes' | 'backloggedNodes' | 'clocks'
+    'number' | 'table' | 'isAlive' | 'isPartitioned' | 'fullNodes' | 'backloggedNodes' | 'slowPartOf' | 'clocks'
   >
   clock: Clock
 }>
@@ -87,7 +87,10 @@ export class SenderOwners {
     if (settings === null || settings !== this.#settings.get(membership.number)) return false
 
     const isImpaired =
-      membership.fullNodes.has(node) || membership.backloggedNodes.has(node) || membership.clocks.isWrong(node)
+      membership.fullNodes.has(node) ||
+      membership.backloggedNodes.has(node) ||
+      membership.slowPartOf(node) !== undefined ||
+      membership.clocks.isWrong(node)
     return !isImpaired && membership.isAlive(node) && nodeOf(membership.table, node)?.state === 'member'
   }
 

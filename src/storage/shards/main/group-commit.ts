@@ -24,8 +24,8 @@ export const budgetWaitMsMax = 400
 const fullRecordSamples = 1_000
 /** A request that arrives this soon after a response was probably waiting for it. */
 const followsResponseMs = 25
-/** A sender whose samples are older than this is catching up. Prometheus itself holds them for up to five seconds. */
-const freshMsMax = 10_000
+/** Older samples do not wait, so a distant sender with a single queue falls no further behind than this. */
+const freshMsMax = 1_000
 
 /** `timeMs` is the timestamp of one of the samples. */
 export type GroupedRequest = Readonly<{ samples: number; timeMs: number }>

@@ -33,6 +33,7 @@ async function hive(count = 3, { cachedSeries = claimingSeriesMin } = {}) {
       isPartitioned: false,
       fullNodes: { has: (other) => nodes.get(other)?.state === 'full' },
       backloggedNodes: none,
+      slowPartOf: (other) => (nodes.get(other)?.state === 'slow' ? 'network' : undefined),
       clocks: { isWrong: () => false },
     }
     const request = async (to, forwarded) => {
@@ -119,6 +120,7 @@ it.each([
   ['has no heartbeats', (node) => Object.assign(node, { state: 'frozen', isAlive: false })],
   ['is stopping', (node) => node.forwarder.stop()],
   ['has a full disk', (node) => (node.state = 'full')],
+  ['is slow', (node) => (node.state = 'slow')],
   ['is being drained', (_, table) => (table.nodes[0].state = 'draining')],
 ])('if the owner %s, one other node takes over without a failed request', async (_, event) => {
   const { write, nodes, table } = await hive()

@@ -68,7 +68,7 @@ it.each([
   ['few requests', 16, 410, {}],
   ['requests that reach few shards', 16, 170, { samples: 5 }],
   ['requests that fill their records', 16, 170, { samples: 16_000 }],
-  ['senders that are behind', 16, 170, { ageMs: 11_000 }],
+  ['senders that are behind', 16, 170, { ageMs: 1_100 }],
 ])('independent senders do not wait: %s', async (_, shards, everyMs, request) => {
   const { requests, flushes, slowestMs } = await independentSenders(shards, everyMs, request)
   expect([flushes, slowestMs]).toEqual([requests, writeMs])
@@ -86,4 +86,19 @@ it('above the budget, a busy sender keeps its rate', async () => {
   send()
   await log.clock.advance(2_000 * writeMs)
   expect(log.durations.length).toBeGreaterThan(1_990)
+})
+
+it('above the budget, a distant sender with a single queue keeps up', async () => {
+  const log = openLog(16)
+  const [everyMs, roundTripMs] = [125, 40]
+  let lagMsMax = 0
+  const send = async (dueMs) => {
+    await log.write({ samples: 500, ageMs: log.clock.monotonicMs() - dueMs })
+    const lagMs = log.clock.monotonicMs() - dueMs
+    lagMsMax = Math.max(lagMsMax, lagMs)
+    log.clock.after(Math.max(roundTripMs, everyMs - lagMs), () => void send(dueMs + everyMs))
+  }
+  void send(log.clock.monotonicMs())
+  await log.clock.advance(60_000)
+  expect(lagMsMax).toBeLessThan(1_500)
 })
