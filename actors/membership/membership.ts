@@ -9,6 +9,7 @@
 // each machine. Each run of a node's process is an incarnation, whose number, the epoch, grows with each start.
 import { nodeOf, type ClusterTable, type TableRow, type StatedRules } from '../../protocols/bus/cluster-table.ts'
 import type { DiskReport, ScrapeTrouble, SlowPart, WorkCosts } from '../../protocols/bus/heartbeat.ts'
+import { nodeSupports } from '../../protocols/bus/older-members.ts'
 import type { SpooledId } from '../../protocols/bus/peer-message.ts'
 import { DiskSpace, listsShard } from '../../cluster/placement/disk-space.ts'
 import { currentNodes } from '../../protocols/http/node-states.ts'
@@ -114,6 +115,13 @@ export function isPlanner(membership: Pick<Membership, 'number' | 'table' | 'isA
 /** Whether a node has been unresponsive for so long that only the replacement of its replicas still waits for it. */
 export function isLost(membership: Pick<Membership, 'sinceHeartbeatMs'>, node: NodeId): boolean {
   return membership.sinceHeartbeatMs(node) > lostMs
+}
+
+/** Whether a node is opening its storage, so that its heartbeats do not name its replicas and its spool yet. */
+export function isStarting(membership: Pick<Membership, 'table' | 'diskOf'>, node: NodeId): boolean {
+  const hasHadStorage = nodeOf(membership.table, node)?.incarnation !== undefined
+  const willReportDisk = nodeSupports(membership.table, node, 'diskReports')
+  return hasHadStorage && willReportDisk && membership.diskOf(node) === undefined
 }
 
 /** How much longer a node may be down before its replicas are replaced; 0 once the wait is over, or it is drained. */

@@ -9,14 +9,21 @@ import { PromhiveError } from '../../src/core/base/errors.ts'
 import { markLost } from '../../cluster/placement/lost-replicas.ts'
 import { planPartial } from '../../cluster/placement/plan-partial.ts'
 import { planWork, type SlotWeights } from '../../cluster/placement/plan-work.ts'
-import { nodeOf, type ClusterNode, type ClusterTable, type TableRow } from '../../protocols/bus/cluster-table.ts'
-import { nodeSupports } from '../../protocols/bus/older-members.ts'
+import type { ClusterNode, ClusterTable, TableRow } from '../../protocols/bus/cluster-table.ts'
 import { runsNats } from '../../protocols/bus/nats-generation.ts'
 import { assertPlan } from '../../protocols/bus/table-invariants.ts'
 import type { MembershipDependencies } from './joining.ts'
 import type { LocalTable } from './local-table.ts'
 import { isEstablished } from './member-machine.ts'
-import { diskSpaceOf, isLost, isPlanner, plannedRows, replacementWaitMs, type Membership } from './membership.ts'
+import {
+  diskSpaceOf,
+  isLost,
+  isPlanner,
+  isStarting,
+  plannedRows,
+  replacementWaitMs,
+  type Membership,
+} from './membership.ts'
 import { heartbeatEveryMs } from './timers.ts'
 import type { NodeId, ShardId } from '../../src/core/model/ids.ts'
 
@@ -111,13 +118,7 @@ export class Planner {
 
   readonly #isNotLost = (node: NodeId): boolean => !isLost(this.#deps.membership, node)
 
-  /** Whether a node is opening its storage, so that its heartbeats do not say yet which replicas are on its disk. */
-  readonly #isStarting = (node: NodeId): boolean => {
-    const { membership } = this.#deps
-    const hasHadStorage = nodeOf(membership.table, node)?.incarnation !== undefined
-    const willReportDisk = nodeSupports(membership.table, node, 'diskReports')
-    return hasHadStorage && willReportDisk && membership.diskOf(node) === undefined
-  }
+  readonly #isStarting = (node: NodeId): boolean => isStarting(this.#deps.membership, node)
 
   /** The next change of the table that improves the distribution of shards and work; null if none is needed. */
   #nextChange(table: ClusterTable): Partial<ClusterTable> | null {

@@ -8,16 +8,17 @@
 //   has responded in time       the node's report to the query
 //   only sends heartbeats       the node's last heartbeat
 //   is down or partitioned      nowhere
+//   is starting                 nowhere
 //
 // A replica that lacks one of the records refuses the read. The query tries the other replicas, and warns if they all
 // refuse.
 //
-// In the last two rows, the query may not know of all records. Its response then names the node, if the node is known
+// In the last three rows, the query may not know of all records. Its response then names the node, if the node is known
 // to receive writes. This is an info, not a warning, because a dead node looks the same, and a warning would mark all
 // responses as partial for days.
 //
 // Rules do not use any of this, because a slow node must not stop their alerts. They wait briefly (unacked-wait.ts).
-import type { Membership } from '../../../actors/membership/membership.ts'
+import { isStarting, type Membership } from '../../../actors/membership/membership.ts'
 import { heartbeatDueMs } from '../../../actors/membership/timers.ts'
 import type { HiddenAppends } from '../../../protocols/bus/append-report.ts'
 import type { SpooledId } from '../../../protocols/bus/peer-message.ts'
@@ -73,6 +74,7 @@ export class UnappliedRecords {
     const isInDoubt = (node: NodeId): boolean =>
       membership.isPartitioned ||
       membership.sinceHeartbeatMs(node) > heartbeatDueMs ||
+      isStarting(membership, node) ||
       membership.unappliedOf(node).length > 0
 
     return otherNodes(membership.table, membership.number)
