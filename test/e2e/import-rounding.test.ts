@@ -22,7 +22,7 @@ const config = 'global: { external_labels: { site: eu } }\nstorage: { tsdb: { re
 const idle = [
   ...Array.from({ length: 60 }, (_, n) => ({ __name__: 'a_sum', n: String(n) })),
   { __name__: 'a_sum', n: '0', site: 'eu' },
-  { __name__: 'b.c_total', 'x"y': 'ü\n' },
+  { __name__: 'b.c_total', 'x"y': 'ü\n\ufffd' },
 ]
 /** A selector of the first idle series also matches this one, which has no false reset, but a true one. */
 const restarted = { __name__: 'a_sum', n: '0', restarted: 'yes' }

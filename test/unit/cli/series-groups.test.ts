@@ -34,3 +34,10 @@ it.each([
   )
   expect(groupSeries(series)).toHaveLength(selectors)
 })
+
+it('keeps selectors short if the labels are long', () => {
+  const series = Array.from({ length: 200 }, (_, i) => seriesOf({ __name__: 'm', path: `${i}`.padEnd(4_000, '.') }))
+  const groups = groupSeries(series)
+  expect(groups.flat()).toEqual(series)
+  for (const group of groups) expect(JSON.stringify(matchersOf(group, [])).length).toBeLessThan(200_000)
+})

@@ -1,7 +1,7 @@
 // For `tsdb repair-resets`: deletes in a server those samples of which a block has corrected copies, and no others.
 import { PromhiveError } from '../../../core/base/errors.ts'
 import { metricName, metricNameLabel, type Labels } from '../../../core/model/labels.ts'
-import { equals } from '../../../core/model/matcher.ts'
+import { equals, type Matcher } from '../../../core/model/matcher.ts'
 import { SampleColumns } from '../../../core/model/samples.ts'
 import { isStaleAt } from '../../../core/model/staleness.ts'
 import type { Disk } from '../../../core/ports/disk.ts'
@@ -10,13 +10,12 @@ import type { BlockMeta } from '../../../storage/tsdb/block/meta.ts'
 import { PageCache } from '../../../storage/tsdb/block/pages.ts'
 import { BlockReader } from '../../../storage/tsdb/block/reader.ts'
 import { secondsText, type ApiClient } from '../api-client.ts'
-import { groupSeries, groupSeriesMax, matchersOf } from './series-groups.ts'
+import { divide, groupSeries, matchersOf } from './series-groups.ts'
 
 /** `samples` does not count staleness markers, like `count_over_time`. */
 type Copy = Readonly<{ labels: Labels; samples: number }>
 type Original = Readonly<{ selector: string; samples: number }>
 
-const selectorsPerRequest = 50
 const cacheBytes = 16 << 20
 /** Series without a name keep their samples, because the server cannot list the labels of only these. */
 const anyName = { name: metricNameLabel, kind: '!=', value: '' } as const
@@ -26,25 +25,21 @@ export function countSelectors(blockPaths: readonly string[], disk: Disk): numbe
   return blockPaths.reduce((sum, path) => sum + groupSeries(readCopies(path, disk).copies).length, 0)
 }
 
+/** Throws if the server does not accept a selector of this block, which would end a repair after it has begun. */
+export async function trySelectors(blockPath: string, api: ApiClient, disk: Disk): Promise<void> {
+  const { meta, copies } = readCopies(blockPath, disk)
+  const lastMoment = { ...meta, minTime: meta.maxTime - 1 }
+  for await (const originals of requestsOf(copies, meta, api)) await hasOtherSamples(originals, lastMoment, api)
+}
+
 /**
  * Returns false if some series were left alone, because the server has more samples of them than the block. May be
  * repeated, as long as the server has not got the block.
  */
 export async function deleteOriginals(blockPath: string, api: ApiClient, disk: Disk): Promise<boolean> {
   const { meta, copies } = readCopies(blockPath, disk)
-  const namesByMetric = new Map<string, readonly string[]>()
-  const originalOf = async (group: readonly Copy[]): Promise<Original> => {
-    const { labels } = group[0]!
-    const metric = metricName(labels)
-    if (!namesByMetric.has(metric)) namesByMetric.set(metric, await labelNamesOf(labels, meta, api))
-    const selector = printSelector(matchersOf(group, namesByMetric.get(metric)!))
-    return { selector, samples: group.reduce((sum, { samples }) => sum + samples, 0) }
-  }
-
   let hasDeletedAll = true
-  for (const groups of requestsOf(groupSeries(copies))) {
-    const originals: Original[] = []
-    for (const group of groups) originals.push(await originalOf(group))
+  for await (const originals of requestsOf(copies, meta, api)) {
     if (await hasOtherSamples(originals, meta, api)) hasDeletedAll = false
     else await deleteSeries(originals, meta, api)
   }
@@ -67,21 +62,28 @@ function readCopies(blockPath: string, disk: Disk): Readonly<{ meta: BlockMeta; 
   }
 }
 
-/** Lets small groups share a request. */
-function* requestsOf(groups: readonly Copy[][]): Iterable<Copy[][]> {
-  let request: Copy[][] = []
-  for (const group of groups) {
-    request.push(group)
-    if (request.length < selectorsPerRequest && request.flat().length < groupSeriesMax) continue
-    yield request
-    request = []
+/** The selectors of each request. Small groups share one. */
+async function* requestsOf(copies: readonly Copy[], meta: BlockMeta, api: ApiClient): AsyncIterable<Original[]> {
+  const namesByMetric = new Map<string, readonly string[]>()
+  for (const groups of divide(groupSeries(copies), (group) => group)) {
+    const originals: Original[] = []
+    for (const group of groups) {
+      const { labels } = group[0]!
+      const metric = metricName(labels)
+      if (!namesByMetric.has(metric)) namesByMetric.set(metric, await labelNamesOf(labels, meta, api))
+      const selector = selectorText(matchersOf(group, namesByMetric.get(metric)!))
+      originals.push({ selector, samples: group.reduce((sum, { samples }) => sum + samples, 0) })
+    }
+    yield originals
   }
-  if (request.length > 0) yield request
 }
+
+/** PromQL takes an unescaped replacement character for invalid UTF-8. */
+const selectorText = (matchers: readonly Matcher[]): string => printSelector(matchers).replaceAll('\ufffd', '\\ufffd')
 
 /** The names of the labels that series of the same metric have in the server. */
 async function labelNamesOf(labels: Labels, meta: BlockMeta, api: ApiClient): Promise<readonly string[]> {
-  const selector = printSelector([equals(metricNameLabel, metricName(labels))])
+  const selector = selectorText([equals(metricNameLabel, metricName(labels))])
   const { data } = await api.request('POST', '/api/v1/labels', [['match[]', selector], ...timeParameters(meta)])
   return data as string[]
 }

@@ -20,7 +20,7 @@ import { blockNames } from '../../../storage/tsdb/block/directory.ts'
 import type { ApiServer } from '../api-client.ts'
 import { newUlid, sleep, toolPorts, type ToolIo } from '../tool-io.ts'
 import { readStrictTime } from '../time-flags.ts'
-import { countSelectors, deleteOriginals } from './delete-originals.ts'
+import { countSelectors, deleteOriginals, trySelectors } from './delete-originals.ts'
 import { blockMsDefault, importFolderPattern } from './import-plan.ts'
 import { inLockedFolder, type ImportPorts, type WorkPaths } from './import-ports.ts'
 import { ImportReport, rangesText } from './import-report.ts'
@@ -77,6 +77,7 @@ async function repair(context: Context, paths: WorkPaths): Promise<void> {
     await writeCorrected(context, range, reading)
     const blockPaths = blockNames(disk, reading).map((ulid) => `${reading}/${ulid}`)
     checkSelectorCount(server, countSelectors(blockPaths, disk))
+    for (const path of blockPaths) await trySelectors(path, server.api, disk)
     if (flags.dryRun) return io.print('This was a dry run: nothing has changed.')
     if (blockPaths.length === 0) return
     disk.rename(reading, ready)

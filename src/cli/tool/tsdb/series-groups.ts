@@ -13,8 +13,10 @@ import { matcherOfValues } from '../../../core/model/scope.ts'
 
 type Labelled = Readonly<{ labels: Labels }>
 
-/** Limits the length of a selector, and the cost of counting its samples. */
+/** Limits the cost of counting the samples of a selector. */
 export const groupSeriesMax = 200
+/** Keeps a selector well below the longest query, even if all its characters are escaped. */
+const groupCharsMax = 64_000
 
 /** The series of a group have the same metric name, and differ in one label only. */
 export function groupSeries<Series extends Labelled>(series: readonly Series[]): Series[][] {
@@ -23,7 +25,7 @@ export function groupSeries<Series extends Labelled>(series: readonly Series[]):
     const names = [...labelNames(members)]
     const groupsDifferingIn = (name: string): Series[][] => {
       const others = names.filter((other) => other !== name)
-      return [...Map.groupBy(members, ({ labels }) => valuesKey(labels, others)).values()].flatMap(divide)
+      return [...Map.groupBy(members, ({ labels }) => valuesKey(labels, others)).values()].flatMap(divideSeries)
     }
 
     let fewest = groupsDifferingIn(metricNameLabel)
@@ -47,7 +49,21 @@ function labelNames(series: readonly Labelled[]): Set<string> {
   return new Set(series.flatMap(({ labels }) => Array.from(labelPairs(labels), ([name]) => name)))
 }
 
-function divide<Series>(series: readonly Series[]): Series[][] {
-  const length = Math.ceil(series.length / groupSeriesMax)
-  return Array.from({ length }, (_, i) => series.slice(i * groupSeriesMax, (i + 1) * groupSeriesMax))
+const divideSeries = <Series extends Labelled>(series: readonly Series[]): Series[][] => divide(series, (one) => [one])
+
+/** Divides items into parts that are within the limits of a group, unless a single item is not. */
+export function divide<Item>(items: readonly Item[], seriesOf: (item: Item) => readonly Labelled[]): Item[][] {
+  const parts: Item[][] = []
+  let room = { series: 0, chars: 0 }
+  for (const item of items) {
+    const series = seriesOf(item)
+    const chars = series.flatMap(({ labels }) => labels).reduce((sum, text) => sum + text.length, 0)
+    if (series.length > room.series || chars > room.chars) {
+      parts.push([])
+      room = { series: groupSeriesMax, chars: groupCharsMax }
+    }
+    parts.at(-1)!.push(item)
+    room = { series: room.series - series.length, chars: room.chars - chars }
+  }
+  return parts
 }
