@@ -283,10 +283,10 @@ export class ReplicaResponder implements OwnReplicas {
         shard,
       })
 
-    // The log was lost, and this node has yet to find where the replica continues. Other nodes may already write to
-    // a new log.
+    // The log was lost or has moved, and this node has yet to find where the replica continues. Other nodes may already
+    // write to a new log.
     if (!isLastAttempt && !workers.isFollowing(shard))
-      throw new PromhiveError('UNAVAILABLE', `cannot answer for shard ${shard}: NATS has lost its log`, { shard })
+      throw new PromhiveError('UNAVAILABLE', `cannot answer for shard ${shard}: its log is being replaced`, { shard })
   }
 
   /** Like `prepare`, for replicas that cannot catch up. They stay readable while their replacement is downloaded. */
