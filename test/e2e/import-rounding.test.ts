@@ -101,6 +101,10 @@ describe('a single server', { timeout: waitMs }, () => {
     expect(dryRun.log).toContain('37,200 values of at least 62 series must change')
     expect(await totals(server)).toEqual({ ...correct, resets: history.length })
 
+    const refusing = await startProxy(server, async (path) => (path.endsWith('/query') ? 400 : undefined))
+    expect((await tsdb('repair-resets', data, `--url=${refusing}`)).log).toContain('Nothing has changed')
+    expect(await totals(server)).toEqual({ ...correct, resets: history.length })
+
     let deletions = 0
     const url = await startProxy(server, async (path) => (/delete/.test(path) && ++deletions === 2 ? 503 : undefined))
     const interrupted = await tsdb('repair-resets', data, `--url=${url}`)

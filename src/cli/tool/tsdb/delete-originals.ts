@@ -1,5 +1,5 @@
 // For `tsdb repair-resets`: deletes in a server those samples of which a block has corrected copies, and no others.
-import { PromhiveError } from '../../../core/base/errors.ts'
+import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
 import { metricName, metricNameLabel, type Labels } from '../../../core/model/labels.ts'
 import { equals, type Matcher } from '../../../core/model/matcher.ts'
 import { SampleColumns } from '../../../core/model/samples.ts'
@@ -28,8 +28,14 @@ export function countSelectors(blockPaths: readonly string[], disk: Disk): numbe
 /** Throws if the server does not accept a selector of this block, which would end a repair after it has begun. */
 export async function trySelectors(blockPath: string, api: ApiClient, disk: Disk): Promise<void> {
   const { meta, copies } = readCopies(blockPath, disk)
-  const lastMoment = { ...meta, minTime: meta.maxTime - 1 }
-  for await (const originals of requestsOf(copies, meta, api)) await hasOtherSamples(originals, lastMoment, api)
+  // The queries have the same text as the later ones, but a time without samples, so that they cost little
+  const beforeEpoch = { ...meta, minTime: meta.minTime - meta.maxTime + 1, maxTime: 1 }
+  try {
+    for await (const originals of requestsOf(copies, meta, api)) await hasOtherSamples(originals, beforeEpoch, api)
+  } catch (thrown) {
+    const advice = 'Nothing has changed. If a metric has very many or very long labels, leave it out with --match.'
+    throw new PromhiveError('UNAVAILABLE', `cannot select the series: ${messageOf(thrown)}\n${advice}`, {}, thrown)
+  }
 }
 
 /**
