@@ -13,7 +13,7 @@ import type {
   ShardTransfer,
 } from './peer-message.ts'
 import type { ImportState } from './repair-messages.ts'
-import type { WriteResponse } from './sender-claims.ts'
+import type { WriteResponse } from '../remote/write-response.ts'
 
 /**
  * The series that one publisher has announced up to a checkpoint. A publisher is a writing node's process. It announces

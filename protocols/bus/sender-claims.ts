@@ -35,13 +35,3 @@ export type ForwardedWrite = Readonly<{
   /** Restricts what a tenant may write; null for no restriction. */
   scope: readonly Matcher[] | null
 }>
-
-/** What the client of a request is told. `WriteOutcome` in src/ingest/receiver/remote-write.ts describes the fields. */
-export type WriteResponse = Readonly<{
-  status: number
-  message: string
-  lateRefusal?: string | undefined
-  targetIds?: readonly string[]
-  retryAfterSeconds: number
-  written: Readonly<{ samples: number; histograms: number; exemplars: number }> | null
-}>

@@ -33,7 +33,7 @@ export const blindSpotsConfig = struct('config.BlindSpots', {
   agent_labels: field(optional(list(text()))),
 })
 
-/** The external labels with which agents are usually told apart. */
+/** The external labels that usually distinguish agents. */
 const defaultAgentLabels = ['cluster', 'datacenter', 'prometheus', 'region', 'site']
 
 export function finishAgentLabels({ agent_labels }: ValueOf<typeof blindSpotsConfig>): readonly string[] {

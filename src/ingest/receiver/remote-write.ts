@@ -5,6 +5,7 @@
 //
 // All work before the append is synchronous and uses shared memory, so requests never mix. A long message of version 1
 // is handled in parts, and other work of the thread runs between them.
+import type { WriteResponse } from '../../../protocols/remote/write-response.ts'
 import { threadCaches } from '../../core/base/memory/thread-caches.ts'
 import { limits } from '../../core/base/limits.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
@@ -56,20 +57,7 @@ export type WriteReceiverOptions = Readonly<{
   headBytes?: number
 }>
 
-/**
- * `message` is plain text for the response body, without a newline; '' on success. `written` has the counts for the
- * response headers; null if the response must not have them.
- */
-export type WriteOutcome = Readonly<{
-  status: number
-  message: string
-  /** The line of `message` that refuses a sample as too old or out of order, if there is one. */
-  lateRefusal?: string | undefined
-  /** The targets whose `up` the request has had (`Appender.targetsIn`). */
-  targetIds?: readonly string[]
-  retryAfterSeconds: number
-  written: Readonly<{ samples: number; histograms: number; exemplars: number }> | null
-}>
+export type WriteOutcome = WriteResponse
 
 /**
  * The size of the parts into which long messages of version 1 are divided.

@@ -44,7 +44,8 @@ export class SenderClaims {
     const firstHash = claim.sender[0]!
     const neighbours = this.#claims.get(firstHash) ?? []
     const known = neighbours.find(({ sender }) => isSameSender(sender, claim.sender))
-    if (known !== undefined) return beats(claim, known) ? Object.assign(known, wireForm(claim), { expiresMs }) : known
+    if (known !== undefined)
+      return supersedes(claim, known) ? Object.assign(known, wireForm(claim), { expiresMs }) : known
 
     const added = { ...wireForm(claim), expiresMs, isSpread: false }
     neighbours.push(added)
@@ -74,7 +75,7 @@ export function wireForm({ sender, owner, version, bytes }: SenderClaim): Sender
   return { sender, owner, version, bytes: Math.round(bytes) }
 }
 
-function beats(claim: SenderClaim, other: SenderClaim): boolean {
+function supersedes(claim: SenderClaim, other: SenderClaim): boolean {
   return claim.version === other.version ? claim.owner < other.owner : claim.version > other.version
 }
 

@@ -1,4 +1,4 @@
-// Keeps one owner for each sender of remote write. The first node that gets a request claims its sender, so a sender
+// Keeps one owner for each sender of remote write. Whichever node gets its first request claims it, so a sender
 // that always uses one node stays there. Another node takes a sender over only if its owner cannot take requests, and
 // owners hand senders to nodes with less load (plan-senders.ts).
 //
