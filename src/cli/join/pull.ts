@@ -90,9 +90,13 @@ export async function pull(node: string, options: PullFlags, deps: CommandDepend
   // A process gets its flags and variables only at its start
   const needsRestart = addedFlags.length > 0 || changes.some(({ path }) => absolute(path) === variablesFile)
   await host.systemd.restart(serviceUnit, needsRestart ? 'restart' : 'reload-or-restart')
-  io.print(
-    needsRestart ? `Restarted, because ${addedFlags.length > 0 ? 'flags' : 'variables'} have changed.` : 'Reloaded.',
-  )
+  if (!needsRestart) return io.print('Reloaded.')
+
+  // systemd returns once the process exists. If the next node were restarted now, two would be down at the same time
+  io.print('Waiting until the node is ready …')
+  io.flush()
+  await service.waitForStatus(client, flags)
+  io.print(`Restarted, because ${addedFlags.length > 0 ? 'flags' : 'variables'} have changed.`)
 }
 
 /** Without the other node's access file, the users in its web configuration would all have all rights here. */

@@ -42,6 +42,8 @@ export async function hiveMachine(name: string) {
     /** What a person types; null for a script. */
     answer: null as string | null,
     failsAsNode: false,
+    /** How many more requests for the status the next process refuses, as a node does while it starts. */
+    refusalsWhileStarting: 0,
     /** The flags with which the data directory became a member. */
     firstWords: [] as readonly string[],
     /** The variables of the service's process, and what it wants a new machine to test. */
@@ -80,7 +82,13 @@ export async function hiveMachine(name: string) {
       state.send(readConfiguration(flags, loadedFiles, { root, environment: state.environment })),
     )
     port.handle('endpoints', () => state.endpoints)
-    respondAsHealthyNode(port, name, () => state.nodes)
+    let isStarting = state.refusalsWhileStarting > 0
+    const refuseWhileStarting = (): void => {
+      if (!isStarting) return
+      isStarting = --state.refusalsWhileStarting > 0
+      throw new Error('the node is starting')
+    }
+    respondAsHealthyNode(port, name, () => state.nodes, refuseWhileStarting)
     await port.listen()
     return () => port.close()
   })
@@ -122,7 +130,12 @@ export async function hiveMachine(name: string) {
   }
 }
 
-function respondAsHealthyNode(port: PeerPort, name: string, nodes: () => ClusterNode[]): void {
+function respondAsHealthyNode(
+  port: PeerPort,
+  name: string,
+  nodes: () => ClusterNode[],
+  beforeStatus: () => void,
+): void {
   port.handle('introduce', () => ({
     greeting: { contacts: [] },
     table: String(Buffer.from(encodeTable({ ...table, nodes: nodes() }))),
@@ -133,11 +146,14 @@ function respondAsHealthyNode(port: PeerPort, name: string, nodes: () => Cluster
     usedBytes: 0,
     seenAs: '127.0.0.1',
   }))
-  port.handle('status', () => ({
-    node: name,
-    nodes: [{ name, state: 'member', alive: true }],
-    settled: true,
-    managedNats: { nodes: [name] },
-    machineLoss: { survives: 'yes', text: '' },
-  }))
+  port.handle('status', () => {
+    beforeStatus()
+    return {
+      node: name,
+      nodes: [{ name, state: 'member', alive: true }],
+      settled: true,
+      managedNats: { nodes: [name] },
+      machineLoss: { survives: 'yes', text: '' },
+    }
+  })
 }

@@ -410,6 +410,17 @@ describe('pull', { timeout }, () => {
     expect(second.state.output).toMatch(/differ in \S+ --log.level\n[^]*Restarted, because flags have changed/)
   })
 
+  it('returns from a restart only when the node is ready, so that the next node can follow', async () => {
+    const { first, second } = await twoMachines()
+    await second.join(first)
+    first.write(variablesFile, 'SITE=a')
+    second.state.refusalsWhileStarting = 3
+
+    await second.pull(first)
+    expect(second.state.output).toContain('Restarted, because variables have changed')
+    expect(second.state.refusalsWhileStarting).toBe(0)
+  })
+
   it("keeps a machine's own certificate, and files that its service does not use", async () => {
     const main = 'remote_read: [{ url: http://localhost, tls_config: { cert_file: own.pem, key_file: own.pem } }]\n'
     const { first, second } = await twoMachines({ files: { [mainFile]: main, '/etc/prometheus/own.pem': 'first' } })
