@@ -1,5 +1,5 @@
 // Directories in which tests add checks: as this release's `init` writes them, as 0.10 did, and as Prometheus has them.
-import { globSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { onTestFinished } from 'vitest'
 import { add, remove } from '../../../src/cli/add/add.ts'
@@ -71,7 +71,7 @@ export function installationWith(files: Readonly<Record<string, string>>) {
     /** The text of each file, and null for each directory. */
     snapshot: (): Record<string, string | null> =>
       Object.fromEntries(
-        globSync(['**', '**/.*'], { cwd: directory }).map((name) => [
+        readdirSync(directory, { recursive: true, encoding: 'utf8' }).map((name) => [
           name,
           statSync(at(name)).isFile() ? read(name) : null,
         ]),
