@@ -94,7 +94,8 @@ export function httpConformance(
       await ask(handler, { ...post, beforeSend: async () => void events.push('allowed') })
       const refused = ask(handler, { ...post, beforeSend: () => Promise.reject(new Error('not now')) })
       await expect(refused).rejects.toThrow('not now')
-      const undecided = ask(handler, { ...post, timeoutMs: 100, beforeSend: () => new Promise(() => {}) })
+      // The TLS handshake must end before this timeout, also on a busy machine
+      const undecided = ask(handler, { ...post, timeoutMs: 1000, beforeSend: () => new Promise(() => {}) })
       await expect(undecided).rejects.toMatchObject({ code: 'QUERY_TIMEOUT' })
       expect(events).toEqual(['allowed', 'received'])
     })
