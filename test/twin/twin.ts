@@ -5,6 +5,7 @@
 //
 // A dashboard is refreshed between the last writes before each event, and after the event, so that it reuses steps.
 import { setTimeout as sleep } from 'node:timers/promises'
+import { warmUpMsMax } from '../../src/alerting/rules/warm-up.ts'
 import { seededRng, type Rng } from '../../src/core/base/rng.ts'
 import { until } from '../support/processes.ts'
 import { numbersDifference } from '../support/query-responses.ts'
@@ -168,7 +169,8 @@ class Twin {
       await this.#each((shape) => untilScraped(shape.server, this.#targets.generation))
       await this.#ask(liveQuestions, liveWaitMs)
       this.#targets.generation++
-      await this.#askLive()
+      // If the event was a downtime, the alerts of the old generation end only after the warm-up
+      await this.#askLive(warmUpMsMax)
     }
     await this.#askHistory()
   }
@@ -194,9 +196,12 @@ class Twin {
     for (const { name } of dense) this.outcome.queriedDense.add(name)
   }
 
-  async #askLive(): Promise<void> {
+  /** @param alertsDelayMs how much later than all other series the alerts may change. */
+  async #askLive(alertsDelayMs = 0): Promise<void> {
     await untilScraped(this.#reference.server, this.#targets.generation)
-    await this.#ask(liveQuestions, liveWaitMs)
+    const { alerts, others } = Object.groupBy(liveQuestions, ({ text }) => (text === 'ALERTS' ? 'alerts' : 'others'))
+    await this.#ask(others, liveWaitMs)
+    await this.#ask(alerts, liveWaitMs + alertsDelayMs)
   }
 
   async close(): Promise<void> {
