@@ -1,5 +1,5 @@
-// Simulates edits of scrape jobs whose targets are on loopback. Checks that only one node scrapes each job, and that no
-// edit makes a target seem down. There are three jobs:
+// Simulates edits of scrape jobs whose targets are on loopback. Checks that only one machine scrapes each job, and that
+// no edit makes a target seem down. There are three jobs:
 //
 //   edited     is added, changed, renamed and removed, on each node at different times, and so in any order
 //   unedited   never changes
@@ -75,16 +75,18 @@ export function editLoopbackJobs(
 
   watchLabelled(world, namedNode, report)
   const cutOffMs = watchScrapers(world, report)
-  const lossyMs = lossyTimes(world, faults)
-  world.clock.after(endMs - intervalMs, () => void checkOutages(world, endMs, [...cutOffMs, ...lossyMs], report))
+  const briefMs = timesOfBriefOutages(world, faults)
+  world.clock.after(endMs - intervalMs, () => void checkOutages(world, endMs, [...cutOffMs, ...briefMs], report))
 }
 
 /**
- * Returns a growing list of the times at which requests failed at random. Such failures may hit only one of the jobs.
+ * Returns a growing list of the times at which an outage may hit only one of the jobs: requests fail at random, or the
+ * machine's node has been drained, and its replacement joins within an interval.
  */
-function lossyTimes(world: HiveWorld, faults: HivePlan['faults']): readonly number[] {
+function timesOfBriefOutages(world: HiveWorld, faults: HivePlan['faults']): readonly number[] {
   const times: number[] = []
-  for (const { atMs, forMs } of faults.filter(({ kind }) => kind === 'requests fail and are slow'))
+  const causes = faults.filter(({ kind }) => kind === 'requests fail and are slow' || kind === 'nodes are replaced')
+  for (const { atMs, forMs } of causes)
     for (let sinceMs = 0; sinceMs < forMs; sinceMs += intervalMs)
       world.clock.after(atMs + sinceMs, () => void times.push(world.clock.nowMs()))
   return times
@@ -102,13 +104,13 @@ function watchLabelled(world: HiveWorld, namedNode: string, report: Report): voi
 }
 
 /**
- * Checks that each loopback job is always scraped by the same node. Compares node numbers within each hive, because a
- * clone continues its node, and a second hive has its own first node.
+ * Checks that each loopback job stays with its node, which a clone continues, or with its machine, on which a new node
+ * may replace a drained one. Compares within each hive, because a second hive has its own first node.
  * @returns a growing list of the times at which a node scraped although another one had taken over its work.
  */
 function watchScrapers(world: HiveWorld, report: Report): readonly number[] {
   const cutOffMs: number[] = []
-  const firstScrapers = new Map<string, number>()
+  const scrapers = new Map<string, Readonly<{ node: number; machine: string }>>()
   for (const address of [uneditedTarget, editedTarget, prober])
     world.network.serve(address, ({ from }) => {
       const membership = world.node(from)?.membership
@@ -117,10 +119,10 @@ function watchScrapers(world: HiveWorld, report: Report): readonly number[] {
       // The prober stands for the edited job
       const target = address === prober ? editedTarget : address
       const key = `${target} in hive ${membership.table.hive}`
-      const firstScraper = firstScrapers.get(key) ?? membership.number
-      firstScrapers.set(key, firstScraper)
-      if (firstScraper !== membership.number)
-        report(`${from} scrapes ${key}, which node ${firstScraper} has scraped before`)
+      const scraper = { node: membership.number, machine: from }
+      const previous = scrapers.get(key) ?? scraper
+      if (previous.node === scraper.node || previous.machine === scraper.machine) scrapers.set(key, scraper)
+      else report(`${from} scrapes ${key}, which node ${previous.node} has scraped before`)
 
       const isCutOff = world.nodes.some((node) => node.membership.isTakenOver(membership.number))
       if (isCutOff && address === uneditedTarget) cutOffMs.push(world.clock.nowMs())
