@@ -169,8 +169,8 @@ class Twin {
       await this.#each((shape) => untilScraped(shape.server, this.#targets.generation))
       await this.#ask(liveQuestions, liveWaitMs)
       this.#targets.generation++
-      // A restore is a downtime, so the alerts of the old generation end only after the warm-up
-      await this.#askLive(event === 'restore' ? warmUpMsMax : 0)
+      // After a downtime, the alerts of the old generation end only after the warm-up. A kill may hit all nodes
+      await this.#askLive(event === 'restore' || event === 'kill' ? warmUpMsMax : 0)
     }
     await this.#askHistory()
   }
