@@ -17,6 +17,7 @@ import { holdMsMax, type NotificationHold } from '../../cluster/shared-state/rej
 import { gossipGauges } from '../../cluster/gossip/metrics.ts'
 import { newName } from '../../cluster/gossip/peer.ts'
 import type { DurableAlerts } from '../../src/alerting/alertmanager/alerts/durable-alerts.ts'
+import type { RunningSends } from '../../src/alerting/alertmanager/notifying/running-sends.ts'
 import { confirmationMsMax } from '../../src/alerting/alertmanager/notifying/unconfirmed.ts'
 import { lonePeer, type Member, type Peer } from '../../src/alerting/alertmanager/shared-state.ts'
 import type { GossipedState } from '../../src/alerting/alertmanager/state-options.ts'
@@ -37,6 +38,7 @@ export type EmbeddedPeerDependencies = Readonly<{
    * rules have found these alerts.
    */
   lacksAlerts: boolean
+  sends: Pick<RunningSends, 'isSending'>
   clock: Clock
   random: Random
   logger: Logger
@@ -124,12 +126,14 @@ export class EmbeddedPeer implements Peer {
 
   /** @param otherStates what the nodes of a hive share besides the alerts. */
   start(alerts: DurableAlerts, otherStates: readonly GossipedState[]): void {
-    const { gossip, hive, clock, metrics } = this.#deps
+    const { gossip, hive, sends, clock, metrics } = this.#deps
     this.#alerts = alerts
     // Names sort by the start of the process, so a node that restarts becomes the last to notify, and the first one
     // rarely changes
     const hivePeer = hive === null ? null : new HivePeer(this.name, hive, [alerts, ...otherStates], clock)
     this.#hivePeer = hivePeer
+    const mayNotify = (): boolean => !this.isLeaving || sends.isSending || hivePeer!.isSending
+    hive?.membership.leavingNodes.attachAlertmanager(mayNotify)
 
     if (hivePeer !== null && gossip === lonePeer) {
       const countMissing = (): number => this.missing().length
@@ -315,6 +319,11 @@ export class EmbeddedPeer implements Peer {
 
   get isOutsideHive(): boolean {
     return this.#hivePeer?.isMember === false
+  }
+
+  get isLeaving(): boolean {
+    const membership = this.#deps.hive?.membership
+    return membership?.leavingNodes.has(membership.number) === true
   }
 
   /** Whether all peers have the same alerts: only those in the hive exchange them, and gossip peers do not. */

@@ -19,6 +19,7 @@ import type { WorkItem } from '../../cluster/placement/work-item.ts'
 import type { ClockCheck } from './clock-check.ts'
 import type { BackloggedNodes } from './backlogged-nodes.ts'
 import type { FullNodes } from './full-nodes.ts'
+import type { LeavingNodes } from './leaving-nodes.ts'
 import type { Minority } from './minority.ts'
 import type { Fence } from './member-machine.ts'
 import { lostMs } from './timers.ts'
@@ -222,6 +223,8 @@ export interface Membership {
    * NATS.
    */
   isTakenOver(node: NodeId): boolean
+  /** The nodes whose drain is about to end. */
+  readonly leavingNodes: Pick<LeavingNodes, 'has' | 'attachAlertmanager'>
   /** Whether this node may accept writes, because a member with replicas or work knows of it (member-machine.ts). */
   readonly isAdmitted: boolean
   /** Set once this process must stop acting as a member, with the reason in words. `onChange` reports it. */

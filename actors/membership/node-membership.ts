@@ -40,12 +40,14 @@ import { scopedBus } from './scoped-bus.ts'
 import { join, type Joined, type MembershipOptions, type MembershipDependencies } from './joining.ts'
 import { LostTable } from './lost-table.ts'
 import { isNatsMoving, RetiredLogs } from './retired-logs.ts'
+import { LeavingNodes } from './leaving-nodes.ts'
 import { Liveness } from './liveness.ts'
 import { Minority } from './minority.ts'
 import { isLost, leaderOf, plannerOf, type KnownWork, type Membership } from './membership.ts'
 import type { LocalTable } from './local-table.ts'
 import { Planner } from './planner.ts'
 import { SlowNodes } from './slow-nodes.ts'
+import { TableFetcher } from './table-fetcher.ts'
 import { UnreachedNodes } from './unreached-nodes.ts'
 import { WorkAssigner } from './work/work-assigner.ts'
 import type { IdleReason } from './work/working-nodes.ts'
@@ -73,6 +75,7 @@ export class NodeMembership implements Membership {
   readonly invariants: InvariantMonitor
   readonly fullNodes: FullNodes
   readonly backloggedNodes: BackloggedNodes
+  readonly leavingNodes: LeavingNodes
   readonly clocks: Liveness['clocks']
   readonly minority: Minority
   /** Reaches the nodes of this hive, and not those of another hive with the same name. */
@@ -115,7 +118,7 @@ export class NodeMembership implements Membership {
   readonly #unreachedNodes: UnreachedNodes
   /** Detects nodes that are alive, but much slower than the rest. */
   readonly #slowNodes: SlowNodes
-  #isFetchingTable = false
+  readonly #tableFetcher = new TableFetcher(this, () => this.#slowNodes.report().slow !== undefined)
   #isStopped = false
 
   private constructor(
@@ -152,6 +155,7 @@ export class NodeMembership implements Membership {
       onChange: () => this.#assigner.updateShare(),
     })
     this.backloggedNodes = new BackloggedNodes(this, deps.clock, deps.logger)
+    this.leavingNodes = new LeavingNodes(this, (node) => this.#storage.holdsDrain(node), deps.clock)
     this.fullNodes = new FullNodes(number, deps.clock, deps.logger)
     this.#slowNodes = new SlowNodes(this, () => this.#storage.syncMs(), deps.clock, deps.logger)
 
@@ -177,7 +181,7 @@ export class NodeMembership implements Membership {
       slotHolders: () => this.#assigner.workingNodes.slotHolders,
       weights: () => this.#assigner.weights,
       recentlyMovedSlots: () => this.#assigner.recentlyMovedSlots,
-      holdsDrain: (node) => this.#storage.holdsDrain(node),
+      holdsDrain: (node) => this.leavingNodes.holdsDrain(node),
     })
 
     this.#cleanups = [
@@ -573,6 +577,7 @@ export class NodeMembership implements Membership {
       this,
     )
     this.#slowNodes.poll()
+    this.leavingNodes.poll()
     this.minority.poll(this.#storage.ping)
     this.#sendHeartbeat()
     this.#checkLiveNodes()
@@ -583,7 +588,7 @@ export class NodeMembership implements Membership {
     this.#assigner.poll()
     const tasks = [
       this.#lostTable.poll(this.#storage.findOthers),
-      this.#fetchTableIfSlow(),
+      this.#tableFetcher.poll(this.#storage.findOthers),
       this.#unreachedNodes.poll(this, this.#storage.findOthers),
       this.#ownEntry.publish(),
       this.#planner.poll(),
@@ -592,22 +597,6 @@ export class NodeMembership implements Membership {
 
     // Ticks fall on whole seconds of the wall clock, so that nodes wake each other less often
     this.#timer = this.#deps.clock.after(untilMark(this.#deps.clock, heartbeatEveryMs), () => this.#tick())
-  }
-
-  /**
-   * A slow node's reads of the table may all time out. It would then keep its work, and keep claiming shards in its
-   * heartbeats, which keeps the new leaders from acknowledging records. So it also polls the other nodes by HTTP, whose
-   * responses contain their table.
-   */
-  async #fetchTableIfSlow(): Promise<void> {
-    if (this.#isFetchingTable || this.#slowNodes.report().slow === undefined) return
-    const { nodes, revision } = this.table
-    const isTableOutdated = nodes.some(({ number }) => this.isAlive(number) && this.revisionOf(number) > revision)
-    if (!isTableOutdated) return
-
-    this.#isFetchingTable = true
-    await this.#storage.findOthers?.().catch(() => {})
-    this.#isFetchingTable = false
   }
 
   #sendHeartbeat(): void {
@@ -631,6 +620,7 @@ export class NodeMembership implements Membership {
       ...this.#absences.report(),
       ...(this.fullNodes.has(this.number) && { isFull: true }),
       ...(this.isCatchingUp(this.number) && { isCatchingUp: true }),
+      ...this.leavingNodes.report(),
       // The name on the wire for the shards that this node leads
       firsts: this.#ledShards,
       revision: this.table.revision,
@@ -654,6 +644,7 @@ export class NodeMembership implements Membership {
     this.#assigner.noteHeartbeat(heartbeat)
     this.#slowNodes.noteHeartbeat(heartbeat)
     this.#absences.noteHeartbeat(heartbeat)
+    this.leavingNodes.noteHeartbeat(heartbeat)
 
     // A joining node is admitted, and may take writes, once a node with replicas or work has a table that lists it
     if (this.#isJoining && knowsOfJoin(heartbeat, this.#joinedRevision) && isEstablished(this.table, number))

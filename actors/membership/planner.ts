@@ -9,11 +9,10 @@ import { markLost } from '../../cluster/placement/lost-replicas.ts'
 import { planPartial } from '../../cluster/placement/plan-partial.ts'
 import { planWork, type SlotWeights } from '../../cluster/placement/plan-work.ts'
 import type { ClusterNode, ClusterTable, TableRow } from '../../protocols/bus/cluster-table.ts'
-import { runsNats } from '../../protocols/bus/nats-generation.ts'
 import { assertPlan } from '../../protocols/bus/table-invariants.ts'
 import type { MembershipDependencies } from './joining.ts'
+import { hasHandedOver } from './leaving-nodes.ts'
 import type { LocalTable } from './local-table.ts'
-import { isEstablished } from './member-machine.ts'
 import {
   diskSpaceOf,
   isLost,
@@ -125,10 +124,8 @@ export class Planner {
     const rows = this.#nextRows(table)
     const work = planWork(table, (node) => slotHolders().includes(node), weights(), { pinned: recentlyMovedSlots() })
 
-    const hasReplicasOrWork = (node: NodeId): boolean => isEstablished({ ...table, rows, work }, node)
-    // A node that still runs one of the hive's NATS servers cannot leave yet
-    const isDrained = ({ number, state }: ClusterNode): boolean =>
-      state === 'draining' && !hasReplicasOrWork(number) && !holdsDrain(number) && !runsNats(table.nats, number)
+    const planned = { ...table, rows, work }
+    const isDrained = ({ number }: ClusterNode): boolean => hasHandedOver(planned, number) && !holdsDrain(number)
 
     // The planning functions return the same arrays if nothing changes
     if (rows === table.rows && work === table.work && !table.nodes.some(isDrained)) return null

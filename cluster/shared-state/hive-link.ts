@@ -53,6 +53,10 @@ export class HiveLink {
     return this.lastRequestMs > -Infinity
   }
 
+  get isSending(): boolean {
+    return this.#sendLoop !== null
+  }
+
   get queued(): number {
     return this.#queue.length
   }

@@ -41,6 +41,8 @@ export type GossipHive = Readonly<{
     /** Whether a node is dead or unreachable, and others do its work. */
     isTakenOver(node: NodeId): boolean
     sinceHeartbeatMs(node: NodeId): number
+    /** The nodes whose drain is about to end. */
+    leavingNodes: Readonly<{ has(node: NodeId): boolean; attachAlertmanager(mayNotify: () => boolean): void }>
   }>
   /** Notices the end of a partition. Without it, notifications do not wait for the other nodes' state then. */
   rejoin?: Rejoin
@@ -160,12 +162,16 @@ export class HivePeer {
     return this.#links.values().reduce((sum, link) => sum + link.queued, 0)
   }
 
-  /** The peers that respond, and this one, sorted by name. */
+  /** Whether a node that responds may still lack a change of this one. */
+  get isSending(): boolean {
+    return this.#linksThatAre('up').some(({ link }) => link.isSending)
+  }
+
+  /** The peers that respond and are not leaving, and this one, sorted by name. */
   members(): { name: string; address: string }[] {
-    const otherPeers = this.#linksThatAre('up').map(({ node, link }) => ({
-      name: link.name,
-      address: this.#addressOf(node),
-    }))
+    const otherPeers = this.#linksThatAre('up')
+      .filter(({ node }) => !this.#hive.membership.leavingNodes.has(node))
+      .map(({ node, link }) => ({ name: link.name, address: this.#addressOf(node) }))
     const thisPeer = { name: this.name, address: this.#addressOf(this.#hive.membership.number) }
     return [...otherPeers, thisPeer].sort((a, b) => compareText(a.name, b.name))
   }

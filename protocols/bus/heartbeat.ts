@@ -106,6 +106,11 @@ export type Heartbeat = ClockReading &
     replaceAfterMs?: number
     /** The sender has --cluster.minority=wait. */
     waitsInMinority?: true
+    /**
+     * The sender's Alertmanager may begin a request, or has not shared the result of one yet
+     * (actors/membership/leaving-nodes.ts). Releases up to 0.10 omit it.
+     */
+    mayNotify?: true
     /** The members that are down, and for how long (cluster/placement/absences.ts). Releases up to 0.10 omit it. */
     absences?: readonly (readonly [node: NodeId, absentMs: number])[]
   }>

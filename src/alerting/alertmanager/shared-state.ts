@@ -113,6 +113,8 @@ export interface Peer {
    * It then sends no notifications, and its hive ignores its state.
    */
   readonly isOutsideHive?: boolean
+  /** Whether this node's drain ends as soon as its running requests have ended. It begins no others. */
+  readonly isLeaving?: boolean
   /** Whether all members have the same alerts. Default: that depends on the senders. */
   readonly sharesAlerts?: boolean
   /** When the server started, or resumed after a freeze. Set only while its rules may still confirm stored alerts. */

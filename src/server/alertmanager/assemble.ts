@@ -143,7 +143,7 @@ export async function openAlertmanager(
         states: [notificationLog, silenceStore, runningSends],
       })
     : lonePeer
-  const embeddedPeer = embedded && new EmbeddedPeer({ ...ports, ...embedded, gossip, lacksAlerts })
+  const embeddedPeer = embedded && new EmbeddedPeer({ ...ports, ...embedded, gossip, lacksAlerts, sends: runningSends })
   const peer = embeddedPeer ?? gossip
 
   const notificationMetrics = createNotificationMetrics(settings, metrics)

@@ -94,6 +94,7 @@ export async function hiveOf(
         fence: null,
         wasDrained,
         isTakenOver: (other: number) => nodes[other]!.respond === undefined,
+        leavingNodes: { has: () => false, attachAlertmanager: () => {} },
         sinceHeartbeatMs: () => 0,
       },
       request: async (to, request) => copy(await Promise.resolve(nodes[to]!.respond!(copy(request)))),

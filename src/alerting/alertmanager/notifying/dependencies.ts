@@ -61,6 +61,8 @@ export type PipelineDependencies = Readonly<{
     | 'isWaitingInMinority'
     | 'rejoinedMs'
     | 'isRejoining'
+    | 'isLeaving'
+    | 'isOutsideHive'
   >
   /** How long this peer waits for each peer before it. */
   peerTimeoutMs: number

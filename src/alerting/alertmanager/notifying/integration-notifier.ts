@@ -61,6 +61,7 @@ type Problem = Readonly<{ message: string; reason: FailureReason }>
 const tooLate: Problem = { message: 'the receiver had no time for it', reason: 'contextDeadlineExceeded' }
 const rateLimited: Problem = { message: 'the receiver wants to be left alone for now', reason: 'rateLimited' }
 const unconfirmedReason = 'not repeated, because no sender or rule confirms that the alerts still fire'
+const leavingReason = 'this node is no longer in service, so the members of its hive notify'
 const failedMessage = 'Notify for alerts failed'
 
 /**
@@ -153,7 +154,7 @@ export class IntegrationNotifier {
     second: GroupSnapshot,
     snapshotAgain: () => GroupSnapshot,
   ): Promise<Outcome> {
-    const { clock, metrics } = this.#deps
+    const { clock, metrics, peer } = this.#deps
     const name = nameOf(group, receiver)
     const gate = this.#gateOf(receiver)
     const endMs = clock.monotonicMs() + Math.max(group.route.groupIntervalMs, flushMsMin)
@@ -168,7 +169,7 @@ export class IntegrationNotifier {
       startedMs: null,
       waitsUntilMs: new Map<string, number>(),
       attempts: 0,
-      rejoinedMs: this.#deps.peer.rejoinedMs,
+      rejoinedMs: peer.rejoinedMs,
       retryMs: firstRetryMs,
       problem: tooLate,
     }
@@ -205,6 +206,12 @@ export class IntegrationNotifier {
           const outcome = this.#endWithoutSending(round, decision)
           if (outcome === 'settled') await this.#extendLogEntry(round, entry)
           return outcome
+        }
+
+        // The hive might not learn the result of a request. Its members have the same alerts, and notify instead
+        if (peer.isLeaving === true || peer.isOutsideHive === true) {
+          this.#noteDecision(round, 'held', leavingReason)
+          return 'failed'
         }
 
         const { attempts, snapshot } = round
@@ -385,9 +392,9 @@ export class IntegrationNotifier {
     const allowedMs = this.#requestTimes.allowedMs(receiver, notification.repeatIntervalMs)
     const request = this.#send(receiver, notification, Math.max(endMs, round.startedMs + allowedMs))
     // After a whole turn of failed attempts, this peer takes no more leases, so that the next peer can try
-    const hasTurn = startedMs - round.startedMs < peerTimeoutMs
-    // `announce` holds a lease for as long as the request runs. `sends` is absent without peers.
-    const result = await (hasTurn && sends !== undefined ? sends.announce(sendKey(group, name), request) : request)
+    const takesLease = startedMs - round.startedMs < peerTimeoutMs
+    // `sends` is absent without peers
+    const result = await (sends?.track(sendKey(group, name), request, takesLease) ?? request)
     round.attempts++
 
     if (result.kind === 'sent') delivery.succeeded()

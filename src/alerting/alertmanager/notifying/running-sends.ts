@@ -25,7 +25,7 @@ export const sendMsMax = 45_000
 /** Expired leases are removed after this time. */
 const leaseKeptMs = 60_000
 
-type Send = Readonly<{ key: string; sinceMs: number }>
+type Send = Readonly<{ key: string; sinceMs: number; takesLease: boolean }>
 
 const hashOf = (key: string): string => xxhash64(utf8Bytes(key)).toString(36)
 
@@ -49,9 +49,17 @@ export class RunningSends implements GossipedState {
     this.#peerName = peerName
   }
 
-  /** Announces a request for as long as it runs. @param key identifies the receiver and the group. */
-  async announce<T>(key: string, request: Promise<T>): Promise<T> {
-    const send = { key, sinceMs: this.#clock.monotonicMs() }
+  /** Whether any request of this peer is running. */
+  get isSending(): boolean {
+    return this.#localSends.size > 0
+  }
+
+  /**
+   * Keeps track of a request for as long as it runs, and announces it if it takes a lease.
+   * @param key identifies the receiver and the group.
+   */
+  async track<T>(key: string, request: Promise<T>, takesLease: boolean): Promise<T> {
+    const send = { key, sinceMs: this.#clock.monotonicMs(), takesLease }
     this.#localSends.add(send)
     this.#announceLater()
     try {
@@ -67,7 +75,8 @@ export class RunningSends implements GossipedState {
     this.#clock.after(announceEveryMs, () => {
       this.#isScheduled = false
       const nowMs = this.#clock.monotonicMs()
-      const needsLease = ({ sinceMs }: Send): boolean => nowMs - sinceMs >= slowMs && nowMs - sinceMs < sendMsMax
+      const needsLease = ({ sinceMs, takesLease }: Send): boolean =>
+        takesLease && nowMs - sinceMs >= slowMs && nowMs - sinceMs < sendMsMax
       const hashes = [...this.#localSends].filter(needsLease).map(({ key }) => hashOf(key))
       if (hashes.length > 0) {
         const json = JSON.stringify([this.#peerName(), hashes])

@@ -109,7 +109,7 @@ describe('running sends', () => {
     const clock = new VirtualClock(100_000)
     const [a, b, listener] = ['a', 'b', 'c'].map((name) => new RunningSends(clock, () => name))
     a.broadcast = b.broadcast = vi.fn((data) => listener.merge(data))
-    const send = (peer, key, lengthMs) => void peer.announce(key, clock.sleep(lengthMs))
+    const send = (peer, key, lengthMs) => void peer.track(key, clock.sleep(lengthMs), true)
     return { clock, a, b, send, leases: (key) => Object.fromEntries(listener.leasesOf(key)) }
   }
 
