@@ -193,8 +193,7 @@ export class IntegrationNotifier {
         }
 
         if (admission === 'outside' && this.#untilPeersEndMs(round) > 0) {
-          // The peer's request may hang. This peer must then also send the alerts that end while it waits.
-          this.#noteUndelivered(round, first)
+          this.#undelivered.addAwaited(sendKey(group, name), first, this.#deps.log.lookUp(group.key, name))
           await this.#waitForPeers(round)
           if (this.#ending.isStopping) return 'failed'
           latest = snapshotAgain()
@@ -452,7 +451,7 @@ export class IntegrationNotifier {
   }
 
   #noteUndelivered({ group, name }: Round, snapshot: GroupSnapshot): void {
-    this.#undelivered.add(sendKey(group, name), snapshot, this.#deps.log.lookUp(group.key, name))
+    this.#undelivered.addFailed(sendKey(group, name), snapshot, this.#deps.log.lookUp(group.key, name))
   }
 
   #noteFailure(round: Round, error: string): void {
