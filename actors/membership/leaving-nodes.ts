@@ -3,17 +3,19 @@
 //
 //   draining ──has no replicas or work──▶ leaving ──its heartbeats no longer have `mayNotify`──▶ left
 //
-// The table lists a leaving node as draining. Its Alertmanager begins no request, and the others do not wait for its
-// turn (actors/alertmanager/embedded-peer.ts).
+// The table lists a leaving node as draining. Its Alertmanager begins no request and refuses new alerts, and the others
+// do not wait for its turn (actors/alertmanager/embedded-peer.ts).
 import { nodeOf, type ClusterTable } from '../../protocols/bus/cluster-table.ts'
 import type { Heartbeat } from '../../protocols/bus/heartbeat.ts'
 import { runsNats } from '../../protocols/bus/nats-generation.ts'
-import { sendMsMax } from '../../src/alerting/alertmanager/notifying/running-sends.ts'
 import type { NodeId } from '../../src/core/model/ids.ts'
 import type { Clock } from '../../src/core/ports/clock.ts'
 import { isEstablished } from './member-machine.ts'
 
 type LocalNode = Readonly<{ table: ClusterTable; isAlive(node: NodeId): boolean }>
+
+/** As long as at a shutdown. A longer request may hang, and the others cannot send it while its node is a member. */
+const waitMsMax = 10_000
 
 /** Whether a node is draining, and has no replicas, no work and none of the hive's NATS servers any more. */
 export function hasHandedOver(table: ClusterTable, node: NodeId): boolean {
@@ -66,13 +68,13 @@ export class LeavingNodes {
 
   /** Whether a draining node must stay a member although it has no replicas and no work. */
   holdsDrain(node: NodeId): boolean {
-    return this.#storageHoldsDrain(node) || this.#awaitsNotifications(node)
+    return this.#storageHoldsDrain(node) || this.awaitsNotifications(node)
   }
 
-  /** A request that takes longer than `sendMsMax` probably hangs, and must not block the drain. */
-  #awaitsNotifications(node: NodeId): boolean {
+  /** Whether a node's drain must not end yet, because of its notifications. */
+  awaitsNotifications(node: NodeId): boolean {
     const nowMs = this.#clock.monotonicMs()
     const waitedMs = nowMs - (this.#sinceMs.get(node) ?? nowMs)
-    return this.#notifying.has(node) && this.#localNode.isAlive(node) && waitedMs < sendMsMax
+    return this.#notifying.has(node) && this.#localNode.isAlive(node) && waitedMs < waitMsMax
   }
 }

@@ -169,8 +169,10 @@ export class HivePeer {
 
   /** The peers that respond and are not leaving, and this one, sorted by name. */
   members(): { name: string; address: string }[] {
+    const { table, leavingNodes } = this.#hive.membership
+    // The link to a node that has left remains until the next poll
     const otherPeers = this.#linksThatAre('up')
-      .filter(({ node }) => !this.#hive.membership.leavingNodes.has(node))
+      .filter(({ node }) => !leavingNodes.has(node) && !hasLeft(nodeOf(table, node)))
       .map(({ node, link }) => ({ name: link.name, address: this.#addressOf(node) }))
     const thisPeer = { name: this.name, address: this.#addressOf(this.#hive.membership.number) }
     return [...otherPeers, thisPeer].sort((a, b) => compareText(a.name, b.name))

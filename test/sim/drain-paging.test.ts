@@ -30,8 +30,14 @@ receivers: [{name: pager, webhook_configs: [{url: 'http://pager/'}]}]`
     headers: { 'content-type': 'text/plain' },
     body: Buffer.from(broken.map((value, part) => `broken{part="${part}"} ${value}\n`).join('')),
   }))
-  const pager = { pages: broken.map((): string[] => []), takesMs: (_from: string) => 0, accepts: (_from) => true }
+  const pager = {
+    pages: broken.map((): string[] => []),
+    takesMs: (_from: string) => 0,
+    accepts: (_from: string) => true,
+    isReachedBy: (_from: string) => true,
+  }
   world.network.serve('pager', async ({ body, from }) => {
+    if (!pager.isReachedBy(from)) return new Promise(() => {})
     if (!pager.accepts(from)) return { status: 503 }
     const { groupLabels, status } = JSON.parse(Buffer.from(body))
     pager.pages[groupLabels.part].push(status)
@@ -71,18 +77,30 @@ it.each(seeds.flatMap((seed) => [200, 3_000, 8_000].map((takesMs) => [seed, take
   },
 )
 
-it('waits only 45 seconds for a request that hangs, while the others page without delay', async () => {
+it('waits only ten seconds for a request that hangs, while the others page without delay', async () => {
   const { world, broken, pager, state, drain } = await startHive(1, '5m')
   pager.takesMs = (from) => (from === 'a' ? 600_000 : 0)
   broken[0] = 1
   await world.clock.advance(4_000)
   drain()
-  await world.clock.advance(20_000)
+  while (!world.node('a').alertmanager.alertmanager.peer.isLeaving) await world.clock.advance(100)
   broken[1] = 1
   await world.clock.advance(5_000)
   expect([state(), pager.pages[1]]).toEqual(['draining', ['firing']])
-  await world.clock.advance(35_000)
+  await world.clock.advance(7_000)
   expect(state()).toBe('left')
+})
+
+it.each([true, false])('pages an alert that ends while a request hangs before the pager; drain: %s', async (drains) => {
+  const { world, broken, pager, drain } = await startHive(1, '1m')
+  pager.isReachedBy = (from) => from !== 'a'
+  broken[0] = 1
+  await world.clock.advance(10_000)
+  if (drains) drain()
+  await world.clock.advance(10_000)
+  broken[0] = 0
+  await world.clock.advance(180_000)
+  expect(pager.pages[0]).toEqual(['firing', 'resolved'])
 })
 
 it('a node that has left does not retry what the others have sent and resolved', async () => {

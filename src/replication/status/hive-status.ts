@@ -162,7 +162,9 @@ function stepsLeft(membership: NodeMembership, space: DiskSpace): string[] {
       'copies wait for disk space',
     ),
     ...leaving.map(({ name, number }) => {
-      if (membership.leavingNodes.has(number)) return `${name} leaves once its running notifications have ended`
+      const { leavingNodes } = membership
+      if (leavingNodes.has(number) && leavingNodes.awaitsNotifications(number))
+        return `${name} leaves once its running notifications have ended`
       const shards = table.rows.filter(({ ready }) => ready.includes(number)).length
       return `${name} still has ${shards} ${shards === 1 ? 'shard' : 'shards'}`
     }),

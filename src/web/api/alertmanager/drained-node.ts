@@ -7,7 +7,7 @@ import type { AlertmanagerBackend } from './backend.ts'
 
 /** Throws UNAVAILABLE on a drained or locked-out node. */
 export function requireMember({ peer }: AlertmanagerBackend): void {
-  if (peer.isOutsideHive === true)
+  if (peer.isOutsideHive === true || peer.isLeaving === true)
     throw new PromhiveError('UNAVAILABLE', 'this node was drained: use the Alertmanager of a member of the hive')
   if (peer.isLockedOut === true)
     throw new PromhiveError(

@@ -14,6 +14,7 @@ const silence = {
 
 it.each([
   ['drained', 'isOutsideHive', 'was drained'],
+  ['leaving', 'isLeaving', 'was drained'],
   ['locked out', 'isLockedOut', 'another secret'],
 ])('while a node is %s, it refuses alerts and changes of silences, and is not ready', async (_, state, why) => {
   const peer = { ...lonePeer, [state]: true }
