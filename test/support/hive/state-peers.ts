@@ -34,7 +34,7 @@ export function memoryHive(count: number) {
       isIsolated: false,
       fence: null,
       isTakenOver: (node) => unreachable.has(node),
-      leavingNodes: new Set(),
+      leavingNodes: { has: () => false, attachAlertmanager: () => {} },
       sinceHeartbeatMs: (node) => (unreachable.has(node) ? Infinity : 0),
     },
     async request(node, request) {
