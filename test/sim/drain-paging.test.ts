@@ -1,4 +1,4 @@
-// The node that notifies first is drained while alerts begin and end. Each change reaches the pager exactly once.
+// What reaches the pager if the node that notifies first is drained, or its requests hang, while alerts begin and end.
 import { expect, it, onTestFinished } from 'vitest'
 import { seededRng } from '../../src/core/base/rng.ts'
 import { alertmanagerConfigurationOf, configurationOf } from '../../src/simulation/configuration.ts'
@@ -101,6 +101,17 @@ it.each([true, false])('pages an alert that ends while a request hangs before th
   broken[0] = 0
   await world.clock.advance(180_000)
   expect(pager.pages[0]).toEqual(['firing', 'resolved'])
+})
+
+it('a pager that always responds too late gets an ended alert at most once from each node', async () => {
+  const { world, broken, pager } = await startHive(1)
+  pager.takesMs = () => 14_000
+  broken[0] = 1
+  await world.clock.advance(9_000)
+  broken[0] = 0
+  await world.clock.advance(240_000)
+  expect(pager.pages[0].filter((status) => status === 'firing').length).toBeOneOf([1, 2, 3])
+  expect(pager.pages[0].at(-1)).toBe('resolved')
 })
 
 it('a node that has left does not retry what the others have sent and resolved', async () => {

@@ -445,6 +445,7 @@ export class IntegrationNotifier {
   #giveUp({ receiver, name, group, attempts, problem }: Round, why: string): Outcome {
     const { deliveries, metrics, logger } = this.#deps
     if (!this.#ending.isStopping) deliveries.gaveUp(receiver)
+    this.#undelivered.noteGivenUp(sendKey(group, name))
     metrics.failed(receiver, name.groupName, this.#ending.isStopping ? 'contextCanceled' : problem.reason)
     logger.error({ receiver: printReceiver(name), aggrGroup: group.key, attempts, err: problem.message }, why)
     return 'failed'

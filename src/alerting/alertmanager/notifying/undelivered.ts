@@ -51,6 +51,14 @@ export class UndeliveredAlerts {
     this.#failures.set(key, { undelivered, monotonicMs: snapshot.monotonicMs, retryForMs })
   }
 
+  /**
+   * To be called when the attempts of a flush have failed. Without --notify.retry-for, no later flush sends the ended
+   * alerts: a receiver that only responds too late would get them at each one.
+   */
+  noteGivenUp(key: string): void {
+    if (this.#retryForMs === 0) this.forget(key)
+  }
+
   forget(key: string): void {
     this.#failures.delete(key)
   }
