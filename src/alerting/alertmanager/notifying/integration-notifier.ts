@@ -193,7 +193,8 @@ export class IntegrationNotifier {
         }
 
         if (admission === 'outside' && this.#untilPeersEndMs(round) > 0) {
-          this.#undelivered.addAwaited(sendKey(group, name), first, this.#deps.log.lookUp(group.key, name))
+          // The peer's request may hang. This peer must then also send the alerts that end while it waits.
+          this.#noteUndelivered(round, first)
           await this.#waitForPeers(round)
           if (this.#ending.isStopping) return 'failed'
           latest = snapshotAgain()
@@ -445,14 +446,13 @@ export class IntegrationNotifier {
   #giveUp({ receiver, name, group, attempts, problem }: Round, why: string): Outcome {
     const { deliveries, metrics, logger } = this.#deps
     if (!this.#ending.isStopping) deliveries.gaveUp(receiver)
-    this.#undelivered.noteGivenUp(sendKey(group, name))
     metrics.failed(receiver, name.groupName, this.#ending.isStopping ? 'contextCanceled' : problem.reason)
     logger.error({ receiver: printReceiver(name), aggrGroup: group.key, attempts, err: problem.message }, why)
     return 'failed'
   }
 
   #noteUndelivered({ group, name }: Round, snapshot: GroupSnapshot): void {
-    this.#undelivered.addFailed(sendKey(group, name), snapshot, this.#deps.log.lookUp(group.key, name))
+    this.#undelivered.add(sendKey(group, name), snapshot, this.#deps.log.lookUp(group.key, name))
   }
 
   #noteFailure(round: Round, error: string): void {

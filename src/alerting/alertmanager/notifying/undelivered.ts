@@ -1,5 +1,4 @@
-// An alert still pages if it ends while this peer waits for another one's request, which may hang. With
-// --notify.retry-for, it also does if it ends while its receiver is down.
+// With --notify.retry-for, an alert still pages if it ends while its receiver is down.
 //
 // Alertmanager retries a notification until the next flush of its group, and then forgets the alerts that have ended.
 // So a short `group_interval` shortens the outage of a receiver that a page survives. Longer flushes would not do,
@@ -10,53 +9,29 @@ import { isResolved, type Alert } from '../alerts/alert.ts'
 import { hashesOf } from './decide.ts'
 import type { GroupSnapshot } from './group-snapshot.ts'
 import { openHashes, type LastNotification } from './reason.ts'
-import { sendMsMax } from './running-sends.ts'
 
 /**
  * The hashes of the firing alerts that a receiver lacks, and the time of the snapshot that had them. The time of the
  * failure would not do: while a request hangs, another peer may send both the alerts and their resolution.
  */
-type Failure = Readonly<{
-  undelivered: ReadonlySet<bigint>
-  monotonicMs: number
-  /** How long after its end an alert is still sent as firing. */
-  retryForMs: number
-}>
-
-/** Outlasts the waits for two peers whose requests hang in turn. */
-const afterPeersMs = 3 * sendMsMax
+type Failure = Readonly<{ undelivered: ReadonlySet<bigint>; monotonicMs: number }>
 
 /** A `key` identifies the notifications of one group to one integration. */
 export class UndeliveredAlerts {
   readonly #retryForMs: number
   readonly #failures = new Map<string, Failure>()
 
+  /** @param retryForMs how long after its end an alert is still sent as firing. */
   constructor(retryForMs: number) {
     this.#retryForMs = retryForMs
   }
 
-  /** Records a failure that a later attempt may overcome. */
-  addFailed(key: string, snapshot: GroupSnapshot, entry: LastNotification | null): void {
-    if (this.#retryForMs > 0) this.#add(key, snapshot, entry, this.#retryForMs)
-  }
-
-  /** Records the alerts that this peer would send now, if it did not wait for another one's request. */
-  addAwaited(key: string, snapshot: GroupSnapshot, entry: LastNotification | null): void {
-    this.#add(key, snapshot, entry, Math.max(this.#retryForMs, afterPeersMs))
-  }
-
-  #add(key: string, snapshot: GroupSnapshot, entry: LastNotification | null, retryForMs: number): void {
+  /** Records a failure that a later attempt may overcome, or a peer's request that may hang. */
+  add(key: string, snapshot: GroupSnapshot, entry: LastNotification | null): void {
+    if (this.#retryForMs === 0) return
     const { firing } = hashesOf(this.asFiring(key, snapshot, entry))
     const undelivered = new Set(firing).difference(new Set(entry === null ? [] : openHashes(entry)))
-    this.#failures.set(key, { undelivered, monotonicMs: snapshot.monotonicMs, retryForMs })
-  }
-
-  /**
-   * To be called when the attempts of a flush have failed. Without --notify.retry-for, no later flush sends the ended
-   * alerts: a receiver that only responds too late would get them at each one.
-   */
-  noteGivenUp(key: string): void {
-    if (this.#retryForMs === 0) this.forget(key)
+    this.#failures.set(key, { undelivered, monotonicMs: snapshot.monotonicMs })
   }
 
   forget(key: string): void {
@@ -76,11 +51,11 @@ export class UndeliveredAlerts {
     const isDue = (alert: Alert): boolean =>
       failure.undelivered.has(alert.identity.hash) &&
       isResolved(alert, atMs) &&
-      atMs - alert.endsAt.ms < failure.retryForMs &&
+      atMs - alert.endsAt.ms < this.#retryForMs &&
       !isSentByPeer(alert)
     if (!notifiable.some(isDue)) return snapshot
 
-    const endsAt = momentOf(atMs + failure.retryForMs)
+    const endsAt = momentOf(atMs + this.#retryForMs)
     return { ...snapshot, notifiable: notifiable.map((alert) => (isDue(alert) ? { ...alert, endsAt } : alert)) }
   }
 }
