@@ -10,6 +10,7 @@ import type { Heartbeat } from '../../protocols/bus/heartbeat.ts'
 import { runsNats } from '../../protocols/bus/nats-generation.ts'
 import type { NodeId } from '../../src/core/model/ids.ts'
 import type { Clock } from '../../src/core/ports/clock.ts'
+import type { Liveness } from './liveness.ts'
 import { isEstablished } from './member-machine.ts'
 
 type LocalNode = Readonly<{ table: ClusterTable; isAlive(node: NodeId): boolean }>
@@ -24,16 +25,21 @@ export function hasHandedOver(table: ClusterTable, node: NodeId): boolean {
 
 export class LeavingNodes {
   readonly #localNode: LocalNode
+  readonly #liveness: Pick<Liveness, 'latestOf'>
   readonly #storageHoldsDrain: (node: NodeId) => boolean
   readonly #clock: Clock
-  /** The nodes whose last heartbeat had `mayNotify`. */
-  readonly #notifying = new Set<NodeId>()
   /** Since when each leaving node is leaving, on the monotonic clock. */
   readonly #sinceMs = new Map<NodeId, number>()
   #mayNotify = (): boolean => false
 
-  constructor(localNode: LocalNode, storageHoldsDrain: (node: NodeId) => boolean, clock: Clock) {
+  constructor(
+    localNode: LocalNode,
+    liveness: Pick<Liveness, 'latestOf'>,
+    storageHoldsDrain: (node: NodeId) => boolean,
+    clock: Clock,
+  ) {
     this.#localNode = localNode
+    this.#liveness = liveness
     this.#storageHoldsDrain = storageHoldsDrain
     this.#clock = clock
   }
@@ -53,11 +59,6 @@ export class LeavingNodes {
     return this.#mayNotify() ? { mayNotify: true } : {}
   }
 
-  noteHeartbeat({ number, mayNotify }: Pick<Heartbeat, 'number' | 'mayNotify'>): void {
-    if (mayNotify === true) this.#notifying.add(number)
-    else this.#notifying.delete(number)
-  }
-
   /** To be called with every heartbeat. */
   poll(): void {
     for (const { number } of this.#localNode.table.nodes) {
@@ -75,6 +76,7 @@ export class LeavingNodes {
   awaitsNotifications(node: NodeId): boolean {
     const nowMs = this.#clock.monotonicMs()
     const waitedMs = nowMs - (this.#sinceMs.get(node) ?? nowMs)
-    return this.#notifying.has(node) && this.#localNode.isAlive(node) && waitedMs < waitMsMax
+    const mayNotify = this.#liveness.latestOf(node)?.mayNotify === true
+    return mayNotify && this.#localNode.isAlive(node) && waitedMs < waitMsMax
   }
 }

@@ -155,7 +155,7 @@ export class NodeMembership implements Membership {
       onChange: () => this.#assigner.updateShare(),
     })
     this.backloggedNodes = new BackloggedNodes(this, deps.clock, deps.logger)
-    this.leavingNodes = new LeavingNodes(this, (node) => this.#storage.holdsDrain(node), deps.clock)
+    this.leavingNodes = new LeavingNodes(this, this.#liveness, (node) => this.#storage.holdsDrain(node), deps.clock)
     this.fullNodes = new FullNodes(number, deps.clock, deps.logger)
     this.#slowNodes = new SlowNodes(this, () => this.#storage.syncMs(), deps.clock, deps.logger)
 
@@ -644,7 +644,6 @@ export class NodeMembership implements Membership {
     this.#assigner.noteHeartbeat(heartbeat)
     this.#slowNodes.noteHeartbeat(heartbeat)
     this.#absences.noteHeartbeat(heartbeat)
-    this.leavingNodes.noteHeartbeat(heartbeat)
 
     // A joining node is admitted, and may take writes, once a node with replicas or work has a table that lists it
     if (this.#isJoining && knowsOfJoin(heartbeat, this.#joinedRevision) && isEstablished(this.table, number))

@@ -105,7 +105,7 @@ function watchLabelled(world: HiveWorld, namedNode: string, report: Report): voi
 
 /**
  * Checks that each loopback job stays with its node, which a clone continues, or with its machine, on which a new node
- * may replace a drained one. Compares within each hive, because a second hive has its own first node.
+ * may replace a drained one. Compares within each hive, because a second hive numbers its nodes anew.
  * @returns a growing list of the times at which a node scraped although another one had taken over its work.
  */
 function watchScrapers(world: HiveWorld, report: Report): readonly number[] {
