@@ -19,7 +19,8 @@ import {
   type ReconnectToServerHandler,
   type ServerInfo,
 } from '@nats-io/transport-node'
-import { NodeTransport } from '@nats-io/transport-node/lib/node_transport.js'
+// The package does not export this class, so it is imported by its path. The build bundles it
+import { NodeTransport } from '../../node_modules/@nats-io/transport-node/lib/esm/node_transport.js'
 import { splitHostPort } from '../../src/core/model/net/address.ts'
 import { openSocket } from '../../src/core/ports/node/net/dial.ts'
 import { handshake, type TlsConnect } from '../../src/core/ports/node/net/handshake.ts'

@@ -1,7 +1,6 @@
 // The result of a backtest, from /api/promhive/backtest and `promhive tool backtest --format=json`. Times are ms since
 // the epoch. A backtest evaluates rules over stored samples, to show which alerts they would have raised.
-
-type LabelSet = Readonly<Record<string, string>>
+import type { LabelMap } from './prometheus-responses.ts'
 
 export type Backtest = Readonly<{
   startMs: number
@@ -27,7 +26,7 @@ export type RuleBacktest = Readonly<{
   alerts: readonly BacktestAlert[]
 }>
 
-export type BacktestAlert = Readonly<{ labels: LabelSet; periods: readonly AlertPeriod[] }>
+export type BacktestAlert = Readonly<{ labels: LabelMap; periods: readonly AlertPeriod[] }>
 
 /** A time in which an alert was pending or firing without a break. */
 export type AlertPeriod = Readonly<{
@@ -40,7 +39,7 @@ export type AlertPeriod = Readonly<{
    * The value and the annotations when it began to fire. Only the first 1,000 periods of a rule that fired have them.
    */
   value?: string
-  annotations?: LabelSet
+  annotations?: LabelMap
 }>
 
 export type NotificationBacktest = Readonly<{
@@ -65,7 +64,7 @@ export type BacktestNotification = Readonly<{
   receiver: string
   integration: string
   reason: string
-  groupLabels: LabelSet
+  groupLabels: LabelMap
   /** The numbers of alerts in the notification. */
   firing: number
   resolved: number

@@ -15,8 +15,7 @@
 //   receiver     only incidents of which this receiver was notified
 //   state        an IncidentState; may be repeated. Default: all but `cleared`
 //   undelivered  `true`: only incidents with `failedReceivers`
-
-type LabelSet = Readonly<Record<string, string>>
+import type { LabelMap } from './prometheus-responses.ts'
 
 export const incidentsPath = '/api/promhive/incidents'
 
@@ -37,7 +36,7 @@ export type EndReason = 'resolved' | 'expired' | 'unknown'
 export type DataEnd = Readonly<{
   cause: 'down' | 'gone'
   /** The labels of the target. */
-  target: LabelSet
+  target: LabelMap
   /** Whether the same happened to further targets of the alert. */
   hasOtherTargets: boolean
 }>
@@ -52,11 +51,11 @@ export type ListedIncident = Readonly<{
   source: 'rule' | 'posted' | 'samples'
   state: IncidentState
   /** As in the rule and in ALERTS, or as they were posted. */
-  labels: LabelSet
+  labels: LabelMap
   /** What external labels and alert relabelling have added or changed for the embedded Alertmanager. */
-  addedLabels: LabelSet
+  addedLabels: LabelMap
   /** As they were when the alert fired, or when it became pending if it has not fired. Long texts are shortened. */
-  annotations: LabelSet
+  annotations: LabelMap
   startMs: number
   /** Null if it has only been pending. */
   firedMs: number | null
@@ -148,7 +147,7 @@ export type IncidentEvent = Readonly<{ atMs: number }> &
     /** A silence or an acknowledgement ended before the incident did. */
     | Readonly<{ kind: 'unsilenced'; silenceId: string }>
     /** `by` has the labels of the inhibiting alert; a tenant gets none of another tenant's. */
-    | Readonly<{ kind: 'inhibited'; by: LabelSet }>
+    | Readonly<{ kind: 'inhibited'; by: LabelMap }>
     /** The alert was muted by these time intervals of its route. */
     | Readonly<{ kind: 'muted'; intervals: readonly string[] }>
   )

@@ -180,7 +180,7 @@ function writeAsciiAndPlaces(path: string, map: OutputChunk['map']): void {
   const lines = readFileSync(path, 'utf8').split('\n')
   /** Each entry: line and column in the bundle, index in `paths`, line in the source. */
   const places: [number, number, number, number][] = []
-  const paths = map.sources.map((source) => relative(root, join(dirname(path), source)))
+  const paths = map.sources.map((source) => relative(root, join(dirname(path), source ?? '')))
   decode(map.mappings).forEach((segments, line) => {
     // Each escape is longer than the character that it replaces, and shifts the later columns of its line
     const escapedColumns = Array.from(lines[line]!.matchAll(notAscii), ({ index }) => index)

@@ -1,5 +1,5 @@
 // Whatever text comes, the parsers answer with a value or with problems that have a place; they never throw.
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { parseFlags } from '../../src/config/flag-parser.ts'
 import { parseConfig } from '../../src/config/prometheus-config.ts'
@@ -78,8 +78,8 @@ const mutant = fc.oneof(
   },
 )
 
-it('configurations', () => {
-  fc.assert(
+it('configurations', async () => {
+  await fc.assert(
     fc.property(mutant, (text) => {
       const { config, problems } = parseConfig(text, 'p.yml', memoryFiles({}))
       expect(config === null).toBe(problems.length > 0)
@@ -92,9 +92,9 @@ it('configurations', () => {
   )
 })
 
-it('rule files and web configurations', () => {
+it('rule files and web configurations', async () => {
   const checks = { checkExpr: () => null, checkTemplate: () => null }
-  fc.assert(
+  await fc.assert(
     fc.property(mutant, (text) => {
       parseRuleFile(text.replace('scrape_configs', 'groups').replaceAll('job_name', 'name'), 'r', checks)
       parseWebConfig(text.replace('scrape_configs', 'tls_server_config'), 'w')
@@ -103,12 +103,12 @@ it('rule files and web configurations', () => {
   )
 })
 
-it('command lines', () => {
+it('command lines', async () => {
   const word = fc.oneof(
     fc.string(),
     fc.tuple(fc.constantFrom(...serveFlagTable.map(({ name }) => name)), fc.string()).map(([n, v]) => `--${n}=${v}`),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(word, { maxLength: 5 }), (argv) => {
       expect(['flags', 'help', 'version', 'problem']).toContain(parseFlags(serveFlagTable, argv).kind)
     }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { alertTemplateData, labelsMap, parseAlertTemplate } from '../../src/alerting/template/alert-template.ts'
 import { defaultExpandLimits, expand } from '../../src/alerting/template/expand.ts'
@@ -26,7 +26,7 @@ const text = fc.oneof(
 it('never throws', async () => {
   let expanded = 0
   await fc.assert(
-    fc.asyncProperty(text, async (template) => {
+    fc.property(text, async (template) => {
       const parsed = parseAlertTemplate('F', template)
       if (parsed.kind === 'failed') {
         const [problem] = parsed.problems

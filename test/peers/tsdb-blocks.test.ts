@@ -5,7 +5,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { Histogram } from '../../src/core/model/histogram.ts'
 import { printHistogram } from '../../src/core/model/histogram-text.ts'
 import { printLabels, type Labels } from '../../src/core/model/labels.ts'
@@ -38,9 +38,8 @@ const hour = 3_600_000
 const start = Math.floor(1_700_000_000_000 / (2 * hour)) * 2 * hour
 
 /** The first of each kind that is no mixture: promtool prints a stale histogram as an empty one. */
-function runs(isFloat: boolean): Histogram[][] {
-  return fc
-    .sample(histogramRunArbitrary(isFloat), { numRuns: 12, seed: 11 })
+async function runs(isFloat: boolean): Promise<Histogram[][]> {
+  return (await fc.sample(histogramRunArbitrary(isFloat), { numRuns: 12, seed: 11 }))
     .map((list) => list.filter((histogram) => !Number.isNaN(histogram.sum)))
     .filter((list) => list.length > 0)
 }
@@ -182,10 +181,10 @@ describe.skipIf(missingPrograms(promtool))('blocks and promtool (skipped where i
     expect(run('tsdb', 'analyze', packed.path)).toMatch(/Series: 4/)
   })
 
-  it('histograms written here are dumped there', ({ skip }) => {
+  it('histograms written here are dumped there', async ({ skip }) => {
     // older versions list float samples alone
     if (!run('tsdb', '--help').includes('dump-openmetrics')) skip('this promtool does not dump histograms')
-    const lists = [...runs(false), ...runs(true)]
+    const lists = [...(await runs(false)), ...(await runs(true))]
     const { path, ulid } = write(
       'histograms',
       lists.map((list, i) => [['__name__', 'h', 'i', String(100 + i)], histogramChunks(list)] as const),

@@ -1,7 +1,7 @@
 // Turns the types of protocols/http/ into JSON Schema, so that the OpenAPI document says what the compiler checks.
 // The libraries for this job need the compiler API of TypeScript 5, which version 7 does not have.
 import { join } from 'node:path'
-import { API, SymbolFlags, TypeFlags, type Checker, type Project, type Type } from 'typescript/unstable/sync'
+import { API, SymbolFlags, TypeFlags, type Checker, type Project, type Type } from 'typescript/sync'
 import type { Schema } from '../../src/web/api/prometheus/openapi-schemas.ts'
 import { schemaPrefix, typeNamed } from '../../src/web/api/prometheus/openapi/own-operation.ts'
 import { ownTopics } from '../../src/web/api/prometheus/openapi/own-paths.ts'
@@ -11,7 +11,7 @@ import type { Files } from './markdown.ts'
 export function schemasFile(): Files {
   const compiler = new API({ cwd: root })
   try {
-    const snapshot = compiler.updateSnapshot({ openProjects: [join(import.meta.dirname, 'protocol-types.json')] })
+    const snapshot = compiler.createSnapshot({ openProjects: [join(import.meta.dirname, 'protocol-types.json')] })
     const converter = new Converter(snapshot.getProjects()[0]!)
 
     const references = JSON.stringify(ownTopics).matchAll(new RegExp(`schemas/${schemaPrefix}(\\w+)`, 'g'))

@@ -1,7 +1,7 @@
 // The programs of earlier releases, for tests of upgrades and downgrades.
 import { execFileSync } from 'node:child_process'
-import { existsSync, mkdirSync, symlinkSync } from 'node:fs'
-import { join } from 'node:path'
+import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 import { root } from './server.ts'
 
 /** Commits of the releases, oldest first. */
@@ -18,7 +18,39 @@ export const releases = [
   'b63434a0',
   '657faa08',
   'a0e1eb91',
+  'c28dd5c1',
 ]
+
+/**
+ * Installs the libraries that the last release shipped, unless an earlier run has. Releases do not run on the
+ * checkout's, which may be incompatible. Returns their `node_modules`.
+ */
+function releasedLibraries(): string {
+  const commit = releases.at(-1)
+  const home = join(root, 'node_modules/.cache', `libraries-${commit}`)
+  if (!existsSync(home)) {
+    const released = (file: string) =>
+      execFileSync('git', ['show', `${commit}:${file}`], { cwd: root, encoding: 'utf8' })
+    mkdirSync(dirname(home), { recursive: true })
+    const draft = mkdtempSync(`${home}-`)
+    const { inlinedDependencies } = JSON.parse(released('package.json'))
+    writeFileSync(join(draft, 'package.json'), JSON.stringify({ dependencies: inlinedDependencies }))
+    writeFileSync(join(draft, 'package-lock.json'), released('package-lock.json'))
+    execFileSync('npm', [
+      'install',
+      '--prefix',
+      draft,
+      '--ignore-scripts',
+      '--prefer-offline',
+      '--no-audit',
+      '--no-fund',
+    ])
+    // Another test may have installed them meanwhile
+    if (existsSync(home)) rmSync(draft, { recursive: true })
+    else renameSync(draft, home)
+  }
+  return join(home, 'node_modules')
+}
 
 /**
  * The launcher of a release: of a built checkout in $RELEASES/‹commit›, or else of its sources,
@@ -37,6 +69,6 @@ export function launcherOf(commit: string, directory: string): string {
   } catch {
     return ''
   }
-  symlinkSync(join(root, 'node_modules'), join(path, 'node_modules'))
+  symlinkSync(releasedLibraries(), join(path, 'node_modules'))
   return launcherIn(directory)
 }

@@ -1,6 +1,6 @@
 // Runs before each test file.
 import { flushCompileCache } from 'node:module'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterAll } from 'vitest'
 
 // Property tests draw the same cases in every run, so that a failure is the change's and not the day's.

@@ -37,7 +37,8 @@ function relativeImports(): [string, string][] {
     for (const match of text.matchAll(/(?:from|import)\s*\(?\s*'(\.[^']+)'/g))
       found.push([path, posix.join(posix.dirname(path), match[1]!)])
   }
-  return found
+  // A file of a package is no part of the project, even if it is imported by its path
+  return found.filter(([, imported]) => !within(imported, 'node_modules'))
 }
 
 it('a folder imports only the folders above it in the code map of ARCHITECTURE.md', () => {

@@ -70,7 +70,7 @@ export class ApiClient {
       method: 'POST',
       url: `${this.#baseUrl}${path}`,
       headers: { ...this.#headers, 'Content-Type': 'application/x-www-form-urlencoded' },
-      body: utf8Bytes(new URLSearchParams(parameters).toString()),
+      body: utf8Bytes(new URLSearchParams([...parameters]).toString()),
       timeoutMs: defaultTimeoutMs,
       bodyBytesMax: 0,
     })

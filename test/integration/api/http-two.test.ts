@@ -86,7 +86,8 @@ const get = [0, 0, 6, 1, 5, 0, 0, 0, 1, 0x82, 0x86, 0x84, 0x41, 1, 0x61]
 it('both versions are served on one port, however the first bytes come', async () => {
   const server = await start()
   const { made, ask } = server.session()
-  expect(await Promise.all([ask().ended, ask().ended, (await fetch(server.url)).text()])).toEqual(['2.0', '2.0', '1.1'])
+  const overHttp1 = fetch(server.url).then((response) => response.text())
+  expect(await Promise.all([ask().ended, ask().ended, overHttp1])).toEqual(['2.0', '2.0', '1.1'])
   expect(made.remoteSettings).toMatchObject({ maxConcurrentStreams: 250, maxHeaderListSize: 1 << 20 })
   expect(await ask({ a: 'x'.repeat(50_000), b: 'x'.repeat(50_000) }).ended).toBe('2.0')
   const slow = silentClient(

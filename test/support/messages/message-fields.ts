@@ -7,7 +7,7 @@
 // union.
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { API, SymbolFlags, TypeFlags } from 'typescript/unstable/sync'
+import { API, SymbolFlags, TypeFlags } from 'typescript/sync'
 import { channels, statusSubject } from '../../../protocols/bus/control.ts'
 import { documentSubjects, subjects } from '../../../protocols/bus/subjects.ts'
 import { documentKinds } from '../../../src/config/saved/kinds.ts'
@@ -46,7 +46,7 @@ export function messageFields() {
 export function fieldsOf(file, nameOf) {
   const api = new API({ cwd: import.meta.dirname })
   try {
-    const [{ checker, program }] = api.updateSnapshot({ openProject: join(file, '../tsconfig.json') }).getProjects()
+    const [{ checker, program }] = api.createSnapshot({ openProjects: [join(file, '../tsconfig.json')] }).getProjects()
     const messages = checker.getMemberInModuleExports(
       checker.getSymbolAtLocation(program.getSourceFile(file)),
       'messages',

@@ -1,6 +1,6 @@
 // Random well-typed PromQL trees for property tests, as fast-check arbitraries. Spans are empty.
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { Matcher } from '../../../src/core/model/matcher.ts'
 import type {
   AggregateOp,

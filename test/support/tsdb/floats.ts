@@ -1,5 +1,5 @@
 // Arbitrary runs of float samples, in columns.
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { Head, Outcome } from '../../../src/storage/tsdb/head/head.ts'
 import { staleHigh, staleLow } from '../../../src/core/model/staleness.ts'
 

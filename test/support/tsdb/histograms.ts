@@ -1,5 +1,5 @@
 // Arbitrary native histograms for property tests of chunks and blocks.
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { counterReset, customBucketsSchema, type Histogram, type Span } from '../../../src/core/model/histogram.ts'
 import { staleNaN } from '../../../src/core/model/staleness.ts'
 import { bucketIndices } from '../../../src/storage/tsdb/chunks/histogram-layout.ts'

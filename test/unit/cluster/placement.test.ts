@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { DiskSpace } from '../../../cluster/placement/disk-space.ts'
 import { planPartial } from '../../../cluster/placement/plan-partial.ts'
@@ -52,9 +52,9 @@ it('a draining node keeps its replicas until others have them', () => {
   expect(loads(settle(table(nodes, rows)))).toEqual([3, 3, 0])
 })
 
-it('nodes that join one after the other get as many replicas as the others in their zone', () => {
+it('nodes that join one after the other get as many replicas as the others in their zone', async () => {
   const zones = fc.array(fc.constantFrom('a', 'b', 'c'), { minLength: 2, maxLength: 9 })
-  fc.assert(
+  await fc.assert(
     fc.property(zones, fc.constantFrom(4, 16, 32), fc.constantFrom(1, 2, 3), (all, shards, copies) => {
       const nodes = all.map((zone, i) => ({ number: i + 1, zone }))
       let now = table(nodes.slice(0, 1), Array(shards).fill([[1]]), { copies })
@@ -80,8 +80,8 @@ it('replicas lie in different zones', () => {
   for (const { ready } of rows) expect(new Set(ready.map((node) => node < 3))).toHaveProperty('size', 2)
 })
 
-it('whatever the table, planning ends with all replicas, even and without a lost last replica', () => {
-  fc.assert(
+it('whatever the table, planning ends with all replicas, even and without a lost last replica', async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.constantFrom('member', 'member', 'member', 'draining'), { minLength: 1, maxLength: 8 }),
       fc.array(fc.array(fc.nat(7), { minLength: 1, maxLength: 3 }), { minLength: 1, maxLength: 32 }),
@@ -271,7 +271,7 @@ it.each([
   ])
 })
 
-it('comes to rest with any sizes of shards and disks', () => {
+it('comes to rest with any sizes of shards and disks', async () => {
   const node = fc.record({ limit: fc.integer({ min: 10, max: 200 }), zone: fc.constantFrom('', 'x', 'y') })
   const sizes = fc.array(fc.integer({ min: 5, max: 20 }), { minLength: 16, maxLength: 16 })
   const settles = (given, sizes) => {
@@ -280,5 +280,5 @@ it('comes to rest with any sizes of shards and disks', () => {
     const limits = given.map(({ limit }) => limit)
     expect(settleOnDisks(table(nodes, rows), sizes, limits).waiting).toBe(0)
   }
-  fc.assert(fc.property(fc.array(node, { minLength: 3, maxLength: 7 }), sizes, settles), { seed: 1, numRuns: 30 })
+  await fc.assert(fc.property(fc.array(node, { minLength: 3, maxLength: 7 }), sizes, settles), { seed: 1, numRuns: 30 })
 })

@@ -248,7 +248,7 @@ function untilLoaded({ worker, name }: Thread): Promise<void> {
 /** Wraps a message port. Messages wait in it until there is a handler. */
 export function portOf(port: MessagePort): WorkerPort {
   return {
-    send: (message, transfer) => port.postMessage(message, transfer as Transferable[] | undefined),
+    send: (message, transfer = []) => port.postMessage(message, transfer as Transferable[]),
     onMessage: (handler) => void port.on('message', handler),
     take: () => (receiveMessageOnPort(port) as { message: unknown } | undefined)?.message,
   }

@@ -21,7 +21,7 @@ const dataFlags = /** @type {const} */ ([
   // After a burst, the main thread frees memory later, and with a single collection.
   // By default, V8 begins after eight seconds to mark all living objects twice, which costs as much as ten seconds of
   // scraping
-  ['--gc-memory-reducer-start-delay-ms=120000', '--gc-memory-reducer-start-delay-ms=8000'],
+  ['--gc-memory-reducer-start-delay-ms=120000', '--gc-memory-reducer-start-delay-ms=30000'],
   ['--memory-reducer-gc-count=1', '--memory-reducer-gc-count=2'],
 ])
 /** For a process that should stay small: the space for young objects does not grow any more. */

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { AlertIdentity, type Alert } from '../../../../src/alerting/alertmanager/alerts/alert.ts'
 import { matchesAll, readMatchers } from '../../../../src/alerting/alertmanager/matching/matchers.ts'
@@ -44,7 +44,7 @@ it('an empty rule inhibits nothing, and who is source and target not another one
   }
 })
 
-it('finds what looking at every rule and every source would find', () => {
+it('finds what looking at every rule and every source would find', async () => {
   const value = fc.constantFrom('', '1', '2')
   const labels = fc.record({ a: value, b: value, c: value })
   const matchers = fc.array(fc.tuple(fc.constantFrom('a', 'b', 'c'), fc.constantFrom('=', '!=', '=~'), value), {
@@ -52,7 +52,7 @@ it('finds what looking at every rule and every source would find', () => {
   })
   const text = (parts: readonly (readonly [string, string, string])[]): string =>
     parts.map(([name, kind, to]) => `${name}${kind}"${to}"`).join()
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(fc.tuple(matchers, matchers, fc.subarray(['a', 'b'])), { maxLength: 5 }),
       fc.array(labels, { maxLength: 6 }),

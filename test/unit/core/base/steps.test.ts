@@ -1,10 +1,10 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { finishSteps, sortSteps, stepsWhile, type Steps } from '../../../../src/core/base/steps.ts'
 
 describe('sorting in steps', () => {
-  it('gives what sort gives, ties in their order, and pauses', () => {
-    fc.assert(
+  it('gives what sort gives, ties in their order, and pauses', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.nat(50), { maxLength: 300 }), fc.integer({ min: 1, max: 40 }), (given, times) => {
         const list = Array.from({ length: times }, () => given).flatMap((part, n) =>
           part.map((key, i) => ({ key, at: n * 1000 + i })),

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { JsonBytes, jsonPageBytesMin, sampleBytesMax, writeSample } from '../../../../src/core/model/json-bytes.ts'
 import { formatSampleValue } from '../../../../src/core/model/number-text.ts'
@@ -42,12 +42,12 @@ describe('sample values', () => {
     expect(sampleText(value)).toBe(`"${written}"`)
     expect(formatSampleValue(value)).toBe(written)
   })
-  it('are what the shortest digits are', () => {
+  it('are what the shortest digits are', async () => {
     const decimals = fc
       .tuple(fc.integer({ min: -(10 ** 9), max: 10 ** 9 }), fc.integer({ min: 0, max: 9 }))
       .map(([digits, places]) => digits / 10 ** places)
     const nearly = decimals.map((value) => value * (1 + Number.EPSILON))
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(decimals, nearly, fc.double(), fc.integer()), (value) => {
         expect(sampleText(value)).toBe(`"${formatSampleValue(value)}"`)
       }),
@@ -57,7 +57,7 @@ describe('sample values', () => {
 })
 
 describe('pages', () => {
-  it('text is that of JSON.stringify but for two escapes, whatever page it falls on', () => {
+  it('text is that of JSON.stringify but for two escapes, whatever page it falls on', async () => {
     const string = fc.oneof(
       fc.string(),
       fc.string({ unit: 'binary', maxLength: 3000 }),
@@ -73,7 +73,7 @@ describe('pages', () => {
         'x'.repeat(9000),
       ),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(string, { maxLength: 30 }), (list) => {
         const out = new JsonBytes(smallPages)
         out.strings(list)

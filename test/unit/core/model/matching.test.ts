@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { compileMatcher } from '../../../../src/core/model/matching.ts'
 import { compileRegex, regexProblem } from '../../../../src/core/model/regex.ts'
@@ -68,7 +68,7 @@ describe('matchers', () => {
     expect(compile('a\\')).toThrow('error parsing regexp: trailing backslash at end of expression: ``')
   })
 
-  it('string tests and RE2 agree on any pattern and value', () => {
+  it('string tests and RE2 agree on any pattern and value', async () => {
     const piece = fc.constantFrom(
       'a',
       'b',
@@ -104,7 +104,7 @@ describe('matchers', () => {
       maxLength: 7,
     })
     let shaped = 0
-    fc.assert(
+    await fc.assert(
       fc.property(
         pattern,
         value.map((chars) => chars.join('')),
@@ -129,11 +129,11 @@ describe('matchers', () => {
     expect(shaped).toBeGreaterThan(400)
   })
 
-  it('alternatives with unescaped dots need no RE2, and agree with it', () => {
+  it('alternatives with unescaped dots need no RE2, and agree with it', async () => {
     const text = (...units: string[]) => fc.string({ unit: fc.constantFrom(...units), maxLength: 4 })
     const patterns = fc.array(text('a', '.', '.', '😀'), { minLength: 1, maxLength: 5 }).map((all) => all.join('|'))
     const values = fc.array(text('a', 'b', '\n', '😀', '😁'), { minLength: 20, maxLength: 20 })
-    fc.assert(
+    await fc.assert(
       fc.property(patterns, values, (plain, texts) => {
         const expected = texts.filter((one) => compileRegex(plain, { anchored: true }).test(one))
         for (const value of [plain, `(${plain})`]) {

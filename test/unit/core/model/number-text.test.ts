@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { parseDuration, parseSignedDuration, printDuration } from '../../../../src/core/model/duration.ts'
 import { readGoDuration } from '../../../../src/core/model/go-duration.ts'
@@ -42,8 +42,8 @@ describe('numbers as Go prints them', () => {
       sample,
     ])
   })
-  it('reads back what it prints', () => {
-    fc.assert(
+  it('reads back what it prints', async () => {
+    await fc.assert(
       fc.property(fc.double(), (value) => {
         for (const print of [formatFloatE, formatFloatF, formatFloatG, formatSampleValue])
           expect(parseGoFloat(print(value))).toBe(value)
@@ -104,8 +104,8 @@ describe('durations', () => {
     expect(printDuration(-90_000)).toBe('-1m30s')
     expect(printDuration(0.9)).toBe('0s')
   })
-  it('prints what it reads back', () => {
-    fc.assert(
+  it('prints what it reads back', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 0, max: 2 ** 52 / 512 }), (ms) => parseDuration(printDuration(ms)).ms === ms),
     )
   })

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { RE2JS } from 're2js'
 import { expect, it, vi } from 'vitest'
 import { compileRegex, regexProblem } from '../../../../src/core/model/regex.ts'
@@ -15,13 +15,13 @@ it.each(['.**', 'a**', '*', '.{1001}', '(', '[', '\\'])('finds what is wrong wit
   expect(regexProblem(source)).toMatch(/^error parsing regexp: /)
 })
 
-it('accepts without compiling only what compiles', () => {
+it('accepts without compiling only what compiles', async () => {
   const part = fc.constantFrom(...Array.from('a;-.*+?|()()\\'), '\\d', '\\.', '(?', ':')
   const check = (parts: string[]): void => {
     const source = parts.join('')
     if (regexProblem(source) === null) expect(() => RE2JS.compile(source)).not.toThrow()
   }
-  fc.assert(fc.property(fc.array(part, { maxLength: 7 }), check), { numRuns: 3_000, seed: 1 })
+  await fc.assert(fc.property(fc.array(part, { maxLength: 7 }), check), { numRuns: 3_000, seed: 1 })
 })
 
 it('compiles a usual pattern only when it is used, and once', () => {

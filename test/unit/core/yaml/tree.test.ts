@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { parseYaml } from '../../../../src/core/yaml/tree.ts'
 import type { YamlNode } from '../../../../src/core/yaml/tree.ts'
@@ -79,7 +79,7 @@ it.each([
   ).toBe(expected)
 })
 
-it('brackets may be broken anywhere between their tokens', () => {
+it('brackets may be broken anywhere between their tokens', async () => {
   const value = fc.letrec((tie) => ({
     value: fc.oneof({ maxDepth: 4 }, fc.string({ maxLength: 8 }), tie('list'), tie('map')),
     list: fc.array(tie('value'), { maxLength: 4 }),
@@ -90,8 +90,8 @@ it('brackets may be broken anywhere between their tokens', () => {
     ),
   })).value
   const gap = fc.constantFrom('', ' ', '\n', '\r', '\r\n', '\n\t', ' # ]}\n', '#"\r', '\n\n  ')
-  fc.assert(
-    fc.property(value, fc.infiniteStream(gap), (original, gaps) => {
+  await fc.assert(
+    fc.property(value, fc.iterator(gap, { minLength: Infinity }), (original, gaps) => {
       const next = (): string => gaps.next().value as string
       const print = (part: unknown): string => {
         if (typeof part === 'string') return JSON.stringify(part)

@@ -1,6 +1,6 @@
 // The layout-cached scrape must be indistinguishable from parsing every body afresh, whatever happens from body to
 // body.
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { compileRelabel } from '../../../../src/ingest/relabel/relabel.ts'
 import { finishSteps } from '../../../../src/core/base/steps.ts'
@@ -329,8 +329,8 @@ function compare(all: readonly string[], openMetrics: boolean): void {
   expect(layout.appender.exemplars).toEqual(keyed.appender.exemplars)
 }
 
-it('property: any sequence of bodies', () => {
-  fc.assert(
+it('property: any sequence of bodies', async () => {
+  await fc.assert(
     fc.property(bodies, fc.boolean(), (lines, terminatedLast) => {
       compare(
         lines.map((each) => each.join('\n') + (terminatedLast ? '\n' : '')),
@@ -341,14 +341,14 @@ it('property: any sequence of bodies', () => {
   )
 })
 
-it('property: one body that changes a little each time', () => {
+it('property: one body that changes a little each time', async () => {
   const edit = fc.record({
     at: fc.nat(60),
     kind: fc.constantFrom('insert', 'remove', 'swap', 'value', 'move'),
     line,
     to: fc.nat(60),
   })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.array(edit, { maxLength: 4 }), { minLength: 2, maxLength: 8 }), (rounds) => {
       let lines = Array.from({ length: 60 }, (_, i) => `m_${i % 7}{a="${i}",b="c"} ${i}`)
       const all: string[] = []
@@ -373,7 +373,7 @@ it('property: one body that changes a little each time', () => {
   )
 })
 
-it('property: OpenMetrics with exemplars', () => {
+it('property: OpenMetrics with exemplars', async () => {
   const omLine = fc.oneof(
     fc
       .tuple(
@@ -394,7 +394,7 @@ it('property: OpenMetrics with exemplars', () => {
       '"x" 1',
     ),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(
         fc.tuple(fc.array(omLine, { maxLength: 12 }), fc.constantFrom('# EOF\n', '# EOF\n', '# EOF', '', '# EOF\n\n')),

@@ -1,5 +1,5 @@
 // Bytes as an Alertmanager 0.25 wrote them into its files, and round trips.
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { decodeFullState, decodePart, encodeFullState, encodePart } from '../../../../protocols/alertmanager/cluster.ts'
 import { splitDelimited } from '../../../../protocols/alertmanager/delimited.ts'
@@ -103,14 +103,14 @@ it('reads and writes an entry of the notification log as Alertmanager does', () 
   expect(Buffer.from(encodeNotification(entry)).toString('hex')).toBe(stockNotification.toString('hex'))
 })
 
-it('notifications come back as they were written', () => {
+it('notifications come back as they were written', async () => {
   const text = fc.string({ unit: 'grapheme' })
   const hashes = fc
     .array(fc.bigInt({ min: 0n, max: 2n ** 64n - 1n }), { maxLength: 5 })
     .map((list) => BigUint64Array.from(list))
   const time = fc.bigInt({ min: -(10n ** 18n), max: 4n * 10n ** 18n })
   const value = fc.oneof(text, fc.double({ noNaN: true }), fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }))
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.record({
         groupKey: text,
@@ -129,7 +129,7 @@ it('notifications come back as they were written', () => {
   )
 })
 
-it('silences come back as they were written', () => {
+it('silences come back as they were written', async () => {
   const text = fc.string({ unit: 'grapheme' })
   const matcher = fc.record({
     name: text,
@@ -137,7 +137,7 @@ it('silences come back as they were written', () => {
     value: text,
   })
   const ms = fc.integer({ min: 0, max: 4e12 })
-  fc.assert(
+  await fc.assert(
     fc.property(
       text.filter((id) => id !== ''),
       fc.array(fc.array(matcher, { minLength: 1, maxLength: 3 }), { minLength: 1, maxLength: 3 }),

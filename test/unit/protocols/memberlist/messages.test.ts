@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { parseIp, printIp } from '../../../../protocols/memberlist/ip.ts'
 import { expandLzw } from '../../../../protocols/memberlist/lzw.ts'
@@ -41,12 +41,12 @@ it('expands what Go compressed', () => {
   expect(() => expandLzw(compressed, 99_999)).toThrow(expect.objectContaining({ code: 'TOO_LARGE' }))
 })
 
-it('expands anything or says that it is broken', () => {
+it('expands anything or says that it is broken', async () => {
   const bytes = fc.uint8Array({ maxLength: 300 })
   const check = (input: Uint8Array): void => {
     expect(expandLzw(compressLzw(input), 1 << 20)).toEqual(input)
   }
-  fc.assert(fc.property(bytes, check), { seed: 1 })
+  await fc.assert(fc.property(bytes, check), { seed: 1 })
   const survive = (input: Uint8Array): void => {
     try {
       expandLzw(input, 1000)
@@ -54,7 +54,7 @@ it('expands anything or says that it is broken', () => {
       expect((thrown as { code: string }).code).toMatch(/DECODE|TOO_LARGE/)
     }
   }
-  fc.assert(fc.property(bytes, survive), { seed: 1, numRuns: 500 })
+  await fc.assert(fc.property(bytes, survive), { seed: 1, numRuns: 500 })
 })
 
 it('addresses', () => {

@@ -1,5 +1,5 @@
 // A text that is parsed in pieces gives the same value as JSON.parse.
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { itemsOf, membersOf, parseInPieces } from '../../../../protocols/otlp/json-pieces.ts'
 
@@ -12,7 +12,7 @@ function whole(value) {
 const read = (text) => whole(parseInPieces(Buffer.from(text)))
 const marks = '",:]}ü{[\\'
 
-it('wherever the pieces end', () => {
+it('wherever the pieces end', async () => {
   const leaf = fc.constantFrom(null, 1, marks, marks.repeat(1_000), marks.repeat(3_000))
   const { value } = fc.letrec((tie) => ({
     value: fc.oneof(
@@ -24,7 +24,7 @@ it('wherever the pieces end', () => {
   }))
   const isSame = (given, indent) =>
     JSON.stringify(read(`\ufeff${JSON.stringify(given, null, indent)}\r\n`)) === JSON.stringify(given)
-  fc.assert(fc.property(value, fc.nat(1), isSame), { seed: 1, numRuns: 60 })
+  await fc.assert(fc.property(value, fc.nat(1), isSame), { seed: 1, numRuns: 60 })
 })
 
 it('keeps all digits of times', () => {

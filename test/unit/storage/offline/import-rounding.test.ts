@@ -1,5 +1,5 @@
 // Which values an import changes to avoid false counter resets, and which stored samples it needs for that.
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { SampleColumns } from '../../../../src/core/model/samples.ts'
 import { selectNeighbours } from '../../../../src/storage/offline/import/neighbours.ts'
@@ -72,7 +72,7 @@ it('moves no value beyond the rounding, however long a gauge falls by less', () 
     expect(Math.abs(value - imported[time])).toBeLessThan(1.52e-12)
 })
 
-it('leaves a counter only its true resets, whichever samples each server has', () => {
+it('leaves a counter only its true resets, whichever samples each server has', async () => {
   const step = fc.record({
     change: fc.constantFrom('idle', 'idle', 'idle', 'add', 'reset'),
     amount: fc.double({ min: 0.001, max: 1000, noNaN: true }),
@@ -97,7 +97,7 @@ it('leaves a counter only its true resets, whichever samples each server has', (
     for (const merged of [Object.assign({}, stored, result), Object.assign({}, result, stored)])
       expect(resetsOf(Object.values(merged))).toBe(resetsOf(Object.values(truth)))
   })
-  fc.assert(property, { numRuns: 2000 })
+  await fc.assert(property, { numRuns: 2000 })
 })
 
 it('selects few neighbours of a counter that stands still, or has only integers', () => {

@@ -1,5 +1,5 @@
 // The parts of an import that work on the disk: the external sort, and its recovery from crashes.
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { readExportLines } from '../../../../protocols/remote/export-lines.ts'
 import { seededRng } from '../../../../src/core/base/rng.ts'
@@ -140,25 +140,25 @@ const oddText = fc.string({
   maxLength: 3,
 })
 
-it('sorts keys like their labels', () => {
+it('sorts keys like their labels', async () => {
   const labels = fc.array(oddText, { minLength: 1, maxLength: 3 })
   const property = fc.property(labels, labels, (a, b) => {
     expect(labelsOf(keyOf(a))).toEqual(a)
     expect(keyOf(a) < keyOf(b)).toBe(compareLabels(a, b) < 0)
   })
-  fc.assert(property, { numRuns: 2000 })
+  await fc.assert(property, { numRuns: 2000 })
 })
 
-it('divides values by a short pattern', () => {
+it('divides values by a short pattern', async () => {
   expect(dividingPattern(['a.b_x', 'a.b_c', 'a.b_m1', 'a.b_m2', 'a.b_'])).toBe('(?s)a\\x{2e}b_[m-x].*')
   const property = fc.property(fc.uniqueArray(oddText, { minLength: 2 }), (values) => {
     const matcher = compileMatcher({ name: 'a', kind: '=~', value: dividingPattern(values) })
     expect(new Set(values.map((value) => matcher.matches(value)))).toEqual(new Set([true, false]))
   })
-  fc.assert(property)
+  await fc.assert(property)
 })
 
-it('reads the numbers of an export exactly', () => {
+it('reads the numbers of an export exactly', async () => {
   const decimal = fc
     .tuple(fc.maxSafeInteger(), fc.nat(25))
     .map(([digits, decimals]) => Number(`${digits}e-${decimals}`))
@@ -169,7 +169,7 @@ it('reads the numbers of an export exactly', () => {
     expect(readExportLines(Buffer.from(`${line}{"met`), columns, () => {})).toBe(line.length)
     expect([...columns.values.subarray(0, columns.length)]).toEqual(values)
   })
-  fc.assert(property, { numRuns: 1000 })
+  await fc.assert(property, { numRuns: 1000 })
 })
 
 it.each([

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { HistogramListWriter, unpackHistograms } from '../../../../protocols/bus/batch-histograms.ts'
 import { packList, unpackList } from '../../../../protocols/bus/batch-parts.ts'
@@ -23,8 +23,8 @@ function check(run) {
   expect(unpackHistograms(packList(samples))).toEqual(samples)
 }
 
-it.each([false, true])('any histograms pass between this release and earlier ones (floats: %s)', (isFloat) => {
-  fc.assert(fc.property(histogramRunArbitrary(isFloat), check), { seed: 1, numRuns: 15 })
+it.each([false, true])('any histograms pass between this release and earlier ones (floats: %s)', async (isFloat) => {
+  await fc.assert(fc.property(histogramRunArbitrary(isFloat), check), { seed: 1, numRuns: 15 })
 })
 
 it('so do those that fill pages of buckets, or are too large for them', () => {

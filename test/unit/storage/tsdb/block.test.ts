@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { PromhiveError } from '../../../../src/core/base/errors.ts'
 import { compareText, labelsFromObject, printLabels } from '../../../../src/core/model/labels.ts'
@@ -41,8 +41,8 @@ function open(disk: MemoryDisk, ulid: string, budget = 1 << 20): BlockReader {
 }
 
 describe('a block', () => {
-  it('gives back every series and sample, for any matchers and range', () => {
-    fc.assert(
+  it('gives back every series and sample, for any matchers and range', async () => {
+    await fc.assert(
       fc.property(
         rowsArbitrary,
         fc.array(fc.oneof(matcherArbitrary, patternArbitrary), { maxLength: 3 }),

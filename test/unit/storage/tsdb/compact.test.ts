@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { byRank } from '../../../../src/storage/shards/worker/block-owners.ts'
 import { PromhiveError } from '../../../../src/core/base/errors.ts'
@@ -290,8 +290,8 @@ describe('retention', () => {
 })
 
 describe('deleted intervals', () => {
-  it('stay sorted, apart and complete', () => {
-    fc.assert(
+  it('stay sorted, apart and complete', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.tuple(fc.nat(60), fc.nat(12))), (list) => {
         let intervals: readonly Interval[] = []
         const gone = new Set<number>()
@@ -312,8 +312,8 @@ describe('deleted intervals', () => {
 })
 
 describe('columns in chunks', () => {
-  it('come back, floats and histograms mixed', () => {
-    fc.assert(
+  it('come back, floats and histograms mixed', async () => {
+    await fc.assert(
       fc.property(
         fc.array(
           fc.oneof(
@@ -355,13 +355,13 @@ describe('columns in chunks', () => {
 })
 
 describe('start times', () => {
-  it('survive being put in chunks again', () => {
+  it('survive being put in chunks again', async () => {
     const runs = fc.oneof(
       fc.array(fc.double({ noNaN: true }), { minLength: 1, maxLength: 150 }),
       histogramRunArbitrary(false),
       histogramRunArbitrary(true),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(runs, fc.array(fc.constantFrom(0, 5, 77_000), { minLength: 150, maxLength: 150 }), (run, starts) => {
         const columns = new SampleColumns()
         run.forEach((value, i) => {
@@ -403,9 +403,9 @@ describe('compacting blocks', () => {
   }
   const everything = { matchers: [], startMs: -Infinity, endMs: Infinity }
 
-  it('keeps every sample once, deleted ones excepted, in any mixture of overlaps', () => {
+  it('keeps every sample once, deleted ones excepted, in any mixture of overlaps', async () => {
     const inputs = fc.array(fc.integer({ min: 0, max: 600 }).chain(rowsArbitrary), { minLength: 1, maxLength: 4 })
-    fc.assert(
+    await fc.assert(
       fc.property(inputs, fc.option(fc.tuple(fc.nat(900), fc.nat(300))), (blocks, deletion) => {
         const disk = new MemoryDisk()
         const expected = new Map<string, Map<number, number>>()
@@ -622,8 +622,8 @@ describe('a block of Prometheus 2.1', () => {
 })
 
 describe('block names', () => {
-  it('are ULIDs that keep their time', () => {
-    fc.assert(
+  it('are ULIDs that keep their time', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 0, max: 2 ** 48 - 1 }), fc.string(), (time, identity) => {
         const ulid = ulidFrom(time, identity)
         expect(isUlid(ulid)).toBe(true)

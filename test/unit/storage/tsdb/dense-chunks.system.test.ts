@@ -1,5 +1,5 @@
 // The dense encoding returns every bit, follows its specification, and rejects damage.
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { seededRng } from '../../../../src/core/base/rng.ts'
 import { SampleColumns } from '../../../../src/core/model/samples.ts'
@@ -73,8 +73,8 @@ function drawSeries(rng, length = pick(rng, [1, 2, 3, 40, 200, 700])) {
 }
 
 describe('a dense chunk', () => {
-  it('returns any bits at any times', () => {
-    fc.assert(
+  it('returns any bits at any times', async () => {
+    await fc.assert(
       fc.property(samplesArbitrary, (drawn) => {
         const { times, bits } = columnsOf(drawn)
         const samples = series([...times], (i) => times[i])
@@ -235,8 +235,8 @@ describe('the conversion of a series', () => {
     expect(encodingsOf(inDenseEncoding(encodeChunks(series([Math.PI]))))).toEqual([xor])
   })
 
-  it('leaves histograms between floats', () => {
-    const [histograms] = fc.sample(histogramRunArbitrary(false), { seed: 1, numRuns: 1 })
+  it('leaves histograms between floats', async () => {
+    const [histograms] = await fc.sample(histogramRunArbitrary(false), { seed: 1, numRuns: 1 })
     const samples = counting(100, (i) => i)
     for (const histogram of histograms) samples.push(samples.length, histogram.sum, histogram)
     for (let i = 0; i < 100; i++) samples.push(samples.length, i)

@@ -1,5 +1,5 @@
 // A cutoff of a retention rule in the middle of a block, and the merges that avoid this.
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { seededRng } from '../../../../src/core/base/rng.ts'
 import { finishSteps } from '../../../../src/core/base/steps.ts'
@@ -41,7 +41,7 @@ it('keeps the samples from the cutoff on, under a name that depends on the cutof
   )
 })
 
-it.each([false, true])('cuts chunks of histograms; of floats: %s', (isFloat) => {
+it.each([false, true])('cuts chunks of histograms; of floats: %s', async (isFloat) => {
   const property = fc.property(histogramRunArbitrary(isFloat), fc.nat(), (histograms, drawn) => {
     const columns = new SampleColumns()
     histograms.forEach((histogram, time) => columns.push(time, 0, histogram))
@@ -52,7 +52,7 @@ it.each([false, true])('cuts chunks of histograms; of floats: %s', (isFloat) => 
     from(fromMs).select(ofA).read(0, columns)
     expect(columns.histograms.slice(0, columns.length).map(essence)).toEqual(histograms.slice(fromMs).map(essence))
   })
-  fc.assert(property, { numRuns: Number(process.env['RUNS'] ?? 8) })
+  await fc.assert(property, { numRuns: Number(process.env['RUNS'] ?? 8) })
 })
 
 it('merges blocks beyond a tenth of a rule only after its cutoff has passed them', () => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { counterReset, type Histogram } from '../../../../src/core/model/histogram.ts'
 import { SampleColumns } from '../../../../src/core/model/samples.ts'
@@ -47,8 +47,8 @@ function simple(over: Partial<Histogram>): Histogram {
 for (const isFloat of [false, true]) {
   const name = isFloat ? 'float histogram chunks' : 'integer histogram chunks'
   describe(name, () => {
-    it('hold any run of histograms; the hints are right', () => {
-      fc.assert(
+    it('hold any run of histograms; the hints are right', async () => {
+      await fc.assert(
         fc.property(
           histogramRunArbitrary(isFloat),
           fc.array(fc.integer({ min: 1, max: 2 ** 35 }), { minLength: 40, maxLength: 40 }),
@@ -84,8 +84,8 @@ for (const isFloat of [false, true]) {
       )
     })
 
-    it('never yield a wrong sample when cut short', () => {
-      const run = fc.sample(histogramRunArbitrary(isFloat), { numRuns: 5, seed: 3 })
+    it('never yield a wrong sample when cut short', async () => {
+      const run = await fc.sample(histogramRunArbitrary(isFloat), { numRuns: 5, seed: 3 })
       for (const histograms of run) {
         const [chunk] = chunksOf(
           histograms,
@@ -149,8 +149,8 @@ for (const isFloat of [false, true]) {
 }
 
 describe('spans', () => {
-  it('are the shortest for their indices', () => {
-    fc.assert(
+  it('are the shortest for their indices', async () => {
+    await fc.assert(
       fc.property(fc.uniqueArray(fc.integer({ min: -50, max: 50 })), (list) => {
         const indices = list.sort((a, b) => a - b)
         const spans = spansOf(indices)

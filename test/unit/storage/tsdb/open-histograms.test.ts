@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { seededRng } from '../../../../src/core/base/rng.ts'
 import { SampleColumns } from '../../../../src/core/model/samples.ts'
@@ -37,7 +37,7 @@ function check(runs, afterStep = (_) => {}) {
   return chunks
 }
 
-it('series of any histograms keep their samples', () => {
+it('series of any histograms keep their samples', async () => {
   const run = fc.array(fc.oneof(histogramRunArbitrary(false), histogramRunArbitrary(true)), {
     minLength: 1,
     maxLength: 2,
@@ -46,7 +46,7 @@ it('series of any histograms keep their samples', () => {
     run.map((parts) => parts.flat()),
     { minLength: 3, maxLength: 3 },
   )
-  fc.assert(
+  await fc.assert(
     fc.property(runs, (drawn) => void check(drawn)),
     { seed: 1, numRuns: 25 },
   )

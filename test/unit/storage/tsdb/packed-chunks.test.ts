@@ -1,5 +1,5 @@
 // Chunks as they go into blocks: packed, and joined where they are small.
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { seededRng } from '../../../../src/core/base/rng.ts'
 import { SampleColumns } from '../../../../src/core/model/samples.ts'
@@ -17,8 +17,8 @@ function samplesOf(chunks: readonly ChunkData[]): { times: Float64Array; bits: U
 }
 
 describe('packed XOR chunks', () => {
-  it('come back as they were, bit for bit, and are never larger than appended ones', () => {
-    fc.assert(
+  it('come back as they were, bit for bit, and are never larger than appended ones', async () => {
+    await fc.assert(
       fc.property(samplesArbitrary, (samples) => {
         const { times, bits } = columnsOf(samples)
         fc.pre(times.length > 0)

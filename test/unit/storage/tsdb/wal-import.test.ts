@@ -1,5 +1,5 @@
 import { zstdCompressSync, zstdDecompressSync } from 'node:zlib'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { encodeSnappy, unsnappy } from '../../../../protocols/remote/snappy.ts'
 import { PromhiveError } from '../../../../src/core/base/errors.ts'
@@ -229,8 +229,8 @@ describe('the head of a Prometheus directory', () => {
     })
   })
 
-  it('has every kind of histogram', () => {
-    fc.assert(
+  it('has every kind of histogram', async () => {
+    await fc.assert(
       fc.property(fc.oneof(histogramArbitrary(false), histogramArbitrary(true)), (histogram) => {
         const got = run(
           diskWith({ 'wal/00000000': logSegment([seriesRecord([[1, a]]), histogramRecord(1, 77, histogram)]) }),
@@ -409,8 +409,8 @@ describe('a damaged log', () => {
     expect(whole.result).toMatchObject({ series: 2002, samples: 600, damages: [] })
   })
 
-  it('gives what comes before the damage, and says where that is', () => {
-    fc.assert(
+  it('gives what comes before the damage, and says where that is', async () => {
+    await fc.assert(
       fc.property(fc.nat(intact.length - 1), fc.nat(7), fc.boolean(), (at, bit, cut) => {
         const bytes = cut ? intact.slice(0, at) : intact.slice()
         if (!cut) bytes[at] = bytes[at]! ^ (1 << bit)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { SampleColumns } from '../../../../src/core/model/samples.ts'
 import { chunkSampleCount, decodeXor, encodeXor } from '../../../../src/storage/tsdb/chunks/xor.ts'
@@ -15,8 +15,8 @@ describe('XOR2 chunks', () => {
     minLength: 150,
     maxLength: 150,
   })
-  it('come back as they were, bit for bit, with their start times', () => {
-    fc.assert(
+  it('come back as they were, bit for bit, with their start times', async () => {
+    await fc.assert(
       fc.property(samplesArbitrary, fc.option(starts), (samples, startList) => {
         const { times, bits } = columnsOf(samples)
         const startTimes = startList === null ? null : Float64Array.from(times, (_, i) => startList[i]!)
@@ -45,8 +45,8 @@ describe('XOR2 chunks', () => {
 })
 
 describe('XOR chunks', () => {
-  it('come back as they were, bit for bit', () => {
-    fc.assert(
+  it('come back as they were, bit for bit', async () => {
+    await fc.assert(
       fc.property(samplesArbitrary, (samples) => {
         const { times, bits } = columnsOf(samples)
         const into = new SampleColumns(1)
@@ -127,8 +127,8 @@ describe('XOR chunks', () => {
     }
   })
 
-  it('never yield a wrong sample when cut short', () => {
-    const { times, bits } = columnsOf(fc.sample(samplesArbitrary, { numRuns: 1, seed: 7 })[0]!)
+  it('never yield a wrong sample when cut short', async () => {
+    const { times, bits } = columnsOf((await fc.sample(samplesArbitrary, { numRuns: 1, seed: 7 }))[0]!)
     const chunk = encodeXor(times, bits, 0, times.length)
     for (let length = 0; length < chunk.length; length++) {
       const into = new SampleColumns()
@@ -137,8 +137,8 @@ describe('XOR chunks', () => {
     }
   })
 
-  it('append step by step, side by side in one arena', () => {
-    fc.assert(
+  it('append step by step, side by side in one arena', async () => {
+    await fc.assert(
       fc.property(fc.array(samplesArbitrary, { minLength: 2, maxLength: 4 }), (many) => {
         const all = many.map(columnsOf)
         const states = new XorStates(all.length)

@@ -1,5 +1,5 @@
 // A patched JSON text has the new value, and the old bytes wherever the value is the same.
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { patched } from '../../../../src/web/dashboards/editing/json-patch.ts'
 
@@ -27,7 +27,7 @@ it.each([
   expect(patched(text, value)).toBe(expected)
 })
 
-it('gives the new value for any two values', () => {
+it('gives the new value for any two values', async () => {
   const key = fc.constantFrom('a', 'b', '"', '__proto__', 'constructor')
   const { value } = fc.letrec((tie) => ({
     value: fc.oneof(
@@ -45,7 +45,7 @@ it('gives the new value for any two values', () => {
     )
   const isRight = (before, after, indent) =>
     sorted(JSON.parse(patched(JSON.stringify(before, null, indent), after))) === sorted(after)
-  fc.assert(fc.property(value, value, fc.constantFrom('', '  ', '\t'), isRight), { numRuns: 500 })
+  await fc.assert(fc.property(value, value, fc.constantFrom('', '  ', '\t'), isRight), { numRuns: 500 })
 })
 
 it('refuses more than 100 levels', () => {

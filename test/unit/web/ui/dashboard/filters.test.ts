@@ -1,5 +1,5 @@
 // Filters that somebody adds: a matcher in every selector, and nowhere else.
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { allFeatures, parseExpr } from '../../../../../src/promql/parse/parse.ts'
 import { selectorsOf } from '../../../../../src/promql/parse/edit.ts'
@@ -26,8 +26,8 @@ it.each([
 /** Names that are keywords elsewhere: nobody has such metrics. */
 const odd = /\b(sum|by|start|step|fill|offset|anchored|smoothed)\b/
 
-it('every selector of any expression has it', () => {
-  fc.assert(
+it('every selector of any expression has it', async () => {
+  await fc.assert(
     fc.property(promqlTree(4), (tree) => {
       const text = printExpr(tree)
       const { expr } = parseExpr(text, allFeatures)
