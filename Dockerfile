@@ -1,7 +1,7 @@
 # Four images with the same program; docs/containers.md describes them.
 #   docker build -t promhive .                                    every command; user 1000, data in /data
 #   docker build -t promhive-prometheus --target prometheus .     in place of prom/prometheus; also `alertmanager` and `pushgateway`
-FROM node:24-slim AS build
+FROM node:26-slim AS build
 WORKDIR /promhive
 COPY package.json package-lock.json .npmrc ./
 RUN npm ci --ignore-scripts --no-audit --no-fund
@@ -22,10 +22,10 @@ RUN node scripts/build/main.js && mkdir /program \
   && cp -r --parents package.json LICENSE dist src/cli/*.js src/core/ports/node/*.js /program
 
 # Its program is linked statically, and so also runs on Debian
-FROM nats:2.15.3-alpine AS nats
+FROM nats:2.15.4-alpine AS nats
 RUN cp "$(command -v nats-server)" /nats-server
 
-FROM node:24-slim AS program
+FROM node:26-slim AS program
 # Time zones come from these files, and those of the base image may be months old
 # Checks run ping. With Debian's own capability on its file (+ep), it would not even start in a container that lacks NET_RAW
 RUN apt-get update && apt-get install --yes --no-install-recommends tzdata iputils-ping libcap2-bin && rm -rf /var/lib/apt/lists/* \

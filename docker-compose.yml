@@ -7,7 +7,7 @@
 # --web.external-url, from which the links in notifications are made. For a single server, see docs/containers.md.
 # NATS and the Alertmanagers' gossip admit every container of this project, and every user of a Linux host: see SECURITY.md.
 x-nats: &nats
-  image: nats:2.15.3-alpine
+  image: nats:2.15.4-alpine
   restart: unless-stopped
   healthcheck: { test: [CMD, wget, -qO-, 'http://localhost:8222/healthz'], interval: 2s, retries: 30 }
 # No `image`: Compose builds the services at the same time, which can fail if they share a tag. They share all layers anyway.

@@ -15,7 +15,7 @@ jobs:
     timeout-minutes: 60
     # The tests are written against Debian 12's packages. In a container, installing them starts no services.
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       # Tests make machines and small disks from namespaces, which Docker's default profiles forbid
       options: --init --privileged
     env:
@@ -43,7 +43,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        version: ['22.18', latest]
+        version: ['26.15', latest]
     runs-on: ubuntu-latest
     timeout-minutes: 20
     steps:
@@ -70,7 +70,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v4
         with:
-          node-version: 24
+          node-version: 26
       - name: Use podman behind Docker's API
         if: matrix.engine == 'podman'
         run: |
@@ -94,7 +94,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v4
         with:
-          node-version: 24
+          node-version: 26
       # The bundled libraries are among the devDependencies, so this makes them the only dependencies, in their locked versions
       - name: Audit the bundled libraries
         run: |

@@ -25,7 +25,7 @@ jobs:
     timeout-minutes: 350
     # The tests are written against Debian 12's packages. In a container, installing them starts no services.
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       # Tests make machines and small disks from namespaces, which Docker's default profiles forbid
       options: --init --privileged
     env:

@@ -318,7 +318,7 @@ hive:
       existingSecret: ''
     replicaCount: 3
     # With a login, the image needs a shell, as the tags with `alpine` have.
-    image: { repository: nats, tag: 2.15.3-alpine }
+    image: { repository: nats, tag: 2.15.4-alpine }
     persistentVolume: { enabled: true, size: 10Gi, storageClass: '' }
     # JetStream's max_file, such as 8Gi. Default: 80% of persistentVolume.size.
     maxFile: ''

@@ -4310,7 +4310,7 @@ spec:
               app.kubernetes.io/component: nats
       containers:
         - name: nats
-          image: nats:2.15.3-alpine
+          image: nats:2.15.4-alpine
           command:
             - sh
             - -ec

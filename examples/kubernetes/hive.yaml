@@ -4311,7 +4311,7 @@ spec:
               app.kubernetes.io/component: nats
       containers:
         - name: nats
-          image: nats:2.15.3-alpine
+          image: nats:2.15.4-alpine
           args: [--config=/etc/nats/nats.conf]
           securityContext: 
             allowPrivilegeEscalation: false

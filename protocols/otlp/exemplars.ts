@@ -63,7 +63,7 @@ function readExemplar(reader: ProtoReader): PointExemplar {
 /** Reads the bytes of an id as hexadecimal digits. */
 function readId(reader: ProtoReader): string {
   const end = reader.readFieldEnd()
-  const id = Array.from(reader.bytes.subarray(reader.at, end), (byte) => byte.toString(16).padStart(2, '0')).join('')
+  const id = reader.bytes.subarray(reader.at, end).toHex()
   reader.at = end
   return id
 }

@@ -205,7 +205,7 @@ function toUint64(json: unknown, path: readonly string[]): bigint {
 
 function decodeBase64(json: unknown, path: readonly string[]): Uint8Array {
   try {
-    if (typeof json === 'string') return Uint8Array.from(atob(json), (char) => char.charCodeAt(0))
+    if (typeof json === 'string') return Uint8Array.fromBase64(json)
   } catch {
     // Invalid base64 gets the same error as a value of the wrong type
   }

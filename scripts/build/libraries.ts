@@ -1,5 +1,5 @@
 // Builds the libraries that other programs import: dist/lib/‹name›.cjs, with type declarations.
-// Both `import` and `require` can load them on all versions of Node.
+// Both `import` and `require` can load them on Node 22 and newer.
 // Promhive itself does not need them.
 import { execFileSync } from 'node:child_process'
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -17,6 +17,7 @@ export async function buildLibraries(root: string, target: string): Promise<void
     platform: 'node',
     logLevel: 'warn',
     checks: { eval: false },
+    transform: { target: 'node22' },
   })
   await built.write({
     dir: target,
@@ -47,6 +48,8 @@ function declareTypes(root: string, target: string): void {
   const draft = mkdtempSync(join(root, 'node_modules/.types-'))
   try {
     const options = {
+      // What Node 22 has, so that the build fails if the libraries or their imports use a newer built-in
+      lib: ['es2024', 'es2025.collection', 'es2025.iterator'],
       noEmit: false,
       declaration: true,
       emitDeclarationOnly: true,

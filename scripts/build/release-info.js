@@ -1,4 +1,4 @@
-// The origin of a package, which its program reports as build information. This file runs on old versions of Node.
+// The origin of a package, which its program reports as build information.
 import { spawnSync } from 'node:child_process'
 
 /**

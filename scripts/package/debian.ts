@@ -17,7 +17,7 @@ Version: ${version.replace('-', '~')}
 Architecture: ${architecture}
 Maintainer: The Promhive authors
 Installed-Size: ${sizeKib}
-Depends: libc6 (>= 2.28), libstdc++6, ca-certificates, passwd, procps
+Depends: libc6 (>= 2.28), libstdc++6, libatomic1, ca-certificates, passwd, procps
 Recommends: iputils-ping
 Suggests: prometheus-node-exporter, prometheus-blackbox-exporter
 Section: net

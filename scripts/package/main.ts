@@ -8,10 +8,9 @@ import { join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { buildInfo } from '../../src/server/prometheus/build-info.ts'
 import { isBuilt } from '../../src/cli/build-inputs.js'
-import { testedNode } from '../build/own-node.js'
-import { hasNodePackage } from '../../src/cli/node-version.js'
 import { writeDebianPackage } from './debian.ts'
 import { includeNatsServer } from './nats-server.ts'
+import { canRunPackagedNode, packagedNode } from './node.ts'
 import { writeProgramTree } from './program-tree.ts'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
@@ -21,9 +20,8 @@ const command: Command = new Command('npm run package --')
   .option('--quick', 'for tests: use an up-to-date dist/ as it is, and compress little', false)
 const { output, quick, natsServer } = command.parse().opts<{ output: string; quick: boolean; natsServer?: string }>()
 
-if (process.platform !== 'linux' || !hasNodePackage())
-  command.error('Packages are built on Linux with glibc, on x64 or arm64.')
-const node = testedNode(root) ?? command.error('The Node for the packages cannot be installed.')
+if (!canRunPackagedNode()) command.error('Packages are built on Linux with glibc, on x64 or arm64.')
+const node = packagedNode(root) ?? command.error('The Node for the packages cannot be installed.')
 
 // Build with the Node that the packages include, because cached compiled code works only in the Node that made it
 if (!quick || !isBuilt(root)) execFileSync(node, [join(root, 'scripts/build/main.js')], { stdio: 'inherit' })

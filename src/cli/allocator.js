@@ -2,7 +2,7 @@
 // read them only when a process starts, so they are environment variables. The launchers of the package and the image
 // set them. Otherwise the process restarts itself with them, by execve.
 //
-// This file also runs on old versions of Node, so it uses nothing newer than Node 18.
+// This file is loaded before the version of Node is checked, so old versions must be able to parse it.
 
 const allocatorSettings = {
   // By default, each thread gets an arena, which keeps what the thread frees. With a single one, workers would wait for

@@ -2,9 +2,10 @@
 // The first code of the program. It runs on any version of Node, and checks the version before it loads code that an
 // old Node cannot run. `promhive.ts` is a link to this file.
 import { applyMemorySettings } from './allocator.js'
-import { isNewEnough } from './node-version.js'
+import { exitIfNodeIsTooOld } from './node-version.js'
 
-if (isNewEnough(process.versions.node)) applyMemorySettings()
+exitIfNodeIsTooOld()
+applyMemorySettings()
 
 // Go programs ignore these signals, which scripts send to rotate logs. Node would open its debugger for SIGUSR1, and
 // end for the others
@@ -20,17 +21,4 @@ if (process.pid === 1) {
     })
 }
 
-const isLaunched = process.env['PROMHIVE_LAUNCHED'] !== undefined
-if (isLaunched) {
-  // newer-node.js has started this process as its child. If the parent is killed, this process must end as well.
-  delete process.env['PROMHIVE_LAUNCHED']
-  process.once('disconnect', () => process.kill(process.pid, 'SIGKILL'))
-  process.channel?.unref()
-}
-
-if (isNewEnough(process.versions.node)) {
-  await import('./program.js')
-} else {
-  const { runOnNewerNode } = await import('./newer-node.js')
-  await runOnNewerNode(isLaunched)
-}
+await import('./program.js')

@@ -54,7 +54,7 @@ type GzipWithCallback = (body: Uint8Array, options: object, done: (error: Error 
 
 /** The encodings in the order of preference. */
 const encoders: Readonly<Partial<Record<string, Compress>>> = {
-  // Only newer versions of Node support it
+  // Node has it from version 22.15
   ...(typeof zlib.zstdCompress === 'function' && { zstd: promisify(zlib.zstdCompress) as Compress }),
   gzip: (body) => promisify(zlib.gzip as GzipWithCallback)(body, { level: fastestGzipLevel }),
 }

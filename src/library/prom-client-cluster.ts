@@ -3,7 +3,6 @@ import cluster from 'node:cluster'
 import { appendAll } from '../core/base/append-all.ts'
 import { messageOf } from '../core/base/errors.ts'
 import { largest, smallest } from '../core/base/extremes.ts'
-import { pushTo } from '../core/base/multi-map.ts'
 import {
   register,
   Registry,
@@ -95,14 +94,14 @@ export class AggregatorRegistry<T extends RegistryContentType = RegistryContentT
    */
   static aggregate<T extends RegistryContentType>(lists: readonly MetricObject[][], contentType?: T): Registry<T> {
     const combined = new Registry(contentType)
-    for (const [name, metrics] of groupBy(lists.flat(), (metric) => metric.name)) {
+    for (const [name, metrics] of Map.groupBy(lists.flat(), (metric) => metric.name)) {
       const { help, type, aggregator } = metrics[0]!
       if (aggregator === 'omit') continue
       const combine = aggregatorFunctions[aggregator]
       if (combine === undefined) throw new Error(`'${String(aggregator)}' is not a defined aggregator.`)
 
       const allValues = metrics.flatMap((metric) => metric.values)
-      const bySeries = groupBy(allValues, seriesKey)
+      const bySeries = Map.groupBy(allValues, seriesKey)
       const values = Array.from(bySeries.values(), (sameSeries) => ({
         ...sameSeries[0]!,
         value: combine(sameSeries.map(({ value }) => value)),
@@ -143,15 +142,6 @@ export class AggregatorRegistry<T extends RegistryContentType = RegistryContentT
 function seriesKey({ labels, metricName = '' }: MetricValue): string {
   const sortedLabels = Object.entries(labels).sort(([a], [b]) => (a < b ? -1 : 1))
   return JSON.stringify([metricName, sortedLabels])
-}
-
-/** Map.groupBy, which Node 20 lacks. */
-function groupBy<V>(values: readonly V[], keyOf: (value: V) => string): Map<string, V[]> {
-  const groups = new Map<string, V[]>()
-  for (const value of values) {
-    pushTo(groups, keyOf(value), value)
-  }
-  return groups
 }
 
 // A worker answers even if it does not create an AggregatorRegistry

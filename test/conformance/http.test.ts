@@ -42,53 +42,47 @@ const over: [name: string, scheme: 'http' | 'https', create: (listener: RequestL
       ) as unknown as Server,
   ],
 ]
-/** The HTTP/2 server of Node 22 lacks `strictSingleValueFields`. */
-const canRepeatAnyHeader = (name: string) => name !== 'node over HTTP/2' || !process.versions.node.startsWith('22.')
 
 for (const [name, scheme, create] of over)
-  httpConformance(
-    name,
-    async () => {
-      const servers: Server[] = []
-      const sockets = new Set<Socket>()
-      return {
-        http: nodeHttp({
-          environment: { SSL_CERT_FILE: authorities, SSL_CERT_DIR: '/no/such/directory' },
-          userAgent: 'test',
-          lookup: async () => ['127.0.0.1'],
-        }),
-        async serve(handler) {
-          const server = create((request, response) => {
-            const chunks: Buffer[] = []
-            request.on('data', (chunk: Buffer) => chunks.push(chunk))
-            request.on('end', () => {
-              const headers = headersOf(request.rawHeaders)
-              const reply = handler({
-                method: request.method!,
-                path: request.url!,
-                headers,
-                body: Buffer.concat(chunks).toString(),
-              })
-              if (reply !== null) response.writeHead(reply.status ?? 200, reply.headers).end(reply.body)
+  httpConformance(name, async () => {
+    const servers: Server[] = []
+    const sockets = new Set<Socket>()
+    return {
+      http: nodeHttp({
+        environment: { SSL_CERT_FILE: authorities, SSL_CERT_DIR: '/no/such/directory' },
+        userAgent: 'test',
+        lookup: async () => ['127.0.0.1'],
+      }),
+      async serve(handler) {
+        const server = create((request, response) => {
+          const chunks: Buffer[] = []
+          request.on('data', (chunk: Buffer) => chunks.push(chunk))
+          request.on('end', () => {
+            const headers = headersOf(request.rawHeaders)
+            const reply = handler({
+              method: request.method!,
+              path: request.url!,
+              headers,
+              body: Buffer.concat(chunks).toString(),
             })
+            if (reply !== null) response.writeHead(reply.status ?? 200, reply.headers).end(reply.body)
           })
-          servers.push(server)
-          server.on('connection', (socket: Socket) => sockets.add(socket))
-          // A second host must have another name.
-          const host = servers.length % 2 === 1 ? '127.0.0.1' : 'promhive.test'
-          await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
-          return `${scheme}://${host}:${(server.address() as AddressInfo).port}`
-        },
-        deadOrigin: `${scheme}://127.0.0.1:1`,
-        run: (promise) => promise,
-        async close() {
-          for (const socket of sockets) socket.destroy()
-          for (const server of servers) await new Promise((resolve) => server.close(resolve))
-        },
-      }
-    },
-    { canRepeatAnyHeader: canRepeatAnyHeader(name) },
-  )
+        })
+        servers.push(server)
+        server.on('connection', (socket: Socket) => sockets.add(socket))
+        // A second host must have another name.
+        const host = servers.length % 2 === 1 ? '127.0.0.1' : 'promhive.test'
+        await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
+        return `${scheme}://${host}:${(server.address() as AddressInfo).port}`
+      },
+      deadOrigin: `${scheme}://127.0.0.1:1`,
+      run: (promise) => promise,
+      async close() {
+        for (const socket of sockets) socket.destroy()
+        for (const server of servers) await new Promise((resolve) => server.close(resolve))
+      },
+    }
+  })
 
 httpConformance('simulated', async () => {
   const clock = simulatedClock()

@@ -27,12 +27,7 @@ export interface HttpWorld {
 
 const text = (answer: HttpResponse): string => Buffer.from(answer.body).toString()
 
-/** @param canRepeatAnyHeader whether the hosts of this world can send a header such as Location twice */
-export function httpConformance(
-  name: string,
-  open: () => Promise<HttpWorld>,
-  { canRepeatAnyHeader = true } = {},
-): void {
+export function httpConformance(name: string, open: () => Promise<HttpWorld>): void {
   describe(`http: ${name}`, () => {
     /** Opens a world with one host and asks it one thing. */
     async function ask(
@@ -71,7 +66,7 @@ export function httpConformance(
       expect(answer.wireBytes).toBe(14)
     })
 
-    it.runIf(canRepeatAnyHeader)('lets the first of repeated headers count', async () => {
+    it('lets the first of repeated headers count', async () => {
       const answer = await ask(() => ({
         headers: { 'X-A': ['one', 'two'], 'Content-Type': ['text/plain', 'text/html'] },
       }))
@@ -79,7 +74,7 @@ export function httpConformance(
       expect(answer.headers['content-type']).toBe('text/plain')
     })
 
-    it.runIf(canRepeatAnyHeader)('follows the first of two locations', async () => {
+    it('follows the first of two locations', async () => {
       const answer = await ask((seen) =>
         seen.path === '/metrics' ? { status: 302, headers: { location: ['/a', '/b'] } } : { body: seen.path },
       )

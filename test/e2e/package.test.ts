@@ -1,9 +1,9 @@
 // The package as other programs get it. Every run compiles and runs a program against the built libraries
 // (build.test.ts does so with the built program, without any other package). LONG=1 packs the whole and installs it in
-// empty folders: from a file by npm and pnpm, and from a git address by npm, on each Node that Promhive runs on.
+// empty folders: from a file by npm and pnpm, and from a git address by npm.
 import { execFile } from 'node:child_process'
 import { copyFileSync, cpSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
@@ -14,8 +14,6 @@ import { freePort, installed, missingPrograms, Process, temporaryDirectory, unti
 
 const root = fileURLToPath(new URL('../..', import.meta.url)).slice(0, -1)
 const run = promisify(execFile)
-/** This one, and the machine's own, which may be older. */
-const nodes = [process.execPath, ...['/usr/local/bin/node', '/usr/bin/node'].filter(existsSync).slice(0, 1)]
 
 const program = `import { Desc, Registry, type Counter } from 'promhive/client'
 import { metricsHandler, startExporter } from 'promhive/exporter'
@@ -86,6 +84,15 @@ async function compile(folder: string, text: string): Promise<string> {
   return stdout
 }
 
+/** The path of a Node with this major version: the one that runs the tests, or one that npm installs below `parent`. */
+async function nodeOf(major: number, parent: string): Promise<string> {
+  if (Number.parseInt(process.versions.node) === major) return process.execPath
+  const prefix = join(parent, `node-${major}`)
+  const name = `node-${process.platform}-${process.arch}`
+  await run('npm', ['install', '--prefix', prefix, '--prefer-offline', '--no-audit', '--no-fund', `${name}@${major}`])
+  return join(prefix, 'node_modules', name, 'bin/node')
+}
+
 describe('the libraries', () => {
   const directory = temporaryDirectory()
   const home = join(directory.path, 'node_modules/promhive')
@@ -98,14 +105,13 @@ describe('the libraries', () => {
   })
   afterAll(() => directory.remove())
 
-  it('compile and run on each Node there is', async () => {
+  it.each([22, 24, 26])('compile and run on Node %i', { timeout: 300_000 }, async (major) => {
     expect(await compile(directory.path, program)).toBe('')
-    for (const node of nodes) {
-      const { stdout } = await run(node, [join(directory.path, 'program.js')])
-      expect(stdout).toContain('true function # HELP requests_total R.')
-      for (const line of ['requests_total{method="GET",code="200"} 3', 'up_to{db="1"} 7', 'old{a="b"} 1'])
-        expect(stdout).toContain(`\n${line}\n`)
-    }
+    const node = await nodeOf(major, directory.path)
+    const { stdout } = await run(node, [join(directory.path, 'program.js')])
+    expect(stdout).toContain('true function # HELP requests_total R.')
+    for (const line of ['requests_total{method="GET",code="200"} 3', 'up_to{db="1"} 7', 'old{a="b"} 1'])
+      expect(stdout).toContain(`\n${line}\n`)
   })
 
   it('compile and run programs that were written for earlier releases', async () => {
@@ -166,8 +172,7 @@ describe.skipIf(!isLong || missing !== '')(`the package${missing === '' ? '' : `
   ): Promise<string> {
     const folder = join(directory.path, name)
     mkdirSync(folder)
-    // npm's package `node` fetches the program in an install script
-    writeFileSync(join(folder, 'package.json'), '{"type": "module", "allowScripts": {"node": true}}')
+    writeFileSync(join(folder, 'package.json'), '{"type": "module"}')
     await run(command[0]!, command.slice(1), { cwd: folder, env, maxBuffer: 1 << 26 })
     return folder
   }
@@ -215,52 +220,36 @@ describe.skipIf(!isLong || missing !== '')(`the package${missing === '' ? '' : `
     },
   )
 
-  describe.each([20, 24])('globally, on Node %i', (major) => {
-    let env: NodeJS.ProcessEnv
-    beforeAll(async () => {
-      const bin = join(await install(`global-node-${major}`, [...byNpm, `node@${major}`]), 'node_modules/node/bin')
-      env = { ...process.env, PATH: `${bin}:${process.env['PATH']}` }
-    }, 900_000)
-
-    it.each(['a file', 'a git address'])(
-      'is installed from %s, and works or says what to install',
-      { timeout: 1_800_000 },
-      async (from) => {
-        const prefix = join(directory.path, `prefix ${major} ${from}`)
-        await run('npm', ['install', '--global', '--prefix', prefix, from === 'a file' ? file : `git+file://${root}`], {
-          env,
-        })
-        const promhive = join(prefix, 'bin/promhive')
-        if (major === 20) {
-          const { code, stderr } = await run(promhive, ['--version'], { env }).catch((failed) => failed)
-          expect([code, stderr]).toEqual([2, expect.stringMatching(/^promhive needs Node .* with: npm install .*\n$/)])
-          await run('sh', ['-c', stderr.split('with: ')[1]], { env })
-        }
-        expect(readdirSync(join(prefix, 'bin'))).toEqual(['promhive'])
-        const port = await freePort()
-        const server = new Process(
-          promhive,
-          [`--storage.tsdb.path=${prefix}/data`, `--web.listen-address=127.0.0.1:${port}`],
-          {
-            PATH: env['PATH']!,
-          },
-        )
-        running.push(server)
-        await until('it is ready', async () => (await fetch(`http://127.0.0.1:${port}/-/ready`)).ok, 120_000)
-        expect(await server.stop()).toBe(0)
-      },
-    )
+  it.each(['a file', 'a git address'])('is installed globally from %s', { timeout: 1_800_000 }, async (from) => {
+    const prefix = join(directory.path, `prefix ${from}`)
+    await run('npm', ['install', '--global', '--prefix', prefix, from === 'a file' ? file : `git+file://${root}`])
+    expect(readdirSync(join(prefix, 'bin'))).toEqual(['promhive'])
+    const port = await freePort()
+    const flags = [`--storage.tsdb.path=${prefix}/data`, `--web.listen-address=127.0.0.1:${port}`]
+    const server = new Process(join(prefix, 'bin/promhive'), flags)
+    running.push(server)
+    await until('it is ready', async () => (await fetch(`http://127.0.0.1:${port}/-/ready`)).ok, 120_000)
+    expect(await server.stop()).toBe(0)
   })
 
-  describe.each([22, 24, 26])('on Node %i', (major) => {
-    const paths = { node: '', pnpm: '' }
+  it(
+    'is installed on Node 22 for its libraries, and its command says which Node it needs',
+    { timeout: 900_000 },
+    async () => {
+      const env = { ...process.env, PATH: `${dirname(await nodeOf(22, directory.path))}:${process.env['PATH']}` }
+      const folder = await install('on-node-22', [...byNpm, file], env)
+      await run('node', ['--eval', `require('promhive/client')`], { cwd: folder, env })
+      await expect(run(join(folder, 'node_modules/.bin/promhive'), ['--version'], { env })).rejects.toMatchObject({
+        code: 2,
+        stderr: expect.stringMatching(/^Promhive needs Node 26.*\n$/),
+      })
+    },
+  )
+
+  describe('in a project', () => {
+    let pnpm: string
     beforeAll(async () => {
-      paths.node = join(await install(`node-${major}`, [...byNpm, `node@${major}`]), 'node_modules/node/bin')
-      const pnpm = join(
-        await install(`pnpm-${major}`, [...byNpm, '--ignore-scripts', 'pnpm@10']),
-        'node_modules/pnpm/bin/pnpm.cjs',
-      )
-      paths.pnpm = pnpm
+      pnpm = join(await install('pnpm', [...byNpm, '--ignore-scripts', 'pnpm@10']), 'node_modules/pnpm/bin/pnpm.cjs')
     }, 900_000)
 
     it.each([
@@ -268,21 +257,19 @@ describe.skipIf(!isLong || missing !== '')(`the package${missing === '' ? '' : `
       ['pnpm', 'a file'],
       ['npm', 'a git address'],
     ])('is installed by %s from %s, scrapes and answers', { timeout: 1_800_000 }, async (manager, from) => {
-      const env = { ...process.env, PATH: `${paths.node}:${process.env['PATH']}` }
       const source = from === 'a file' ? file : `git+file://${root}`
-      const store = join(directory.path, `store-${major}`)
-      const byPnpm = ['node', paths.pnpm, 'add', `--store-dir=${store}`]
-      const folder = await install(
-        `${manager}-${major}-${from.replaceAll(' ', '-')}`,
-        [...(manager === 'npm' ? byNpm : byPnpm), source],
-        env,
-      )
+      const store = join(directory.path, 'store')
+      const byPnpm = ['node', pnpm, 'add', `--store-dir=${store}`]
+      const folder = await install(`${manager}-${from.replaceAll(' ', '-')}`, [
+        ...(manager === 'npm' ? byNpm : byPnpm),
+        source,
+      ])
       const packages = readdirSync(join(folder, 'node_modules')).filter((name) => !name.startsWith('.'))
       expect(packages).toEqual(['promhive'])
 
       const port = await freePort()
       const flags = [`--storage.tsdb.path=${folder}/data`, `--web.listen-address=127.0.0.1:${port}`]
-      const server = new Process(join(folder, 'node_modules/.bin/promhive'), ['serve', ...flags], { PATH: env.PATH })
+      const server = new Process(join(folder, 'node_modules/.bin/promhive'), ['serve', ...flags])
       running.push(server)
       const up = await until(
         'it has scraped itself',
@@ -293,7 +280,6 @@ describe.skipIf(!isLong || missing !== '')(`the package${missing === '' ? '' : `
         120_000,
       )
       expect(up).toBe('1')
-      expect(server.log).toContain(`node=v${major}.`)
       expect(server.log.split('\n').filter((line) => line !== '' && !line.startsWith('time='))).toEqual([])
       await server.stop()
     })

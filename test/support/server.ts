@@ -5,9 +5,7 @@ import { fileURLToPath } from 'node:url'
 import { Process, temporaryDirectory, until } from './processes.ts'
 
 export const root = fileURLToPath(new URL('../..', import.meta.url))
-const own = join(root, 'node_modules/.bin/node')
-/** The Node the project brings along: the one that runs the tests may be older. */
-export const node = existsSync(own) ? own : process.execPath
+export const node = process.execPath
 export const program = join(root, 'src/cli/promhive.js')
 
 export type VectorSample = Readonly<{ metric: Readonly<Record<string, string>>; value: number; timeMs: number }>

@@ -8,7 +8,7 @@ import { pathExists } from '../../../src/core/ports/node/exists.ts'
 import { isOlderVersion } from '../../versions.ts'
 
 /** The version that Promhive's packages include. */
-export const natsVersion = '2.15.3'
+export const natsVersion = '2.15.4'
 export const natsModule = `github.com/nats-io/nats-server/v2@v${natsVersion}`
 
 /** The first version with `handshake_first`, which starts TLS before the server sends anything. */

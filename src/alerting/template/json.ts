@@ -48,8 +48,7 @@ function scalarJson(value: unknown): string | null {
   return null
 }
 
-const toBase64 = ({ items }: BytesValue): string =>
-  btoa(items.map((byte) => String.fromCharCode(Number(byte))).join(''))
+const toBase64 = ({ items }: BytesValue): string => Uint8Array.from(items, Number).toBase64()
 
 function listJson({ items }: ListValue, depth: number): Result<string> {
   const parts: string[] = []

@@ -1,5 +1,4 @@
-// CRC-32 as in zlib, PNG and Ethernet (reflected polynomial 0xEDB88320). It is computed by the processor, ten times as
-// fast as CRC-32C in crc32c.ts. For files in formats of Promhive itself.
+// CRC-32 as in zlib, PNG and Ethernet (reflected polynomial 0xEDB88320). For files in formats of Promhive itself.
 // tidy: node: only Node's function uses the processor's instructions
 import { crc32 as zlibCrc32 } from 'node:zlib'
 

@@ -4,15 +4,10 @@
 import { createHash, createHmac, hash } from 'node:crypto'
 
 export const sha256 = (data: string | Uint8Array): Uint8Array => createHash('sha256').update(data).digest()
-/** For a short text, this is several times faster than `hexOf(sha256(text))`. */
-export const sha256Hex = (text: string): string => hash('sha256', text)
+export const sha256Hex = (data: string | Uint8Array): string => hash('sha256', data)
 export const hmacSha256 = (key: string | Uint8Array, data: string | Uint8Array): Uint8Array =>
   createHmac('sha256', key).update(data).digest()
 /** For APIs whose signatures still require SHA-1. It is not secure by itself. */
 export const sha1 = (data: string): Uint8Array => createHash('sha1').update(data).digest()
 export const hmacSha1 = (key: string, data: string): Uint8Array => createHmac('sha1', key).update(data).digest()
 export const md5 = (data: Uint8Array): Uint8Array => createHash('md5').update(data).digest()
-
-export function hexOf(bytes: Uint8Array): string {
-  return Buffer.from(bytes).toString('hex')
-}

@@ -1,7 +1,7 @@
 // Finds the items of a list at the top level without parsing them, so that only the changed ones of a long list need to
 // be parsed. In a strict text (go-dialect.ts), each scalar and each collection in brackets is on one line. So the
 // indentation alone shows where an item ends.
-import { hexOf, sha256 } from '../base/digests.ts'
+import { sha256Hex } from '../base/digests.ts'
 import type { Steps } from '../base/steps.ts'
 import type { StrictYaml } from './go-dialect.ts'
 
@@ -65,7 +65,7 @@ export function* withoutKnownItems(
   let copiedUntil = 0
   for (const { start, end } of yield* listItems(strict, knownItems.key)) {
     yield
-    const digest = hexOf(sha256(strict.text.slice(start, end)))
+    const digest = sha256Hex(strict.text.slice(start, end))
     digests.push(digest)
     if (!knownItems.has(digest)) continue
     parts.push(strict.text.slice(copiedUntil, start))

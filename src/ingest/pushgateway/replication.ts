@@ -206,7 +206,7 @@ export class PushReplication {
     const transfers = new Serial()
     /** Resolves with whether the exchange with the node was completed. */
     const compare = async (node: number): Promise<boolean> => {
-      const { groups, drains } = await this.request(
+      const { groups, drains } = await this.#request(
         node,
         { step: 'digests', from: localNode, total },
         responseDeadlineMs,
@@ -292,13 +292,12 @@ export class PushReplication {
     }
   }
 
-  // Not `#request`, because the type stripper of Node 22.18 breaks the overloads of such a method
-  private request<Step extends PushgatewayStep>(
+  #request<Step extends PushgatewayStep>(
     node: number,
     step: Step,
     deadlineMs: number,
   ): Promise<PushgatewayResponses[Step['step']]>
-  private request(node: number, step: PushgatewayStep, deadlineMs: number): Promise<PeerResponse<PushgatewayRequest>> {
+  #request(node: number, step: PushgatewayStep, deadlineMs: number): Promise<PeerResponse<PushgatewayRequest>> {
     const { peers, record: drainRecord } = this.#deps
     return peers.request(node, { kind: 'pushgateway', drains: drainRecord.drains, ...step }, deadlineMs)
   }
@@ -310,7 +309,7 @@ export class PushReplication {
   async #offer(node: number, allKeys: readonly string[], deadlineMs: number): Promise<boolean> {
     const { peers, record: drainRecord } = this.#deps
     for (const keys of batchesOf(allKeys)) {
-      const refusal = await this.request(node, { step: 'pull', from: peers.membership.number, keys }, deadlineMs)
+      const refusal = await this.#request(node, { step: 'pull', from: peers.membership.number, keys }, deadlineMs)
       if (refusal === null) continue
       drainRecord.learn(refusal.drains)
       return false
@@ -320,7 +319,7 @@ export class PushReplication {
 
   async #pull(node: number, allKeys: readonly string[]): Promise<void> {
     for (const keys of batchesOf(allKeys)) {
-      const bytes = await this.request(node, { step: 'read', keys }, transferDeadlineMs)
+      const bytes = await this.#request(node, { step: 'read', keys }, transferDeadlineMs)
       this.#checkRunning()
       if (this.#deps.record.isDrained(node))
         throw new PromhiveError('UNAVAILABLE', `cannot accept pushed metrics from node ${node}: it was drained`)

@@ -172,11 +172,7 @@ it('when the server stops, requests under way are answered and others are not ta
   await untilDelivered()
   const closed = server.api.close()
   await expect.poll(() => made.closed || made.destroyed).toBe(true)
-  // The client of Node 22 throws at once, and later ones fail the stream
-  const refusal = await Promise.resolve()
-    .then(() => ask().ended)
-    .catch(({ message }) => message)
-  expect(refusal).toContain('GOAWAY')
+  await expect(ask().ended).rejects.toThrow('GOAWAY')
   answer.resolve(plain(200, 'done'))
   expect(await ended).toBe('done')
   await closed

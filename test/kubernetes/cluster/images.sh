@@ -29,7 +29,7 @@ program nats-server "$(command -v nats-server)"
 program node_exporter "$state/exporter/usr/bin/prometheus-node-exporter"
 image pause:local '{User: "65535", Entrypoint: ["busybox", "sleep", "2147483647"]}' busybox.tar
 # The tags of this chart, and of the last release's
-for tag in 2.15.3-alpine 2-alpine; do
+for tag in 2.15.4-alpine 2.15.3-alpine; do
   image "nats:$tag" '{Entrypoint: ["nats-server"]}' debian.tar nats-server.tar
 done
 image node-exporter:local '{User: "65534", Entrypoint: ["node_exporter"]}' debian.tar node_exporter.tar

@@ -2,7 +2,7 @@
 // MINIO=… names another program than the one on PATH.
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { signRequest } from '../../../src/core/base/aws/sigv4.ts'
-import { hexOf, sha256 } from '../../../src/core/base/digests.ts'
+import { sha256Hex } from '../../../src/core/base/digests.ts'
 import { defaultHttpClientOptions, defaultTlsOptions } from '../../../src/core/model/http-options.ts'
 import { nodeHttp } from '../../../src/core/ports/node/http/http.ts'
 import { serverCertificate, serverKey } from '../certificates.ts'
@@ -32,7 +32,7 @@ export async function administer(
   const service = path === '/' ? 'sts' : 's3'
   const given =
     service === 's3'
-      ? { 'X-Amz-Content-Sha256': hexOf(sha256(body)) }
+      ? { 'X-Amz-Content-Sha256': sha256Hex(body) }
       : { 'content-type': 'application/x-www-form-urlencoded' }
   const credentials = { accessKey: key, secretKey: secret, sessionToken: '' }
   const headers = signRequest(

@@ -1,6 +1,6 @@
 // OpenStack's object storage on the simulated network, with the services that give tokens, as far as buckets ask for
 // them.
-import { hexOf, md5 } from '../../../src/core/base/digests.ts'
+import { md5 } from '../../../src/core/base/digests.ts'
 import type { HostHandler, ServedResponse } from '../../../src/core/ports/simulated/http.ts'
 
 const token = 'good'
@@ -94,7 +94,7 @@ export function swiftHost(
       return { status: 201 }
     }
     if (method === 'PUT') {
-      if (headers['etag'] !== hexOf(md5(body))) return { status: 422 }
+      if (headers['etag'] !== md5(body).toHex()) return { status: 422 }
       objects.set(path, body.slice())
       return { status: 201 }
     }

@@ -22,7 +22,7 @@ export class ContainerHive {
     const image = await buildImage()
     const hive = new ContainerHive(await new Network().start(), image, config)
     try {
-      const nats = new GenericContainer('nats:2.15.3-alpine')
+      const nats = new GenericContainer('nats:2.15.4-alpine')
         .withCommand(['--jetstream', '--store_dir=/data'])
         .withNetworkAliases('nats')
       // On podman, Testcontainers waits for every port that the image exposes

@@ -8,7 +8,7 @@ import { printMatcher } from '../matching/matchers.ts'
 import type { Inhibition } from '../muting/inhibition.ts'
 import type { NotificationReason } from '../notification.ts'
 import { omitEmpty } from '../receivers/exchange.ts'
-import { hexOf, sha256 } from '../../../core/base/digests.ts'
+import { sha256Hex } from '../../../core/base/digests.ts'
 import type { AlertGroup } from '../routing/alert-group.ts'
 import type { Silence } from '../shared-state.ts'
 
@@ -51,7 +51,7 @@ function groupInfoJson({ key, labels, route }: AlertGroup): Json {
   return omitEmpty({
     groupKey: key,
     groupLabels: labelMap(labels),
-    groupId: hexOf(sha256(key)),
+    groupId: sha256Hex(key),
     receiverName: route.receiver,
   })
 }

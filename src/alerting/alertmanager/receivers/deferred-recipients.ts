@@ -1,7 +1,7 @@
 // Remembers the recipients that a mail server has refused for now (4xx) while it accepted others, so that a retry goes
 // only to them. This state is in memory: after a reload or restart, and on another peer, the other recipients get the
 // mail once more.
-import { hexOf, sha256 } from '../../../core/base/digests.ts'
+import { sha256Hex } from '../../../core/base/digests.ts'
 import { hourMs } from '../../../core/base/time/units.ts'
 import type { Notification } from '../notification.ts'
 
@@ -50,7 +50,7 @@ export class DeferredRecipients {
     if (before !== undefined) this.#store(groupKey, { ...before, attemptMs: nowMs })
 
     const alertStates = alerts.map(({ fingerprint, status, startsAt }) => [fingerprint, status, startsAt.ms])
-    const mailId = hexOf(sha256(JSON.stringify([to, alertStates])))
+    const mailId = sha256Hex(JSON.stringify([to, alertStates]))
     const isFiring = alerts.some(({ status }) => status === 'firing')
     const isRepeatDue = isFiring && before !== undefined && nowMs - before.deliveredMs >= repeatIntervalMs
     // A changed group, or a repeat that has become due, is a new mail for everybody

@@ -6,7 +6,7 @@ import { decodeText } from '../../../core/base/text-file.ts'
 import { PromhiveError, messageOf } from '../../../core/base/errors.ts'
 import { retryAfterMs } from '../../../core/base/retry-after.ts'
 import type { Secret } from '../../../core/base/secret.ts'
-import { hexOf, sha256 } from '../../../core/base/digests.ts'
+import { sha256Hex } from '../../../core/base/digests.ts'
 import { hourMs } from '../../../core/base/time/units.ts'
 import type { HttpClient, HttpRequest } from '../../../core/ports/http.ts'
 import { isUnsent } from '../../../core/ports/http-request.ts'
@@ -223,5 +223,5 @@ export const bearer = (credentials: string, credentialsFile: string) => ({
 
 /** A short name of a group, for services that limit the length of names. */
 export function groupHash(notification: Notification): string {
-  return hexOf(sha256(notification.groupKey))
+  return sha256Hex(notification.groupKey)
 }

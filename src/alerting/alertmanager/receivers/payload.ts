@@ -21,16 +21,10 @@ export function expandStructure(value: unknown, texts: Texts): unknown {
   )
 }
 
-/**
- * Makes JSON.stringify write an integer that is too large for a double, such as a Discord id, with all its digits. On
- * runtimes without `JSON.rawJSON`, it becomes a string.
- */
-function rawInteger(digits: string): unknown {
-  const { rawJSON } = JSON as { rawJSON?: (text: string) => unknown }
-  return rawJSON === undefined ? digits : rawJSON(digits)
-}
+/** Makes JSON.stringify write an integer that is too large for a double, such as a Discord id, with all its digits. */
+const rawInteger = (digits: string): unknown => JSON.rawJSON(digits)
 
-/** Reviver for JSON.parse. Newer runtimes pass it the source text of a number. */
+/** Reviver for JSON.parse, which passes it the source text of a number. */
 function reviveLargeInteger(
   this: unknown,
   _key: string,

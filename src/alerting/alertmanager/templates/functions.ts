@@ -168,10 +168,8 @@ function unescapeQuery(text: string): string {
   return decodeUtf8(Uint8Array.from(decoded))
 }
 
-/** Uses the URL-safe alphabet. */
 function encodeBase64(text: string): string {
-  const standard = btoa(toBinaryString(utf8Bytes(text)))
-  return standard.replaceAll('+', '-').replaceAll('/', '_')
+  return utf8Bytes(text).toBase64({ alphabet: 'base64url' })
 }
 
 function decodeBase64(text: string): string {
@@ -183,12 +181,9 @@ function decodeBase64(text: string): string {
   const leftoverChars = packed.length % 4
   if (leftoverChars !== 0) throw illegalAt(packed.length - leftoverChars)
 
-  const standard = packed.replaceAll('-', '+').replaceAll('_', '/')
-  return decodeUtf8(Uint8Array.from(atob(standard), (char) => char.charCodeAt(0)))
+  return decodeUtf8(Uint8Array.fromBase64(packed, { alphabet: 'base64url' }))
 }
 
-/** One character for each byte, as `btoa` needs. */
-const toBinaryString = (bytes: Uint8Array): string => Array.from(bytes, (byte) => String.fromCharCode(byte)).join('')
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true })
 const decodeUtf8 = (bytes: Uint8Array): string => decoder.decode(bytes)
 

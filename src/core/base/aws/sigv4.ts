@@ -1,6 +1,6 @@
 // Signs requests to AWS with version 4 of its signatures. Source: docs.aws.amazon.com "Create a signed AWS API
 // request".
-import { hexOf, hmacSha256, sha256 } from '../digests.ts'
+import { hmacSha256, sha256Hex } from '../digests.ts'
 
 /** `sessionToken` is '' unless the credentials are temporary. */
 export type AwsCredentials = Readonly<{ accessKey: string; secretKey: string; sessionToken: string }>
@@ -66,14 +66,14 @@ export function signRequest(
     ...signedHeaders.map(([name, value]) => `${name}:${value}`),
     '', // An empty line ends the headers
     signedNames,
-    request.headers['X-Amz-Content-Sha256'] ?? hexOf(sha256(request.body)),
+    request.headers['X-Amz-Content-Sha256'] ?? sha256Hex(request.body),
   ].join('\n')
 
   const credentialScope = `${date}/${scope.region}/${scope.service}/aws4_request`
-  const stringToSign = ['AWS4-HMAC-SHA256', time, credentialScope, hexOf(sha256(canonicalRequest))].join('\n')
+  const stringToSign = ['AWS4-HMAC-SHA256', time, credentialScope, sha256Hex(canonicalRequest)].join('\n')
   let signingKey = hmacSha256(`AWS4${credentials.secretKey}`, date)
   for (const part of [scope.region, scope.service, 'aws4_request']) signingKey = hmacSha256(signingKey, part)
-  const signature = hexOf(hmacSha256(signingKey, stringToSign))
+  const signature = hmacSha256(signingKey, stringToSign).toHex()
   const credential = `${credentials.accessKey}/${credentialScope}`
   return {
     ...headers,

@@ -1,9 +1,6 @@
 // Sets the flags of V8's heap and compilers for each kind of process. V8 accepts cached compiled code only with the
 // flags that it was compiled with, so this file can also restore the defaults for a while.
 
-/** Flags depend on V8's version, because V8 prints an error about each flag that it does not know. */
-const v8Major = parseInt(process.versions.v8, 10)
-
 /**
  * How much a heap may grow between two full collections. By default, V8 would collect the heap of a quiet process after
  * every few megabytes.
@@ -14,12 +11,10 @@ export const growthPercent = 50
 // default
 const dataFlags = /** @type {const} */ ([
   // Buffers of sockets are allocated and freed by the megabyte. Without this flag, V8 collects the whole heap for every
-  // 64 MiB of them. The older V8 of Node 22 lacks it
-  ...(v8Major >= 13
-    ? [['--external-memory-accounted-in-global-limit', '--no-external-memory-accounted-in-global-limit']]
-    : []),
+  // 64 MiB of them
+  ['--external-memory-accounted-in-global-limit', '--no-external-memory-accounted-in-global-limit'],
   // After a burst, the main thread frees memory later, and with a single collection.
-  // By default, V8 begins after eight seconds to mark all living objects twice, which costs as much as ten seconds of
+  // By default, V8 begins after thirty seconds to mark all living objects twice, which costs as much as ten seconds of
   // scraping
   ['--gc-memory-reducer-start-delay-ms=120000', '--gc-memory-reducer-start-delay-ms=30000'],
   ['--memory-reducer-gc-count=1', '--memory-reducer-gc-count=2'],

@@ -18,7 +18,7 @@
 // NFS and SMB turn a BSD lock into a lock on all bytes, which conflicts with this process' own POSIX lock. It is not
 // needed there, because the POSIX lock then excludes a Prometheus too.
 import * as fs from 'node:fs'
-import type * as Sqlite from 'node:sqlite'
+import type { DatabaseSync } from 'node:sqlite'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { isShortage } from '../../base/file-errors.ts'
 import type { DiskLock } from '../disk.ts'
@@ -34,15 +34,11 @@ const sqliteCorrupt = 11
  * cannot be created.
  */
 export function lockFile(path: string): DiskLock {
-  // Not imported statically, because other adapters must also load on a Node without SQLite
-  const sqlite = loadSqlite()
-  if (sqlite === undefined)
-    throw new PromhiveError('INTERNAL', `cannot lock ${path}: needs Node 22.13 or newer`, { path })
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
     const identityBefore = fileIdentity(path, { create: true })
-    let database: Sqlite.DatabaseSync
+    let database: DatabaseSync
     try {
-      database = takePosixLock(sqlite, path)
+      database = takePosixLock(path)
     } catch (thrown) {
       const code = (thrown as { errcode?: unknown }).errcode
       if (code === sqliteNotDatabase || code === sqliteCorrupt) {
@@ -64,7 +60,7 @@ export function lockFile(path: string): DiskLock {
     const lock: HeldLock = { database, file, isForeign: false }
     heldLocks.add(lock)
     // Takes the BSD lock in the background. If that fails, the file may belong to a Prometheus
-    const settled = lockAsPrometheus(sqlite, path, file)
+    const settled = lockAsPrometheus(path, file)
     // The error itself is handled by the callers that await `settled`
     settled.catch(() => {
       lock.isForeign = true
@@ -76,10 +72,9 @@ export function lockFile(path: string): DiskLock {
 
 /** Whether another Promhive process has the lock. Must not be called by a process that has it. */
 export function isLocked(path: string): boolean {
-  const sqlite = loadSqlite()
-  if (sqlite === undefined || fileIdentity(path, { create: false }) === '') return false
+  if (fileIdentity(path, { create: false }) === '') return false
   try {
-    takePosixLock(sqlite, path).close()
+    takePosixLock(path).close()
     return false
   } catch (thrown) {
     return (thrown as { errcode?: unknown }).errcode === sqliteBusy
@@ -87,7 +82,9 @@ export function isLocked(path: string): boolean {
 }
 
 /** Closing the result releases the lock. Throws SQLite's errors. */
-function takePosixLock(sqlite: typeof Sqlite, path: string): Sqlite.DatabaseSync {
+function takePosixLock(path: string): DatabaseSync {
+  // Loaded only if a lock is needed, because storage workers have disks too, and never need it
+  const sqlite = process.getBuiltinModule('node:sqlite')
   const database = new sqlite.DatabaseSync(path, { timeout: 0 })
   try {
     database.exec('PRAGMA journal_mode = MEMORY; PRAGMA locking_mode = EXCLUSIVE; BEGIN EXCLUSIVE')
@@ -98,20 +95,9 @@ function takePosixLock(sqlite: typeof Sqlite, path: string): Sqlite.DatabaseSync
   }
 }
 
-/** Loads SQLite without the warning of Node 22 that it is experimental, which would not help users. */
-function loadSqlite(): typeof Sqlite | undefined {
-  const { emitWarning } = process
-  process.emitWarning = () => {}
-  try {
-    return process.getBuiltinModule('node:sqlite')
-  } finally {
-    process.emitWarning = emitWarning
-  }
-}
-
 /** The locks of this process. An unreferenced handle would be collected, and its lock released. */
 const heldLocks = new Set<HeldLock>()
-type HeldLock = Readonly<{ database: Sqlite.DatabaseSync; file: number }> & {
+type HeldLock = Readonly<{ database: DatabaseSync; file: number }> & {
   /** True if a Prometheus also uses the file, so that it must not be removed. */
   isForeign: boolean
 }
@@ -133,7 +119,7 @@ const flockConflictCode = 1
  * Rejects if a Prometheus has the lock. If `flock` is not installed, or on other systems, no lock is taken,
  * and a Prometheus is not prevented from starting.
  */
-async function lockAsPrometheus(sqlite: typeof Sqlite, path: string, file: number): Promise<void> {
+async function lockAsPrometheus(path: string, file: number): Promise<void> {
   if (process.platform !== 'linux') return
   const outcome = await takeBsdLock(path, file)
   if (outcome === 'taken') return
@@ -142,12 +128,11 @@ async function lockAsPrometheus(sqlite: typeof Sqlite, path: string, file: numbe
   if (prometheusPid !== null) throw heldByError(path, prometheusPid)
   // /proc/locks omits holders in other containers. So `busy` means either such a holder, or a conflict with this
   // process' own POSIX lock, as on NFS. A test with a temporary file tells which
-  if (outcome === 'busy' && !(await doLockKindsConflict(sqlite, `${path}.test`))) throw heldByError(path, null)
+  if (outcome === 'busy' && !(await doLockKindsConflict(`${path}.test`))) throw heldByError(path, null)
 }
 
 /** `unknown`: `flock` is not installed, or has failed for another reason than a conflict. */
 function takeBsdLock(path: string, file: number): Promise<'taken' | 'busy' | 'unknown'> {
-  // Loaded only if a lock is needed, because storage workers have disks too, and never need it
   const { spawn } = process.getBuiltinModule('node:child_process')
   return new Promise((resolve, reject) => {
     // Takes an exclusive lock, without waiting, on the child's descriptor 3, which is `file`
@@ -168,14 +153,14 @@ function takeBsdLock(path: string, file: number): Promise<'taken' | 'busy' | 'un
 }
 
 /** Takes both kinds of lock on a temporary file that no other process uses. */
-async function doLockKindsConflict(sqlite: typeof Sqlite, path: string): Promise<boolean> {
-  let database: Sqlite.DatabaseSync | undefined
+async function doLockKindsConflict(path: string): Promise<boolean> {
+  let database: DatabaseSync | undefined
   let file: number | undefined
   try {
     fs.rmSync(path, { force: true })
     // Follows no symbolic link, which matters when root runs a tool on the service's directory
     file = fs.openSync(path, 'wx')
-    database = takePosixLock(sqlite, path)
+    database = takePosixLock(path)
     return (await takeBsdLock(path, file)) === 'busy'
   } catch (thrown) {
     throw new PromhiveError('UNAVAILABLE', `cannot test locks with ${path}: ${messageOf(thrown)}`, { path }, thrown)

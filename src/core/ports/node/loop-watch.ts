@@ -178,8 +178,7 @@ export class LoopWatch {
   }
 }
 
-/** CPU time of the calling thread; 0 if Node cannot measure it. */
 function threadCpuMs(): number {
-  const usage = (process as { threadCpuUsage?: () => NodeJS.CpuUsage }).threadCpuUsage?.()
-  return usage === undefined ? 0 : (usage.user + usage.system) / 1000
+  const { user, system } = process.threadCpuUsage()
+  return (user + system) / 1000
 }

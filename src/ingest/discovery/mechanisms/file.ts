@@ -3,7 +3,7 @@
 // Source: prometheus discovery/file.
 import { appendAll } from '../../../core/base/append-all.ts'
 import { directoryOf } from '../../../core/ports/disk.ts'
-import { hexOf, sha256 } from '../../../core/base/digests.ts'
+import { sha256Hex } from '../../../core/base/digests.ts'
 import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
 import { isAbsent, isShortage } from '../../../core/base/file-errors.ts'
 import { limits } from '../../../core/base/limits.ts'
@@ -86,7 +86,7 @@ function open(options: FileDiscovery, _configName: string, ports: DiscoveryPorts
     if (sizeBytes > limits.configBytesMax)
       throw new PromhiveError('DISCOVERY', `${sizeBytes} bytes, limit ${limits.configBytesMax}`)
     const bytes = disk.read(path)
-    const digest = hexOf(sha256(bytes))
+    const digest = sha256Hex(bytes)
     const format = /\.json$/i.test(path) ? 'json' : 'yaml'
     const groups = digest === digests.get(path) ? null : parseTargetGroups(bytes, format, (i) => `${path}:${i}`)
     digests.set(path, digest)

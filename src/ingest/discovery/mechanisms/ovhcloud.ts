@@ -1,6 +1,6 @@
 // Dedicated and virtual private servers of OVHcloud, with its signed API. Source: prometheus discovery/ovhcloud,
 // github.com/ovh/go-ovh.
-import { hexOf, sha1 } from '../../../core/base/digests.ts'
+import { sha1 } from '../../../core/base/digests.ts'
 import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
 import { address, alwaysPrinted, duration, secret, text } from '../../../core/schema/schema.ts'
 import { cloudHttpClientOptions } from '../../../core/model/http-options.ts'
@@ -152,7 +152,7 @@ function signedHeaders(options: OvhcloudDiscovery, url: string, timeSeconds: num
     'x-ovh-application': applicationKey,
     'x-ovh-consumer': consumerKey.reveal(),
     'x-ovh-timestamp': String(timeSeconds),
-    'x-ovh-signature': `$1$${hexOf(sha1(signedText))}`,
+    'x-ovh-signature': `$1$${sha1(signedText).toHex()}`,
   }
 }
 

@@ -1,6 +1,6 @@
 // Signs and sends the requests to an S3 bucket, and learns from error responses what a signature depends on: the
 // bucket's region, the service's time, and when credentials expire.
-import { hexOf, hmacSha1, sha256 } from '../../../core/base/digests.ts'
+import { hmacSha1, sha256Hex } from '../../../core/base/digests.ts'
 import { signRequest, unsignedPayload, type AwsCredentials } from '../../../core/base/aws/sigv4.ts'
 import type { S3Options } from '../../../config/objstore/s3.ts'
 import { AwsAccount } from '../../../core/cloud/aws.ts'
@@ -95,7 +95,7 @@ export class S3Signer {
         : { accessKey: account.accessKey, secretKey: account.secretKey.reveal(), sessionToken }
     const nowMs = this.#ports.clock.nowMs() + this.#aheadMs
     if (signatureVersion === 2) return signVersion2(request, bucketInHost, credentials, nowMs)
-    const payload = checksum === 'sha256' && request.body !== undefined ? hexOf(sha256(request.body)) : unsignedPayload
+    const payload = checksum === 'sha256' && request.body !== undefined ? sha256Hex(request.body) : unsignedPayload
     const headers = { ...request.headers, 'X-Amz-Content-Sha256': payload }
     return signRequest({ ...request, headers, body: '' }, { region, service: 's3' }, credentials, nowMs)
   }

@@ -4,7 +4,7 @@
 // The parts are objects as well, below `segments/` or in a container of their own.
 import type { Cancellation } from '../../../core/base/cancel.ts'
 import { utf8Bytes } from '../../../core/base/bytes.ts'
-import { hexOf, md5 } from '../../../core/base/digests.ts'
+import { md5 } from '../../../core/base/digests.ts'
 import { PromhiveError } from '../../../core/base/errors.ts'
 import { count, list, object, text, type Shape } from '../../../core/base/shape.ts'
 import { parseJsonText } from '../../../core/base/text-file.ts'
@@ -166,7 +166,7 @@ export class SwiftBucket implements Bucket {
   async put(key: string, source: UploadSource, signal?: Cancellation): Promise<void> {
     const { partBytes, partsContainer: container, isDynamic, timeoutMs } = this.#options
     const write = async (path: string, body: Uint8Array, query = {}): Promise<string> => {
-      const etag = hexOf(md5(body))
+      const etag = md5(body).toHex()
       // The server verifies the etag. A manifest is sent without one, because its etag is not the MD5 of its body
       const isManifest = 'multipart-manifest' in query
       const headers = { 'content-type': 'application/octet-stream', ...(!isManifest && { etag }) }

@@ -5,7 +5,7 @@
 //
 // The CRC covers encoding and data. A chunk is referenced by (number of the segment from 0) × 2^32 + its offset.
 import { ByteWriter } from '../../../core/base/bytes.ts'
-import { crc32cOfView } from '../../../core/base/crc32c.ts'
+import { crc32c } from '../../../core/base/crc32c.ts'
 import type { Steps } from '../../../core/base/steps.ts'
 import type { SampleColumns } from '../../../core/model/samples.ts'
 import type { Disk } from '../../../core/ports/disk.ts'
@@ -219,7 +219,7 @@ export class ChunkSegmentsReader {
     // `| 0` lets V8 compute with integers
     const encodingIndex = (offset - start + lengthBytes) | 0
     const end = (encodingIndex + encodingBytes + length) | 0
-    if (crc32cOfView(view, encodingIndex, end) !== view.getUint32(end))
+    if (crc32c(view, encodingIndex, end) !== view.getUint32(end))
       throw corrupt(file.path, offset, 'checksum of the chunk does not match')
 
     const encoding = bytes[encodingIndex]!

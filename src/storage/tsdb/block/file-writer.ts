@@ -1,7 +1,7 @@
 // Writes a file from start to end through one buffer, and computes the CRC32C of its current section.
 // Numbers are big-endian, as in all block files.
 import { viewOf } from '../../../core/base/byte-ranges.ts'
-import { crc32c, crc32cOfView } from '../../../core/base/crc32c.ts'
+import { crc32c } from '../../../core/base/crc32c.ts'
 import type { Steps } from '../../../core/base/steps.ts'
 import type { Disk, DiskFile } from '../../../core/ports/disk.ts'
 
@@ -42,7 +42,7 @@ export class FileWriter {
   }
 
   #updateCrc(): void {
-    this.#crc = crc32cOfView(this.#view, this.#crcEnd, this.#bufferedBytes, this.#crc)
+    this.#crc = crc32c(this.#view, this.#crcEnd, this.#bufferedBytes, this.#crc)
     this.#crcEnd = this.#bufferedBytes
   }
 

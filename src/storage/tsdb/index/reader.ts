@@ -3,7 +3,7 @@
 //
 // A posting list has the references of all series with one label pair, and is identified by its file offset. A series'
 // reference is the offset of its entry, divided by `seriesAlign` from version 2 on.
-import { crc32cOfView } from '../../../core/base/crc32c.ts'
+import { crc32c } from '../../../core/base/crc32c.ts'
 import type { Labels } from '../../../core/model/labels.ts'
 import { corrupt } from '../block/corrupt.ts'
 import { Cursor } from '../block/cursor.ts'
@@ -259,7 +259,7 @@ export class IndexReader {
     const cursor = this.#file.seek(sharedCursor, offset, length + crcBytes)
     cursor.end -= crcBytes
     const { view } = cursor
-    if (crc32cOfView(view, cursor.at, cursor.end) !== view.getUint32(cursor.end))
+    if (crc32c(view, cursor.at, cursor.end) !== view.getUint32(cursor.end))
       throw corrupt(this.path, offset, `checksum of the ${what} does not match`)
     return cursor
   }

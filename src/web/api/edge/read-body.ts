@@ -1,8 +1,6 @@
 // Reads bodies of requests from the socket into reusable buffers.
 import type { IncomingMessage } from 'node:http'
 import { createGunzip, createZstdDecompress } from 'node:zlib'
-import { readZstdFrame } from '../../../core/model/net/zstd-frame.ts'
-import { ByteReader } from '../../../core/base/bytes.ts'
 import { threadCaches } from '../../../core/base/memory/thread-caches.ts'
 import { PromhiveError } from '../../../core/base/errors.ts'
 import { freeColumn as freeAtOnce } from '../../../core/base/short-lived-columns.ts'
@@ -138,8 +136,6 @@ function releaseBuffer(buffer: Buffer): void {
   else freeAtOnce(buffer)
 }
 
-const zstdFramesMax = 1_024
-
 /**
  * Decompresses outside the main thread, and stops as soon as the limit is exceeded. Throws DECODE, TOO_LARGE or
  * MemoryRefusal.
@@ -152,38 +148,28 @@ export async function decompress(
 ): Promise<Uint8Array> {
   const parts: Buffer[] = []
   let length = 0
-  const decompressIntoParts = (compressed: Uint8Array): Promise<void> =>
-    new Promise((resolve, reject) => {
-      const stream = encoding === 'gzip' ? createGunzip() : createZstdDecompress()
-      stream.on('data', (part: Buffer) => {
-        length += part.length
-        parts.push(part)
-        try {
-          if (length > bytesMax)
-            throw new PromhiveError('TOO_LARGE', `${encoding}: more than ${bytesMax} bytes after decompression`, {
-              bytesMax,
-            })
-          // For the part, and for its copy in the result
-          memory.reserve(2 * part.length)
-        } catch (thrown) {
-          stream.destroy()
-          reject(thrown)
-        }
-      })
-      stream.on('end', resolve)
-      stream.on('error', (thrown) =>
-        reject(new PromhiveError('DECODE', `${encoding}: ${thrown.message}`, { bytes: bytes.length }, thrown)),
-      )
-      stream.end(compressed)
+  await new Promise((resolve, reject) => {
+    const stream = encoding === 'gzip' ? createGunzip() : createZstdDecompress({ rejectGarbageAfterEnd: true })
+    stream.on('data', (part: Buffer) => {
+      length += part.length
+      parts.push(part)
+      try {
+        if (length > bytesMax)
+          throw new PromhiveError('TOO_LARGE', `${encoding}: more than ${bytesMax} bytes after decompression`, {
+            bytesMax,
+          })
+        // For the part, and for its copy in the result
+        memory.reserve(2 * part.length)
+      } catch (thrown) {
+        stream.destroy()
+        reject(thrown)
+      }
     })
-
-  if (encoding === 'gzip') await decompressIntoParts(bytes)
-  else {
-    const reader = new ByteReader(bytes)
-    for (let frames = 0; reader.remaining() > 0; frames++) {
-      if (frames === zstdFramesMax) throw new PromhiveError('TOO_LARGE', `zstd: more than ${zstdFramesMax} frames`)
-      await decompressIntoParts(readZstdFrame(reader))
-    }
-  }
+    stream.on('end', resolve)
+    stream.on('error', (thrown) =>
+      reject(new PromhiveError('DECODE', `${encoding}: ${thrown.message}`, { bytes: bytes.length }, thrown)),
+    )
+    stream.end(bytes)
+  })
   return Buffer.concat(parts)
 }

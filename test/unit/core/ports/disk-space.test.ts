@@ -8,12 +8,9 @@ import { measureSpace } from '../../../../src/core/ports/node/disk-space.ts'
 const path = import.meta.dirname
 
 describe.skipIf(process.platform !== 'linux')('a file system', () => {
-  it.each([
-    { what: 'with large transfers', counts: { bsize: 1 << 20 } },
-    { what: 'with large transfers, if Node does not return `frsize`', counts: { bsize: 1 << 20, frsize: undefined } },
-  ])('$what has the size that df gives', ({ counts }) => {
+  it('with large transfers has the size that df gives', () => {
     const kibibytes = Number(execFileSync('df', ['-Pk', path], { encoding: 'utf8' }).split('\n')[1]!.split(/\s+/)[1])
-    const reported = Object.assign(fs.statfsSync(path), counts)
+    const reported = Object.assign(fs.statfsSync(path), { bsize: 1 << 20 })
     const statfs = vi.spyOn(fs, 'statfsSync').mockReturnValue(reported)
     syncBuiltinESMExports()
     onTestFinished(() => (statfs.mockRestore(), syncBuiltinESMExports()))

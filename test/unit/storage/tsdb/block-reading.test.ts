@@ -1,7 +1,7 @@
 // Chunk buffers, cached label values and the two ways to find the values of some series, on both sides of their
 // thresholds.
 import { expect, it } from 'vitest'
-import { crc32c, viewBytesMin } from '../../../../src/core/base/crc32c.ts'
+import { crc32c } from '../../../../src/core/base/crc32c.ts'
 import { ByteWriter } from '../../../../src/core/base/bytes.ts'
 import { SampleColumns } from '../../../../src/core/model/samples.ts'
 import {
@@ -146,7 +146,7 @@ it('reads variable-length integers of every length, also at the end of an entry'
 it('computes the checksums of short and long ranges as their definition does', () => {
   const bytes = new Uint8Array(200).map((_, i) => i * 37).subarray(3)
   let crc = ~0
-  for (let end = 6; end < 5 + 2 * viewBytesMin; end++) {
+  for (let end = 6; end < bytes.length; end++) {
     crc ^= bytes[end - 1]
     for (let bit = 0; bit < 8; bit++) crc = (crc >>> 1) ^ (crc & 1 ? 0x82f63b78 : 0)
     expect(crc32c(bytes, 5, end)).toBe(~crc >>> 0)

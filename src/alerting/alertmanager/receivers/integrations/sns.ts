@@ -1,6 +1,6 @@
 // Sends notifications to Amazon SNS, as signed calls of Publish. Source: alertmanager notify/sns, AWS' query protocol.
 import { messageOf } from '../../../../core/base/errors.ts'
-import { hexOf, sha256 } from '../../../../core/base/digests.ts'
+import { sha256Hex } from '../../../../core/base/digests.ts'
 import { escapeQuery } from '../../../../core/base/escapes.ts'
 import { address, alwaysPrinted, bool, field, map, struct, text, type ValueOf } from '../../../../core/schema/schema.ts'
 import { sigv4Config, toSigV4Options } from '../../../../core/schema/sigv4.ts'
@@ -121,7 +121,7 @@ function subjectOf(text: string): string {
 function deduplicationId({ message, subject, attributes }: SnsOptions, notification: Notification): string {
   const { groupKey, receiver, previousAtMs } = notification
   const alerts = notification.alerts.map(({ status, labels, annotations }) => [status, labels, annotations])
-  return hexOf(sha256(JSON.stringify([receiver, message, subject, attributes, groupKey, previousAtMs, alerts])))
+  return sha256Hex(JSON.stringify([receiver, message, subject, attributes, groupKey, previousAtMs, alerts]))
 }
 
 type Attribute = readonly [name: string, value: string]

@@ -147,16 +147,7 @@ export class Http2Connection {
   }
 
   #open(exchange: Exchange): ClientHttp2Stream {
-    const headers = http2Headers(exchange)
-    const options = { endStream: exchange.request.body === undefined }
-    try {
-      return this.#session.request(headers, options)
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== 'ERR_HTTP2_HEADER_SINGLE_VALUE') throw error
-      // Node 22 lacks `strictSingleValueFields`, and refuses to repeat headers such as From. A list means the same
-      const lists = Object.entries(headers).map(([name, value]) => [name, [value].flat().join(', ')] as const)
-      return this.#session.request(Object.fromEntries(lists), options)
-    }
+    return this.#session.request(http2Headers(exchange), { endStream: exchange.request.body === undefined })
   }
 
   /** Sets `#lastReadMs` to now if data has arrived since the last call. */

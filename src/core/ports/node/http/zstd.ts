@@ -1,8 +1,6 @@
 // Decompresses zstd. Only scrapes request it, with --enable-feature=zstd-scrape.
 import { constants, createZstdDecompress } from 'node:zlib'
-import { ByteReader } from '../../../base/bytes.ts'
 import { messageOf, PromhiveError } from '../../../base/errors.ts'
-import { readZstdFrame } from '../../../model/net/zstd-frame.ts'
 import { BodyBuffer } from '../../body-buffer.ts'
 import type { Deadline } from './exchange.ts'
 import { tooLarge } from '../net/errors.ts'
@@ -31,25 +29,23 @@ export async function decompressZstd(
   into: BodyBuffer = new BodyBuffer(),
 ): Promise<Uint8Array<ArrayBuffer>> {
   into.clear()
+  // Node takes an empty input for a truncated frame
+  if (body.length === 0) return into.view()
   try {
-    const reader = new ByteReader(body)
-    while (reader.remaining() > 0) {
+    const decompressor = createZstdDecompress({
+      chunkSize: pieceBytes,
+      params: { [constants.ZSTD_d_windowLogMax]: windowLogMax },
+      rejectGarbageAfterEnd: true,
+    })
+    for await (const piece of decompressor.end(body) as AsyncIterable<Buffer>) {
       if (deadline.error !== null) throw deadline.error
-      const frame = readZstdFrame(reader)
-      const decompressor = createZstdDecompress({
-        chunkSize: pieceBytes,
-        params: { [constants.ZSTD_d_windowLogMax]: windowLogMax },
-      })
-      for await (const piece of decompressor.end(frame) as AsyncIterable<Buffer>) {
-        if (deadline.error !== null) throw deadline.error
-        if (into.length + piece.length > bytesMax) throw tooLarge(bytesMax)
-        into.append(piece, 0, piece.length)
-        if (!into.accepts(into.length)) throw tooLarge(bytesMax)
-      }
+      if (into.length + piece.length > bytesMax) throw tooLarge(bytesMax)
+      into.append(piece, 0, piece.length)
+      if (!into.accepts(into.length)) throw tooLarge(bytesMax)
     }
     return into.view()
   } catch (thrown) {
-    if (thrown instanceof PromhiveError && thrown.code !== 'DECODE') throw thrown
+    if (thrown instanceof PromhiveError) throw thrown
     throw new PromhiveError('UNAVAILABLE', `zstd: ${messageOf(thrown)}`, {}, thrown)
   }
 }

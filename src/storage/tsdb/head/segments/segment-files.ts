@@ -5,7 +5,7 @@
 // The file has one checksum, but a read must not cost a whole file. So the running value of that checksum after every
 // 256 bytes is kept in memory: any range can be checked by continuing from the value before it. Nothing else is cached,
 // because a block cut reads more chunks than any cache holds, and the operating system caches the files anyway.
-import { crc32cOfView } from '../../../../core/base/crc32c.ts'
+import { crc32c } from '../../../../core/base/crc32c.ts'
 import { viewOf } from '../../../../core/base/byte-ranges.ts'
 import { PromhiveError } from '../../../../core/base/errors.ts'
 import type { Disk, DiskFile } from '../../../../core/ports/disk.ts'
@@ -28,7 +28,7 @@ function runningChecksums(bytes: Uint8Array, length: number): Uint32Array {
   for (let i = 1; i < sums.length; i++) {
     const start = (i - 1) * checksumStrideBytes
     const end = Math.min(length, start + checksumStrideBytes)
-    sums[i] = crc32cOfView(view, start, end, sums[i - 1])
+    sums[i] = crc32c(view, start, end, sums[i - 1])
   }
   return sums
 }
@@ -59,7 +59,7 @@ export function readSegmentFile(
   const checksums = runningChecksums(bytes, length)
   const view = viewOf(bytes)
   // Continues the checksum over any bytes beyond `length`
-  const fileChecksum = crc32cOfView(view, length, end, checksums.at(-1))
+  const fileChecksum = crc32c(view, length, end, checksums.at(-1))
   if (view.getUint32(end, littleEndian) !== fileChecksum) throw damaged(path, 'checksum does not match')
   return { bytes, checksums }
 }
@@ -104,7 +104,7 @@ export class SegmentReader {
       this.#checkedEnd = start
     }
     const checksumBefore = this.#checksums[this.#checkedEnd / checksumStrideBytes]
-    const checksum = crc32cOfView(this.view, this.#checkedEnd - this.#start, end - this.#start, checksumBefore)
+    const checksum = crc32c(this.view, this.#checkedEnd - this.#start, end - this.#start, checksumBefore)
     if (checksum !== this.#checksums[lastChecksumIndex]) throw damaged(this.#file.path, 'checksum does not match')
     this.#checkedEnd = end
     return offset - this.#start
