@@ -27,12 +27,13 @@ export class SharedEnds {
   readonly #shards = new Map<ShardId, LogState>()
 
   #stateFor(shard: ShardId): LogState {
-    let state = this.#shards.get(shard)
-    if (state === undefined) {
-      state = { first: 1, end: 0, highestDurable: 0, isLost: false, logStart: 0 }
-      this.#shards.set(shard, state)
-    }
-    return state
+    return this.#shards.getOrInsertComputed(shard, () => ({
+      first: 1,
+      end: 0,
+      highestDurable: 0,
+      isLost: false,
+      logStart: 0,
+    }))
   }
 
   end(shard: ShardId): Offset {

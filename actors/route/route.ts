@@ -77,11 +77,11 @@ export class RouteActor implements RouteWork {
   add(alert: Alert): void {
     const labels = this.route.groupLabels(alert.identity.labels)
     const key = labelsKey(labels)
-    let entry = this.#entries.get(key)
-    if (entry === undefined) {
-      entry = { group: new AlertGroup(this.route, labels), flushing: null, flushedMs: null }
-      this.#entries.set(key, entry)
-    }
+    const entry = this.#entries.getOrInsertComputed(key, () => ({
+      group: new AlertGroup(this.route, labels),
+      flushing: null,
+      flushedMs: null,
+    }))
 
     const isNewInGroup = entry.group.add(alert)
     if (!isNewInGroup) return

@@ -70,11 +70,7 @@ export class ActorRuntime {
   start<M extends AnyStateMachine>(spec: ActorSpec<M>): ActorHandle<M> {
     assert(!this.#isStopping, `actor ${spec.id} started while the runtime stops`)
     const { kind } = spec
-    let shared = this.#dependenciesByKind.get(kind)
-    if (shared === undefined) {
-      shared = this.#createDependencies(kind)
-      this.#dependenciesByKind.set(kind, shared)
-    }
+    const shared = this.#dependenciesByKind.getOrInsertComputed(kind, () => this.#createDependencies(kind))
 
     this.#metrics.running.labels(kind).inc()
     const actor = new SupervisedActor(spec, shared)

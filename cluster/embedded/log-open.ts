@@ -168,18 +168,12 @@ function readAt(file: DiskFile, position: number, count: number): Uint8Array {
 
 /** Returns a shard's index, which is created if it is missing. */
 export function shardIndex(shards: Map<number, ShardIndex>, shard: number): ShardIndex {
-  let index = shards.get(shard)
-  if (index === undefined) {
-    index = new ShardIndex(shard)
-    shards.set(shard, index)
-  }
-  return index
+  return shards.getOrInsertComputed(shard, () => new ShardIndex(shard))
 }
 
 /** A record with a valid header, or a hole: invalid bytes between two positions of the file. */
 type ScanItem =
-  | { kind: 'record'; head: RecordHead; isBodyIntact: boolean }
-  | { kind: 'hole'; start: number; end: number }
+  { kind: 'record'; head: RecordHead; isBodyIntact: boolean } | { kind: 'hole'; start: number; end: number }
 
 /** Adds a segment's records to the index. In the last segment, an incomplete write at the end is left out. */
 async function indexSegment(

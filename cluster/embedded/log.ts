@@ -222,8 +222,7 @@ class DiskLog implements EmbeddedLog {
     room?: () => Promise<void>,
   ): () => void {
     const follower: Follower = { nextOffset: from, isLive: false, handler, failed }
-    const followers = this.#followers.get(shard) ?? new Set<Follower>()
-    this.#followers.set(shard, followers)
+    const followers = this.#followers.getOrInsertComputed(shard, () => new Set<Follower>())
     followers.add(follower)
     void this.#catchUp(shard, follower, followers, room)
     return () => void followers.delete(follower)

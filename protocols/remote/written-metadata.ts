@@ -38,11 +38,11 @@ export class WrittenMetadata {
     if (metric.length + help.length + unit.length > limits.writtenMetadataCharsMax) return
 
     const key = scope?.text ?? ''
-    let tenant = this.#tenants.get(key)
-    if (tenant === undefined) {
-      tenant = { labels: scopeLabels(scope), entries: new Map(), bytes: 0 }
-      this.#tenants.set(key, tenant)
-    }
+    const tenant = this.#tenants.getOrInsertComputed(key, () => ({
+      labels: scopeLabels(scope),
+      entries: new Map(),
+      bytes: 0,
+    }))
 
     this.#remove(key, tenant, metric)
     tenant.entries.set(metric, entry)

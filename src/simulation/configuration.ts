@@ -96,9 +96,9 @@ export function nodeConfiguration(
   const files = filesOf(version, isEmbedded ? [] : alertmanagers)
   const scrapesAndRules = work === 'writes' ? '' : files['/prometheus.yml']!
   const mainFile = isSending ? scrapesAndRules + remoteWriteSection : scrapesAndRules
-  const configuration = configurationCache.get(mainFile) ?? configurationOf({ ...files, '/prometheus.yml': mainFile })
-  configurationCache.set(mainFile, configuration)
-  return configuration
+  return configurationCache.getOrInsertComputed(mainFile, () =>
+    configurationOf({ ...files, '/prometheus.yml': mainFile }),
+  )
 }
 
 const hiveFlags = [

@@ -394,8 +394,7 @@ export function scheduleFaults(world: HiveWorld, faults: readonly Fault[]): void
 
     world.clock.after(atMs, () => {
       world.addToLog(`---- ${printFault(fault)}`)
-      const overlapping = activeByPlace.get(place) ?? { count: 0, end: nothingToEnd }
-      activeByPlace.set(place, overlapping)
+      const overlapping = activeByPlace.getOrInsertComputed(place, () => ({ count: 0, end: nothingToEnd }))
       overlapping.count++
       if (overlapping.count === 1) overlapping.end = kinds[kind](world, fault)
 

@@ -499,8 +499,7 @@ export class HiveWorld {
     incidents.open()
     const history = await openHistory?.({ machine, logger, storage, member, membership, bus: hiveConnection.bus })
 
-    const version = this.#versions.get(name) ?? this.newestVersion
-    this.#versions.set(name, version)
+    const version = this.#versions.getOrInsert(name, this.newestVersion)
     const { settings, loaded } = this.#configuration(version)
     const roles = new Roles(settings, storage, loaded, {
       ...deps,
@@ -554,8 +553,7 @@ export class HiveWorld {
     })
     const storage = await this.#openStorage(name, ports, null)
     incidents.open()
-    const version = this.#versions.get(name) ?? this.newestVersion
-    this.#versions.set(name, version)
+    const version = this.#versions.getOrInsert(name, this.newestVersion)
     const { settings, loaded } = this.#configuration(version)
     const roles = new Roles(settings, storage, loaded, {
       ...ports,

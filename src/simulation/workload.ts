@@ -239,8 +239,7 @@ export class Workload {
   /** Makes one attempt to write a sample. Returns false if the client must retry. */
   async #send(node: HiveNode, client: string, sample: Written): Promise<boolean> {
     const { clock } = this.#world
-    const handles = this.#handles.get(node) ?? new Map<string, number>()
-    this.#handles.set(node, handles)
+    const handles = this.#handles.getOrInsertComputed(node, () => new Map<string, number>())
     if (!handles.has(client)) handles.set(client, node.storage.appender.open(['__name__', 'written', 'client', client]))
     const batch = {
       length: 1,

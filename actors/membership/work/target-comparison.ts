@@ -58,8 +58,7 @@ export class TargetComparison {
       return
     }
 
-    const difference = this.#differences.get(node.number) ?? new Difference()
-    this.#differences.set(node.number, difference)
+    const difference = this.#differences.getOrInsertComputed(node.number, () => new Difference())
 
     const inputs = [this.checksum, node.checksum, node.isConfiguredAlike].join()
     const isUnchanged = node.checksum !== undefined && inputs === difference.confirmedInputs

@@ -120,8 +120,7 @@ export class SilenceIndex {
     }
 
     if (best === null) return [{ map: this.#unindexed, key: unindexedKey }]
-    const map = this.#byValue.get(best.name) ?? new Map<string, Entry[]>()
-    this.#byValue.set(best.name, map)
+    const map = this.#byValue.getOrInsertComputed(best.name, () => new Map<string, Entry[]>())
     return best.setMatches!.map((value) => ({ map, key: value }))
   }
 }

@@ -146,8 +146,7 @@ export class AlertTexts {
     let rowCount = 0
     return async (expr) => {
       await this.#evaluation.pause?.()
-      const querying = this.#cachedResults.get(expr) ?? this.#query(expr)
-      this.#cachedResults.set(expr, querying)
+      const querying = this.#cachedResults.getOrInsertComputed(expr, () => this.#query(expr))
       const result = await querying
       if (result.lacks !== undefined) partial.push(result)
       rowCount += result.rows.items.length

@@ -44,8 +44,7 @@ export function incompleteInput(
 ): IncompleteInput | null {
   if (incomplete.length === 0) return null
 
-  const selectors = selectorCache.get(rule) ?? selectorsByName(rule.query, features)
-  selectorCache.set(rule, selectors)
+  const selectors = selectorCache.getOrInsertComputed(rule, () => selectorsByName(rule.query, features))
 
   const ownIdentity = identityOf(group, rule.options)
   let longest: IncompleteInput | null = null

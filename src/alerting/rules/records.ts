@@ -290,12 +290,12 @@ export class RuleRecords {
 
   /** The rules and records with this identity. Creates an empty set of them if there is none. */
   #namesakes({ identity }: RuleAddress): Namesakes {
-    let namesakes = this.#byIdentity.get(identity)
-    if (namesakes === undefined) {
-      namesakes = { rules: [], formerPlaces: new Set(), entries: new Map(), ids: null }
-      this.#byIdentity.set(identity, namesakes)
-    }
-    return namesakes
+    return this.#byIdentity.getOrInsertComputed(identity, () => ({
+      rules: [],
+      formerPlaces: new Set(),
+      entries: new Map(),
+      ids: null,
+    }))
   }
 
   #put({ entries }: Namesakes, entry: RecordEntry): void {

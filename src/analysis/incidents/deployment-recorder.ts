@@ -89,8 +89,7 @@ export class DeploymentRecorder {
 
         const firstHour = Math.floor(Math.max(startMs, this.#store.keptSinceMs) / hourMs)
         for (let hour = firstHour; hour * hourMs <= Math.min(endMs, nowMs); hour++) {
-          const failures = this.#pendingHours.get(hour) ?? 0
-          this.#pendingHours.set(hour, failures)
+          this.#pendingHours.getOrInsert(hour, 0)
         }
       }
     }

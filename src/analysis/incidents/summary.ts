@@ -65,8 +65,7 @@ export function* summarize(
   for (const [i, incident] of incidents.entries()) {
     if (i % incidentsPerYield === 0) yield
     const { startMs, firedMs, endMs, traits } = incident
-    const rule = byName.get(traits.name) ?? { counts: noCounts(), last: incident }
-    byName.set(traits.name, rule)
+    const rule = byName.getOrInsertComputed(traits.name, () => ({ counts: noCounts(), last: incident }))
     if (startMs > rule.last.startMs) rule.last = incident
 
     const firingMs = firedMs === null ? 0 : Math.max(0, (endMs ?? nowMs) - firedMs)

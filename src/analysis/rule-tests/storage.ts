@@ -238,12 +238,7 @@ class TestStorage implements RuleTestStorage, Appender {
 
   #headOf(labels: Labels): SeriesHead {
     const key = labelsKey(labels)
-    let head = this.#heads.get(key)
-    if (head === undefined) {
-      head = { labels, timeMs: -Infinity, value: 0, histogram: null }
-      this.#heads.set(key, head)
-    }
-    return head
+    return this.#heads.getOrInsertComputed(key, () => ({ labels, timeMs: -Infinity, value: 0, histogram: null }))
   }
 
   /** Adds a sample. Returns an error message, or null; a repeated sample is not an error. */

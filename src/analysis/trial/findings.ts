@@ -105,8 +105,7 @@ export class UnsentNotifications {
     ...receiver,
     send: async (notification) => {
       const name = `${notification.receiver} › ${receiver.integration}`
-      const entry = this.#byReceiver.get(name) ?? { count: 0, alertNames: new Set() }
-      this.#byReceiver.set(name, entry)
+      const entry = this.#byReceiver.getOrInsertComputed(name, () => ({ count: 0, alertNames: new Set() }))
       entry.count++
       for (const { labels } of notification.alerts) entry.alertNames.add(labelValue(labels, 'alertname'))
       return { kind: 'sent' }

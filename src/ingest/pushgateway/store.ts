@@ -200,8 +200,7 @@ export class PushStore {
     this.#groups.set(key, group)
     this.#memory.set(key, this.#ownerOf(group.labels), groupBytes(group.labels, familiesIn(group.families)))
     for (const { family } of group.families.values()) {
-      const holders = this.#holdersByName.get(family.name) ?? new Map<string, SeriesHolder>()
-      this.#holdersByName.set(family.name, holders)
+      const holders = this.#holdersByName.getOrInsertComputed(family.name, () => new Map<string, SeriesHolder>())
       const holder = { groupKey: key, family }
       for (const { labels } of family.metrics) holders.set(labelsKey(labels), holder)
     }

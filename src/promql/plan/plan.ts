@@ -422,8 +422,9 @@ class PlanBuilder {
   #subqueryCall(call: Omit<RangeCall, 'rangeMs' | 'params'>, range: Subquery, args: readonly Expr[], grid: Grid): Node {
     const sliced = this.#slicingByGrid.get(grid)
     if (sliced === undefined) return this.#wholeSubqueryCall(call, range, args, grid)
-    const of = this.#slicedCalls.get(range) ?? this.#wholeSubqueryCall(call, range, args, sliced.whole, sliced.slices)
-    this.#slicedCalls.set(range, of)
+    const of = this.#slicedCalls.getOrInsertComputed(range, () =>
+      this.#wholeSubqueryCall(call, range, args, sliced.whole, sliced.slices),
+    )
     return this.#graph.node(grid, 'vector', { kind: 'slice', of, index: sliced.slices.indexOf(grid) }, `${of.id}`)
   }
 

@@ -38,11 +38,15 @@ export class MemoryStorage implements SeriesSource {
     startTimeMs = unknownStartTimeMs,
   ): void {
     const key = labelsKey(labels)
-    let series = this.#series.get(key)
-    if (series === undefined) {
-      series = { labels, times: [], values: [], histograms: [], startTimes: [], hasHistograms: false, hinted: null }
-      this.#series.set(key, series)
-    }
+    const series = this.#series.getOrInsertComputed(key, () => ({
+      labels,
+      times: [],
+      values: [],
+      histograms: [],
+      startTimes: [],
+      hasHistograms: false,
+      hinted: null,
+    }))
 
     let index = series.times.length
     while (index > 0 && series.times[index - 1]! >= timeMs) index--

@@ -159,12 +159,7 @@ export class Peers {
   }
 
   #link(node: NodeId): PeerLink {
-    let link = this.#links.get(node)
-    if (link === undefined) {
-      link = new PeerLink(this.#clock, () => this.requestUptime(node))
-      this.#links.set(node, link)
-    }
-    return link
+    return this.#links.getOrInsertComputed(node, () => new PeerLink(this.#clock, () => this.requestUptime(node)))
   }
 
   /** Pings a node, and returns its uptime in milliseconds; 0 if it responds with an error, as while it starts. */

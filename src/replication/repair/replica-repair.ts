@@ -283,8 +283,7 @@ export class ReplicaRepair {
     let diskWait: string | null = null
 
     for (const { id, isImport = false } of this.#lossesOf(shard)) {
-      const tried = triedSources.get(id) ?? new Set()
-      triedSources.set(id, tried)
+      const tried = triedSources.getOrInsertComputed(id, () => new Set())
       // If no node has the foreign block any more, the replicas that have imported it are the sources
       const isFromBlock = isImport && !this.imports.isGone(id) && !this.imports.seemsGone(id)
       if (isFromBlock && (await this.imports.awaitsRoom())) continue

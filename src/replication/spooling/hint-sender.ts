@@ -168,19 +168,15 @@ export class HintSender {
 
   /** Resolves when the node has all records that are spooled now, or has failed to take them. */
   #scheduleDelivery(node: NodeId): Promise<void> {
-    let recipient = this.#recipients.get(node)
-    if (recipient === undefined) {
-      recipient = {
-        delivered: new Map(),
-        announcers: new Map(),
-        nextDelivery: null,
-        isSending: false,
-        state: 'current',
-        warnedMs: -Infinity,
-        isFailureLogged: false,
-      }
-      this.#recipients.set(node, recipient)
-    }
+    const recipient = this.#recipients.getOrInsertComputed(node, () => ({
+      delivered: new Map(),
+      announcers: new Map(),
+      nextDelivery: null,
+      isSending: false,
+      state: 'current',
+      warnedMs: -Infinity,
+      isFailureLogged: false,
+    }))
 
     recipient.nextDelivery ??= Promise.withResolvers()
     // Read the promise first, because `#runDeliveries` clears `nextDelivery` at once
@@ -338,16 +334,17 @@ export class HintSender {
     const { hiveLog, membership, clock } = this.#deps
     const { announcers } = this.#recipients.get(node)!
     const { shard } = previous
-    const announcer =
-      announcers.get(shard) ??
-      new HintAnnouncer({
-        shard,
-        build: (before) => hiveLog.writer(shard).buildAnnouncements(before),
-        request: (request) => this.#request(node, request),
-        isLogDelivering: () => !hiveLog.status.isDown && !membership.isPartitioned && membership.isAlive(node),
-        clock,
-      })
-    announcers.set(shard, announcer)
+    const announcer = announcers.getOrInsertComputed(
+      shard,
+      () =>
+        new HintAnnouncer({
+          shard,
+          build: (before) => hiveLog.writer(shard).buildAnnouncements(before),
+          request: (request) => this.#request(node, request),
+          isLogDelivering: () => !hiveLog.status.isDown && !membership.isPartitioned && membership.isAlive(node),
+          clock,
+        }),
+    )
     return announcer.prepare(previous, record)
   }
 

@@ -297,8 +297,7 @@ export class RecordAcks {
     if (batchedBytes > 0 && batchedBytes + addedBytes > batchBytesMax) this.#sendBatches()
     if (this.#batches.size === 0) queueMicrotask(() => this.#sendBatches())
 
-    const batch = this.#batches.get(writerNode) ?? { offsets: [], refusals: [] }
-    this.#batches.set(writerNode, batch)
+    const batch = this.#batches.getOrInsertComputed(writerNode, () => ({ offsets: [], refusals: [] }))
     batch.epoch = Math.max(batch.epoch ?? 0, epoch)
 
     // `refusals` and `partial` name an ack by its index in `offsets`. `moduli` has one position for each ack.

@@ -88,11 +88,9 @@ export class BlindSpots implements BlindSpotsBackend {
     const selectors = this.#loaded().config.blindSpotExemptions
     if (selectors.length === 0) return false
 
-    let exemptions = this.#exemptions.get(selectors)
-    if (exemptions === undefined) {
-      exemptions = selectors.map((matchers) => new Scope(matchers))
-      this.#exemptions.set(selectors, exemptions)
-    }
+    const exemptions = this.#exemptions.getOrInsertComputed(selectors, () =>
+      selectors.map((matchers) => new Scope(matchers)),
+    )
 
     const labelsWithKind = withLabel(labels, 'kind', kind)
     return exemptions.some((exemption) => exemption.includes(labelsWithKind))

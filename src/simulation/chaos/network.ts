@@ -32,9 +32,7 @@ export class Network {
 
   link(from: string, to: string): Link {
     const key = `${from}>${to}`
-    const link = this.#links.get(key) ?? new Link()
-    this.#links.set(key, link)
-    return link
+    return this.#links.getOrInsertComputed(key, () => new Link())
   }
 
   /** Cuts all links between the two groups, in both directions. @returns a function that restores them. */

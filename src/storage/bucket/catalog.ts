@@ -301,11 +301,13 @@ function addFile(filesByUlid: Map<string, Files>, key: string, sizeBytes: number
   const ulid = key.slice(0, ulidLength)
   if (key[ulidLength] !== '/' || !isUlid(ulid)) return
 
-  let files = filesByUlid.get(ulid)
-  if (files === undefined) {
-    files = { metaBytes: noDescription, indexBytes: 0, segmentBytes: [], marks: new Set(), bytes: 0 }
-    filesByUlid.set(ulid, files)
-  }
+  const files = filesByUlid.getOrInsertComputed(ulid, () => ({
+    metaBytes: noDescription,
+    indexBytes: 0,
+    segmentBytes: [],
+    marks: new Set(),
+    bytes: 0,
+  }))
 
   const path = key.slice(ulidLength + 1)
   files.bytes += sizeBytes

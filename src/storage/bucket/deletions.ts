@@ -65,8 +65,7 @@ export function seriesTest(
   { matchers }: Pick<Deletion, 'matchers'>,
   external: Labels = [],
 ): (labels: Labels) => boolean {
-  const compiled = compiledMatchers.get(matchers) ?? compileMatchers(matchers)
-  compiledMatchers.set(matchers, compiled)
+  const compiled = compiledMatchers.getOrInsertComputed(matchers, () => compileMatchers(matchers))
   return (labels) =>
     compiled.every((matcher) => matcher.matches(labelValue(external, matcher.name) || labelValue(labels, matcher.name)))
 }

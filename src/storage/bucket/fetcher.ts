@@ -87,11 +87,9 @@ export class Fetcher {
   async #fetchPiece(file: FetchedFile, piece: ByteRange, signal: Cancellation): Promise<Uint8Array> {
     if (signal.aborted) throw canceled()
     const key = `${piece.offset}+${piece.length} ${file.key}`
-    let pending = this.#pending.get(key)
-    if (pending === undefined) {
-      pending = this.#request(file, piece).finally(() => this.#pending.delete(key))
-      this.#pending.set(key, pending)
-    }
+    const pending = this.#pending.getOrInsertComputed(key, () =>
+      this.#request(file, piece).finally(() => this.#pending.delete(key)),
+    )
     return unlessAborted(pending, signal)
   }
 

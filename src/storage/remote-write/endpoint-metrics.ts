@@ -123,11 +123,9 @@ export class EndpointMetrics {
   }
 
   countDropped(counts: SampleCounts, reason: DropReason): void {
-    let counters = this.#dropped.get(reason)
-    if (counters === undefined) {
-      counters = byKind((kind) => this.families.dropped[kind].labels(this.#name, this.#url, reason))
-      this.#dropped.set(reason, counters)
-    }
+    const counters = this.#dropped.getOrInsertComputed(reason, () =>
+      byKind((kind) => this.families.dropped[kind].labels(this.#name, this.#url, reason)),
+    )
     for (const kind of kinds) counters[kind].inc(counts[kind])
     if (reason === 'dropped_series') this.droppedByRelabeling += counts.samples + counts.histograms
   }

@@ -203,8 +203,10 @@ export class RemoteWriteMetrics {
    */
   addSender(name: string, url: string): Record<SampleKind, number> {
     const key = endpointKey(name, url)
-    const endpoint = this.#endpoints.get(key) ?? { senders: 0, readCounts: byKind((kind) => this.read[kind].value) }
-    this.#endpoints.set(key, endpoint)
+    const endpoint = this.#endpoints.getOrInsertComputed(key, () => ({
+      senders: 0,
+      readCounts: byKind((kind) => this.read[kind].value),
+    }))
     endpoint.senders++
     return endpoint.readCounts
   }

@@ -143,9 +143,7 @@ export class EventRecorder {
 
   /** A UUID that a group keeps for as long as it exists. */
   idOf(group: AlertGroup): string {
-    const id = this.#groupIds.get(group) ?? randomId(this.#deps.random)
-    this.#groupIds.set(group, id)
-    return id
+    return this.#groupIds.getOrInsertComputed(group, () => randomId(this.#deps.random))
   }
 
   async close(): Promise<void> {

@@ -30,8 +30,7 @@ export function ruleIndex<R>(
       unindexed.push(rule)
       continue
     }
-    const byValue = byLabel.get(indexedMatcher.name) ?? new Map<string, R[]>()
-    byLabel.set(indexedMatcher.name, byValue)
+    const byValue = byLabel.getOrInsertComputed(indexedMatcher.name, () => new Map<string, R[]>())
     pushTo(byValue, indexedMatcher.value, rule)
   }
 

@@ -97,11 +97,14 @@ export class LoopWatch {
   /** Adds the work that has just ended to the totals, and logs it if it took long. */
   #recordWork(nowMs: number): void {
     const ms = nowMs - this.#sinceMs
-    let totals = this.#totalsByKind.get(this.#kind)
-    if (totals === undefined) {
-      totals = { times: 0, ms: 0, cpuMs: 0, longestMs: 0, longestCpuMs: 0, loggedAtMs: -Infinity }
-      this.#totalsByKind.set(this.#kind, totals)
-    }
+    const totals = this.#totalsByKind.getOrInsertComputed(this.#kind, () => ({
+      times: 0,
+      ms: 0,
+      cpuMs: 0,
+      longestMs: 0,
+      longestCpuMs: 0,
+      loggedAtMs: -Infinity,
+    }))
 
     const cpuMs = this.#cpuMs()
     const usedCpuMs = Math.min(ms, cpuMs - this.#lastCpuMs)

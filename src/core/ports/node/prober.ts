@@ -82,11 +82,7 @@ function traced(
 /** Makes one value for each object of options. That matters for TLS, whose authorities take long to load. */
 function cached<T extends object>(make: (options: HttpClientOptions) => T): (options: HttpClientOptions) => T {
   const values = new WeakMap<HttpClientOptions, T>()
-  return (options) => {
-    const value = values.get(options) ?? make(options)
-    values.set(options, value)
-    return value
-  }
+  return (options) => values.getOrInsertComputed(options, make)
 }
 
 const insecureOptions = cached((options) => ({

@@ -242,12 +242,7 @@ export class BlockArrivals {
   }
 
   #cachedSet(names: readonly string[]): ReadonlySet<string> {
-    let set = this.#setCache.get(names)
-    if (set === undefined) {
-      set = new Set(names)
-      this.#setCache.set(names, set)
-    }
-    return set
+    return this.#setCache.getOrInsertComputed(names, () => new Set(names))
   }
 }
 

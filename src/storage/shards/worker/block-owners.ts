@@ -29,12 +29,7 @@ const importKeys = new WeakMap<BlockMeta, string>()
 
 /** The key by which a hive identifies a foreign block while each shard imports its own series from it. */
 export function importKey(meta: BlockMeta): string {
-  let key = importKeys.get(meta)
-  if (key === undefined) {
-    key = blockKey(meta)
-    importKeys.set(meta, key)
-  }
-  return key
+  return importKeys.getOrInsertComputed(meta, () => blockKey(meta))
 }
 
 /** Whether a shard's block is older than its last split, and so may also have series of other shards. */

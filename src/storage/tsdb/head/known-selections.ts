@@ -33,12 +33,7 @@ export type Selection = Readonly<{
 const cacheByHead = new WeakMap<Head, KnownSelections>()
 
 export function knownSelections(head: Head): KnownSelections {
-  let cache = cacheByHead.get(head)
-  if (cache === undefined) {
-    cache = new KnownSelections(head)
-    cacheByHead.set(head, cache)
-  }
-  return cache
+  return cacheByHead.getOrInsertComputed(head, () => new KnownSelections(head))
 }
 
 class KnownSelections {

@@ -361,11 +361,9 @@ function protoJson(family: MetricFamily): unknown {
     const { suffix, labels, value } = sample
     const metricLabels = [...labelPairs(labels)].filter(([name]) => !isBucketOrQuantileLabel(name, suffix, family.kind))
     const key = labelsKey(metricLabels.flat())
-    let metric = metrics.get(key)
-    if (metric === undefined) {
-      metric = metricLabels.length > 0 ? { label: metricLabels.map(([name, text]) => ({ name, value: text })) } : {}
-      metrics.set(key, metric)
-    }
+    const metric = metrics.getOrInsertComputed(key, () =>
+      metricLabels.length > 0 ? { label: metricLabels.map(([name, text]) => ({ name, value: text })) } : {},
+    )
 
     if (family.kind === 'counter' || family.kind === 'gauge') metric[family.kind] = { value: jsonNumber(value) }
     else {

@@ -48,11 +48,11 @@ export class FailedLogins {
       this.#windows.delete(oldestAddress)
     }
 
-    let window = this.#windows.get(address)
-    if (window === undefined) {
-      window = { endMs: nowMs + windowMs, credentials: new Set(), failuresByUser: new Map() }
-      this.#windows.set(address, window)
-    }
+    const window = this.#windows.getOrInsertComputed(address, () => ({
+      endMs: nowMs + windowMs,
+      credentials: new Set(),
+      failuresByUser: new Map(),
+    }))
 
     if (window.credentials.has(digest)) return false
     window.credentials.add(digest)
