@@ -6,14 +6,16 @@ import { pathToFileURL } from 'node:url'
 import { expect, it } from 'vitest'
 import { root } from '../../support/server.ts'
 
-/** Node 26 drops a shape after two collections, even if its prototype is on the stack. */
-const collections = Number.parseInt(process.versions.node) >= 26 ? 2 : 5
+const collections = 10
 
 /** Whether a function that was optimized for a class without instances is still optimized after the collections. */
 function staysOptimized(keptClasses) {
   const module = pathToFileURL(join(root, 'src/core/ports/node/garbage/keep-compiled-code.ts'))
+  const heapFlags = pathToFileURL(join(root, 'src/core/ports/node/heap-flags.js'))
   const program = `
+    import { setHeapFlags } from '${heapFlags.href}'
     import { keepingCompiledCode } from '${module.href}'
+    setHeapFlags()
     class Point { constructor(x) { this.x = x } }
     const read = (point) => point.x
     function optimize() {

@@ -18,6 +18,8 @@ const dataFlags = /** @type {const} */ ([
   // scraping
   ['--gc-memory-reducer-start-delay-ms=120000', '--gc-memory-reducer-start-delay-ms=30000'],
   ['--memory-reducer-gc-count=1', '--memory-reducer-gc-count=2'],
+  // By default, V8 keeps the shape of a class without instances for only two collections: see keep-compiled-code.ts
+  ['--retain-maps-for-n-gc=1000000', '--retain-maps-for-n-gc=2'],
 ])
 /** For a process that should stay small: the space for young objects does not grow any more. */
 const smallFlags = /** @type {const} */ ([['--semi-space-growth-factor=1', '--semi-space-growth-factor=2']])

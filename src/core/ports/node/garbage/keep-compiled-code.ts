@@ -5,7 +5,8 @@
 // would cost a worker over a hundred optimized functions.
 //
 // V8 keeps a shape if it has already marked the class as reachable. In a forced collection, it checks this right after
-// it has marked the objects on the stack. So the classes must be on the stack during the collection.
+// it has marked the objects on the stack. So the classes must be on the stack during the collection. A flag in
+// heap-flags.js lifts V8's limit on the number of collections for which it keeps a shape.
 //
 // That order is internal to V8. If it changes, queries get slower, but nothing fails except this file's test.
 

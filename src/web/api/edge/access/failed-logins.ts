@@ -48,11 +48,11 @@ export class FailedLogins {
       this.#windows.delete(oldestAddress)
     }
 
-    const window = this.#windows.getOrInsertComputed(address, () => ({
-      endMs: nowMs + windowMs,
-      credentials: new Set(),
-      failuresByUser: new Map(),
-    }))
+    let window = this.#windows.get(address)
+    if (window === undefined) {
+      window = { endMs: nowMs + windowMs, credentials: new Set(), failuresByUser: new Map() }
+      this.#windows.set(address, window)
+    }
 
     if (window.credentials.has(digest)) return false
     window.credentials.add(digest)
