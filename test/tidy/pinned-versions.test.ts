@@ -13,6 +13,12 @@ it('the lock file has the checksum of every package', () => {
   expect(Object.keys(packages).filter((path) => packages[path].integrity === undefined)).toEqual([])
 })
 
+// The query editor finds nodes by the numbers of its grammar, which differ between versions
+it("the PromQL grammar has the version of CodeMirror's PromQL mode", () => {
+  const paths = Object.keys(JSON.parse(read('package-lock.json')).packages)
+  expect(paths.filter((path) => path.endsWith('/lezer-promql'))).toEqual(['node_modules/@prometheus-io/lezer-promql'])
+})
+
 it.each(['Dockerfile', 'docker-compose.yml', 'examples/kubernetes/hive.yaml', 'test/support/containers/hive.ts'])(
   '%s takes the image of the tested NATS',
   (path) => {

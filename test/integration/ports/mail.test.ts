@@ -118,6 +118,30 @@ it('arrives whole, in two forms', async () => {
   expect(parts[1]).toMatch(/text\/html; charset=UTF-8[^]*\r\n\r\n<b>rich<\/b>/i)
 })
 
+it.each([
+  ['Ops @ Shop <one@promhive.test>', '"Ops @ Shop" <one@promhive.test>'],
+  ['alerts@prod <one@promhive.test>', '"alerts@prod" <one@promhive.test>'],
+  ['<one@promhive.test> Ops', 'one@promhive.test'],
+  ['one@promhive.test Ops', 'one@promhive.test'],
+  ['one@promhive.test (Ops', 'one@promhive.test'],
+  ['"one@promhive.test"', 'one@promhive.test'],
+])('arrives though the address %s is malformed', async (address, header) => {
+  const { port, mails } = await serve()
+  const list = `two@promhive.test, ${address}`
+  await send(to(port), {
+    from: address,
+    to: list,
+    headers: [
+      ['From', address],
+      ['To', list],
+    ],
+  })
+  expect(mails).toMatchObject([{ from: 'one@promhive.test', to: ['two@promhive.test', 'one@promhive.test'] }])
+  expect(mails[0].text.split('\r\n')).toEqual(
+    expect.arrayContaining([`From: ${header}`, `To: two@promhive.test, ${header}`]),
+  )
+})
+
 it.each<[string, SMTPServerOptions, Partial<MailServer>, string[]]>([
   ['STARTTLS and PLAIN', { authMethods: ['PLAIN', 'LOGIN'] }, { requireTls: true, login }, ['PLAIN u']],
   ['LOGIN without TLS, as Alertmanager', { authMethods: ['LOGIN'] }, { host: 'localhost.', login }, ['LOGIN u']],

@@ -74,8 +74,28 @@ export function nodeMail({ connectMs, greetingMs, replyMs } = smtpTimeouts): Mai
   }
 }
 
-function addressesOf(list: string, field: string, { parseAddresses }: Library): string[] {
-  const addresses = parseAddresses(list, { flatten: true }).map(({ address }) => address ?? '')
+type Mailbox = Readonly<{ name: string; address: string }>
+
+/**
+ * Reads an entry that the library has refused, such as `Ops @ Shop <ops@shop.test>`. If it is clear whom the entry
+ * means, its form must not cost a page. Otherwise the address is empty.
+ */
+function malformedMailbox(text: string): Mailbox {
+  const bracketed = /<([^\s<>]+)>/.exec(text)
+  if (bracketed !== null) return { name: text.slice(0, bracketed.index).trim(), address: bracketed[1]! }
+
+  const addresses = text.split(/[\s"(]+/).filter((word) => word.includes('@'))
+  return { name: '', address: addresses.length === 1 ? addresses[0]! : '' }
+}
+
+function mailboxesOf(list: string, { parseAddresses }: Library): Mailbox[] {
+  return parseAddresses(list, { flatten: true }).map(({ name, address }) =>
+    address ? { name, address } : malformedMailbox(name),
+  )
+}
+
+function addressesOf(list: string, field: string, library: Library): string[] {
+  const addresses = mailboxesOf(list, library).map(({ address }) => address)
   const invalid = addresses.find((address) => !/^[^\s@<>]+@[^\s@<>]+$/.test(address))
   if (addresses.length > 0 && invalid === undefined) return addresses
 
@@ -88,7 +108,10 @@ async function formatMail(mail: OutgoingMail, library: Library): Promise<Buffer>
   const root = new library.MimeNode('multipart/alternative')
   for (const [name, value] of mail.headers) {
     const prepared = preparedHeader(name, value, library)
-    root.addHeader(name, prepared === null ? value : { prepared: true, foldLines: true, value: prepared })
+    if (prepared !== null) root.addHeader(name, { prepared: true, foldLines: true, value: prepared })
+    // The library would leave out the entries that it refuses
+    else if (hasMalformedMailbox(name, value, library)) root.setHeader(name, mailboxesOf(value, library))
+    else root.addHeader(name, value)
   }
   root.setHeader('Date', new Date(mail.sentAtMs).toUTCString().replace('GMT', '+0000'))
 
@@ -103,6 +126,11 @@ async function formatMail(mail: OutgoingMail, library: Library): Promise<Buffer>
     part.setContent(content)
   }
   return root.build()
+}
+
+function hasMalformedMailbox(header: string, value: string, { parseAddresses }: Library): boolean {
+  const hasAddresses = /^(from|sender|to|cc|bcc|reply-to)$/i.test(header)
+  return hasAddresses && parseAddresses(value, { flatten: true }).some(({ address }) => !address)
 }
 
 /**
