@@ -34,8 +34,7 @@ chroot "$base" apt-cache show --no-all-versions prometheus prometheus-alertmanag
 package_release() {
   if compgen -G "$base/srv/$1/*.deb" >/dev/null; then return; fi
   git archive --prefix="$1/" "$2" | tar -x -C "$work"
-  ln -s "$PWD/node_modules" "$work/$1"
-  (cd "$work/$1" && npm run -s package -- --quick --output="$work/$1/packages" "${@:3}")
+  (cd "$work/$1" && npm ci --ignore-scripts --no-audit --no-fund && npm run -s package -- --quick --output="$work/$1/packages" "${@:3}")
   mv -T "$work/$1/packages" "$base/srv/$1"
 }
 
