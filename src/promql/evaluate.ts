@@ -23,7 +23,7 @@ import { applyOperation, seriesOperationOf, type Operand, type SeriesOperation }
 import { finishSteps, type Steps } from '../core/base/steps.ts'
 import { firstStepOf } from './plan/slicing.ts'
 import { samplesOfSlices, type Slice } from './sliced-vector.ts'
-import { mergeSubqueryRead, subqueryCall } from './subquery.ts'
+import { mergeSubqueryRead, mergeSubqueryUsed, subqueryCall } from './subquery.ts'
 import { sortedRows, type QueryResult, type QueryValue } from './result.ts'
 import { emptyVector, mergeDuplicates, repeated, removePendingNames, withoutMetadata, type Vector } from './vector.ts'
 import { LiveMemory } from './memory.ts'
@@ -483,7 +483,8 @@ export class Evaluation {
     const params = node.params.map((param) => this.#useScalar(param, stats))
     const inner = this.#evaluate(node.of)
     mergeSubqueryRead(stats.read, node.grid, inner.stats.read, node.of.grid, node.offsetMs, node.call.rangeMs)
-    const { slices, samples } = subqueryCall(
+    mergeSubqueryUsed(stats.samples, node, inner.stats.samples)
+    const slices = subqueryCall(
       node,
       params,
       this.#useSlices(node.of),
@@ -491,7 +492,6 @@ export class Evaluation {
       this.#annotations,
       this.#budget,
     )
-    addTo(stats.samples, samples)
     return node.slices === null ? { kind: 'vector', vector: slices[0]!.vector } : { kind: 'sliced', slices }
   }
 

@@ -35,10 +35,7 @@ const initialSampleCapacity = 16
 /** The `value` of a histogram sample, which range functions do not read. */
 const unusedValue = 0
 
-/**
- * Returns the result, which is a single slice unless the node asks for several, and the number of samples that each
- * step has used.
- */
+/** Returns the result, which is a single slice unless the node asks for several. */
 export function subqueryCall(
   node: Node & { kind: 'subqueryCall' },
   params: Float64Array[],
@@ -46,7 +43,7 @@ export function subqueryCall(
   { delayedNameRemoval, typeAndUnitLabels }: PromqlFeatures,
   annotations: Annotations,
   budget: Budget,
-): Readonly<{ slices: Slice[]; samples: Float64Array }> {
+): Slice[] {
   const { grid, firstEndMs, stepMs } = node
   const times = { firstEndMs, stepMs, evalStartMs: grid.startMs, evalStepMs: grid.stepMs, steps: grid.steps }
   const call = { ...node.call, params, span: node.spans.list[0]! }
@@ -93,7 +90,7 @@ export function subqueryCall(
     const allSeries = { ...slices[0]!.vector, labels: slicedSeries, length: slicedSeries.length }
     withDistinctSeries(allSeries, budget, { isStrict: true })
   }
-  return { slices, samples: runner.stats().samples }
+  return slices
 }
 
 /**
@@ -127,6 +124,25 @@ function appendRow({ vector: input, row, grid: { startMs, stepMs } }: SliceRow, 
         histogram = withCounterReset(histogram, counterReset.unknown)
       columns.push(startMs + k * stepMs, unusedValue, histogram)
     }
+  }
+}
+
+/**
+ * Adds to each outer step the samples that the subquery's steps in its window have used. Where windows overlap, samples
+ * count more than once, as for a range selector. Source: prometheus util/stats MergeTotalSamplesFromSubquery.
+ * @param used the counts by step of the subquery.
+ */
+export function mergeSubqueryUsed(into: Float64Array, node: Node & { kind: 'subqueryCall' }, used: Float64Array): void {
+  const { startMs, stepMs } = node.of.grid
+  // The window has the subquery's steps [first, end)
+  let first = 0
+  let end = 0
+  let inWindow = 0
+  for (let step = 0; step < into.length; step++) {
+    const windowEndMs = node.firstEndMs + step * node.stepMs
+    for (; end < used.length && startMs + end * stepMs <= windowEndMs; end++) inWindow += used[end]!
+    for (; first < end && startMs + first * stepMs <= windowEndMs - node.call.rangeMs; first++) inWindow -= used[first]!
+    into[step]! += inWindow
   }
 }
 

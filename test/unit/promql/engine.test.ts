@@ -231,6 +231,12 @@ it('looks at cancellation while it makes classic series of native histograms', (
   expect(pollsOf('count_over_time(x_count[3h])')).toBeGreaterThan(pollsOf('count_over_time(x[3h])'))
 })
 
+it('counts the samples beneath a subquery, in each window that contains them', () => {
+  const { stats } = run('max_over_time(rate(c_total[1m])[2m:30s])')
+  expect(stats.totalQueryableSamplesPerStep).toEqual(new Float64Array(19).fill(24 * 4 * 4))
+  expect(run('max_over_time(rate(c_total[1m])[2m:30s] @ 600)').stats.totalQueryableSamples).toBe(24 * 4 * 4 * 19)
+})
+
 it('counts samples as the API shows them', () => {
   const { stats } = run('sum(rate(c_total[1m]))')
   expect(stats.totalQueryableSamples).toBe(24 * 19 * 4)
