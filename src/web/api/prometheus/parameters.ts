@@ -71,13 +71,13 @@ const int64Min = -(2n ** 63n)
 export function parseDurationMs(text: string): number {
   const seconds = parseGoFloat(text)
   if (seconds !== null) {
-    if (Math.abs(seconds * 1e9) > durationNanosMax)
-      throw badRequest(`cannot parse ${quote(text)} to a valid duration. It overflows int64`)
-    if (!Number.isNaN(seconds)) return seconds * 1000
-  } else {
-    const { ms, problem } = parseDuration(text)
-    if (problem === null) return ms
+    const nanos = seconds * 1e9
+    const fits = nanos >= -durationNanosMax && nanos < durationNanosMax
+    if (!fits) throw badRequest(`cannot parse ${quote(text)} to a valid duration. It overflows int64`)
+    return seconds * 1000
   }
+  const { ms, problem } = parseDuration(text)
+  if (problem === null) return ms
   throw badRequest(`cannot parse ${quote(text)} to a valid duration`)
 }
 

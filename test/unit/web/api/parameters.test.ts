@@ -65,6 +65,7 @@ describe('durations', () => {
     ['2015-06-03T13:21:58.555Z', /to a valid duration$/],
     ['-148966367200.372', /It overflows int64/],
     ['148966367200.372', /It overflows int64/],
+    ['9223372036.854775807', /It overflows int64/],
     ['NaN', /cannot parse "NaN"/],
   ]
   for (const [text, expected] of rows) {
