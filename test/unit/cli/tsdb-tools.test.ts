@@ -497,6 +497,11 @@ describe('tsdb list and analyze', () => {
     expect(run({ match: '{foo="bar"}' })).toContain('Matcher: {foo="bar"}\nLabel names: 3\nMatched series: 2\n')
     expect(run({ extended: true })).toContain('samples per float chunk (min/avg/max): 1/4/5\n[ 1, 10]: 4 ')
     expect(run({ extended: true })).toContain('buckets per histogram chunk: N/A')
+    const [, diskUsage = ''] = run({ extended: true }).split('Top 2 metric names by disk usage:\n')
+    expect(diskUsage).toMatch(/^ +\d+ bytes \( \d\d\.\d\d%\) heavy_metric\n.* metric\n {2}total \(top {8}2\)/)
+    const segmentHeaderBytes = 8
+    const chunkBytes = disk.stat('/data/01M83G1VZ52A0QCG0FDY5BVQMF/chunks/000001').sizeBytes - segmentHeaderBytes
+    expect(diskUsage).toContain(`  total (all        3): ${String(chunkBytes).padStart(12)} bytes`)
     expect(() => run({ blockId: 'XX' })).toThrow('invalid block ID XX')
   })
 })

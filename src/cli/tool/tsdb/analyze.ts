@@ -1,7 +1,7 @@
 // `tsdb analyze`. Source: prometheus cmd/promtool/tsdb.go.
 import { utf8Bytes } from '../../../core/base/bytes.ts'
 import { largest } from '../../../core/base/extremes.ts'
-import { compareText } from '../../../core/model/labels.ts'
+import { compareText, labelValue } from '../../../core/model/labels.ts'
 import { compileMatchers } from '../../../core/model/matching.ts'
 import { SampleColumns } from '../../../core/model/samples.ts'
 import type { Disk } from '../../../core/ports/disk.ts'
@@ -44,7 +44,7 @@ export function analyzeTsdb(disk: Disk, path: string, options: AnalyzeOptions, p
     const printList = (title: string, items: readonly Item[]): void => {
       print('')
       print(`${title}:`)
-      printTop(items, options.limit, print)
+      for (const { name, count } of topItems(items, options.limit)) print(`${count} ${name}`)
     }
 
     // Churn is the total time in which the series were absent from the block, in multiples of the block's range
@@ -82,7 +82,10 @@ export function analyzeTsdb(disk: Disk, path: string, options: AnalyzeOptions, p
       metricNames.map((name) => ({ name, count: seriesCountOf(name) })),
     )
 
-    if (options.extended) analyzeChunks(block, refs, print)
+    if (options.extended) {
+      analyzeChunks(block, refs, print)
+      printDiskUsage(block, refs, options.limit, print)
+    }
   } finally {
     block.close()
   }
@@ -90,9 +93,8 @@ export function analyzeTsdb(disk: Disk, path: string, options: AnalyzeOptions, p
 
 type Item = Readonly<{ name: string; count: number }>
 
-function printTop(items: readonly Item[], limit: number, print: (line: string) => void): void {
-  const sorted = [...items].sort((a, b) => b.count - a.count || compareText(a.name, b.name))
-  for (const { name, count } of sorted.slice(0, limit)) print(`${count} ${name}`)
+function topItems(items: readonly Item[], limit: number): Item[] {
+  return items.toSorted((a, b) => b.count - a.count || compareText(a.name, b.name)).slice(0, limit)
 }
 
 /** How many series have a label pair, and the sum of the block's time that these series do not cover. */
@@ -163,6 +165,35 @@ function analyzeChunks(block: BlockReader, refs: Uint32Array, print: (line: stri
   printDistribution('samples per histogram chunk', histograms.samples, chunkTotal, print)
   printDistribution('bytes per histogram chunk', histograms.bytes, chunkTotal, print)
   printDistribution('buckets per histogram chunk', histograms.buckets, chunkTotal, print)
+}
+
+/** A chunk's size in its file, where it has its length as a varint, a byte for its encoding, and a checksum. */
+function storedBytes(dataBytes: number): number {
+  const lengthBytes = Math.max(1, Math.ceil(Math.log2(dataBytes + 1) / 7))
+  return lengthBytes + 1 + dataBytes + 4
+}
+
+function printDiskUsage(block: BlockReader, refs: Uint32Array, limit: number, print: (line: string) => void): void {
+  const bytesByMetric = new Map<string, number>()
+  for (const ref of refs) {
+    const metric = labelValue(block.labelsOf(ref), '__name__')
+    for (const { bytes } of block.chunksOf(ref, -Infinity, Infinity))
+      bytesByMetric.set(metric, (bytesByMetric.get(metric) ?? 0) + storedBytes(bytes.length))
+  }
+
+  const sumOf = (items: readonly Item[]): number => items.reduce((sum, { count }) => sum + count, 0)
+  const all = Array.from(bytesByMetric, ([name, count]) => ({ name, count }))
+  const top = topItems(all, Math.max(0, limit))
+  const totalBytes = sumOf(all)
+  const percent = (bytes: number): string => (totalBytes === 0 ? 0 : (bytes / totalBytes) * 100).toFixed(2)
+  print(`Top ${top.length} metric names by disk usage:`)
+  for (const { name, count } of top)
+    print(`${String(count).padStart(12)} bytes (${percent(count).padStart(6)}%) ${name}`)
+
+  const total = (scope: string, items: readonly Item[]): string =>
+    `  total (${scope} ${String(items.length).padStart(8)}): ${String(sumOf(items)).padStart(12)} bytes`
+  print(`${total('top', top)} (${percent(sumOf(top))}%)`)
+  print(total('all', all))
 }
 
 /** Prints a bar chart of how often the `values` occur. A `#` stands for one percent of all chunks. */
