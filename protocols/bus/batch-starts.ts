@@ -9,26 +9,17 @@
 //
 // Tokens 0 and 1 are followed by a uvarint: the number of further samples to which they apply.
 import { ByteReader, type ByteWriter } from '../../src/core/base/bytes.ts'
+import { storableStartTime } from '../../src/core/model/samples.ts'
 import { corrupt } from './batch-columns.ts'
 
 const noStartToken = 0
 const repeatToken = 1
 const firstDifferenceToken = 2
 
-/** Up to this size, the token for the difference between two start times is a safe integer. */
-const startMsMax = 2 ** 50
-
-/**
- * A start time that `packStarts` can encode. One that is out of range, for example in nanoseconds, counts as unknown.
- */
-function packableStart(startMs: number): number {
-  return Math.abs(startMs) <= startMsMax ? Math.trunc(startMs) : 0
-}
-
 export function packStarts(starts: Float64Array, n: number, out: ByteWriter): void {
   let previousMs = 0
   for (let i = 0; i < n; i++) {
-    const startMs = packableStart(starts[i]!)
+    const startMs = storableStartTime(starts[i]!)
     if (startMs !== 0 && startMs !== previousMs) {
       const differenceMs = startMs - previousMs
       const zigZag = Math.abs(differenceMs) * 2 - (differenceMs < 0 ? 1 : 0)

@@ -6,6 +6,7 @@
 import type { Appender, AppendResult, SeriesHandle } from '../../src/core/model/appender.ts'
 import type { Histogram } from '../../src/core/model/histogram.ts'
 import { copyToSchema } from '../../src/core/model/histogram-arithmetic.ts'
+import { reservedSchemaMax } from '../../src/core/model/histogram-bounds.ts'
 import { checkHistogram } from '../../src/core/model/histogram-check.ts'
 import { decodeLabels, labelBytes } from '../../src/core/model/label-bytes.ts'
 import { printLabels } from '../../src/core/model/labels.ts'
@@ -38,8 +39,6 @@ const printedCharsMax = 1_000
 
 /** The finest schema of native histograms that the storage supports. */
 const finestSchema = 8
-/** Schemas up to this one are reserved for finer buckets, which are merged on arrival. */
-const reservedSchemaMax = 52
 
 /** Returned instead of a handle. Callers test `handle < 0`. */
 export const noHandle = -1

@@ -11,6 +11,8 @@ import { customBucketsSchema } from './histogram.ts'
 
 export const exponentialSchemaMin = -4
 export const exponentialSchemaMax = 8
+/** Schemas up to this one are reserved for finer buckets, which are merged on arrival or on reading. */
+export const reservedSchemaMax = 52
 
 export function isExponentialSchema(schema: number): boolean {
   return schema >= exponentialSchemaMin && schema <= exponentialSchemaMax

@@ -30,7 +30,7 @@ function bucketIndexes(spans: readonly Span[], length: number): Int32Array {
 }
 
 /** The spans for `count` ascending indexes. */
-export function spansOf(indexes: Int32Array, count: number): readonly Span[] {
+export function spansOf(indexes: ArrayLike<number>, count: number): readonly Span[] {
   if (count === 0) return noSpans
   const out: { offset: number; length: number }[] = []
   let end = 0 // one past the last index of the previous span

@@ -1,6 +1,11 @@
 // Validates native histograms. Source: prometheus model/histogram Validate, whose error texts are used.
 import { customBucketsSchema, type Histogram, type Span } from './histogram.ts'
-import { isExponentialSchema } from './histogram-bounds.ts'
+import { exponentialSchemaMin, isExponentialSchema, reservedSchemaMax } from './histogram-bounds.ts'
+
+/** Bucket indexes and the offsets of spans have 32 bits, in the wire formats and in queries. */
+const bucketIndexMax = 2 ** 31 - 1
+/** The most buckets, spans and custom bounds of one histogram together. It keeps each chunk below the head's 16 MiB. */
+export const histogramPartsMax = 400_000
 
 /** Returns null, or an error message if the histogram is invalid. */
 export function checkHistogram(histogram: Histogram): string | null {
@@ -21,6 +26,8 @@ export function checkHistogram(histogram: Histogram): string | null {
   // Only integer counts must add up exactly
   if (histogram.isFloat) return null
   for (let i = 0; i < negativeBuckets.length; i++) bucketsTotal += negativeBuckets[i]!
+  if (!Number.isInteger(histogram.zeroCount))
+    return `zero bucket has observation count of ${histogram.zeroCount}: integer histogram has a count that is no integer`
 
   // Observations of NaN are in the count, but in no bucket
   if (Number.isNaN(histogram.sum)) {
@@ -29,6 +36,48 @@ export function checkHistogram(histogram: Histogram): string | null {
   } else if (bucketsTotal !== histogram.count) {
     const rule = 'equal the number of observations found in the buckets (in absence of NaN)'
     return countMismatch(bucketsTotal, histogram, rule)
+  }
+  return null
+}
+
+/**
+ * The part of `checkHistogram` without which a histogram could not be read back. It does not read the counts, so the
+ * storage can afford it for samples that other programs, or other releases, have accepted by their own rules.
+ */
+export function checkStorable(histogram: Histogram): string | null {
+  const { schema, positiveSpans, negativeSpans, positiveBuckets, negativeBuckets, customBounds } = histogram
+  const buckets = positiveBuckets.length + negativeBuckets.length
+  const parts = buckets + positiveSpans.length + negativeSpans.length + (customBounds?.length ?? 0)
+  if (parts > histogramPartsMax)
+    return `histogram has ${parts} buckets, spans and custom bounds, and at most ${histogramPartsMax} can be stored`
+  const isReadableSchema = schema >= exponentialSchemaMin && schema <= reservedSchemaMax
+  if (!isReadableSchema && schema !== customBucketsSchema)
+    return `histogram has an unknown schema, got schema ${schema}`
+  return (
+    prefixed(
+      'positive side: ',
+      checkSpans(positiveSpans, positiveBuckets.length, 'signed') ?? checkIndexes(positiveSpans),
+    ) ??
+    prefixed(
+      'negative side: ',
+      checkSpans(negativeSpans, negativeBuckets.length, 'signed') ?? checkIndexes(negativeSpans),
+    )
+  )
+}
+
+const indexOutOfRange = 'histogram has a span whose bucket index is out of range'
+
+/** Returns an error message unless the spans ascend, and all their offsets and indexes have 32 bits. */
+export function checkIndexes(spans: readonly Span[]): string | null {
+  let end = 0
+  for (let i = 0; i < spans.length; i++) {
+    const { offset, length } = spans[i]!
+    const start = end + offset
+    end = start + length
+    if (end - 1 > bucketIndexMax) return `span number ${i + 1} ends at bucket index ${end - 1}: ${indexOutOfRange}`
+    const offsetMin = i === 0 ? -bucketIndexMax : 0
+    if (offset < offsetMin || offset > bucketIndexMax)
+      return `span number ${i + 1} starts at bucket index ${start}: ${indexOutOfRange}`
   }
   return null
 }
@@ -42,9 +91,7 @@ function checkExponential(histogram: Histogram): string | null {
   if (!isExponentialSchema(histogram.schema))
     return `histogram has an invalid schema, which must be between -4 and 8 for exponential buckets, or -53 for custom buckets, got schema ${histogram.schema}`
   const problem =
-    prefixed('positive side: ', checkSpans(histogram.positiveSpans, histogram.positiveBuckets.length, 'signed')) ??
-    prefixed('negative side: ', checkSpans(histogram.negativeSpans, histogram.negativeBuckets.length, 'signed')) ??
-    prefixed('negative side: ', checkNoNegativeCount(histogram.negativeBuckets))
+    checkStorable(histogram) ?? prefixed('negative side: ', checkNoNegativeCount(histogram.negativeBuckets))
   if (problem !== null) return problem
   if (histogram.zeroCount < 0)
     return `zero bucket has observation count of ${histogram.zeroCount}: histogram has a bucket whose observation count is negative`
@@ -74,7 +121,8 @@ function checkCustom(histogram: Histogram): string | null {
   if (histogram.zeroCount !== 0) return 'custom buckets: must have zero count of 0'
   if (histogram.zeroThreshold !== 0) return 'custom buckets: must have zero threshold of 0'
   if (histogram.negativeSpans.length > 0) return 'custom buckets: must not have negative spans'
-  return histogram.negativeBuckets.length > 0 ? 'custom buckets: must not have negative buckets' : null
+  if (histogram.negativeBuckets.length > 0) return 'custom buckets: must not have negative buckets'
+  return checkStorable(histogram)
 }
 
 function prefixed(prefix: string, problem: string | null): string | null {

@@ -226,3 +226,11 @@ export type SeriesOutline = Readonly<{
   /** True only if it is certain that none has a histogram in the range. */
   hasOnlyFloats: boolean
 }>
+
+/** Up to this size, the log and the chunks can store the differences between start times exactly. */
+const startMsMax = 2 ** 50
+
+/** A start time that is out of range, for example in nanoseconds, counts as unknown (0), and its sample is kept. */
+export function storableStartTime(startMs: number): number {
+  return Math.abs(startMs) <= startMsMax ? Math.trunc(startMs) : 0
+}

@@ -139,6 +139,13 @@ export function deletionRecord(ref: number, minTime: number, maxTime: number): U
   return out.written().slice()
 }
 
+export function minValidTimeRecord(time: number): Uint8Array {
+  const out = new ByteWriter()
+  out.u8(14)
+  putU64(out, time)
+  return out.written().slice()
+}
+
 export function exemplarRecord(ref: number, time: number, value: number, labels: Labels): Uint8Array {
   const out = new ByteWriter()
   out.u8(4)

@@ -8,6 +8,7 @@
 import { PromhiveError } from '../../../core/base/errors.ts'
 import { limits } from '../../../core/base/limits.ts'
 import { divideRange, lengthMs, type HalfOpenRange } from '../../../core/base/time/ranges.ts'
+import { checkStorable } from '../../../core/model/histogram-check.ts'
 import { printSeries, type Labels } from '../../../core/model/labels.ts'
 import { SampleColumns } from '../../../core/model/samples.ts'
 import { isUnsent } from '../../../core/ports/http-request.ts'
@@ -172,6 +173,7 @@ export class WindowReader {
       const columns = this.#clipToRange(received, range)
       if (columns.length === 0) return
       checkLabels(labels)
+      checkHistograms(labels, columns)
       this.#buffer.add(labels, encodeChunks(inOrder(columns)))
       tally.samples += columns.length
       this.#deps.onRead(range, tally.samples)
@@ -217,8 +219,17 @@ function checkLabels(labels: Labels): void {
   if (labels.length > 0 && textLength <= limits.labelBytesPerSeriesMax) return
   const problem =
     labels.length === 0 ? 'has no labels' : `has more than ${limits.labelBytesPerSeriesMax} bytes of labels`
-  throw new PromhiveError(
-    'BAD_REQUEST',
-    `the series ${printSeries(labels).slice(0, excerptLength)} ${problem}: exclude it with --match`,
-  )
+  throw seriesError(labels, problem)
+}
+
+function checkHistograms(labels: Labels, { histograms }: SampleColumns): void {
+  for (const histogram of histograms ?? []) {
+    const problem = histogram === null ? null : checkStorable(histogram)
+    if (problem !== null) throw seriesError(labels, `has a histogram that cannot be stored (${problem})`)
+  }
+}
+
+function seriesError(labels: Labels, problem: string): PromhiveError {
+  const series = printSeries(labels).slice(0, excerptLength)
+  return new PromhiveError('BAD_REQUEST', `the series ${series} ${problem}: exclude it with --match`)
 }

@@ -25,6 +25,7 @@ import { encodeLabels, placementHash } from '../../../core/model/label-bytes.ts'
 import type { Labels } from '../../../core/model/labels.ts'
 import type { Matcher } from '../../../core/model/matcher.ts'
 import { origin } from '../../../core/model/senders/sample-origin.ts'
+import { storableStartTime } from '../../../core/model/samples.ts'
 import { hiveShardsMax, shardOfHash } from '../../../../protocols/bus/shard-numbers.ts'
 import { AckTracker } from './ack-tracker.ts'
 import type { AppenderOptions, RecordLog } from './appender-options.ts'
@@ -449,7 +450,7 @@ export class LogAppender implements Appender {
   #addHistogram({ handle, timeMs, histogram, startTimeMs }: HistogramSample, pending: PendingAppend): void {
     const outbox = this.#outboxOf(handle)
     beginPart(outbox, pending)
-    const storedStartMs = this.#options.storesStartTimes === true ? (startTimeMs ?? 0) : 0
+    const storedStartMs = this.#options.storesStartTimes === true ? storableStartTime(startTimeMs ?? 0) : 0
     outbox.builder.addHistogram({ ref: handle >>> this.#shardBits, timeMs, startTimeMs: storedStartMs, histogram })
     outbox.histograms++
     pending.appended++

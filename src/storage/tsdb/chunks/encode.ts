@@ -58,7 +58,7 @@ export function encodeChunks(
 
       let openChunk = beginChunk(runStart)
       for (let i = runStart + 1; i < runEnd; i++) {
-        const hasRoom = openChunk.count < samplesPerChunk
+        const hasRoom = !openChunk.isFull(samplesPerChunk)
         // `append` returns a new chunk if the histogram cannot follow in this one, as after a counter reset
         const next = hasRoom ? openChunk.append(times[i]!, histograms![i]!, startTimeAt(i)) : beginChunk(i)
         if (next !== openChunk) chunks.push(chunkOf(openChunk))

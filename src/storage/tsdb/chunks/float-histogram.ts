@@ -11,7 +11,7 @@ import type { SampleColumns } from '../../../core/model/samples.ts'
 import { isStaleAt } from '../../../core/model/staleness.ts'
 import { PromhiveError } from '../../../core/base/errors.ts'
 import { BitReader, BitWriter } from './bits.ts'
-import { emptyLayout, layoutOf, putLayout, readLayout, withKnownSchema } from './histogram-layout.ts'
+import { emptyLayout, layoutOf, putLayout, readLayout, sampleReader } from './histogram-layout.ts'
 import {
   atBuckets,
   atCount,
@@ -48,6 +48,7 @@ export function decodeFloatHistogram(
   reader.reset(chunk, histogramHeaderBytes)
   startTimes.reset(header.start)
   const layout = readLayout(reader)
+  const readSample = sampleReader(layout)
   const positiveCount = bucketCount(layout.positiveSpans)
   const numberCount = atBuckets + positiveCount + bucketCount(layout.negativeSpans)
   const values = new XorValues(numberCount, 'reader')
@@ -74,9 +75,9 @@ export function decodeFloatHistogram(
     if (time < startMs) continue
 
     const sum = values.numbers[atSum]!
-    const histogram: Histogram = isStaleAt(values.bits, atSum)
+    const histogram: Histogram | null = isStaleAt(values.bits, atSum)
       ? { isFloat: true, ...staleHistogram, sum }
-      : withKnownSchema({
+      : readSample({
           isFloat: true,
           schema: layout.schema,
           zeroThreshold: layout.zeroThreshold,
@@ -90,7 +91,7 @@ export function decodeFloatHistogram(
           customBounds: layout.customBounds,
           counterReset: resetHint(header.reset, i),
         })
-    into.push(time, sum, histogram, startTimes.value)
+    if (histogram !== null) into.push(time, sum, histogram, startTimes.value)
   }
 }
 

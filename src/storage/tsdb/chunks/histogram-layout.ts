@@ -8,7 +8,9 @@
 // The functions `pack…` and `unpack…` handle the form in which the head keeps a layout in memory (packed-numbers.ts).
 import { PromhiveError } from '../../../core/base/errors.ts'
 import { customBucketsSchema, type Histogram, type Span } from '../../../core/model/histogram.ts'
+import { reservedSchemaMax } from '../../../core/model/histogram-bounds.ts'
 import { bucketCount } from '../../../core/model/histogram-buckets.ts'
+import { checkIndexes } from '../../../core/model/histogram-check.ts'
 import type { BitReader, BitWriter } from './bits.ts'
 import type { PackedNumbers } from './packed-numbers.ts'
 import { putVarbitInt, putVarbitUint, readVarbitInt, readVarbitUint } from './varbit.ts'
@@ -31,9 +33,7 @@ export const emptyLayout: HistogramLayout = {
 
 /** The finest schema that PromQL knows. Histograms of schemas 9 to 52 are converted to it when they are read. */
 const schemaMax = 8
-const schemaReservedMax = 52
 const schemaMin = -4
-const bucketIndexMax = 0x7fffffff
 
 /** A custom bound of whole thousandths, up to this many, is stored as their number + 1. */
 const thousandthsMax = 33_554_430
@@ -165,7 +165,7 @@ export function putLayout(writer: BitWriter, layout: HistogramLayout): void {
 export function readLayout(reader: BitReader): HistogramLayout {
   const zeroThreshold = readZeroThreshold(reader)
   const schema = readVarbitInt(reader)
-  const isKnownSchema = schema === customBucketsSchema || (schema >= schemaMin && schema <= schemaReservedMax)
+  const isKnownSchema = schema === customBucketsSchema || (schema >= schemaMin && schema <= reservedSchemaMax)
   if (!isKnownSchema)
     throw new PromhiveError('DECODE', `cannot decode histogram chunk: unknown schema ${schema}`, { schema })
   const positiveSpans = readSpans(reader)
@@ -219,14 +219,9 @@ function putSpans(writer: BitWriter, spans: readonly Span[]): void {
 function readSpans(reader: BitReader): Span[] {
   const count = boundedCount(reader, readVarbitUint(reader), 'spans')
   const spans: Span[] = []
-  let index = 0
   for (let i = 0; i < count; i++) {
     const length = readVarbitUint(reader)
     const offset = readVarbitInt(reader)
-    index += offset + length
-    if (length > bucketIndexMax || Math.abs(index) > bucketIndexMax) {
-      throw new PromhiveError('DECODE', `cannot decode histogram chunk: span ${i} reaches bucket ${index}`)
-    }
     spans.push({ offset, length })
   }
   return spans
@@ -261,6 +256,57 @@ function readFloat(reader: BitReader): number {
 }
 
 /**
+ * Returns the function that makes the stored samples of a chunk fit for queries. It gives null for a sample with
+ * observations in a bucket whose index does not have 32 bits, which Promhive 0.11 and older releases of Prometheus
+ * accepted. The other samples of its chunk have that bucket too, but empty, and are read without it.
+ */
+export function sampleReader({
+  positiveSpans,
+  negativeSpans,
+}: HistogramLayout): (stored: Histogram) => Histogram | null {
+  if (checkIndexes(positiveSpans) === null && checkIndexes(negativeSpans) === null) return withKnownSchema
+  return (stored) => {
+    const positive = validBuckets(positiveSpans, stored.positiveBuckets)
+    const negative = validBuckets(negativeSpans, stored.negativeBuckets)
+    if (positive === null || negative === null) return null
+    return withKnownSchema(withSides(stored, positive, negative))
+  }
+}
+
+/** The positive or the negative buckets of a histogram. */
+type Side = Readonly<{ spans: Span[]; buckets: Float64Array }>
+
+function withSides(histogram: Histogram, positive: Side, negative: Side): Histogram {
+  return {
+    ...histogram,
+    positiveSpans: positive.spans,
+    positiveBuckets: positive.buckets,
+    negativeSpans: negative.spans,
+    negativeBuckets: negative.buckets,
+  }
+}
+
+/** Leaves out the buckets whose index has overflowed. Returns null if one of them is not empty. */
+function validBuckets(spans: readonly Span[], buckets: Float64Array): Side | null {
+  const indices: number[] = []
+  const counts: number[] = []
+  let index = 0
+  let position = 0
+  for (const { offset, length } of spans) {
+    index += offset
+    for (let i = 0; i < length; i++, index++, position++) {
+      // Where two layouts were merged, the index has wrapped around and is out of order
+      const isValid = (index | 0) === index && index > (indices.at(-1) ?? -Infinity)
+      if (isValid) {
+        indices.push(index)
+        counts.push(buckets[position]!)
+      } else if (buckets[position] !== 0) return null
+    }
+  }
+  return { spans: spansOf(indices), buckets: Float64Array.from(counts) }
+}
+
+/**
  * Converts a histogram of a schema over 8, which a newer Prometheus has written, to schema 8 by adding up neighbouring
  * buckets. Returns others as they are.
  */
@@ -269,22 +315,11 @@ export function withKnownSchema(histogram: Histogram): Histogram {
   const schemaSteps = histogram.schema - schemaMax
   const positive = mergeBuckets(histogram.positiveSpans, histogram.positiveBuckets, schemaSteps)
   const negative = mergeBuckets(histogram.negativeSpans, histogram.negativeBuckets, schemaSteps)
-  return {
-    ...histogram,
-    schema: schemaMax,
-    positiveSpans: positive.spans,
-    positiveBuckets: positive.buckets,
-    negativeSpans: negative.spans,
-    negativeBuckets: negative.buckets,
-  }
+  return { ...withSides(histogram, positive, negative), schema: schemaMax }
 }
 
 /** Merges buckets for a schema that is `schemaSteps` lower. Each step halves the resolution. */
-function mergeBuckets(
-  spans: readonly Span[],
-  buckets: Float64Array,
-  schemaSteps: number,
-): { spans: Span[]; buckets: Float64Array } {
+function mergeBuckets(spans: readonly Span[], buckets: Float64Array, schemaSteps: number): Side {
   const sums = new Map<number, number>()
   bucketIndices(spans).forEach((index, i) => {
     // A bucket ends at base^index, so it belongs to the first coarse bucket that ends at or after that

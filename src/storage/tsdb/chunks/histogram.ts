@@ -7,7 +7,7 @@
 //   first sample   time <varbit int> │ count, zero count <varbit uint> │ sum <f64> │ buckets <varbit int>
 //   later ones     ΔΔtime, ΔΔcount, ΔΔzero count <varbit int> │ sum <xor> │ ΔΔbuckets <varbit int>; a stale one ends after its sum
 //
-// Buckets are stored as differences between neighbours; Histogram holds absolute counts. Counts are exact up to 2^53.
+// Buckets are stored as differences between neighbours; Histogram holds absolute counts. Counts are exact up to 2^51.
 // A varbit is a number of variable width (varbit.ts), and ΔΔ is the change of a number's delta since the last sample.
 // The layout is the schema, zero threshold and spans that all samples share (histogram-layout.ts).
 import type { ReusedBuckets } from '../../../core/model/bucket-pool.ts'
@@ -17,7 +17,7 @@ import type { SampleColumns } from '../../../core/model/samples.ts'
 import { isStaleAt } from '../../../core/model/staleness.ts'
 import { PromhiveError } from '../../../core/base/errors.ts'
 import { BitReader, BitWriter } from './bits.ts'
-import { emptyLayout, layoutOf, putLayout, readLayout, withKnownSchema } from './histogram-layout.ts'
+import { emptyLayout, layoutOf, putLayout, readLayout, sampleReader } from './histogram-layout.ts'
 import { runBytes, variableWidth, widthOfBits, type PackedNumbers } from './packed-numbers.ts'
 import { StartTimes } from './start-times.ts'
 import { addVarbitInts, putVarbitInt, putVarbitInts, putVarbitUint, readVarbitInt, readVarbitUint } from './varbit.ts'
@@ -104,6 +104,7 @@ export function decodeHistogram(
   reader.reset(chunk, histogramHeaderBytes)
   startTimes.reset(header.start)
   const layout = readLayout(reader)
+  const readSample = sampleReader(layout)
   const positiveCount = bucketCount(layout.positiveSpans)
   const buckets = positiveCount + bucketCount(layout.negativeSpans)
 
@@ -145,9 +146,9 @@ export function decodeHistogram(
     if (time > endMs) return
     if (time < startMs) continue
 
-    const histogram: Histogram = isMarker
+    const histogram: Histogram | null = isMarker
       ? { isFloat: false, ...staleHistogram, sum: sum.numbers[sumSlot]! }
-      : withKnownSchema({
+      : readSample({
           isFloat: false,
           schema: layout.schema,
           zeroThreshold: layout.zeroThreshold,
@@ -161,7 +162,7 @@ export function decodeHistogram(
           customBounds: layout.customBounds,
           counterReset: resetHint(header.reset, i),
         })
-    into.push(time, sum.numbers[sumSlot]!, histogram, startTimes.value)
+    if (histogram !== null) into.push(time, sum.numbers[sumSlot]!, histogram, startTimes.value)
   }
 }
 

@@ -8,6 +8,7 @@
 import { assert } from '../../../core/base/assert.ts'
 import { compact, equals } from '../../../core/model/histogram-arithmetic.ts'
 import { bucketCount, spansAlike } from '../../../core/model/histogram-buckets.ts'
+import { checkIndexes } from '../../../core/model/histogram-check.ts'
 import { counterReset, customBucketsSchema, type Histogram, type Span } from '../../../core/model/histogram.ts'
 import { SampleColumns } from '../../../core/model/samples.ts'
 import { isStale, staleNaN } from '../../../core/model/staleness.ts'
@@ -33,13 +34,12 @@ const formatSamplesMaxWithStarts = 0x3fff
 /** A chunk is full at this size, well below the 16 MiB of which the head can record the length. */
 const fullChunkBytes = 1 << 20
 
-/**
- * Whether a histogram needs a float chunk.
- * Integer chunks hold counts up to 2^53 exactly; larger ones are stored as floats, which PromQL converts them to
- * anyway.
- */
+/** Integer chunks store differences of differences, which are up to four times a count, and exact up to 2^53. */
+const integerCountMax = 2 ** 51
+
+/** Whether a histogram needs a float chunk. Huge integers do, and PromQL converts them to floats anyway. */
 export function isFloatChunk(histogram: Histogram): boolean {
-  return histogram.isFloat || histogram.count > Number.MAX_SAFE_INTEGER
+  return histogram.isFloat || histogram.count > integerCountMax
 }
 
 /** Whether the next sample needs a new chunk. */
@@ -229,7 +229,7 @@ export class OpenHistogramChunk {
 
     const isGauge = histogram.counterReset === counterReset.gauge
     const { fit, header } = isGauge ? this.#compareGauge(histogram) : this.#compareCounter(histogram)
-    if (fit === null || header === resetHeader.reset) {
+    if (fit === null || header === resetHeader.reset || (fit !== 'stale' && !canMerge(fit))) {
       const next = new OpenHistogramChunk(this.isFloat, this.#starts !== null)
       next.#add(time, histogram, startTime)
       // A new float chunk of counters says `unknown`, unless there was a reset
@@ -346,6 +346,11 @@ export class OpenHistogramChunk {
     const negative = union(bucketIndices(negativeSpans), bucketIndices(histogram.negativeSpans))
     return { fit: { positive, negative }, header }
   }
+}
+
+/** False if the merged buckets are so far apart that the offset of a span would overflow. */
+function canMerge({ positive, negative }: Fit): boolean {
+  return checkIndexes(spansOf(positive.indices)) === null && checkIndexes(spansOf(negative.indices)) === null
 }
 
 /** Merges two ascending lists of bucket indices. */

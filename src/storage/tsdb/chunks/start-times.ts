@@ -4,6 +4,7 @@
 // sample's time. The following samples have the same one, up to the index in bits 0 to 6. From there on, each sample
 // stores its own: first as "time of the previous sample − start time", and then as the change of this difference.
 // Source: prometheus tsdb/docs/format/chunks.md, chunkenc/st.go.
+import { storableStartTime } from '../../../core/model/samples.ts'
 import { type BitReader, type BitWriter, highHalf } from './bits.ts'
 import { putVarbitInt, readVarbitInt } from './varbit.ts'
 
@@ -39,11 +40,13 @@ export class StartTimes {
     if (index === 0) {
       if (!this.#hasFirst) return
       reader.varint64()
-      this.value = time - reader.signed()
+      // Not `reader.signed()`, which throws beyond 2^53: other writers store any start time
+      const distance = reader.high * 2 ** 32 + (reader.low >>> 0)
+      this.value = storableStartTime(time - distance)
     } else if (this.#firstStoredIndex !== noneStored && index >= this.#firstStoredIndex) {
       const stored = readVarbitInt(reader)
       this.#difference = index === this.#firstStoredIndex ? stored : this.#difference + stored
-      this.value = timeBefore - this.#difference
+      this.value = storableStartTime(timeBefore - this.#difference)
     }
   }
 }
@@ -54,7 +57,8 @@ export class StartTimesWriter {
   #previousStartTime = 0
   #difference = 0
   /** To be called after sample `index` (from 0) has been written. */
-  put(writer: BitWriter, index: number, time: number, timeBefore: number, startTime: number): void {
+  put(writer: BitWriter, index: number, time: number, timeBefore: number, givenStartTime: number): void {
+    const startTime = storableStartTime(givenStartTime)
     if (index === 0) {
       if (startTime !== 0) {
         const distance = time - startTime

@@ -59,7 +59,7 @@ export class HistogramSlot {
   #chunkBits = 0
   #memory = noMemory
 
-  /** A slot with an encoded chunk. Throws PromhiveError DECODE. */
+  /** A slot with the readable samples of an encoded chunk, which may be none. Throws PromhiveError DECODE. */
   static of(isFloat: boolean, bytes: Uint8Array): HistogramSlot {
     const slot = new HistogramSlot()
     const chunk = OpenHistogramChunk.resume(isFloat, bytes)
@@ -82,9 +82,12 @@ export class HistogramSlot {
     return this.data().slice()
   }
 
+  get sampleCount(): number {
+    return this.#memory.getUint16(this.#chunkOffset)
+  }
+
   isFull(samplesMax: number): boolean {
-    const sampleCount = this.#memory.getUint16(this.#chunkOffset)
-    return isFullChunk(sampleCount, bytesOfBits(this.#chunkBits), samplesMax)
+    return isFullChunk(this.sampleCount, bytesOfBits(this.#chunkBits), samplesMax)
   }
 
   /** The shared encoder with this chunk, valid until any slot is loaded. */

@@ -127,10 +127,9 @@ function restoreParts(head: Head, parts: SnapshotParts, shard: number): ShardSta
   const columns = viewColumns(parts, unfitError)
   const pairUseCounts = checkColumns(columns, meta, unfitError)
   checkMeta(meta, columns.chunkTimes.length, unfitError)
-  const histograms = meta.histograms.map(({ series, isFloat, bytes }) => ({
-    series,
-    slot: HistogramSlot.of(isFloat, bytes),
-  }))
+  const histograms = meta.histograms
+    .map(({ series, isFloat, bytes }) => ({ series, slot: HistogramSlot.of(isFloat, bytes) }))
+    .filter(({ slot }) => slot.sampleCount > 0)
 
   const pairs = internPairs(head, columns.pairBytes, meta.pairs)
   const segments = meta.segments.map(({ file, used }) => head.chunks.adopt(shard, file, used))

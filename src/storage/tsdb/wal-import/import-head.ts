@@ -76,7 +76,7 @@ export function* importHead(
 
   // Pass 1
   yield* replay(source, log, catalog)
-  let start = options.fromMs ?? -Infinity
+  let start = Math.max(options.fromMs ?? -Infinity, catalog.minValidMs)
   if (options.sliceMs !== undefined) {
     for (const { minTime, maxTime, outOfOrder } of headChunks(source, chunkDirectory))
       if (!outOfOrder) catalog.extendRange(minTime, maxTime)
@@ -223,6 +223,8 @@ class SeriesCatalog implements RecordSink {
   /** Time of the oldest sample. */
   minTime = Infinity
   maxTime = -Infinity
+  /** Earlier samples were moved to blocks or deleted, even if no block ends at this time. */
+  minValidMs = -Infinity
   readonly #byRef = new Map<number, number>()
   readonly #byLabels = new Map<string, number>()
   /** By series, because a deletion names only one of its references. */
@@ -257,6 +259,10 @@ class SeriesCatalog implements RecordSink {
   metadata(ref: number, metadata: Metadata): void {
     const series = this.#byRef.get(ref)
     if (series !== undefined) this.#sink.metadata?.(series, metadata)
+  }
+
+  minValidTime(time: number): void {
+    this.minValidMs = time
   }
 
   sample(_ref: number, time: number): void {

@@ -2,12 +2,14 @@
 // are big-endian.
 //
 //   1 series   2, 11 floats   3 deletions   4 exemplars   5 markers (wbl)   6 metadata   7, 9, 12 integer histograms   8, 10, 13 float histograms
+//   14 lowest valid time (checkpoints)
 //
 // Types 2, 4 and 7–10 begin with a series and a time, to which all entries are relative. Types 11–13 have only varints,
 // a series that is relative to the previous entry, and a start time for each entry.
 import { ByteReader } from '../../../core/base/bytes.ts'
 import { PromhiveError } from '../../../core/base/errors.ts'
 import { customBucketsSchema, type CounterReset, type Histogram, type Span } from '../../../core/model/histogram.ts'
+import { checkStorable } from '../../../core/model/histogram-check.ts'
 import { labelsFrom, type Labels } from '../../../core/model/labels.ts'
 import { metricTypes, type Metadata } from '../../../core/model/metadata.ts'
 import { BitReader } from '../chunks/bits.ts'
@@ -23,6 +25,8 @@ export interface RecordSink {
   deletion?(ref: number, minTime: number, maxTime: number): void
   exemplar?(ref: number, time: number, value: number, labels: Labels): void
   metadata?(ref: number, metadata: Metadata): void
+  /** Prometheus has truncated its head at this time, so earlier samples of the log are obsolete. */
+  minValidTime?(time: number): void
 }
 
 const entriesMax = 1 << 24
@@ -30,9 +34,6 @@ const noStartTime = 0
 /** In types 11–13, a marker precedes a start time. With any other marker, the start is relative to the first one. */
 const startMarker = { none: 0, sameAsPrevious: 1 }
 const counterResetMask = 3
-/** The schemas of exponential histograms that Prometheus knows or has reserved. */
-const schemaMin = -4
-const schemaMax = 52
 const float64Bytes = 8
 
 /**
@@ -73,6 +74,7 @@ const readers: Readonly<Record<number, Reader>> = {
   11: readFloatsWithStartTimes,
   12: (reader, sink) => readHistogramsWithStartTimes(reader, sink, 'integer'),
   13: (reader, sink) => readHistogramsWithStartTimes(reader, sink, 'float'),
+  14: readMinValidTime,
 }
 
 class RecordReader extends ByteReader {
@@ -232,11 +234,9 @@ function readHistogramsWithStartTimes(reader: RecordReader, sink: RecordSink, co
   })
 }
 
-/** Passes a histogram on. Histograms with unknown schemas are skipped, as in Prometheus. */
+/** Passes a histogram on, unless it cannot be stored. Prometheus too skips those with unknown schemas. */
 function passHistogram(sink: RecordSink, ref: number, time: number, histogram: Histogram, startTime: number): void {
-  const { schema } = histogram
-  const isExponential = schema >= schemaMin && schema <= schemaMax
-  if (!isExponential && schema !== customBucketsSchema) return
+  if (checkStorable(histogram) !== null) return
   sink.histogram?.(ref, time, withKnownSchema(histogram), startTime)
 }
 
@@ -265,6 +265,11 @@ function readTime(reader: RecordReader): number {
   if (value > Number.MAX_SAFE_INTEGER) return Infinity
   if (value < Number.MIN_SAFE_INTEGER) return -Infinity
   return value
+}
+
+function readMinValidTime(reader: RecordReader, sink: RecordSink): void {
+  const time = reader.i64be()
+  sink.minValidTime?.(time)
 }
 
 function readExemplars(reader: RecordReader, sink: RecordSink): void {

@@ -57,7 +57,7 @@ it.each([
   { isFloat: false, length: 160, first: 0 },
   { isFloat: false, length: 10, first: 2 ** 29 - 100 },
   { isFloat: false, length: 10, first: 2 ** 32 - 100 },
-  { isFloat: false, length: 3, first: 2 ** 51 },
+  { isFloat: false, length: 3, first: 2 ** 49 },
   { isFloat: true, length: 40, first: 0.5 },
 ])(
   'a series never outgrows its slot (floats: $isFloat, $length buckets from $first on)',

@@ -16,7 +16,7 @@ import { takeOver, type TakeoverAppender } from '../../../../src/storage/data-di
 import type { Decompressors } from '../../../../src/storage/tsdb/wal-import/log.ts'
 import { isLong } from '../../../support/long-tests.ts'
 import { xorChunks, type Sample } from '../../../support/tsdb/blocks.ts'
-import { essence, histogramArbitrary } from '../../../support/tsdb/histograms.ts'
+import { counterOf, essence, histogramArbitrary } from '../../../support/tsdb/histograms.ts'
 import { MemoryDisk } from '../../../support/tsdb/memory-disk.ts'
 import {
   deletionRecord,
@@ -25,6 +25,7 @@ import {
   histogramRecord,
   logSegment,
   metadataRecord,
+  minValidTimeRecord,
   samplesRecord,
   seriesRecord,
   type LogSample,
@@ -173,6 +174,30 @@ describe('the head of a Prometheus directory', () => {
     expect(got.result.damages.map(({ message }) => message)).toEqual([
       'cannot read /data/wal/checkpoint.00000003/00000000 at byte 62: a segment of a checkpoint ends within a page',
     ])
+  })
+
+  it('lacks the samples before the lowest valid time of a checkpoint, except those that came out of order', () => {
+    const checkpoint = new Uint8Array(32 << 10)
+    checkpoint.set(logSegment([minValidTimeRecord(20), seriesRecord([[1, a]])]))
+    const ofDroppedSeries: LogSample = [2, 19, 0]
+    const got = run(
+      diskWith({
+        'wal/checkpoint.00000003/00000000': checkpoint,
+        'wal/00000004': logSegment([samplesRecord([[1, 19, 19], ofDroppedSeries, [1, 20, 20]])]),
+        'wbl/00000000': logSegment([samplesRecord([[1, 15, 15]])]),
+      }),
+    )
+    expect(got.series['{__name__="a"}']!.map(([time]) => time)).toEqual([20, 15])
+    expect(got.result).toMatchObject({ damages: [], orphans: 0 })
+  })
+
+  it('lacks only the histogram that cannot be stored', () => {
+    const valid = counterOf(Float64Array.of(1, 1))
+    const overflowing = { ...valid, positiveSpans: [{ offset: 2 ** 31 - 1, length: 2 }] }
+    const log = [seriesRecord([[1, a]]), histogramRecord(1, 10, overflowing), histogramRecord(1, 20, valid)]
+    expect(run(diskWith({ 'wal/00000000': logSegment(log) })).series).toEqual({
+      '{__name__="a"}': [[20, essence(valid)]],
+    })
   })
 
   it('has full chunks before the log', () => {

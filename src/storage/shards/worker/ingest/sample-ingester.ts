@@ -8,6 +8,7 @@
 // first.
 import type { WriteBatch } from '../../../../../protocols/bus/batch-parts.ts'
 import type { Histogram } from '../../../../core/model/histogram.ts'
+import { checkStorable } from '../../../../core/model/histogram-check.ts'
 import { origin } from '../../../../core/model/senders/sample-origin.ts'
 import { isStale, isStaleAt, staleNaN } from '../../../../core/model/staleness.ts'
 import { staleHistogram } from '../../../tsdb/chunks/histogram.ts'
@@ -239,6 +240,14 @@ export class SampleIngester {
     const entry = batch.length + index
     if (series < 0) return this.#rejectUnknownRef(record, entry, ref, time)
     if (this.#dropIfPairDuplicate(record, entry, series, time, isStale(histogram.sum))) return
+
+    // Writers check their histograms, but a record may be from a release that accepted more
+    if (checkStorable(histogram) !== null) {
+      counts[outcome.outOfBounds]!++
+      this.decide(batch, entry, decision.dropped)
+      refusals.push(entry, outcome.outOfBounds)
+      return
+    }
 
     this.#shard.limiter.beforeHistogram(series, histogram)
     let result: number = this.#shard.head.appendHistogram(series, time, histogram, bounds.minValidMs)
