@@ -82,6 +82,10 @@ export class OtlpDecoder extends WriteDecoder {
   emptyName = ''
   /** The number of histograms that list the infinite last bound, which is implied. */
   infiniteBounds = 0
+  /** The names of the metrics whose temporality is not accepted, and the number of their data points. */
+  readonly invalidTemporality = { names: new Set<string>(), points: 0 }
+  /** The number of samples whose metric has no type, unit or help text. Only deltas that are kept have no type. */
+  samplesWithoutMetadata = 0
   /** The number of data points in the last message, and of those that were converted to samples. */
   points = 0
   pointsTaken = 0
@@ -144,6 +148,9 @@ export class OtlpDecoder extends WriteDecoder {
     this.emptyWithSum = 0
     this.emptyMetrics = 0
     this.infiniteBounds = 0
+    this.invalidTemporality.names.clear()
+    this.invalidTemporality.points = 0
+    this.samplesWithoutMetadata = 0
     this.points = 0
     this.pointsTaken = 0
 
@@ -258,9 +265,10 @@ export class OtlpDecoder extends WriteDecoder {
       const isDelta = givenTemporality === temporality.delta
       const isAcceptedDelta = isDelta && this.#options.deltas !== 'refuse'
       if (givenTemporality !== temporality.cumulative && !isAcceptedDelta) {
-        throw new NamingProblem(
-          `invalid temporality and type combination for metric ${quote(this.naming.readName(metric))}`,
-        )
+        const name = quote(this.naming.readName(metric))
+        this.invalidTemporality.names.add(name)
+        this.invalidTemporality.points += points
+        throw new NamingProblem(`invalid temporality and type combination for metric ${name}`)
       }
       if (isDelta) this.#hasDeltas = true
       else this.#hasCumulative = true
@@ -442,6 +450,7 @@ export class OtlpDecoder extends WriteDecoder {
       startMs,
       this.#forMetricText,
     )
+    if (isTaken) this.#countIfWithoutMetadata()
     if (isTaken && this.#options.startZeros) this.zeros.beforeLastHistogram(this.columns)
     this.#addExemplars(handle, exemplars)
   }
@@ -451,6 +460,12 @@ export class OtlpDecoder extends WriteDecoder {
     if (this.#options.startZeros) this.zeros.before(this.columns, handle, startMs, timeMs)
     this.columns.add(handle, timeMs, isStale ? staleNaN : value)
     if (this.#options.startTimes === true && !isStale) this.columns.startedAt(startMs)
+    this.#countIfWithoutMetadata()
+  }
+
+  #countIfWithoutMetadata(): void {
+    const { isKeptDelta, helpStart, helpEnd, unitStart, unitEnd } = this.#metric
+    if (isKeptDelta && helpStart === helpEnd && unitStart === unitEnd) this.samplesWithoutMetadata++
   }
 
   #readExemplars(): readonly PointExemplar[] {

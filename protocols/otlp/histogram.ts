@@ -27,8 +27,6 @@ export type ExplicitPoint = Readonly<{
   counts: readonly number[]
 }>
 
-/** For senders that give no zero threshold. */
-const zeroThresholdDefault = 1e-128
 /** Indexes have 32 bits, so after this many halvings of the resolution only two buckets can remain. */
 const scaleReductionMax = 31
 const keepScale = 0
@@ -40,7 +38,7 @@ export function exponentialHistogram(point: ExponentialPoint, isDelta: boolean):
   return {
     isFloat: false,
     schema,
-    zeroThreshold: point.zeroThreshold || zeroThresholdDefault,
+    zeroThreshold: point.zeroThreshold,
     zeroCount: point.zeroCount,
     count: point.count,
     sum: point.sum,
@@ -106,12 +104,14 @@ function convertSide(
   { offset, counts }: SideCounts,
   scaleReduction: number,
 ): Readonly<{ spans: Histogram['positiveSpans']; buckets: Float64Array }> {
-  const indexes = new Int32Array(counts.length)
+  // The indexes are floats, so that one beyond 32 bits is refused later instead of wrapping around
+  const indexes = new Float64Array(counts.length)
   const buckets = new Float64Array(counts.length)
+  const mergedBuckets = 2 ** Math.min(scaleReductionMax, scaleReduction)
   let length = 0
   for (let i = 0; i < counts.length; i++) {
     if (counts[i] === 0) continue
-    const index = ((offset + i) >> Math.min(scaleReductionMax, scaleReduction)) + 1
+    const index = Math.floor((offset + i) / mergedBuckets) + 1
     const joinsPrevious = length > 0 && indexes[length - 1] === index
     if (joinsPrevious) buckets[length - 1]! += counts[i]!
     else {

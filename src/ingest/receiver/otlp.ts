@@ -45,6 +45,7 @@ export class OtlpReceiver {
   readonly #deps: OtlpReceiverDependencies
   readonly #warnings: Numbers
   readonly #exemplarsOutOfOrder: Numbers
+  readonly #samplesWithoutMetadata: Numbers
   /**
    * Outlives the decoders, so that a reload does not reset the totals. It holds the running totals that turn OTLP's
    * delta metrics into cumulative ones.
@@ -66,6 +67,10 @@ export class OtlpReceiver {
     this.#exemplarsOutOfOrder = metrics.counter(
       'prometheus_api_otlp_out_of_order_exemplars_total',
       'The total number of received OTLP exemplars which were rejected because they were out of order.',
+    )
+    this.#samplesWithoutMetadata = metrics.counter(
+      'prometheus_api_otlp_appended_samples_without_metadata_total',
+      'The total number of samples ingested from OTLP without corresponding metadata.',
     )
   }
 
@@ -148,7 +153,8 @@ export class OtlpReceiver {
 
   async #append(decoder: OtlpDecoder): Promise<OtlpOutcome> {
     // `points` counts the request's data points, and `pointsTaken` those that the decoder has converted to samples.
-    const { problems, points, pointsTaken } = decoder
+    const { problems, points, pointsTaken, samplesWithoutMetadata } = decoder
+    const invalidTemporalityPoints = decoder.invalidTemporality.points
     let rejectedPoints = points - pointsTaken
     // The message about the first refused sample, if that was too old or out of order.
     let lateRefusal: string | undefined
@@ -184,18 +190,21 @@ export class OtlpReceiver {
         rejectedPoints = Math.min(rejectedMax, rejectedPoints + Math.max(1, rejectedSamples))
       }
       this.#exemplarsOutOfOrder.inc(result?.exemplarsOutOfOrder ?? 0)
+      this.#samplesWithoutMetadata.inc(Math.min(samplesWithoutMetadata, result?.appended ?? 0))
     } catch (thrown) {
       return this.#storageFailure(thrown)
     }
 
     if (unlistedProblems > 0) problems.push(`and ${unlistedProblems} more`)
     const message = problems.join('\n')
-    const isWhollyRejected = rejectedPoints === points && points > 0
+    // As in Prometheus, a temporality that is not accepted never fails the request. The response still reports it
+    const isWhollyRejected = rejectedPoints === points && points > invalidTemporalityPoints
     const outcome = isWhollyRejected ? badRequest(message) : { ...accepted, message, rejected: rejectedPoints }
     return { ...outcome, lateRefusal, ...(targetIds.length > 0 && { targetIds }) }
   }
 
-  #reportWarnings({ naming, emptyWithSum, emptyMetrics, emptyName, infiniteBounds }: OtlpDecoder): void {
+  #reportWarnings(decoder: OtlpDecoder): void {
+    const { naming, emptyWithSum, emptyMetrics, emptyName, infiniteBounds, invalidTemporality } = decoder
     const warnings = [...naming.collisions.values()]
     if (warnings.length > 0) this.#warnings.labels('label_name_collision').inc(warnings.length)
     if (emptyWithSum > 0) {
@@ -211,6 +220,12 @@ export class OtlpReceiver {
       warnings.push(
         `${infiniteBounds} histogram data points have an explicit +Inf bound, le="+Inf" is taken from count`,
       )
+    }
+    if (invalidTemporality.names.size > 0) {
+      const { names } = invalidTemporality
+      const [firstName] = names
+      this.#warnings.labels('invalid_temporality').inc(names.size)
+      warnings.push(`${names.size} metrics have an invalid temporality, the first of them is ${firstName}`)
     }
     if (warnings.length > 0) this.#deps.logger.warn({ warnings }, 'Warnings translating OTLP metrics')
   }

@@ -207,6 +207,8 @@ function pointValues(draws: Draws, kind: string, level: number) {
     sum,
     scale: schema,
     zeroCount,
+    // Before 3.17, Prometheus stores this threshold whatever is sent
+    zeroThreshold: 1e-128,
     positive: { offset, bucketCounts: [...pick([], [0, 0, 0]), ...counts] },
     negative: { bucketCounts: negative },
   }

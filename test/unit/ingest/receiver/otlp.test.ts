@@ -30,11 +30,12 @@ function open(more: Partial<OtlpOptions> = {}) {
   const appender = new MemoryAppender()
   const options = { ...defaults, ...more }
   const clock = { nowMs: () => nowMs, monotonicMs: () => 0, sleep: () => Promise.resolve() }
+  const metrics = new MetricsRegistry()
   const receiver = new OtlpReceiver({
     appender,
     clock,
     logger: silentLogger,
-    metrics: new MetricsRegistry(),
+    metrics,
     options: () => options,
     seed: 1,
   })
@@ -43,7 +44,7 @@ function open(more: Partial<OtlpOptions> = {}) {
     const { status, message, rejected } = await receiver.receive(type, body)
     return message === '' ? String(status) : `${status}${rejected > 0 ? ` without ${rejected}` : ''} ${message}`
   }
-  return { appender, receiver, send }
+  return { appender, receiver, send, metrics }
 }
 
 /** The samples of the last request, which has a separate batch for target_info. */
@@ -52,6 +53,9 @@ const written = ({ batches }: MemoryAppender): string[] =>
     .flat()
     .map(({ series, value, timeMs }) => `${series} ${value}@${timeMs}`)
     .sort()
+
+const samplesOf = (metrics: MetricsRegistry, name: string) =>
+  metrics.families().find((family) => family.name === `prometheus_api_otlp_${name}_total`)?.samples
 
 const resource = { 'service.name': 'shop', 'service.namespace': 'web', 'service.instance.id': 'i1', 'host.name': 'h' }
 const times = { startTimeUnixNano: nanos(nowMs - 60_000), timeUnixNano: nanos(nowMs) }
@@ -255,7 +259,13 @@ describe('OTLP', () => {
         sumOf('d', [point(value, {}, { timeUnixNano: nanos(nowMs - agoMs) })], delta),
       ])
     const refusing = open()
-    expect(await refusing.send(body(1, 0))).toBe('400 invalid temporality and type combination for metric "d"')
+    expect(await refusing.send(body(1, 0))).toBe(
+      '200 without 1 invalid temporality and type combination for metric "d"',
+    )
+    expect(written(refusing.appender)).toEqual([])
+    expect(samplesOf(refusing.metrics, 'translation_warnings')).toMatchObject([
+      { labels: ['category', 'invalid_temporality'], value: 1 },
+    ])
     const keeping = open({ deltas: 'keep' })
     await keeping.send(body(1, 9))
     await keeping.send(body(2, 8))
@@ -265,6 +275,30 @@ describe('OTLP', () => {
     await adding.send(body(2, 8))
     expect(written(adding.appender)).toEqual([`d_seconds_total{job="a"} 3@${nowMs - 8}`])
     expect([await adding.send(body(4, 8)), adding.appender.batches]).toEqual(['200', []])
+  })
+
+  it('counts the samples of kept deltas that have neither unit nor description', async () => {
+    const { send, metrics } = open({ deltas: 'keep' })
+    const bare = (name: string, temporality: number) => ({ ...sumOf(name, [point(1)], temporality), unit: '' })
+    const described = { ...bare('described', delta), description: 'help' }
+    await send(requestOf(resource, [bare('a', delta), bare('b', cumulative), sumOf('c', [point(1)], delta), described]))
+    expect(samplesOf(metrics, 'appended_samples_without_metadata')).toMatchObject([{ value: 1 }])
+  })
+
+  it('keeps a zero threshold of 0, and refuses a bucket index beyond 32 bits', async () => {
+    const { send, appender } = open()
+    const append = vi.spyOn(appender, 'append')
+    const request = (fields: object): Uint8Array => {
+      const exponentialHistogram = {
+        aggregationTemporality: cumulative,
+        dataPoints: [{ ...times, count: 2, ...fields }],
+      }
+      return requestOf({}, [{ name: 'z', exponentialHistogram }])
+    }
+    expect(await send(request({ zeroCount: 2 }))).toBe('200')
+    expect(append.mock.lastCall?.[0].histograms?.[0]?.histogram).toMatchObject({ zeroThreshold: 0, zeroCount: 2 })
+    const positive = { offset: 2 ** 31 - 1, bucketCounts: [0, 0, 2] }
+    expect(await send(request({ positive }))).toMatch(/^400 .*bucket index is out of range/)
   })
 
   it('writes what is good, and names the rest', async () => {
