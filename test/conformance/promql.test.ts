@@ -12,14 +12,9 @@ function failuresOf(path: string, options: RunnerOptions): string[] {
   return problem === null ? failures : [...failures, `line ${problem.line}: ${problem.message}`]
 }
 
-/** Those scripts are of Prometheus 3.16. From 3.17 on, the greater and the lesser of a number and NaN is the number. */
-const isNewer = (failure: string): boolean =>
-  /^line \d+: (min|max)_of\((3, NaN|NaN, 3)\)\n.*expected scalar NaN, got 3/.test(failure)
-
 describe('upstream promqltest scripts', () => {
   if (upstreamScripts.length === 0) it.skip(`${upstreamFolder} is not here`, () => {})
-  for (const { name, path, options } of upstreamScripts)
-    it(name, () => expect(failuresOf(path, options).filter((failure) => !isNewer(failure))).toEqual([]))
+  for (const { name, path, options } of upstreamScripts) it(name, () => expect(failuresOf(path, options)).toEqual([]))
 })
 
 describe('own promqltest scripts', () => {

@@ -22,4 +22,4 @@ export const buildInfo = {
  * The version that the API reports. Grafana, Thanos and others use it to decide which requests are possible.
  * So it is the version of the Prometheus whose API this is, and Promhive's own version is in `buildUser`.
  */
-export const apiBuildInfo = { ...buildInfo, version: '3.16.0', buildUser: `promhive ${buildInfo.version}` } as const
+export const apiBuildInfo = { ...buildInfo, version: '3.17.0', buildUser: `promhive ${buildInfo.version}` } as const
