@@ -92,6 +92,8 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
   const scrub = new Scrub({ ...commonDeps, shards, blocks, damage, manifests })
   blocks.expired.configure(setup.blocks)
   blocks.reload()
+  // A block with a recorded loss may be readable again, after its files were restored or after an upgrade
+  scrub.recheck()
 
   // The jobs that write files: tombstones, compactions, cuts (from the head to a block) and snapshots
   const hasCutsAhead = (id: number, closedMs: number): boolean => awaitsCut(shards.get(id)!, closedMs)
