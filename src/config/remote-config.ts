@@ -1,6 +1,6 @@
 // `remote_write` and `remote_read`. Source: prometheus config.RemoteWriteConfig, storage/remote/azuread. Names such as
 // 'config.plain' are its Go types, which appear in error messages.
-import { quote } from '../core/model/labels.ts'
+import { isLegacyLabelName, quote } from '../core/model/labels.ts'
 import type { NameValidation } from '../ingest/relabel/rule.ts'
 import { sigv4Config, toSigV4Options } from '../core/schema/sigv4.ts'
 import { checkHttpClient, httpClientFields, reservedHeaders, toHttpClientOptions } from '../core/schema/http-client.ts'
@@ -22,6 +22,7 @@ import {
   url,
 } from '../core/schema/schema.ts'
 import type { Reader, Report, ValueOf } from '../core/schema/schema.ts'
+import { FlowList } from '../core/schema/dump.ts'
 import { wholeSection } from './places.ts'
 
 /** Headers that remote write or the HTTP client itself sets. @see prometheus config reservedHeaders */
@@ -45,6 +46,8 @@ export function checkHeaders(
 const authorizationHeaderMessage =
   'authorization header must be changed via the basic_auth, authorization, oauth2, sigv4, azuread or google_iam parameter'
 
+const labelNames = list(text(), 'model.LabelNames')
+
 const queueConfig = struct('config.QueueConfig', {
   capacity: field(int(), 10_000),
   max_shards: field(int(), 50),
@@ -55,6 +58,7 @@ const queueConfig = struct('config.QueueConfig', {
   max_backoff: field(duration(), 5000),
   retry_on_http_429: field(bool()),
   sample_age_limit: field(duration()),
+  shard_by_labels: field({ ...labelNames, print: (names) => new FlowList(names) }),
 })
 
 const metadataConfig = struct('config.MetadataConfig', {
@@ -271,6 +275,15 @@ function checkQueue(queue: ValueOf<typeof queueConfig>, report: Report): void {
   if (queue.max_samples_per_send <= 0) reject('max_samples_per_send', 'must be positive')
   if (queue.capacity <= 0) reject('capacity', 'must be positive')
   if (queue.max_backoff < queue.min_backoff) reject('max_backoff', 'must not be less than min_backoff')
+
+  for (const [i, name] of queue.shard_by_labels.entries()) {
+    if (queue.shard_by_labels.indexOf(name) < i)
+      report(
+        ['queue_config', 'shard_by_labels'],
+        `duplicate label name ${quote(name)} in remote write queue shard_by_labels`,
+      )
+  }
+  if (queue.shard_by_labels.includes('')) reject('shard_by_labels', 'must not contain empty label names')
 }
 
 const remoteReadConfig = struct(
@@ -312,9 +325,18 @@ export type RemoteWriteOptions = ReturnType<typeof finishRemoteWrite>
 
 export type RemoteReadOptions = ReturnType<typeof finishRemoteRead>
 
-/** Converts an entry of the file to the options of remote write. Problems in relabelling rules go to `reader`. */
+/** Converts an entry of the file to the options of remote write. Problems with label names go to `reader`. */
 export function finishRemoteWrite(value: RemoteWriteValue, validation: NameValidation, reader: Reader) {
   const { queue_config: queue, metadata_config: metadata, sigv4 } = value
+  for (const name of queue.shard_by_labels) {
+    if (validation === 'legacy' && !isLegacyLabelName(name))
+      reader.problemIn(
+        queue,
+        'shard_by_labels',
+        `invalid label name ${quote(name)} in remote write queue shard_by_labels`,
+      )
+  }
+
   return Object.freeze({
     url: value.url,
     /** '' for none: then the queue's name is derived from its settings. */
@@ -342,6 +364,8 @@ export function finishRemoteWrite(value: RemoteWriteValue, validation: NameValid
       retryOnRateLimit: queue.retry_on_http_429,
       /** 0: samples of any age are sent. */
       sampleAgeLimitMs: queue.sample_age_limit,
+      /** Sorted. Series with the same values of these labels are sent together. */
+      shardByLabels: queue.shard_by_labels.toSorted(),
     }),
     metadata: Object.freeze({
       send: metadata.send,

@@ -60,6 +60,7 @@ it.each(['prometheus.WriteRequest', 'io.prometheus.write.v2.Request'])(
     const endpoint = new Endpoint({
       options: config!.remoteWrite[0]!,
       relabel: (labels) => labels,
+      shardingSettings: null,
       log,
       decisions: async () => ({ until: Infinity, records: [] }),
       shards: 1,

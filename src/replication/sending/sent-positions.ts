@@ -4,6 +4,7 @@
 //   key, section     identify the endpoint's section of `remote_write`: by its name, and by its URL and settings
 //   done, sending    a position in the log for each write shard. All samples before `done` are handled, and those from
 //                    there to `sending` are in the HTTP request that is in flight
+//   sharding         with `shard_by_labels`, how the series are assigned to the write shards
 //   unsent, sentMs   the times of the oldest unsent and the newest sent samples, by which other shards keep pace
 //
 // The sender stores the positions by compare-and-set before each request, and stops when it finds that another node has
@@ -20,6 +21,7 @@ import { isSameMark } from '../../storage/remote-write/pace.ts'
 import { isBefore, type EndpointPositions, type Mark } from '../../storage/remote-write/positions.ts'
 import type { PositionsFile, PositionStore } from '../../storage/remote-write/positions-file.ts'
 import { sectionShape, urlOf, type Progress, type Section } from '../../storage/remote-write/sections.ts'
+import { shardingShape } from '../../storage/remote-write/sharding.ts'
 import { retryMs } from '../../../actors/membership/timers.ts'
 import type { NodeId, Offset, ShardId } from '../../core/model/ids.ts'
 
@@ -54,6 +56,7 @@ const sentShape = object({
       done: positionsShape,
       sending: positionsShape,
       section: sectionShape,
+      sharding: shardingShape,
       unsent: markShape,
       sentMs: withDefault<number | undefined>(integer, undefined),
     }),
@@ -61,11 +64,12 @@ const sentShape = object({
 })
 
 export function encodeSent({ owner, epoch, endpoints }: Sent): Uint8Array {
-  const entries = Array.from(endpoints, ([key, { done, sending, section, unsent, sentMs }]) => ({
+  const entries = Array.from(endpoints, ([key, { done, sending, section, sharding, unsent, sentMs }]) => ({
     key,
     done: done.map((position) => [...position]),
     sending: sending.map((position) => [...position]),
     section,
+    sharding,
     unsent,
     sentMs,
   }))

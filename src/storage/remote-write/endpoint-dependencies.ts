@@ -16,6 +16,8 @@ export type EndpointDependencies = Readonly<{
   options: RemoteWriteOptions
   /** Adds external labels, then applies `write_relabel_configs`. Null if the series must not be sent. */
   relabel: (labels: Labels) => Labels | null
+  /** See sharding.ts. Null without `shard_by_labels`. */
+  shardingSettings: number | null
   log: SendableLog
   /** Asks the storage which samples of the log's records it has stored. */
   decisions: ReadDecisions

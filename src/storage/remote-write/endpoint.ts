@@ -3,7 +3,7 @@
 // that is down costs disk space but no memory. A position is a record's offset and the index of an entry (a sample) in
 // that record, see entry-order.ts. No write shard gets far ahead of the others, see pace.ts.
 //
-//   log shards ─▶ oldest record ─▶ series by ref ─▶ write shard by hash of the labels (sample-router.ts) ─▶ requests (write-shard.ts)
+//   log shards ─▶ oldest record ─▶ series by ref ─▶ write shard (sample-router.ts, sharding.ts) ─▶ requests (write-shard.ts)
 //
 // A write shard is what Prometheus calls a shard; a log shard is one of the storage. Each write shard has the positions
 // `done`, up to which it has sent, and `sending`, at which its request in flight ends (positions.ts).
@@ -19,6 +19,7 @@ import { taggedState, untagged } from '../../core/model/senders/replica-tag.ts'
 import type { WriteBatch } from '../../../protocols/bus/batch-parts.ts'
 import { BatchColumns, decodeWriteBatch, wasSpooled } from '../../../protocols/bus/write-batch.ts'
 import { WriteRequestV1, WriteRequestV2, type WriteRequestBuilder } from '../../../protocols/remote/write-request.ts'
+import { sameValue } from '../../core/base/secret.ts'
 import { AnnouncedSeries } from '../shards/shared/announced.ts'
 import { allStored } from '../shards/shared/decisions.ts'
 import type { EndpointDependencies } from './endpoint-dependencies.ts'
@@ -40,6 +41,7 @@ import { Pace } from './pace.ts'
 import { afterReadingTo, afterRepeating, initialReading, type Reading } from './reading.ts'
 import { SampleRouter, type RoutedRecord } from './sample-router.ts'
 import { SentSeries } from './sent-series.ts'
+import { groupOf, largeGroups, noGroup, type Sharding } from './sharding.ts'
 import { StatelessSeries } from './stateless.ts'
 import { assumedDecisions } from './unknown-decisions.ts'
 import { Wake } from './wake.ts'
@@ -78,6 +80,9 @@ export class Endpoint {
   readonly #stateless: StatelessSeries | null
   /** The number of write shards changes to this as soon as none of them has pending samples. */
   #wantedWriteShards: number
+  /** Assigns the series to the write shards. It changes to the wanted one at the same moments as their number. */
+  #sharding: Sharding | undefined
+  #wantedSharding: Sharding | undefined
   #isStopping = false
   #samplesInSlice = 0
   /** The time at which the record that was read last had been written to the log. */
@@ -110,6 +115,7 @@ export class Endpoint {
     const storedWriteShards = positions.done.length
     const keepsStoredNumber = storedWriteShards > 1 || this.#reading.state === 'repeating'
     this.#wantedWriteShards = keepsStoredNumber ? storedWriteShards : Math.max(1, minShards)
+    this.#wantedSharding = keepsStoredNumber ? positions.sharding : this.#planSharding()
 
     const { families } = metrics
     this.#setShardGauge(families.shardsMin, minShards)
@@ -167,12 +173,12 @@ export class Endpoint {
   /** The positions from which to continue after a restart. The receiver has not acknowledged the samples after them. */
   positions(): EndpointPositions {
     const reading = this.#reading
-    const pace = { unsent: this.#pace.unsent, sentMs: this.#pace.sentMs }
-    if (reading.state === 'repeating') return { ...reading.positions, ...pace }
+    const common = { sharding: this.#sharding, unsent: this.#pace.unsent, sentMs: this.#pace.sentMs }
+    if (reading.state === 'repeating') return { ...reading.positions, ...common }
 
     const readPositions = this.#readPositions.slice()
     if (reading.state === 'following' && !this.#hasPending())
-      return { done: [readPositions], sending: [readPositions], ...pace }
+      return { done: [readPositions], sending: [readPositions], ...common }
 
     const done = this.#writeShards.map((writeShard, i) => {
       const positions = writeShard.pendingCount === 0 ? readPositions : writeShard.positions
@@ -182,7 +188,7 @@ export class Endpoint {
       return later(positions, doneBeforeRestart)
     })
     const sending = this.#writeShards.map((writeShard, i) => writeShard.sendingTo ?? done[i]!)
-    return { done, sending, ...pace }
+    return { done, sending, ...common }
   }
 
   /** The first record of a log shard that is still needed. */
@@ -230,7 +236,9 @@ export class Endpoint {
 
     const labels = this.#deps.relabel(decodeLabels(bytes.subarray(labelsStart, to)))
     const encodedLabels = labels === null || labels.length === 0 ? null : this.#labelEncoder.form(labels)
-    const series = this.#series.add(encodedLabels, hashBytes(bytes, labelsStart, to), isFromPair)
+    const { shardByLabels } = this.#deps.options.queue
+    const group = labels === null || shardByLabels.length === 0 ? noGroup : groupOf(labels, shardByLabels)
+    const series = this.#series.add(encodedLabels, hashBytes(bytes, labelsStart, to), isFromPair, group)
     if (isFromPair) this.#series.pairRows.adopt(series, taggedState(bytes, from))
     if (labels !== null) this.#stateless?.add(series, labels)
     return series
@@ -259,6 +267,7 @@ export class Endpoint {
     }
 
     const isRepeating = this.#reading.state === 'repeating'
+    this.#sharding = this.#wantedSharding
     this.#writeShards = Array.from({ length: this.#wantedWriteShards }, (_, i) => {
       const positions = rows[i] ?? rows[0]!
       return new WriteShard(deps, positions.slice(), isRepeating)
@@ -382,7 +391,7 @@ export class Endpoint {
   }
 
   #isResizeWanted(): boolean {
-    return this.#writeShards.length !== this.#wantedWriteShards
+    return this.#writeShards.length !== this.#wantedWriteShards || this.#sharding !== this.#wantedSharding
   }
 
   async #handleRecord({ shard, record, decisions: reportedDecisions }: DecidedRecord): Promise<void> {
@@ -476,6 +485,7 @@ export class Endpoint {
       announced: this.#announcedByShard[shard]!,
       reading: this.#reading,
       writeShards: this.#writeShards,
+      sharding: this.#sharding,
     }
     this.#router.route(record, reader)
     this.#samplesInSlice += batch.length
@@ -491,6 +501,16 @@ export class Endpoint {
     // at first.
     if (this.#reading.state !== 'following' || this.#writeShards.some((writeShard) => writeShard.isFailing)) return
     this.#wantedWriteShards = desiredWriteShards(desired, this.#writeShards.length, behindMs, options.queue)
+    this.#wantedSharding = this.#planSharding()
+  }
+
+  /** The sharding for the wanted number of write shards. It is the present object if nothing has to change. */
+  #planSharding(): Sharding | undefined {
+    const { shardingSettings: settings, options } = this.#deps
+    if (settings === null) return undefined
+    const spread = largeGroups(this.#series.groupSizes, this.#wantedWriteShards, options.queue.maxSamplesPerSend)
+    const planned = { settings, spread }
+    return sameValue(planned, this.#sharding) ? this.#sharding : planned
   }
 
   /** How far the newest sent sample is behind the newest one in the log; 0 until a sample has been sent. */

@@ -35,6 +35,7 @@ import { EndpointMetrics } from './endpoint-metrics.ts'
 import type { HiveProgress } from './pace.ts'
 import {
   earlier,
+  forShardingSettings,
   isBefore,
   lowestOffset,
   moveToRecord,
@@ -46,6 +47,7 @@ import {
 import { PositionsFile, type PositionStore } from './positions-file.ts'
 import { reportRemoved } from './removed-sections.ts'
 import { matchProgress, wantedSections, type Progress, type Section } from './sections.ts'
+import { shardingSettings } from './sharding.ts'
 import { sendingClient } from './signed-client.ts'
 
 /** A log that keeps all records that its readers need. */
@@ -375,11 +377,13 @@ export class RemoteWrite implements Backlog {
       isVersion2 && wantsMetadata ? new SeriesMetadata({ metadata: this.#deps.metadata, clock, everyMs }) : undefined
     const otherShards = this.#deps.otherShards?.bind(null, key, section)
 
+    const settings = shardingSettings(options, externalLabels)
     const start = (wantedPositions: EndpointPositions): Endpoint => {
-      const { bases, from } = this.#findStart(wantedPositions, endpointLogger)
+      const { bases, from } = this.#findStart(forShardingSettings(wantedPositions, settings), endpointLogger)
       return new Endpoint({
         options,
         relabel,
+        shardingSettings: settings,
         log,
         decisions,
         shards: this.#shards,

@@ -25,6 +25,7 @@ import { count, integer, list, object, text } from '../../core/base/shape.ts'
 import { makeDurableDirectory, replaceFileAsync, type Disk } from '../../core/ports/disk.ts'
 import { ProgressNote } from './progress-note.ts'
 import { sectionShape, type Progress } from './sections.ts'
+import { shardingShape } from './sharding.ts'
 import type { AnnouncedBefore, Base } from '../../../protocols/bus/peer-responses.ts'
 
 export const baseMagic = 0x31425250
@@ -47,7 +48,14 @@ const rowsShape = list(list(integer))
  * One endpoint's progress. `done`: the positions up to which it has sent. `sending`: where the requests in flight end.
  * `turn`: see `#turn`. `section` describes the endpoint's section of the configuration.
  */
-const entryShape = object({ key: text, turn: count, done: rowsShape, sending: rowsShape, section: sectionShape })
+const entryShape = object({
+  key: text,
+  turn: count,
+  done: rowsShape,
+  sending: rowsShape,
+  section: sectionShape,
+  sharding: shardingShape,
+})
 type Entry = ReturnType<typeof entryShape>
 const fileShape = object({ version: count, endpoints: list(entryShape) })
 
@@ -138,26 +146,27 @@ export class PositionsFile implements PositionStore {
     const toPositions = (rows: readonly (readonly number[])[]): Float64Array[] =>
       rows.map((row) => Float64Array.from(row))
     return new Map(
-      Array.from(newestEntries, ([key, { done, sending, section }]) => [
+      Array.from(newestEntries, ([key, { done, sending, section, sharding }]) => [
         key,
-        { done: toPositions(done), sending: toPositions(sending), section },
+        { done: toPositions(done), sending: toPositions(sending), section, sharding },
       ]),
     )
   }
 
-  #nextEntry(key: string, { done, sending, section }: Progress): Entry {
+  #nextEntry(key: string, { done, sending, section, sharding }: Progress): Entry {
     return {
       key,
       turn: ++this.#turn,
       done: done.map((row) => [...row]),
       sending: sending.map((row) => [...row]),
       section,
+      sharding,
     }
   }
 
   async write(endpoints: ReadonlyMap<string, Progress>): Promise<ReadonlyMap<string, Progress>> {
     const state = JSON.stringify(
-      Array.from(endpoints, ([key, { done, sending, section }]) => [key, done, sending, section]),
+      Array.from(endpoints, ([key, { done, sending, section, sharding }]) => [key, done, sending, section, sharding]),
     )
     if (state === this.#writtenState) return endpoints
     const entries = Array.from(endpoints, ([key, progress]) => this.#nextEntry(key, progress))

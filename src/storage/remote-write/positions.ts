@@ -1,5 +1,6 @@
 // Describes how far remote write has come in the log, and compares such positions.
 import { smallest } from '../../core/base/extremes.ts'
+import type { Sharding } from './sharding.ts'
 
 /**
  * Two numbers for each log shard: the offset of a record, and the index of the first entry (sample) in it that has not
@@ -24,6 +25,8 @@ export type EndpointPositions = Readonly<{
    * was none.
    */
   sending: readonly Positions[]
+  /** How the series were assigned to the rows. Only with `shard_by_labels`. */
+  sharding?: Sharding | undefined
   /**
    * The mark of the oldest unsent samples, if there are any. Only a hive stores it, and releases up to 0.4 neither
    * write nor read it.
@@ -87,6 +90,18 @@ export function earlier(a: Positions, b: Positions): Positions {
   for (let shard = 0; shard < shardCount(a); shard++)
     if (isBeforeInShard(b, a, shard)) moveToRecord(result, shard, offsetIn(b, shard), entryIn(b, shard))
   return result
+}
+
+/**
+ * The positions from which an endpoint with these settings of its sharding continues. If the rows were made with other
+ * settings, it is unknown which series each of them had. All then continue from the earliest, and may repeat samples.
+ */
+export function forShardingSettings(positions: EndpointPositions, settings: number | null): EndpointPositions {
+  const { done, sharding } = positions
+  if (sharding === undefined || sharding.settings === settings) return positions
+  if (done.length === 1) return { ...positions, sharding: undefined }
+  const earliest = done.reduce(earlier)
+  return { ...positions, done: [earliest], sending: [earliest], sharding: undefined }
 }
 
 /** The later position for each shard. */

@@ -12,6 +12,7 @@ import { ClassicSeries, floatSender, noStartTime, sendAsClassic } from './classi
 import type { EndpointDependencies } from './endpoint-dependencies.ts'
 import { mixedOrder } from './entry-order.ts'
 import { firstMixedIndex } from './older-positions.ts'
+import { shardKey, type Sharding } from './sharding.ts'
 import type { Timing, WriteShard } from './write-shard.ts'
 import { exemplarsByRef, takeExemplars, type RecordExemplars } from './exemplars.ts'
 import { decision, receiverBoundMs } from '../shards/shared/decisions.ts'
@@ -43,6 +44,7 @@ type ReaderState = Readonly<{
   announced: AnnouncedSeries
   reading: Reading
   writeShards: readonly WriteShard[]
+  sharding: Sharding | undefined
 }>
 
 export type RoutedRecord = Readonly<{
@@ -163,7 +165,8 @@ export class SampleRouter {
 
   /** The write shard for an entry; null if the entry is not sent now. */
   #writeShardFor({ shard, offset, reader }: OpenRecord, series: number, entry: number): WriteShard | null {
-    const index = reader.series.hashes[series]! % reader.writeShards.length
+    const key = shardKey(reader.sharding, reader.series.groups[series]!, reader.series.hashes[series]!)
+    const index = key % reader.writeShards.length
     if (reader.reading.state !== 'following' && !isToSend(reader.reading, index, shard, offset, entry)) return null
     return reader.writeShards[index]!
   }

@@ -4,6 +4,7 @@
 import { growTo } from '../../core/base/grow-column.ts'
 import { PairRows } from '../../ingest/ha-pairs/series-state.ts'
 import type { SeriesForm } from '../../../protocols/remote/write-request.ts'
+import { noGroup } from './sharding.ts'
 
 const pageBytes = 256 << 10
 const initialCapacity = 1024
@@ -38,6 +39,10 @@ export class SentSeries {
    * By series: its hash, which selects one of the endpoint's parallel senders. Depends only on the labels in the log.
    */
   hashes = new Uint32Array(initialCapacity)
+  /** By series: its group of `shard_by_labels` (sharding.ts). */
+  groups = new Uint32Array(initialCapacity)
+  /** The number of series in each group. */
+  readonly groupSizes = new Map<number, number>()
   /** The time of each series' newest sample that was read. */
   newestMs = new Float64Array(initialCapacity)
   /** The state of series from HA pairs. Only for unknown-decisions.ts. */
@@ -61,7 +66,7 @@ export class SentSeries {
    * @param encodedLabels null if the series must not be sent.
    * @param hasReplica the series is from an HA pair, so that it is announced for each server, also outside a hive.
    */
-  add(encodedLabels: Uint8Array | null, hash: number, hasReplica = false): number {
+  add(encodedLabels: Uint8Array | null, hash: number, hasReplica = false, group = noGroup): number {
     const shared = this.#isShared || hasReplica ? this.#shared : null
     if (shared !== null && encodedLabels !== null) {
       const existing = shared.acquire(hash, (series) => this.#hasLabels(series, encodedLabels))
@@ -71,6 +76,8 @@ export class SentSeries {
     const series = this.#freeNumbers.pop() ?? this.#count++
     if (series >= this.hashes.length) this.#grow(series + 1)
     this.hashes[series] = hash
+    this.groups[series] = group
+    this.#resizeGroup(group, 1)
     this.newestMs[series] = -Infinity
     if (encodedLabels === null || encodedLabels.length === 0) return series
 
@@ -105,6 +112,7 @@ export class SentSeries {
   #remove(series: number): void {
     this.#freeNumbers.push(series)
     this.pairRows.clear(series)
+    this.#resizeGroup(this.groups[series]!, -1)
     const length = this.#lengths[series]!
     if (length === 0) return
 
@@ -118,6 +126,13 @@ export class SentSeries {
     if (index === this.#openPage) return
     if (page.bytes.length > pageBytes) this.#pages[index] = emptyPage(pageBytes)
     this.#freePages.push(index)
+  }
+
+  #resizeGroup(group: number, change: number): void {
+    if (group === noGroup) return
+    const size = (this.groupSizes.get(group) ?? 0) + change
+    if (size === 0) this.groupSizes.delete(group)
+    else this.groupSizes.set(group, size)
   }
 
   isSent(series: number): boolean {
@@ -178,6 +193,7 @@ export class SentSeries {
     this.#starts = growTo(this.#starts, capacity)
     this.#lengths = growTo(this.#lengths, capacity)
     this.hashes = growTo(this.hashes, capacity)
+    this.groups = growTo(this.groups, capacity)
     this.newestMs = growTo(this.newestMs, capacity)
   }
 }

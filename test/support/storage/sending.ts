@@ -59,7 +59,7 @@ export function sending(more = {}, { isAgent = false, windowMs = 0 } = {}) {
   })
   const shard = new Shard(0, head, new ExemplarRing(10), logger)
   shard.decisions = new DecisionJournal(disk, '/shard', logger)
-  const remote = new RemoteWrite({
+  const deps = {
     log,
     announced: async () => ({ offset: 0, publishers: [] }),
     metadata: async () => [{ family: 'm', type: 'gauge' }],
@@ -73,7 +73,8 @@ export function sending(more = {}, { isAgent = false, windowMs = 0 } = {}) {
     flushDeadlineMs: 1000,
     decisions: async (_, from) => shard.decisions.read(from, shard.applied),
     ...more,
-  })
+  }
+  let remote = new RemoteWrite(deps)
   const builder = new WriteBatchBuilder()
   builder.announce(0, labelBytes(['__name__', 'm']))
   const world = {
@@ -84,7 +85,11 @@ export function sending(more = {}, { isAgent = false, windowMs = 0 } = {}) {
     isDown: (_headers) => false,
     /** The receiver refuses a whole request that has this text. */
     refused: null,
+    /** The receiver responds with 503 to a request that has this text. */
+    unavailableFor: null,
     requests: 0,
+    /** The samples of each accepted request. */
+    accepted: [],
     /** Loads a configuration with these entries of `remote_write`. */
     async apply(...entries) {
       const files = memoryFiles({ '/p.yml': JSON.stringify({ remote_write: entries }) })
@@ -106,15 +111,21 @@ export function sending(more = {}, { isAgent = false, windowMs = 0 } = {}) {
     values: (text = '') =>
       received.samples.filter((line) => line.includes(text)).map((line) => Number(/\} (\S+)/.exec(line)[1])),
     stop: () => Promise.all([remote.stop(), clock.advance(2_000)]),
+    /** Replaces a stopped sender by a new one on the same disk. */
+    restart: () => void (remote = new RemoteWrite({ ...deps, metrics: new MetricsRegistry() })),
   }
+  let samplesSeen = 0
   network.serve('receiver', async ({ headers, body }) => {
-    if (world.isDown(headers)) return { status: 503 }
+    const has = (text) => text !== null && Buffer.from(unsnappy(body, 1 << 24)).includes(text)
+    if (world.isDown(headers) || has(world.unavailableFor)) return { status: 503 }
     world.requests++
-    if (world.refused !== null && Buffer.from(unsnappy(body, 1 << 24)).includes(world.refused)) return { status: 400 }
+    if (has(world.refused)) return { status: 400 }
     const { status, written } = await receiver.receive(
       receiver.accept(headers['content-type'], headers['content-encoding']),
       body,
     )
+    world.accepted.push(received.samples.slice(samplesSeen))
+    samplesSeen = received.samples.length
     return { status, headers: { 'x-prometheus-remote-write-samples-written': String(written?.samples ?? 0) } }
   })
   return world
