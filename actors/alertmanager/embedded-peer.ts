@@ -66,6 +66,8 @@ const settleMsMax = 15_000
 const wholeTurns = 2
 const absentNotice =
   'Some nodes lack --alertmanager.config.file: the alerts of their rule groups do not reach this Alertmanager.'
+const failingNotice =
+  'Cannot get the Alertmanager state of some running nodes: silenced alerts may notify, and notifications may repeat.'
 
 export class EmbeddedPeer implements Peer {
   readonly name: string
@@ -107,8 +109,8 @@ export class EmbeddedPeer implements Peer {
   /** Until when rules may confirm the stored alerts, on the monotonic clock. */
   #confirmingUntilMs = Infinity
   #areRulesRunning = false
-  /** The nodes without an Alertmanager that were last reported, joined by commas. */
-  #reportedAbsentNodes = ''
+  /** For each notice, the addresses of the nodes that it was last shown for, joined by commas. */
+  readonly #reportedNodes = new Map<string, string>()
 
   constructor(deps: EmbeddedPeerDependencies) {
     const { gossip, hive, clock, random } = deps
@@ -247,7 +249,7 @@ export class EmbeddedPeer implements Peer {
     this.#restartSettlingIfNeeded(nowMs, hasStalled, wasFrozen)
     this.#restartSettlingAfterPartition()
     hive?.poll()
-    this.#reportAbsent(hive?.addresses('absent') ?? [])
+    if (hive !== null) this.#reportProblems(hive)
     this.#endSettlingIfReady(nowMs)
   }
 
@@ -303,13 +305,24 @@ export class EmbeddedPeer implements Peer {
     return this.#mustNotNotify || (lacksSomeState && !hasTimedOut)
   }
 
-  #reportAbsent(nodes: readonly string[]): void {
-    if (nodes.join() === this.#reportedAbsentNodes) return
-    this.#reportedAbsentNodes = nodes.join()
+  #reportProblems(hive: HivePeer): void {
+    const absentNodes = hive.addresses('absent')
+    this.#report(absentNotice, absentNodes, absentNodes)
+
+    const failingNodes = hive.failingNodes(settleMsMax)
+    const addresses = failingNodes.map(({ address }) => address)
+    const causes = failingNodes.map(({ address, cause }) => `${address}: ${cause}`)
+    this.#report(failingNotice, addresses, causes)
+  }
+
+  /** Shows and logs a notice whenever its nodes change. */
+  #report(notice: string, nodes: readonly string[], details: readonly string[]): void {
+    if (nodes.join() === (this.#reportedNodes.get(notice) ?? '')) return
+    this.#reportedNodes.set(notice, nodes.join())
     const { logger, notices } = this.#deps
-    if (nodes.length === 0) return notices?.remove(absentNotice)
-    notices?.add(absentNotice, nodes, manualTopics.alertmanagerInHive)
-    logger.warn({ nodes: this.#reportedAbsentNodes }, absentNotice)
+    if (nodes.length === 0) return notices?.remove(notice)
+    notices?.add(notice, details, manualTopics.alertmanagerInHive)
+    logger.warn({ nodes: details.join() }, notice)
   }
 
   /** Whether every other node of the hive gets the changes of this one. */

@@ -1,9 +1,19 @@
 // Encodes all shared states (silences and the notification log) in one message, for a full exchange with a peer. If
-// that would be larger than peers accept, only a part of each is sent. The part starts at a random entry, so repeated
-// exchanges cover everything.
+// that would be larger than a peer with the same memory accepts, only a part of each is sent. The part starts at a
+// random entry, so repeated exchanges cover everything.
 import { encodeFullState, type StatePart } from '../../protocols/alertmanager/cluster.ts'
 import { splitDelimited } from '../../protocols/alertmanager/delimited.ts'
 import type { Rng } from '../../src/core/base/rng.ts'
+
+/**
+ * The bound on the state in one exchange. Prometheus' Alertmanager has none. An exchange briefly takes several times
+ * the size of the state, and a peer that ran out of memory at every attempt to join would never notify.
+ */
+export function stateBytesMaxFor(memoryLimitBytes: number): number {
+  const bytesMin = 32 << 20
+  const bytesMax = 512 << 20
+  return Math.min(Math.max(Math.floor(memoryLimitBytes / 8), bytesMin), bytesMax)
+}
 
 /** The room that is left for the key and the length fields of each part. */
 const partOverheadBytes = 64

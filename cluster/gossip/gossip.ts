@@ -26,6 +26,7 @@ import type { Rng } from '../../src/core/base/rng.ts'
 import type { Clock, Timer } from '../../src/core/ports/clock.ts'
 import { printAddress, withDeadline, type Stream } from '../../src/core/ports/sockets.ts'
 import { aboutNoMember, Broadcasts } from './broadcasts.ts'
+import type { ExchangeProblems } from './exchange-problems.ts'
 import { Members, type MemberEvents, type MemberNode } from './members.ts'
 import type { GossipOptions } from './options.ts'
 import { isPingFor, Prober } from './prober.ts'
@@ -35,6 +36,7 @@ import { readMessage, type Wire, type WireEvents } from './wire.ts'
 export interface Payload {
   /** All data, for a push-pull. */
   encode(): Uint8Array
+  /** @throws PromhiveError DECODE */
   merge(state: Uint8Array): void
   /** Applies a change that another member has sent. */
   message(data: Uint8Array): void
@@ -47,6 +49,7 @@ export type GossipDependencies = Readonly<{
   rng: Rng
   logger: Logger
   payload: Payload
+  problems: Pick<ExchangeProblems, 'onSuccess' | 'onFailure'>
   events: Omit<MemberEvents, 'broadcast' | 'refuted'> &
     Readonly<{ onAliveMessage: (name: string) => void; onPingAnswered: (name: string, seconds: number) => void }>
 }>
@@ -61,6 +64,10 @@ const packetsMax = 16
 const fanOutMin = 3
 /** The most incoming streams that are handled at once. */
 const streamsMax = 128
+/** An incoming stream may always buffer this much, which is enough for pings and single changes. */
+const streamBytesGranted = 2 << 20
+/** Beyond that, a stream is refused while the others buffer this many times the largest state. */
+const bufferedStatesMax = 2
 /** Responses on a stream do not carry the cluster's label. */
 const noLabel = ''
 /** The type and the length of a label. */
@@ -83,6 +90,8 @@ export class Gossip {
   #lastGossipMs = -Infinity
   #pushPullTimer: Timer | null = null
   #incomingStreamCount = 0
+  /** The bytes of the requests and responses of all incoming streams. */
+  #bufferedBytes = 0
   #isClosed = false
 
   private constructor(deps: GossipDependencies, wire: Wire) {
@@ -216,28 +225,45 @@ export class Gossip {
 
   /** Handles a stream that another member opened: reads one message, and sends a response if one is expected. */
   async onStream(stream: Stream): Promise<void> {
-    const { options, clock, logger, payload, self } = this.#deps
+    const { options, clock, logger, payload, problems, self } = this.#deps
+    const { label, tcpTimeoutMs: timeoutMs, stateBytesMax } = options
     if (this.#isClosed || this.#incomingStreamCount >= streamsMax) return stream.close()
     this.#incomingStreamCount++
+
+    let ownBytes = 0
+    const reserve = (bytes: number): void => {
+      const areOthersFull = this.#bufferedBytes - ownBytes > bufferedStatesMax * stateBytesMax
+      if (areOthersFull && ownBytes + bytes > streamBytesGranted)
+        throw new PromhiveError('UNAVAILABLE', 'too many large states are being exchanged')
+      ownBytes += bytes
+      this.#bufferedBytes += bytes
+    }
+    // The port of an incoming stream differs each time
+    const peer = stream.remote.host
     try {
-      const message = await readMessage(stream, options.label, clock, options.tcpTimeoutMs)
+      const message = await readMessage(stream, clock, { label, timeoutMs, stateBytesMax, onBytes: reserve })
       if (message.kind === 'user') payload.message(message.data)
       else if (message.kind === 'ping' && isPingFor(self, message)) {
         const ack = encodeMessage({ kind: 'ack', sequence: message.sequence })
         await stream.write(encodeStreamMessage(ack, noLabel))
       } else if (message.kind === 'pushPull') {
         const response = this.#encodePushPull(message.join, noLabel)
-        await withDeadline(clock, stream, options.tcpTimeoutMs, stream.write(response))
-        this.#mergePushPull(message)
+        reserve(response.length)
+        await withDeadline(clock, stream, timeoutMs, stream.write(response))
+        this.#mergePushPull(peer, message)
       }
 
       stream.end()
       // The other side closes the stream after reading the response; closing it earlier could discard the response
-      await withDeadline(clock, stream, options.tcpTimeoutMs, drain(stream))
+      await withDeadline(clock, stream, timeoutMs, drain(stream))
     } catch (thrown) {
+      // Other failures do not show that the sender is a peer. It may be a health check or a port scanner
+      if (thrown instanceof PromhiveError && thrown.code === 'TOO_LARGE')
+        problems.onFailure(peer, { kind: 'unreadable', cause: thrown.message })
       logger.debug({ from: printAddress(stream.remote), err: messageOf(thrown) }, 'A stream of a peer failed')
     } finally {
       this.#incomingStreamCount--
+      this.#bufferedBytes -= ownBytes
       stream.close()
     }
   }
@@ -246,20 +272,32 @@ export class Gossip {
     return encodePushPull({ join, nodes: this.members.entries(), state: this.#deps.payload.encode() }, label)
   }
 
-  #mergePushPull({ nodes, state }: PushPull): void {
+  #mergePushPull(peer: string, { nodes, state }: PushPull): void {
     if (this.#isClosed) return
     this.members.merge(nodes)
     for (const { name, state: nodeState } of nodes) if (nodeState === 'alive') this.#deps.events.onAliveMessage(name)
     if (state.length > 0) this.#deps.payload.merge(state)
+
+    // A configured address may lead back to this member
+    const isFromOtherMember = nodes.some(({ name }) => name !== this.self.name)
+    if (isFromOtherMember) this.#deps.problems.onSuccess(peer)
   }
 
   /** Exchanges all data with another member. @throws PromhiveError if it does not respond, or violates the protocol */
   async exchange(to: NodeAddress, { join }: Readonly<{ join: boolean }>): Promise<void> {
-    const { label, tcpTimeoutMs } = this.#deps.options
-    const response = await this.#request(to, this.#encodePushPull(join, label), tcpTimeoutMs)
-    if (response.kind === 'error') throw new PromhiveError('UNAVAILABLE', `remote error: ${response.message}`)
-    if (response.kind !== 'pushPull') throw new PromhiveError('DECODE', `a peer answered with ${response.kind}`)
-    this.#mergePushPull(response)
+    const { options, problems } = this.#deps
+    const peer = printAddress(to)
+    let hasResponded = false
+    try {
+      const request = (): Uint8Array => this.#encodePushPull(join, options.label)
+      const response = await this.#request(to, request, () => (hasResponded = true))
+      if (response.kind === 'error') throw new PromhiveError('UNAVAILABLE', `remote error: ${response.message}`)
+      if (response.kind !== 'pushPull') throw new PromhiveError('DECODE', `a peer answered with ${response.kind}`)
+      this.#mergePushPull(peer, response)
+    } catch (thrown) {
+      problems.onFailure(peer, { kind: hasResponded ? 'unreadable' : 'unreachable', cause: messageOf(thrown) })
+      throw thrown
+    }
   }
 
   /**
@@ -267,10 +305,11 @@ export class Gossip {
    * @throws PromhiveError if nothing responds
    */
   async ping(ping: PingMessage, to: NodeAddress, timeoutMs: number): Promise<boolean> {
+    const { clock, options } = this.#deps
     const stream = await this.#wire.open(to, timeoutMs)
     try {
-      await stream.write(encodeStreamMessage(encodeMessage(ping), this.#deps.options.label))
-      const response = await readMessage(stream, noLabel, this.#deps.clock, timeoutMs)
+      await stream.write(encodeStreamMessage(encodeMessage(ping), options.label))
+      const response = await readMessage(stream, clock, { label: noLabel, timeoutMs, stateBytesMax: 0 })
       return response.kind === 'ack' && response.sequence === ping.sequence
     } catch (thrown) {
       // A member with another name closes the stream without a response
@@ -281,12 +320,14 @@ export class Gossip {
     }
   }
 
-  async #request(to: NodeAddress, message: Uint8Array, timeoutMs: number): Promise<StreamMessage> {
-    const { clock } = this.#deps
+  /** @param encode is called only once there is a connection, because encoding a large state is costly. */
+  async #request(to: NodeAddress, encode: () => Uint8Array, onBytes: () => void): Promise<StreamMessage> {
+    const { clock, options } = this.#deps
+    const { tcpTimeoutMs: timeoutMs, stateBytesMax } = options
     const stream = await this.#wire.open(to, timeoutMs)
     try {
-      await withDeadline(clock, stream, timeoutMs, stream.write(message))
-      return await readMessage(stream, noLabel, clock, timeoutMs)
+      await withDeadline(clock, stream, timeoutMs, stream.write(encode()))
+      return await readMessage(stream, clock, { label: noLabel, timeoutMs, stateBytesMax, onBytes })
     } finally {
       stream.close()
     }

@@ -24,6 +24,8 @@ export type GossipOptions = Readonly<{
   reconnectIntervalMs: number
   /** For how long to try to reconnect to a lost peer; 0 for no limit. */
   reconnectTimeoutMs: number
+  /** The largest state that this peer accepts, and sends in one exchange. It is no flag: see `stateBytesMaxFor`. */
+  stateBytesMax: number
   /** Advertises a public address if there is no private one. */
   allowPublicAdvertiseAddress: boolean
   /** The contents of `--cluster.tls-config`; null for plain TCP and UDP. `server` is called for every connection. */

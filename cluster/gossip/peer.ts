@@ -5,7 +5,6 @@
 //   a state changes ─▶ up to 700 bytes: gossip │ larger: a stream to each peer ─▶ the other peer merges what is newer
 //   all states ◀── exchanged with one other peer, by default every minute ──▶
 import { decodeFullState, decodePart, encodePart } from '../../protocols/alertmanager/cluster.ts'
-import { stateBytesMax } from '../../protocols/memberlist/messages.ts'
 import { messageOf } from '../../src/core/base/errors.ts'
 import type { Logger } from '../../src/core/base/logger.ts'
 import type { MetricsRegistry } from '../../src/core/base/metrics.ts'
@@ -13,12 +12,13 @@ import type { Clock, Timer } from '../../src/core/ports/clock.ts'
 import type { Random } from '../../src/core/ports/random.ts'
 import { printAddress, type Sockets } from '../../src/core/ports/sockets.ts'
 import { advertisedAddress, parseAddress } from './address.ts'
+import { ExchangeProblems, type Notices } from './exchange-problems.ts'
 import { encodeStatesWithin } from './full-state.ts'
 import { Gossip } from './gossip.ts'
 import { LargeChanges } from './large-changes.ts'
 import { gossipMetrics, type GossipMetrics } from './metrics.ts'
 import type { GossipOptions } from './options.ts'
-import { Reconnector } from './reconnect.ts'
+import { Reconnector, refreshEveryMs } from './reconnect.ts'
 import { openTlsWire } from './tls-wire.ts'
 import { openPlainWire } from './wire.ts'
 import type { SharedState } from '../shared-state/state.ts'
@@ -30,6 +30,7 @@ export type PeerDependencies = Readonly<{
   logger: Logger
   metrics: MetricsRegistry
   states: readonly SharedState[]
+  notices?: Notices | undefined
 }>
 
 /** As in Alertmanager, changes up to this size, including their key, are gossiped in packets. */
@@ -41,12 +42,15 @@ const pruneEveryMs = 15 * 60_000
 const stableChecksNeeded = 3
 /** The time between those checks, in gossip intervals. */
 const gossipIntervalsPerCheck = 10
+/** A failed exchange is reported until this many further ones were due. */
+const exchangesPerProblem = 3
 
 export class GossipPeer {
   /** Resolves when the number of members is stable, or the settle timeout has passed. Notifications wait for it. */
   readonly settled: Promise<void>
   readonly #gossip: Gossip
   readonly #reconnector: Reconnector
+  readonly #problems: ExchangeProblems
   readonly #clock: Clock
   readonly #options: GossipOptions
   readonly #logger: Logger
@@ -57,12 +61,14 @@ export class GossipPeer {
   constructor(
     gossip: Gossip,
     reconnector: Reconnector,
+    problems: ExchangeProblems,
     options: GossipOptions,
     { clock, logger }: PeerDependencies,
     metrics: GossipMetrics,
   ) {
     this.#gossip = gossip
     this.#reconnector = reconnector
+    this.#problems = problems
     this.#clock = clock
     this.#options = options
     this.#logger = logger
@@ -81,8 +87,12 @@ export class GossipPeer {
     return this.#gossip.self.name
   }
 
+  /**
+   * Rollouts wait for `ready` before they stop the next peer, so a peer that cannot read the cluster's state stays
+   * `settling`. It notifies all the same.
+   */
   status(): 'ready' | 'settling' {
-    return this.#isReady ? 'ready' : 'settling'
+    return this.#isReady && !this.#problems.hasUnreadableState ? 'ready' : 'settling'
   }
 
   members(): { name: string; address: string }[] {
@@ -130,6 +140,7 @@ export class GossipPeer {
     this.#isClosed = true
     this.#pruneTimer.cancel()
     this.#reconnector.close()
+    this.#problems.close()
     await this.#gossip.close()
   }
 }
@@ -164,13 +175,8 @@ export async function openPeer(options: GossipOptions, deps: PeerDependencies): 
     if (state !== undefined) state.merge(data, passOn)
     else logger.debug({ key }, 'A peer shares a state that is not known')
   }
-  const warnOnFailure = (warning: string, work: () => void): void => {
-    try {
-      work()
-    } catch (thrown) {
-      logger.warn({ err: messageOf(thrown) }, warning)
-    }
-  }
+  const exchangeEveryMs = Math.max(options.pushPullIntervalMs, options.reconnectIntervalMs || refreshEveryMs)
+  const problems = new ExchangeProblems(deps, exchangesPerProblem * exchangeEveryMs)
 
   const gossip = await Gossip.open(
     {
@@ -179,29 +185,29 @@ export async function openPeer(options: GossipOptions, deps: PeerDependencies): 
       clock,
       rng: random.fork(),
       logger,
+      problems,
       // `encode` and `merge` serve the exchange of all states, and `message` receives a single change
       payload: {
         encode() {
           // Transient states are unknown to Prometheus' Alertmanager, and are left out
           const exchangedStates = states.filter(({ isTransient }) => isTransient !== true)
           const parts = exchangedStates.map((state) => ({ key: state.key, data: state.encode() }))
-          // Cuts the states down to the size that peers accept
-          const fullState = encodeStatesWithin(parts, stateBytesMax, random)
+          const fullState = encodeStatesWithin(parts, options.stateBytesMax, random)
           countMessage('sent', 'full_state', fullState.length)
           return fullState
         },
         merge(bytes) {
           countMessage('received', 'full_state', bytes.length)
-          warnOnFailure('Cannot read the state of a peer', () => {
-            for (const { key, data } of decodeFullState(bytes)) mergeIntoState(key, data, data.length)
-          })
+          for (const { key, data } of decodeFullState(bytes)) mergeIntoState(key, data, data.length)
         },
         message(bytes) {
           countMessage('received', 'update', bytes.length)
-          warnOnFailure('Cannot read a change from a peer', () => {
+          try {
             const { key, data } = decodePart(bytes)
             mergeIntoState(key, data, bytes.length)
-          })
+          } catch (thrown) {
+            logger.warn({ err: messageOf(thrown) }, 'Cannot read a change from a peer')
+          }
         },
       },
       events: {
@@ -253,8 +259,8 @@ export async function openPeer(options: GossipOptions, deps: PeerDependencies): 
     }
   }
 
-  reconnector = new Reconnector(gossip, configuredPeers, options, sockets, clock, logger, metrics)
-  return new GossipPeer(gossip, reconnector, options, deps, metrics)
+  reconnector = new Reconnector(gossip, configuredPeers, options, sockets, clock, logger, metrics, problems)
+  return new GossipPeer(gossip, reconnector, problems, options, deps, metrics)
 }
 
 const base32Digits = '0123456789ABCDEFGHJKMNPQRSTVWXYZ'

@@ -9,13 +9,14 @@ import { messageOf } from '../../src/core/base/errors.ts'
 import type { Logger } from '../../src/core/base/logger.ts'
 import type { Clock, Timer } from '../../src/core/ports/clock.ts'
 import { printAddress, type Sockets } from '../../src/core/ports/sockets.ts'
+import type { ExchangeProblems } from './exchange-problems.ts'
 import type { Gossip } from './gossip.ts'
 import type { MemberNode } from './members.ts'
 import type { GossipMetrics } from './metrics.ts'
 import type { GossipOptions } from './options.ts'
 
 /** How often configured peers are resolved and joined if `reconnectIntervalMs` is 0. */
-const refreshEveryMs = 15_000
+export const refreshEveryMs = 15_000
 
 export class Reconnector {
   readonly #gossip: Gossip
@@ -24,6 +25,7 @@ export class Reconnector {
   readonly #clock: Clock
   readonly #logger: Logger
   readonly #metrics: GossipMetrics
+  readonly #problems: ExchangeProblems
   readonly #configuredPeers: readonly NodeAddress[]
   /** Members that are gone, by address. */
   readonly #lostMembers = new Map<string, MemberNode & Readonly<{ sinceMs: number }>>()
@@ -42,6 +44,7 @@ export class Reconnector {
     clock: Clock,
     logger: Logger,
     metrics: GossipMetrics,
+    problems: ExchangeProblems,
   ) {
     this.#gossip = gossip
     this.#options = options
@@ -49,16 +52,14 @@ export class Reconnector {
     this.#clock = clock
     this.#logger = logger
     this.#metrics = metrics
+    this.#problems = problems
     this.#configuredPeers = configured
     this.#ownAddresses.add(printAddress(gossip.self.address))
   }
 
   /** Joins the configured peers, and schedules regular retries. Resolves after the first attempt. */
   async start(): Promise<void> {
-    const joinedCount = await this.#joinConfigured()
-    const hasJoinedNone = this.#configuredPeers.length > 0 && joinedCount === 0
-    if (hasJoinedNone && this.#unreachedPeers.length > 0)
-      this.#logger.warn({ peers: this.#unreachedPeers }, 'Failed to join cluster; trying again')
+    await this.#joinConfigured()
     this.#schedule()
   }
 
@@ -94,15 +95,16 @@ export class Reconnector {
     return [...candidates].filter((address) => !liveAddresses.has(address))
   }
 
-  /** Joins the configured peers that are not members yet, and returns how many of them responded. */
-  async #joinConfigured(): Promise<number> {
+  /** Joins the configured peers that are not members yet. */
+  async #joinConfigured(): Promise<void> {
     const resolvedByPeer = await Promise.all(this.#configuredPeers.map((peer) => this.#resolve(peer)))
     const liveAddresses = this.#liveAddresses()
     const addresses = new Map(resolvedByPeer.flat().map((address) => [printAddress(address), address]))
     const unresolvedPeers = this.#configuredPeers.filter((_, i) => resolvedByPeer[i]!.length === 0)
 
     const unreachedPeers = unresolvedPeers.map(printAddress)
-    let joinedCount = 0
+    for (const peer of unreachedPeers)
+      this.#problems.onFailure(peer, { kind: 'unreachable', cause: 'cannot resolve its name' })
     await Promise.all(
       Array.from(addresses, async ([addressText, address]) => {
         const isInCluster = liveAddresses.has(addressText) || this.#ownAddresses.has(addressText)
@@ -111,7 +113,6 @@ export class Reconnector {
         const wasMember = this.#lostMembers.has(addressText)
         try {
           await this.#gossip.exchange(address, { join: true })
-          joinedCount++
           this.#metrics[wasMember ? 'reconnections' : 'refreshes'].inc()
           // An address that responds without becoming a member may be another address of this peer
           const hasBecomeMember = this.#liveAddresses().has(addressText)
@@ -124,7 +125,6 @@ export class Reconnector {
       }),
     )
     this.#unreachedPeers = unreachedPeers
-    return joinedCount
   }
 
   /** The addresses of a peer; [] if its name is unknown, or resolving it takes too long. */

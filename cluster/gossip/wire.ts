@@ -44,11 +44,21 @@ export async function openPlainWire(sockets: Sockets, listenAddress: NodeAddress
   }
 }
 
+export type ReadOptions = Readonly<{
+  /** The cluster's label that must precede the message, or '' for none. */
+  label: string
+  timeoutMs: number
+  stateBytesMax: number
+  /** Called before more bytes are buffered. It may throw to end the reading. */
+  onBytes?: (count: number) => void
+}>
+
 /**
- * Reads one message of a stream. `label` is the cluster's label that must precede it, or '' for none.
+ * Reads one message of a stream.
  * @throws PromhiveError UNAVAILABLE if the stream ends before the message does; also DECODE, TOO_LARGE or QUERY_TIMEOUT
  */
-export function readMessage(stream: Stream, label: string, clock: Clock, timeoutMs: number): Promise<StreamMessage> {
+export function readMessage(stream: Stream, clock: Clock, options: ReadOptions): Promise<StreamMessage> {
+  const { label, timeoutMs, stateBytesMax, onBytes } = options
   const read = async (): Promise<StreamMessage> => {
     let buffer = new Uint8Array(initialBufferBytes)
     let receivedBytes = 0
@@ -56,6 +66,7 @@ export function readMessage(stream: Stream, label: string, clock: Clock, timeout
     for (;;) {
       const chunk = await stream.read()
       if (chunk === null) throw new PromhiveError('UNAVAILABLE', 'EOF', { isEof: true })
+      onBytes?.(chunk.length)
 
       if (receivedBytes + chunk.length > buffer.length) {
         const grown = new Uint8Array(Math.max(2 * buffer.length, receivedBytes + chunk.length))
@@ -66,7 +77,7 @@ export function readMessage(stream: Stream, label: string, clock: Clock, timeout
       receivedBytes += chunk.length
       if (receivedBytes < neededBytes) continue
 
-      const message = decodeStreamMessage(buffer.subarray(0, receivedBytes), label)
+      const message = decodeStreamMessage(buffer.subarray(0, receivedBytes), label, stateBytesMax)
       // A number means that the message is incomplete, and says how many bytes to have before trying again
       if (typeof message !== 'number') return message
       neededBytes = message

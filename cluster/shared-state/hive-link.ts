@@ -10,6 +10,7 @@
 import type { StatePart } from '../../protocols/alertmanager/cluster.ts'
 import { splitDelimited } from '../../protocols/alertmanager/delimited.ts'
 import type { GossipPull, GossipResponse } from '../../protocols/bus/peer-message.ts'
+import { messageOf } from '../../src/core/base/errors.ts'
 import type { Clock } from '../../src/core/ports/clock.ts'
 
 export type LinkDependencies = Readonly<{
@@ -35,6 +36,10 @@ export class HiveLink {
   lastRequestMs = -Infinity
   /** When the link last went down, on the monotonic clock. */
   downSinceMs: number
+  /** When the node was last without heartbeats, on the monotonic clock. `HivePeer` sets it. */
+  lastUnresponsiveMs = -Infinity
+  /** Why the last request failed; null if it succeeded, and before the first. */
+  failure: string | null = null
   readonly #deps: LinkDependencies
   #queue: StatePart[] = []
   #queuedBytes = 0
@@ -93,10 +98,14 @@ export class HiveLink {
   async #exchange(): Promise<void> {
     const { clock, request, merge, ownState } = this.#deps
     const pull = this.#takePull()
-    const response = await request(this.#takeBatch(), pull).catch(() => undefined)
+    const response = await request(this.#takeBatch(), pull).catch((thrown: unknown) => {
+      this.failure = messageOf(thrown)
+      return undefined
+    })
     this.lastRequestMs = clock.monotonicMs()
 
     if (response === undefined) return this.#disconnect('down')
+    this.failure = null
     // A node that does not keep these states responds without a name
     if (response.name === '') return this.#disconnect('absent')
 

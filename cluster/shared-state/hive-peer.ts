@@ -183,6 +183,15 @@ export class HivePeer {
     return this.#linksThatAre(state).map(({ node }) => this.#addressOf(node))
   }
 
+  /** The nodes that have sent heartbeats for `forMs` without a successful exchange, and the causes. */
+  failingNodes(forMs: number): { address: string; cause: string }[] {
+    const nowMs = this.#clock.monotonicMs()
+    return this.#linksThatAre('down').flatMap(({ node, link }) => {
+      const isFailing = nowMs - Math.max(link.downSinceMs, link.lastUnresponsiveMs) >= forMs
+      return isFailing && link.failure !== null ? [{ address: this.#addressOf(node), cause: link.failure }] : []
+    })
+  }
+
   #linksThatAre(state: HiveLink['state']): NodeLink[] {
     return Array.from(this.#links, ([node, link]) => ({ node, link })).filter(({ link }) => link.state === state)
   }
@@ -199,6 +208,7 @@ export class HivePeer {
     const nowMs = this.#clock.monotonicMs()
     this.#followTable()
     for (const [node, link] of this.#links) {
+      if (membership.sinceHeartbeatMs(node) > probeEveryMs) link.lastUnresponsiveMs = nowMs
       const isSuspect = link.state === 'down' || membership.sinceHeartbeatMs(node) > lateHeartbeatMs
       if (isSuspect || nowMs - link.lastRequestMs >= idleMs) void link.flush()
     }

@@ -30,6 +30,7 @@ export const manualTopics = {
   rulesOfNamespaces: 'access#in-kubernetes',
   alertmanagerFiles: 'reference/storage#files-of-the-alertmanager',
   schedules: 'on-call#a-weekly-maintenance-window',
+  alertmanagerCluster: 'alertmanager#a-cluster',
   alertmanagerInHive: 'alertmanager#in-a-hive',
   nodeDown: 'runbook#a-node-is-down',
   shardsLost: 'runbook#when-samples-cannot-be-read',

@@ -53,7 +53,7 @@ export function expandLzw(bytes: Uint8Array, bytesMax: number): Uint8Array {
       out.length += length
     } else throw new PromhiveError('DECODE', `cannot expand message: invalid code ${code}`)
     if (out.length > bytesMax)
-      throw new PromhiveError('TOO_LARGE', `decompressed message is larger than limit (${bytesMax})`)
+      throw new PromhiveError('TOO_LARGE', `decompressed message is larger than the limit of ${bytesMax} bytes`)
 
     // The next code stands for this text and the byte after it. A full table is not changed any more
     if (highestCode === codeMax) continue

@@ -44,13 +44,7 @@ export type IndirectPingMessage = Source &
 export type AckMessage = Readonly<{ kind: 'ack' | 'nack'; sequence: number }>
 export type UserMessage = Readonly<{ kind: 'user'; data: Uint8Array }>
 export type Message =
-  | AliveMessage
-  | SuspectMessage
-  | DeadMessage
-  | PingMessage
-  | IndirectPingMessage
-  | AckMessage
-  | UserMessage
+  AliveMessage | SuspectMessage | DeadMessage | PingMessage | IndirectPingMessage | AckMessage | UserMessage
 
 export const types = {
   ping: 0, indirectPing: 1, ack: 2, suspect: 3, alive: 4, dead: 5, pushPull: 6, compound: 7, user: 8, compress: 9,
@@ -62,9 +56,8 @@ export const types = {
  * Alertmanagers require all six.
  */
 export const versions = Uint8Array.of(1, 5, 2, 0, 0, 0)
-/** The largest state that peers exchange. */
-export const stateBytesMax = 20 << 20
-const expandedBytesMax = 2 * stateBytesMax
+/** The most that a compressed message in a packet may expand to. Peers fill packets with 1,400 bytes. */
+const expandedPacketBytesMax = 1 << 20
 /** How deeply compound and compressed messages may be nested. */
 const depthMax = 4
 const typeBytes = 1
@@ -266,7 +259,7 @@ function unwrap(bytes: Uint8Array, onMessage: (message: Uint8Array) => void, dep
   if (depth > depthMax) throw new PromhiveError('DECODE', 'messages within messages')
   if (bytes[0] === types.compress) {
     const fields = new MsgpackReader(bytes, typeBytes).fields()
-    return unwrap(expand(fields), onMessage, depth + 1)
+    return unwrap(expand(fields, expandedPacketBytesMax), onMessage, depth + 1)
   }
   if (bytes[0] !== types.compound) return onMessage(bytes)
 
@@ -284,8 +277,8 @@ function unwrap(bytes: Uint8Array, onMessage: (message: Uint8Array) => void, dep
 }
 
 /** Decompresses a message. @throws PromhiveError */
-export function expand(fields: Fields): Uint8Array {
+export function expand(fields: Fields, bytesMax: number): Uint8Array {
   if (numberField(fields, 'Algo') !== lzwAlgorithm)
     throw new PromhiveError('DECODE', `cannot decompress unknown algorithm ${numberField(fields, 'Algo')}`)
-  return expandLzw(bytesField(fields, 'Buf'), expandedBytesMax)
+  return expandLzw(bytesField(fields, 'Buf'), bytesMax)
 }

@@ -15,7 +15,6 @@ import {
   decodeMessage,
   expand,
   nodeFields,
-  stateBytesMax,
   types,
   writeLabel,
   type AckMessage,
@@ -38,6 +37,10 @@ export type StreamError = Readonly<{ kind: 'error'; message: string }>
 export type StreamMessage = PushPull | StreamError | UserMessage | PingMessage | AckMessage
 
 const nodesMax = 1 << 20
+/** The room in a message for everything but the user's data: enough for the entries of 10,000 nodes. */
+const envelopeBytesMax = 4 << 20
+/** At worst, LZW needs 12 bits for each byte. */
+const compressedGrowthMax = 1.5
 
 export function encodePushPull({ join, nodes, state }: Omit<PushPull, 'kind'>, label: string): Uint8Array {
   const estimatedBytes = state.length + 128 * nodes.length + 64
@@ -74,21 +77,21 @@ export function encodeStreamMessage(message: Uint8Array, label: string): Uint8Ar
 
 /**
  * @param bytes everything received so far
+ * @param stateBytesMax the most data of the user that a message may have
  * @returns the message or, if it is not complete yet, the number of bytes that must at least have arrived
  * @throws PromhiveError DECODE, TOO_LARGE
  */
-export function decodeStreamMessage(bytes: Uint8Array, label: string): StreamMessage | number {
+export function decodeStreamMessage(bytes: Uint8Array, label: string, stateBytesMax: number): StreamMessage | number {
   try {
     const reader = new MsgpackReader(bytes)
     const receivedLabel = readLabel(reader)
     if (receivedLabel !== label)
       throw new PromhiveError('DECODE', `discarding stream with unacceptable label ${JSON.stringify(receivedLabel)}`)
-    return decodeBody(reader)
+    return decodeBody(reader, stateBytesMax)
   } catch (thrown) {
     if (!(thrown instanceof ShortError)) throw thrown
-    if (thrown.needed > 2 * stateBytesMax)
-      throw new PromhiveError('TOO_LARGE', `message of ${thrown.needed} bytes exceeds limit`)
-    return thrown.needed
+    const messageBytesMax = Math.ceil(compressedGrowthMax * (stateBytesMax + envelopeBytesMax))
+    return requireAtMost(thrown.needed, messageBytesMax, 'message length')
   }
 }
 
@@ -105,14 +108,14 @@ function readLabel(reader: MsgpackReader): string {
   return new TextDecoder().decode(reader.raw(length))
 }
 
-function decodeBody(reader: MsgpackReader): StreamMessage {
+function decodeBody(reader: MsgpackReader, stateBytesMax: number): StreamMessage {
   const start = reader.offset
   const type = readByte(reader)
   if (type === types.compress) {
-    const inner = new MsgpackReader(expand(reader.fields()))
+    const inner = new MsgpackReader(expand(reader.fields(), stateBytesMax + envelopeBytesMax))
     try {
       const isCompressedTwice = inner.bytes[0] === types.compress
-      if (!isCompressedTwice) return decodeBody(inner)
+      if (!isCompressedTwice) return decodeBody(inner, stateBytesMax)
     } catch (thrown) {
       // More bytes cannot complete a decompressed message, so a ShortError becomes the error below
       if (!(thrown instanceof ShortError)) throw thrown
@@ -154,5 +157,5 @@ function decodeBody(reader: MsgpackReader): StreamMessage {
 
 function requireAtMost(value: number, limit: number, what: string): number {
   if (value >= 0 && value <= limit) return value
-  throw new PromhiveError('TOO_LARGE', `${what} (${value}) exceeds limit`)
+  throw new PromhiveError('TOO_LARGE', `${what} (${value}) exceeds the limit of ${limit}`)
 }

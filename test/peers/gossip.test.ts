@@ -3,7 +3,7 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, describe, expect, it } from 'vitest'
+import { afterAll, describe, expect, it, onTestFinished } from 'vitest'
 import { openPeer } from '../../cluster/gossip/peer.ts'
 import { silentLogger } from '../../src/core/base/logger.ts'
 import { MetricsRegistry } from '../../src/core/base/metrics.ts'
@@ -116,6 +116,36 @@ describe.skipIf(missing !== '')(`a stock Alertmanager${missing === '' ? '' : ` (
     )
     expect(await stock.process.stop()).toBe(0)
     expect(stock.process.log).not.toMatch(/level=(warn|error)(?!.*join)/)
+  })
+
+  it('exchanges over 20 MiB of silences at once when joining', { timeout: 60_000 }, async () => {
+    const count = 48
+    const open = async (peerPort: number | null, silences = openSilences(clock, { random: nodeRandom() })) => {
+      const port = await freePort()
+      const peers = peerPort === null ? [] : [`127.0.0.1:${peerPort}`]
+      const peer = await openPeer(
+        { ...defaultGossipOptions, listenAddress: `127.0.0.1:${port}`, peers, settleTimeoutMs: 0 },
+        {
+          sockets: nodeSockets(),
+          clock,
+          random: nodeRandom(),
+          logger: silentLogger,
+          metrics: new MetricsRegistry(),
+          states: [silences],
+        },
+      )
+      onTestFinished(() => peer.close())
+      await peer.settled
+      return { port, silences }
+    }
+    const first = await open(null)
+    for (let i = 0; i < count; i++) await first.silences.set(draft(clock, { comment: 'x'.repeat(500_000) }))
+
+    const stockPort = await freePort()
+    const flags = [`--cluster.listen-address=127.0.0.1:${stockPort}`, `--cluster.peer=127.0.0.1:${first.port}`]
+    const stock = await start(join(directory, 'large'), flags)
+    expect(await stock.api<StockSilence[]>('silences')).toHaveLength(count)
+    for (const port of [stockPort, first.port]) expect((await open(port)).silences.count().active).toBe(count)
   })
 
   it('gossips over TLS with certificates on both sides', { timeout: 60_000 }, async () => {

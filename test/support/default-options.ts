@@ -17,6 +17,7 @@ export const defaultGossipOptions = {
   settleTimeoutMs: 60_000,
   reconnectIntervalMs: 10_000,
   reconnectTimeoutMs: 6 * 3_600_000,
+  stateBytesMax: 32 << 20,
   allowPublicAdvertiseAddress: false,
   tls: null,
 }

@@ -96,9 +96,12 @@ export type Member = Readonly<{ name: string; address: string }>
 export interface Peer {
   /** '' where there is no cluster. */
   readonly name: string
-  /** `settling` until the list of members stops changing. Meanwhile alerts are accepted, but notifications wait. */
+  /**
+   * `settling` until the list of members stops changing. Meanwhile alerts are accepted, but notifications wait. Also
+   * while the state of a gossip cluster cannot be read, for which notifications do not wait.
+   */
   status(): 'ready' | 'settling' | 'disabled'
-  /** Resolves when the peer is ready. */
+  /** Resolves when notifications may be sent. */
   readonly settled: Promise<void>
   /** Live members by name, this one among them. */
   members(): readonly Member[]

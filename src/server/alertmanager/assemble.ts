@@ -7,6 +7,7 @@ import { ActorRuntime } from '../../../actors/runtime/runtime.ts'
 import type { GossipHive } from '../../../cluster/shared-state/hive-peer.ts'
 import { SendGuard } from '../../../cluster/shared-state/guarded-sends.ts'
 import type { GossipOptions } from '../../../cluster/gossip/options.ts'
+import { stateBytesMaxFor } from '../../../cluster/gossip/full-state.ts'
 import { openPeer } from '../../../cluster/gossip/peer.ts'
 import { DurableAlerts, resolvedKeptMs } from '../../alerting/alertmanager/alerts/durable-alerts.ts'
 import { started, stopped } from '../../alerting/alertmanager/events/event-data.ts'
@@ -134,13 +135,14 @@ export async function openAlertmanager(
   // Tells peers which notifications are still being sent, so that they do not repeat them
   const runningSends = new RunningSends(clock, (): string => peer.name)
   const gossip: Peer = isClustered(settings)
-    ? await openPeer(gossipOptions(flags, ports.clusterTls), {
+    ? await openPeer(gossipOptions(settings, ports.clusterTls), {
         sockets: ports.sockets,
         clock,
         random,
         logger: logger.child({ component: 'cluster' }),
         metrics,
         states: [notificationLog, silenceStore, runningSends],
+        notices: ports.notices,
       })
     : lonePeer
   const embeddedPeer = embedded && new EmbeddedPeer({ ...ports, ...embedded, gossip, lacksAlerts, sends: runningSends })
@@ -275,7 +277,7 @@ function isClustered({ flags }: AlertmanagerSettings): boolean {
   return flags['cluster.listen-address'] !== ''
 }
 
-function gossipOptions(flags: AlertmanagerSettings['flags'], tls: GossipOptions['tls']): GossipOptions {
+function gossipOptions({ flags, limitBytes }: AlertmanagerSettings, tls: GossipOptions['tls']): GossipOptions {
   return {
     listenAddress: flags['cluster.listen-address'],
     advertiseAddress: flags['cluster.advertise-address'],
@@ -291,6 +293,7 @@ function gossipOptions(flags: AlertmanagerSettings['flags'], tls: GossipOptions[
     settleTimeoutMs: flags['cluster.settle-timeout'],
     reconnectIntervalMs: flags['cluster.reconnect-interval'],
     reconnectTimeoutMs: flags['cluster.reconnect-timeout'],
+    stateBytesMax: stateBytesMaxFor(limitBytes),
     allowPublicAdvertiseAddress: flags['cluster.allow-insecure-public-advertise-address-discovery'],
     tls,
   }

@@ -21,6 +21,8 @@ export type SimulatedPeer = Readonly<{
   silences: SilenceStore
   log: NotificationStore
   metrics: MetricsRegistry
+  /** The details of the present notices, by their texts. */
+  notices: ReadonlyMap<string, readonly string[]>
 }>
 
 export class GossipWorld {
@@ -46,11 +48,20 @@ export class GossipWorld {
     const silences = openSilences(clock, { random })
     const log = openNotifications(clock)
     const peers = others.map((other) => `${other}:${gossipPort}`)
+    const notices = new Map<string, readonly string[]>()
     const opening = openPeer(
       { ...defaultGossipOptions, peers, ...options },
-      { sockets: this.wire.sockets(host), clock, random, logger: silentLogger, metrics, states: [silences, log] },
+      {
+        sockets: this.wire.sockets(host),
+        clock,
+        random,
+        logger: silentLogger,
+        metrics,
+        states: [silences, log],
+        notices: { add: (text, details = []) => notices.set(text, details), remove: (text) => notices.delete(text) },
+      },
     )
-    return { host, peer: await opening, silences, log, metrics }
+    return { host, peer: await opening, silences, log, metrics, notices }
   }
 
   /** What each sees, by address. */

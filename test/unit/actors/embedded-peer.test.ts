@@ -56,6 +56,29 @@ it('without stored alerts, notifies only after the rules have had time to find t
   expect(await waitMs()).toBe(20_000)
 })
 
+it('says why a running node does not send its state, until it does', async () => {
+  const world = memoryHive(2)
+  world.unreachable.add(2)
+  const { notices, waitMs } = start(world, 0)
+  // A node without heartbeats is reported by the hive
+  await waitMs()
+  // One that returns sends heartbeats a little before it responds
+  Object.assign(world.hives[0].membership, { sinceHeartbeatMs: () => 0 })
+  await world.clock.advance(10_000)
+  expect(notices.add).not.toHaveBeenCalled()
+
+  await waitMs()
+  const notice = expect.stringContaining('Cannot get the Alertmanager state')
+  expect(notices.add.mock.calls).toEqual([
+    [notice, [expect.stringMatching(/^n2: \w/)], manualTopics.alertmanagerInHive],
+  ])
+
+  start(world, 1)
+  world.unreachable.clear()
+  await waitMs()
+  expect(notices.remove.mock.calls).toEqual([[notice]])
+})
+
 it('waits 15 seconds for an unreachable node, after the start and after one stall in a minute', async () => {
   const world = memoryHive(2)
   world.unreachable.add(2)

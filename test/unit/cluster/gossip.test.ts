@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest'
+import { encodePushPull } from '../../../protocols/memberlist/streams.ts'
 import { notification, draft, hourMs } from '../../support/alertmanager/shared-state.ts'
 import { GossipWorld, type SimulatedPeer } from '../../support/alertmanager/gossip-world.ts'
 
@@ -162,4 +163,77 @@ it('addresses that make no sense are refused', async () => {
     code: 'UNAVAILABLE',
     message: expect.stringContaining('address already in use') as string,
   })
+})
+
+const stateMissing = 'promhive_alertmanager_cluster_state_missing'
+
+async function withSilences(world: GossipWorld, others: readonly string[] = []): Promise<SimulatedPeer> {
+  const large = await world.start(hosts[0], others)
+  for (let i = 0; i < 20; i++) await large.silences.set(draft(world.clock, { comment: 'x'.repeat(1000) }))
+  return large
+}
+
+it('a peer that cannot read the state says why and is not ready, but notifies', async () => {
+  const world = new GossipWorld()
+  const large = await withSilences(world)
+  // The state of another new peer must not hide the problem
+  await world.start(hosts[2], [], { stateBytesMax: 10_000 })
+  const small = await world.start(hosts[1], [hosts[0], hosts[2]], { stateBytesMax: 10_000 })
+  await world.clock.advance(10 * 60_000)
+
+  await small.peer.settled
+  expect([small.peer.status(), await metric(small, stateMissing)]).toEqual(['settling', 1])
+  expect([...small.notices.values()].flat()).toContainEqual(
+    expect.stringMatching(/^10.0.0.1:9094: user state length \(\d+\) exceeds the limit of 10000$/),
+  )
+
+  void large.peer.close()
+  await world.clock.advance(4 * 60_000)
+  expect([small.peer.status(), await metric(small, stateMissing), small.notices.size]).toEqual(['ready', 0, 0])
+})
+
+it('a peer without configured peers says that it has refused the state of one that joins it', async () => {
+  const world = new GossipWorld()
+  await withSilences(world, [hosts[1]])
+  const small = await world.start(hosts[1], [], { stateBytesMax: 10_000 })
+  await world.clock.advance(30_000)
+  expect([small.peer.status(), await metric(small, stateMissing)]).toEqual(['settling', 1])
+})
+
+it('the first peer of a cluster is ready, and says that it has no state until another one starts', async () => {
+  const world = new GossipWorld()
+  const first = await world.start(hosts[0], [...hosts, 'unknown'])
+  await world.clock.advance(10 * 60_000)
+  expect([first.peer.status(), await metric(first, stateMissing)]).toEqual(['ready', 1])
+  expect([...first.notices.values()].flat()).toEqual(
+    expect.arrayContaining([
+      'unknown:9094: cannot resolve its name',
+      expect.stringMatching(/^10.0.0.2:9094: .*refused/),
+    ]),
+  )
+
+  await world.start(hosts[1], hosts)
+  await world.clock.advance(30_000)
+  expect([await metric(first, stateMissing), first.notices.size]).toEqual([0, 0])
+})
+
+it('large streams share a bound, beside which small ones go on', async () => {
+  const world = new GossipWorld()
+  const stateBytesMax = 4 << 20
+  const a = await world.start(hosts[0], [], { stateBytesMax })
+  const pushPull = encodePushPull({ join: true, nodes: [], state: new Uint8Array(stateBytesMax) }, '')
+  const closed: number[] = []
+  for (let i = 0; i < 5; i++) {
+    const connecting = world.wire.sockets(hosts[2]).connect({ host: hosts[0], port: 9094, timeoutMs: 1000 })
+    await world.clock.advance(100)
+    const stream = await connecting
+    void stream.write(pushPull.subarray(0, -1)).catch(() => {})
+    const noteClosed = (): number => closed.push(i)
+    void stream.read().then(noteClosed, noteClosed)
+    await world.clock.advance(100)
+  }
+  const b = await world.start(hosts[1], [hosts[0]])
+  await world.clock.advance(1000)
+  expect(closed).toEqual([2, 3, 4])
+  expect(world.seen(a, b)).toEqual([`${hosts[0]} ${hosts[1]}`, `${hosts[0]} ${hosts[1]}`])
 })

@@ -151,11 +151,11 @@ it('streams are read as soon as they are whole, and never before', () => {
     [encodeStreamMessage(encodeMessage(messages[0]!), ''), '', messages[0] as StreamMessage],
   ]
   for (const [bytes, label, message] of cases) {
-    expect(decodeStreamMessage(bytes, label)).toEqual(message)
+    expect(decodeStreamMessage(bytes, label, 1 << 20)).toEqual(message)
     // whoever waits for what it asks for gets there in a few steps
     let steps = 0
     for (let wanted = 0; wanted < bytes.length; steps++) {
-      const next = decodeStreamMessage(bytes.subarray(0, wanted), label) as number
+      const next = decodeStreamMessage(bytes.subarray(0, wanted), label, 1 << 20) as number
       expect(next).toBeGreaterThan(wanted)
       expect(next).toBeLessThanOrEqual(bytes.length)
       wanted = next
@@ -168,8 +168,11 @@ it('refuses sizes beyond the limits before they are there', () => {
   const writer = new ByteWriter()
   writer.u8(6)
   writeFields(writer, { Nodes: 0, UserStateLen: 21 << 20, Join: false })
-  expect(() => decodeStreamMessage(writer.written(), '')).toThrow(expect.objectContaining({ code: 'TOO_LARGE' }))
-  expect(() => decodeStreamMessage(Uint8Array.of(99, 0x80), '')).toThrow('message type (99) not supported')
+  expect(() => decodeStreamMessage(writer.written(), '', 20 << 20)).toThrow(
+    expect.objectContaining({ code: 'TOO_LARGE' }),
+  )
+  expect(decodeStreamMessage(writer.written(), '', 21 << 20)).toBe(writer.length + (21 << 20))
+  expect(() => decodeStreamMessage(Uint8Array.of(99, 0x80), '', 0)).toThrow('message type (99) not supported')
 })
 
 it.each([127, 128, 255])('the length of a label of %i bytes takes one byte', (length) => {
