@@ -12,6 +12,7 @@ import type { HttpClient, HttpRequest } from '../../../core/ports/http.ts'
 import { isUnsent } from '../../../core/ports/http-request.ts'
 import type { FailureReason, Notification } from '../notification.ts'
 import { alertmanagerVersion } from '../version.ts'
+import { redactorFor } from './redaction.ts'
 import { ReceiverResponse } from './response.ts'
 import { SendFailure } from './failure.ts'
 import type { ReceiverDependencies } from './dependencies.ts'
@@ -64,9 +65,12 @@ export async function exchange(client: HttpClient, post: Post, signal: Cancellat
     })
     return new ReceiverResponse(post.url, response.status, response.headers, response.body)
   } catch (thrown) {
-    const why = messageOf(thrown).replaceAll(post.url, '<redacted>').replace(quotedUrl, '"<redacted>"')
+    // Quoted URLs may also be those of redirects, proxies and OAuth2
+    const withoutUrls = messageOf(thrown).replaceAll(post.url, '<redacted>').replace(quotedUrl, '"<redacted>"')
+    // This message must name the host that is to be allowed
     if (thrown instanceof PromhiveError && thrown.code === 'FORBIDDEN')
-      throw new SendFailure(why, { retry: false, reason: 'configError' })
+      throw new SendFailure(withoutUrls, { retry: false, reason: 'configError' })
+    const why = redactorFor(post.url)(withoutUrls)
 
     // The error has a status if the response had begun. The status is then returned, and reading the body throws.
     const status = thrown instanceof PromhiveError ? thrown.detail['status'] : undefined

@@ -1,4 +1,5 @@
 import { SendFailure } from './failure.ts'
+import { redactorFor } from './redaction.ts'
 
 /** Invalid UTF-8 becomes U+FFFD instead of an error, because error pages of proxies come in any encoding. */
 const lenientDecoder = new TextDecoder()
@@ -21,31 +22,32 @@ export class ReceiverResponse {
     this.#body = body
   }
 
-  /** @throws SendFailure if the body is incomplete. */
-  get text(): string {
+  /** The body as it was sent, for ids and tokens. It must not be quoted. @throws SendFailure if it is incomplete. */
+  get unredactedText(): string {
     if (this.#body instanceof SendFailure) throw this.#body
     return lenientDecoder.decode(this.#body)
   }
 
-  /**
-   * The body for error messages; '' if it is incomplete. The request's path and query are redacted, because error pages
-   * often quote them and they may be secret.
-   */
+  /** The body without the secrets of the request's URL. @throws SendFailure if it is incomplete. */
+  get text(): string {
+    return redactorFor(this.#url)(this.unredactedText)
+  }
+
+  /** The JSON object in the body, with its strings redacted like `text`. @throws SendFailure if it is incomplete. */
+  get json(): Readonly<Record<string, unknown>> {
+    return jsonObject(this.unredactedText, redactorFor(this.#url))
+  }
+
+  /** Like `text`, but '' if the body is incomplete. */
   get errorBody(): string {
-    if (this.#body instanceof SendFailure) return ''
-    const { pathname = '', search = '' } = URL.parse(this.#url) ?? {}
-    // A path that is only `/` is no secret
-    const secrets = [pathname + search, pathname, search].filter((part) => part.length > 1)
-    let text = this.text
-    for (const secret of secrets) text = text.replaceAll(secret, '<redacted>')
-    return text
+    return this.#body instanceof SendFailure ? '' : this.text
   }
 }
 
 /** The JSON object in a text, or an empty object if there is none. */
-export function jsonObject(text: string): Readonly<Record<string, unknown>> {
+export function jsonObject(text: string, mapString = (value: string) => value): Readonly<Record<string, unknown>> {
   try {
-    const value: unknown = JSON.parse(text)
+    const value: unknown = JSON.parse(text, (_, item: unknown) => (typeof item === 'string' ? mapString(item) : item))
     return typeof value === 'object' && value !== null ? (value as Record<string, unknown>) : {}
   } catch {
     return {}

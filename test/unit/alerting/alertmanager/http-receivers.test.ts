@@ -406,3 +406,52 @@ it('VictorOps: the whole routing key is part of the path', async () => {
   )
   expect(requests[0]!.line).toContain('/k/%23ops%3F')
 })
+
+const secret = 'AAHdqTcvCH1vGWJxfSeofSAs0K5PALDsaw'
+const secretUrl = `http://svc/hooks/T0/${secret}`
+/** Each of these has the secret in its URL. */
+const withSecretInUrl: Record<string, object> = {
+  telegram: { api_url: 'http://svc', bot_token: `123:${secret}`, chat_id: 1 },
+  webhook: { url: `http://svc/?a=1&token=x%2B${secret}` },
+  slack: { api_url: secretUrl, channel: 'c' },
+  discord: { webhook_url: secretUrl },
+  msteams: { webhook_url: secretUrl },
+  msteamsv2: { webhook_url: `http://svc/run?sp=%2Frun&sig=${secret}` },
+  mattermost: { webhook_url: secretUrl },
+  googlechat: { webhook_url: `http://svc/?key=k&token=${secret}` },
+  dingtalk: { webhook_url: `http://svc/send?access_token=${secret}` },
+  victorops: { api_url: 'http://svc/vo', api_key: secret, routing_key: 'r' },
+  wechat: { api_url: 'http://svc/', api_secret: secret, corp_id: 'c' },
+  rocketchat: { api_url: secretUrl, token: 't', token_id: 'i', channel: 'c' },
+  jira: { api_url: secretUrl, project: 'p', issue_type: 'Bug' },
+  incidentio: { url: secretUrl, alert_source_token: 't' },
+  pagerduty: { url: secretUrl, routing_key: 'k' },
+}
+
+it.each(Object.entries(withSecretInUrl))('%s quotes no secret of its URL from a response', async (name, options) => {
+  const said = `delivery failed: no route /bot123%3A${secret}/x`
+  const fields = { description: said, error: said, errmsg: said, message: said, errors: [said] }
+  const json = JSON.stringify({ ok: false, success: false, errcode: -1, result: 'failure', ...fields })
+  // The repeated secret is cut wherever a message is shortened
+  const texts = [json, json.replaceAll('/', '\\/'), said, `<p>${`${secret} `.repeat(100)}`]
+  const results: SendResult[] = []
+  for (const status of [200, 400, 404, 502])
+    for (const text of texts)
+      for (const headers of [{}, good.headers])
+        results.push((await send({ [`${name}_configs`]: [options] }, [{ status, headers, text }])).result)
+
+  expect(JSON.stringify(results)).toContain('<redacted>')
+  expect(JSON.stringify(results)).not.toContain(secret.slice(0, 4))
+})
+
+it('redaction changes no response into a failure', async () => {
+  const receiver = { dingtalk_configs: [{ webhook_url: 'http://svc/?a=errcode&b=12345' }] }
+  expect((await send(receiver, [{ status: 200, text: '{"errcode":0,"id":12345}' }])).result).toEqual({ kind: 'sent' })
+})
+
+it('an invalid URL from a file is not quoted', async () => {
+  const files = { '/url': `svc/hooks\n"${secret}` }
+  const { result } = await send({ webhook_configs: [{ url_file: '/url' }] }, [good], { files })
+  expect(result.kind).toBe('failed')
+  expect(JSON.stringify(result)).not.toContain(secret)
+})

@@ -2,7 +2,6 @@
 import { base64 } from '../../../../core/base/bytes.ts'
 import { hmacSha256 } from '../../../../core/base/digests.ts'
 import { alwaysPrinted, bool, field, list, struct, text, type ValueOf } from '../../../../core/schema/schema.ts'
-import { jsonObject } from '../response.ts'
 import { wholeBodyLimit, readWebhookUrl, post, readSecret } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import { atMostOne, exactlyOne, secretOrFile, templated, webhookFields } from '../fields.ts'
@@ -79,7 +78,7 @@ function open(options: DingTalkOptions, deps: IntegrationDependencies): Send {
         : { msgtype: 'text', text: { content: plain.text({ escape: unchanged }) + mentionText }, at: mentions }
 
     const response = await post(deps.client, { url: url.href, json }, signal)
-    const { errcode, errmsg } = jsonObject(response.text)
+    const { errcode, errmsg } = response.json
     if (errcode === 0) return
     if (typeof errcode !== 'number')
       throw new SendFailure('the response of DingTalk has no error code', { retry: true })

@@ -222,11 +222,11 @@ function open(options: JiraOptions, { client }: IntegrationDependencies): Send {
   ): Promise<unknown> => {
     const headers = { 'Content-Type': 'application/json', 'Accept-Language': 'en' }
     const response = await post(client, { method, url, headers, ...(json !== undefined && { json }) }, signal, rules)
-    const { text } = response
+    const text = response.unredactedText
     try {
       return text === '' ? {} : (JSON.parse(text) as unknown)
     } catch {
-      throw new SendFailure(`cannot read Jira's answer: ${text.slice(0, quotedLengthMax)}`, { retry: false })
+      throw new SendFailure(`cannot read Jira's answer: ${response.text.slice(0, quotedLengthMax)}`, { retry: false })
     }
   }
 

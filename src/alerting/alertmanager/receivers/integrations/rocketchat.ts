@@ -11,7 +11,6 @@ import {
   type Report,
   type ValueOf,
 } from '../../../../core/schema/schema.ts'
-import { jsonObject } from '../response.ts'
 import { omitEmpty, post, readSecret } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import { atMostOne, commonFields, secretOrFile, templated, webUrl } from '../fields.ts'
@@ -136,7 +135,7 @@ function open(options: RocketchatOptions, { client, files }: IntegrationDependen
     // `limit` recognizes Rocket.Chat's rate limit by the body of the response
     const response = await post(client, { url, json, headers }, signal, { prefix, limit: /error-too-many-requests/ })
 
-    const reply = jsonObject(response.text)
+    const reply = response.json
     if (reply['success'] === true) return
     const isRefusal = typeof reply['success'] === 'boolean' || typeof reply['error'] === 'string'
     const why = isRefusal ? `error response from Rocketchat: ${String(reply['error'])}` : 'the answer is not JSON'

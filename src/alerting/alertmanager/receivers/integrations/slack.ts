@@ -312,7 +312,7 @@ function sentMessage(response: ReceiverResponse, prefix: string): ReceiverData |
     throw refusal(text, `${prefix}received an error response from Slack: ${quoted}`, response)
   }
 
-  const reply = jsonObject(text)
+  const reply = response.json
   if (reply['ok'] === undefined && reply['error'] === undefined) {
     throw new SendFailure(`${prefix}could not unmarshal JSON response "${quoted}"`, {
       retry: true,
@@ -323,6 +323,6 @@ function sentMessage(response: ReceiverResponse, prefix: string): ReceiverData |
     const error = String(reply['error'])
     throw refusal(error, `${prefix}error response from Slack: ${error}`, response)
   }
-  const { ts, channel } = reply
+  const { ts, channel } = jsonObject(response.unredactedText)
   return isNonEmptyText(ts) && isNonEmptyText(channel) ? { threadTs: ts, channelId: channel } : null
 }

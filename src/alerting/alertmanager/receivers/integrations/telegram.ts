@@ -11,7 +11,6 @@ import {
   text,
   type ValueOf,
 } from '../../../../core/schema/schema.ts'
-import { jsonObject } from '../response.ts'
 import { contentStatuses, exchange, omitEmpty, failureReasonOf, readSecret } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import { atMostOne, commonFields, secretOrFile, templated, webUrl } from '../fields.ts'
@@ -117,7 +116,7 @@ function open(options: TelegramOptions, { client, files }: IntegrationDependenci
         text,
       })
       const response = await exchange(client, { url, json, timeoutMs: options.timeout }, signal)
-      const reply = jsonObject(response.text)
+      const reply = response.json
       if (reply['ok'] === true) return
 
       const parameters = (reply['parameters'] ?? {}) as Readonly<Record<string, unknown>>

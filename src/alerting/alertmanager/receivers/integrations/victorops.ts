@@ -86,7 +86,7 @@ function open(options: VictorOpsOptions, { client, files }: IntegrationDependenc
     }
 
     const response = await post(client, { url, json: objectWithSortedKeys(Object.entries(message)) }, signal)
-    // VictorOps can report a failure with status 200. `errorBody` is the body without the secret parts of the URL.
+    // VictorOps can report a failure with status 200.
     const { result, message: why } = jsonObject(response.errorBody)
     if (result === 'failure')
       throw new SendFailure(`error response from VictorOps: ${String(why)}`, {

@@ -102,10 +102,9 @@ function open(options: WechatOptions, { client, clock, files }: IntegrationDepen
     const query = `corpid=${escapeQuery(texts.required(options.corp_id))}&corpsecret=${escapeQuery(secret)}`
     const response = await exchange(client, { method: 'GET', url: `${options.api_url}gettoken?${query}` }, signal)
     checkStatus(response.status)
-    const reply = jsonObject(response.text)
-    const accessToken = reply['access_token']
+    const accessToken = jsonObject(response.unredactedText)['access_token']
     if (typeof accessToken !== 'string' || accessToken === '') {
-      checkTemporary(reply)
+      checkTemporary(response.json)
       throw new SendFailure(`invalid APISecret for CorpID: ${options.corp_id}`, { retry: false })
     }
     token = accessToken
@@ -134,7 +133,7 @@ function open(options: WechatOptions, { client, clock, files }: IntegrationDepen
     const url = `${options.api_url}message/send?access_token=${escapeQuery(token)}`
     const response = await exchange(client, { url, json }, signal)
     checkStatus(response.status)
-    const reply = jsonObject(response.text)
+    const reply = response.json
     const { errcode, errmsg } = reply
     if (errcode === 0) return
     checkTemporary(reply)
