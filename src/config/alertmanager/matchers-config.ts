@@ -11,6 +11,7 @@ import type { CompiledMatcher } from '../../core/model/matching.ts'
 import { compileAlertMatcher } from '../../alerting/alertmanager/matching/compile.ts'
 import { list, map, text } from '../../core/schema/schema.ts'
 import type { Schema } from '../../core/schema/schema.ts'
+import { isNull } from '../../core/yaml/scalar.ts'
 
 /**
  * How names and matchers are parsed. `mode` chooses between Alertmanager's classic syntax and its newer one for UTF-8.
@@ -55,19 +56,27 @@ const labelNameProblem = (name: string): string | null =>
 /** The schema of `match: {name: value}`. The second argument of `map` is the Go type for error messages. */
 export const matchMap = map(text(), 'map[string]string', { key: labelNameProblem })
 
-/** The schema of `match_re: {name: expression}`. */
-export const matchRegexMap = map(
-  text({
-    check(source) {
-      try {
-        // Compiled only to see whether it throws
-        compileAlertMatcher({ name: '', kind: '=~', value: source })
-        return null
-      } catch (thrown) {
-        return messageOf(thrown)
-      }
-    },
-  }),
+const regexText = text({
+  check(source) {
+    try {
+      // Compiled only to see whether it throws
+      compileAlertMatcher({ name: '', kind: '=~', value: source })
+      return null
+    } catch (thrown) {
+      return messageOf(thrown)
+    }
+  },
+})
+
+/** The schema of `match_re: {name: expression}`. A forgotten expression would match all alerts without that label. */
+export const matchRegexMap = map<string>(
+  {
+    ...regexText,
+    read: (node, reader, path) =>
+      isNull(node)
+        ? reader.problem(node.at, path, "invalid regexp value: it is missing; write '' to match an absent label")
+        : regexText.read(node, reader, path),
+  },
   'common.MatchRegexps',
   { key: labelNameProblem },
 )

@@ -197,3 +197,14 @@ it('refuses an empty range of times', () => {
     "time_intervals: [{ name: n, time_intervals: [{ times: [{ start_time: '09:00', end_time: '09:00' }] }] }]"
   expect(problems(minimal + intervals)).toEqual([expect.stringContaining('start time cannot be equal')])
 })
+
+it.each(['match_re', 'source_match_re', 'target_match_re'])('%s needs an expression, which may be empty', (key) => {
+  const problemsWith = (value: string) => {
+    const [routes, rules] = key === 'match_re' ? [`{${key}: {a: ${value}}}`, ''] : ['', `{${key}: {a: ${value}}}`]
+    const text = `route: {receiver: r, routes: [${routes}]}\nreceivers: [{name: r}]\ninhibit_rules: [${rules}]`
+    return parseAlertmanagerConfig(text, 'alertmanager.yml').problems.map(({ message }) => message)
+  }
+  for (const value of ['', '~', 'null'])
+    expect(problemsWith(value)).toEqual([expect.stringContaining('invalid regexp value')])
+  expect(problemsWith("''")).toEqual([])
+})
