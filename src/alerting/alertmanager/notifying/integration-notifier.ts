@@ -434,7 +434,7 @@ export class IntegrationNotifier {
 
     if (!isSameError) {
       const logFields = { receiver: printReceiver(name), aggrGroup: group.key, attempts, err: result.message }
-      logger.warn(logFields, 'Notify attempt failed, will retry later')
+      logger.warn({ ...logFields, reason: result.reason }, 'Notify attempt failed, will retry later')
     }
     if (isLimited) return 'again'
 
@@ -447,7 +447,8 @@ export class IntegrationNotifier {
     const { deliveries, metrics, logger } = this.#deps
     if (!this.#ending.isStopping) deliveries.gaveUp(receiver)
     metrics.failed(receiver, name.groupName, this.#ending.isStopping ? 'contextCanceled' : problem.reason)
-    logger.error({ receiver: printReceiver(name), aggrGroup: group.key, attempts, err: problem.message }, why)
+    const { message: err, reason } = problem
+    logger.error({ receiver: printReceiver(name), aggrGroup: group.key, attempts, err, reason }, why)
     return 'failed'
   }
 
