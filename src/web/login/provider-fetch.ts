@@ -20,16 +20,16 @@ const hasDefaultSettings = (section: HttpClientValue): boolean =>
   !section.follow_redirects && isDefaultHttpClient({ ...section, follow_redirects: true })
 
 export function providerFetch(section: HttpClientValue): ProviderFetch {
-  // A section without HTTP settings may rely on Node's --use-env-proxy, which only Node's own `fetch` obeys.
-  if (usesEnvironmentProxy() && hasDefaultSettings(section))
-    return (url, options) =>
-      fetch(url, { redirect: 'manual', signal: AbortSignal.timeout(providerTimeoutMs), ...options })
+  // A section without HTTP settings obeys Node's --use-env-proxy, with which HTTP_PROXY is the default for HTTPS too
+  const obeysNode = usesEnvironmentProxy() && hasDefaultSettings(section)
+  const { env } = process
+  const environment = obeysNode ? { https_proxy: env['http_proxy'] ?? env['HTTP_PROXY'], ...env } : env
 
-  const http = nodeHttp({ environment: process.env, userAgent: 'Promhive' })
+  const http = nodeHttp({ environment, userAgent: 'Promhive' })
   return async (url, options) => {
     const request = new Request(url, options)
     // Requests are rare, so no connection is kept that a changed access file would have to close.
-    const client = http.client(toHttpClientOptions(section))
+    const client = http.client({ ...toHttpClientOptions(section), ...(obeysNode && { proxyFromEnvironment: true }) })
     try {
       const { status, headers, body } = await client.request({
         url,

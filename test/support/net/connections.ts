@@ -1,12 +1,14 @@
 // Addresses, certificates and credential files as people have them, and a server that notes which clients have accepted
 // it.
 import { execFileSync } from 'node:child_process'
+import { hash, X509Certificate } from 'node:crypto'
 import { once } from 'node:events'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { createServer, type AddressInfo, type Socket } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import { createServer as createTlsServer } from 'node:tls'
 import { onTestFinished } from 'vitest'
+import { distrustedKeys } from '../../../src/core/ports/node/net/distrust.ts'
 
 export const hasIpv6 = Object.values(networkInterfaces()).some((all) => all?.some(({ address }) => address === '::1'))
 
@@ -14,7 +16,7 @@ export type Row = Readonly<{
   what: string
   host?: string
   serverName?: string
-  /** Names of files, without their extensions. */
+  /** Names of files, without their extensions. `+` joins certificates. */
   served?: string
   ca?: string
   client?: string
@@ -25,6 +27,8 @@ export type Row = Readonly<{
 }>
 
 const otherName = /is not in the cert's|does not match/
+/** Go does not know the keys that `writeCertificates` distrusts. */
+const distrusted = { error: /compromised authority/, go: true }
 export const rows: readonly Row[] = [
   { what: 'an IPv4 address' },
   { what: 'a name in /etc/hosts', host: 'localhost' },
@@ -50,6 +54,13 @@ export const rows: readonly Row[] = [
   { what: 'a renewed authority after the former', ca: 'former+ca', error: /put the server's first/, go: true },
   { what: 'a renewed authority before the former', ca: 'ca+former' },
   { what: 'a renewed authority that the certificate identifies', served: 'identified', ca: 'former+ca' },
+  { what: 'an intermediate authority', served: 'via-good+good' },
+  { what: 'a distrusted authority', served: 'via-bad+bad', ...distrusted },
+  { what: 'a distrusted authority with an RSA key', served: 'via-bad-rsa+bad-rsa', ...distrusted },
+  { what: 'a distrusted authority in the CA file', served: 'via-bad', ca: 'bad', ...distrusted },
+  { what: 'a distrusted authority above another', served: 'via-lower+lower+bad', ...distrusted },
+  { what: 'a distrusted authority after an expired one of its name', served: 'via-bad+outdated+bad', ...distrusted },
+  { what: 'a distrusted authority that is sent but not used', served: 'via-good+good+bad' },
   { what: 'a damaged certificate before the authority', ca: 'damaged' },
   {
     what: 'an authority that is commented out',
@@ -91,10 +102,26 @@ export function writeCertificates(directory: string): void {
   make('own', 'own', `${authority} ${names} -addext keyUsage=keyCertSign`)
   make('own-client', 'client', `-CA own.crt -CAkey own.key ${names} -addext extendedKeyUsage=clientAuth`)
   request('expired', 'expired', `-out expired.csr ${names}`)
+  request('outdated', 'bad', `-out outdated.csr ${authority}`)
   write('index', '')
+  for (const name of ['expired', 'outdated'])
+    openssl(
+      `ca -batch -config plain.cnf -cert ca.crt -keyfile ca.key -in ${name}.csr -out ${name}.crt -startdate 200101000000Z -enddate 210101000000Z`,
+    )
+
+  const issuedBy = (issuer: string) => signed.replaceAll(' ca.', ` ${issuer}.`)
+  const intermediate = '-addext basicConstraints=critical,CA:true'
+  for (const name of ['good', 'bad']) make(name, name, `${signed} ${intermediate}`)
   openssl(
-    'ca -batch -config plain.cnf -cert ca.crt -keyfile ca.key -in expired.csr -out expired.crt -startdate 200101000000Z -enddate 210101000000Z',
+    `req -config plain.cnf -nodes -newkey rsa:2048 -keyout bad-rsa.key -subj /CN=bad-rsa -x509 -out bad-rsa.crt ${signed} ${intermediate}`,
   )
+  make('lower', 'lower', `${issuedBy('bad')} ${intermediate}`)
+  for (const issuer of ['good', 'bad', 'bad-rsa', 'lower']) make(`via-${issuer}`, 'web', `${issuedBy(issuer)} ${names}`)
+  for (const name of ['bad', 'bad-rsa']) {
+    const { publicKey } = new X509Certificate(read(`${name}.crt`))
+    distrustedKeys.add(hash('sha256', publicKey.export({ type: 'spki', format: 'der' })))
+  }
+
   const ca = read('ca.crt')
   for (const both of ['ca+namesake', 'former+ca', 'ca+former'])
     write(
@@ -119,7 +146,9 @@ export async function serveRow(directory: string, row: Row, { plain = [], secure
   const read = (name: string) => readFileSync(`${directory}/${name}`)
   const seen = { isAccepted: false, hasEnded: false, resumed: 0 }
   const clients = client === undefined ? {} : { ca: read('ca.crt'), requestCert: true }
-  const secured = createTlsServer({ cert: read(`${served}.crt`), key: read(`${served}.key`), ...clients }, (socket) => {
+  const chain = served.split('+')
+  const cert = Buffer.concat(chain.map((name) => read(`${name}.crt`)))
+  const secured = createTlsServer({ cert, key: read(`${chain[0]}.key`), ...clients }, (socket) => {
     seen.resumed += Number(socket.isSessionReused())
     socket
       .on('error', () => {})

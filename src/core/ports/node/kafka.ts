@@ -1,6 +1,7 @@
 // Writes to Kafka. A library implements the protocol and the compressions. It is loaded with the first batch.
 // It has no option for a socket or a lookup function, so it resolves and dials by Node's defaults, and not through
 // net/dial.ts.
+import type { TLSSocket } from 'node:tls'
 import type { Broker, Producer } from '@platformatic/kafka'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { parseAddress } from '../../model/net/address.ts'
@@ -63,8 +64,11 @@ export function nodeKafkaProducer(options: KafkaProducerOptions, timeoutMs = 10_
     // The library opens its own sockets, with one TLS options object for all brokers. It reads that object right after
     // this event, so the broker's name is set here
     if (tlsSettings !== undefined)
-      client.connections.on('connecting', ({ broker }) =>
-        Object.assign(libraryTlsOptions, handshakeOptions(tlsSettings, [broker.host])),
+      client.connections.on('connecting', ({ broker, connection }) =>
+        Object.assign(
+          libraryTlsOptions,
+          handshakeOptions(tlsSettings, [broker.host], () => connection.socket as TLSSocket),
+        ),
       )
     return client
   }

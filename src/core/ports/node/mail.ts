@@ -1,5 +1,6 @@
 // Sends mail with SMTP. A library implements the protocol and the format of mails. It is loaded with the first mail.
 import { once } from 'node:events'
+import type { TLSSocket } from 'node:tls'
 import type { SMTPConnectionCustomAuthContext, SMTPConnectionSendInfo } from 'nodemailer/lib/smtp-connection'
 import { PromhiveError } from '../../base/errors.ts'
 import { onFirstUse } from '../../base/first-use.ts'
@@ -60,7 +61,7 @@ export function nodeMail({ connectMs, greetingMs, replyMs } = smtpTimeouts): Mai
         secure: server.implicitTls,
         requireTLS: server.requireTls && !server.implicitTls,
         ignoreTLS: !server.requireTls,
-        tls: handshakeOptions(tls, [address.host]),
+        tls: handshakeOptions(tls, [address.host], (): TLSSocket => connection._socket as TLSSocket),
         connectionTimeout: connectMs,
         greetingTimeout: greetingMs,
         socketTimeout: replyMs,

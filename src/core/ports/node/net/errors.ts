@@ -71,6 +71,7 @@ const certificateReasons: Readonly<Record<string, string>> = {
   DEPTH_ZERO_SELF_SIGNED_CERT: 'certificate signed by unknown authority',
   CERT_HAS_EXPIRED: 'certificate has expired or is not yet valid',
   CERT_NOT_YET_VALID: 'certificate has expired or is not yet valid',
+  CERT_DISTRUSTED: 'certificate signed by a compromised authority',
   CERT_REVOKED: 'certificate has been revoked',
 }
 

@@ -1,16 +1,18 @@
 // The client's side of TLS for all protocols: the name that is sent, and the names for which a certificate is valid.
-// OpenSSL verifies the chain. Sessions are never resumed, because that would skip the check whether the certificate has
-// expired.
+// OpenSSL verifies the chain, and distrust.ts refuses compromised authorities. Sessions are never resumed, because that
+// would skip the check whether the certificate has expired.
 import { isIP, SocketAddress, type Socket } from 'node:net'
 import {
   checkServerIdentity,
   connect,
   type ConnectionOptions,
+  type DetailedPeerCertificate,
   type PeerCertificate,
   type SecureContext,
   type TLSSocket,
 } from 'node:tls'
 import { unmapped } from '../../../model/net/address.ts'
+import { distrustError } from './distrust.ts'
 import { EofError } from './errors.ts'
 
 export type TlsConnect = Readonly<{
@@ -25,10 +27,12 @@ export type TlsConnect = Readonly<{
 /**
  * Options of tls.connect, for libraries that call it themselves.
  * @param hosts the certificate must be valid for one of them. The first one is sent to the server.
+ * @param socketOf returns the socket that was made with these options.
  */
 export function handshakeOptions(
   { secureContext, rejectUnauthorized, servername }: TlsConnect,
   hosts: readonly string[],
+  socketOf: () => TLSSocket,
 ) {
   const names = (servername === undefined ? hosts : [servername]).map(certifiedName)
   return {
@@ -41,7 +45,8 @@ export function handshakeOptions(
         matchesShortWildcard(name, certificate) ? undefined : checkServerIdentity(name, certificate),
       )
       const isValidForAnyName = errors.includes(undefined)
-      return isValidForAnyName ? undefined : errors[0]
+      if (!isValidForAnyName) return errors[0]
+      return distrustError(certificate as DetailedPeerCertificate, socketOf(), secureContext)
     },
   } satisfies ConnectionOptions
 }
@@ -78,8 +83,8 @@ export function handshake(
 ): Promise<TLSSocket> {
   const { trustedFingerprint } = settings
   return new Promise((resolve, reject) => {
-    const tlsSocket = connect({
-      ...handshakeOptions(settings, hosts),
+    const tlsSocket: TLSSocket = connect({
+      ...handshakeOptions(settings, hosts, () => tlsSocket),
       // With a trusted fingerprint, Node must not refuse the certificate. It is checked below instead
       ...(trustedFingerprint !== undefined && { rejectUnauthorized: false }),
       ...(protocols !== undefined && { ALPNProtocols: protocols }),
