@@ -25,7 +25,7 @@ if [ ! -e "$base/.complete" ]; then
   touch "$base/.complete"
 fi
 chroot "$base" apt-get install -qq ca-certificates procps curl
-chroot "$base" apt-get install -qq --download-only dbus iputils-ping prometheus prometheus-alertmanager prometheus-{node,blackbox}-exporter
+chroot "$base" apt-get install -qq --download-only dbus iputils-ping libatomic1 prometheus prometheus-alertmanager prometheus-{node,blackbox}-exporter
 # For the table of the release check
 chroot "$base" apt-cache show --no-all-versions prometheus prometheus-alertmanager prometheus-{node,blackbox}-exporter |
   awk '/^Package:/ { name = $2 } /^Version:/ { print "peer:", name, $2 }'

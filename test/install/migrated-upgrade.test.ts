@@ -15,7 +15,7 @@ async function upgradedSite(name: string): Promise<Site> {
   await site.outage('migrated')
   const times = await site.upTimes()
 
-  await site.shell('dpkg --install promhive_*.deb')
+  await site.shell('apt-get install ./promhive_*.deb')
   await site.outage('upgraded')
   expect(await site.upTimes()).toEqual(expect.arrayContaining(times))
   return site
