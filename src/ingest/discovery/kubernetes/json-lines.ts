@@ -1,4 +1,5 @@
 import { PromhiveError } from '../../../core/base/errors.ts'
+import { BodyBuffer } from '../../../core/ports/body-buffer.ts'
 
 /**
  * API servers store objects of at most 1.5 MiB. In JSON, with their `managedFields`, they are a few times larger.
@@ -11,9 +12,7 @@ export class LineReader {
   readonly #onLine: (line: string) => void
   readonly #decoder = new TextDecoder()
   /** The start of a line whose end has not arrived yet. */
-  #pieces: Uint8Array[] = []
-  /** The total length of `#pieces`. */
-  #pieceBytes = 0
+  readonly #incomplete = new BodyBuffer()
 
   constructor(onLine: (line: string) => void) {
     this.#onLine = onLine
@@ -25,16 +24,14 @@ export class LineReader {
     for (let lineFeed = bytes.indexOf(LF); lineFeed >= 0; lineFeed = bytes.indexOf(LF, lineStart)) {
       const lastPiece = bytes.subarray(lineStart, lineFeed)
       lineStart = lineFeed + 1
-      const line = this.#pieces.length === 0 ? this.#decoder.decode(lastPiece) : this.#takeLine(lastPiece)
+      const line = this.#incomplete.length === 0 ? this.#decoder.decode(lastPiece) : this.#takeLine(lastPiece)
       if (line.trim() !== '') this.#onLine(line)
     }
 
     if (lineStart === bytes.length) return
-    this.#pieceBytes += bytes.length - lineStart
-    if (this.#pieceBytes > lineBytesMax)
+    if (this.#incomplete.length + bytes.length - lineStart > lineBytesMax)
       throw new PromhiveError('TOO_LARGE', `an object of more than ${lineBytesMax} bytes`)
-    // `slice` would not copy the bytes of a Buffer
-    this.#pieces.push(new Uint8Array(bytes.subarray(lineStart)))
+    this.#incomplete.append(bytes, lineStart, bytes.length)
   }
 
   /** Returns the bytes after the last line feed as text, and forgets them. */
@@ -42,16 +39,11 @@ export class LineReader {
     return this.#takeLine(new Uint8Array(0))
   }
 
-  /** Decodes the waiting pieces followed by `lastPiece`, and forgets the pieces. */
+  /** Decodes the incomplete line followed by `lastPiece`, and forgets it. */
   #takeLine(lastPiece: Uint8Array): string {
-    const lineBytes = new Uint8Array(this.#pieceBytes + lastPiece.length)
-    let offset = 0
-    for (const piece of [...this.#pieces, lastPiece]) {
-      lineBytes.set(piece, offset)
-      offset += piece.length
-    }
-    this.#pieces = []
-    this.#pieceBytes = 0
-    return this.#decoder.decode(lineBytes)
+    this.#incomplete.append(lastPiece, 0, lastPiece.length)
+    const line = this.#decoder.decode(this.#incomplete.view())
+    this.#incomplete.free()
+    return line
   }
 }

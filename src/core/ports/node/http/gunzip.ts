@@ -12,6 +12,8 @@ import { nextTurn } from '../turn.ts'
 
 /** Bytes that are decompressed at a time, which takes about a millisecond. Other work runs in between. */
 const stepBytes = 512 << 10
+/** The input of a step has a limit too, because empty blocks take time and give no output. */
+const stepInputBytes = 128 << 10
 /** Number of idle inflaters that are kept, at about 40 KiB each. A body has one to itself until it is decompressed. */
 const inflatersMax = 4
 /** The size of gzip's header and trailer. The trailer ends with the uncompressed length, in four bytes. */
@@ -153,8 +155,10 @@ class Inflater {
     if (into.length === into.bytes.length) into.reserve(Math.min(into.length * 2, bytesMax + 1))
     const roomBytes = Math.min(into.bytes.length - into.length, stepBytes)
     const input = this.#input
-    const inputBytes = input.length - this.#inputOffset
-    this.#handle.writeSync(constants.Z_FINISH, input, this.#inputOffset, inputBytes, into.bytes, into.length, roomBytes)
+    const inputBytes = Math.min(input.length - this.#inputOffset, stepInputBytes)
+    const isLastInput = this.#inputOffset + inputBytes === input.length
+    const flush = isLastInput ? constants.Z_FINISH : constants.Z_NO_FLUSH
+    this.#handle.writeSync(flush, input, this.#inputOffset, inputBytes, into.bytes, into.length, roomBytes)
     if (this.#problem !== null) {
       this.close()
       throw new PromhiveError('UNAVAILABLE', `gzip: ${this.#problem}`)
@@ -162,10 +166,11 @@ class Inflater {
 
     const unusedRoomBytes = this.#writeState[0]!
     const unreadInputBytes = this.#writeState[1]!
-    this.#inputOffset = input.length - unreadInputBytes
+    this.#inputOffset += inputBytes - unreadInputBytes
     into.length += roomBytes - unusedRoomBytes
-    // zlib leaves room in the output only when it has reached the end of the data
-    return unusedRoomBytes > 0
+    // zlib leaves room in the output only when it needs more input, or has reached the end of the data
+    const needsInput = unreadInputBytes === 0 && !isLastInput
+    return unusedRoomBytes > 0 && !needsInput
   }
 
   /** Returns the inflater to the idle ones, or closes it if there are enough. */

@@ -23,6 +23,7 @@ import {
   type RawResponse,
 } from './exchange.ts'
 import { EofError } from '../net/errors.ts'
+import { ReadPacer } from '../net/read-pacer.ts'
 
 /** How long idle connections are kept, as in Prometheus: longer than any usual scrape interval. */
 const idleMsMax = 300_000
@@ -59,6 +60,7 @@ export class Http1Connection {
   idleUntilMs = 0
   readonly #pool: Http1Owner
   #socket: net.Socket | null = null
+  #pacer: ReadPacer | null = null
   /** Cancels the connection attempt; null when there is none. */
   #cancelConnecting: (() => void) | null
   #exchange: Exchange | null = null
@@ -176,6 +178,7 @@ export class Http1Connection {
     }
 
     this.#socket = socket
+    this.#pacer = new ReadPacer(socket)
     socket.on('error', (error) => this.fail(error))
     socket.on('end', () => this.#onClosedByServer())
     socket.on('close', () => this.#onClosedByServer())
@@ -219,6 +222,8 @@ export class Http1Connection {
       this.fail(thrown as Error)
       return false
     }
+
+    this.#pacer!.count(reader.piecesOfLastFeed)
 
     // The connection is reusable only without surplus bytes of the response
     if (reader.done) this.#complete(exchange, reader, { isReusable: reader.keepAlive && consumedBytes === length })

@@ -14,6 +14,7 @@ import { BodyBuffer } from '../../body-buffer.ts'
 import { contentLength, firstReservationBytesMax, headerText, noHeaders } from './response-parser.ts'
 import type { Route } from './connect.ts'
 import { EofError, tooLarge } from '../net/errors.ts'
+import { ReadPacer } from '../net/read-pacer.ts'
 import { compressedBodyMemory, ExchangeError, isConnectionClosed, noStatus, type Exchange } from './exchange.ts'
 import { isCompressed } from './zstd.ts'
 
@@ -60,6 +61,7 @@ export class Http2Connection {
   readonly route: Route
   readonly #pool: Http2Owner
   readonly #socket: TLSSocket
+  readonly #pacer: ReadPacer
   readonly #session: ClientHttp2Session
   readonly #idleCheckTimer: NodeJS.Timeout
   readonly #streams = new Set<RequestStream>()
@@ -76,6 +78,7 @@ export class Http2Connection {
     this.#pool = pool
     this.route = route
     this.#socket = socket
+    this.#pacer = new ReadPacer(socket)
     const http2 = process.getBuiltinModule('node:http2')
     const options = {
       createConnection: () => socket,
@@ -137,6 +140,7 @@ export class Http2Connection {
       if (outcome === 'refused') this.#pool.retry(exchange)
     })
     this.#streams.add(request)
+    stream.on('data', () => this.#pacer.count(1))
     if (exchange.request.body !== undefined) stream.end(exchange.request.body)
   }
 

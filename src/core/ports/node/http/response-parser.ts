@@ -60,6 +60,8 @@ export class ResponseReader {
   done = false
   /** Whether the connection can be used again after the response. */
   keepAlive = false
+  /** The number of lines and runs of data that the last call of `feed` has read. */
+  piecesOfLastFeed = 0
   readonly #bytesMax: number
   readonly #plain: BodyBuffer
   /** Memory for a compressed body. */
@@ -101,8 +103,10 @@ export class ResponseReader {
    */
   feed(bytes: Buffer, end: number): number {
     if (end > 0) this.hasReceivedBytes = true
+    this.piecesOfLastFeed = 0
     let offset = 0
     while (offset < end && this.#state !== state.done) {
+      this.piecesOfLastFeed++
       switch (this.#state) {
         case state.body:
         case state.chunkData:
@@ -275,8 +279,8 @@ export class ResponseReader {
 
     const connectionOptions = this.#headerValues('connection')
       .join()
-      .toLowerCase()
-      .split(/[ \t]*,[ \t]*/)
+      .split(',')
+      .map((option) => option.trim().toLowerCase())
     this.keepAlive = this.#isHttp11OrLater
       ? !connectionOptions.includes('close')
       : connectionOptions.includes('keep-alive')
@@ -320,7 +324,7 @@ export class ResponseReader {
 
   #parseChunkSize(line: string): void {
     const semicolon = line.indexOf(';')
-    const digits = (semicolon < 0 ? line : line.slice(0, semicolon)).replace(/[ \t]+$/, '')
+    const digits = (semicolon < 0 ? line : line.slice(0, semicolon)).replace(/(?<![ \t])[ \t]+$/, '')
     if (digits === '') throw protocolError('empty hex number for chunk length')
     if (!/^[0-9a-fA-F]+$/.test(digits)) throw protocolError('invalid byte in chunk length')
     if (digits.length > 16) throw protocolError('http chunk length too large')
@@ -378,11 +382,11 @@ function startsLikeHttp(bytes: Buffer, length: number): boolean {
 
 /** The text of a header without surrounding spaces. Text that is not ASCII is decoded as UTF-8. */
 export function headerText(text: string): string {
-  if (notAscii.test(text))
-    return Buffer.from(text, 'latin1')
-      .toString('utf8')
-      .replace(/^[ \t]+|[ \t]+$/g, '')
-  return text.trim()
+  if (!notAscii.test(text)) return text.trim()
+  // `trim` would also remove the spaces of Unicode. Without the lookbehind, a run of spaces would take quadratic time
+  return Buffer.from(text, 'latin1')
+    .toString('utf8')
+    .replace(/^[ \t]+|(?<![ \t])[ \t]+$/g, '')
 }
 
 /** Joins a folded value with its next line. */

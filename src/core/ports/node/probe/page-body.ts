@@ -25,6 +25,8 @@ export class PageBody extends BodyBuffer {
   #contentType = ''
   #encoding = ''
   #decompressor: Transform | null = null
+  /** What has arrived while the decompressor is busy. A write for each chunk would queue millions of tiny ones. */
+  readonly #waiting = new BodyBuffer()
   /** Resolves when the decompressor has closed. */
   #decompressed: Promise<void> = Promise.resolve()
   #error: Error | null = null
@@ -53,14 +55,15 @@ export class PageBody extends BodyBuffer {
     const bytes = source.subarray(from, to)
     this.#wireBytes += bytes.length
     this.#decompressor ??= this.#startDecompressor(bytes[0]!)
-    // Decompression is asynchronous, and the connection reuses its memory, so it gets a copy
-    if (this.#decompressor === null) this.#read(bytes)
-    else this.#decompressor.write(Buffer.from(bytes))
+    if (this.#decompressor === null) return this.#read(bytes)
+
+    this.#waiting.append(source, from, to)
+    this.#writeIfIdle(this.#decompressor)
   }
 
   /** Resolves when the reader has had all that has arrived. Rejects if that cannot be decompressed. */
   async end(): Promise<void> {
-    this.#decompressor?.end()
+    this.#decompressor?.end(this.#takeWaiting())
     await this.#decompressed
     // Compressed data that was cut off at the limit is bound to be incomplete
     if (this.#error !== null && !this.#isOverLimit) throw this.#error
@@ -80,6 +83,18 @@ export class PageBody extends BodyBuffer {
       this.#read(bytes)
       if (this.readBytes > this.#bytesMax) decompressor.destroy()
     })
+  }
+
+  #writeIfIdle(decompressor: Transform): void {
+    if (decompressor.writableLength > 0 || this.#waiting.length === 0) return
+    decompressor.write(this.#takeWaiting(), () => this.#writeIfIdle(decompressor))
+  }
+
+  /** The bytes stay valid, because the buffer takes new memory for the next ones. */
+  #takeWaiting(): Uint8Array {
+    const bytes = this.#waiting.view()
+    this.#waiting.free()
+    return bytes
   }
 
   #read(bytes: Uint8Array): void {
