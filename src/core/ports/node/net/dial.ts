@@ -43,10 +43,13 @@ export function dial(
 
   let cancel = (): void => {}
   let isCancelled = false
-  const timer = setTimeout(() => {
-    isCancelled = true
-    done(new DialTimeout(`dial tcp: lookup ${host}: i/o timeout`), null)
-  }, expiresAtMs - performance.now())
+  const timer = setTimeout(
+    () => {
+      isCancelled = true
+      done(new DialTimeout(`dial tcp: lookup ${host}: i/o timeout`), null)
+    },
+    Math.max(1, expiresAtMs - performance.now()),
+  )
   lookup(host).then(
     (addresses) => {
       clearTimeout(timer)
