@@ -1,10 +1,10 @@
 // What runs where: container engines, schedulers and registries of services.
 import { expect } from 'vitest'
-import { checkExamples } from '../../../support/discovery/examples.ts'
+import type { Example } from '../examples.ts'
 
 const tasks = [{ id: 't', host: 'agent', ports: [31000], ipAddresses: [{ ipAddress: '10.0.0.3' }] }]
 
-checkExamples([
+export const orchestratorExamples: readonly Example[] = [
   {
     name: 'docker: a target for each port and network, also for a container in the network of another',
     section: 'docker_sd_configs: [{host: "tcp://engine:2375"}]',
@@ -172,4 +172,4 @@ checkExamples([
         type_url: 'type.googleapis.com/kuma.observability.v1.MonitoringAssignment',
       }),
   },
-])
+]

@@ -1,11 +1,11 @@
 // Clouds whose APIs are plain lists of servers.
 import { expect } from 'vitest'
-import { checkExamples } from '../../../support/discovery/examples.ts'
+import type { Example } from '../examples.ts'
 
 const scaleway =
   'project_id: 11111111-2222-3333-4444-555555555555, access_key: SCW00000000000000000, secret_key: 11111111-2222-3333-4444-555555555555'
 
-checkExamples([
+export const cloudExamples: readonly Example[] = [
   {
     name: 'hetzner: cloud, with private networks, and a server without a public address',
     section: 'hetzner_sd_configs: [{role: hcloud, label_selector: "a=b"}]',
@@ -387,4 +387,4 @@ checkExamples([
     ],
     asked: ([request]) => expect(request!.headers['authorization']).toBe('Bearer t'),
   },
-])
+]

@@ -1,7 +1,7 @@
 // AWS and its services.
 import { expect } from 'vitest'
 import type { ServedRequest } from '../../../../src/core/ports/simulated/http.ts'
-import { checkExamples } from '../../../support/discovery/examples.ts'
+import type { Example } from '../examples.ts'
 
 const aws = 'region: eu-west-2, access_key: AK, secret_key: SK'
 const action = (request: ServedRequest): string => /\.(\w+)$/.exec(request.headers['x-amz-target'] ?? '')![1]!
@@ -57,7 +57,7 @@ const ecsTargets = [
   '10.0.0.9:9100{_cluster=c,_cluster_arn=arn:c,_container_instance_arn=arn:i,_ec2_instance_id=i-1,_ec2_instance_private_ip=10.0.0.9,_ec2_instance_public_ip=192.0.2.9,_ec2_instance_type=t3.micro,_ip_address=10.0.0.9,_launch_type=EC2,_network_mode=bridge,_public_ip=192.0.2.9,_region=eu-west-2,_subnet_id=subnet-9,_tag_cluster_env=prod,_tag_ec2_m=n,_task_arn=arn:t2,_task_group=family:batch}',
 ]
 
-checkExamples([
+export const awsExamples: readonly Example[] = [
   {
     name: 'ec2: signed requests, page after page',
     section: `ec2_sd_configs: [{endpoint: "http://ec2:8080", ${aws}, filters: [{name: "tag:a", values: [b, c]}]}]`,
@@ -274,4 +274,4 @@ checkExamples([
         'Filters.Filter.1.Name=db-cluster-id&Filters.Filter.1.Values.Value.1=arn%3Ac&Filters.Filter.2.Name=engine&Filters.Filter.2.Values.Value.1=aurora-mysql',
       ),
   },
-])
+]

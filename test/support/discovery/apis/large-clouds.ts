@@ -1,6 +1,6 @@
 // Clouds that want a login first.
 import { expect } from 'vitest'
-import { checkExamples } from '../../../support/discovery/examples.ts'
+import type { Example } from '../examples.ts'
 
 const keystone = {
   token: {
@@ -43,7 +43,7 @@ const vm = (id: string, nicId: string) => ({
   },
 })
 
-checkExamples([
+export const largeCloudExamples: readonly Example[] = [
   {
     name: 'gce: with the service account of the machine',
     omitsEmptyLists: true,
@@ -229,4 +229,4 @@ checkExamples([
       '10.0.0.32:9273{_loadbalancer_floating_ip=192.0.2.9,_loadbalancer_id=l1,_loadbalancer_name=lb,_loadbalancer_tags=a,b,_loadbalancer_vip=10.0.0.32}',
     ],
   },
-])
+]

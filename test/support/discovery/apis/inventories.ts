@@ -1,6 +1,6 @@
 // Programs that manage machines and know what runs on them.
 import { expect } from 'vitest'
-import { checkExamples } from '../../../support/discovery/examples.ts'
+import type { Example } from '../examples.ts'
 
 const struct = (fields: Record<string, string>) =>
   `<value><struct>${Object.entries(fields)
@@ -9,7 +9,7 @@ const struct = (fields: Record<string, string>) =>
 const answer = (value: string) => `<methodResponse><params><param>${value}</param></params></methodResponse>`
 const list = (...items: string[]) => answer(`<value><array><data>${items.join('')}</data></array></value>`)
 
-checkExamples([
+export const inventoryExamples: readonly Example[] = [
   {
     name: 'puppetdb: parameters of parameters',
     section: 'puppetdb_sd_configs: [{url: "http://puppet:8080", query: "resources{}", include_parameters: true}]',
@@ -73,4 +73,4 @@ checkExamples([
       expect(new TextDecoder().decode(requests[0]!.body)).toContain('<value><string>a&lt;b</string></value>')
     },
   },
-])
+]
