@@ -3,6 +3,7 @@
 import { generateKeyPairSync, sign } from 'node:crypto'
 import { once } from 'node:events'
 import { createServer } from 'node:http'
+import { createServer as createHttpsServer } from 'node:https'
 import { text } from 'node:stream/consumers'
 
 /** Like Google's, these change when they are percent-encoded. */
@@ -13,6 +14,7 @@ export const newKey = (kid) => ({ kid, ...generateKeyPairSync('ec', { namedCurve
 
 /**
  * `accepts`: how the client must authenticate. `id`, `userinfo`, `access`: claims. The code of a login is its nonce.
+ * `tls`: the options of an HTTPS server.
  */
 export async function startMockProvider(habits = {}) {
   const {
@@ -21,6 +23,7 @@ export async function startMockProvider(habits = {}) {
     id = {},
     userinfo = {},
     access,
+    tls,
   } = habits
   const respond = async (request) => {
     // A request to a proxy has a whole URL.
@@ -55,13 +58,13 @@ export async function startMockProvider(habits = {}) {
     }
     return [200, { token_type: 'Bearer', ...tokens }]
   }
-  const server = createServer((request, response) => {
+  const server = (tls ? createHttpsServer : createServer)(tls ?? {}, (request, response) => {
     void respond(request).then(([status, body]) =>
       response.writeHead(status, { 'Content-Type': 'application/json' }).end(JSON.stringify(body)),
     )
   })
   await once(server.listen(0, '127.0.0.1'), 'listening')
-  const issuer = `http://127.0.0.1:${server.address().port}`
+  const issuer = `${tls ? 'https' : 'http'}://127.0.0.1:${server.address().port}`
   const provider = {
     issuer,
     keys: [newKey('first')],
