@@ -44,6 +44,7 @@ export type MailServer = Readonly<{
   implicitTls: boolean
   /** Whether STARTTLS is required. Otherwise the connection is not encrypted. */
   requireTls: boolean
+  /** Pass the same object for each mail, so that its certificates are loaded only once. */
   tls: TlsOptions | undefined
   /** Null: no login, even if the server offers it. The password is for PLAIN and LOGIN, the secret for CRAM-MD5. */
   login: Readonly<{ user: string; identity: string; password: string; secret: string }> | null

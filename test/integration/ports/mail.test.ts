@@ -3,10 +3,11 @@ import type { AddressInfo, Socket } from 'node:net'
 import { createServer } from 'node:net'
 import { SMTPServer } from 'smtp-server'
 import type { SMTPServerOptions } from 'smtp-server'
-import { afterEach, expect, it } from 'vitest'
+import { afterEach, expect, it, onTestFinished, vi } from 'vitest'
 import { Cancel } from '../../../src/core/base/cancel.ts'
 import type { Mail, MailServer, OutgoingMail } from '../../../src/core/ports/mail.ts'
 import { nodeMail } from '../../../src/core/ports/node/mail.ts'
+import { TlsSource } from '../../../src/core/ports/node/net/tls.ts'
 import { caCertificate, serverCertificate, serverKey } from '../../support/certificates.ts'
 
 type Received = { from: string; to: string[]; secure: boolean; login: string; text: string }
@@ -95,6 +96,20 @@ const to = (port: number, more: Partial<MailServer> = {}): MailServer => ({
 const mailWithin = (ms: number): Mail => nodeMail({ connectMs: ms, greetingMs: ms, replyMs: ms })
 const send = (server: MailServer, what: Partial<OutgoingMail> = {}): Promise<unknown> =>
   mailWithin(2_000).send({ ...mail, ...what }, server, new Cancel())
+
+it('makes one TLS context for all mails with the same settings', async () => {
+  const { port } = await serve()
+  const current = vi.spyOn(TlsSource.prototype, 'current')
+  onTestFinished(() => current.mockRestore())
+  const sender = mailWithin(10_000)
+
+  for (const tls of [trusting, trusting, { ...trusting, minVersion: 'TLS13' }] as const)
+    await sender.send(mail, to(port, { requireTls: true, tls }), new Cancel())
+
+  const [first, second, other] = current.mock.results.map(({ value }) => value.options.secureContext)
+  expect(second).toBe(first)
+  expect(other).not.toBe(first)
+})
 
 it('arrives whole, in two forms', async () => {
   const { port, mails } = await serve()

@@ -5,6 +5,7 @@ import type { SMTPConnectionCustomAuthContext, SMTPConnectionSendInfo } from 'no
 import { PromhiveError } from '../../base/errors.ts'
 import { onFirstUse } from '../../base/first-use.ts'
 import type { Cancellation } from '../../base/cancel.ts'
+import type { TlsOptions } from '../../model/http-options.ts'
 import { printAddress } from '../../model/net/address.ts'
 import { fromLegacyIpv4 } from '../../model/net/legacy-ipv4.ts'
 import type { Mail, MailFailure, MailServer, OutgoingMail, UnreachedRecipients } from '../mail.ts'
@@ -36,6 +37,14 @@ const smtpTimeouts = { connectMs: 30_000, greetingMs: 300_000, replyMs: 600_000 
 export function nodeMail({ connectMs, greetingMs, replyMs } = smtpTimeouts): Mail {
   const files = new CredentialFiles()
   const getLibrary = onFirstUse(loadLibrary)
+
+  // A TLS context holds a copy of all trusted authorities, in memory that the garbage collector does not count
+  const tlsSources = new WeakMap<TlsOptions, TlsSource>()
+  const tlsSourceOf = (options: TlsOptions | undefined): TlsSource => {
+    const create = (): TlsSource => new TlsSource(options, files, rootsOf(process.env))
+    return options === undefined ? create() : tlsSources.getOrInsertComputed(options, create)
+  }
+
   return {
     async send(mail, server, signal) {
       const library = await getLibrary()
@@ -46,7 +55,7 @@ export function nodeMail({ connectMs, greetingMs, replyMs } = smtpTimeouts): Mai
       const message = await formatMail(mail, library)
 
       // Reads certificate files and reports their errors before connecting
-      const { options: tls } = new TlsSource(server.tls, files, rootsOf(process.env)).current()
+      const { options: tls } = tlsSourceOf(server.tls).current()
       const address = { host: fromLegacyIpv4(server.host || 'localhost'), port: server.port }
       // The socket is opened here, because the library would ask DNS before /etc/hosts, and cache the address
       const socket = await openSocket(address, connectMs, signal).catch((thrown: unknown) =>

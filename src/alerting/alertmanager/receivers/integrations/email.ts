@@ -116,7 +116,7 @@ function inherit(entry: EmailOptions, global: ReceiverGlobals, report: Report): 
 }
 
 /** Connection settings for the mail server. Passwords are read from their files each time. */
-function mailServer(options: EmailOptions, { files }: IntegrationDependencies): MailServer {
+function mailServer(options: EmailOptions, tls: MailServer['tls'], { files }: IntegrationDependencies): MailServer {
   const address = parseAddress(options.smarthost)
   if (address === null)
     throw new PromhiveError('CONFIG_INVALID', `cannot send mail by ${options.smarthost}: unknown port`)
@@ -125,7 +125,7 @@ function mailServer(options: EmailOptions, { files }: IntegrationDependencies): 
     hello: options.hello,
     implicitTls: usesImplicitTls(options, address.port),
     requireTls: options.require_tls !== false,
-    tls: options.tls_config === null ? undefined : toTlsOptions(options.tls_config),
+    tls,
     login:
       options.auth_username === ''
         ? null
@@ -199,6 +199,7 @@ function buildMail(options: EmailOptions, attempt: Attempt, sentAtMs: number): O
 
 function open(options: EmailOptions, deps: IntegrationDependencies): Send {
   const deferredRecipients = new DeferredRecipients()
+  const tls = options.tls_config === null ? undefined : toTlsOptions(options.tls_config)
 
   /** @param remaining the recipients that still lack this mail; null if nobody has it yet. */
   const deliver = async (
@@ -207,7 +208,11 @@ function open(options: EmailOptions, deps: IntegrationDependencies): Send {
     { signal }: Attempt,
   ): Promise<UnreachedRecipients> => {
     try {
-      return await deps.mail.send({ ...mail, to: remaining?.join(', ') ?? mail.to }, mailServer(options, deps), signal)
+      return await deps.mail.send(
+        { ...mail, to: remaining?.join(', ') ?? mail.to },
+        mailServer(options, tls, deps),
+        signal,
+      )
     } catch (thrown) {
       if (!(thrown instanceof PromhiveError)) throw thrown
       const { recipients, isContent = false } = thrown.detail as MailFailure
