@@ -172,7 +172,7 @@ it('when the server stops, requests under way are answered and others are not ta
   await untilDelivered()
   const closed = server.api.close()
   await expect.poll(() => made.closed || made.destroyed).toBe(true)
-  await expect(ask().ended).rejects.toThrow('GOAWAY')
+  expect(await ask().ended).toContain('GOAWAY')
   answer.resolve(plain(200, 'done'))
   expect(await ended).toBe('done')
   await closed
