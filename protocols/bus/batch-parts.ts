@@ -6,7 +6,13 @@ import type { Matcher } from '../../src/core/model/matcher.ts'
 import type { ShardLimits } from '../../src/core/model/series-limits.ts'
 import { msgpackCodec } from '../msgpack.ts'
 import { corrupt } from './batch-columns.ts'
-import { decodeOriginRun, encodeOriginRun, type OriginRun, type StoredOriginRun } from './older-origins.ts'
+import {
+  decodeOriginRun,
+  encodeOriginRun,
+  olderBacklogMs,
+  type OriginRun,
+  type StoredOriginRun,
+} from './older-origins.ts'
 
 export type BatchHistogram = Readonly<{ ref: number; timeMs: number; startTimeMs: number; histogram: Histogram }>
 export type BatchExemplar = Readonly<{
@@ -83,10 +89,12 @@ export type WriteBatch = Readonly<{
   /** Null: all announced series are admitted. */
   limits: BatchLimits | null
   /**
-   * The origin of each float, then of each histogram. An origin is the kind of a sample's sender, such as a tenant
+   * The origin of each float, then of each histogram. An origin is the kind of a sample's sender
    * (src/core/model/senders/sample-origin.ts). Null if all samples have the default, `origin.plain`.
    */
   origins: Uint8Array | null
+  /** The age at `appendedMs` up to which received samples are accepted if they are in order for their series. */
+  backlogMs: number
   /** The refs that the writer will not use until it announces them again. */
   released: Uint32Array
   histograms: readonly BatchHistogram[]
@@ -118,13 +126,15 @@ export function unpackList<T>(bytes: Uint8Array): readonly T[] {
 }
 
 /**
- * Limits and origins are stored as a last exemplar that belongs to no series. Older releases ignore that exemplar, and
- * so can still replay the log. A new section in the record would make them skip the whole record.
+ * Limits, origins and the age of backlogs are stored as a last exemplar that belongs to no series. Older releases
+ * ignore what they do not know of it, and so can still replay the log. A new section would make them skip the whole
+ * record.
  */
 export function packExemplars(
   exemplars: readonly BatchExemplar[],
   limits: BatchLimits | null,
   origins: readonly OriginRun[],
+  backlogMs: number,
 ): Uint8Array {
   if (limits === null && origins.length === 0) return packList(exemplars)
   const carrier = {
@@ -135,23 +145,29 @@ export function packExemplars(
     hasTime: false,
     limits,
     ...(origins.length > 0 && { origins: origins.map(encodeOriginRun) }),
+    ...(origins.length > 0 && backlogMs !== olderBacklogMs && { backlogMs }),
   }
   return packList([...exemplars, carrier])
 }
 
-type StoredExemplar = BatchExemplar & { limits?: BatchLimits | null; origins?: readonly StoredOriginRun[] }
+type StoredExemplar = BatchExemplar & {
+  limits?: BatchLimits | null
+  origins?: readonly StoredOriginRun[]
+  backlogMs?: number
+}
 
 export function unpackExemplars(
   bytes: Uint8Array,
   floatCount: number,
   histogramCount: number,
-): Pick<WriteBatch, 'exemplars' | 'limits' | 'origins'> {
+): Pick<WriteBatch, 'exemplars' | 'limits' | 'origins' | 'backlogMs'> {
   const items = unpackList<StoredExemplar>(bytes)
   const last = items.at(-1)
-  if (last?.ref !== carrierRef) return { exemplars: items, limits: null, origins: null }
+  if (last?.ref !== carrierRef) return { exemplars: items, limits: null, origins: null, backlogMs: olderBacklogMs }
   const origins =
     last.origins === undefined ? null : originColumn(last.origins.map(decodeOriginRun), floatCount, histogramCount)
-  return { exemplars: items.slice(0, -1), limits: last.limits ?? null, origins }
+  const { limits = null, backlogMs = olderBacklogMs } = last
+  return { exemplars: items.slice(0, -1), limits, origins, backlogMs }
 }
 
 /** Expands the runs into one origin for each sample: first those of the floats, then those of the histograms. */

@@ -13,6 +13,7 @@
 //   announcements  uvarint ref, uvarint length, canonical label bytes
 import { ByteReader, ByteWriter } from '../../src/core/base/bytes.ts'
 import { corrupt } from './batch-columns.ts'
+import { olderBacklogMs } from './older-origins.ts'
 import {
   unpackList,
   type BatchDeletion,
@@ -99,6 +100,7 @@ export function decodePlainBatch(bytes: Uint8Array): WriteBatch {
     deletions: unpackList<BatchDeletion>(nextPart(deletionBytes)),
     limits: null,
     origins: null,
+    backlogMs: olderBacklogMs,
     startTimes: null,
     cutStaleSeries: (flags & cutStaleSeriesFlag) !== 0,
   }

@@ -89,11 +89,15 @@ export const firstFormats = {
   // Release 0.11
   /** Such a node is given no checks. */
   checks: 9,
+
+  // Release 0.12
+  /** A sender's backlog is accepted for one day, instead of back to the retention time. */
+  longBacklogs: 10,
 } as const
 export type Capability = keyof typeof firstFormats
 
 /** The format that this release states in the table. */
-export const newestFormat = 9
+export const newestFormat = 10
 
 /** Release 0.1 states no format. A node that is not in the table counts as one of that release. */
 function supports(node: ClusterNode | undefined, capability: Capability): boolean {

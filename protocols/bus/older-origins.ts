@@ -7,11 +7,15 @@
 //   rule      origin in memory               stored as
 //   older     olderElected, olderStandby     elected, standby
 //   today's   elected, standby               elected, standby, and a fourth element, which older releases ignore
+import { dayMs } from '../../src/core/base/time/units.ts'
 import { origin, type Origin } from '../../src/core/model/senders/sample-origin.ts'
 
 /** The floats and histograms from these indexes on have this origin, up to the next run. */
 export type OriginRun = readonly [floatFrom: number, histogramFrom: number, origin: Origin]
 export type StoredOriginRun = readonly [floatFrom: number, histogramFrom: number, origin: Origin, pairRule?: number]
+
+/** Releases before 0.12 accept a backlog up to this age, and their records state none. */
+export const olderBacklogMs = dayMs
 
 /** The version of today's rule. Readers only check whether it is present. */
 const currentPairRule = 2

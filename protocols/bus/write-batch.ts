@@ -22,8 +22,9 @@
 //                         records that have them
 //
 // The limits are those for the number of series, which the shard applies to the announced ones. A sample's origin is
-// the kind of its sender, such as a tenant or the standby of an HA pair. The out-of-order window is how far a sample
-// may lie behind the shard's newest one. All three are in the record, so that all replicas accept the same samples.
+// the kind of its sender, such as the standby of an HA pair. The out-of-order window is how far a sample may lie behind
+// the shard's newest one. These and the age of backlogs are in the record, so that all replicas accept the same
+// samples.
 //
 // older-batches.ts reads the forms that are no longer written: "PWB1", and announcements without creation times
 // (see `datedAnnouncementsFlag`).
@@ -41,7 +42,7 @@ import { packStarts, unpackStarts } from './batch-starts.ts'
 import { packList, packExemplars, unpackList, unpackExemplars } from './batch-parts.ts'
 import type { BatchDeletion, BatchExemplar, BatchHistogram, BatchLimits, WriteBatch } from './batch-parts.ts'
 import { decodePlainBatch, fromUndatedAnnouncements, isPlainBatch } from './older-batches.ts'
-import type { OriginRun } from './older-origins.ts'
+import { olderBacklogMs, type OriginRun } from './older-origins.ts'
 
 const magic = 0x32425750
 const headerBytes = 64
@@ -434,8 +435,9 @@ export class WriteBatchBuilder {
    * Returns the record in a new buffer, which the caller may transfer.
    * The builder is empty afterwards, except for refs that later records release.
    * @param limitsOf returns the limits for the record's announcements.
+   * @param backlogMs see `WriteBatch`.
    */
-  encode(appendedMs: number, outOfOrderWindowMs = 0, limitsOf?: LimitsOf): Uint8Array {
+  encode(appendedMs: number, outOfOrderWindowMs = 0, limitsOf?: LimitsOf, backlogMs = olderBacklogMs): Uint8Array {
     const n = this.length
     // Pack the columns. Times and refs stay plain if packing does not make them smaller.
     packedColumns.length = 0
@@ -454,7 +456,7 @@ export class WriteBatchBuilder {
     const releaseCount = this.releaseCount
     const histograms = this.#histograms.byteLength === 0 ? noBytes : this.#histograms.take()
     const limits = limitsOf?.(this.#announcements.written()) ?? null
-    const exemplars = packExemplars(this.#exemplars, limits, this.#origins)
+    const exemplars = packExemplars(this.#exemplars, limits, this.#origins, backlogMs)
     const deletions = packList(this.#deletions)
 
     // Lay out the record. Its tail is all parts from the announcements on.
@@ -578,7 +580,11 @@ export function decodeWriteBatch(record: Uint8Array, reused?: BatchColumns): Wri
   const announcements =
     flags & datedAnnouncementsFlag ? storedAnnouncements : fromUndatedAnnouncements(storedAnnouncements)
   const histograms = unpackHistograms(nextPart(fieldOffset.histogramBytes), reused?.buckets)
-  const { exemplars, limits, origins } = unpackExemplars(nextPart(fieldOffset.exemplarBytes), n, histograms.length)
+  const { exemplars, limits, origins, backlogMs } = unpackExemplars(
+    nextPart(fieldOffset.exemplarBytes),
+    n,
+    histograms.length,
+  )
   return {
     appendedMs: view.getFloat64(fieldOffset.appendedMs, true),
     length: n,
@@ -596,6 +602,7 @@ export function decodeWriteBatch(record: Uint8Array, reused?: BatchColumns): Wri
     exemplars,
     limits,
     origins,
+    backlogMs,
     deletions: unpackList<BatchDeletion>(nextPart(fieldOffset.deletionBytes)),
     startTimes:
       readU32(fieldOffset.startTimeBytes) === 0 ? null : unpackStarts(nextPart(fieldOffset.startTimeBytes), n),

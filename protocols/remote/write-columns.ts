@@ -16,7 +16,7 @@ export class WriteColumns {
   handles: Uint32Array
   values: Float64Array
   times: Float64Array
-  /** The kind of sender, such as a tenant, which affects how late the storage accepts the samples. */
+  /** The kind of sender, which affects how late the storage accepts the samples. */
   origin: Origin = origin.plain
   /** Start times of samples, 0 if unknown; null if no sample has one. */
   startTimes: Float64Array | null = null

@@ -89,6 +89,7 @@ export abstract class WriteDecoder {
 
   constructor(appender: Appender, cache: Omit<SeriesCacheOptions, 'release'>) {
     this.appender = appender
+    this.columns.origin = origin.received
     this.#missesPerSweep = cache.entriesMax / 8
     this.cache = new SeriesCache({ ...cache, release: (handle) => this.#uncachedHandles.push(handle) })
   }
@@ -99,7 +100,6 @@ export abstract class WriteDecoder {
    */
   restrictTo(scope: Scope | null): void {
     this.#scope = scope
-    this.columns.origin = scope === null ? origin.plain : origin.tenant
     if (scope !== null && !this.#partitions.has(scope.text)) {
       if (this.#partitions.size >= partitionsMax) {
         const [oldestScope] = this.#partitions.keys()

@@ -7,11 +7,12 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { expect, it, onTestFinished } from 'vitest'
 import { freePort, Process, temporaryDirectory, until } from '../support/processes.ts'
+import { compressed, encodeV1 } from '../support/remote-write.ts'
 import { node, program, root } from '../support/server.ts'
 
 const read = (...path: string[]): string => readFileSync(join(...path), 'utf8')
 const guide = read(root, 'docs/behind-nat.md')
-const [accessLines, storageLines, agentConfig, agentEnv] = Array.from(
+const [accessLines, agentConfig, agentEnv] = Array.from(
   guide.matchAll(/^```(?:yaml|ini)\n([^`]*)```/gm),
   ([, block]) => block,
 )
@@ -34,8 +35,7 @@ async function admitAgent(directory: string): Promise<string> {
   await promhive(directory, 'user add ann --role=viewer --password-file=password')
 
   edit('access.yml', (text) => text.replace('grants:\n', accessLines.replace('…', /[0-9a-f]{64}/.exec(advice)[0])))
-  edit('prometheus.yml', (text) => text.replace('storage:\n  tsdb:\n', storageLines))
-  appendFileSync(join(directory, 'promhive.flags'), `${/Add `(--\S+)` to `ARGS`/.exec(guide)[1]}\n`)
+  appendFileSync(join(directory, 'promhive.flags'), `${/add `(--\S+)` to `ARGS`/.exec(guide)[1]}\n`)
   return token
 }
 
@@ -78,7 +78,8 @@ it(
         .replace('127.0.0.1:9100', `127.0.0.1:${exporterPort}`)
         .replace('https://example.org/prom', `http://127.0.0.1:${server}`),
     )
-    const flags = /^ARGS="(.*)"$/m.exec(agentEnv)[1].replace('9090', String(agent))
+    // The receiver lets the test give the agent an old sample
+    const flags = /^ARGS="(.*)"$/m.exec(agentEnv)[1].replace('9090', `${agent} --web.enable-remote-write-receiver`)
     const command = /^ExecStart=\S+ (.*)/m.exec(read(root, 'examples/promhive-init.service'))[1].replace('$ARGS', flags)
     start(agentHome, command.replace(/\/(etc|run|var\/cache)\/promhive/g, agentHome))
 
@@ -101,9 +102,10 @@ it(
     await arrives(`min_over_time(scrapes{instance="shop1:9100"}[1h]) < ${scrapesOfOutage}`)
     await arrives('up{job="node", instance="shop1:9100"} == 1')
 
-    expect(await (await request('status/config', `Basic ${btoa('ann:secret')}`)).text()).toContain(
-      'out_of_order_time_window: 1d',
-    )
+    const weekendOld = { labels: [['__name__', 'weekend']], samples: [[1, Date.now() - 3 * 86_400_000]] }
+    await fetch(`http://127.0.0.1:${agent}/api/v1/write`, { method: 'POST', body: compressed(encodeV1([weekendOld])) })
+    await arrives('last_over_time(weekend[4d])')
+
     expect((await request('labels', `Bearer ${token.trim()}`)).status).toBe(403)
     expect((await request('write', '', 'POST')).status).toBe(401)
   },

@@ -73,14 +73,16 @@ describe.each(natsMissing ? [1] : [1, 2])('%i nodes', { timeout: 120_000 }, (nod
       await send('ship', 91),
       await send('office', 0),
       await send('ship', 90),
-      await send('rig', 23 * 60),
-    ]).toEqual([204, 204, 204, 204])
-    expect([await send('office', 1), await send('mine', 25 * 60), await send('', 90)]).toEqual([400, 400, 400])
+      await send('rig', 3 * 24 * 60),
+      await send('', 90),
+    ]).toEqual([204, 204, 204, 204, 204])
+    // The second is older than the retention
+    expect([await send('office', 1), await send('mine', 16 * 24 * 60)]).toEqual([400, 400])
     const notice = (await servers[0].api('notifications')).find(({ text }) => text.includes('out_of_order_time_window'))
     expect(notice.details).toContain('agent at 127.0.0.1 for {tenant_id="office"}: out of order sample')
     await servers.at(-1).process.stop('SIGKILL')
     servers[nodes - 1] = await starts.at(-1)()
-    expect(await servers.at(-1).value('sum(count_over_time(depth[2d]))')).toBe(400)
+    expect(await servers.at(-1).value('sum(count_over_time(depth[20d]))')).toBe(500)
   })
 
   it('the paths of a VictoriaMetrics cluster choose the tenant', async () => {
@@ -104,7 +106,7 @@ describe.each(natsMissing ? [1] : [1, 2])('%i nodes', { timeout: 120_000 }, (nod
     ])
   })
 
-  it("a backlog on the path for several tenants is a tenant's backlog", async () => {
+  it('a backlog on the path for several tenants is accepted', async () => {
     const send = (name: string, minutesAgo: number) => post('/insert/multitenant/prometheus', samples(name, minutesAgo))
     expect([await send('online', 0), await send('offline', 90)]).toEqual([204, 204])
     expect(await servers.at(-1).value('sum(count_over_time(offline[2h]))')).toBe(100)

@@ -19,10 +19,10 @@ export const limits = {
   remoteWriteCompressedBytesMax: 32 << 20,
   remoteWriteDecompressedBytesMax: 128 << 20,
   /**
-   * The age up to which delayed samples of a tenant or of an HA pair (see below) are accepted without
-   * `out_of_order_time_window`.
+   * A sender's backlog is accepted back to the retention time, and at least up to this age: the retention may be by
+   * size only, or short because a bucket has the history.
    */
-  backlogMsMax: dayMs,
+  backlogMsMin: 7 * dayMs,
   /**
    * An HA pair is two servers that send the same targets by remote write; an election chooses whose samples are kept.
    * Each target has a separate election, up to this number of targets.

@@ -517,6 +517,10 @@ export class MemberStorage implements HivePart {
   /** The newest method for counting the memory of series that all members support. */
   accounting: HivePart['accounting'] = () => accountingOf(this.#deps.membership.table)
 
+  acceptsLongBacklogs(): boolean {
+    return allSupport(this.#deps.membership.table, 'longBacklogs')
+  }
+
   /** The memory that the table allows for the series of a shard; null if a member's release has no such limits. */
   shardHeadBytes(shard: ShardId): number | null {
     return shardHeadBytes(this.#deps.membership.table, shard)

@@ -14,6 +14,8 @@ import { PromhiveError } from '../../core/base/errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import { cacheBytes, memoryBudget } from '../../core/base/memory/memory-budget.ts'
 import { causeText, noSeriesLimits, type Accounting, type ShardLimits } from '../../core/model/series-limits.ts'
+import { limits } from '../../core/base/limits.ts'
+import { olderBacklogMs } from '../../../protocols/bus/older-origins.ts'
 import { modulusOf } from '../../../protocols/bus/shard-numbers.ts'
 import type { Clock } from '../../core/ports/clock.ts'
 import type { Compute, WorkerPort } from '../../core/ports/compute.ts'
@@ -261,12 +263,13 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
     // Every start takes a higher epoch, so that shards forget the series numbers (refs) of earlier runs
     const publisher = hive?.publisher(workers.publisher, cleanStart) ?? (workers.publisher + 1) % publisherEpochs
     const directoryWatch = new DirectoryWatch(dataDirectory, deps)
-    const appenderParts = { refusal: (): string | null => maintenance.refusal(), directoryWatch, workers }
+    let settings: StorageSettings = options
+    const refusal = (): string | null => maintenance.refusal()
+    const appenderParts = { refusal, retentionMs: () => settings.blocks.retentionMs, directoryWatch, workers }
     const appender: LogAppender = newAppender(options, deps, log, publisher, layout.shards, appenderParts)
     appenderForAcks = appender
 
     const logFiles: LogFiles = embeddedLog ?? noFiles
-    let settings: StorageSettings = options
     appender.limits.current = (shard) => shardLimits(options, settings, shard, appender.shards, hive)
     // Shrinking has removed stale series from this node's heads, so the other replicas must remove them too
     if (hasShrunk && hive !== undefined) appender.cutStaleSeries().catch(() => {})
@@ -543,6 +546,8 @@ function ruleDelayAtStart({ retentionRules, dataDirectory }: StorageOptions, dis
 type AppenderParts = Readonly<{
   /** Why appends are refused at present. */
   refusal: () => string | null
+  /** The general retention time at present; 0 for none. */
+  retentionMs: () => number
   directoryWatch: DirectoryWatch
   workers: StorageWorkers
 }>
@@ -553,7 +558,7 @@ function newAppender(
   log: RecordLog,
   publisher: number,
   shards: number,
-  { refusal, directoryWatch, workers }: AppenderParts,
+  { refusal, retentionMs, directoryWatch, workers }: AppenderParts,
 ): LogAppender {
   const appender = new LogAppender({
     log,
@@ -571,6 +576,8 @@ function newAppender(
     // The log of a hive is on NATS
     whyNotDurable: () => (hive === undefined && directoryWatch.isGone() ? 'the data directory is gone' : null),
     storesStartTimes: options.startTimes ?? false,
+    backlogMs: () =>
+      hive?.acceptsLongBacklogs() === false ? olderBacklogMs : Math.max(limits.backlogMsMin, retentionMs()),
     ...(hive === undefined && { onOverdue: (shard: number, offset: number) => workers.overdue.add(shard, offset) }),
     ...(hive !== undefined && {
       recordBytesMax: hive.recordBytesMax,

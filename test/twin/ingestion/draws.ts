@@ -50,10 +50,11 @@ export class Draws {
   /**
    * Older than the head accepts, around the epoch, or too far ahead. Prometheus 2.42 has no upper bound for remote
    * write.
+   * @param tooOldMs an age that both programs refuse.
    */
-  oddTimeMs(): number {
+  oddTimeMs(tooOldMs = 120 * minute): number {
     return this.pick(
-      this.baseMs - 120 * minute,
+      this.baseMs - tooOldMs,
       this.baseMs - 45 * minute,
       1,
       -1000,

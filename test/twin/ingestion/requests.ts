@@ -42,13 +42,18 @@ export function drawSequences(draws: Draws): Sequence[] {
   )
 }
 
+/** Unlike Prometheus, Promhive accepts a sender's backlog back to the retention time. */
+const beyondRetentionMs = 30 * 86_400_000
+
 /**
  * The times of a series' samples in a request, in order, each with a start time. Regular ones are newer than all
  * earlier ones.
  */
 function drawTimes(draws: Draws, step: number, isOdd: boolean, most: number) {
   const { pick, pastMs } = draws
-  const firstMs = isOdd ? pick(pastMs(step * 10 - 10), pastMs(step * 10 - 22.5), draws.oddTimeMs()) : pastMs(step * 10)
+  const firstMs = isOdd
+    ? pick(pastMs(step * 10 - 10), pastMs(step * 10 - 22.5), draws.oddTimeMs(beyondRetentionMs))
+    : pastMs(step * 10)
   // A later sample has no other start before the first: Prometheus would store its zero out of order
   const startMs = pick(0, Math.min(pastMs(-50), firstMs - 1), firstMs - 1, firstMs - 15 * tickMs - 3)
   return draws.some(most, (i) => {

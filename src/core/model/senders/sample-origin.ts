@@ -5,10 +5,10 @@
 // delivers after an outage.
 
 export const origin = {
-  /** None of the following cases, such as a sample of an ordinary scrape. */
+  /** None of the following cases, such as a sample of a scrape or a rule. */
   plain: 0,
-  /** From a tenant. A backlog is accepted, however much newer the shard's samples from other senders are. */
-  tenant: 1,
+  /** From remote write or OTLP. A backlog is accepted, however much newer the shard's samples of other series are. */
+  received: 1,
   /**
    * From the server of an HA pair that is elected for the target at the sample's time. A backlog is accepted, and may
    * fill a gap.

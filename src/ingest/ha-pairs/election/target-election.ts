@@ -12,7 +12,7 @@
 //   step      the target's scrape interval, which is estimated from the samples (../timing.ts)
 //   claim     a summary of the samples that one remote-write request has of this target from one server
 //   probe     the one series whose samples a claim includes, if possible `up`
-import { limits } from '../../../core/base/limits.ts'
+import { dayMs } from '../../../core/base/time/units.ts'
 import { hourMs } from '../../../core/base/time/units.ts'
 import { coverStepMs, failoverMs, nextShortestMs, nextStepMs, unknownStepMs } from '../timing.ts'
 import { timelineEndMs, mergeTerm, termIndexAt, termsMax } from './terms.ts'
@@ -118,7 +118,7 @@ export class TargetElection {
   /** Takes in a claim, changes the leader if necessary, extends the terms, and returns them. */
   claim(claim: Claim, pair: Pair): Timeline {
     // `known` is the receiver's last result. If it ends far in the future, it comes from a wrong clock, and is ignored.
-    if (claim.known && timelineEndMs(claim.known) < claim.times.at(-1)! + limits.backlogMsMax) this.#adopt(claim.known)
+    if (claim.known && timelineEndMs(claim.known) < claim.times.at(-1)! + dayMs) this.#adopt(claim.known)
     if (this.#awaitsFirstSamples && claim.sampleMs !== null) {
       this.#awaitsFirstSamples = false
       this.#waitRestartMs = claim.sampleMs

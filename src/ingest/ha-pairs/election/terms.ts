@@ -53,7 +53,7 @@ export function timelineEndMs({ terms }: Pick<Timeline, 'terms'>): number {
 
 /** The part of a timeline that a backlog may still need. */
 export function recentPart(timeline: Timeline): Timeline {
-  const isRecent = ({ toMs }: Term): boolean => toMs >= timelineEndMs(timeline) - limits.backlogMsMax
+  const isRecent = ({ toMs }: Term): boolean => toMs >= timelineEndMs(timeline) - limits.backlogMsMin
   return {
     ...timeline,
     terms: timeline.terms.slice(-termsMax).filter(isRecent),

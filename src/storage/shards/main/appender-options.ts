@@ -60,6 +60,8 @@ export type AppenderOptions = Readonly<{
    * acks it. Default: no limit.
    */
   safeAgeMs?: number
+  /** The age up to which a sender's backlog is accepted. Default: a day. */
+  backlogMs?: () => number
   /** How long a durable record counts as outstanding if no replica acks it. Default: forever. */
   forgetMs?: number
   /** Whether the start times of samples are stored. Default: false. */

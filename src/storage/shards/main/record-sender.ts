@@ -138,6 +138,7 @@ export class RecordSender {
       nowMs,
       Math.max(this.#outOfOrderWindowMs(), outbox.lateMs),
       this.limitsOf(outbox.shard),
+      this.#options.backlogMs?.(),
     )
     // After a restart, or after the clock was set back, the shard may hold samples from the future. The mark makes it
     // compare its newest sample with this record's time

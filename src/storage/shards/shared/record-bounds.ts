@@ -1,7 +1,6 @@
 // Which timestamps a shard accepts from a record. The bounds are fixed per record, so that when a sender catches up,
 // its newest samples of one series do not make those of the next series too old.
 import type { WriteBatch } from '../../../../protocols/bus/batch-parts.ts'
-import { limits } from '../../../core/base/limits.ts'
 import { dayMs } from '../../../core/base/time/units.ts'
 import { origin } from '../../../core/model/senders/sample-origin.ts'
 
@@ -45,24 +44,24 @@ export function boundsOf(
 
 /** Whether the settings or the senders of a record allow any late samples. */
 export function mayHaveLate(batch: WriteBatch, { setBackToMs }: Bounds): boolean {
-  // `origins` is null unless the record has samples of special senders, such as tenants or HA pairs
+  // `origins` is null if the record has only samples of scrapes and rules
   return batch.outOfOrderWindowMs > 0 || setBackToMs < Infinity || batch.origins !== null
 }
 
 /**
- * Whether an entry may belong to the backlog of a tenant or an HA pair, which is accepted although it is late. The
- * bound for that follows the clock instead of the shard's newest sample, so that other senders cannot move it.
+ * Whether an entry may belong to the backlog of a sender, which is accepted although it is late. The bound for that
+ * follows the clock instead of the shard's newest sample, so that other senders cannot move it.
  */
 export function mayBeBacklog(
-  { origins, appendedMs }: WriteBatch,
+  { origins, appendedMs, backlogMs }: WriteBatch,
   entry: number,
   timeMs: number,
   { minValidMs }: Bounds,
 ): boolean {
-  // `origins` has the kind of sender of each sample. `plain` is an ordinary one, and `synthetic` is Promhive itself
+  // Scrapes have no backlog. A target with a stuck timestamp would otherwise add it to an old block again and again
   const sender = origins === null ? origin.plain : origins[entry]
   if (sender === origin.plain || sender === origin.synthetic) return false
-  return timeMs >= Math.min(minValidMs, appendedMs - limits.backlogMsMax)
+  return timeMs >= Math.min(minValidMs, appendedMs - backlogMs)
 }
 
 /** See `Bounds.setBackToMs`. */

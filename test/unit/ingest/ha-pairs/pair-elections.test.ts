@@ -45,14 +45,15 @@ it('a backlog with more gaps than the terms that are kept is elected as a whole'
 
 it.each([
   [2, origin.plain],
-  [3, origin.tenant],
+  [3, origin.received],
 ])('a hive with a node that reads format %i writes the origin %i', async (reads, expected) => {
   const membership = { number: 1, table: { nodes: [3, reads].map((one) => ({ state: 'member', reads: one })) } }
   const hive = { bus: { subscribe: () => {} }, membership }
   const appender = withSupportedOrigins({ append: async (batch) => batch.origin }, hive)
-  expect([await appender.append({ origin: origin.tenant }), pairsBackend(simulatedClock(), hive).isElecting()]).toEqual(
-    [expected, reads === 3],
-  )
+  expect([
+    await appender.append({ origin: origin.received }),
+    pairsBackend(simulatedClock(), hive).isElecting(),
+  ]).toEqual([expected, reads === 3])
 })
 
 it.each([

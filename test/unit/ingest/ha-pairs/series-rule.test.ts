@@ -66,7 +66,7 @@ it.each([
 })
 
 it('a record names its rule, and has only origins that release 0.8 knows', () => {
-  const roles = [origin.elected, origin.standby, origin.olderElected, origin.olderStandby, origin.tenant]
+  const roles = [origin.elected, origin.standby, origin.olderElected, origin.olderStandby, origin.received]
   const builder = new WriteBatchBuilder()
   for (const role of roles) {
     builder.setOrigin(role)

@@ -98,13 +98,13 @@ it.each([
 
 it.each([
   [2, [origin.plain, origin.plain, origin.plain]],
-  [6, [origin.olderElected, origin.olderStandby, origin.tenant]],
-  [newestFormat, [origin.elected, origin.standby, origin.tenant]],
+  [6, [origin.olderElected, origin.olderStandby, origin.received]],
+  [newestFormat, [origin.elected, origin.standby, origin.received]],
 ])('beside a member that reads format %i, samples get origins that it judges alike', async (reads, expected) => {
   const nodes = [reads, newestFormat].map((one) => ({ state: 'member', reads: one }))
   const hive = { membership: { table: { nodes } } }
   const written = []
   const appender = withSupportedOrigins({ append: async (batch) => written.push(batch.origin) }, hive)
-  for (const role of [origin.elected, origin.standby, origin.tenant]) await appender.append({ origin: role })
+  for (const role of [origin.elected, origin.standby, origin.received]) await appender.append({ origin: role })
   expect(written).toEqual(expected)
 })

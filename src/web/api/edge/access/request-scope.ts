@@ -52,10 +52,8 @@ export class RequestScopes {
       else filters.push(equals('vm_account_id', pathTenant.account), equals('vm_project_id', pathTenant.project))
     }
 
-    // With `multitenant` in the path, the series carry their own tenant labels. Such a request gets a scope without
-    // matchers instead of none, so that its backlog of old samples is accepted like that of any tenant
     const isRestricted = tenants !== null || filters.length > 0
-    if (!isRestricted && request.parameters['account'] !== 'multitenant') return null
+    if (!isRestricted) return null
 
     const scope = new Scope(tenants === null ? filters : [matcherOfValues(caller!.scopeLabel, tenants), ...filters])
     if (forTenants === true) return scope
