@@ -101,6 +101,43 @@ describe('remote write', () => {
     await life.stop()
   })
 
+  it.each([401, 403, 404])('an agent keeps its samples after status %d, also across a restart', async (status) => {
+    const life = new Life()
+    life.isAgent = true
+    await life.start(', metadata_config: {send: false}')
+    life.answer = () => ({ status })
+    await life.live(60)
+    expect(await life.metric('denied', 'promhive_remote_write')).toBe(1)
+    expect(life.errors).toEqual([expect.stringMatching(`denies requests.*HTTP status ${status}`)])
+    // One attempt for each `max_backoff`
+    expect(life.requests).toBeLessThanOrEqual(60 / 5)
+
+    await life.stop()
+    await life.start()
+    await life.live(20)
+    life.answer = () => ({ status: 204 })
+    await life.world.clock.advance(minute)
+    expect(life.bySeries(life.received.samples)).toEqual(life.bySeries(life.appended))
+    expect(await life.metric('denied', 'promhive_remote_write')).toBe(0)
+    expect(await life.metric('samples_failed_total')).toBe(0)
+    await life.stop()
+  })
+
+  it.each([
+    ['a server', false, 401],
+    ['an agent', true, 400],
+  ])('%s drops samples as Prometheus does', async (_, isAgent, status) => {
+    const life = new Life()
+    life.isAgent = isAgent
+    await life.start()
+    life.answer = () => ({ status })
+    await life.live(10)
+    await life.world.clock.advance(10_000)
+    expect(await life.metric('samples_failed_total')).toBe(200)
+    expect(await life.metric('denied', 'promhive_remote_write')).toBe(0)
+    await life.stop()
+  })
+
   it('a request that is refused in parts is logged once', async () => {
     const life = new Life(1, { outOfOrderTimeWindowMs: 600_000 })
     await life.start()

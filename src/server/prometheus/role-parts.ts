@@ -384,7 +384,7 @@ export function createRemoteWrite(
     environment: ports.environment,
     keys: ports.keys,
     flushDeadlineMs: flags['storage.remote.flush-deadline'],
-    ...(settings.isAgent && { ageMsMax: flags['storage.agent.retention.max-time'] }),
+    ...(settings.isAgent && { ageMsMax: flags['storage.agent.retention.max-time'], retriesDenied: true }),
   }
 
   // A node of a hive has no log of its own, and shares the sending with the other nodes

@@ -9,6 +9,7 @@ import type { SendableLog } from './log-merge.ts'
 import type { EndpointMetrics } from './endpoint-metrics.ts'
 import type { OtherShards } from './pace.ts'
 import type { EndpointPositions } from './positions.ts'
+import type { PostDependencies } from './post.ts'
 import type { SeriesMetadata } from './series-metadata.ts'
 import type { Base } from '../../../protocols/bus/peer-responses.ts'
 
@@ -35,6 +36,7 @@ export type EndpointDependencies = Readonly<{
   logger: Logger
   metrics: EndpointMetrics
   userAgent: string
+  retriesDenied?: PostDependencies['retriesDenied']
   /** The source of the metadata that remote write 2.0 sends with each series; undefined if none is sent. */
   metadata?: Pick<SeriesMetadata, 'get' | 'refreshIfOlderThan' | 'mayStillArrive'> | undefined
   /** Whether labels contain the type and unit of series. */

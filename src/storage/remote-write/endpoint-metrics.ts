@@ -62,7 +62,7 @@ export class EndpointMetrics {
       families.failed[kind].labels(name, url)
       families.retried[kind].labels(name, url)
     }
-    for (const family of [families.bytes, families.enqueueRetries]) family.labels(name, url)
+    for (const family of [families.bytes, families.enqueueRetries, families.denied]) family.labels(name, url)
 
     if (isVersion2) {
       const { samples, histograms } = families.withMetadata
@@ -81,6 +81,15 @@ export class EndpointMetrics {
     families.highestRead.labels(name, url)
     families.duration.labels(name, url)
     this.countDropped({ samples: 0, exemplars: 0, histograms: 0 }, 'too_old')
+  }
+
+  /** Whether samples wait because the endpoint denies requests (post.ts). */
+  get isDenied(): boolean {
+    return this.#shares.get(this.families.denied) === 1
+  }
+
+  set isDenied(isDenied: boolean) {
+    this.setShare(this.families.denied, Number(isDenied))
   }
 
   /** This endpoint's series of a metric family. */
@@ -212,6 +221,7 @@ export class EndpointMetrics {
       families.bytes,
       families.metadataBytes,
       families.samplesPerSend,
+      families.denied,
     ]
     for (const family of labeledByNameAndUrl) family.remove(name, url)
     for (const family of Object.values(families.withMetadata))

@@ -246,7 +246,7 @@ export class Endpoint {
 
   /** @param rows the positions of each write shard, or a single row for all. */
   #startWriteShards(rows: readonly Positions[]): void {
-    const { options, client, clock, logger, metrics, userAgent, onSend, log } = this.#deps
+    const { options, client, clock, logger, metrics, userAgent, retriesDenied, onSend, log } = this.#deps
     const onRoom = (): void => {
       this.#wake.now()
       for (const writeShard of this.#writeShards) writeShard.checkPace()
@@ -259,6 +259,7 @@ export class Endpoint {
       logger,
       metrics,
       userAgent,
+      retriesDenied,
       readPositions: this.#readPositions,
       pace: this.#pace,
       onRoom,

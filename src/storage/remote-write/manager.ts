@@ -29,6 +29,7 @@ import type { ReadDecisions } from './decision-reader.ts'
 import { Endpoint } from './endpoint.ts'
 import type { SendableLog } from './log-merge.ts'
 import { MetadataSender } from './metadata.ts'
+import type { PostDependencies } from './post.ts'
 import { SeriesMetadata } from './series-metadata.ts'
 import { RemoteWriteMetrics } from './metrics.ts'
 import { EndpointMetrics } from './endpoint-metrics.ts'
@@ -100,6 +101,7 @@ export type RemoteWriteDependencies = Readonly<{
   bounds?: BacklogBounds
   /** Replaces the maximum age in `bounds`. */
   ageMsMax?: number
+  retriesDenied?: PostDependencies['retriesDenied']
 }>
 
 /**
@@ -394,6 +396,7 @@ export class RemoteWrite implements Backlog {
         logger: endpointLogger,
         metrics,
         userAgent,
+        retriesDenied: this.#deps.retriesDenied,
         metadata: seriesMetadata,
         typeAndUnitLabels: this.#deps.typeAndUnitLabels ?? false,
         otherShards,

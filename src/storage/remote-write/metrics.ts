@@ -57,6 +57,7 @@ export class RemoteWriteMetrics {
   readonly metadataBytes: Numbers
   readonly samplesPerSend: Numbers
   readonly segment: Numbers
+  readonly denied: Numbers
   readonly recordsRead: Numbers
   /** The metrics of the log's readers, by endpoint name. */
   readonly watcher: Readonly<Record<'decodeFailures' | 'beforeTailing' | 'skipped', Numbers>>
@@ -181,12 +182,10 @@ export class RemoteWriteMetrics {
       'Current segment the WAL watcher is reading records from.',
       ['consumer'],
     )
-    this.#droppedBacklogs = registry.counter(
-      'promhive_remote_write_dropped_backlogs_total',
-      'Times that unsent samples of an endpoint were given up without being read from the log.',
-      ['reason'],
-    )
-    for (const reason of backlogReasons) this.#droppedBacklogs.labels(reason)
+
+    const { denied, droppedBacklogs } = backlogMetrics(registry, endpointLabels)
+    this.denied = denied
+    this.#droppedBacklogs = droppedBacklogs
 
     const { recordsRead, ...watcher } = watcherCounters(registry)
     this.recordsRead = recordsRead
@@ -225,6 +224,25 @@ export class RemoteWriteMetrics {
 }
 
 const endpointKey = (name: string, url: string): string => `${name}\n${url}`
+
+/** Registers the metrics about samples that wait on disk, which Prometheus does not have. */
+function backlogMetrics(
+  registry: MetricsRegistry,
+  endpointLabels: string[],
+): Readonly<Record<'denied' | 'droppedBacklogs', Numbers>> {
+  const denied = registry.gauge(
+    'promhive_remote_write_denied',
+    'Whether an agent keeps its samples because the endpoint responds with status 401, 403 or 404.',
+    endpointLabels,
+  )
+  const droppedBacklogs = registry.counter(
+    'promhive_remote_write_dropped_backlogs_total',
+    'Times that unsent samples of an endpoint were given up without being read from the log.',
+    ['reason'],
+  )
+  for (const reason of backlogReasons) droppedBacklogs.labels(reason)
+  return { denied, droppedBacklogs }
+}
 
 /** Registers the counters of the log's readers, which Prometheus calls WAL watchers. */
 function watcherCounters(

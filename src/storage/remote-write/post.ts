@@ -11,6 +11,8 @@ export type PostDependencies = Readonly<{
   client: HttpClient
   clock: Clock
   userAgent: string
+  /** Whether a request is retried after one of `deniedStatuses`. Set for agents, which have no other copy. */
+  retriesDenied?: boolean | undefined
 }>
 
 export type Outcome =
@@ -18,8 +20,11 @@ export type Outcome =
   | Readonly<{ kind: 'taken' }>
   /** The receiver has rejected the request for good. */
   | Readonly<{ kind: 'refused'; status: number; reason: string }>
-  /** `retryAfterMs` is the wait that the receiver asks for; 0 for none. */
-  | Readonly<{ kind: 'retry'; reason: string; retryAfterMs: number }>
+  /** `retryAfterMs` is the wait that the receiver asks for; 0 for none. `isDenied`: see `deniedStatuses`. */
+  | Readonly<{ kind: 'retry'; reason: string; retryAfterMs: number; isDenied: boolean }>
+
+/** These statuses mean a wrong login, right or URL. They say nothing about the samples, and end with a repair. */
+const deniedStatuses = [401, 403, 404]
 
 /** Receivers send only short responses. */
 const responseBytesMax = 1 << 20
@@ -31,7 +36,7 @@ const shownBytes = 512
  * @param attempt 0 for the first attempt.
  */
 export async function post(
-  { options, client, clock, userAgent }: PostDependencies,
+  { options, client, clock, userAgent, retriesDenied = false }: PostDependencies,
   protocol: Readonly<{ contentType: string; version: string }>,
   body: Uint8Array,
   attempt: number,
@@ -70,7 +75,8 @@ export async function post(
     // A response whose body is too large still has a status, which counts
     const isTooLarge = thrown instanceof PromhiveError && thrown.code === 'TOO_LARGE'
     const responseStatus = isTooLarge ? thrown.detail['status'] : undefined
-    if (typeof responseStatus !== 'number') return { kind: 'retry', reason: messageOf(thrown), retryAfterMs: 0 }
+    if (typeof responseStatus !== 'number')
+      return { kind: 'retry', reason: messageOf(thrown), retryAfterMs: 0, isDenied: false }
     status = responseStatus
   }
 
@@ -86,7 +92,8 @@ export async function post(
   }
 
   const reason = `server returned HTTP status ${status}: ${firstBodyLine}`
-  const isRetriable = status >= 500 || (status === 429 && options.queue.retryOnRateLimit)
+  const isDenied = retriesDenied && deniedStatuses.includes(status)
+  const isRetriable = isDenied || status >= 500 || (status === 429 && options.queue.retryOnRateLimit)
   if (!isRetriable) return { kind: 'refused', status, reason }
-  return { kind: 'retry', reason, retryAfterMs: retryAfterMs(retryAfter, clock.nowMs()) }
+  return { kind: 'retry', reason, retryAfterMs: retryAfterMs(retryAfter, clock.nowMs()), isDenied }
 }

@@ -8,6 +8,8 @@
 //                                5xx, no response, 429 if configured ──┴──────────────────────────────┘
 //                                the same request after a wait, which doubles each time
 //
+// An agent also retries after 401, 403 and 404.
+//
 // A receiver may refuse a whole request for one sample. So the old and the late samples of a batch go in requests of
 // their own, and a refused request is sent again in halves if the receiver may have refused only some of its samples.
 import { base64 } from '../../core/base/bytes.ts'
@@ -23,7 +25,7 @@ import type { EndpointMetrics } from './endpoint-metrics.ts'
 import type { SendableLog } from './log-merge.ts'
 import { spanMs, type Pace } from './pace.ts'
 import { later, offsetIn, type Mark, type Positions } from './positions.ts'
-import { post } from './post.ts'
+import { post, type Outcome, type PostDependencies } from './post.ts'
 import { Wake } from './wake.ts'
 import { nextWaitMs } from '../../core/base/back-off.ts'
 
@@ -89,6 +91,7 @@ export type WriteShardDependencies = Readonly<{
   logger: Logger
   metrics: EndpointMetrics
   userAgent: string
+  retriesDenied?: PostDependencies['retriesDenied']
   /** How far the endpoint has read the log. The endpoint updates this array. */
   readPositions: Positions
   pace: Pace
@@ -360,6 +363,7 @@ export class WriteShard {
       const tookMs = clock.monotonicMs() - startedMs
       metrics.countAttempt(tookMs, bytes)
       this.isFailing = outcome.kind === 'retry'
+      this.#noteDenial(outcome)
 
       if (outcome.kind === 'taken') {
         this.#allowSplits(request.timing, sampleCount(counts))
@@ -383,6 +387,8 @@ export class WriteShard {
       }
 
       metrics.countRetried(counts)
+      // A denial lasts until somebody repairs it, and each attempt may cost the receiver a check of the password
+      if (outcome.isDenied) backOffMs = Math.max(backOffMs, maxBackoffMs)
       const waitMs = outcome.retryAfterMs > 0 ? outcome.retryAfterMs : backOffMs
       if (attempt % warnEveryAttempts === 0)
         logger.warn({ err: outcome.reason, backoff: `${waitMs}ms` }, 'Failed to send batch, retrying')
@@ -392,6 +398,22 @@ export class WriteShard {
       backOffMs = nextWaitMs(waitMs, maxBackoffMs)
     }
     return false
+  }
+
+  /** Reports when the endpoint begins and ceases to deny requests. */
+  #noteDenial(outcome: Outcome): void {
+    const { metrics, logger } = this.#deps
+    const isDenied = outcome.kind === 'retry' && outcome.isDenied
+    const isOtherFailure = outcome.kind === 'retry' && !isDenied
+    if (isOtherFailure || isDenied === metrics.isDenied) return
+
+    metrics.isDenied = isDenied
+    if (isDenied)
+      logger.error(
+        { err: outcome.reason },
+        'the receiver denies requests: samples wait on disk until the login, its rights or the URL is corrected',
+      )
+    else logger.info({}, 'the receiver accepts requests again')
   }
 
   #logRefused(refused: Refused): void {

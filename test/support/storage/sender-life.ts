@@ -41,6 +41,7 @@ export class Life {
   /** As Prometheus does, the receiver refuses all of a request that has a sample it has, or an older one. */
   isStrict = false
   addsRejected = false
+  isAgent = false
   answer: (headers: Readonly<Record<string, string>>) => {
     status: number
     headers?: Record<string, string>
@@ -108,6 +109,7 @@ export class Life {
       logger,
       userAgent: 'test',
       flushDeadlineMs: 60_000,
+      retriesDenied: this.isAgent,
       ...(this.bounds !== undefined && { bounds: this.bounds }),
     })
     await this.apply(text)
@@ -171,8 +173,8 @@ export class Life {
     await this.world.run(this.storage.close())
   }
 
-  async metric(name: string): Promise<number> {
-    const family = (await this.metrics.gather()).find((one) => one.name === `prometheus_remote_storage_${name}`)
+  async metric(name: string, prefix = 'prometheus_remote_storage'): Promise<number> {
+    const family = (await this.metrics.gather()).find((one) => one.name === `${prefix}_${name}`)
     return family!.samples.reduce((sum, { value }) => sum + value, 0)
   }
 
