@@ -239,3 +239,12 @@ export type ExemplarsData = readonly Readonly<{
 /** GET takes up to `removedTargetsMax` values of the label `instance`, and returns those that a user has removed. */
 export const removedTargetsPath = 'api/promhive/removed_targets'
 export const removedTargetsMax = 100
+
+/**
+ * What a read does if its result may lack samples:
+ * - `true`: it succeeds with a warning.
+ * - `false`: it fails.
+ * - `'unconfirmed'`: it fails if samples are known to be missing. If a hive only cannot confirm that it has the newest
+ *   ones, it succeeds with a warning, so that the survivors of dead machines keep answering. This is the API's default.
+ */
+export type PartialResponse = boolean | 'unconfirmed'

@@ -294,6 +294,10 @@ export const serveFlagTable = [
     'query.timeout': duration('2m', 'Maximum time for a query.'),
     'query.max-concurrency': int('20', 'Maximum number of concurrent queries.'),
     'query.max-samples': int('50000000', 'Maximum number of samples that a query may hold in memory or return.'),
+    'query.partial-response': bool(
+      'false',
+      'If a shard or the bucket cannot be read, respond with the other samples and a warning instead of an error, unless a request sets partial_response=false.',
+    ),
     'query.reuse-steps': bool(
       'true',
       'Let a repeated range query evaluate only the steps that are new, or whose samples have changed.',

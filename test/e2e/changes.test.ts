@@ -86,8 +86,10 @@ describe.skipIf(natsMissing)(`a hive ${natsMissing}`, { timeout: 240_000 }, () =
     expect([rowsOf(limited), limited.warnings]).toEqual([expected, [expect.stringContaining('buckets')]])
 
     await hive.nodes[1].process.stop('SIGKILL')
-    await expect.poll(async () => (await ask()).warnings?.join(), { timeout: 120_000 }).toMatch(/partial response/)
-    expect((await ask({ partial_response: 'false' })).status).toBe('error')
+    await expect
+      .poll(async () => (await ask({ partial_response: 'true' })).warnings?.join(), { timeout: 120_000 })
+      .toMatch(/partial response/)
+    expect((await ask()).error).toContain('partial_response=true')
   })
 
   it.skipIf(!isLong)('reads the shards of release 0.8.0', async ({ skip }) => {

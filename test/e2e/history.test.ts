@@ -67,7 +67,10 @@ it('answers from the bucket what is older than its own samples', async () => {
     end: String(Date.now() / 1000),
     step: '10',
   })
-  const answer = (await (await fetch(`${again.url}/api/v1/query_range?${query}`)).json()) as {
+  await expect(again.api('query_range', Object.fromEntries(query))).rejects.toThrow(
+    /^500 unavailable: partial response: .*cannot list .*set partial_response=true$/,
+  )
+  const answer = (await (await fetch(`${again.url}/api/v1/query_range?${query}&partial_response=true`)).json()) as {
     warnings: string[]
     data: { result: { values: [number, string][] }[] }
   }
@@ -85,11 +88,14 @@ it('answers from the bucket what is older than its own samples', async () => {
     (await again.api('query', { query, time: String(Date.now() / 1000 + 60) })).result.map(({ metric }) => metric)
   expect(await labelsOf('up{cluster="eu"}[5m]')).toEqual([here])
   expect(await labelsOf('sum(up)[1m:1m]')).toEqual([{}])
-  expect(await again.value('time() - timestamp(up)', localMs + 90_000)).toBe(90)
   expect(await again.query('up{cluster="us"}')).toEqual([])
-  expect(await again.api('series', { 'match[]': 'up{cluster="eu"}' })).toEqual([here])
-  expect(await again.api('label/cluster/values')).toEqual(['eu'])
-  expect(await again.api('labels', { 'match[]': 'up' })).toEqual(['__name__', 'cluster', 'instance', 'job'])
+  // These reach back to the time of the bucket
+  const partial = (path, parameters = {}) => again.api(path, { ...parameters, partial_response: 'true' })
+  const age = await partial('query', { query: 'time() - timestamp(up)', time: String(localMs / 1000 + 90) })
+  expect(age.result.map(({ value }) => value[1])).toEqual(['90'])
+  expect(await partial('series', { 'match[]': 'up{cluster="eu"}' })).toEqual([here])
+  expect(await partial('label/cluster/values')).toEqual(['eu'])
+  expect(await partial('labels', { 'match[]': 'up' })).toEqual(['__name__', 'cluster', 'instance', 'job'])
 })
 
 it("fills its own gap from its partner's blocks, takes Thanos' parameters, and reports a damaged block", async () => {

@@ -106,13 +106,13 @@ ${Array.from({ length: jobs }, (_, n) => `- {name: g${n}, rules: [{alert: down${
       return { status: response.status, count: Number(data?.result[0]?.value[1] ?? 0), warnings }
     }
     // from the first moment on
-    const { status, count, warnings } = await ask('')
+    const { status, count, warnings } = await ask('&partial_response=true')
     expect(status).toBe(200)
     expect(count).toBeLessThan(5 * jobs)
     expect(warnings.join()).toMatch(
       /^partial response: the series of [1-7] of 8 shards are missing, because no node that has them answers$/,
     )
-    expect((await ask('&partial_response=false')).status).toBe(500)
+    expect((await ask('')).status).toBe(500)
 
     down.add('5').add('6').add('7')
     await until('new outages are told', () => ['down5', 'down6', 'down7'].every(isTold), 60_000)

@@ -159,10 +159,10 @@ describe.skipIf(natsMissing)(`damage ${natsMissing}`, { timeout: waitMs }, () =>
       expect([count < samples, warnings]).toEqual([true, damaged])
       await hive.servers.a.stop('SIGKILL')
       let server = await hive.start('a')
-      expect((await (await fetch(`${server.url}/api/v1/labels`)).json()).warnings).toEqual(damaged)
-      await expect(server.api('query', { query: 'old[1d]', partial_response: 'false' })).rejects.toThrow(
-        'unavailable: partial response',
+      expect((await (await fetch(`${server.url}/api/v1/labels?partial_response=true`)).json()).warnings).toEqual(
+        damaged,
       )
+      await expect(server.api('query', { query: 'old[1d]' })).rejects.toThrow('unavailable: partial response')
       expect(await countWithWarnings(server, '90m')).toEqual([40 * 130, []])
       flip()
       expect(await hive.tool('verify')).toEqual({ code: 0, log: 'this node: repaired 1 range\n' })

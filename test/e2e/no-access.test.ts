@@ -109,11 +109,12 @@ it.skipIf(lacksTools)(
     chmodSync(paths[0], 0)
     const server = await home.start()
     onTestFinished(async () => void (await server.stop('SIGKILL')))
-    const query = async () =>
-      (await fetch(`${server.url}/api/v1/query?query=backfilled&time=${backfilledSeconds}`)).json()
+    const query = async (more = '') =>
+      (await fetch(`${server.url}/api/v1/query?query=backfilled&time=${backfilledSeconds}${more}`)).json()
     const targets = async () => (await server.api('targets')).activeTargets
     expect(server.log).toMatch(/cannot open a block.*permission denied/)
-    expect((await query()).warnings).toHaveLength(1)
+    expect((await query()).error).toMatch(/^partial response: /)
+    expect((await query('&partial_response=true')).warnings).toHaveLength(1)
 
     await until('the target is discovered', async () => (await targets()).length === 1)
     chmodSync(paths[1], 0)

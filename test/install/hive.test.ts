@@ -18,7 +18,7 @@ async function follow([, commands, expected = '']: string[], machine, input = ''
 const get = async (machine, address: string) =>
   JSON.parse(await machine.shell(`curl -sSf --user admin:password '127.0.0.1:${address}'`))
 const query = async (machine, text: string) =>
-  (await get(machine, `9090/api/v1/query?query=${encodeURIComponent(text)}`)).data.result
+  (await get(machine, `9090/api/v1/query?query=${encodeURIComponent(text)}&partial_response=true`)).data.result
 const eventually = <T>(read: () => Promise<T>) => expect.poll(read, { timeout: 120_000, interval: 2_000 })
 const instances = (machine, text: string) =>
   eventually(async () => (await query(machine, text)).map(({ metric }) => metric.instance).sort())

@@ -17,8 +17,9 @@ const targetOf = ({ metric }: Sample): string => JSON.stringify([metric['job'], 
 const nameOf = ({ metric }: Sample): string => metric['instance'] ?? ''
 
 export async function checkSections(get: Get, serverUrl: string): Promise<Section[]> {
+  // The status is needed most while samples cannot be read. `get` prints the warnings
   const query = async (text: string): Promise<readonly Sample[]> =>
-    (await get<{ result: readonly Sample[] }>('/api/v1/query', { query: text })).result
+    (await get<{ result: readonly Sample[] }>('/api/v1/query', { query: text, partial_response: 'true' })).result
   const labelByTarget = async (text: string, label: string): Promise<Map<string, string | undefined>> =>
     new Map((await query(text)).map((sample) => [targetOf(sample), sample.metric[label]]))
 

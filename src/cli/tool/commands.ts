@@ -284,12 +284,13 @@ function queryCommands(parent: Command, verb: Verb, io: ToolIo): void {
   parent
     .addOption(new Option('-o, --format <format>', 'output format').choices(['promql', 'json']).default('promql'))
     .option('--http.config.file <file>', httpConfigHelp, notGiven)
+    .option('--partial-response', 'if samples cannot be read, print the others and a warning instead of failing', false)
 
   const run = async (url: string, request: QueryRequest, headers: Record<string, string> = {}): Promise<number> => {
     const { query } = await import('./query.ts')
-    const flags = parent.opts<{ format: QueryFormat; 'http.config.file': string }>()
+    const flags = parent.opts<{ format: QueryFormat; 'http.config.file': string; partialResponse: boolean }>()
     const server = { url, httpConfigFile: flags['http.config.file'], headers }
-    return query(server, request, flags.format, { ...io, http, nowMs })
+    return query(server, { ...request, acceptsPartial: flags.partialResponse }, flags.format, { ...io, http, nowMs })
   }
 
   const withTimeRange = (command: Command): Command =>

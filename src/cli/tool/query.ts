@@ -9,7 +9,7 @@ import { hourMs } from '../../core/base/time/units.ts'
 import { compareText, quote } from '../../core/model/labels.ts'
 import { formatFloatF, formatFloatG, parseGoFloat } from '../../core/model/number-text.ts'
 import type { Http } from '../../core/ports/http.ts'
-import { ApiClient, readNamedTime, secondsText, type ApiResponse, type ApiServer } from './api-client.ts'
+import { ApiClient, readNamedTime, secondsText, type ApiServer } from './api-client.ts'
 import { exitCodes, type CheckIo, type ExitCode } from './check/io.ts'
 import { changesText } from './query-changes.ts'
 import { costsText } from './query-costs.ts'
@@ -48,13 +48,13 @@ const defaultStepCount = 250
 /** Queries the server and prints the result. Times are Unix seconds or RFC 3339; '' = default. */
 export async function query(
   server: ApiServer,
-  request: QueryRequest,
+  request: QueryRequest & Readonly<{ acceptsPartial?: boolean }>,
   format: QueryFormat,
   io: QueryIo,
 ): Promise<ExitCode> {
-  let send: (client: ApiClient) => Promise<ApiResponse>
+  let call: ApiCall
   try {
-    send = prepareRequest(request, io.nowMs())
+    call = prepareRequest(request, io.nowMs())
   } catch (thrown) {
     io.printError(messageOf(thrown))
     return exitCodes.failure
@@ -69,7 +69,8 @@ export async function query(
   }
 
   try {
-    const { data, warnings } = await send(client)
+    const partial = request.acceptsPartial === true ? [['partial_response', 'true'] as const] : []
+    const { data, warnings } = await client.request(call.method, call.path, [...call.parameters, ...partial])
     for (const warning of warnings) io.printError(`query warning: ${warning}`)
     io.print(format === 'json' ? jsonText(request.kind, data) : promqlText(request.kind, data))
     return exitCodes.success
@@ -81,16 +82,21 @@ export async function query(
   }
 }
 
-/** Validates the times, and returns the function that sends the request. */
-function prepareRequest(request: QueryRequest, nowMs: number): (client: ApiClient) => Promise<ApiResponse> {
+type ApiCall = Readonly<{ method: 'GET' | 'POST'; path: string; parameters: readonly (readonly [string, string])[] }>
+
+/** Validates the times, and returns what to send. */
+function prepareRequest(request: QueryRequest, nowMs: number): ApiCall {
   switch (request.kind) {
     case 'instant': {
       const timeMs = request.time === '' ? nowMs : readNamedTime('evaluation', request.time)
-      return (client) =>
-        client.request('POST', '/api/v1/query', [
+      return {
+        method: 'POST',
+        path: '/api/v1/query',
+        parameters: [
           ['query', request.expr],
           ['time', secondsText(timeMs)],
-        ])
+        ],
+      }
     }
     case 'range': {
       const endMs = request.end === '' ? nowMs : readNamedTime('end', request.end)
@@ -100,30 +106,36 @@ function prepareRequest(request: QueryRequest, nowMs: number): (client: ApiClien
       const rangeSeconds = (endMs - startMs) / 1000
       const defaultStepSeconds = Math.max(1, Math.floor(rangeSeconds / defaultStepCount))
       const stepMs = request.stepMs === 0 ? defaultStepSeconds * 1000 : request.stepMs
-      return (client) =>
-        client.request('POST', '/api/v1/query_range', [
+      return {
+        method: 'POST',
+        path: '/api/v1/query_range',
+        parameters: [
           ['query', request.expr],
           ['start', secondsText(startMs)],
           ['end', secondsText(endMs)],
           ['step', secondsText(stepMs)],
-        ])
+        ],
+      }
     }
     case 'changes': {
       const endMs = request.end === '' ? nowMs : readNamedTime('end', request.end)
       const startMs = request.start === '' ? endMs - changesRangeMs : readNamedTime('start', request.start)
-      return (client) =>
-        client.request('POST', `/${changesApi}`, [
+      return {
+        method: 'POST',
+        path: `/${changesApi}`,
+        parameters: [
           ['start', secondsText(startMs)],
           ['end', secondsText(endMs)],
           ['baseline', request.baselineMs === 0 ? '' : secondsText(request.baselineMs)],
           ['limit', request.limit],
           ['group', 'true'],
           ...request.match.map((selector): [string, string] => ['match[]', selector]),
-        ])
+        ],
+      }
     }
     case 'costs': {
       const { by, range, limit } = request
-      return (client) => client.request('GET', `/${queryCostsApi}`, Object.entries({ by, range, limit }))
+      return { method: 'GET', path: `/${queryCostsApi}`, parameters: Object.entries({ by, range, limit }) }
     }
     case 'series':
     case 'labels': {
@@ -134,8 +146,8 @@ function prepareRequest(request: QueryRequest, nowMs: number): (client: ApiClien
         ['end', secondsText(endMs)],
         ...request.match.map((selector): [string, string] => ['match[]', selector]),
       ]
-      if (request.kind === 'series') return (client) => client.request('POST', '/api/v1/series', parameters)
-      return (client) => client.request('GET', `/api/v1/label/${encodeURIComponent(request.name)}/values`, parameters)
+      if (request.kind === 'series') return { method: 'POST', path: '/api/v1/series', parameters }
+      return { method: 'GET', path: `/api/v1/label/${encodeURIComponent(request.name)}/values`, parameters }
     }
   }
 }

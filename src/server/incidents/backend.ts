@@ -167,6 +167,7 @@ function sampleReader(
       endMs,
       samplesMax: samplesLeft,
       skipsBucket: true,
+      partialResponse: false,
       ...(scope !== null && { scope: scope.matchers }),
     }
     // `reserving` runs the read within the memory for queries. `advice` goes into the error if that is too little

@@ -44,6 +44,7 @@ export function apiOptions(
     otlpNativeDelta: features.has('otlp-native-delta-ingestion'),
     enableSearch: features.has('search-api'),
     enableQueryCost: features.has('query-cost'),
+    partialResponse: flags['query.partial-response'],
     searchLimitMax: flags['web.search.max-limit'],
     // The time range for lists of labels and series if a request gives none; 0 for all time
     listRangeMsDefault: features.has('metadata-default-time-range') ? flags['web.metadata.default-time-range'] : 0,

@@ -34,9 +34,6 @@ export function seriesBackend(queryable: Queryable, clock: SliceClock): Omit<Ser
       const unsorted = await scopedSource(query).labelTexts(name, query, read)
       return inSlices(sortedUnique(unsorted, compareText))
     })
-  /** For responses that cannot carry warnings: throws if data is missing. */
-  const readCompletely = async <T>(signal: Cancellation, work: (read: Read) => Promise<T[]>): Promise<readonly T[]> =>
-    (await readWithWarnings({ partialResponse: false }, signal, work)).values
 
   return {
     labelNames: (query, signal) => labelTexts(null, query, signal),
@@ -75,11 +72,13 @@ export function seriesBackend(queryable: Queryable, clock: SliceClock): Omit<Ser
       return toResponse(list)
     },
     async latest(query, signal) {
-      const responses = await readCompletely(signal, (read) => scopedSource(query).latest(query, read))
-      return { ...mergeLatest(responses), warnings: [] }
+      const found = await readWithWarnings({ partialResponse: false }, signal, (read) =>
+        scopedSource(query).latest(query, read),
+      )
+      return { ...mergeLatest(found.values), warnings: [] }
     },
     federate: (query, signal) =>
-      readWithWarnings({ partialResponse: false }, signal, async (read) => {
+      readWithWarnings(query, signal, async (read) => {
         const source = scopedSource(query)
         // Null if the source cannot write the response itself. It is then built here from the latest samples
         const parts = await source.federate(query, read)
@@ -90,11 +89,12 @@ export function seriesBackend(queryable: Queryable, clock: SliceClock): Omit<Ser
         return [await inSlices(federationPartSteps(samples, query.format, reserve))]
       }),
     async samples(query, signal) {
-      const responses = await readCompletely(signal, (read) => scopedSource(query).samples(query, read))
-      return responses.flat().sort((a, b) => compareLabels(a.labels, b.labels))
+      const { values } = await readWithWarnings(query, signal, (read) => scopedSource(query).samples(query, read))
+      return values.flat().sort((a, b) => compareLabels(a.labels, b.labels))
     },
     async chunks(query, signal) {
-      return (await readCompletely(signal, (read) => scopedSource(query).chunks(query, read))).flat()
+      const { values } = await readWithWarnings(query, signal, (read) => scopedSource(query).chunks(query, read))
+      return values.flat()
     },
   }
 }

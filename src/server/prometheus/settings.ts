@@ -87,8 +87,8 @@ export const actedOnFlags: ReadonlySet<ServeFlagName> = new Set<ServeFlagName>([
   'query.replica-label', 'agent', 'storage.agent.path', 'storage.agent.wal-segment-size',
   'storage.agent.wal-compression', 'storage.agent.wal-compression-type', 'storage.agent.retention.max-time',
   'storage.agent.no-lockfile', 'query.max-samples', 'query.reuse-steps', 'query.convert-classic-histograms-from',
-  'scrape.discovery-reload-interval', 'enable-feature', 'log.level', 'log.format', ...embeddedAlertmanagerFlagNames,
-  ...kubernetesFlagTable.map(({ name }) => name),
+  'query.partial-response', 'scrape.discovery-reload-interval', 'enable-feature', 'log.level', 'log.format',
+  ...embeddedAlertmanagerFlagNames, ...kubernetesFlagTable.map(({ name }) => name),
 ]) // prettier-ignore
 
 const outerSlashes = /^\/+|\/+$/g

@@ -15,6 +15,8 @@ export class Asker {
   silentlyIncomplete = 0
   /** Number of responses that were marked as partial. */
   partial = 0
+  /** Number of those that were errors. */
+  refused = 0
   readonly #clients: readonly Client[]
   readonly #timeline: Timeline
   readonly #loops: Promise<unknown>
@@ -82,8 +84,9 @@ export class Asker {
     })
 
     const query = `sum by (client) (count_over_time(${clientMetric}[${writtenRange(this.#clients)}]))`
-    const { values, isPartial } = await valuesBy(node.url, 'client', query, timeMs)
+    const { values, isPartial, isRefused } = await valuesBy(node.url, 'client', query, timeMs)
     if (isPartial) this.partial++
+    if (isRefused) this.refused++
 
     let missing = 0
     for (const { name, count } of requiredCounts) missing += Math.max(0, count - (values.get(name) ?? 0))

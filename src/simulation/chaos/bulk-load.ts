@@ -39,6 +39,8 @@ export class BulkLoad {
   silentlyIncomplete = 0
   /** Number of responses that were marked as partial. */
   partial = 0
+  /** Number of those that were errors. */
+  refused = 0
   /** The longest time that one request has taken since `start`, including its retries. */
   slowestMs = 0
   readonly #nodes: readonly NodeHandle[]
@@ -168,8 +170,9 @@ export class BulkLoad {
 
   async #checkWrite(node: NodeHandle, { name, rounds, timeMs }: Group): Promise<void> {
     const query = `count by (group) (${bulkMetric}{group="${name}"} == ${rounds})`
-    const { values, isPartial, hasInfos } = await valuesBy(node.url, 'group', query, timeMs)
+    const { values, isPartial, isRefused, hasInfos } = await valuesBy(node.url, 'group', query, timeMs)
     if (isPartial) this.partial++
+    if (isRefused) this.refused++
 
     const missing = seriesPerGroup - (values.get(name) ?? 0)
     if (missing === 0 || isPartial || hasInfos) return

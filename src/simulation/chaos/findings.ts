@@ -17,8 +17,10 @@ export type Figures = {
   wrong: number
   /** Number of responses, of any node at any time, that lacked acknowledged samples without a warning. */
   silent: number
-  /** Number of responses with a warning that samples are missing. */
+  /** Number of responses with a warning or an error that samples are missing. */
   partial: number
+  /** Number of those that were errors. */
+  refused: number
   /** The longest time that a client waited for an acknowledgement. */
   slowestWriteSeconds: number
   /** Time without scrapes, over all hosts. */
@@ -38,6 +40,7 @@ export type Figures = {
 /** The highest values of these figures that do not count as violations. `judge` has the figures that must be 0. */
 export type Limits = Readonly<{
   partial: number
+  refused: number
   slowestWriteSeconds: number
   longestGapSeconds: number
   doublePages: number
@@ -46,6 +49,7 @@ export type Limits = Readonly<{
 }>
 export const defaultLimits: Limits = {
   partial: Infinity,
+  refused: Infinity,
   slowestWriteSeconds: Infinity,
   longestGapSeconds: 12,
   doublePages: 0,
@@ -158,6 +162,7 @@ export function judge(figures: Figures, limits: Limits): string[] {
   if (wrong > 0) violations.push(`${wrong} samples are there that nobody wrote`)
   if (silent > 0) violations.push(`${silent} answers lacked samples without a warning`)
   if (figures.partial > limits.partial) violations.push(`${figures.partial} answers were partial`)
+  if (figures.refused > limits.refused) violations.push(`${figures.refused} queries failed for missing samples`)
   if (figures.slowestWriteSeconds > limits.slowestWriteSeconds)
     violations.push(`a write took ${seconds(figures.slowestWriteSeconds)}`)
   if (longestGapSeconds > limits.longestGapSeconds)

@@ -10,7 +10,7 @@ import { ruleSeries } from './configuration.ts'
 import { hostNames } from './hosts.ts'
 import type { Installation } from './installation.ts'
 import { values } from './node-api.ts'
-import { fullInstallation } from './node-scenarios.ts'
+import { fullInstallation, replicatedLimits } from './node-scenarios.ts'
 import type { Program } from './program.ts'
 import type { Scenario, Stage } from './scenario.ts'
 
@@ -61,6 +61,7 @@ export const machineScenarios: readonly Scenario[] = [
     about: 'one of three machines dies with its node, nats-server and Alertmanager',
     needs: fullInstallation,
     seconds: 30,
+    limits: replicatedLimits,
     run: killMachines(1),
   },
   {
@@ -68,6 +69,7 @@ export const machineScenarios: readonly Scenario[] = [
     about: 'one of two machines dies with its node, Alertmanager and the only nats-server',
     needs: twoMachines,
     seconds: 30,
+    limits: replicatedLimits,
     run: killMachines(1),
   },
   {
@@ -75,6 +77,7 @@ export const machineScenarios: readonly Scenario[] = [
     about: 'two of three machines die, and the third has a replica of every shard',
     needs: { ...fullInstallation, replicas: 3 },
     seconds: 30,
+    limits: replicatedLimits,
     run: killMachines(1, 3),
   },
   {

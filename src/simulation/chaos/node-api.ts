@@ -49,10 +49,11 @@ export async function remoteWrite(
   }
 }
 
-/** Raw samples of a selector with a range. */
+/** Raw samples of a selector with a range. The response may be partial, so that the caller can count what it lacks. */
 export async function samples(url: string, query: string): Promise<Series[]> {
   const { result } = await request<{ result: { metric: Record<string, string>; values: Point[] }[] }>(url, 'query', {
     query,
+    partial_response: 'true',
   })
   return result.map(({ metric, values }) => ({
     metric,
@@ -61,18 +62,25 @@ export async function samples(url: string, query: string): Promise<Series[]> {
 }
 
 /**
- * Runs an instant query. Returns the values by one label, whether the response is marked as partial, and whether it has
- * infos, such as that a node which receives writes does not respond.
+ * Runs an instant query. Returns the values by one label, whether the response is marked as partial, whether it was
+ * refused for that, and whether it has infos, such as that a node which receives writes does not respond.
  */
 export async function valuesBy(
   url: string,
   label: string,
   query: string,
   timeMs: number,
-): Promise<Readonly<{ values: ReadonlyMap<string, number>; isPartial: boolean; hasInfos: boolean }>> {
+): Promise<
+  Readonly<{ values: ReadonlyMap<string, number>; isPartial: boolean; isRefused: boolean; hasInfos: boolean }>
+> {
   const form = new URLSearchParams({ query, time: String(timeMs / 1000) })
   const response = await fetch(`${url}/api/v1/query?${form}`, { signal: AbortSignal.timeout(responseMsMax) })
-  if (!response.ok) throw new Error(`${url}: ${response.status} ${await response.text()}`)
+  if (!response.ok) {
+    const text = await response.text()
+    if (!text.includes('partial response')) throw new Error(`${url}: ${response.status} ${text}`)
+    return { values: new Map(), isPartial: true, isRefused: true, hasInfos: false }
+  }
+
   const {
     data,
     warnings = [],
@@ -84,7 +92,7 @@ export async function valuesBy(
   }
   const values = new Map(data.result.map(({ metric, value }) => [metric[label] ?? '', pointValue(value)]))
   const isPartial = warnings.some((warning) => warning.startsWith('partial response'))
-  return { values, isPartial, hasInfos: infos.length > 0 }
+  return { values, isPartial, isRefused: false, hasInfos: infos.length > 0 }
 }
 
 /** Runs an instant query, and returns the value of each series. */

@@ -31,6 +31,8 @@ export const fullInstallation = { natsServers: 3, nodes: 3, alertmanagers: 2 } a
  * so miss up to 13 evaluations.
  */
 export const unreadableShardLimits = { ruleSlotsMissed: 13 } as const
+/** Limits for scenarios in which nodes die, but each shard keeps a replica. */
+export const replicatedLimits = { refused: 0 } as const
 
 export const nodeScenarios: readonly Scenario[] = [
   {
@@ -38,6 +40,7 @@ export const nodeScenarios: readonly Scenario[] = [
     about: 'each node is killed in turn, and started again',
     needs: fullInstallation,
     seconds: 15,
+    limits: replicatedLimits,
     async run({ installation: { nodes }, wait }) {
       for (const node of nodes) {
         await node.kill()

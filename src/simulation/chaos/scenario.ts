@@ -145,6 +145,7 @@ export async function runScenario(
       wrong: largest(sampleChecks.map(({ wrong }) => wrong)),
       silent: asker.silentlyIncomplete + (load?.silentlyIncomplete ?? 0),
       partial: asker.partial + (load?.partial ?? 0),
+      refused: asker.refused + (load?.refused ?? 0),
       slowestWriteSeconds: largest([...clients, load].map((writer) => writer?.slowestMs ?? 0)) / 1000,
       ...slots,
       ...checkPages(pager, expectedPages),

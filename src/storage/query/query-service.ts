@@ -42,6 +42,7 @@ import type {
 } from '../shards/shared/query-protocol.ts'
 import { priorities, type Priority } from '../../core/base/query-memory/pool.ts'
 import type { Reservation, ResponseHold } from '../../core/base/query-memory/reservation.ts'
+import type { PartialResponse } from '../../../protocols/http/prometheus-responses.ts'
 import { QueryMetrics } from './query-metrics.ts'
 import { traceQuery } from './query-phases.ts'
 import { QuerySlots } from './query-slots.ts'
@@ -115,8 +116,8 @@ export type QueryInput = Readonly<{
   useStartTimestamps: boolean | null
   /** Null if the feature is off. */
   cost: CostInput | null
-  /** Whether an incomplete response is returned with a warning, or refused; default: true. */
-  partialResponse?: boolean
+  /** Default: true. */
+  partialResponse?: PartialResponse
   /** Whether the caller can take a streamed response; default: false. */
   isStreamed?: boolean
   /** Whether a range query may reuse the steps of an earlier one; default: false. */
@@ -593,7 +594,6 @@ export class QueryService {
       const { lacks, warnings, infos } = read
       // Add the sources' warnings and infos, if there are some. `vectors` marks a batch, and `values` a rule's result
       if (canBatch || 'vectors' in answer) return answer as T
-      if (lacks.length > 0) this.#metrics.partialResponses.inc()
       return {
         ...answer,
         ...('values' in answer && { canBatch }),
@@ -602,6 +602,8 @@ export class QueryService {
         ...(lacks.length > 0 && { lacks }),
       } as T
     } finally {
+      // The queries of a failed batch are counted when they run alone
+      if (read.lacks.length > 0 && request.batch === undefined) this.#metrics.partialResponses.inc()
       if (id !== null) await workers.request(coordinator, operations.queryDrop, { id }).catch(() => {})
     }
   }

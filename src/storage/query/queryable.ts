@@ -13,6 +13,7 @@ import type { Cancellation } from '../../core/base/cancel.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import type { Span } from '../../core/base/span.ts'
 import type { Labels } from '../../core/model/labels.ts'
+import type { PartialResponse } from '../../../protocols/http/prometheus-responses.ts'
 import type {
   FederationRequest,
   ListRequest,
@@ -29,6 +30,7 @@ import type {
   ProvideRequest,
   QueryRequest,
 } from '../shards/shared/query-protocol.ts'
+import type { Gaps } from '../shards/shared/gaps.ts'
 import type { AcknowledgedWrites } from '../shards/shared/isolation.ts'
 import type { CardinalityRequest, CardinalityScope, HeadCardinality } from '../tsdb/head/cardinality.ts'
 
@@ -107,6 +109,7 @@ export class Read {
   /** Whether the read is for a rule group. This affects which missing samples are reported (see GapsOptions). */
   isOfRule = false
   readonly #lacks = new Set<string>()
+  #isKnownIncomplete = false
   readonly #warnings = new Set<string>()
   readonly #infos = new Set<string>()
 
@@ -117,8 +120,15 @@ export class Read {
 
   note({ lacks = [], warnings = [], infos = [] }: Partial<Pick<Read, 'lacks' | 'warnings' | 'infos'>>): void {
     for (const text of lacks) this.#lacks.add(text)
+    if (lacks.length > 0) this.#isKnownIncomplete = true
     for (const text of warnings) this.#warnings.add(text)
     for (const text of infos) this.#infos.add(text)
+  }
+
+  /** Adds the gaps of the shards. Unlike the `lacks` of `note`, they need not mean that a sample is missing. */
+  noteGaps(gaps: Gaps): void {
+    for (const text of gaps.warnings()) this.#lacks.add(text)
+    if (gaps.isKnownIncomplete) this.#isKnownIncomplete = true
   }
 
   /** The warnings about gaps: samples that could not be read. */
@@ -136,7 +146,11 @@ export class Read {
   }
 
   /** Throws UNAVAILABLE if samples are missing, unless the caller accepts a partial response. */
-  check({ partialResponse = true }: Readonly<{ partialResponse?: boolean }>): void {
-    if (!partialResponse && this.#lacks.size > 0) throw new PromhiveError('UNAVAILABLE', this.lacks.join('; '))
+  check({ partialResponse = true }: Readonly<{ partialResponse?: PartialResponse }>): void {
+    if (partialResponse === true || this.#lacks.size === 0) return
+    const causes = this.lacks.join('; ')
+    if (partialResponse === false) throw new PromhiveError('UNAVAILABLE', causes)
+    if (this.#isKnownIncomplete)
+      throw new PromhiveError('UNAVAILABLE', `${causes}. To accept an incomplete result, set partial_response=true`)
   }
 }

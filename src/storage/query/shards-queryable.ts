@@ -22,7 +22,8 @@ export function shardsQueryable({
 }: Readonly<{ workers: StorageWorkers; holders: SeriesHolders }>): Queryable {
   const requestAll = async <Q, A>(operation: Operation<Q, A>, request: Q, gaps: Gaps, read: Read): Promise<A[]> => {
     const responses = await holders.requestAll(operation, request, read.signal, gaps, read.acknowledged)
-    read.note({ lacks: gaps.warnings(), infos: gaps.infos() })
+    read.noteGaps(gaps)
+    read.note({ infos: gaps.infos() })
     return responses
   }
   const readRange = <Q extends Readonly<{ startMs: number }>, A>(

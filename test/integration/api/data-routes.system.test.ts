@@ -232,6 +232,7 @@ describe('remote read', () => {
           samplesMax: 50_000_000,
           hints: { func: '', rangeMs: 0 },
           skipsBucket: false,
+          partialResponse: 'unconfirmed',
           matchers: [
             { name: 'region', kind: '=', value: '' },
             { name: '__name__', kind: '=~', value: 'u.*' },

@@ -136,7 +136,7 @@ export class Readers {
     const node = this.#nextNode()
     const { upSinceMs } = node
     try {
-      const url = `${node.url}/api/v1/${path}?${new URLSearchParams({ ...parameters })}`
+      const url = `${node.url}/api/v1/${path}?${new URLSearchParams({ ...parameters, partial_response: 'true' })}`
       const response = await fetch(url, { signal: AbortSignal.timeout(timeoutMs) })
       const { data, error, warnings = [], infos = [] } = await response.json()
       if (!response.ok) throw new Error(`${response.status} ${error}`)

@@ -19,7 +19,7 @@ export function flipBit(path: string, at = 100) {
 }
 
 export async function countWithWarnings({ url }, range = '10d') {
-  const query = new URLSearchParams({ query: `sum(count_over_time(old[${range}]))` })
+  const query = new URLSearchParams({ query: `sum(count_over_time(old[${range}]))`, partial_response: 'true' })
   const { data, warnings = [], error } = await (await fetch(`${url}/api/v1/query?${query}`)).json()
   return error ?? [Number(data.result[0]?.value[1] ?? 0), warnings]
 }

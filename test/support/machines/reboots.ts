@@ -59,7 +59,9 @@ async function writeHistory(machine: Machine): Promise<void> {
 export async function checkHistory({ machines }: Site): Promise<string[]> {
   const problems: string[] = []
   for (const machine of machines.filter((one) => one.service('node')!.running)) {
-    const response = await fetch(`${await machine.url(ports.node)}/api/v1/query?query=sum(count_over_time(old[1d]))`)
+    // The newest samples may wait in the spool of a machine that is off, but the old ones must all be there
+    const parameters = 'query=sum(count_over_time(old[1d]))&partial_response=true'
+    const response = await fetch(`${await machine.url(ports.node)}/api/v1/query?${parameters}`)
     const found = Number((await response.json()).data?.result[0]?.value[1] ?? 0)
     if (found !== history.series * history.minutes) problems.push(`${machine.name} has only ${found} old samples`)
   }

@@ -29,7 +29,8 @@ export function withBucket(inner: Queryable, history: HistoryQueries, holders: S
     const gaps = new Gaps({ startMs })
     const response = await fromHistory(localStorage(holders, noRemoteSeries, gaps, read.signal))
     if (response === null) return null
-    read.note({ lacks: [...response.lacks, ...gaps.warnings()] })
+    read.note({ lacks: response.lacks })
+    read.noteGaps(gaps)
     return [response.series]
   }
 
@@ -69,7 +70,8 @@ export function withBucket(inner: Queryable, history: HistoryQueries, holders: S
       const fromBucket = await bucketStage.read(plainResults(local.results), storage, read.signal)
       if (fromBucket === null) return local
 
-      read.note({ ...fromBucket, lacks: [...fromBucket.lacks, ...gaps.warnings()] })
+      read.note(fromBucket)
+      read.noteGaps(gaps)
       return { ...local, overlays: [...fromBucket.overlays], hidden: fromBucket.hidden }
     },
 

@@ -130,6 +130,12 @@ export class Gaps {
     return this.warnings().length === reasons.length
   }
 
+  /** Whether some samples are known to be missing. The other gaps mean that the end of a log cannot be confirmed. */
+  get isKnownIncomplete(): boolean {
+    const shardsByReason = [this.#unread, this.#missingBeforeMs, this.#missedRecords, this.#unapplied, this.#spooled]
+    return this.#losses.length > 0 || shardsByReason.some(({ size }) => size > 0)
+  }
+
   /** Describes what is missing, with one warning for each reason. */
   warnings(): string[] {
     const ofAllShards = (size: number): string => `${size} of ${this.shards} shards`

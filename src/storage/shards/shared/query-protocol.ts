@@ -7,6 +7,7 @@
 import type { Histogram } from '../../../core/model/histogram.ts'
 import type { Labels } from '../../../core/model/labels.ts'
 import type { Matcher } from '../../../core/model/matcher.ts'
+import type { PartialResponse } from '../../../../protocols/http/prometheus-responses.ts'
 import type { PromqlFeatures } from '../../../promql/ast.ts'
 import type { Comparison } from '../../../promql/changes/comparison.ts'
 import type { ProfileOptions } from '../../../promql/changes/profiles.ts'
@@ -63,8 +64,8 @@ export type QueryRequest = Readonly<{
   external?: Readonly<{ labels: Labels; hidden: readonly string[] }> | undefined
   /** Time that the query has waited in the queue, for the statistics. */
   queuedMs: number
-  /** False: the query fails if some samples cannot be read. */
-  partialResponse?: boolean
+  /** Default: true. */
+  partialResponse?: PartialResponse
   /** Whether a large response may end after its first piece, so that the rest has to be fetched with `queryMore`. */
   isStreamed?: boolean
   bucket?: BucketOptions

@@ -6,7 +6,7 @@ import { labelPairs } from '../../../core/model/labels.ts'
 import { type ApiResponse, plainError } from '../edge/envelope.ts'
 import type { Route } from '../edge/routes.ts'
 import type { Edge } from './backend.ts'
-import { noLimit } from './parameters.ts'
+import { noLimit, parsePartialResponse } from './parameters.ts'
 import { reservedResponse } from './reserved-response.ts'
 
 /** A larger response is generated piece by piece while the client reads it. */
@@ -45,8 +45,10 @@ export function federateRoute(edge: Edge, { errors, warnings }: ReturnType<typeo
     handler: async ({ form, header, cancellation }): Promise<ApiResponse> => {
       if (form.problem !== null) return plainError(400, `error parsing form values: ${form.problem}`)
       let selectors
+      let partialResponse
       try {
         selectors = form.all('match[]').map((text) => backend.language.selector(text))
+        partialResponse = parsePartialResponse(form)
       } catch (thrown) {
         if (thrown instanceof PromhiveError) return plainError(400, thrown.message)
         throw thrown
@@ -62,7 +64,9 @@ export function federateRoute(edge: Edge, { errors, warnings }: ReturnType<typeo
         // The response counts against the memory for queries
         return await reservedResponse(backend.series, cancellation, memoryAdvice, async (reservation) => {
           // `handOver` releases what the storage has reserved for the read, so that the result is not counted twice
-          const found = await reservation.handOver(() => backend.series.federate({ ...query, format }, reservation))
+          const found = await reservation.handOver(() =>
+            backend.series.federate({ ...query, format, partialResponse }, reservation),
+          )
           const bytes = federationBytes(found.values)
           reservation.reserve(bytes)
           if (found.warnings.length > 0) warnings.inc(found.warnings.length)

@@ -1,6 +1,6 @@
 // The description of a route for the OpenAPI document, and parameters that several routes share.
 import type { Route } from '../edge/routes.ts'
-import { integer, listOf, ref, text, type Schema } from './openapi-schemas.ts'
+import { flag, integer, listOf, ref, text, type Schema } from './openapi-schemas.ts'
 
 export type Parameter = Readonly<{
   name: string
@@ -64,3 +64,10 @@ export const limitParameter = (noun: string): Parameter =>
  * @param data the schema of `data`.
  */
 export const json = (name: string, data: Schema): Operation['response'] => ({ kind: 'json', name, data })
+
+export const partialResponseParameter = parameter(
+  'partial_response',
+  'true: if samples cannot be read, responds with the others and a warning instead of failing.',
+  flag,
+  { example: true },
+)

@@ -35,6 +35,8 @@ export type ApiOptions = EdgeOptions &
     enableSearch: boolean
     /** Enables the routes, parameters and limits of --enable-feature=query-cost. */
     enableQueryCost: boolean
+    /** Whether requests without `partial_response` get an incomplete result with a warning instead of an error. */
+    partialResponse: boolean
     /** The largest `limit` that a search may have; 0 for any. */
     searchLimitMax: number
     /**
@@ -79,6 +81,7 @@ export const defaultApiOptions: Omit<ApiOptions, 'listenAddresses' | 'externalUr
   otlpNativeDelta: false,
   enableSearch: false,
   enableQueryCost: false,
+  partialResponse: false,
   searchLimitMax: 10_000,
   listRangeMsDefault: 0,
   remoteReadSamplesMax: 50_000_000,

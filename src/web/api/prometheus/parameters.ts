@@ -3,6 +3,7 @@ import type { PromhiveError } from '../../../core/base/errors.ts'
 import { parseDuration } from '../../../core/model/duration.ts'
 import { quote } from '../../../core/model/labels.ts'
 import { parseGoFloat } from '../../../core/model/number-text.ts'
+import type { PartialResponse } from '../../../../protocols/http/prometheus-responses.ts'
 import { badRequest, type Form } from '../edge/form.ts'
 import { parseRfc3339 } from './time-text.ts'
 
@@ -123,9 +124,13 @@ export function parseBoolean(text: string): boolean | null {
   return null
 }
 
-/** Thanos' parameter partial_response: whether the response may omit samples that are currently unavailable. */
-export function allowsPartialResponse(form: Form): boolean {
-  return isTrueOrMissing(form, 'partial_response')
+/**
+ * Thanos' parameter partial_response: whether the response may omit samples that are currently unavailable.
+ * @param isAllowedByDefault the operator's choice. It does not apply to responses that cannot carry a warning.
+ */
+export function parsePartialResponse(form: Form, isAllowedByDefault = false): PartialResponse {
+  if (form.first('partial_response') !== '') return isTrueOrMissing(form, 'partial_response')
+  return isAllowedByDefault ? true : 'unconfirmed'
 }
 
 /**

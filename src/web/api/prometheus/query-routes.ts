@@ -20,6 +20,7 @@ import {
   type Operation,
   type Parameter,
   parameter,
+  partialResponseParameter,
   timeParameter,
 } from './openapi-operation.ts'
 import { described, flag, integer, listOf, ref, text } from './openapi-schemas.ts'
@@ -32,7 +33,7 @@ import {
   maxTimeMs,
   minTimeMs,
   noLimit,
-  allowsPartialResponse,
+  parsePartialResponse,
   parseBucketParameters,
   type BucketParameters,
   requiredTime,
@@ -42,6 +43,7 @@ import {
 import { type EdgeOf, originOf, type RequestOrigin } from './prometheus-edge.ts'
 import type { ResponseHold } from '../../../core/base/query-memory/reservation.ts'
 import { planBytes } from '../../../core/base/memory/plan-size.ts'
+import type { PartialResponse } from '../../../../protocols/http/prometheus-responses.ts'
 
 /** `scope`: matchers that restrict a request to the series of a tenant. */
 export type Scoped = Readonly<{ scope?: readonly Matcher[] }>
@@ -81,11 +83,8 @@ export type QueryOptions = Readonly<{
    * Null without --enable-feature=query-cost.
    */
   cost: Readonly<{ seriesMax: number; samplesReadMax: number; durationMaxMs: number; isShown: boolean }> | null
-  /**
-   * In a hive: whether the response may omit samples that no available node has, and contain a warning instead. If
-   * false, the query fails. Default: true.
-   */
-  partialResponse?: boolean
+  /** Default: true. */
+  partialResponse?: PartialResponse
   /** Whether a large response may be streamed. Default: false. */
   isStreamed?: boolean
   /** Whether a range query may reuse the steps of an earlier one. Default: false. */
@@ -162,7 +161,7 @@ export interface QueryBackend {
         selectors: readonly (readonly Matcher[])[]
         startMs: number
         endMs: number
-        partialResponse?: boolean
+        partialResponse?: PartialResponse
       }>,
     signal: AbortSignal,
   ): Promise<Found<SeriesExemplars>>
@@ -214,6 +213,7 @@ const optionParameters: readonly Parameter[] = [
   parameter('max_query_duration', 'Maximum duration, at most global.query_max_duration.', ref('Duration'), {
     example: '10s',
   }),
+  partialResponseParameter,
 ]
 
 const instantParameters: readonly Parameter[] = [
@@ -314,6 +314,7 @@ export function queryRoutes(edge: Edge): ApiRoute[] {
           timeParameter('start', 'Default: the beginning.'),
           timeParameter('end', 'Default: the end.'),
           queryParameter('All its selectors count.'),
+          partialResponseParameter,
         ],
         response: json('QueryExemplarsOutputBody', listOf(ref('SeriesExemplars'))),
       },
@@ -324,7 +325,12 @@ export function queryRoutes(edge: Edge): ApiRoute[] {
         if (endMs < startMs) throw badRequest('end timestamp must not be before start timestamp')
         const selectors = backend.language.selectorsOf(form.first('query'))
         if (selectors.length === 0) return noContent
-        const query = { selectors, startMs, endMs, partialResponse: allowsPartialResponse(form) }
+        const query = {
+          selectors,
+          startMs,
+          endMs,
+          partialResponse: parsePartialResponse(form, edge.options.partialResponse),
+        }
         const { values, warnings } = await backend.queries.exemplars(query, signal)
         return success(values.map(exemplarsData), warnings)
       },
@@ -534,7 +540,7 @@ export async function queryOptions(edge: Edge, request: ApiRequest, limit: numbe
     stats: statsLevel(form.first('stats')),
     useStartTimestamps: parseStartTimestampsHeader(request),
     cost: edge.options.enableQueryCost ? parseCostOptions(form) : null,
-    partialResponse: allowsPartialResponse(form),
+    partialResponse: parsePartialResponse(form, edge.options.partialResponse),
     isStreamed: true,
     mayReuse: parseBoolean(form.first('nocache')) !== true,
     ...parseBucketParameters(form),

@@ -22,6 +22,7 @@ import { compareLabels, type Labels } from '../../../core/model/labels.ts'
 import { type ApiResponse, plainError } from '../edge/envelope.ts'
 import { readBody, type BodySource } from '../edge/read-body.ts'
 import type { ApiRoute } from './openapi-operation.ts'
+import { parsePartialResponse } from './parameters.ts'
 import type { EdgeOf } from './prometheus-edge.ts'
 import type { RawQuery, SeriesBackend } from './series-routes.ts'
 import type { StatusBackend } from './status-routes.ts'
@@ -31,6 +32,7 @@ import { reservedResponse } from './reserved-response.ts'
 import { MemoryRefusal } from '../edge/request-memory.ts'
 import { snappyLength } from '../../../../protocols/remote/snappy.ts'
 import { checkPatterns } from '../../../core/model/matching.ts'
+import type { PartialResponse } from '../../../../protocols/http/prometheus-responses.ts'
 
 type Edge = EdgeOf<Readonly<{ series: SeriesBackend; status: StatusBackend }>>
 
@@ -69,14 +71,18 @@ export function readRoute(edge: Edge, { currentReads, waitSeconds, semaphore }: 
     },
     ownBody: true,
     compress: false,
-    handler: async ({ raw, memory, header, signal }) => {
+    handler: async ({ raw, memory, form, header, signal }) => {
       currentReads.inc()
       try {
         const startMs = clock.monotonicMs()
         const observeWait = (): void => waitSeconds.observe((clock.monotonicMs() - startMs) / 1000)
         const leaveGate = await semaphore.take(signal).finally(observeWait)
         try {
-          return await respond(edge, { raw, memory }, header('user-agent'), signal)
+          const options = {
+            skipsBucket: isThanosSidecar(header('user-agent')),
+            partialResponse: parsePartialResponse(form),
+          }
+          return await respond(edge, { raw, memory }, options, signal)
         } catch (thrown) {
           return errorResponse(edge, thrown)
         } finally {
@@ -102,7 +108,7 @@ function isThanosSidecar(userAgent: string): boolean {
 async function respond(
   edge: Edge,
   { raw, memory }: BodySource,
-  userAgent: string,
+  options: Readonly<{ skipsBucket: boolean; partialResponse: PartialResponse }>,
   signal: AbortSignal,
 ): Promise<ApiResponse> {
   const { backend } = edge
@@ -138,7 +144,7 @@ async function respond(
   const queries = request.queries.map((query) => ({
     ...query,
     matchers: withoutExternal(query.matchers, externalLabels),
-    skipsBucket: isThanosSidecar(userAgent),
+    ...options,
   }))
   const adviceIfTooLarge = 'select fewer series, shorten the range'
   return reservedResponse(backend.series, signal, adviceIfTooLarge, async (reservation) => {

@@ -14,7 +14,7 @@ import {
   parseBucketParameters,
   parseInteger,
   noLimit,
-  allowsPartialResponse,
+  parsePartialResponse,
   optionalTime,
 } from './parameters.ts'
 import type { Found } from './query-routes.ts'
@@ -227,7 +227,7 @@ function parseSearch({ options, backend, clock }: Edge, form: Form, endpoint: st
       endMs,
       // All values are read, because `limit` applies only after scoring and sorting
       limit: noLimit,
-      partialResponse: allowsPartialResponse(form),
+      partialResponse: parsePartialResponse(form, options.partialResponse),
       ...parseBucketParameters(form),
     },
     warnings,

@@ -10,6 +10,7 @@ import type { Histogram } from '../../../core/model/histogram.ts'
 import { type Labels, quote } from '../../../core/model/labels.ts'
 import type { Matcher } from '../../../core/model/matcher.ts'
 import { checkPatterns, compileMatcher } from '../../../core/model/matching.ts'
+import type { PartialResponse } from '../../../../protocols/http/prometheus-responses.ts'
 import { type ApiResponse, successBytes } from '../edge/envelope.ts'
 import { badRequest, type Form } from '../edge/form.ts'
 import { defaultRange } from './default-range.ts'
@@ -20,6 +21,7 @@ import {
   matchParameter,
   type Parameter,
   parameter,
+  partialResponseParameter,
   timeParameter,
 } from './openapi-operation.ts'
 import { listOf, ref, text } from './openapi-schemas.ts'
@@ -30,7 +32,7 @@ import {
   parseLimit,
   maxTimeMs,
   minTimeMs,
-  allowsPartialResponse,
+  parsePartialResponse,
   optionalTime,
 } from './parameters.ts'
 import type { EdgeOf } from './prometheus-edge.ts'
@@ -48,8 +50,8 @@ export type SeriesQuery = Scoped &
     endMs: number
     /** The maximum number of results; 0 for no limit. */
     limit: number
-    /** In a hive: whether the response may lack what no available node has, and warn instead. Default: true. */
-    partialResponse?: boolean
+    /** Default: true. */
+    partialResponse?: PartialResponse
     /** Parameters for reading from object storage. */
     bucket?: BucketParameters
     /** Reads only local samples. Set by callers that need only current series. */
@@ -96,7 +98,7 @@ export type LatestSamples = Readonly<{
 }>
 
 /** `skipsBucket`: only local samples are read. */
-export type RawQuery = Scoped & ReadQuery & Readonly<{ skipsBucket: boolean }>
+export type RawQuery = Scoped & ReadQuery & Readonly<{ skipsBucket: boolean; partialResponse: PartialResponse }>
 
 /** `samplesMax` is Infinity for no limit. */
 export type SamplesQuery = RawQuery & Readonly<{ samplesMax: number }>
@@ -116,6 +118,7 @@ const getAndPost = ['GET', 'POST']
 const rangeParameters: readonly Parameter[] = [
   timeParameter('start', 'Only series with samples at or after this time.'),
   timeParameter('end', 'Only series with samples at or before this time.'),
+  partialResponseParameter,
 ]
 
 type Edge = EdgeOf<Readonly<{ language: QueryLanguage; series: SeriesBackend }>>
@@ -243,7 +246,10 @@ function parseSeriesQuery(
     endMs: optionalTime(form, 'end', maxTimeMs),
   }
   const { startMs, endMs, warnings } = defaultRange(form, requestedRange, options.listRangeMsDefault, clock.nowMs())
-  const thanosParameters = { partialResponse: allowsPartialResponse(form), ...parseBucketParameters(form) }
+  const thanosParameters = {
+    partialResponse: parsePartialResponse(form, options.partialResponse),
+    ...parseBucketParameters(form),
+  }
   try {
     const matchers = parseSelectors(backend.language, form.all('match[]'))
     return { query: { matchers, startMs, endMs, limit, ...thanosParameters }, warnings }

@@ -139,7 +139,7 @@ export function openEditor(
   // Otherwise it would add a style element, which the policy forbids
   const root = container.shadowRoot ?? container.attachShadow({ mode: 'open' })
   const promql = new PromQLExtension().setComplete({
-    remote: { apiPrefix: 'api/v1', httpMethod: 'GET', httpErrorHandler: () => {} },
+    remote: { apiPrefix: 'api/v1', httpMethod: 'GET', httpErrorHandler: () => {}, fetchFn: fetchSuggestions },
   })
 
   // A key's handler returns true to say that it has handled the key
@@ -205,4 +205,11 @@ export function openEditor(
       promql.destroy()
     },
   }
+}
+
+/** Some suggestions are better than none while samples cannot be read. */
+function fetchSuggestions(input: RequestInfo, init?: RequestInit): Promise<Response> {
+  const url = new URL(typeof input === 'string' ? input : input.url, document.baseURI)
+  url.searchParams.set('partial_response', 'true')
+  return fetch(url, init)
 }

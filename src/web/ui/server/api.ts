@@ -58,6 +58,9 @@ export function formOf(parameters: Parameters): URLSearchParams {
   return form
 }
 
+/** The routes that read samples. Pages accept their incomplete results, because they show what is missing. */
+const readsSamples = /^api\/(v1\/(query|query_range|query_exemplars|series|labels|label\/.*)|promhive\/changes)$/
+
 /** Longer parameters do not fit into a URL, and are sent as a POST. */
 const queryStringLengthMax = 4000
 
@@ -69,16 +72,18 @@ export async function callApi<T>(
   headers: RequestHeaders = {},
 ): Promise<ApiResponse<T>> {
   const startMs = performance.now()
-  const form = formOf(parameters).toString()
-  const isLong = form.length > queryStringLengthMax
-  const url = isLong || form === '' ? path : `${path}?${form}`
+  const form = formOf(parameters)
+  if (readsSamples.test(path) && !form.has('partial_response')) form.set('partial_response', 'true')
+  const queryString = form.toString()
+  const isLong = queryString.length > queryStringLengthMax
+  const url = isLong || queryString === '' ? path : `${path}?${queryString}`
 
   let response: Response
   try {
     response = await fetch(url, {
       signal: signal ?? null,
       headers,
-      ...(isLong && { method: 'POST', body: formOf(parameters) }),
+      ...(isLong && { method: 'POST', body: form }),
     })
   } catch (thrown) {
     if (signal?.aborted === true) throw thrown
