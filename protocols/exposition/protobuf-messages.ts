@@ -356,9 +356,11 @@ function readDeltas(reader: Reader, tag: number, end: number, into: SideMessage)
 
 /** Reads a signed varint in zig-zag encoding, whose lowest bit is the sign. Bit operators serve only below 2^31. */
 function svarint(reader: Reader): number {
+  const firstByte = reader.buf[reader.pos]!
   const zigzag = uvarint(reader)
   if (zigzag < 2 ** 31) return (zigzag >> 1) ^ -(zigzag & 1)
-  return zigzag % 2 === 0 ? zigzag / 2 : -(zigzag + 1) / 2
+  // Beyond 2^53, `zigzag` is rounded and has lost that bit
+  return (firstByte & 1) === 0 ? zigzag / 2 : -(zigzag + 1) / 2
 }
 
 function readDoubles(reader: Reader, tag: number, end: number, into: SideMessage): void {

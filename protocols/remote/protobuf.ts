@@ -136,10 +136,12 @@ export class ProtoReader {
     return value < 0 ? value + 2 ** 64 : value
   }
 
-  /** Reads a zig-zag encoded 64-bit varint as a number: exact up to 2^52. */
+  /** Reads a zig-zag encoded 64-bit varint as a number: exact up to 2^52, rounded beyond. */
   sint64(): number {
+    // The sign is the lowest bit, which rounding would lose
+    const isNegative = (this.bytes[this.at]! & 1) === 1
     const value = this.uint64()
-    return value % 2 === 0 ? value / 2 : -(value + 1) / 2
+    return isNegative ? -(value + 1) / 2 : value / 2
   }
 
   double(): number {

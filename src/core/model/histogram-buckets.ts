@@ -106,9 +106,11 @@ export function reduceSide(side: Side, from: number, to: number): Side {
   return { indexes: indexes.subarray(0, length), counts: counts.subarray(0, length) }
 }
 
-// Which bounds belong to a bucket. The numbers are the boundary rules of Prometheus' API, where 2 means neither bound
+// Which bounds belong to a bucket. The numbers are the boundary rules of Prometheus' API
 const includesUpper = 0
 const includesLower = 1
+/** For an exponential bucket whose bounds are so small that both are rounded to 0. */
+const includesNeither = 2
 const includesBoth = 3
 
 /** The buckets of a histogram in ascending order, as columns. The object is meant to be reused. */
@@ -148,7 +150,8 @@ export class BucketList {
       let upper = -bucketBound(index - 1, schema, customBounds)
       if (upper < 0 && upper > -zeroThreshold) upper = -zeroThreshold
       this.upper[length] = upper
-      this.inclusive[length] = isCustom ? includesUpper : includesLower
+      if (isCustom) this.inclusive[length] = includesUpper
+      else this.inclusive[length] = this.lower[length]! < 0 ? includesLower : includesNeither
       this.counts[length++] = negative.counts[i]!
     }
 
@@ -171,7 +174,8 @@ export class BucketList {
       if (lower > 0 && lower < zeroThreshold) lower = zeroThreshold
       this.lower[length] = lower
       this.upper[length] = upper
-      this.inclusive[length] = isCustom && index === 0 ? includesBoth : includesUpper
+      if (isCustom) this.inclusive[length] = index === 0 ? includesBoth : includesUpper
+      else this.inclusive[length] = upper > 0 ? includesUpper : includesNeither
       this.counts[length++] = positive.counts[i]!
     }
     this.length = length

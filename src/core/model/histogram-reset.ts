@@ -11,6 +11,9 @@ import {
 import { noBuckets, polarities, reduceSide, sideCounts, sideOf, sideSpans, spansAlike } from './histogram-buckets.ts'
 import type { SampleColumns } from './samples.ts'
 
+/** What Prometheus before 3.17, and Promhive before 0.12, stored for OTLP's zero threshold of 0. */
+const formerOtlpThreshold = 1e-128
+
 /**
  * Whether the counter was reset between `previous` and `current`. Unless `current.counterReset` says so itself,
  * it was reset if a count fell, a populated bucket disappeared, the resolution rose, or the zero bucket shrank.
@@ -26,8 +29,11 @@ export function detectReset(current: Histogram, previous: Histogram): boolean {
   } else if (usesCustomBuckets(previous)) return true
   if (current.schema > previous.schema) return true
 
-  if (current.zeroThreshold < previous.zeroThreshold) return true
-  if (current.zeroThreshold === previous.zeroThreshold) {
+  // Prometheus takes that change for a reset, so that rates jump by the counter's whole value after an upgrade
+  const isAfterUpgrade = current.zeroThreshold === 0 && previous.zeroThreshold === formerOtlpThreshold
+  const previousThreshold = isAfterUpgrade ? 0 : previous.zeroThreshold
+  if (current.zeroThreshold < previousThreshold) return true
+  if (current.zeroThreshold === previousThreshold) {
     if (current.zeroCount < previous.zeroCount) return true
   } else {
     // Widens the previous zero bucket to the current threshold. If that threshold lies within a populated bucket, the

@@ -146,6 +146,9 @@ export async function decompress(
   bytesMax: number,
   memory: RequestMemory,
 ): Promise<Uint8Array> {
+  // Node takes an empty input for a truncated frame
+  if (encoding === 'zstd' && bytes.length === 0) return bytes
+
   const parts: Buffer[] = []
   let length = 0
   await new Promise((resolve, reject) => {

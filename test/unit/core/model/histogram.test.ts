@@ -159,6 +159,14 @@ it('adds histograms whose zero threshold is NaN, which validation accepts', () =
   expect(finishSum(addToSum(startSum(h('count:1 buckets:[1]')), odd)!.result).count).toBe(4)
 })
 
+it("the change of OTLP's zero threshold from 1e-128 to 0 is a reset only if a count falls", () => {
+  const previous = h('count:3 z_bucket:1 z_bucket_w:1e-128 buckets:[2]')
+  expect(detectReset(h('count:5 z_bucket:1 buckets:[4]'), previous)).toBe(false)
+  expect(detectReset(h('count:5 z_bucket:0 buckets:[5]'), previous)).toBe(true)
+  expect(detectReset(h('count:5 z_bucket:4 buckets:[1]'), previous)).toBe(true)
+  expect(detectReset(h('count:5 z_bucket:1 buckets:[4]'), { ...previous, zeroThreshold: 1e-127 })).toBe(true)
+})
+
 it('a lower zero count is a reset, even if the count has grown', () => {
   expect(detectReset(h('count:6 z_bucket:1 buckets:[5]'), h('count:3 z_bucket:2 buckets:[1]'))).toBe(true)
 })

@@ -1,3 +1,4 @@
+import protobuf from 'protobufjs'
 import { expect, it } from 'vitest'
 import { seededRng } from '../../../../src/core/base/rng.ts'
 import { silentLogger } from '../../../../src/core/base/logger.ts'
@@ -250,6 +251,15 @@ it('the JSON of a native histogram has its buckets, unless they contradict its s
     [0, '2', '4', '3'],
   ])
   expect(metricJson('HISTOGRAM', metric(3)).buckets).toEqual({})
+})
+
+it('a native histogram keeps the sign of a huge delta, and a bucket that is rounded to 0 includes no bound', () => {
+  // Metric {histogram {positive_span {offset: -2000, length: 3}, positive_delta: [2^60, -2^60, 1]}}
+  const histogram = protobuf.Writer.create().uint32(58).fork()
+  histogram.uint32(98).fork().uint32(8).sint32(-2000).uint32(16).uint32(3).ldelim()
+  for (const delta of [2 ** 60, -(2 ** 60), 1]) histogram.uint32(104).sint64(delta)
+  const rest = String.fromCharCode(...histogram.ldelim().finish())
+  expect(metricJson('HISTOGRAM', { labels: [], rest }).buckets.at(-1)).toEqual([2, '0', '0', '1'])
 })
 
 it('gives each tenant its own type and help text for a name', () => {

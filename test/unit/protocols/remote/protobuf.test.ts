@@ -41,6 +41,10 @@ describe('protobuf reader and writer', () => {
     })
   }
 
+  it.each([2 ** 60, -(2 ** 60)])('keeps the sign of the sint64 %d', (value) => {
+    expect(new ProtoReader(protobuf.Writer.create().sint64(value).finish()).sint64()).toBe(value)
+  })
+
   it('reads the extremes of int64 and uint64 as numbers near them', () => {
     const min = Uint8Array.of(0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x01)
     const max = Uint8Array.of(0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x7f)
