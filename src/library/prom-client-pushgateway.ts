@@ -65,7 +65,8 @@ export class Pushgateway {
         })
         response.on('error', reject)
         response.on('end', () => {
-          if (response.statusCode! >= 400) reject(new Error(`push failed with status ${response.statusCode}, ${text}`))
+          // Redirects are not followed, so the metrics have not arrived
+          if (response.statusCode! >= 300) reject(new Error(`push failed with status ${response.statusCode}, ${text}`))
           else resolve({ resp: response, body: text })
         })
       })

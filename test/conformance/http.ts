@@ -226,9 +226,24 @@ export function httpConformance(name: string, open: () => Promise<HttpWorld>): v
     })
 
     it.each([
-      { status: 301, method: 'POST', expected: 'GET ' },
-      { status: 302, method: 'POST', expected: 'GET ' },
-      { status: 303, method: 'PUT', expected: 'GET ' },
+      { status: 301, method: 'POST' },
+      { status: 302, method: 'DELETE' },
+      { status: 303, method: 'PUT' },
+    ] as const)('follows a $status of a $method with a GET as Go does, but then fails', async ({ status, method }) => {
+      const followed: string[] = []
+      const handler = (seen: Seen): Reply => {
+        if (seen.path === '/metrics') return { status, headers: { location: '/moved' } }
+        followed.push(`${seen.method} ${seen.body}`)
+        return { body: 'Sign in' }
+      }
+      await expect(ask(handler, { method, body: Buffer.from('body') })).rejects.toMatchObject({
+        code: 'UNAVAILABLE',
+        message: expect.stringMatching(`redirected with status ${status} to https?://[^/]+/moved, `) as string,
+      })
+      expect(followed).toEqual(['GET '])
+    })
+
+    it.each([
       { status: 307, method: 'POST', expected: 'POST body' },
       { status: 308, method: 'PUT', expected: 'PUT body' },
     ] as const)('follows a $status of a $method as Go does', async ({ status, method, expected }) => {

@@ -91,6 +91,7 @@ export type SendResult =
    * `retry`: another attempt before the group's next flush may succeed.
    * `waitMs`: the receiver has asked for a pause of this length, which applies to all groups.
    * `unsure`: the response was lost, so the notification may have arrived.
+   * `isRedirected`: a redirect has dropped the message.
    * `message` contains no secret.
    */
   | Readonly<{
@@ -100,6 +101,7 @@ export type SendResult =
       message: string
       waitMs?: number
       unsure?: boolean
+      isRedirected?: boolean
     }>
 
 /** One integration of a receiver: the first `slack_configs` entry of `team-a`, say. */

@@ -5,6 +5,7 @@ import type { HttpClientOptions } from '../model/http-options.ts'
 import { redactUrl } from '../model/net/url.ts'
 import type { HttpRequest } from './http.ts'
 import { parseHttpUrl } from './http-url.ts'
+import { isResultPage, LossyRedirect } from './lossy-redirect.ts'
 
 /**
  * Returns a secret from the configuration, or from a file. The result has one character for each byte: secrets in files
@@ -67,7 +68,7 @@ export function isRedirect(status: number): boolean {
 
 /**
  * Sends a request with `sendOnce`, and follows redirects if `followsRedirects` is set: 301, 302 and 303 are followed
- * with GET, 307 and 308 repeat the request.
+ * with GET, 307 and 308 repeat the request. A request that was turned into a GET fails (lossy-redirect.ts).
  * @param sendOnce throws errors with complete messages (see requestError).
  * @param parsedUrl the request's URL, if the caller has already parsed it.
  */
@@ -84,8 +85,7 @@ export async function follow<A extends Readonly<{ status: number; headers: Reado
     throw new PromhiveError('BAD_REQUEST', `cannot request "${url}": ${why}`, { url })
   }
 
-  let hop: Hop = { method: request.method, url: firstUrl, body: request.body, foreign: false }
-  for (let redirectCount = 0; ; redirectCount++) {
+  const sendFrom = async (hop: Hop, redirectCount: number): Promise<A> => {
     const { method, url } = hop
     if (url.protocol !== 'http:' && url.protocol !== 'https:')
       throw asUnsent(requestError(method, url.href, `unsupported protocol scheme "${url.protocol.slice(0, -1)}"`))
@@ -100,13 +100,21 @@ export async function follow<A extends Readonly<{ status: number; headers: Reado
     const nextUrl = parseHttpUrl(location, url)
     if (nextUrl === null) throw requestError(method, url.href, `failed to parse Location header "${location}"`)
     const keepsMethod = response.status >= 307 || method === 'GET'
-    hop = {
+    const nextHop: Hop = {
       method: keepsMethod ? method : 'GET',
       url: nextUrl,
       body: keepsMethod ? hop.body : undefined,
       foreign: hop.foreign || !isDomainOrSubdomain(nextUrl.hostname, firstUrl.hostname),
     }
+    const lastResponse = sendFrom(nextHop, redirectCount + 1)
+    if (keepsMethod || isResultPage(nextUrl)) return lastResponse
+
+    // The GET is sent all the same, because it is enough for a heartbeat. Its result says nothing about the request.
+    await lastResponse.catch(() => {})
+    const cause = new LossyRedirect(response.status, firstUrl, nextUrl)
+    throw requestError(method, firstUrl.href, cause.message, cause)
   }
+  return sendFrom({ method: request.method, url: firstUrl, body: request.body, foreign: false }, 0)
 }
 
 /** As in Go, an empty host means this machine: `http://:9090/` becomes `http://localhost:9090/`. */

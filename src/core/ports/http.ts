@@ -21,8 +21,9 @@ export function namedHttp(http: Http, name: string): Http {
 export interface HttpClient {
   /**
    * Sends a request, follows redirects if the options allow it, and decompresses the body.
-   * Throws PromhiveError UNAVAILABLE (no connection, or a reset), QUERY_TIMEOUT (after timeoutMs), TOO_LARGE (body
-   * larger than bodyBytesMax), CONFIG_INVALID (unreadable credential file).
+   * Throws PromhiveError UNAVAILABLE (no connection, a reset, or a redirect that turns the request into a GET),
+   * QUERY_TIMEOUT (after timeoutMs), TOO_LARGE (body larger than bodyBytesMax), CONFIG_INVALID (unreadable credential
+   * file).
    * If a response had begun, `detail.status` is its status.
    */
   request(request: HttpRequest): Promise<HttpResponse>

@@ -60,12 +60,17 @@ export async function hiveOf(
     pages: [] as string[],
     accepts: (_from: string): unknown => true,
     refusal: 400,
+    /** Whether it redirects each notification to a page, and how often that page was requested. */
+    redirects: false,
+    visits: 0,
     takesMs: (_from: string) => 0,
   }
-  network.serve('pager', async ({ body, from }) => {
+  network.serve('pager', async ({ method, body, from }) => {
+    if (method === 'GET') return (pager.visits++, { status: 200 })
     const isAccepted = pager.accepts(from)
     if (isAccepted) pager.pages.push(print(JSON.parse(Buffer.from(body!).toString())))
     if (pager.takesMs(from) > 0) await clock.sleep(pager.takesMs(from))
+    if (pager.redirects) return { status: 302, headers: { location: '/login' } }
     return { status: isAccepted ? 200 : pager.refusal }
   })
   const { flags, features } = parseAlertmanagerFlags(

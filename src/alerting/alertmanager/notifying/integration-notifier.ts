@@ -41,6 +41,7 @@ import { Gate } from './gate.ts'
 import { forReceiver, mutedHashes, type GroupSnapshot } from './group-snapshot.ts'
 import { rejoiningReason, turnMs, type NotificationResult, type PipelineDependencies } from './dependencies.ts'
 import { logKeepMs, nextFlushMsMax, repeatMs } from './reason.ts'
+import { RedirectBackoff } from './redirect-backoff.ts'
 import { RequestTimes } from './request-times.ts'
 import { sendMsMax } from './running-sends.ts'
 import { UndeliveredAlerts } from './undelivered.ts'
@@ -62,6 +63,7 @@ const tooLate: Problem = { message: 'the receiver had no time for it', reason: '
 const rateLimited: Problem = { message: 'the receiver wants to be left alone for now', reason: 'rateLimited' }
 const unconfirmedReason = 'not repeated, because no sender or rule confirms that the alerts still fire'
 const leavingReason = 'this node is no longer in service, so the members of its hive notify'
+const redirectedReason = 'the receiver has redirected this notification, so it is tried less often'
 const failedMessage = 'Notify for alerts failed'
 
 /**
@@ -110,6 +112,7 @@ export class IntegrationNotifier {
   readonly #ending: Ending
   readonly #gates = new Map<Receiver, Gate>()
   readonly #requestTimes: RequestTimes
+  readonly #redirects = new RedirectBackoff()
   /**
    * Alerts that a failed attempt may have delivered, by `sendKey`. Shared with the notifiers of earlier configurations,
    * whose last requests may still be running.
@@ -139,6 +142,7 @@ export class IntegrationNotifier {
     this.#possiblyDelivered.delete(key)
     this.#unshared.delete(key)
     this.#undelivered.forget(key)
+    this.#redirects.forget(receiver, group.key)
   }
 
   /**
@@ -215,6 +219,11 @@ export class IntegrationNotifier {
         }
 
         const { attempts, snapshot } = round
+        if (this.#redirects.isWaiting(receiver, group.key, snapshot)) {
+          this.#noteDecision(round, 'held', redirectedReason)
+          return 'failed'
+        }
+
         if (!isCountedInMetrics) metrics.attempted(receiver, name.groupName)
         isCountedInMetrics = true
         const { reason } = decision
@@ -401,6 +410,9 @@ export class IntegrationNotifier {
     else if (!this.#wasInterrupted(round, result)) delivery.failed(result.message)
     const durationMs = clock.monotonicMs() - startedMs
     this.#requestTimes.note(receiver, result, durationMs)
+    if (result.kind === 'sent') this.#redirects.delivered(receiver)
+    else if (result.isRedirected === true)
+      this.#redirects.add(receiver, group.key, snapshot, notification.repeatIntervalMs)
     metrics.requested(receiver, name.groupName, durationMs / 1000, result.kind === 'failed')
 
     if (result.kind === 'failed' && asksForPause(result)) gate.close(result.waitMs ?? null)

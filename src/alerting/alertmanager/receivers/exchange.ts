@@ -10,6 +10,7 @@ import { sha256Hex } from '../../../core/base/digests.ts'
 import { hourMs } from '../../../core/base/time/units.ts'
 import type { HttpClient, HttpRequest } from '../../../core/ports/http.ts'
 import { isUnsent } from '../../../core/ports/http-request.ts'
+import { lossyRedirectOf } from '../../../core/ports/lossy-redirect.ts'
 import type { FailureReason, Notification } from '../notification.ts'
 import { alertmanagerVersion } from '../version.ts'
 import { redactorFor } from './redaction.ts'
@@ -65,6 +66,10 @@ export async function exchange(client: HttpClient, post: Post, signal: Cancellat
     })
     return new ReceiverResponse(post.url, response.status, response.headers, response.body)
   } catch (thrown) {
+    // A few services redirect after they have accepted the message, so it may have arrived
+    const redirect = lossyRedirectOf(thrown)
+    if (redirect !== null) throw new SendFailure(redirect.message, { retry: false, unsure: true, isRedirected: true })
+
     // Quoted URLs may also be those of redirects, proxies and OAuth2
     const withoutUrls = messageOf(thrown).replaceAll(post.url, '<redacted>').replace(quotedUrl, '"<redacted>"')
     // This message must name the host that is to be allowed

@@ -1,7 +1,7 @@
 import type { FailureReason } from '../notification.ts'
 
 type Details = Pick<SendFailure, 'retry'> &
-  Partial<Pick<SendFailure, 'reason' | 'unsure' | 'waitMs' | 'isContent' | 'fields'>>
+  Partial<Pick<SendFailure, 'reason' | 'unsure' | 'waitMs' | 'isContent' | 'isRedirected' | 'fields'>>
 
 /** A failed attempt to notify. The message holds no secret. */
 export class SendFailure extends Error {
@@ -14,6 +14,8 @@ export class SendFailure extends Error {
   readonly waitMs: number
   /** The service has refused the content, not the sender or destination. A plain-text message may be accepted. */
   readonly isContent: boolean
+  /** A redirect has dropped the message. */
+  readonly isRedirected: boolean
   /** The fields of the message that the service has named in its refusal. */
   readonly fields: readonly string[]
 
@@ -24,6 +26,7 @@ export class SendFailure extends Error {
     this.unsure = details.unsure ?? false
     this.waitMs = details.waitMs ?? 0
     this.isContent = details.isContent ?? false
+    this.isRedirected = details.isRedirected ?? false
     this.fields = details.fields ?? []
   }
 }

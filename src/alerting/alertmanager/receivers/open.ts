@@ -105,6 +105,14 @@ function sentResult(data: ReceiverData | void, fallback: Fallback | null = null)
 function failedResult(thrown: unknown): SendResult {
   if (!(thrown instanceof SendFailure))
     return { kind: 'failed', retry: false, reason: 'other', message: messageOf(thrown) }
-  const { retry, reason, message, unsure, waitMs } = thrown
-  return { kind: 'failed', retry, reason, message, ...(unsure && { unsure }), ...(waitMs > 0 && { waitMs }) }
+  const { retry, reason, message, unsure, waitMs, isRedirected } = thrown
+  return {
+    kind: 'failed',
+    retry,
+    reason,
+    message,
+    ...(unsure && { unsure }),
+    ...(waitMs > 0 && { waitMs }),
+    ...(isRedirected && { isRedirected }),
+  }
 }

@@ -11,3 +11,23 @@ it('a redirect back to the first host does not restore the credentials', async (
   })
   expect(foreign).toEqual([false, false, true, true])
 })
+
+const postRedirectedTo = (location: string) =>
+  follow({ method: 'POST', url: 'http://a.test/hooks/secret', timeoutMs: 1, bodyBytesMax: 0 }, true, ({ method }) =>
+    Promise.resolve({ status: method === 'POST' ? 302 : 200, headers: { location } }),
+  )
+
+it.each([
+  ['https://a.test/hooks/secret', 'the same path at https://a.test'],
+  ['https://user:password@sso.test/oauth2/login?next=/hooks/secret#x', 'https://sso.test/oauth2/login'],
+  ['/new/secret/', 'http://a.test/new/<redacted>/'],
+  ['/T0B1xoxb77', 'http://a.test/<redacted>'],
+  ['https://accounts.google.com/', 'https://accounts.google.com/'],
+])('a POST that is redirected to %s fails, and names %s', async (location, shown) => {
+  const message = `redirected with status 302 to ${shown}, which drops the request's content`
+  await expect(postRedirectedTo(location)).rejects.toMatchObject({ cause: { message } })
+})
+
+it('a POST that Google Apps Script redirects to its result has arrived', async () => {
+  expect((await postRedirectedTo('https://script.googleusercontent.com/macros/echo?key=1')).status).toBe(200)
+})
