@@ -28,6 +28,8 @@ type Entry = Readonly<{ bytes: Uint8Array; sentAtNs: bigint; sentMonotonicMs: nu
 
 /** An entry that is dated further ahead than this comes from a wrong clock (see `#isFarAhead`). */
 const futureMsMax = dayMs
+/** Callers search up to `indexMax`, so a damaged entry must not raise it further. */
+const plausibleIndexMax = 1_000
 
 function withoutLengthPrefix(bytes: Uint8Array): Uint8Array {
   let message = bytes
@@ -47,6 +49,7 @@ export class NotificationStore implements NotificationLog, GossipedState {
   readonly #metrics: StateMetrics
   readonly #file: StateFile | null
   readonly #maintenance: Maintenance
+  #indexMax = 0
   #isClosed = false
 
   /**
@@ -70,6 +73,9 @@ export class NotificationStore implements NotificationLog, GossipedState {
   }
   get retentionMs(): number {
     return this.#options.retentionMs
+  }
+  get indexMax(): number {
+    return this.#indexMax
   }
 
   lookUp(groupKey: string, receiver: NotifiedReceiver): LoggedNotification | null {
@@ -105,6 +111,22 @@ export class NotificationStore implements NotificationLog, GossipedState {
     return this.#write(notification, keepMs, last.sentAtNs + 1n, last.sentMonotonicMs)
   }
 
+  copy(groupKey: string, from: NotifiedReceiver, to: NotifiedReceiver): void {
+    const entry = this.#entries.get(notificationKey(groupKey, from))
+    const before = this.#entries.get(notificationKey(groupKey, to))
+    if (entry === undefined || (before !== undefined && !this.#replaces(entry.sentAtNs, before.sentAtNs))) return
+
+    const bytes = encodeNotification({ ...decodeNotification(withoutLengthPrefix(entry.bytes)), receiver: to })
+    this.#store(groupKey, to, { ...entry, bytes })
+    this.broadcast(bytes)
+    void this.#file?.append(bytes)
+  }
+
+  #store(groupKey: string, receiver: NotifiedReceiver, entry: Entry): void {
+    this.#entries.set(notificationKey(groupKey, receiver), entry)
+    this.#indexMax = Math.max(this.#indexMax, Math.min(receiver.index, plausibleIndexMax))
+  }
+
   async #write(notification: Notification, keepMs: number, sentAtNs: bigint, sentMonotonicMs: number): Promise<void> {
     const bytes = encodeNotification({
       ...notification,
@@ -112,7 +134,7 @@ export class NotificationStore implements NotificationLog, GossipedState {
       expiresAtNs: msToNs(this.#options.clock.nowMs() + keepMs),
     })
     const entry = { bytes, sentAtNs, sentMonotonicMs, expiresMonotonicMs: this.#monotonicMs() + keepMs }
-    this.#entries.set(notificationKey(notification.groupKey, notification.receiver), entry)
+    this.#store(notification.groupKey, notification.receiver, entry)
     this.broadcast(bytes)
     const isDurable = await this.#file?.append(bytes)
     if (isDurable === false) this.#metrics.maintenanceErrors.inc()
@@ -176,8 +198,7 @@ export class NotificationStore implements NotificationLog, GossipedState {
     const remainingMs = nsToMs(expiresAtNs) - nowMs
     if (!mayBeExpired && remainingMs <= 0) return null
 
-    const key = notificationKey(groupKey, receiver)
-    const before = this.#entries.get(key)
+    const before = this.#entries.get(notificationKey(groupKey, receiver))
     if (before !== undefined && !this.#replaces(sentAtNs, before.sentAtNs)) return null
 
     // `slice` would not copy a Buffer, and the entry would keep the peer's whole message in memory
@@ -188,7 +209,7 @@ export class NotificationStore implements NotificationLog, GossipedState {
     // a millisecond.
     const isAmended = before !== undefined && nsToMs(before.sentAtNs) === nsToMs(sentAtNs)
     const sentMonotonicMs = isAmended ? before.sentMonotonicMs : monotonicMs - ageMs
-    this.#entries.set(key, { bytes, sentAtNs, sentMonotonicMs, expiresMonotonicMs: monotonicMs + remainingMs })
+    this.#store(groupKey, receiver, { bytes, sentAtNs, sentMonotonicMs, expiresMonotonicMs: monotonicMs + remainingMs })
     return bytes
   }
 

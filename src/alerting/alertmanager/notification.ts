@@ -113,6 +113,8 @@ export interface Receiver {
   readonly sendResolved: boolean
   /** Changes with the integration's settings. Absent if it is not from a configuration. */
   readonly settingsDigest?: number
+  /** Changes only with where its messages go (destination-digest.ts). Absent if it is not from a configuration. */
+  readonly destination?: string
   /** Makes one attempt. Never rejects; ends soon after `signal` aborts. */
   send(notification: Notification, signal: Cancellation): Promise<SendResult>
   /** Closes idle connections. Notifications that are being sent complete. */

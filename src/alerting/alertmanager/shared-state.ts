@@ -78,6 +78,8 @@ export type LoggedNotification = Notification &
 export interface NotificationLog {
   /** How long entries are kept: `--data.retention`. An entry is kept longer if its group is checked less often. */
   readonly retentionMs: number
+  /** The highest `receiver.index` of its entries. */
+  readonly indexMax: number
   lookUp(groupKey: string, receiver: NotifiedReceiver): LoggedNotification | null
   /**
    * Records a notification that was just sent. `lookUp` and the other peers see the entry at once; resolves when it is
@@ -87,6 +89,8 @@ export interface NotificationLog {
   record(notification: Notification, keepMs: number): Promise<void>
   /** Like `record`, but changes an entry although nothing was sent. An existing entry keeps its time of sending. */
   amend(notification: Notification, keepMs: number): Promise<void>
+  /** Stores an entry under another name too, with its times. Does nothing if that name has a newer one. */
+  copy(groupKey: string, from: NotifiedReceiver, to: NotifiedReceiver): void
 }
 
 // Peer ----------------------------------------------------------------------------------------------------------------

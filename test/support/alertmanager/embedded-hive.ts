@@ -40,7 +40,7 @@ receivers: [{name: r, webhook_configs: [{url: 'http://pager/', max_alerts: 1}]}]
   ).config!
 const copy = <T>(message: T): T => decodePeerMessage(encodePeerMessage(message)) as T
 
-const statusAndKey = ({ status, groupKey }): string => `${status} ${groupKey}`
+const statusAndKey = ({ status, groupKey }, _url): string => `${status} ${groupKey}`
 export const firing = ['firing {}:{}']
 export const resolved = ['resolved {}:{}']
 
@@ -65,10 +65,10 @@ export async function hiveOf(
     visits: 0,
     takesMs: (_from: string) => 0,
   }
-  network.serve('pager', async ({ method, body, from }) => {
+  network.serve('pager', async ({ method, url, body, from }) => {
     if (method === 'GET') return (pager.visits++, { status: 200 })
     const isAccepted = pager.accepts(from)
-    if (isAccepted) pager.pages.push(print(JSON.parse(Buffer.from(body!).toString())))
+    if (isAccepted) pager.pages.push(print(JSON.parse(Buffer.from(body!).toString()), url))
     if (pager.takesMs(from) > 0) await clock.sleep(pager.takesMs(from))
     if (pager.redirects) return { status: 302, headers: { location: '/login' } }
     return { status: isAccepted ? 200 : pager.refusal }
@@ -87,7 +87,7 @@ export async function hiveOf(
   )
   const table = { nodes, revision: 1 }
   const notices = new Map<string, readonly string[]>()
-  const start = async (node: TestNode, wasDrained = false): Promise<void> => {
+  const start = async (node: TestNode, wasDrained = false, nodeConfig = config): Promise<void> => {
     const machine = (node.machine = new Machine(clock, node.disk))
     const hive = {
       membership: {
@@ -121,7 +121,10 @@ export async function hiveOf(
         remove: (text: string) => notices.delete(text),
       },
     }
-    Object.assign(node, await openAlertmanager(alertmanagerSettings(flags, features), config, { ...ports, ...host }))
+    Object.assign(
+      node,
+      await openAlertmanager(alertmanagerSettings(flags, features), nodeConfig, { ...ports, ...host }),
+    )
     node.own?.rulesStarted(0)
     await clock.advance(10)
   }
@@ -138,6 +141,12 @@ export async function hiveOf(
     pager,
     notices,
     start,
+    /** Ends a node's process in good order, and keeps its disk. */
+    async stop(node: TestNode) {
+      await Promise.all([node.close(), clock.advance(15_000)])
+      node.machine.die()
+      delete node.respond
+    },
     crash: (node: TestNode) => (node.machine.die(), node.disk.crash(), delete node.respond),
     /** Posts an alert that ends in so many seconds. */
     post: ({ alertmanager, machine }: TestNode, seconds: number, name = 'Down', annotations: string[] = []) => {

@@ -82,9 +82,10 @@ export function flushRig({
   const logger = { ...silentLogger, warn: () => rig.logged.push('warn'), error: () => rig.logged.push('error') }
   const events = { record: (event) => rig.events.push(event), idOf: () => 'id' }
   const metrics = new NotificationMetrics(rig.registry, { receiverNames: false })
-  const integrations = Array.from({ length: receivers }, (_, index) =>
-    receiverOf(rig, integration, index, sendResolved),
-  )
+  const integrations = Array.from({ length: receivers }, (_, index) => ({
+    ...receiverOf(rig, integration, index, sendResolved),
+    destination: more.destination,
+  }))
   const pipeline = new Pipeline(
     {
       clock,

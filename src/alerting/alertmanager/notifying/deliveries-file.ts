@@ -11,7 +11,7 @@ import { emptyRecord, merged } from './delivery-record.ts'
 
 type Options = Readonly<{ disk: Disk; path: string; clock: Clock; logger: Logger }>
 
-/** The longest delay before a change is written. The urgent delay applies if a failure has begun or ended. */
+/** The longest delay before a change is written. `DeliveryLog.onChange` says which changes are urgent. */
 const delayMs = 60_000
 const urgentDelayMs = 1_000
 

@@ -47,11 +47,12 @@ export type DeliveryAttempt = Readonly<{
 
 /**
  * What is saved for an integration. `digest` identifies its settings on this node, and is absent if this node has never
- * had the integration.
+ * had the integration. `destinations` are the last ones that it has had on this node, the newest last.
  */
 export type SavedDeliveries = Readonly<{
   record: DeliveryRecord
   digest?: number | null
+  destinations?: readonly string[]
   ownFailure?: OwnFailure | undefined
 }>
 
@@ -65,15 +66,20 @@ type Configured = IntegrationName & Readonly<{ key: string; digest: number | nul
  * reload its configuration later than the others.
  */
 const unusedMax = 10_000
+const destinationsMax = 8
 const errorLengthMax = 1_000
 const notUrgent = false
+const urgent = true
 
 export class DeliveryLog implements GossipedState {
   /** The name of this state in messages between nodes. */
   readonly key = 'dlv'
   /** Sends a change to the other nodes. The cluster replaces this function. */
   broadcast: (data: Uint8Array) => void = () => {}
-  /** Called after each change. @param isUrgent whether a failure has begun, was given up, or has ended. */
+  /**
+   * Called after each change.
+   * @param isUrgent whether a destination is new, or a failure has begun, was given up, or has ended.
+   */
   onChange: (isUrgent: boolean) => void = () => {}
   readonly #clock: Pick<Clock, 'nowMs'>
   /** By the key of the integration (`keyOf`). */
@@ -162,6 +168,7 @@ export class DeliveryLog implements GossipedState {
         byKey.set(key, configured)
         this.#byReceiver.set(instance, configured)
         this.#noteSettings(configured)
+        if (instance.destination !== undefined) this.#noteDestination(key, instance.destination)
       }
     }
 
@@ -177,10 +184,26 @@ export class DeliveryLog implements GossipedState {
     this.#ownFailures.end(key)
 
     const record = this.#recordOf(key)
-    this.#entries.set(key, { record, digest })
+    this.#entries.set(key, { ...this.#entries.get(key), record, digest })
     this.onChange(notUrgent)
     // Changed settings end a failure, unless it already happened with the new settings, on a node that had them first
     if (before !== undefined && record.failure?.digest !== digest) this.#endFailure(key)
+  }
+
+  #noteDestination(key: string, destination: string): void {
+    const entry = this.#entries.get(key)!
+    const { destinations = [] } = entry
+    if (destinations.at(-1) === destination) return
+    const earlier = destinations.filter((other) => other !== destination)
+    this.#entries.set(key, { ...entry, destinations: [...earlier, destination].slice(-destinationsMax) })
+    this.onChange(urgent)
+  }
+
+  /** Whether the integration has taken the position of one with this destination. */
+  hasReplaced(receiver: Receiver, destination: string): boolean {
+    const configured = this.#byReceiver.get(receiver)
+    const destinations = configured && this.#entries.get(configured.key)?.destinations
+    return destination !== receiver.destination && destinations?.includes(destination) === true
   }
 
   #endFailure(key: string): void {

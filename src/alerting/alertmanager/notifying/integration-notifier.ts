@@ -40,6 +40,7 @@ import type { Ending } from './ending.ts'
 import { Gate } from './gate.ts'
 import { forReceiver, mutedHashes, type GroupSnapshot } from './group-snapshot.ts'
 import { rejoiningReason, turnMs, type NotificationResult, type PipelineDependencies } from './dependencies.ts'
+import { IntegrationLog, lacksDigest, nameOf } from './integration-log.ts'
 import { logKeepMs, nextFlushMsMax, repeatMs } from './reason.ts'
 import { RedirectBackoff } from './redirect-backoff.ts'
 import { RequestTimes } from './request-times.ts'
@@ -108,18 +109,19 @@ type Round = {
 
 export class IntegrationNotifier {
   readonly #deps: PipelineDependencies
+  readonly #log: IntegrationLog
   readonly #routeLabels: RouteLabels
   readonly #ending: Ending
   readonly #gates = new Map<Receiver, Gate>()
   readonly #requestTimes: RequestTimes
   readonly #redirects = new RedirectBackoff()
   /**
-   * Alerts that a failed attempt may have delivered, by `sendKey`. Shared with the notifiers of earlier configurations,
-   * whose last requests may still be running.
+   * Alerts that a failed attempt may have delivered, by `stateKey`. Shared with the notifiers of earlier
+   * configurations, whose last requests may still be running.
    */
   readonly #possiblyDelivered: Map<string, Unsure>
   /**
-   * By `sendKey`: the firing alerts of the last notification, if other peers may have lacked them because of a
+   * By `stateKey`: the firing alerts of the last notification, if other peers may have lacked them because of a
    * partition. Also shared with the notifiers of earlier configurations.
    */
   readonly #unshared: Map<string, ReadonlySet<bigint>>
@@ -128,6 +130,7 @@ export class IntegrationNotifier {
 
   constructor(deps: PipelineDependencies, routeLabels: RouteLabels, ending: Ending, previous?: IntegrationNotifier) {
     this.#deps = deps
+    this.#log = new IntegrationLog(deps.log, deps.deliveries)
     this.#routeLabels = routeLabels
     this.#ending = ending
     this.#requestTimes = new RequestTimes(deps.retryForMs ?? 0)
@@ -138,7 +141,7 @@ export class IntegrationNotifier {
 
   /** Releases the state of a group that has become empty. */
   forget(group: AlertGroup, receiver: Receiver): void {
-    const key = sendKey(group, nameOf(group, receiver))
+    const key = stateKey(group, receiver)
     this.#possiblyDelivered.delete(key)
     this.#unshared.delete(key)
     this.#undelivered.forget(key)
@@ -231,7 +234,7 @@ export class IntegrationNotifier {
         const data = reason === 'first notification' ? noData : (entry?.data ?? noData)
         // All alerts are resolved, and the receiver wants no resolutions: only the log is updated
         if (decision.kind === 'record') {
-          await this.#recordInLog(group, name, snapshot, data)
+          await this.#recordInLog(round, data)
           this.#noteDecision(round, 'deduplicated', `${reason}, and send_resolved is false`)
           return 'settled'
         }
@@ -282,10 +285,10 @@ export class IntegrationNotifier {
     hasWaitedForTurn: boolean,
   ): Readonly<{ decision: Decision; entry: LoggedNotification | null }> {
     const { log, peer } = this.#deps
-    const { group, receiver, name, attempts } = round
-    const entry = log.lookUp(group.key, name)
+    const { group, receiver, attempts } = round
+    const entry = this.#log.lookUp(group, receiver)
     if (entry !== null) this.#noteLoggedDelivery(receiver, entry)
-    const key = sendKey(group, name)
+    const key = stateKey(group, receiver)
     const unsure = this.#possiblyDelivered.get(key)
     const believedFiring = notifiedHashes(entry, unsure)
     const due = this.#undelivered.asFiring(key, latest, entry)
@@ -321,7 +324,7 @@ export class IntegrationNotifier {
 
   /** Handles a decision to send nothing, and returns the outcome of the round. */
   #endWithoutSending(round: Round, decision: Extract<Decision, { kind: 'hold' | 'end' }>): Outcome {
-    const { group, name, gate, snapshot } = round
+    const { group, receiver, gate, snapshot } = round
     if (decision.kind === 'hold') {
       this.#noteDecision(round, 'held', unconfirmedReason)
       return 'settled'
@@ -329,7 +332,7 @@ export class IntegrationNotifier {
 
     // A followed alert that a failed attempt may have delivered still needs its resolution, so its record is then kept
     if (decision.outcome === 'settled' && snapshot.followed.length === 0)
-      this.#possiblyDelivered.delete(sendKey(group, name))
+      this.#possiblyDelivered.delete(stateKey(group, receiver))
 
     // Another peer has just notified (`byOther`) this rate-limited receiver, and is sending as fast as allowed. This
     // peer pauses for a turn, because the receiver would sometimes get duplicates if both sent.
@@ -430,7 +433,7 @@ export class IntegrationNotifier {
     const { clock, random, logger } = this.#deps
     const { group, receiver, name, snapshot, endMs, attempts, retryMs } = round
     this.#noteFailure(round, result.message)
-    if (result.unsure === true && receiver.sendResolved) this.#markUnsure(group, name, snapshot)
+    if (result.unsure === true && receiver.sendResolved) this.#markUnsure(round)
 
     const isSameError = result.message === round.problem.message
     round.problem = result
@@ -464,8 +467,8 @@ export class IntegrationNotifier {
     return 'failed'
   }
 
-  #noteUndelivered({ group, name }: Round, snapshot: GroupSnapshot): void {
-    this.#undelivered.add(sendKey(group, name), snapshot, this.#deps.log.lookUp(group.key, name))
+  #noteUndelivered({ group, receiver }: Round, snapshot: GroupSnapshot): void {
+    this.#undelivered.add(stateKey(group, receiver), snapshot, this.#log.lookUp(group, receiver))
   }
 
   #noteFailure(round: Round, error: string): void {
@@ -505,25 +508,23 @@ export class IntegrationNotifier {
   /**
    * Extends the life of a log entry that has firing alerts and would expire before the next flush. Usually a repeat
    * renews the entry, but not if its alerts are held or the clock has stepped ahead. Without the entry, the alerts
-   * would be notified as new, or their resolution would be lost.
+   * would be notified as new, or their resolution would be lost. Also adds the digest to an entry that lacks it.
    */
-  async #extendLogEntry({ group: { route }, snapshot }: Round, entry: LoggedNotification | null): Promise<void> {
+  async #extendLogEntry(
+    { group: { route }, receiver, snapshot }: Round,
+    entry: LoggedNotification | null,
+  ): Promise<void> {
     const { clock, log } = this.#deps
     if (entry === null || entry.firing.length === 0) return
 
     // Followed alerts are never repeated, so their entry gets a margin, to outlast a muted weekend or a downtime
     const marginMs = snapshot.followed.length > 0 ? log.retentionMs : 0
     const remainingMs = entry.expiresAtMs - clock.nowMs()
-    if (remainingMs >= nextFlushMsMax(route) + marginMs) return
-    await log.amend(entry, logKeepMs(route, log.retentionMs) + marginMs)
+    if (remainingMs >= nextFlushMsMax(route) + marginMs && !lacksDigest(entry, receiver)) return
+    await this.#log.amend(receiver, entry, logKeepMs(route, log.retentionMs) + marginMs)
   }
 
-  #recordInLog(
-    { key, route }: AlertGroup,
-    receiver: NotifiedReceiver,
-    snapshot: GroupSnapshot,
-    data: ReceiverData,
-  ): Promise<void> {
+  #recordInLog({ group, receiver, snapshot }: Round, data: ReceiverData): Promise<void> {
     const { log, mutedInLog = false } = this.#deps
     const { firing, resolved } = hashesOf(snapshot)
 
@@ -531,14 +532,12 @@ export class IntegrationNotifier {
     // are also put in `resolved`: an alert in both lists pages again when its silence ends (`openHashes` in reason.ts).
     const onlySilenced = new Set(snapshot.followed).difference(new Set(snapshot.acknowledged))
     const entry = {
-      groupKey: key,
-      receiver,
       firing: BigUint64Array.from([...firing, ...snapshot.followed.map(({ identity }) => identity.hash)]),
       resolved: BigUint64Array.from([...resolved, ...Array.from(onlySilenced, ({ identity }) => identity.hash)]),
       data,
       ...(mutedInLog && { muted: mutedHashes(snapshot) }),
     }
-    return log.record(entry, logKeepMs(route, log.retentionMs))
+    return this.#log.record(group, receiver, entry, logKeepMs(group.route, log.retentionMs))
   }
 
   /** @param fallback why the receiver got plain text instead of the configured message, if it did. */
@@ -550,7 +549,7 @@ export class IntegrationNotifier {
   ): Promise<Outcome> {
     const { events, logger, metrics, peer } = this.#deps
     const { group, receiver, name, snapshot, attempts } = round
-    const key = sendKey(group, name)
+    const key = stateKey(group, receiver)
     this.#possiblyDelivered.delete(key)
     this.#undelivered.forget(key)
     // On either side of a partition, the other side's log entry may later replace this one
@@ -559,7 +558,7 @@ export class IntegrationNotifier {
     else this.#unshared.delete(key)
 
     this.#recordIncidents(round, { outcome: 'sent', reason, error: fallback?.message ?? '' })
-    await this.#recordInLog(group, name, snapshot, data)
+    await this.#recordInLog(round, data)
     this.#noteDecision(round, 'sent', fallback === undefined ? reason : afterFallback(reason, fallback.message))
     if (fallback !== undefined) metrics.fellBack(receiver, name.groupName, fallback)
 
@@ -585,9 +584,9 @@ export class IntegrationNotifier {
   }
 
   /** Notes that the receiver may have accepted these alerts, although the attempt has failed. */
-  #markUnsure(group: AlertGroup, name: NotifiedReceiver, snapshot: GroupSnapshot): void {
+  #markUnsure({ group, receiver, snapshot }: Round): void {
     const { firing, resolved } = hashesOf(snapshot)
-    const key = sendKey(group, name)
+    const key = stateKey(group, receiver)
     const before = this.#possiblyDelivered.get(key)
     this.#possiblyDelivered.set(key, {
       firing: new Set([...(before?.firing ?? []), ...firing]),
@@ -667,17 +666,17 @@ function asksForPause({ retry, waitMs, reason }: FailedResult): boolean {
 
 const noData: ReceiverData = Object.freeze({})
 
-/** Identifies an integration of the group's receiver in the notification log. */
-export function nameOf({ route }: AlertGroup, { integration, index }: Receiver): NotifiedReceiver {
-  return { groupName: route.receiver, integration, index }
-}
-
 /** `team-a/webhook[0]` */
 function printReceiver({ groupName, integration, index }: NotifiedReceiver): string {
   return `${groupName}/${integration}[${index}]`
 }
 
-/** Identifies the notifications of one group to one integration. */
+/** Identifies the notifications of one group to one destination, also after a reload has renumbered it. */
+function stateKey({ key, route }: AlertGroup, { integration, index, destination }: Receiver): string {
+  return `${route.receiver}/${integration}[${destination ?? index}] ${key}`
+}
+
+/** Identifies the notifications of one group to one integration, for other peers. */
 function sendKey({ key }: AlertGroup, name: NotifiedReceiver): string {
   return `${printReceiver(name)} ${key}`
 }

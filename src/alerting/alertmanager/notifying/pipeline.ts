@@ -25,7 +25,8 @@ import { snapshotOf, mutedHashes, timeMute, type GroupSnapshot, type Muting } fr
 import { minorityReason, rejoiningReason, turnMs, type PipelineDependencies } from './dependencies.ts'
 import { logKeepMs, openHashes } from './reason.ts'
 import { awaitedAlerts } from './unconfirmed.ts'
-import { nameOf, IntegrationNotifier, type RouteLabels } from './integration-notifier.ts'
+import { IntegrationLog } from './integration-log.ts'
+import { IntegrationNotifier, type RouteLabels } from './integration-notifier.ts'
 
 /** Options from the configuration. */
 export type PipelineOptions = Muting &
@@ -46,6 +47,7 @@ const alertsOf = (entries: readonly Readonly<{ alert: AlertIdentity }>[]): Alert
 export class Pipeline {
   readonly #deps: PipelineDependencies
   readonly #options: PipelineOptions
+  readonly #log: IntegrationLog
   /** Interrupts waits when the pipeline stops; `isStopping` is true from then on. */
   readonly #ending: Ending
   readonly #notifier: IntegrationNotifier
@@ -56,6 +58,7 @@ export class Pipeline {
   constructor(deps: PipelineDependencies, options: PipelineOptions, previous?: Pipeline) {
     this.#deps = deps
     this.#options = options
+    this.#log = new IntegrationLog(deps.log, deps.deliveries)
     this.#ending = new Ending(deps.clock)
     const previousNotifier = previous && previous.#notifier
     this.#notifier = new IntegrationNotifier(deps, options.routeLabels, this.#ending, previousNotifier)
@@ -88,7 +91,7 @@ export class Pipeline {
   lastNotifiedMs(group: AlertGroup, key = group.key): number | null {
     let latestMs: number | null = null
     for (const receiver of this.#receiversOf(group)) {
-      const entry = this.#deps.log.lookUp(key, nameOf(group, receiver))
+      const entry = this.#log.lookUp(group, receiver, key)
       if (entry !== null && entry.firing.length > 0) latestMs = Math.max(latestMs ?? -Infinity, entry.sentMonotonicMs)
     }
     return latestMs
@@ -197,13 +200,13 @@ export class Pipeline {
    * one that notifies: the incidents of the others may lack its notifications.
    */
   #reportMissed(group: AlertGroup, { notifiable, atMs }: GroupSnapshot): void {
-    const { incidents, log, peer } = this.#deps
+    const { incidents, peer } = this.#deps
     const receivers = this.#receiversOf(group)
     if (incidents === undefined || receivers.length === 0 || peer.position() > 0) return
     const resolved = notifiable.filter((alert) => isResolved(alert, atMs))
     if (resolved.length === 0) return
 
-    const entries = receivers.flatMap((receiver) => log.lookUp(group.key, nameOf(group, receiver)) ?? [])
+    const entries = receivers.flatMap((receiver) => this.#log.lookUp(group, receiver) ?? [])
     const paged = new Set(entries.flatMap(({ firing }) => Array.from(firing)))
     // An entry from after an alert's end no longer shows whether it was paged
     const lastSentMs = entries.reduce((latestMs, { sentAtMs }) => Math.max(latestMs, sentAtMs), -Infinity)
@@ -222,12 +225,12 @@ export class Pipeline {
    * (unconfirmed.ts). Records the wait as a decision.
    */
   #awaitsRules(group: AlertGroup): boolean {
-    const { clock, decisions, log, peer } = this.#deps
+    const { clock, decisions, peer } = this.#deps
     const { resumedMs } = peer
     // `resumedMs` is the end of the downtime, and is set only while rules may still confirm alerts
     if (resumedMs === undefined) return false
 
-    const entries = this.#receiversOf(group).map((receiver) => log.lookUp(group.key, nameOf(group, receiver)))
+    const entries = this.#receiversOf(group).map((receiver) => this.#log.lookUp(group, receiver))
     // For each integration, the hashes of the alerts that it was paged for
     const notified = entries.map((entry) => new Set(entry === null ? [] : openHashes(entry)))
     const isNotified = ({ identity }: Alert): boolean => notified.every((hashes) => hashes.has(identity.hash))
@@ -261,10 +264,10 @@ export class Pipeline {
     const { log } = this.#deps
     const removed = new Set(resolved.map(({ identity }) => identity.hash))
     for (const receiver of this.#receiversOf(group)) {
-      const entry = log.lookUp(group.key, nameOf(group, receiver))
+      const entry = this.#log.lookUp(group, receiver)
       if (entry === null || !entry.firing.some((hash) => removed.has(hash))) continue
       const firing = entry.firing.filter((hash) => !removed.has(hash))
-      await log.amend({ ...entry, firing }, logKeepMs(group.route, log.retentionMs))
+      await this.#log.amend(receiver, { ...entry, firing }, logKeepMs(group.route, log.retentionMs))
     }
   }
 
@@ -275,19 +278,14 @@ export class Pipeline {
   async #logMutedAlerts(group: AlertGroup, muted: BigUint64Array): Promise<void> {
     const { log } = this.#deps
     for (const receiver of this.#receiversOf(group)) {
-      const name = nameOf(group, receiver)
-      const entry = log.lookUp(group.key, name)
+      const entry = this.#log.lookUp(group, receiver)
       // Both lists are sorted, so they are equal if their texts are
       const isUnchanged = String(entry?.muted ?? '') === String(muted)
       if (isUnchanged) continue
-      const emptyEntry = {
-        groupKey: group.key,
-        receiver: name,
-        firing: new BigUint64Array(),
-        resolved: new BigUint64Array(),
-        data: {},
-      }
-      await log.amend({ ...(entry ?? emptyEntry), muted }, logKeepMs(group.route, log.retentionMs))
+      const keepMs = logKeepMs(group.route, log.retentionMs)
+      const emptyEntry = { firing: new BigUint64Array(), resolved: new BigUint64Array(), data: {} }
+      if (entry === null) await this.#log.record(group, receiver, { ...emptyEntry, muted }, keepMs)
+      else await this.#log.amend(receiver, { ...entry, muted }, keepMs)
     }
   }
 

@@ -11,6 +11,7 @@ import { Secret } from '../../../core/base/secret.ts'
 import { toHttpClientOptions } from '../../../core/schema/http-client.ts'
 import { defaultHttpClientOptions } from '../../../core/model/http-options.ts'
 import type { Fallback, Receiver, ReceiverData, SendResult } from '../notification.ts'
+import { destinationDigests } from './destination-digest.ts'
 import { SendFailure } from './failure.ts'
 import { type AnyEntry, namedIntegrations } from './integrations.ts'
 import type { Attempt, Integration, ReceiverDependencies, Send } from './dependencies.ts'
@@ -26,7 +27,11 @@ export const integrationNames: readonly string[] = namedIntegrations.map(([name]
 export function openReceivers(options: ReceiverOptions, deps: ReceiverDependencies): readonly Receiver[] {
   return namedIntegrations.flatMap(([name, integration]) => {
     const entries = options[`${name}_configs` as keyof ReceiverOptions] as readonly AnyEntry[]
-    return entries.map((entry, index) => openEntry(entry, index, name, integration, options.name, deps))
+    const destinations = destinationDigests(name, entries)
+    return entries.map((entry, index) => ({
+      ...openEntry(entry, index, name, integration, options.name, deps),
+      destination: destinations[index]!,
+    }))
   })
 }
 

@@ -193,12 +193,16 @@ describe('saved configurations', () => {
     expect(requests.filter(({ headers }) => headers.authorization).map(({ to }) => to)).toEqual(['internal.test/'])
   })
 
-  it('take over firing alerts, do not repeat them after a change, and end with their deletion or the label', async () => {
+  it('take over firing alerts, repeat them only to a new URL, and end with their deletion or the label', async () => {
     const { save, fire, tenancy } = await open()
     await fire('shop/A')
     for (const owner of ['shop', 'bank', 'lab']) await save(owner, receiving(hook('http://hooks.test')))
     expect(await fire()).toEqual(['hooks.test/ shop/A'])
-    await save('shop', receiving(hook('http://hooks.test/new')))
+    const route = { receiver: 'r', group_wait: '1s', group_interval: '1s' }
+    await save('shop', receiving(hook('http://hooks.test', { max_alerts: 5 }), { route }))
+    expect(await fire()).toEqual([])
+    await save('shop', receiving(hook('http://hooks.test/new'), { route }))
+    expect(await fire()).toEqual(['hooks.test/new shop/A'])
     await save('bank', null)
     expect(await fire('bank/A')).toEqual([])
     tenancy.label = ''

@@ -1,0 +1,87 @@
+// The notification log as the integrations of a configuration see it.
+//
+// The log has one entry for each group and position in a receiver, such as `team/webhook[0]`. When an integration is
+// replaced or renumbered, that entry says what somebody else was told. So each entry also has the digest of its
+// destination, in the data that Alertmanager keeps for receivers:
+//
+//   the entry at an integration's position has      it counts for that integration
+//   the same digest                                 yes
+//   a digest that this node has had there before    no; an entry with its own digest may be elsewhere
+//   no digest, or one that this node never had      yes, because peers may reach the same readers by different URLs
+//
+// Entries stay at their positions, where Alertmanager and older nodes look for them. Before one is overwritten for
+// another destination, it is copied to a name that contains its digest.
+import type { Receiver } from '../notification.ts'
+import type { AlertGroup } from '../routing/alert-group.ts'
+import type { LoggedNotification, Notification, NotificationLog, NotifiedReceiver } from '../shared-state.ts'
+import type { DeliveryLog } from './delivery-log.ts'
+
+/** An entry without its key. */
+export type LogContent = Omit<Notification, 'groupKey' | 'receiver'>
+
+const digestKey = 'promhiveDestination'
+
+export class IntegrationLog {
+  readonly #log: NotificationLog
+  readonly #deliveries: Pick<DeliveryLog, 'hasReplaced'>
+
+  constructor(log: NotificationLog, deliveries: Pick<DeliveryLog, 'hasReplaced'>) {
+    this.#log = log
+    this.#deliveries = deliveries
+  }
+
+  /** The last notification of the group to the integration's destination. */
+  lookUp(group: AlertGroup, receiver: Receiver, groupKey = group.key): LoggedNotification | null {
+    const name = nameOf(group, receiver)
+    const atPosition = this.#log.lookUp(groupKey, name)
+    const { destination } = receiver
+    const digest = digestOf(atPosition)
+    if (destination === undefined || digest === destination) return atPosition
+
+    const otherPositions = Array.from({ length: this.#log.indexMax + 1 }, (_, index) => ({ ...name, index }))
+    const otherNames = [...otherPositions.filter(({ index }) => index !== name.index), copyName(name, destination)]
+    const elsewhere = otherNames
+      .flatMap((other) => this.#log.lookUp(groupKey, other) ?? [])
+      .filter((entry) => digestOf(entry) === destination)
+
+    let newest = digest !== undefined && this.#deliveries.hasReplaced(receiver, digest) ? null : atPosition
+    for (const entry of elsewhere) if (newest === null || entry.sentAtMs > newest.sentAtMs) newest = entry
+    return newest
+  }
+
+  /** Like `NotificationLog.record`. */
+  record(group: AlertGroup, receiver: Receiver, content: LogContent, keepMs: number): Promise<void> {
+    const name = nameOf(group, receiver)
+    const digest = digestOf(this.#log.lookUp(group.key, name))
+    if (digest !== undefined && digest !== receiver.destination) this.#log.copy(group.key, name, copyName(name, digest))
+    return this.#log.record(withDigest({ ...content, groupKey: group.key, receiver: name }, receiver), keepMs)
+  }
+
+  /** Changes an entry from `lookUp` where it is. One that has no digest gets that of the integration. */
+  amend(receiver: Receiver, entry: Notification, keepMs: number): Promise<void> {
+    return this.#log.amend(lacksDigest(entry, receiver) ? withDigest(entry, receiver) : entry, keepMs)
+  }
+}
+
+/** Whether the entry is from Alertmanager or an older release, so that a new destination would inherit it. */
+export function lacksDigest(entry: Notification, { destination }: Receiver): boolean {
+  return destination !== undefined && digestOf(entry) === undefined
+}
+
+/** The position of an integration of the group's receiver. */
+export function nameOf({ route }: AlertGroup, { integration, index }: Receiver): NotifiedReceiver {
+  return { groupName: route.receiver, integration, index }
+}
+
+function copyName({ groupName, integration }: NotifiedReceiver, digest: string): NotifiedReceiver {
+  return { groupName, integration: `${integration}@${digest}`, index: 0 }
+}
+
+function digestOf(entry: Notification | null): string | undefined {
+  const digest = entry?.data[digestKey]
+  return typeof digest === 'string' ? digest : undefined
+}
+
+function withDigest(entry: Notification, { destination }: Receiver): Notification {
+  return destination === undefined ? entry : { ...entry, data: { ...entry.data, [digestKey]: destination } }
+}
