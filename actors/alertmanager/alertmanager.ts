@@ -40,7 +40,7 @@ import type { NotificationRecorder } from '../../src/alerting/alertmanager/notif
 import { mutingIntervals } from '../../src/alerting/alertmanager/notifying/group-snapshot.ts'
 import type { NotificationMetrics } from '../../src/alerting/alertmanager/notifying/notification-metrics.ts'
 import { Pipeline, type PipelineOptions } from '../../src/alerting/alertmanager/notifying/pipeline.ts'
-import { notifiedAlert } from '../../src/alerting/alertmanager/notifying/integration-notifier.ts'
+import { notifiedAlert } from '../../src/alerting/alertmanager/notifying/notified-alerts.ts'
 import { runReceiverTest, type ReceiverTest } from '../../src/alerting/alertmanager/notifying/receiver-test.ts'
 import type { RunningSends } from '../../src/alerting/alertmanager/notifying/running-sends.ts'
 import type { AlertGroup } from '../../src/alerting/alertmanager/routing/alert-group.ts'

@@ -20,7 +20,7 @@
 import { assert } from '../../../core/base/assert.ts'
 import { Cancel } from '../../../core/base/cancel.ts'
 import type { Labels } from '../../../core/model/labels.ts'
-import { compareAlerts, isResolved, type Alert } from '../alerts/alert.ts'
+import { isResolved, type Alert } from '../alerts/alert.ts'
 import { notified } from '../events/event-data.ts'
 import type {
   FailureReason,
@@ -41,6 +41,7 @@ import { Gate } from './gate.ts'
 import { forReceiver, mutedHashes, type GroupSnapshot } from './group-snapshot.ts'
 import { rejoiningReason, turnMs, type NotificationResult, type PipelineDependencies } from './dependencies.ts'
 import { IntegrationLog, lacksDigest, nameOf } from './integration-log.ts'
+import { alertsToSend, alertsWantedBy, notifiedAlert } from './notified-alerts.ts'
 import { logKeepMs, nextFlushMsMax, repeatMs } from './reason.ts'
 import { RedirectBackoff } from './redirect-backoff.ts'
 import { RequestTimes } from './request-times.ts'
@@ -647,19 +648,6 @@ export class IntegrationNotifier {
   }
 }
 
-/**
- * The notifiable alerts. If all of them are resolved, the acknowledged alerts that still fire are added, because the
- * receiver would otherwise close its incident.
- */
-function alertsToSend({ notifiable, acknowledged, atMs }: GroupSnapshot): readonly Alert[] {
-  if (acknowledged.length === 0 || notifiable.some((alert) => !isResolved(alert, atMs))) return notifiable
-  return [...notifiable, ...acknowledged].sort(compareAlerts)
-}
-
-function alertsWantedBy({ sendResolved }: Receiver, snapshot: GroupSnapshot): Alert[] {
-  return alertsToSend(snapshot).filter((alert) => sendResolved || !isResolved(alert, snapshot.atMs))
-}
-
 function asksForPause({ retry, waitMs, reason }: FailedResult): boolean {
   return retry && (waitMs !== undefined || reason === 'rateLimited')
 }
@@ -679,17 +667,4 @@ function stateKey({ key, route }: AlertGroup, { integration, index, destination 
 /** Identifies the notifications of one group to one integration, for other peers. */
 function sendKey({ key }: AlertGroup, name: NotifiedReceiver): string {
   return `${printReceiver(name)} ${key}`
-}
-
-export function notifiedAlert(alert: Alert, atMs: number): NotifiedAlert {
-  const { identity, annotations, generatorUrl, startsAt, endsAt } = alert
-  return Object.freeze({
-    status: isResolved(alert, atMs) ? 'resolved' : 'firing',
-    labels: identity.labels,
-    annotations,
-    fingerprint: identity.fingerprint,
-    generatorUrl,
-    startsAt,
-    endsAt,
-  })
 }
