@@ -1,4 +1,4 @@
-// The node that notifies first is drained while alerts begin and end. Each change reaches the pager exactly once.
+// What reaches the pager if the node that notifies first is drained, or its requests hang, while alerts begin and end.
 import { expect, it, onTestFinished } from 'vitest'
 import { seededRng } from '../../src/core/base/rng.ts'
 import { alertmanagerConfigurationOf, configurationOf } from '../../src/simulation/configuration.ts'
@@ -34,8 +34,10 @@ receivers: [{name: pager, webhook_configs: [{url: 'http://pager/'}]}]`
     pages: broken.map((): string[] => []),
     takesMs: (_from: string) => 0,
     accepts: (_from: string) => true,
+    isReachedBy: (_from: string) => true,
   }
   world.network.serve('pager', async ({ body, from }) => {
+    if (!pager.isReachedBy(from)) return new Promise(() => {})
     if (!pager.accepts(from)) return { status: 503 }
     const { groupLabels, status } = JSON.parse(Buffer.from(body))
     pager.pages[groupLabels.part].push(status)
@@ -87,6 +89,29 @@ it('waits only ten seconds for a request that hangs, while the others page witho
   expect([state(), pager.pages[1]]).toEqual(['draining', ['firing']])
   await world.clock.advance(7_000)
   expect(state()).toBe('left')
+})
+
+it.each([true, false])('pages an alert that ends while a request hangs before the pager; drain: %s', async (drains) => {
+  const { world, broken, pager, drain } = await startHive(1, '1m')
+  pager.isReachedBy = (from) => from !== 'a'
+  broken[0] = 1
+  await world.clock.advance(10_000)
+  if (drains) drain()
+  await world.clock.advance(10_000)
+  broken[0] = 0
+  await world.clock.advance(180_000)
+  expect(pager.pages[0]).toEqual(['firing', 'resolved'])
+})
+
+it('a pager that always responds too late gets an ended alert at most once from each node', async () => {
+  const { world, broken, pager } = await startHive(1)
+  pager.takesMs = () => 14_000
+  broken[0] = 1
+  await world.clock.advance(9_000)
+  broken[0] = 0
+  await world.clock.advance(240_000)
+  expect(pager.pages[0].filter((status) => status === 'firing').length).toBeOneOf([1, 2, 3])
+  expect(pager.pages[0].at(-1)).toBe('resolved')
 })
 
 it('a node that has left does not retry what the others have sent and resolved', async () => {

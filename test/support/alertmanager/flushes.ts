@@ -40,7 +40,7 @@ function receiverOf(rig, integration, index, sendResolved) {
   function send(notification, cancel) {
     const { afterMs = 0, ...response } = rig.responses.shift() ?? {}
     const alerts = notification.alerts.map(({ status, labels }) => (status === 'firing' ? '+' : '-') + labels[1])
-    rig.sent.push(`${rig.clock.monotonicMs()} ${alerts.join('')}`)
+    rig.sent.push(`${rig.clock.monotonicMs() - rig.originMs} ${alerts.join('')}`)
     rig.notifications.push(notification)
     return new Promise((resolve) => {
       if (afterMs === 0) resolve({ kind: 'sent', ...response })
@@ -73,6 +73,8 @@ export function flushRig({
     responses: [],
     /** `500 +a-b`: at 500 ms, a request said that a is firing and b is resolved. */
     sent: [],
+    /** The time from which `sent` and the ends of flushes are counted. */
+    originMs: 0,
     notifications: [],
     aborted: 0,
     events: [],
@@ -139,7 +141,7 @@ export function flushRig({
   async function flush(alerts = '', forMs = 0, of = group) {
     put(alerts, of)
     const result = { endedMs: null }
-    void pipeline.flush(of).then(() => (result.endedMs = clock.monotonicMs()))
+    void pipeline.flush(of).then(() => (result.endedMs = clock.monotonicMs() - rig.originMs))
     await clock.advance(forMs)
     return result
   }

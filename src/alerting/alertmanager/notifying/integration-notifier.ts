@@ -45,7 +45,6 @@ import { alertsToSend, alertsWantedBy, notifiedAlert } from './notified-alerts.t
 import { logKeepMs, nextFlushMsMax, repeatMs } from './reason.ts'
 import { RedirectBackoff } from './redirect-backoff.ts'
 import { RequestTimes } from './request-times.ts'
-import { sendMsMax } from './running-sends.ts'
 import { UndeliveredAlerts } from './undelivered.ts'
 
 /** Attempts to notify a receiver continue for at least this time, even if `group_interval` is shorter. */
@@ -91,8 +90,8 @@ type Round = {
   endMs: number
   /** When the first attempt began; null before that. */
   startedMs: number | null
-  /** For each peer that was seen sending: when this round stops waiting for it, even if its lease continues. */
-  readonly waitsUntilMs: Map<string, number>
+  /** When this round stops waiting for the requests of other peers, which may hang. */
+  readonly peersUntilMs: number
   /** The group's alerts for this receiver, as of the latest decision. */
   snapshot: GroupSnapshot
   /** Whether `snapshot` has alerts as firing that have ended (undelivered.ts). */
@@ -149,6 +148,11 @@ export class IntegrationNotifier {
     this.#redirects.forget(receiver, group.key)
   }
 
+  /** To be called with the first snapshot of a flush. Its firing alerts are sent even if they end meanwhile. */
+  noteDue(group: AlertGroup, receiver: Receiver, first: GroupSnapshot): void {
+    this.#undelivered.note(stateKey(group, receiver), first, this.#log.lookUp(group, receiver))
+  }
+
   /**
    * Notifies a receiver of a group, and tries again after failures for as long as the next flush allows.
    * @param first the snapshot before this peer waited for its turn; the same as `second` if it did not wait.
@@ -175,7 +179,7 @@ export class IntegrationNotifier {
       snapshot: second,
       hasEndedAlerts: false,
       startedMs: null,
-      waitsUntilMs: new Map<string, number>(),
+      peersUntilMs: first.monotonicMs + this.#peersWaitMsMax(receiver),
       attempts: 0,
       rejoinedMs: peer.rejoinedMs,
       retryMs: firstRetryMs,
@@ -201,8 +205,6 @@ export class IntegrationNotifier {
         }
 
         if (admission === 'outside' && this.#untilPeersEndMs(round) > 0) {
-          // The peer's request may hang. This peer must then also send the alerts that end while it waits.
-          this.#noteUndelivered(round, first)
           await this.#waitForPeers(round)
           if (this.#ending.isStopping) return 'failed'
           latest = snapshotAgain()
@@ -244,7 +246,6 @@ export class IntegrationNotifier {
         if (admission === 'refused') {
           if (round.problem === tooLate && gate.isLimited) round.problem = rateLimited
           this.#noteFailure(round, round.problem.message)
-          this.#noteUndelivered(round, snapshot)
           return this.#giveUp(round, failedMessage)
         }
         if (admission === 'outside') {
@@ -268,11 +269,26 @@ export class IntegrationNotifier {
           result.kind === 'sent'
             ? await this.#afterSuccess(round, reason, result.data ?? data, result.fallback)
             : await this.#afterFailure(round, result)
-        if (outcome !== 'again') return outcome
+        if (result.kind === 'sent' && round.hasEndedAlerts) {
+          // This peer sends the resolution itself, and at once. The others may have forgotten the alerts, or their
+          // resolution may have arrived before this page.
+          latest = { ...latest, monotonicMs: Math.floor(clock.monotonicMs()) }
+          first = latest
+          isCountedInMetrics = false
+          this.#beginNextNotification(round)
+        } else if (outcome !== 'again') return outcome
       }
     } finally {
       if (admission === 'inside') gate.leave({ passed: false })
     }
+  }
+
+  #beginNextNotification(round: Round): void {
+    round.endMs = Math.max(round.endMs, this.#deps.clock.monotonicMs() + flushMsMin)
+    round.startedMs = null
+    round.attempts = 0
+    round.retryMs = firstRetryMs
+    round.problem = tooLate
   }
 
   /**
@@ -343,20 +359,23 @@ export class IntegrationNotifier {
   }
 
   /**
-   * The time until no other peer is sending this notification any more, plus `extraMs`. Not positive if that has
-   * passed.
+   * How long after the start of a flush this peer sends although another one's request is still running: when
+   * Alertmanager would, unless the receiver is known to be slower. The first peer waits as long as the second.
    */
-  #untilPeersEndMs({ group, name, waitsUntilMs }: Round, extraMs = 0): number {
+  #peersWaitMsMax(receiver: Receiver): number {
+    const { peer, peerTimeoutMs } = this.#deps
+    return Math.max(1, peer.position()) * Math.max(peerTimeoutMs, this.#requestTimes.expectedMs(receiver))
+  }
+
+  /**
+   * The time until no other peer is sending this notification any more, plus `extraMs`, but at most until
+   * `peersUntilMs`. Not positive if that has passed.
+   */
+  #untilPeersEndMs({ group, name, peersUntilMs }: Round, extraMs = 0): number {
     const { clock, sends } = this.#deps
-    const nowMs = clock.monotonicMs()
-    let endMs = -Infinity
-    for (const [peer, leaseEndMs] of sends?.leasesOf(sendKey(group, name)) ?? []) {
-      // A peer is awaited until its lease ends, but at most for `sendMsMax`, because its request may hang
-      if (leaseEndMs > nowMs && !waitsUntilMs.has(peer)) waitsUntilMs.set(peer, nowMs + sendMsMax)
-      const waitEndMs = waitsUntilMs.get(peer)
-      if (waitEndMs !== undefined) endMs = Math.max(endMs, Math.min(leaseEndMs, waitEndMs))
-    }
-    return endMs + extraMs - nowMs
+    const leaseEndsMs = sends?.leasesOf(sendKey(group, name)).values() ?? []
+    const lastEndMs = [...leaseEndsMs].reduce((latestMs, endMs) => Math.max(latestMs, endMs), -Infinity)
+    return Math.min(lastEndMs + extraMs, peersUntilMs) - clock.monotonicMs()
   }
 
   /**
@@ -432,14 +451,16 @@ export class IntegrationNotifier {
   /** Waits before the next attempt if there is time for one. */
   async #afterFailure(round: Round, result: FailedResult): Promise<Outcome | 'again'> {
     const { clock, random, logger } = this.#deps
-    const { group, receiver, name, snapshot, endMs, attempts, retryMs } = round
+    const { group, receiver, name, endMs, attempts, retryMs } = round
     this.#noteFailure(round, result.message)
     if (result.unsure === true && receiver.sendResolved) this.#markUnsure(round)
 
     const isSameError = result.message === round.problem.message
     round.problem = result
-    if (!result.retry) return this.#giveUp(round, `${failedMessage}: another attempt would not help`)
-    this.#noteUndelivered(round, snapshot)
+    if (!result.retry) {
+      this.#undelivered.forget(stateKey(group, receiver))
+      return this.#giveUp(round, `${failedMessage}: another attempt would not help`)
+    }
 
     // if the receiver has asked for a pause, the gate delays all groups instead
     const isLimited = asksForPause(result)
@@ -466,10 +487,6 @@ export class IntegrationNotifier {
     const { message: err, reason } = problem
     logger.error({ receiver: printReceiver(name), aggrGroup: group.key, attempts, err, reason }, why)
     return 'failed'
-  }
-
-  #noteUndelivered({ group, receiver }: Round, snapshot: GroupSnapshot): void {
-    this.#undelivered.add(stateKey(group, receiver), snapshot, this.#log.lookUp(group, receiver))
   }
 
   #noteFailure(round: Round, error: string): void {
@@ -580,8 +597,7 @@ export class IntegrationNotifier {
       { receiver: printReceiver(name), aggrGroup: group.key, attempts, numAlerts: snapshot.notifiable.length },
       'Notify success',
     )
-    // The receiver still lacks the resolution of the alerts that have ended
-    return round.hasEndedAlerts ? 'failed' : 'settled'
+    return 'settled'
   }
 
   /** Notes that the receiver may have accepted these alerts, although the attempt has failed. */

@@ -6,9 +6,9 @@
 // The peers of a cluster notify in turns, and skip what the shared notification log shows as sent. A snapshot is the
 // group's alerts at one moment, divided into muted and notifiable ones.
 //
-// The second snapshot prevents notifications of an alert that was resolved while this peer waited. Alerts that arrived
-// meanwhile wait for the next flush, at which the first peer notifies first again. So a receiver is notified only if
-// both snapshots have changes for it.
+// The second snapshot prevents notifications of an alert that was muted while this peer waited. One that has ended is
+// still sent if no peer has done so (undelivered.ts). Alerts that arrived meanwhile wait for the next flush, at which
+// the first peer notifies first again. So a receiver is notified only if both snapshots have changes for it.
 //
 // `log` is the notification log, which later flushes read. `decisions`, `incidents` and `events` record for users what
 // has happened. `peer` is this Alertmanager in its cluster: `settled` resolves when it knows the other peers, and
@@ -153,6 +153,7 @@ export class Pipeline {
     this.#reportSuppressed(first)
     this.#deps.incidents?.suppressed(group, first)
     this.#reportMissed(group, first)
+    for (const receiver of this.#receiversOf(group)) this.#notifier.noteDue(group, receiver, first)
 
     let second = first
     if (mayNotify(first) && peer.position() > 0) {

@@ -1,4 +1,4 @@
-// With --notify.retry-for, a request to a slow receiver may outlast the `group_interval`.
+// How long a request to a slow receiver may take. With --notify.retry-for, it may outlast the `group_interval`.
 //
 // A request is usually aborted at the group's next flush. A receiver that always takes longer would then get the same
 // notification at each flush, or never. But a running request delays the group's other receivers, so the time is
@@ -12,14 +12,22 @@ export class RequestTimes {
   readonly #retryForMs: number
   /** How long the last request took; absent if it has certainly failed. */
   readonly #lastMs = new Map<Receiver, number>()
+  /** How long the last successful request took. */
+  readonly #deliveryMs = new Map<Receiver, number>()
 
   constructor(retryForMs: number) {
     this.#retryForMs = retryForMs
   }
 
   note(receiver: Receiver, result: SendResult, durationMs: number): void {
+    if (result.kind === 'sent') this.#deliveryMs.set(receiver, durationMs)
     if (result.kind === 'sent' || result.unsure === true) this.#lastMs.set(receiver, durationMs)
     else this.#lastMs.delete(receiver)
+  }
+
+  /** A request of another peer is not taken to hang before this time. */
+  expectedMs(receiver: Receiver): number {
+    return 2 * (this.#deliveryMs.get(receiver) ?? 0)
   }
 
   /** How long the attempts of one flush may take, even if the next flush is due sooner. */

@@ -1,6 +1,7 @@
 // Announces to the other peers which notifications this peer is still sending. The notification log shows a
 // notification only once the receiver has responded. Without announcements, the next peer would send a duplicate
-// whenever a receiver takes longer than the peer timeout.
+// whenever a receiver takes longer than the peer timeout. But the request may hang, so a peer waits longer than
+// Alertmanager only for a receiver that it has found to be slow itself.
 //
 //   a request is slow ─▶ announced every second ─▶ other peers wait until the announcements have stopped
 //
@@ -18,10 +19,8 @@ const announceEveryMs = 1_000
 const slowMs = 500
 /** How long other peers wait after the last announcement. */
 const leaseMs = 4 * announceEveryMs
-/**
- * A request that takes longer probably hangs, perhaps only for its sender. It is no longer announced, nor waited for.
- */
-export const sendMsMax = 45_000
+/** A request that takes longer probably hangs, perhaps only for its sender. It is no longer announced. */
+const sendMsMax = 45_000
 /** Expired leases are removed after this time. */
 const leaseKeptMs = 60_000
 

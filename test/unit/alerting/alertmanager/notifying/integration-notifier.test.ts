@@ -200,9 +200,42 @@ describe('a receiver that requests a pause', () => {
   })
 })
 
-describe('while an earlier peer is sending', () => {
-  async function bothFlush(responses, options) {
+describe('while the request of an earlier peer hangs', () => {
+  it('the next one sends when Alertmanager would, and at once resolves an alert that has ended', async () => {
+    const [first, second] = twoPeers()
+    first.responses.push(hangs)
+    await first.flush('+a')
+    await second.flush('+a', 5_000)
+    second.put('-a')
+    await second.clock.advance(10_000)
+    expect([second.sent, second.group.size]).toEqual([['15000 +a', '15000 -a'], 0])
+  })
+
+  it('a late page is resolved even if it has overtaken the resolution of the earlier peer', async () => {
+    const [first, second] = twoPeers({ routeOptions: { groupIntervalMs: 10_000 } })
+    first.responses.push({ ...refused, unsure: true, afterMs: 9_000 }, { afterMs: 9_000 })
+    await first.flush('+a')
+    await second.flush('+a', 10_000)
+    second.put('-a')
+    await first.flush('-a', 30_000)
+    expect(first.sent).toEqual(['0 +a', '10000 -a'])
+    expect(second.sent).toEqual(['15000 +a', '15000 -a'])
+  })
+})
+
+describe('while an earlier peer is sending to a receiver that is known to be slow', () => {
+  /** The second peer has made a request that took 29 seconds. */
+  async function slowPeers(options = {}) {
     const [first, second] = twoPeers(options)
+    second.responses.push({ afterMs: 29_000 })
+    await second.flushOther('earlier', 60_000)
+    second.sent.length = 0
+    first.originMs = second.originMs = 60_000
+    return [first, second]
+  }
+
+  async function bothFlush(responses, options) {
+    const [first, second] = await slowPeers(options)
     first.responses.push(...responses)
     await first.flush('+a')
     return [first, second, await second.flush('+a', 20_000)]
@@ -223,20 +256,20 @@ describe('while an earlier peer is sending', () => {
     expect([second.sent, flush.endedMs]).toEqual([['27000 +a+b'], 57_000])
   })
 
-  it('the next one waits at most 45 seconds and a short turn', async () => {
+  it('the next one waits at most twice as long as its own request took', async () => {
     const [first, second] = await bothFlush([hangs, hangs])
     await first.flush('', 50_000)
-    expect(second.sent).toEqual(['63000 +a'])
+    expect(second.sent).toEqual(['58000 +a'])
   })
 
-  it('these 45 seconds do not begin with a request that has ended', async () => {
-    const [first, second] = twoPeers()
+  it('a retry also waits for a request that has begun since', async () => {
+    const [first, second] = await slowPeers()
     first.responses.push({ ...refused, afterMs: 11_500 }, { afterMs: 20_000 })
-    second.responses.push({ ...busy, afterMs: 50_000 })
+    second.responses.push({ ...busy, afterMs: 20_000 })
     await first.flush('+a')
-    await second.flush('+a', 60_000)
+    await second.flush('+a', 30_000)
     await first.flush('', 30_000)
-    expect([first.sent, second.sent]).toEqual([['0 +a', '60000 +a'], ['15000 +a']])
+    expect([first.sent, second.sent]).toEqual([['0 +a', '30000 +a'], ['15000 +a']])
   })
 
   it('the next one also waits for the cluster to settle', async () => {
@@ -257,7 +290,7 @@ describe('while an earlier peer is sending', () => {
     [14_599, true],
     [14_600, false],
   ])('only attempts that begin within its turn are announced: failure after %i ms', async (afterMs, isAnnounced) => {
-    const [first, second] = twoPeers()
+    const [first, second] = await slowPeers()
     await first.clock.advance(1_000)
     first.responses.push({ ...busy, afterMs }, hangs)
     await first.flush('+a', 10_000)

@@ -76,7 +76,7 @@ describe('waiting', () => {
     await rig.flush('+a+b', 1_000)
     rig.put('-b')
     await rig.clock.advance(15_000)
-    expect([rig.sent, namesIn(rig.group)]).toEqual([['15000 +a-b'], 'a'])
+    expect([rig.sent, namesIn(rig.group)]).toEqual([['15000 +a+b', '15000 +a-b'], 'a'])
   })
 
   it('an end that is left to the next flush stays in the group', async () => {

@@ -41,10 +41,15 @@ it('also waits for a receiver that limits its rate', async () => {
   expect(await pagesWithin(900)).toEqual([...firing, ...resolved])
 })
 
-it.each([10, 30, 60, 120])(
-  'pages for an alert of %d seconds while all requests of the first node hang',
-  async (seconds) => {
-    const hive = await hiveOf(3, { config: configOf('', 'group_interval: 45s'), flags: retryFlags })
+it.each(
+  [5, 30, 60, 120].flatMap((seconds) => [
+    [seconds, []],
+    [seconds, retryFlags],
+  ]),
+)(
+  'pages for an alert of %d seconds while all requests of the first node hang, with the flags %j',
+  async (seconds, flags) => {
+    const hive = await hiveOf(3, { config: configOf('', 'group_interval: 45s'), flags })
     hive.pager.accepts = (from) => from !== 'n0'
     hive.pager.takesMs = (from) => (from === 'n0' ? 3_600_000 : 0)
     hive.post(hive.nodes[0], seconds)
@@ -97,8 +102,8 @@ describe('after a partition in which the first peer could not send', () => {
   it.each([
     ['resolves an alert that the second has sent', ['+a', ''], ['+a', ''], '-a', ['-a']],
     ['does not page for an alert that the second has resolved', ['+a', '-a', ''], ['+a', '-a', ''], '', []],
-    ['pages for an alert that the second did not have', ['+a', ''], ['+b', ''], '-a', ['+a']],
-    ['pages for an alert that has fired again', ['+a', '-a', '+a'], ['+a', '-a', ''], '-a', ['+a']],
+    ['pages for an alert that the second did not have', ['+a', ''], ['+b', ''], '-a', ['+a', '-a']],
+    ['pages for an alert that has fired again', ['+a', '-a', '+a'], ['+a', '-a', ''], '-a', ['+a', '-a']],
   ])('%s', async (_, ofFirst, ofSecond, change, expected) => {
     const first = await rejoined(ofFirst, ofSecond)
     await first.flush(change, 45_000)
