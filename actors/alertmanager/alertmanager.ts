@@ -43,6 +43,7 @@ import { Pipeline, type PipelineOptions } from '../../src/alerting/alertmanager/
 import { notifiedAlert } from '../../src/alerting/alertmanager/notifying/notified-alerts.ts'
 import { runReceiverTest, type ReceiverTest } from '../../src/alerting/alertmanager/notifying/receiver-test.ts'
 import type { RunningSends } from '../../src/alerting/alertmanager/notifying/running-sends.ts'
+import { UndeliveredAlerts } from '../../src/alerting/alertmanager/notifying/undelivered.ts'
 import type { AlertGroup } from '../../src/alerting/alertmanager/routing/alert-group.ts'
 import type { Route } from '../../src/alerting/alertmanager/routing/route.ts'
 import {
@@ -79,7 +80,7 @@ export type AlertmanagerOptions = Readonly<{
   alertNamesInMetrics: boolean
   /** Receivers that were notified of an alert get its resolution even if it is silenced. */
   sendsSilencedResolved?: boolean
-  /** See `PipelineDependencies`. */
+  /** How long an alert that has ended stays due for a failing receiver. Default: 0. */
   retryForMs?: number
 }>
 
@@ -167,6 +168,7 @@ export class Alertmanager {
   readonly store: AlertStore
   readonly decisions = new Decisions()
   readonly deliveries: DeliveryLog
+  readonly undelivered: UndeliveredAlerts
   readonly startedMs: number
   readonly #startedMonotonicMs: number
   readonly #deps: AlertmanagerDependencies
@@ -197,6 +199,7 @@ export class Alertmanager {
     this.#deps = deps
     this.deliveries = new DeliveryLog(clock)
     deps.metrics.collect(() => this.deliveries.metrics())
+    this.undelivered = new UndeliveredAlerts(options.retryForMs ?? 0, deps.logger)
     this.#clockSteps = new ClockSteps(clock)
     this.silences = deps.events === null ? deps.silences : recordedSilences(deps.silences, deps.events)
     this.peer = deps.peer
@@ -313,7 +316,7 @@ export class Alertmanager {
     const previous = this.#configsByOwner.get(owner)
     const inhibitor = new Inhibitor(inhibitRules)
     const intervals = new TimeIntervals(config.timeIntervals)
-    const { decisions, deliveries } = this
+    const { decisions, deliveries, undelivered } = this
     deliveries.configure(owner, opened.receivers)
     const pipelineDeps = {
       random,
@@ -328,6 +331,7 @@ export class Alertmanager {
       mutedInLog,
       retryForMs: this.options.retryForMs ?? 0,
       deliveries,
+      undelivered,
       clock: this.#pipelineClock,
       metrics: notificationMetrics,
       incidents: this.#deps.incidents,

@@ -4190,6 +4190,8 @@ spec:
             - --config.auto-reload
             - --config.auto-reload-interval=10s
             - --config.fallback-path=/data/last-valid-config
+            - --notify.retry-for=72h
+            - --silences.send-resolved
             - --kubernetes.configs
             - --kubernetes.configs.file-namespaces=monitoring
             - --cluster.listen-address=0.0.0.0:9094

@@ -26,6 +26,10 @@
 {{- /* older releases do not notice a change of the configuration, so it must restart them */}}
 {{- $_ := set $annotations "checksum/config" (toJson (list .config .templates) | sha256sum) }}
 {{- end }}
+{{- /* older releases would let a request that hangs last that long */}}
+{{- if include "promhive.imageIsAtLeast" (list $ "0.12") }}
+{{- $flags = concat $flags (list "notify.retry-for=72h" "silences.send-resolved") }}
+{{- end }}
 {{- $access := include "promhive.accessSecret" $ }}
 {{- if $access }}
 {{- $flags = append $flags "web.access.file=/etc/access/access.yml" }}

@@ -91,6 +91,7 @@ export type SendResult =
    * `retry`: another attempt before the group's next flush may succeed.
    * `waitMs`: the receiver has asked for a pause of this length, which applies to all groups.
    * `unsure`: the response was lost, so the notification may have arrived.
+   * `isContent`: the failure is due to these alerts, so a notification of others may succeed.
    * `isRedirected`: a redirect has dropped the message.
    * `message` contains no secret.
    */
@@ -101,6 +102,7 @@ export type SendResult =
       message: string
       waitMs?: number
       unsure?: boolean
+      isContent?: boolean
       isRedirected?: boolean
     }>
 

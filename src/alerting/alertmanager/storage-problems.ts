@@ -12,6 +12,7 @@ const consequences = {
   silences: 'Silences are kept in memory only, and a restart loses the latest changes',
   alerts: 'Alerts are kept in memory only, and a restart may lose their resolution',
   nflog: 'The notification log is kept in memory only, and a restart may repeat notifications',
+  undelivered: 'The alerts that failing receivers have missed are kept in memory only, and a restart loses them',
 }
 export type StateFileName = keyof typeof consequences
 

@@ -12,8 +12,11 @@ export const heartbeatAlertName = 'Watchdog'
  */
 export const groupInterval = '45s'
 
-/** Without this flag, a notification is retried only for `groupInterval`, and a short alert could reach nobody. */
-export const retryFlag = '--alertmanager.notify.retry-for=5m'
+/**
+ * Without this flag, a notification is retried only for `groupInterval`, and a short alert could reach nobody. The time
+ * covers a channel that is down for a weekend.
+ */
+export const retryFlag = '--alertmanager.notify.retry-for=72h'
 
 /** The value of `group_by` for PagerDuty, with its comment. */
 export const groupingByMachine =

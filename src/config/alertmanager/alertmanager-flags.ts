@@ -35,7 +35,7 @@ export const alertmanagerFlagTable = flagTable({
   'silences.send-resolved': bool('Send the resolution of a silenced alert to the receivers that were notified of it.'),
   'notify.retry-for': goDuration(
     '0s',
-    'How long after its end an alert is still sent to a receiver that was down while it fired. A slow receiver may also take this long. With 0, both end with the group_interval.',
+    'How long after its end an alert is still sent to a receiver that was down while it fired, also across a restart. A slow receiver may also take this long, up to 5m. With 0, both end with the group_interval.',
   ),
   'log.silences': bool('Log every change of a silence.'),
   'alerts.gc-interval': goDuration('30m', 'How often to remove resolved alerts from memory.'),

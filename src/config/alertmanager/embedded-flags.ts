@@ -46,7 +46,7 @@ export const embeddedAlertmanagerFlagTable = onlyIn('server', {
   ),
   'alertmanager.notify.retry-for': goDuration(
     '0s',
-    'How long after its end an alert is still sent to a receiver that was down while it fired. A slow receiver may also take this long. With 0, both end with the group_interval.',
+    'How long after its end an alert is still sent to a receiver that was down while it fired, also across a restart. A slow receiver may also take this long, up to 5m. With 0, both end with the group_interval.',
   ),
   'alertmanager.alerts.per-alertname-limit': limits['alerts.per-alertname-limit'],
   'alertmanager.alerts.max-memory': limits['alerts.max-memory'],

@@ -18,6 +18,7 @@ import { DecisionsFile } from '../../alerting/alertmanager/notifying/decisions-f
 import { DeliveriesFile } from '../../alerting/alertmanager/notifying/deliveries-file.ts'
 import { NotificationMetrics } from '../../alerting/alertmanager/notifying/notification-metrics.ts'
 import { RunningSends } from '../../alerting/alertmanager/notifying/running-sends.ts'
+import { UndeliveredFile } from '../../alerting/alertmanager/notifying/undelivered-file.ts'
 import { sharedDecisions } from '../../alerting/alertmanager/notifying/shared-decisions.ts'
 import { isLabelName } from '../../alerting/alertmanager/matching/matchers.ts'
 import { NotificationStore } from '../../alerting/alertmanager/notification-log.ts'
@@ -216,6 +217,14 @@ export async function openAlertmanager(
       sweepUntilMs,
       onSave: incidents?.received.bind(incidents),
     })
+  const undeliveredFile =
+    flags['notify.retry-for'] > 0
+      ? new UndeliveredFile(
+          { ...stateOptions('undelivered'), storesAlerts: !isEmbedded },
+          alertmanager.undelivered,
+          (alerts) => alertmanager.replace(alerts),
+        )
+      : null
   // What the nodes of a hive share in addition to the alerts
   const hiveStates = isInHive
     ? [silenceStore, notificationLog, runningSends, sharedDecisions(decisions, store), deliveries]
@@ -236,7 +245,7 @@ export async function openAlertmanager(
       await events?.close()
       await runtime.stop(actorStopMsMax)
       await schedules.close()
-      await Promise.all([silenceStore.close(), notificationLog.close()])
+      await Promise.all([silenceStore.close(), notificationLog.close(), undeliveredFile?.close()])
       await peer.close()
     },
   }

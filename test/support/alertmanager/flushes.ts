@@ -8,6 +8,7 @@ import { DeliveryLog } from '../../../src/alerting/alertmanager/notifying/delive
 import { NotificationMetrics } from '../../../src/alerting/alertmanager/notifying/notification-metrics.ts'
 import { Pipeline } from '../../../src/alerting/alertmanager/notifying/pipeline.ts'
 import { RunningSends } from '../../../src/alerting/alertmanager/notifying/running-sends.ts'
+import { UndeliveredAlerts } from '../../../src/alerting/alertmanager/notifying/undelivered.ts'
 import { AlertGroup } from '../../../src/alerting/alertmanager/routing/alert-group.ts'
 import { Route } from '../../../src/alerting/alertmanager/routing/route.ts'
 import { silentLogger } from '../../../src/core/base/logger.ts'
@@ -100,6 +101,7 @@ export function flushRig({
       sends,
       decisions,
       deliveries: new DeliveryLog(clock),
+      undelivered: new UndeliveredAlerts(deps.retryForMs ?? 0, logger),
       events,
       ...deps,
     },

@@ -10,6 +10,7 @@ import { TimeIntervals } from '../../../src/alerting/alertmanager/muting/time-in
 import { Decisions } from '../../../src/alerting/alertmanager/notifying/decisions.ts'
 import { DeliveryLog } from '../../../src/alerting/alertmanager/notifying/delivery-log.ts'
 import { NotificationMetrics } from '../../../src/alerting/alertmanager/notifying/notification-metrics.ts'
+import { UndeliveredAlerts } from '../../../src/alerting/alertmanager/notifying/undelivered.ts'
 import { Pipeline } from '../../../src/alerting/alertmanager/notifying/pipeline.ts'
 import type { Notification, Receiver, SendResult } from '../../../src/alerting/alertmanager/notification.ts'
 import { Route, type RouteOptions } from '../../../src/alerting/alertmanager/routing/route.ts'
@@ -133,6 +134,7 @@ export function peer(world: World, options: PeerOptions = {}): TestPeer {
       peerTimeoutMs: 15_000,
       decisions,
       deliveries: new DeliveryLog(clock),
+      undelivered: new UndeliveredAlerts(0, silentLogger),
       events,
       externalUrl: 'http://am',
       mutedInLog: options.mutedInLog ?? false,

@@ -133,7 +133,7 @@ it.each([
   expect(flags.includes('--web.enable-silences')).toBe(takesSilences)
   expect(flags.includes('--web.enable-target-editing')).toBe(takesSilences)
   expect(flags).toContain('--alertmanager.silences.send-resolved')
-  expect(flags).toContain('--alertmanager.notify.retry-for=5m')
+  expect(flags).toContain('--alertmanager.notify.retry-for=72h')
 })
 
 it.each([

@@ -253,10 +253,10 @@ describe('promhive check', () => {
       expect.stringContaining('Change "group_interval: 5m" to "group_interval: 45s"'),
       expect.stringContaining("promhive notify add --email='ops@example.org'"),
     ])
-    expect(warnings(0)[0]).toContain('--alertmanager.notify.retry-for=5m')
+    expect(warnings(0)[0]).toContain('--alertmanager.notify.retry-for=72h')
     await notify('add', '--email=ops@example.org')
     writeFileSync(path, read().replace('5m', '45s'))
-    expect(warnings(0)).toEqual([expect.stringContaining('--alertmanager.notify.retry-for=5m')])
+    expect(warnings(0)).toEqual([expect.stringContaining('--alertmanager.notify.retry-for=72h')])
     expect(warnings()).toEqual([])
   })
 

@@ -71,7 +71,10 @@ export class DurableAlerts implements GossipedState {
       if (this.#isFileValid) this.#decodeInto(message, this.#loaded)
     }
     const encodeAll = (): Iterable<Uint8Array> => {
-      const alerts = [...this.#loaded.values(), ...holder.retained()]
+      // An alert that only a group still has is over, even if that copy merely expired. A restart must not renew it.
+      const withEnd = (alert: Alert): Alert =>
+        hasEnded(alert) || holder.store.get(alert.identity) !== undefined ? alert : asExpired(alert, alert.endsAt.ms)
+      const alerts = [...this.#loaded.values(), ...Array.from(holder.retained(), withEnd)]
       // An iterator encodes each alert only when the file is ready to write it
       return alerts.values().map(encodeAlert)
     }
@@ -173,7 +176,7 @@ export class DurableAlerts implements GossipedState {
     const nowMs = this.#holder.nowMs()
     const expired: Alert[] = []
     for (const alert of this.#holder.store.all())
-      if (isResolved(alert, nowMs) && !hasEnded(alert)) expired.push({ ...alert, updatedAtMs: nowMs, hasExpired: true })
+      if (isResolved(alert, nowMs) && !hasEnded(alert)) expired.push(asExpired(alert, nowMs))
     if (expired.length > 0) void this.save(this.#holder.replace(expired))
   }
 
@@ -187,6 +190,8 @@ export class DurableAlerts implements GossipedState {
     await this.#file.close()
   }
 }
+
+const asExpired = (alert: Alert, atMs: number): Alert => ({ ...alert, updatedAtMs: atMs, hasExpired: true })
 
 /** The alert with its lifetime starting now; null if enough of it is left. */
 function renewed(alert: Alert, nowMs: number): Alert | null {

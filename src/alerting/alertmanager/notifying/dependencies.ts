@@ -12,6 +12,7 @@ import type { DeliveryLog } from './delivery-log.ts'
 import type { GroupSnapshot } from './group-snapshot.ts'
 import type { NotificationMetrics } from './notification-metrics.ts'
 import type { RunningSends } from './running-sends.ts'
+import type { UndeliveredAlerts } from './undelivered.ts'
 
 export type NotificationResult = Readonly<{
   atMs: number
@@ -72,11 +73,13 @@ export type PipelineDependencies = Readonly<{
   decisions: Decisions
   /** Records whether each integration delivers or is failing. */
   deliveries: DeliveryLog
+  /** The alerts that were due and that receivers still lack. */
+  undelivered: UndeliveredAlerts
   /** Only in the Alertmanager that is embedded in the server. */
   incidents?: NotificationRecorder | undefined
   /** Whether entries of the notification log also list muted alerts. */
   mutedInLog?: boolean
-  /** How long an alert that has ended stays due for a failing receiver, and a slow one may take. Default: 0. */
+  /** --notify.retry-for, which also gives slow receivers more time (request-times.ts). Default: 0. */
   retryForMs?: number
   /** Null if events are not recorded. */
   events: EventRecorder | null

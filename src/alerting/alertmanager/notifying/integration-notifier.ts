@@ -45,7 +45,7 @@ import { alertsToSend, alertsWantedBy, notifiedAlert } from './notified-alerts.t
 import { logKeepMs, nextFlushMsMax, repeatMs } from './reason.ts'
 import { RedirectBackoff } from './redirect-backoff.ts'
 import { RequestTimes } from './request-times.ts'
-import { UndeliveredAlerts } from './undelivered.ts'
+import { destinationOf } from './undelivered.ts'
 
 /** Attempts to notify a receiver continue for at least this time, even if `group_interval` is shorter. */
 const flushMsMin = 10_000
@@ -125,8 +125,6 @@ export class IntegrationNotifier {
    * partition. Also shared with the notifiers of earlier configurations.
    */
   readonly #unshared: Map<string, ReadonlySet<bigint>>
-  /** Also shared with the notifiers of earlier configurations. */
-  readonly #undelivered: UndeliveredAlerts
 
   constructor(deps: PipelineDependencies, routeLabels: RouteLabels, ending: Ending, previous?: IntegrationNotifier) {
     this.#deps = deps
@@ -136,7 +134,6 @@ export class IntegrationNotifier {
     this.#requestTimes = new RequestTimes(deps.retryForMs ?? 0)
     this.#possiblyDelivered = previous === undefined ? new Map<string, Unsure>() : previous.#possiblyDelivered
     this.#unshared = previous === undefined ? new Map<string, ReadonlySet<bigint>>() : previous.#unshared
-    this.#undelivered = previous === undefined ? new UndeliveredAlerts(deps.retryForMs ?? 0) : previous.#undelivered
   }
 
   /** Releases the state of a group that has become empty. */
@@ -144,13 +141,15 @@ export class IntegrationNotifier {
     const key = stateKey(group, receiver)
     this.#possiblyDelivered.delete(key)
     this.#unshared.delete(key)
-    this.#undelivered.forget(key)
+    this.#deps.undelivered.forget(group, receiver)
     this.#redirects.forget(receiver, group.key)
   }
 
-  /** To be called with the first snapshot of a flush. Its firing alerts are sent even if they end meanwhile. */
-  noteDue(group: AlertGroup, receiver: Receiver, first: GroupSnapshot): void {
-    this.#undelivered.note(stateKey(group, receiver), first, this.#log.lookUp(group, receiver))
+  /** The hashes of the alerts that a receiver may have been paged for, and whose resolution it therefore needs. */
+  pagedHashes(group: AlertGroup, receiver: Receiver): ReadonlySet<bigint> {
+    const key = stateKey(group, receiver)
+    const notified = notifiedHashes(this.#log.lookUp(group, receiver), this.#possiblyDelivered.get(key))
+    return new Set([...notified, ...(this.#unshared.get(key) ?? [])])
   }
 
   /**
@@ -301,19 +300,19 @@ export class IntegrationNotifier {
     latest: GroupSnapshot,
     hasWaitedForTurn: boolean,
   ): Readonly<{ decision: Decision; entry: LoggedNotification | null }> {
-    const { log, peer } = this.#deps
+    const { log, peer, undelivered } = this.#deps
     const { group, receiver, attempts } = round
     const entry = this.#log.lookUp(group, receiver)
     if (entry !== null) this.#noteLoggedDelivery(receiver, entry)
     const key = stateKey(group, receiver)
     const unsure = this.#possiblyDelivered.get(key)
     const believedFiring = notifiedHashes(entry, unsure)
-    const due = this.#undelivered.asFiring(key, latest, entry)
+    const due = undelivered.asFiring(group, latest, { receiver, entry })
     round.hasEndedAlerts = due !== latest
     round.snapshot = forReceiver(due, believedFiring)
 
     const decision = decide({
-      first: forReceiver(this.#undelivered.asFiring(key, first, entry), believedFiring),
+      first: forReceiver(undelivered.asFiring(group, first, { receiver, entry }), believedFiring),
       snapshot: round.snapshot,
       entry,
       unsure,
@@ -457,10 +456,9 @@ export class IntegrationNotifier {
 
     const isSameError = result.message === round.problem.message
     round.problem = result
-    if (!result.retry) {
-      this.#undelivered.forget(stateKey(group, receiver))
-      return this.#giveUp(round, `${failedMessage}: another attempt would not help`)
-    }
+    // An ended alert that the receiver refuses must not keep the group's later pages from it
+    if (result.isContent === true && !result.retry) this.#deps.undelivered.forget(group, receiver)
+    if (!result.retry) return this.#giveUp(round, `${failedMessage}: another attempt would not help`)
 
     // if the receiver has asked for a pause, the gate delays all groups instead
     const isLimited = asksForPause(result)
@@ -490,6 +488,7 @@ export class IntegrationNotifier {
   }
 
   #noteFailure(round: Round, error: string): void {
+    this.#deps.undelivered.noteFailure(round.group, round.snapshot.atMs)
     this.#noteDecision(round, 'failed', error)
     this.#recordIncidents(round, { outcome: 'failed', reason: '', error })
   }
@@ -569,7 +568,7 @@ export class IntegrationNotifier {
     const { group, receiver, name, snapshot, attempts } = round
     const key = stateKey(group, receiver)
     this.#possiblyDelivered.delete(key)
-    this.#undelivered.forget(key)
+    this.#deps.undelivered.forget(group, receiver)
     // On either side of a partition, the other side's log entry may later replace this one
     if (snapshot.hasUnsharedAlerts || peer.hasAllNodes === false)
       this.#unshared.set(key, new Set(hashesOf(snapshot).firing))
@@ -618,7 +617,8 @@ export class IntegrationNotifier {
     data: ReceiverData,
     previous: LoggedNotification | null,
   ): Notification {
-    const notifiable = alertsToSend(snapshot).map((alert) => notifiedAlert(alert, snapshot.atMs))
+    const relevant = this.#withoutBacklogOfOthers(group, receiver, snapshot)
+    const notifiable = alertsToSend(relevant).map((alert) => notifiedAlert(alert, snapshot.atMs))
     const alerts = Object.freeze(
       receiver.sendResolved ? notifiable : notifiable.filter(({ status }) => status === 'firing'),
     )
@@ -635,6 +635,15 @@ export class IntegrationNotifier {
       repeatIntervalMs: repeatMs(group.route, this.#deps.log.retentionMs),
       nowMs: snapshot.atMs,
     })
+  }
+
+  /** Resolved alerts may stay in the group for days because another integration lacks them. This leaves them out. */
+  #withoutBacklogOfOthers(group: AlertGroup, receiver: Receiver, snapshot: GroupSnapshot): GroupSnapshot {
+    if (snapshot.resolved.length === 0) return snapshot
+    const ofOthers = this.#deps.undelivered.lackedByAny(group).difference(this.pagedHashes(group, receiver))
+    const isRelevant = (alert: Alert): boolean =>
+      !isResolved(alert, snapshot.atMs) || !ofOthers.has(alert.identity.hash)
+    return { ...snapshot, notifiable: snapshot.notifiable.filter(isRelevant) }
   }
 
   /** Makes one attempt, which is aborted at `endMs` or at shutdown. */
@@ -676,8 +685,8 @@ function printReceiver({ groupName, integration, index }: NotifiedReceiver): str
 }
 
 /** Identifies the notifications of one group to one destination, also after a reload has renumbered it. */
-function stateKey({ key, route }: AlertGroup, { integration, index, destination }: Receiver): string {
-  return `${route.receiver}/${integration}[${destination ?? index}] ${key}`
+function stateKey({ key, route }: AlertGroup, receiver: Receiver): string {
+  return `${route.receiver}/${destinationOf(receiver)} ${key}`
 }
 
 /** Identifies the notifications of one group to one integration, for other peers. */

@@ -23,7 +23,7 @@ import { DueAlerts } from './due-alerts.ts'
 import { Ending } from './ending.ts'
 import { snapshotOf, mutedHashes, timeMute, type GroupSnapshot, type Muting } from './group-snapshot.ts'
 import { minorityReason, rejoiningReason, turnMs, type PipelineDependencies } from './dependencies.ts'
-import { logKeepMs, openHashes } from './reason.ts'
+import { logKeepMs, nextFlushMsMax, openHashes } from './reason.ts'
 import { awaitedAlerts } from './unconfirmed.ts'
 import { IntegrationLog } from './integration-log.ts'
 import { IntegrationNotifier, type RouteLabels } from './integration-notifier.ts'
@@ -153,7 +153,11 @@ export class Pipeline {
     this.#reportSuppressed(first)
     this.#deps.incidents?.suppressed(group, first)
     this.#reportMissed(group, first)
-    for (const receiver of this.#receiversOf(group)) this.#notifier.noteDue(group, receiver, first)
+    const recipients = this.#receiversOf(group).map((receiver) => ({
+      receiver,
+      entry: this.#log.lookUp(group, receiver),
+    }))
+    this.#deps.undelivered.note(group, first, recipients)
 
     let second = first
     if (mayNotify(first) && peer.position() > 0) {
@@ -186,14 +190,26 @@ export class Pipeline {
     if (endedAcknowledgements.length > 0)
       await Promise.all(endedAcknowledgements.map((id) => this.#options.silences.expire(id)))
     // After a failure, resolved alerts stay in the group, so that the next flush sends them
-    if (outcomes.includes('failed')) return
+    const resolved = outcomes.includes('failed') ? this.#unneededAlerts(group, handled) : handled.resolved
 
     // `has` is false for an alert that was updated since the snapshot. It may fire again, so it stays in the group.
-    const removed = handled.resolved.filter((alert) => group.has(alert))
+    const removed = resolved.filter((alert) => group.has(alert))
     if (removed.length > 0) await this.#removeFromLog(group, removed)
     group.forget(removed)
     if (group.size === 0) for (const receiver of this.#receiversOf(group)) this.#notifier.forget(group, receiver)
     for (const alert of removed) events?.record(alertResolved(group, alert, second.atMs))
+  }
+
+  /**
+   * The alerts that ended some flushes ago, and that no integration lacks or was paged for. They would otherwise pile
+   * up in the group of a receiver that keeps failing.
+   */
+  #unneededAlerts(group: AlertGroup, { resolved, atMs }: GroupSnapshot): readonly Alert[] {
+    const old = resolved.filter(({ endsAt }) => atMs - endsAt.ms > nextFlushMsMax(group.route))
+    if (old.length === 0) return old
+    const paged = this.#receiversOf(group).map((receiver) => this.#notifier.pagedHashes(group, receiver))
+    const needed = [...paged, this.#deps.undelivered.lackedByAny(group)]
+    return old.filter(({ identity }) => !needed.some((hashes) => hashes.has(identity.hash)))
   }
 
   /**

@@ -5,51 +5,130 @@
 // lacks, and treats these as firing until one peer has delivered them. Their resolution follows at once.
 //
 // Like Alertmanager, the next flush forgets those that have ended, unless --notify.retry-for keeps them. Longer flushes
-// would not do, because they delay the group's other receivers.
-import { hourMs } from '../../../core/base/time/units.ts'
+// would not do, because they delay the group's other receivers. The alerts themselves stay in their group, and
+// undelivered-file.ts keeps the notes across a restart.
+import type { Logger } from '../../../core/base/logger.ts'
+import { dayMs, hourMs } from '../../../core/base/time/units.ts'
 import { momentOf } from '../../../core/model/moment.ts'
 import { isResolved, type Alert } from '../alerts/alert.ts'
+import type { Receiver } from '../notification.ts'
+import type { AlertGroup } from '../routing/alert-group.ts'
 import { hashesOf } from './decide.ts'
 import type { GroupSnapshot } from './group-snapshot.ts'
 import { openHashes, type LastNotification } from './reason.ts'
 
-/**
- * The hashes of the firing alerts that a receiver lacks, and the time of the snapshot that had them. The time of a
- * failure would not do: while a request hangs, another peer may send both the alerts and their resolution.
- */
-type Lacked = Readonly<{ hashes: ReadonlySet<bigint>; monotonicMs: number }>
+/** The most ended alerts that are kept for one integration of a group. They must fit into one notification. */
+const endedPerIntegrationMax = 1_000
+/** The same for all groups and integrations together. */
+const endedMax = 10_000
 
-/** A `key` identifies the notifications of one group to one integration. */
+/** What the integrations of one group lack. */
+export type Backlog = Readonly<{
+  /** The hashes of the alerts, by the destination of each integration. */
+  hashes: Map<string, ReadonlySet<bigint>>
+  /**
+   * The time of the snapshot that had them. The time of a failure would not do: while a request hangs, another peer may
+   * send both the alerts and their resolution.
+   */
+  monotonicMs: number
+  /** How many of them had ended at that time. */
+  endedCount: number
+  /** The alerts of the group in that snapshot that are firing or lacked. Empty until an attempt has failed. */
+  alerts: readonly Alert[]
+}>
+
+/** An integration, and its last notification from any peer. */
+export type Recipient = Readonly<{ receiver: Receiver; entry: LastNotification | null }>
+
 export class UndeliveredAlerts {
+  /** Called when a backlog that must outlast a restart has changed; with null when it has ended. */
+  onChange: (key: string, backlog: Backlog | null) => void = () => {}
   readonly #retryForMs: number
-  readonly #lacked = new Map<string, Lacked>()
+  readonly #logger: Logger
+  /** By `keyOf`, the most recently noted last. */
+  readonly #backlogs = new Map<string, Backlog>()
+  /** The keys of the backlogs for which an attempt has failed. The others usually end within milliseconds. */
+  readonly #failed = new Set<string>()
+  #endedCount = 0
 
   /** @param retryForMs how long after its end an alert is still due in a new flush. */
-  constructor(retryForMs: number) {
+  constructor(retryForMs: number, logger: Logger) {
     this.#retryForMs = retryForMs
+    this.#logger = logger
   }
 
-  /**
-   * Notes the alerts that are due: those that fire in the snapshot, and those that were due and have ended recently.
-   * @param entry the receiver's last notification, from any peer.
-   */
-  note(key: string, snapshot: GroupSnapshot, entry: LastNotification | null): void {
-    const recent = this.#endedAlerts(key, snapshot, entry).filter(
-      ({ endsAt }) => snapshot.atMs - endsAt.ms < this.#retryForMs,
-    )
-    const due = new Set([...hashesOf(snapshot).firing, ...recent.map(({ identity }) => identity.hash)])
-    const hashes = due.difference(new Set(entry === null ? [] : openHashes(entry)))
-    if (hashes.size === 0) this.forget(key)
-    else this.#lacked.set(key, { hashes, monotonicMs: snapshot.monotonicMs })
+  /** Notes the alerts that are due in a flush: those that fire at its start, and those that were due before. */
+  note(group: AlertGroup, first: GroupSnapshot, recipients: readonly Recipient[]): void {
+    const key = keyOf(group)
+    const before = this.#backlogs.get(key)
+    if (before !== undefined) passOnToNewDestinations(before, recipients)
+
+    const { firing } = hashesOf(first)
+    const hashes = new Map<string, ReadonlySet<bigint>>()
+    const othersEndedCount = this.#endedCount - (before?.endedCount ?? 0)
+    let endedCount = 0
+    for (const recipient of recipients) {
+      const room = Math.min(endedPerIntegrationMax, endedMax - othersEndedCount - endedCount)
+      const ended = this.#endedToKeep(group, first, recipient, Math.max(0, room))
+      endedCount += ended.length
+
+      const { receiver, entry } = recipient
+      const due = new Set([...firing, ...ended.map(({ identity }) => identity.hash)])
+      const lacked = entry === null ? due : due.difference(new Set(openHashes(entry)))
+      if (lacked.size > 0) hashes.set(destinationOf(receiver), lacked)
+    }
+
+    this.#store(key, { hashes, monotonicMs: first.monotonicMs, endedCount, alerts: [] })
+    if (this.#failed.has(key)) this.#publish(group, first.atMs)
+    this.#removeAbandoned(first.monotonicMs)
   }
 
-  forget(key: string): void {
-    this.#lacked.delete(key)
+  /** The ended alerts that stay due for an integration: at most `room`, the latest first. */
+  #endedToKeep(group: AlertGroup, first: GroupSnapshot, recipient: Recipient, room: number): Alert[] {
+    const recent = this.#endedAlerts(group, first, recipient)
+      .filter(({ endsAt }) => first.atMs - endsAt.ms < this.#retryForMs)
+      .sort((a, b) => b.endsAt.ms - a.endsAt.ms)
+    if (recent.length > room) {
+      const fields = { aggrGroup: group.key, receiver: group.route.receiver, numAlerts: recent.length - room }
+      this.#logger.warn(fields, 'Too many ended alerts wait for failing receivers: some will not be sent')
+    }
+    return recent.slice(0, room)
+  }
+
+  /** To be called after a failed attempt. From then on, the group's backlog outlasts a restart. */
+  noteFailure(group: AlertGroup, nowMs: number): void {
+    const key = keyOf(group)
+    if (this.#failed.has(key) || !this.#backlogs.has(key)) return
+    this.#failed.add(key)
+    this.#publish(group, nowMs)
+  }
+
+  #publish(group: AlertGroup, nowMs: number): void {
+    const key = keyOf(group)
+    const lacked = this.lackedByAny(group)
+    const alerts = [...group.alerts()].filter((alert) => !isResolved(alert, nowMs) || lacked.has(alert.identity.hash))
+    const backlog = { ...this.#backlogs.get(key)!, alerts }
+    this.#backlogs.set(key, backlog)
+    this.onChange(key, backlog)
+  }
+
+  forget(group: AlertGroup, receiver: Receiver): void {
+    const key = keyOf(group)
+    const backlog = this.#backlogs.get(key)
+    if (backlog?.hashes.delete(destinationOf(receiver)) !== true) return
+    if (backlog.hashes.size === 0) this.#store(key, null)
+    else if (this.#failed.has(key)) this.onChange(key, backlog)
+  }
+
+  /** The hashes of the group's alerts that at least one integration lacks. */
+  lackedByAny(group: AlertGroup): ReadonlySet<bigint> {
+    const byDestination = this.#backlogs.get(keyOf(group))?.hashes.values() ?? []
+    return new Set([...byDestination].flatMap((hashes) => [...hashes]))
   }
 
   /** The snapshot with the undelivered alerts as firing, unless they are muted. The same object if none has ended. */
-  asFiring(key: string, snapshot: GroupSnapshot, entry: LastNotification | null): GroupSnapshot {
-    const ended = new Set(this.#endedAlerts(key, snapshot, entry))
+  asFiring(group: AlertGroup, snapshot: GroupSnapshot, recipient: Recipient): GroupSnapshot {
+    const ended = new Set(this.#endedAlerts(group, snapshot, recipient))
     if (ended.size === 0) return snapshot
 
     // Any time in the future will do, because receivers do not see the end of a firing alert
@@ -58,13 +137,68 @@ export class UndeliveredAlerts {
     return { ...snapshot, notifiable }
   }
 
-  #endedAlerts(key: string, { notifiable, atMs }: GroupSnapshot, entry: LastNotification | null): Alert[] {
-    const lacked = this.#lacked.get(key)
-    if (lacked === undefined || (entry !== null && entry.sentMonotonicMs > lacked.monotonicMs)) return []
+  #endedAlerts(group: AlertGroup, { notifiable, atMs }: GroupSnapshot, { receiver, entry }: Recipient): Alert[] {
+    const backlog = this.#backlogs.get(keyOf(group))
+    const lacked = backlog?.hashes.get(destinationOf(receiver))
+    if (backlog === undefined || lacked === undefined) return []
+    if (entry !== null && entry.sentMonotonicMs > backlog.monotonicMs) return []
+
     const isSentByPeer = sentAlerts(entry)
     return notifiable.filter(
-      (alert) => isResolved(alert, atMs) && lacked.hashes.has(alert.identity.hash) && !isSentByPeer(alert),
+      (alert) => isResolved(alert, atMs) && lacked.has(alert.identity.hash) && !isSentByPeer(alert),
     )
+  }
+
+  /** The backlogs that must outlast a restart. */
+  toSave(): [string, Backlog][] {
+    return Array.from(this.#failed, (key) => [key, this.#backlogs.get(key)!])
+  }
+
+  /** Takes a saved backlog, unless it is too old. Returns whether it was taken. */
+  restore(key: string, backlog: Backlog, nowMonotonicMs: number): boolean {
+    if (nowMonotonicMs - backlog.monotonicMs >= this.#retryForMs) return false
+    this.#store(key, backlog)
+    this.#failed.add(key)
+    return true
+  }
+
+  /** Replaces a backlog. An empty one is removed. */
+  #store(key: string, backlog: Backlog | null): void {
+    this.#endedCount -= this.#backlogs.get(key)?.endedCount ?? 0
+    this.#backlogs.delete(key)
+    if (backlog !== null && backlog.hashes.size > 0) {
+      this.#backlogs.set(key, backlog)
+      this.#endedCount += backlog.endedCount
+    } else if (this.#failed.delete(key)) {
+      this.onChange(key, null)
+    }
+  }
+
+  /** Removes the backlogs of groups that are no longer flushed, because their routes have changed. */
+  #removeAbandoned(nowMonotonicMs: number): void {
+    for (const [key, { monotonicMs }] of this.#backlogs) {
+      if (nowMonotonicMs - monotonicMs < Math.max(this.#retryForMs, dayMs)) return
+      this.#store(key, null)
+    }
+  }
+}
+
+const keyOf = ({ key, route }: AlertGroup): string => `${route.receiver} ${key}`
+
+/** Identifies an integration in its receiver, also after a reload has renumbered it. */
+export function destinationOf({ integration, index, destination }: Receiver): string {
+  return `${integration}[${destination ?? index}]`
+}
+
+/** A failing integration is often repaired by a new URL. So a new one gets the alerts that removed ones lacked. */
+function passOnToNewDestinations({ hashes }: Backlog, recipients: readonly Recipient[]): void {
+  const current = new Set(recipients.map(({ receiver }) => destinationOf(receiver)))
+  const ofRemoved = [...hashes].flatMap(([destination, lacked]) => (current.has(destination) ? [] : [...lacked]))
+  if (ofRemoved.length === 0) return
+
+  for (const { receiver, entry } of recipients) {
+    const destination = destinationOf(receiver)
+    if (entry === null) hashes.set(destination, new Set([...(hashes.get(destination) ?? []), ...ofRemoved]))
   }
 }
 

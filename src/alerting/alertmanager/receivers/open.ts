@@ -111,6 +111,7 @@ function failedResult(thrown: unknown): SendResult {
   if (!(thrown instanceof SendFailure))
     return { kind: 'failed', retry: false, reason: 'other', message: messageOf(thrown) }
   const { retry, reason, message, unsure, waitMs, isRedirected } = thrown
+  const isContent = thrown.isContent || reason === 'templateError'
   return {
     kind: 'failed',
     retry,
@@ -118,6 +119,7 @@ function failedResult(thrown: unknown): SendResult {
     message,
     ...(unsure && { unsure }),
     ...(waitMs > 0 && { waitMs }),
+    ...(isContent && { isContent }),
     ...(isRedirected && { isRedirected }),
   }
 }

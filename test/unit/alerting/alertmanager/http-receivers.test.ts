@@ -121,6 +121,10 @@ it('every integration sends what its service takes', async () => {
 })
 
 const failed = (retry: boolean, reason: string, message: string): object => ({ kind: 'failed', retry, reason, message })
+const refusedContent = (reason: string, message: string): object => ({
+  ...failed(false, reason, message),
+  isContent: true,
+})
 const hook = { webhook_configs: [{ url: 'http://svc/' }] }
 const slack = { slack_configs: [{ api_url: 'http://svc/', channel: 'c' }] }
 
@@ -140,16 +144,16 @@ it.each<[string, object, ServiceAnswer, object]>([
   ['no answer in time too', { webhook_configs: [{ url: 'http://svc/', timeout: '50ms' }] }, { status: 200, delayMs: 100 }, { ...failed(true, 'requestError', 'Post "<redacted>": context deadline exceeded: configured timeout reached (50ms)'), unsure: true }],
   ['… from Telegram either', { telegram_configs: [{ api_url: 'http://svc', bot_token: 'b', chat_id: 1, timeout: '50ms' }] }, { status: 200, delayMs: 100 }, { ...failed(true, 'requestError', 'Post "<redacted>": context deadline exceeded: configured timeout reached (50ms)'), unsure: true }],
   ['a URL without a file', { webhook_configs: [{ url_file: '/none' }] }, good, failed(false, 'fileReadError', 'read url_file: open /none: no such file or directory')],
-  ['a URL with a mistake', { webhook_configs: [{ url: 'http://svc/{{ .X }}' }] }, good, failed(false, 'templateError', 'cannot execute template: template: :1:14: executing "" at <.X>: can\'t evaluate field X in type *template.Data')],
+  ['a URL with a mistake', { webhook_configs: [{ url: 'http://svc/{{ .X }}' }] }, good, refusedContent('templateError', 'cannot execute template: template: :1:14: executing "" at <.X>: can\'t evaluate field X in type *template.Data')],
   ['PagerDuty: the limit of its first API', { pagerduty_configs: [{ service_key: 'k' }] }, { status: 403 }, failed(true, 'rateLimited', 'unexpected status code 403')],
-  ['PagerDuty says what is wrong', { pagerduty_configs: [{ routing_key: 'k', url: 'http://svc/' }] }, { status: 400, text: '{"message":"invalid","errors":["a","b"]}' }, failed(false, 'clientError', 'unexpected status code 400: invalid: a,b')],
+  ['PagerDuty says what is wrong', { pagerduty_configs: [{ routing_key: 'k', url: 'http://svc/' }] }, { status: 400, text: '{"message":"invalid","errors":["a","b"]}' }, refusedContent('clientError', 'unexpected status code 400: invalid: a,b')],
   ['Slack refuses with 200', slack, { ...good, text: '{"ok":false,"error":"channel_not_found"}' }, failed(false, 'clientError', 'channel "c": error response from Slack: channel_not_found')],
-  ['… or as plain text', slack, { status: 200, text: 'no_text' }, failed(false, 'clientError', 'channel "c": received an error response from Slack: no_text')],
+  ['… or as plain text', slack, { status: 200, text: 'no_text' }, refusedContent('clientError', 'channel "c": received an error response from Slack: no_text')],
   ['… and takes with ok', slack, { status: 200, text: 'ok' }, { kind: 'sent' }],
   ['Telegram is always tried again', { telegram_configs: [{ api_url: 'http://svc', bot_token: 'b', chat_id: 1 }] }, { status: 403, text: '{"ok":false,"error_code":403,"description":"Forbidden"}' }, failed(true, 'authError', 'telegram: Forbidden (403)')],
-  ['Rocket.Chat refuses with 200', { rocketchat_configs: [{ api_url: 'http://svc', token: 't', token_id: 'i', channel: 'c' }] }, { ...good, text: '{"success":false,"error":"no room"}' }, failed(false, 'clientError', 'channel "c": error response from Rocketchat: no room')],
+  ['Rocket.Chat refuses with 200', { rocketchat_configs: [{ api_url: 'http://svc', token: 't', token_id: 'i', channel: 'c' }] }, { ...good, text: '{"success":false,"error":"no room"}' }, refusedContent('clientError', 'channel "c": error response from Rocketchat: no room')],
   ['DingTalk has a limit', { dingtalk_configs: [{ webhook_url: 'http://svc/' }] }, { ...good, text: '{"errcode":130101,"errmsg":"too fast"}' }, failed(true, 'rateLimited', 'error response from DingTalk: too fast (130101)')],
-  ['incident.io says what is wrong', { incidentio_configs: [{ url: 'http://svc/', alert_source_token: 't' }] }, { status: 422, text: '{"message":"m","errors":["a"]}' }, failed(false, 'clientError', 'unexpected status code 422: m: a')],
+  ['incident.io says what is wrong', { incidentio_configs: [{ url: 'http://svc/', alert_source_token: 't' }] }, { status: 422, text: '{"message":"m","errors":["a"]}' }, refusedContent('clientError', 'unexpected status code 422: m: a')],
   ['SNS says what is wrong', { sns_configs: [{ topic_arn: 'a', sigv4 }] }, { status: 403, text: '<ErrorResponse><Error><Code>X</Code><Message>bad key</Message></Error></ErrorResponse>' }, failed(false, 'authError', 'unexpected status code 403: bad key')],
 ])('%s', async (_, receiver, answer, expected) => expect((await send(receiver, [answer])).result).toEqual(expected)) // prettier-ignore
 

@@ -1,6 +1,9 @@
 import { describe, expect, it } from 'vitest'
+import { AlertIdentity } from '../../../../../src/alerting/alertmanager/alerts/alert.ts'
+import { AlertGroup } from '../../../../../src/alerting/alertmanager/routing/alert-group.ts'
+import { momentOf } from '../../../../../src/core/model/moment.ts'
 import { configOf, firing, hiveOf, resolved } from '../../../../support/alertmanager/embedded-hive.ts'
-import { busy, flushRig, twoPeers } from '../../../../support/alertmanager/flushes.ts'
+import { busy, flushRig, refused, twoPeers } from '../../../../support/alertmanager/flushes.ts'
 
 const retryFlags = ['--notify.retry-for=5m']
 
@@ -17,6 +20,8 @@ describe.each([1, 3])('with %d nodes, an alert that fires for a minute', (count)
     [retryFlags, 503, 300, [...firing, ...resolved]],
     [retryFlags, 503, 480, []],
     [retryFlags, 400, 200, []],
+    [retryFlags, 401, 200, [...firing, ...resolved]],
+    [retryFlags, 404, 200, [...firing, ...resolved]],
     [[], 503, 200, []],
   ])('with the flags %j and status %d for %d seconds, pages %j', async (flags, refusal, seconds, expected) => {
     const { pager, pagesWithin } = await failingHive(count, flags, refusal)
@@ -147,4 +152,46 @@ it('does not let a request that hangs delay a heartbeat by more than its repeat_
   hive.post(hive.nodes[0], 3600)
   await hive.pagesWithin(600)
   for (let minute = 0; minute < 5; minute++) expect(await hive.pagesWithin(60)).not.toEqual([])
+})
+
+describe('for days', () => {
+  const forDays = { deps: { retryForMs: 259_200_000 }, routeOptions: { groupIntervalMs: 45_000 } }
+
+  it('a receiver that works gets the resolution only once, while the alert is kept for another', async () => {
+    const rig = flushRig({ ...forDays, receivers: 2 })
+    for (const change of ['+a', '-a', '+b']) {
+      rig.responses.push({}, refused)
+      await rig.flush(change, 45_000)
+    }
+    expect(alertsIn(rig.sent)).toEqual(['+a', '+a', '-a', '+a', '+b', '+a+b'])
+  })
+
+  it('a request to a mail server still ends after five minutes', async () => {
+    const rig = flushRig({ ...forDays, integration: 'email' })
+    rig.responses.push({ afterMs: 3_600_000 })
+    expect((await rig.flush('+a', 400_000)).endedMs).toBe(300_000)
+  })
+
+  it.each([
+    [1, 1_000],
+    [11, 10_000],
+  ])('%d groups keep at most %d ended alerts, and release the others', async (groupCount, keptCount) => {
+    const rig = flushRig(forDays)
+    const groups = Array.from({ length: groupCount }, (_, index) => new AlertGroup(rig.group.route, ['n', `${index}`]))
+    const endsAt = momentOf(rig.clock.nowMs() + 60_000)
+    for (const [index, group] of groups.entries()) {
+      for (let n = 0; n < 1_100; n++) {
+        const identity = new AlertIdentity(['alertname', `${index}/${n}`])
+        group.add({ identity, annotations: [], startsAt: momentOf(0), endsAt, updatedAtMs: 0, generatorUrl: '' })
+      }
+    }
+
+    for (let round = 0; round < 2; round++) {
+      rig.responses = groups.map(() => refused)
+      for (const group of groups) await rig.flush('', 0, group)
+      await rig.clock.advance(3_600_000)
+    }
+    expect(groups.reduce((sum, { size }) => sum + size, 0)).toBe(keptCount)
+    expect(rig.logged).toContain('warn')
+  })
 })
