@@ -1,5 +1,5 @@
 // The whole server as a child process on a port of its own, asked over HTTP.
-import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
+import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { Process, temporaryDirectory, until } from './processes.ts'

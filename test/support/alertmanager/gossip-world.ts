@@ -58,7 +58,7 @@ export class GossipWorld {
         logger: silentLogger,
         metrics,
         states: [silences, log],
-        notices: { add: (text, details = []) => notices.set(text, details), remove: (text) => notices.delete(text) },
+        notices: { add: (text, details) => notices.set(text, details), remove: (text) => notices.delete(text) },
       },
     )
     return { host, peer: await opening, silences, log, metrics, notices }
