@@ -168,6 +168,9 @@ describe.skipIf(!here)('our document has what Prometheus has', () => {
       }
       for (const [operation, names] of Object.entries(added))
         shared[operation] = shared[operation].filter((name) => !names.includes(name))
+      // Thanos' parameter of every read
+      for (const operation of Object.keys(shared))
+        shared[operation] = shared[operation].filter((name) => name !== 'partial_response')
       expect(shared).toEqual(asked(theirs))
       const names = Object.keys(theirs.components.schemas).filter(
         (name) => !/^(DeleteSeries|CleanTombstones)OutputBody$/.test(name),
