@@ -93,6 +93,8 @@ export const firstFormats = {
   // Release 0.12
   /** A sender's backlog is accepted for one day, instead of back to the retention time. */
   longBacklogs: 10,
+  /** OTLP's zero threshold of 0 is stored as 1e-128, because such a node would take the change for a counter reset. */
+  otlpZeroThreshold: 10,
 } as const
 export type Capability = keyof typeof firstFormats
 

@@ -40,6 +40,8 @@ export type OtlpOptions = OtlpTranslation &
     startZeros: boolean
     /** Stores start times (--enable-feature=st-storage). */
     startTimes?: boolean
+    /** What is stored for a zero threshold of 0. Default: 0. */
+    zeroThreshold?: number
   }>
 
 /** The fields of a metric that contain its data points. */
@@ -428,7 +430,11 @@ export class OtlpDecoder extends WriteDecoder {
       throw new NamingProblem(`cannot convert exponential to native histogram. ${reason}${this.#forMetricText()}`)
     }
     const histogram = this.#accumulate(exponentialHistogram(this.#point, this.#metric.isKeptDelta), addExponential)
-    if (histogram !== null) this.#addNative(histogram, this.#readExemplars())
+    if (histogram === null) return
+
+    const zeroThreshold = histogram.zeroThreshold || (this.#options.zeroThreshold ?? 0)
+    const stored = zeroThreshold === histogram.zeroThreshold ? histogram : { ...histogram, zeroThreshold }
+    this.#addNative(stored, this.#readExemplars())
   }
 
   #addSummary(): void {

@@ -12,7 +12,7 @@ import { noBuckets, polarities, reduceSide, sideCounts, sideOf, sideSpans, spans
 import type { SampleColumns } from './samples.ts'
 
 /** What Prometheus before 3.17, and Promhive before 0.12, stored for OTLP's zero threshold of 0. */
-const formerOtlpThreshold = 1e-128
+export const formerOtlpThreshold = 1e-128
 
 /**
  * Whether the counter was reset between `previous` and `current`. Unless `current.counterReset` says so itself,

@@ -167,7 +167,11 @@ export class Server {
 
     if (this.#settings.flags['web.enable-otlp-receiver']) {
       const { otlpReceiver } = await import('./receiving/otlp.ts')
-      this.#otlp = otlpReceiver({ ...this.#backendDependencies(), logger: logger.child({ component: 'web' }) })
+      this.#otlp = otlpReceiver({
+        ...this.#backendDependencies(),
+        hive: this.#deps.member?.hive ?? null,
+        logger: logger.child({ component: 'web' }),
+      })
     }
 
     const createBackend = this.#deps.trial?.backend ?? apiBackend

@@ -307,12 +307,17 @@ export class IntegrationNotifier {
     const key = stateKey(group, receiver)
     const unsure = this.#possiblyDelivered.get(key)
     const believedFiring = notifiedHashes(entry, unsure)
-    const due = undelivered.asFiring(group, latest, { receiver, entry })
+    // A receiver that redirects may have accepted the page, and would get it again for days after the alert has ended.
+    // It gets the resolution instead, which also tells it what it may have missed.
+    const getsOnlyResolution = receiver.sendResolved && this.#redirects.has(receiver, group.key)
+    const withUndelivered = (snapshot: GroupSnapshot): GroupSnapshot =>
+      getsOnlyResolution ? snapshot : undelivered.asFiring(group, snapshot, { receiver, entry })
+    const due = withUndelivered(latest)
     round.hasEndedAlerts = due !== latest
     round.snapshot = forReceiver(due, believedFiring)
 
     const decision = decide({
-      first: forReceiver(undelivered.asFiring(group, first, { receiver, entry }), believedFiring),
+      first: forReceiver(withUndelivered(first), believedFiring),
       snapshot: round.snapshot,
       entry,
       unsure,
@@ -433,8 +438,10 @@ export class IntegrationNotifier {
     const durationMs = clock.monotonicMs() - startedMs
     this.#requestTimes.note(receiver, result, durationMs)
     if (result.kind === 'sent') this.#redirects.delivered(receiver)
-    else if (result.isRedirected === true)
-      this.#redirects.add(receiver, group.key, snapshot, notification.repeatIntervalMs)
+    else if (result.isRedirected === true) {
+      const isFiring = [...group.alerts()].some((alert) => !isResolved(alert, snapshot.atMs))
+      this.#redirects.add(receiver, group.key, snapshot, notification.repeatIntervalMs, isFiring)
+    }
     metrics.requested(receiver, name.groupName, durationMs / 1000, result.kind === 'failed')
 
     if (result.kind === 'failed' && asksForPause(result)) gate.close(result.waitMs ?? null)

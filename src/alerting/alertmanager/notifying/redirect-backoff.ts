@@ -18,15 +18,27 @@ export class RedirectBackoff {
   /** By receiver and group key. */
   readonly #redirected = new Map<Receiver, Map<string, Redirected>>()
 
-  add(receiver: Receiver, groupKey: string, snapshot: GroupSnapshot, repeatIntervalMs: number): void {
+  /** @param isFiring whether any of the alerts still fires. */
+  add(
+    receiver: Receiver,
+    groupKey: string,
+    snapshot: GroupSnapshot,
+    repeatIntervalMs: number,
+    isFiring: boolean,
+  ): void {
     const { monotonicMs } = snapshot
     const sinceMs = this.#find(receiver, groupKey, snapshot)?.sinceMs ?? monotonicMs
-    const waitMsMax = hashesOf(snapshot).firing.length > 0 ? pageWaitMsMax : Infinity
+    const waitMsMax = isFiring ? pageWaitMsMax : Infinity
     // The next repeat must not be delayed: it may be a heartbeat, which arrives without its content too
     const waitMs = Math.min((monotonicMs - sinceMs) / 2, waitMsMax, repeatIntervalMs)
 
     const groups = this.#redirected.getOrInsertComputed(receiver, () => new Map())
     groups.set(groupKey, { content: contentOf(snapshot), sinceMs, nextMs: monotonicMs + waitMs })
+  }
+
+  /** Whether the group's last attempt was redirected. */
+  has(receiver: Receiver, groupKey: string): boolean {
+    return this.#redirected.get(receiver)?.has(groupKey) === true
   }
 
   isWaiting(receiver: Receiver, groupKey: string, snapshot: GroupSnapshot): boolean {

@@ -115,8 +115,12 @@ export class UndeliveredAlerts {
   forget(group: AlertGroup, receiver: Receiver): void {
     const key = keyOf(group)
     const backlog = this.#backlogs.get(key)
-    if (backlog?.hashes.delete(destinationOf(receiver)) !== true) return
-    if (backlog.hashes.size === 0) this.#store(key, null)
+    const destination = destinationOf(receiver)
+    if (backlog?.hashes.has(destination) !== true) return
+
+    // The empty set keeps the next flush from taking the destination for a new one
+    backlog.hashes.set(destination, new Set())
+    if (backlog.hashes.values().every(({ size }) => size === 0)) this.#store(key, null)
     else if (this.#failed.has(key)) this.onChange(key, backlog)
   }
 
@@ -190,15 +194,23 @@ export function destinationOf({ integration, index, destination }: Receiver): st
   return `${integration}[${destination ?? index}]`
 }
 
-/** A failing integration is often repaired by a new URL. So a new one gets the alerts that removed ones lacked. */
+/**
+ * A failing integration is often repaired by a new one, which replaces it at once or later. So a new one gets the
+ * alerts that removed ones lacked, and those that nobody was told of.
+ */
 function passOnToNewDestinations({ hashes }: Backlog, recipients: readonly Recipient[]): void {
   const current = new Set(recipients.map(({ receiver }) => destinationOf(receiver)))
   const ofRemoved = [...hashes].flatMap(([destination, lacked]) => (current.has(destination) ? [] : [...lacked]))
-  if (ofRemoved.length === 0) return
+
+  const lackedByEach = recipients
+    .filter(({ receiver, entry }) => entry !== null || hashes.has(destinationOf(receiver)))
+    .map(({ receiver }) => hashes.get(destinationOf(receiver)) ?? new Set<bigint>())
+  const ofAll = lackedByEach.reduce((common, lacked) => common.intersection(lacked), lackedByEach[0] ?? new Set())
+  if (ofRemoved.length === 0 && ofAll.size === 0) return
 
   for (const { receiver, entry } of recipients) {
     const destination = destinationOf(receiver)
-    if (entry === null) hashes.set(destination, new Set([...(hashes.get(destination) ?? []), ...ofRemoved]))
+    if (entry === null) hashes.set(destination, new Set([...(hashes.get(destination) ?? []), ...ofRemoved, ...ofAll]))
   }
 }
 

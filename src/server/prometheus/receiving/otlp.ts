@@ -2,8 +2,10 @@
 import type { MetricsRegistry } from '../../../core/base/metrics.ts'
 import type { Logger } from '../../../core/base/logger.ts'
 import type { Appender } from '../../../core/model/appender.ts'
+import { formerOtlpThreshold } from '../../../core/model/histogram-reset.ts'
 import type { Clock } from '../../../core/ports/clock.ts'
 import type { Random } from '../../../core/ports/random.ts'
+import { hiveSupports, type OptionalHive } from '../../../../protocols/bus/older-members.ts'
 import type { OtlpOptions } from '../../../../protocols/otlp/decoder.ts'
 import { OtlpReceiver } from '../../../ingest/receiver/otlp.ts'
 import type { WrittenMetadata } from '../../../../protocols/remote/written-metadata.ts'
@@ -13,6 +15,7 @@ import type { Settings } from '../settings.ts'
 export type OtlpDependencies = Readonly<{
   settings: Settings
   loaded: () => Loaded
+  hive: OptionalHive
   appender: Appender
   metadata: WrittenMetadata
   clock: Clock
@@ -30,11 +33,11 @@ function deltaHandling(features: Settings['features']): OtlpOptions['deltas'] {
   return 'refuse'
 }
 
-export function otlpReceiver({ settings, loaded, random, ...deps }: OtlpDependencies): OtlpReceiver {
+export function otlpReceiver({ settings, loaded, hive, random, ...deps }: OtlpDependencies): OtlpReceiver {
   const { features, flags } = settings
   const deltas = deltaHandling(features)
 
-  // The options are rebuilt only when a reload has replaced the configuration's `otlp` section
+  // The options are rebuilt only when a reload has replaced the configuration's `otlp` section, or a hive is upgraded
   let cachedSection: Loaded['config']['otlp'] | null = null
   let cachedOptions: OtlpOptions | null = null
   return new OtlpReceiver({
@@ -44,11 +47,13 @@ export function otlpReceiver({ settings, loaded, random, ...deps }: OtlpDependen
     seed: random.below(int32Max),
     options() {
       const { otlp } = loaded().config
-      if (cachedOptions === null || cachedSection !== otlp) {
+      const zeroThreshold = hiveSupports(hive, 'otlpZeroThreshold') ? 0 : formerOtlpThreshold
+      if (cachedOptions?.zeroThreshold !== zeroThreshold || cachedSection !== otlp) {
         cachedSection = otlp
         cachedOptions = {
           ...otlp,
           deltas,
+          zeroThreshold,
           lookbackMs: flags['query.lookback-delta'],
           typeAndUnitLabels: features.has('type-and-unit-labels'),
           startZeros: features.has('created-timestamp-zero-ingestion'),

@@ -285,6 +285,18 @@ describe('OTLP', () => {
     expect(samplesOf(metrics, 'appended_samples_without_metadata')).toMatchObject([{ value: 1 }])
   })
 
+  it('stores the former zero threshold for 0 while a hive has older nodes', async () => {
+    const { send, appender } = open({ zeroThreshold: 1e-128 })
+    const append = vi.spyOn(appender, 'append')
+    const dataPoints = [0, 0.5].map((zeroThreshold) => ({ ...times, count: 2, zeroCount: 2, zeroThreshold }))
+    const metrics = dataPoints.map((point, i) => ({
+      name: `z${i}`,
+      exponentialHistogram: { aggregationTemporality: cumulative, dataPoints: [point] },
+    }))
+    expect(await send(requestOf({}, metrics))).toBe('200')
+    expect(append.mock.lastCall[0].histograms.map(({ histogram }) => histogram.zeroThreshold)).toEqual([1e-128, 0.5])
+  })
+
   it('keeps a zero threshold of 0, and refuses a bucket index beyond 32 bits', async () => {
     const { send, appender } = open()
     const append = vi.spyOn(appender, 'append')

@@ -2,8 +2,8 @@
 import { expect, it } from 'vitest'
 import { configOf, firing, hiveOf, resolved } from '../../../../support/alertmanager/embedded-hive.ts'
 
-async function redirectingHive(timing = 'group_interval: 45s') {
-  const hive = await hiveOf(1, { config: configOf('', timing) })
+async function redirectingHive(timing = 'group_interval: 45s', flags = []) {
+  const hive = await hiveOf(1, { config: configOf('', timing), flags })
   hive.pager.redirects = true
   return hive
 }
@@ -31,6 +31,24 @@ it('a service that redirects after accepting gets few repeats, and each change a
   expect(await pagesWithin(45)).toEqual(resolved)
   await pagesWithin(43_200)
   expect((await pagesWithin(43_200)).length).toBeLessThan(5)
+})
+
+it('with --notify.retry-for, such a service is not paged after the alert has ended', async () => {
+  const { nodes, post, pagesWithin } = await redirectingHive(undefined, ['--notify.retry-for=72h'])
+  post(nodes[0], 86_400)
+  await pagesWithin(600)
+  post(nodes[0], 0)
+  expect(await pagesWithin(45)).toEqual(resolved)
+  expect([...new Set(await pagesWithin(86_400))]).toEqual(resolved)
+})
+
+it('a login page that goes away after the alert has ended lets its resolution through', async () => {
+  const { pager, nodes, post, pagesWithin } = await redirectingHive(undefined, ['--notify.retry-for=72h'])
+  pager.accepts = () => !pager.redirects
+  post(nodes[0], 60)
+  await pagesWithin(600)
+  pager.redirects = false
+  expect(await pagesWithin(900)).toEqual(resolved)
 })
 
 it('a redirected heartbeat keeps arriving', async () => {

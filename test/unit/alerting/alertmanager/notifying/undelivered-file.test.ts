@@ -3,10 +3,10 @@ import { describe, expect, it } from 'vitest'
 import { parseAlertmanagerConfig } from '../../../../../src/config/alertmanager/alertmanager-config.ts'
 import { hiveOf } from '../../../../support/alertmanager/embedded-hive.ts'
 
-const configOf = (path = 'old') =>
+const configOf = (paths = ['old']) =>
   parseAlertmanagerConfig(
     `route: {receiver: r, group_wait: 1s, group_interval: 5m}
-receivers: [{name: r, webhook_configs: [{url: 'http://pager/${path}'}]}]`,
+receivers: [{name: r, webhook_configs: [${paths.map((path) => `{url: 'http://pager/${path}'}`)}]}]`,
     '',
   ).config!
 const print = ({ alerts }): string =>
@@ -52,9 +52,16 @@ describe.each([
 
   it('sends it to the URL that replaces the failing one', async () => {
     const { pager, restart, pagesWithin } = await afterMissedAlert()
-    await restart('stop', 60, configOf('new'))
+    await restart('stop', 60, configOf(['new']))
     pager.accepts = () => true
     expect(await pagesWithin(900)).toEqual(['+a', '-a'])
+  })
+
+  it('sends it to a URL that is added beside the failing one', async () => {
+    const { pager, restart, pagesWithin } = await afterMissedAlert()
+    await restart('stop', 60, configOf(['old', 'new']))
+    pager.accepts = () => true
+    expect((await pagesWithin(900)).sort()).toEqual(['+a', '+a', '-a', '-a'])
   })
 
   it('does not resolve the group while another of its alerts fires', async () => {
