@@ -2,6 +2,7 @@
 //
 // A `Read` accompanies each request to a source, and collects warnings about data that is unavailable. A request's
 // signal may carry its reservation from the memory for queries.
+import type { PartialResponse } from '../../../protocols/http/prometheus-responses.ts'
 import { federationPartSteps } from '../../../protocols/exposition/federation.ts'
 import type { Cancellation } from '../../core/base/cancel.ts'
 import { takeSlices, type SliceClock } from '../../core/base/slices.ts'
@@ -78,7 +79,7 @@ export function seriesBackend(queryable: Queryable, clock: SliceClock): Omit<Ser
       return { ...mergeLatest(found.values), warnings: [] }
     },
     federate: (query, signal) =>
-      readWithWarnings(query, signal, async (read) => {
+      readWithWarnings(strictByDefault(query), signal, async (read) => {
         const source = scopedSource(query)
         // Null if the source cannot write the response itself. It is then built here from the latest samples
         const parts = await source.federate(query, read)
@@ -89,11 +90,15 @@ export function seriesBackend(queryable: Queryable, clock: SliceClock): Omit<Ser
         return [await inSlices(federationPartSteps(samples, query.format, reserve))]
       }),
     async samples(query, signal) {
-      const { values } = await readWithWarnings(query, signal, (read) => scopedSource(query).samples(query, read))
+      const { values } = await readWithWarnings(strictByDefault(query), signal, (read) =>
+        scopedSource(query).samples(query, read),
+      )
       return values.flat().sort((a, b) => compareLabels(a.labels, b.labels))
     },
     async chunks(query, signal) {
-      const { values } = await readWithWarnings(query, signal, (read) => scopedSource(query).chunks(query, read))
+      const { values } = await readWithWarnings(strictByDefault(query), signal, (read) =>
+        scopedSource(query).chunks(query, read),
+      )
       return values.flat()
     },
   }
@@ -151,4 +156,9 @@ function mergeLatest(responses: readonly LatestResponse[]): Omit<LatestSamples, 
     values: Float64Array.from(responses.flatMap((response) => [...response.values])),
     histograms: histograms.some((histogram) => histogram !== null) ? histograms : null,
   }
+}
+
+/** For responses that cannot carry a warning: they are incomplete only if the caller has asked for that. */
+function strictByDefault({ partialResponse = false }: Readonly<{ partialResponse?: PartialResponse }>) {
+  return { partialResponse }
 }
