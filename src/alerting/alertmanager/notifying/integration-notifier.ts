@@ -40,12 +40,12 @@ import type { Ending } from './ending.ts'
 import { Gate } from './gate.ts'
 import { forReceiver, mutedHashes, type GroupSnapshot } from './group-snapshot.ts'
 import { rejoiningReason, turnMs, type NotificationResult, type PipelineDependencies } from './dependencies.ts'
+import { printReceiver, sendKey, stateKey } from './integration-keys.ts'
 import { IntegrationLog, lacksDigest, nameOf } from './integration-log.ts'
 import { alertsToSend, alertsWantedBy, notifiedAlert } from './notified-alerts.ts'
 import { logKeepMs, nextFlushMsMax, repeatMs } from './reason.ts'
 import { RedirectBackoff } from './redirect-backoff.ts'
 import { RequestTimes } from './request-times.ts'
-import { destinationOf } from './undelivered.ts'
 
 /** Attempts to notify a receiver continue for at least this time, even if `group_interval` is shorter. */
 const flushMsMin = 10_000
@@ -685,18 +685,3 @@ function asksForPause({ retry, waitMs, reason }: FailedResult): boolean {
 }
 
 const noData: ReceiverData = Object.freeze({})
-
-/** `team-a/webhook[0]` */
-function printReceiver({ groupName, integration, index }: NotifiedReceiver): string {
-  return `${groupName}/${integration}[${index}]`
-}
-
-/** Identifies the notifications of one group to one destination, also after a reload has renumbered it. */
-function stateKey({ key, route }: AlertGroup, receiver: Receiver): string {
-  return `${route.receiver}/${destinationOf(receiver)} ${key}`
-}
-
-/** Identifies the notifications of one group to one integration, for other peers. */
-function sendKey({ key }: AlertGroup, name: NotifiedReceiver): string {
-  return `${printReceiver(name)} ${key}`
-}
