@@ -1,5 +1,6 @@
 // Tells operators that this peer lacks the silences and the notification log of others, and why: in the log, a metric
-// and a notice. Notifications go on meanwhile, because a duplicate or a page for a silenced alert beats a lost page.
+// and a notice. Notifications go on meanwhile, because a duplicate or a page for a silenced alert does less harm than
+// a lost page.
 //
 // A peer that does not respond is a problem only until any state has arrived. After that, `Reconnector` lists it as
 // missing. A peer whose state cannot be read is always a problem, since the others may lack that state too.

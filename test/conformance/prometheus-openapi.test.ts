@@ -169,8 +169,12 @@ describe.skipIf(!here)('our document has what Prometheus has', () => {
       for (const [operation, names] of Object.entries(added))
         shared[operation] = shared[operation].filter((name) => !names.includes(name))
       // Thanos' parameter of every read
-      for (const operation of Object.keys(shared))
+      const reads = ['query', 'query_range', 'query_cost', 'query_range_cost', 'query_exemplars', 'series', 'labels']
+      const operations = ['get /label/{name}/values', ...reads.flatMap((path) => [`get /${path}`, `post /${path}`])]
+      for (const operation of operations) {
+        expect(shared[operation], operation).toContain('partial_response')
         shared[operation] = shared[operation].filter((name) => name !== 'partial_response')
+      }
       expect(shared).toEqual(asked(theirs))
       const names = Object.keys(theirs.components.schemas).filter(
         (name) => !/^(DeleteSeries|CleanTombstones)OutputBody$/.test(name),

@@ -1,7 +1,7 @@
 // The notification log as the integrations of a configuration see it.
 //
 // The log has one entry for each group and position in a receiver, such as `team/webhook[0]`. When an integration is
-// replaced or renumbered, that entry says what somebody else was told. So each entry also has the digest of its
+// replaced or renumbered, that entry is about another destination. So each entry also has the digest of its
 // destination, in the data that Alertmanager keeps for receivers:
 //
 //   the entry at an integration's position has      it counts for that integration

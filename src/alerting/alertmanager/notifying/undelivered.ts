@@ -196,7 +196,7 @@ export function destinationOf({ integration, index, destination }: Receiver): st
 
 /**
  * A failing integration is often repaired by a new one, which replaces it at once or later. So a new one gets the
- * alerts that removed ones lacked, and those that nobody was told of.
+ * alerts that removed ones lacked, and those that no integration has delivered.
  */
 function passOnToNewDestinations({ hashes }: Backlog, recipients: readonly Recipient[]): void {
   const current = new Set(recipients.map(({ receiver }) => destinationOf(receiver)))

@@ -12,8 +12,7 @@
 //   step      the target's scrape interval, which is estimated from the samples (../timing.ts)
 //   claim     a summary of the samples that one remote-write request has of this target from one server
 //   probe     the one series whose samples a claim includes, if possible `up`
-import { dayMs } from '../../../core/base/time/units.ts'
-import { hourMs } from '../../../core/base/time/units.ts'
+import { dayMs, hourMs } from '../../../core/base/time/units.ts'
 import { coverStepMs, failoverMs, nextShortestMs, nextStepMs, unknownStepMs } from '../timing.ts'
 import { timelineEndMs, mergeTerm, termIndexAt, termsMax } from './terms.ts'
 import type { Claim, Probe, Term, Timeline } from '../../../../protocols/bus/pair-claims.ts'

@@ -66,7 +66,7 @@ it.each([
   expect(await pagesWithin(300)).toHaveLength(count)
 })
 
-it('a node that has the new destination pages it once, while the first node still has the old one', async () => {
+it('a node that has the new destination pages it once, while the first peer still has the old one', async () => {
   const { nodes, pagesWithin } = await pagedHive(3, 'a')
   nodes[1].alertmanager.apply(configOf('b'))
   expect(await pagesWithin(900)).toEqual(['firing b'])

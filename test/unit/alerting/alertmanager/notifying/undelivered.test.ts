@@ -52,7 +52,7 @@ it.each(
     [seconds, retryFlags],
   ]),
 )(
-  'pages for an alert of %d seconds while all requests of the first node hang, with the flags %j',
+  'pages for an alert of %d seconds while all requests of the first peer hang, with the flags %j',
   async (seconds, flags) => {
     const hive = await hiveOf(3, { config: configOf('', 'group_interval: 45s'), flags })
     hive.pager.accepts = (from) => from !== 'n0'
