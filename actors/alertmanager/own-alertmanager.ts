@@ -3,7 +3,7 @@
 import { hasEnded } from '../../src/alerting/alertmanager/alerts/versions.ts'
 import type { IntegrationDeliveries } from '../../src/alerting/alertmanager/notifying/delivery-log.ts'
 import type { Logger } from '../../src/core/base/logger.ts'
-import type { MetricFamily } from '../../src/core/base/metrics.ts'
+import type { MetricFamily, MetricsRegistry } from '../../src/core/base/metrics.ts'
 import { momentOf } from '../../src/core/model/moment.ts'
 import type { OutgoingAlert } from '../../src/alerting/notifier/alert.ts'
 import type { StoredAlerts } from '../../src/alerting/rules/environment.ts'
@@ -21,6 +21,10 @@ export type OwnAlertmanager = StoredAlerts &
     endFailure: (integration: IntegrationDeliveries) => void
     /** The metric that says which integrations are failing. */
     deliveryMetrics: () => MetricFamily[]
+    /** The samples of one of its metrics; undefined if it has none of this name. */
+    samplesOf: MetricsRegistry['samplesOf']
+    /** The receiver of the top route in the configuration file. */
+    topReceiver: () => string | null
     /** Whether a URL leads to this Alertmanager's HTTP API. Missing if it has no such API. */
     listensAt?: (url: string) => boolean
   }>
@@ -30,7 +34,7 @@ export function ownAlertmanager(
   alertmanager: Alertmanager,
   peer: EmbeddedPeer,
   lacksAlerts: boolean,
-  logger: Logger,
+  { logger, metrics }: Readonly<{ logger: Logger; metrics: MetricsRegistry }>,
 ): OwnAlertmanager {
   const isFiring = ({ labels }: OutgoingAlert): boolean => {
     const stored = alertmanager.store.get(alertmanager.store.identityOf(labels))
@@ -41,6 +45,8 @@ export function ownAlertmanager(
     deliveries: () => alertmanager.deliveries.list(),
     endFailure: (integration) => alertmanager.deliveries.dismissFailure(integration),
     deliveryMetrics: () => alertmanager.deliveries.metrics(),
+    samplesOf: (name) => metrics.samplesOf(name),
+    topReceiver: () => alertmanager.config.route.receiver,
     rulesStarted: (intervalMs) => peer.rulesStarted(intervalMs),
     take(alerts) {
       // An expired alert has not been confirmed by its rule for long, and may have ended. So it may extend an alert

@@ -27,7 +27,7 @@ import {
 import type { RuleFlags, RuleGroup, RuleManagerOptions } from '../../src/alerting/rules/options.ts'
 import type { BatchFunction, QueryFunction, SelectLastFunction } from '../../src/alerting/rules/querying.ts'
 import { addressSteps } from '../../src/alerting/rules/records.ts'
-import { openRules } from '../../src/alerting/rules/rule-state.ts'
+import { openRules, type RuleFailure } from '../../src/alerting/rules/rule-state.ts'
 import { RuleMetrics } from '../../src/alerting/rules/rule-metrics.ts'
 import {
   groupPhaseMs,
@@ -79,6 +79,7 @@ export type RuleManagerDependencies = Readonly<{
   store: RuleStore
   /** Returns the warm-up at a time, if any: the period after a downtime in which queries lack recent samples. */
   warmUpAt?: RuleEnvironment['warmUpAt']
+  stopsHeartbeat?: RuleEnvironment['stopsHeartbeat']
   /** The lookback of queries. */
   lookbackMs?: number
   /** Given if the process has an Alertmanager. */
@@ -176,6 +177,7 @@ export class RuleManager {
       features,
       store,
       warmUpAt: deps.warmUpAt,
+      stopsHeartbeat: deps.stopsHeartbeat,
       lookbackMs: deps.lookbackMs,
       ownAlertmanager,
       nameOf: (group) => sharedName(group, this.#endingCounts),
@@ -270,6 +272,11 @@ export class RuleManager {
   groups(): readonly RuleGroupStatus[] {
     const statuses = Array.from(this.#groups.values(), ({ state }) => this.#statusOf(state))
     return statuses.sort((a, b) => compareText(a.file, b.file) || compareText(a.name, b.name))
+  }
+
+  /** The rules of this node whose last evaluation has failed. */
+  failures(): RuleFailure[] {
+    return [...this.#groups.values()].flatMap(({ state }) => state.failures())
   }
 
   /** The rules and their selectors that have lost all series, for the list of blind spots; null before any check. */

@@ -17,6 +17,11 @@ export type Report = Readonly<{
   message: string
   /** Set only for a rule that can no longer fire. The rule is repaired when one of the selectors has series. */
   rule?: Readonly<{ id: string; repairedBy: readonly (readonly Matcher[])[] }>
+  /** This and the next two are set only for a fault of the server itself. */
+  severity?: 'critical' | 'warning'
+  /** The metrics by which an alerting rule can report the same fault. */
+  metrics?: readonly string[]
+  stopsHeartbeat?: boolean
 }>
 
 export type SubjectState =

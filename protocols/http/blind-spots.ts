@@ -1,12 +1,27 @@
-// The list of blind spots in the API. A blind spot is something that the server should watch and does not, or a
-// notification that it cannot deliver (docs/blind-spots.md).
+// The list of blind spots in the API. A blind spot is something that the server should watch and does not, a
+// notification that it cannot deliver, or a fault of its own that loses samples (docs/blind-spots.md).
 
 /** GET lists the blind spots. */
 export const blindSpotsPath = '/api/promhive/blind-spots'
 /** POST says that the subject of an entry is gone on purpose. It needs the right `silence`, and returns the entry. */
 export const dismissalPath = (id: string): string => `${blindSpotsPath}/${id}/dismiss`
 
+/** The faults of the server itself. */
+export const serverFaultKinds = [
+  'failing-disk',
+  'wrong-clock',
+  'refused-series',
+  'failing-rule',
+  'failing-alertmanager',
+  'invalid-file',
+  'damaged-data',
+  'failing-bucket',
+  'failing-remote-write',
+] as const
+export type ServerFaultKind = (typeof serverFaultKinds)[number]
+
 export const blindSpotKinds = [
+  ...serverFaultKinds,
   'silent-sender',
   'empty-job',
   'unscraped-target',
@@ -14,6 +29,9 @@ export const blindSpotKinds = [
   'failing-receiver',
 ] as const
 export type BlindSpotKind = (typeof blindSpotKinds)[number]
+
+export const isServerFault = (kind: BlindSpotKind): kind is ServerFaultKind =>
+  serverFaultKinds.some((serverKind) => serverKind === kind)
 
 export type BlindSpot = Readonly<{
   /** Sixteen hexadecimal digits, which are the same on all nodes and after a restart. */
@@ -41,8 +59,6 @@ export type BlindSpotsResponse = Readonly<{
   omitted: number
   /** The newest first. Targets that have stopped together share one note. Missing before release 0.11. */
   notes?: readonly BlindSpotNote[]
-  /** A rule file with the alert `BlindSpot`. Present only while no alerting rule reads the metric of the list. */
-  suggestedRule?: string
   warnings?: readonly string[]
 }>
 

@@ -18,6 +18,8 @@ export type Loaded = Readonly<{
   /** Undefined without --storage.retention.file. */
   retention?: LoadedRetention | undefined
   warnings: readonly string[]
+  /** The directories that patterns of files have skipped, because they cannot be read. */
+  skippedDirectories?: readonly string[]
   /**
    * The checksum of each file as it was read. The files may have changed since, even before the configuration is
    * applied.

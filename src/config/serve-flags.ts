@@ -257,6 +257,10 @@ export const serveFlagTable = [
       '1h',
       'How long a sender, the targets of a job, or a metric or label of a rule must have existed for their loss to be a blind spot.',
     ),
+    'blind-spots.notify': bool(
+      'true',
+      'Send the alert BlindSpot to the Alertmanagers for each blind spot, such as a dead agent or a full data disk.',
+    ),
   }),
   ...flagTable({
     'scrape.adjust-timestamps': bool(

@@ -1,6 +1,6 @@
 // Tracks the directories that the globs of a configuration skip for lack of read permission, as they do in Prometheus.
-// A skipped directory causes only a warning, unless files in it are in use: a reload would then drop their rules, jobs
-// or templates, and is refused.
+// The load succeeds, unless files in such a directory are in use: a reload would then drop their rules, jobs or
+// templates, and is refused.
 import { resolve, sep } from 'node:path'
 import { PromhiveError } from '../core/base/errors.ts'
 import type { ConfigFiles } from '../config/config-files.ts'
@@ -18,6 +18,10 @@ export class SkippedDirectories {
 
   get warnings(): string[] {
     return this.#skipped.map(({ warning }) => warning)
+  }
+
+  get paths(): string[] {
+    return [...new Set(this.#skipped.map(({ path }) => path))]
   }
 
   /** @throws PromhiveError CONFIG_INVALID if a file in use is not among the loaded ones, and may have been skipped. */

@@ -139,7 +139,6 @@ it('silent senders are listed for their tenants, dismissed, and restored', { tim
   })
   const [till] = ofShop.data
   expect((await list('bank')).data.map(({ labels }) => labels)).toEqual([{ job: 'ledger', team: 'bank' }])
-  expect((await list('admin')).suggestedRule).toContain('alert: BlindSpot')
   const metrics = await (await fetch(`${server.url}/metrics`, { headers: bearer('admin') })).text()
   expect(metrics).toContain(`promhive_blind_spot{id="${till.id}",kind="silent-sender",`)
   const status = await run('status')

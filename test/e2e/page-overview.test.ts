@@ -204,7 +204,7 @@ describe.skipIf(missing !== '')(`the overview ${missing}`, () => {
     await eventually(headline).toBe('1 alert firing, 1 target down')
   })
 
-  it('is not green with a blind spot or without their list, offers the rule, and dismisses an entry', async () => {
+  it('is not green with a blind spot or without their list, and dismisses an entry', async () => {
     const heartbeat = { alert: 'Watchdog', expr: 'vector(1)', labels: { severity: 'none' } }
     const otherHome = new ServerHome({
       config: JSON.stringify({ global: { evaluation_interval: '1s' }, rule_files: ['rules.yml'] }),
@@ -231,8 +231,6 @@ describe.skipIf(missing !== '')(`the overview ${missing}`, () => {
     await eventually(headline).toBe('1 blind spot')
     const list = region('Blind spots')
     expect(await list.innerText()).toMatch(/Failing receiver[^]*Notifications to .*team/)
-    await list.getByText('No alert reports blind spots').click()
-    await list.getByText('promhive_blind_spot').first().waitFor()
     await expectAccessible(page)
     await screenshot(page, 'overview-blind-spot')
     const viewport = page.viewportSize()

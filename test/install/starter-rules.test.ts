@@ -57,7 +57,6 @@ const runbooks = {
   CertificateExpiresSoon: '/manual?page=runbook-targets#a-certificate-expires',
   ProbeFailed: '/manual?page=runbook-targets#a-probe-fails',
   SitesNotProbed: '/manual?page=runbook-targets#sites-are-not-probed',
-  BlindSpot: '/manual?page=runbook-server#there-is-a-blind-spot',
 }
 const otherAnnotations = {
   ProbeFailed: { promhive_check_selectors: 'false' },
@@ -107,39 +106,6 @@ it.skipIf(missing)(`alerts for sites say what is wrong ${missing}`, () => {
   }
 })
 
-it('a vanished metric fires one alert, which names its rule, and outlasts a restart', () => {
-  const { path, remove } = temporaryDirectory()
-  onTestFinished(remove)
-  writeFileSync(
-    join(path, 'machines.yml'),
-    machineRules({ diskPercent: 90, downAfterMs: 300_000 }, 'promhive tool backtest'),
-  )
-  const input_series = [
-    'promhive_rule_metric_vanished{rule_group="f;g", rule="Busy", metric="load"}',
-    'promhive_blind_spot{id="1", kind="dead-rule", subject="Busy"}',
-  ].map((series) => ({ series, values: '1+0x15 stale _x2 1+0x5' }))
-  const summary = 'The rule Busy can no longer have a result: the overview says more'
-  const exp_alerts = [
-    {
-      exp_labels: { kind: 'dead-rule', subject: 'Busy', severity: 'warning' },
-      exp_annotations: { summary, runbook_url: runbooks.BlindSpot },
-    },
-  ]
-  const alert_rule_test = ['11m', '18m', '20m'].flatMap((eval_time) => [
-    { eval_time, alertname: 'BlindSpot', exp_alerts },
-    { eval_time, alertname: 'MetricVanished', exp_alerts: [] },
-  ])
-  writeFileSync(
-    join(path, 'test.yml'),
-    JSON.stringify({ rule_files: ['machines.yml'], tests: [{ interval: '1m', input_series, alert_rule_test }] }),
-  )
-  const { status, stdout, stderr } = spawnSync(node, [program, 'tool', 'test', 'rules', 'test.yml'], {
-    cwd: path,
-    encoding: 'utf8',
-  })
-  expect(status, stdout + stderr).toBe(0)
-})
-
 it('the alert for held retention rules fires after two days, across a restart and a change of the reason', () => {
   const { path, remove } = temporaryDirectory()
   onTestFinished(remove)
@@ -173,27 +139,18 @@ it('the alert for held retention rules fires after two days, across a restart an
   expect(status, stdout + stderr).toBe(0)
 })
 
-it('the heartbeat stops with the receiver, a stale push pages, and a failing receiver does not page twice', () => {
+it('the heartbeat fires, a stale push pages, and a failing receiver does not page twice', () => {
   const { path, remove } = temporaryDirectory()
   onTestFinished(remove)
   const found = [{ job: 'pushgateway', address: '127.0.0.1:9091' }]
   writeFileSync(join(path, 'machines.yml'), machineRules({ diskPercent: 90, downAfterMs: 300_000 }, 'backtest', found))
   writeFileSync(join(path, 'heartbeat.yml'), heartbeatRules)
 
-  const failing = (receiver, integration) =>
-    `promhive_alertmanager_receiver_failing{receiver="${receiver}", integration="${integration}"}`
   const failures = 'alertmanager_notifications_failed_total{integration="slack", reason="clientError"}'
-  const blindSpot = 'ALERTS{alertname="BlindSpot", kind="failing-receiver", alertstate="firing", test="input"}'
+  const blindSpot = 'promhive_blind_spot{kind="failing-receiver"}'
   /** The input, an alert, and whether it fires at some minutes. */
   const expectations = [
     [{}, 'Watchdog', { 1: true }],
-    [{ [failing('team', 'slack[0]')]: '0 1+0x11 0' }, 'Watchdog', { 9: true, 11: false, 13: true }],
-    [
-      { [failing('team', 'slack[0]')]: '1+0x12', [failing('team', 'email[0]')]: '0 0 1+0x10' },
-      'Watchdog',
-      { 10: true, 12: false },
-    ],
-    [{ [failing('heartbeat', 'webhook[0]')]: '1 1' }, 'Watchdog', { 1: true }],
     [{ 'push_time_seconds{job="backup"}': '-89700+0x10' }, 'PushIsStale', { 4: false, 6: true }],
     [{ [failures]: '0+1x30' }, 'NotificationsFailing', { 25: true }],
     [{ [failures]: '0 1+0x30' }, 'NotificationsFailing', { 10: false, 25: false }],

@@ -80,8 +80,6 @@ describe.skipIf(skipped)(`blind spots ${skipped}`, { timeout: 45 * minuteMs }, (
     it('include no rule later', async () => {
       await sleep(25 * minuteMs)
       expect(await everListed()).toEqual([emptyJob])
-      const firing = await installation.query('ALERTS{alertname="BlindSpot", alertstate="firing"}')
-      expect(firing.map(({ metric }) => metric)).toMatchObject([emptyJob])
     })
 
   it('end when the pods return', async () => {

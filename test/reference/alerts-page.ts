@@ -20,6 +20,11 @@ export function alertsPage(): Files {
   return page('alerts', 'Alerts', [
     'These alerts come with Promhive. Each links to its entry in the [runbook](../runbook.md).',
 
+    '## The alert of the server',
+    '### BlindSpot',
+    paragraph(`Every server sends this alert for its [blind spots](../blind-spots.md), without a rule.
+      [What to do](../${runbookEntry('BlindSpot')}).`),
+
     '## Alerts of init',
     paragraph(`\`promhive init\` writes these rules, and you may edit them. They are shown with the defaults of
       \`--disk-threshold\` and \`--down-after\`. \`Watchdog\` needs \`--heartbeat\`, and \`PushIsStale\` a Pushgateway.`),

@@ -13,7 +13,7 @@ const topics = [
   },
   { title: 'Queries', names: /^promhive_(query|partial)_/, note: '' },
   { title: 'Rules and configuration', names: /^promhive_(rule|saved|access|kubernetes)_/, note: '' },
-  { title: 'Blind spots', names: /^promhive_blind_spot/, note: 'See [blind spots](../blind-spots.md).' },
+  { title: 'Blind spots', names: /^promhive_(blind_spot|server_fault)/, note: 'See [blind spots](../blind-spots.md).' },
   { title: 'Incidents', names: /^promhive_incidents/, note: '' },
   { title: 'Remote write', names: /^promhive_remote_write_/, note: '' },
   { title: 'Hive', names: /^promhive_cluster_/, note: 'Only nodes of a [hive](../hive.md) have these metrics.' },

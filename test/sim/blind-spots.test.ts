@@ -439,3 +439,83 @@ describe('a rule', { timeout: 120_000 }, () => {
     expect(labelsOf(estate)).toEqual(listed)
   })
 })
+
+describe.each([{ isHive: false }, { isHive: true }])(
+  'the alert, with isHive $isHive',
+  { timeout: 240_000 },
+  (options) => {
+    async function loseJob(more: object) {
+      const estate = estateOf({ ...options, ...more })
+      estate.jobs['j'] = ['h']
+      estate.setPage('h', 'm 1')
+      estate.start()
+      await estate.pass(4)
+      estate.jobs['j'] = []
+      await estate.pass(5)
+      return estate
+    }
+
+    it('comes only from the rule, if there is one', async () => {
+      const estate = await loseJob({ hasRule: true })
+      await estate.restart()
+      await estate.pass(4)
+      estate.jobs['j'] = ['h']
+      await estate.pass(5)
+      expect(estate.notifications).toEqual([['the rule reports job "j"']])
+      expect(estate.firing).toEqual([])
+    })
+
+    it('comes from the server if the rule gets no samples', async () => {
+      const estate = estateOf({ ...options, hasRule: true })
+      estate.world.network.serve('self', () => ({ status: 500 }))
+      estate.jobs['j'] = ['h']
+      estate.setPage('h', 'm 1')
+      estate.start()
+      await estate.pass(4)
+      estate.jobs['j'] = []
+      await estate.pass(5)
+      expect(estate.notifications).toEqual([['The job "j" has lost all its targets']])
+    })
+
+    it('is not sent with --no-blind-spots.notify', async () => {
+      const estate = await loseJob({ flags: ['--no-blind-spots.notify'] })
+      expect(labelsOf(estate)).toEqual([{ job: 'j' }])
+      expect(estate.notifications).toEqual([])
+    })
+
+    it('names a failing rule once, also over a restart, and ends with its repair', async () => {
+      const estate = estateOf(options)
+      estate.jobs['j'] = ['h']
+      estate.setPage('h', 'a 1\nb 1')
+      estate.rules = { Duplicate: 'abs({__name__=~"a|b"})' }
+      estate.start()
+      await estate.pass(6)
+      await estate.restart()
+      await estate.pass(5)
+      expect(estate.notifications).toEqual([[expect.stringMatching(/^A rule of the group "own" fails on /)]])
+      estate.setPage('h', 'c 1')
+      await estate.pass(8)
+      expect(estate.firing).toEqual([])
+    })
+  },
+)
+
+it('the heartbeat stops while the receiver of the top route fails, but other constant alerts go on', async () => {
+  const estate = estateOf()
+  estate.rules = { Watchdog: 'vector(1)', Reminder: 'vector(1)' }
+  const firingRules = () =>
+    [...estate.servers[0].alertmanager.alertmanager.store.all()]
+      .filter(({ endsAt }) => endsAt.ms > estate.world.clock.nowMs())
+      .map(({ identity }) => identity.labels[1])
+      .filter((name) => name !== 'BlindSpot')
+      .sort()
+  estate.chatStatus = 400
+  estate.start()
+  await estate.pass(2)
+  expect(firingRules()).toEqual(['Reminder', 'Watchdog'])
+  await estate.pass(3)
+  expect(firingRules()).toEqual(['Reminder'])
+  estate.chatStatus = 200
+  await estate.pass(3)
+  expect(firingRules()).toEqual(['Reminder', 'Watchdog'])
+})

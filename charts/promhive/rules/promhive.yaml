@@ -55,19 +55,6 @@ groups:
         annotations:
           summary: A rule has no result, because its metric has vanished while the targets are up.
           description: '{{ $labels.rule }} needs {{ $labels.metric }}. /rules says when it ended, and suggests similar names.'
-      - alert: BlindSpot
-        expr: max by (kind, subject, since) (promhive_blind_spot{job="promhive"})
-        for: 5m
-        keep_firing_for: 10m
-        labels: { severity: warning }
-        annotations:
-          summary: Promhive cannot see something that it should watch, or cannot deliver notifications.
-          description: >-
-            {{ if eq $labels.kind "silent-sender" }}No samples arrive from {{ $labels.subject }}
-            {{- else if eq $labels.kind "empty-job" }}The {{ $labels.subject }} has lost all its targets
-            {{- else if eq $labels.kind "unscraped-target" }}No node scrapes {{ $labels.subject }}
-            {{- else if eq $labels.kind "dead-rule" }}The rule {{ $labels.subject }} can no longer have a result
-            {{- else }}Notifications to {{ $labels.subject }} are not delivered{{ end }}. The overview says what to do.
       - alert: PromhiveResourceRejected
         expr: max by (kind) (promhive_kubernetes_monitors{job="promhive",state="rejected"}) > 0
         for: 10m

@@ -79,6 +79,7 @@ export const redirects: Readonly<Record<string, string>> = {
   'pushgateway#tenants': 'reference/http-api#pushes-of-tenants',
   receivers: 'reference/receivers',
   'receivers#receivers': 'reference/receivers',
+  'reference/alerts#blindspot-1': 'reference/alerts#blindspot',
   'reliability#what-can-delay-a-notification': 'internals/guarantees#what-can-delay-a-notification',
   'retention#before-you-begin': 'retention#keep-some-metrics-longer',
   'runbook#a-clock-is-wrong': 'storage#in-a-hive',

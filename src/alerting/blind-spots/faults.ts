@@ -5,15 +5,15 @@ import { labelsFromObject, quote, withLabel, type Labels } from '../../core/mode
 import { isReported, subjectId, type BlindSpotRecords, type Subject } from './records.ts'
 import type { Round } from './round.ts'
 
-/** `labels` identify the fault, and `report` has the texts of its entry. */
-export type Fault = Readonly<{ labels: Labels; report: Report }>
+/** `labels` identify the fault, and `report` has the texts of its entry. By default, it has begun just now. */
+export type Fault = Readonly<{ labels: Labels; report: Report; sinceMs?: number }>
 
 /** `reason` is a clause, and `advice` a sentence without its full stop. */
 type UnscrapedTarget = Readonly<{ job: string; instance: string; reason: string; advice: string }>
 /** `owner` is the tenant of a saved configuration. */
 type FailingIntegration = Readonly<{ owner: string | null; receiver: string; integration: string }>
 
-const heartbeatWarning = 'A heartbeat that watches this receiver stops while all its integrations fail.'
+const heartbeatWarning = 'A heartbeat stops while all integrations of the top route’s receiver fail.'
 
 /**
  * Opens an entry for each of `faults`, and ends the other entries of this kind. A dismissed entry stays dismissed for
@@ -26,14 +26,14 @@ export function listFaults(
   round: Round,
 ): void {
   const ids = new Set<string>()
-  for (const { labels, report } of faults) {
+  for (const { labels, report, sinceMs } of faults) {
     const subject: Subject = { id: subjectId(kind, labels), kind, labels }
     ids.add(subject.id)
     const known = records.get(subject)
     // Nodes may describe a fault differently, so only the one that may end an entry changes its report
     if (known?.state === 'open' && known.report.message !== report.message && round.mayForget(known))
       records.set(subject, { state: 'open', sinceMs: known.sinceMs, report })
-    else records.open(subject, report)
+    else records.open(subject, report, sinceMs)
   }
   // `mayForget` is false if the entry may be about something that only another node knows
   for (const record of records.subjects(kind)) if (!ids.has(record.id) && round.mayForget(record)) records.end(record)

@@ -4,6 +4,7 @@ import type { Note, ReportedRecord } from '../../../protocols/bus/blind-spot-rec
 import {
   blindSpotKinds,
   blindSpotsPerKindMax,
+  isServerFault,
   type BlindSpot,
   type BlindSpotKind,
   type BlindSpotNote,
@@ -16,6 +17,7 @@ import {
   labelsFromObject,
   labelsToObject,
   labelValue,
+  withLabel,
   type Labels,
 } from '../../core/model/labels.ts'
 import { blindSpotMetricName } from '../rules/selectors/needs.ts'
@@ -65,16 +67,28 @@ export function blindSpotMetrics(records: readonly ReportedRecord[]): MetricFami
   const shown = withinLimit(records)
   const countKind = (counted: readonly ReportedRecord[], kind: string) =>
     counted.filter((record) => record.kind === kind).length
+  const sampleOf = (record: ReportedRecord) => ({
+    suffix: '',
+    labels: withLabel(alertLabelsOf(record), 'id', record.id),
+    value: 1,
+  })
   return [
     {
       name: blindSpotMetricName,
-      help: 'Is 1 for each blind spot, by kind, id and subject. Senders that fell silent together have the same label since.',
+      help: 'Is 1 for each blind spot that is no fault of the server, by kind, id and subject. Senders that fell silent together have the same label since.',
       kind: 'gauge',
-      samples: shown.map((record) => ({ suffix: '', labels: metricLabels(record), value: 1 })),
+      samples: shown.filter(({ kind }) => !isServerFault(kind)).map(sampleOf),
+    },
+    // Users' rules on the first metric have a text for each of its kinds, which would be wrong for these
+    {
+      name: 'promhive_server_fault',
+      help: 'Is 1 for each blind spot that is a fault of the server itself, by kind, id and subject.',
+      kind: 'gauge',
+      samples: shown.filter(({ kind }) => isServerFault(kind)).map(sampleOf),
     },
     {
       name: 'promhive_blind_spots_omitted',
-      help: 'Number of blind spots of each kind beyond the limit of the list and of promhive_blind_spot.',
+      help: 'Number of blind spots of each kind beyond the limit of the list and of its metrics.',
       kind: 'gauge',
       samples: blindSpotKinds.map((kind) => ({
         suffix: '',
@@ -85,10 +99,13 @@ export function blindSpotMetrics(records: readonly ReportedRecord[]): MetricFami
   ]
 }
 
-/** The entry's own labels are left out, because `job` and `instance` would collide with those of the scrape. */
-function metricLabels({ id, kind, sinceMs, report }: ReportedRecord): Labels {
+/**
+ * What tells alerts apart. The entry's own labels are left out: a dead site would be hundreds of alerts, and in the
+ * metrics `job` and `instance` would collide with those of the scrape.
+ */
+export function alertLabelsOf({ kind, sinceMs, report }: ReportedRecord): Labels {
   // `since` makes each outage a new alert. Otherwise a second site would not notify while the same jobs of a first site
   // are still silent.
   const since = kind === 'silent-sender' ? printIsoSeconds(sinceMs) : undefined
-  return labelsFromObject({ id, kind, subject: report.subject, ...(since && { since }) })
+  return labelsFromObject({ kind, subject: report.subject, ...(since && { since }) })
 }

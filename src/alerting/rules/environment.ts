@@ -97,6 +97,8 @@ export type RuleEnvironment = Readonly<{
   warmUpAt?: ((timeMs: number) => WarmUp | null) | undefined
   /** The lookback of queries. Default: 0. */
   lookbackMs?: number | undefined
+  /** Whether an outage might notify nobody, so that heartbeats must not fire. Default: never. */
+  stopsHeartbeat?: (() => boolean) | undefined
   /** Absent without an embedded Alertmanager. */
   ownAlertmanager?: StoredAlerts | undefined
   /** Names a group in the same way on all nodes. Default: by its file and name. */

@@ -21,13 +21,15 @@ export function readExpression(text: string, features: PromqlFeatures): Expressi
 
 /**
  * Whether an alerting rule with this expression is a heartbeat, which always fires to show that alerting works. Such an
- * expression reads no series, like `vector(1)`. It may be followed by `unless` and the metric of failing receivers, as
- * in the rule that `promhive init` writes.
+ * expression reads no series, like `vector(1)`. It may be followed by `unless` and the metric of failing receivers.
  */
 export function isHeartbeat(expr: Expr): boolean {
   if (expr.kind !== 'binary' || expr.op !== 'unless') return selectorsOf(expr).length === 0
   return isHeartbeat(expr.left) && selectorsOf(expr.right).every(({ name }) => name === receiverFailingMetricName)
 }
+
+/** Whether an alert has one of the usual names of a heartbeat, such as `Watchdog` or `DeadMansSwitch`. */
+export const isHeartbeatName = (name: string): boolean => /watchdog|dead_?man|heartbeat/i.test(name)
 
 /** All selectors below a node, in the order of the text. */
 export function selectorsOf(expr: Expr): VectorSelector[] {

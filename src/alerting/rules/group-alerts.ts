@@ -11,14 +11,16 @@ import { isInHive, type RuleEnvironment } from './environment.ts'
 import { clockSetMs, type GroupRecords } from './group-records.ts'
 import { writtenMatchers } from './left-series.ts'
 import type { RuleGroup } from './options.ts'
+import { isHeartbeatName } from './expression.ts'
 import type { QueryVector } from './querying.ts'
 import type { Rule } from './rule-state.ts'
 import type { RuleSamples } from './samples.ts'
 import type { GroupWarmUp } from './group-warm-up.ts'
 import { OlderAlertSearch } from './older-alert-search.ts'
 
+const emptyResult: QueryVector = { labels: [], values: new Float64Array(0), warnings: [] }
 /** A result that leaves all alerts unknown. Even an empty list of `lacks` marks a result as incomplete. */
-export const noResult: QueryVector = { labels: [], values: new Float64Array(0), warnings: [], lacks: [] }
+export const noResult: QueryVector = { ...emptyResult, lacks: [] }
 
 /**
  * Names a rule for the embedded Alertmanager, as release 0.4 does.
@@ -92,7 +94,10 @@ export class GroupAlerts {
         isKept: ownAlertmanager !== undefined,
       }
       if (downMs > 0) alerting.skipDowntime(downMs, slotMs, { ...settings, intervalMs })
-      await alerting.evaluate(vector, this.#alertEvaluation(rule, slotMs))
+      await alerting.evaluate(
+        this.#isStoppedHeartbeat(rule) ? emptyResult : vector,
+        this.#alertEvaluation(rule, slotMs),
+      )
     }
 
     // A hive may evaluate a slot late, so its alerts are valid from now on
@@ -104,6 +109,11 @@ export class GroupAlerts {
     if (unsent.length > 0) this.save(rule, slotMs)
     this.#send(rule, unsent)
     return alerting.samples()
+  }
+
+  /** Other rules that always fire, such as a reminder or one that inhibits alerts, must not end. */
+  #isStoppedHeartbeat({ isHeartbeat, options }: Rule): boolean {
+    return isHeartbeat && isHeartbeatName(options.name) && this.#environment.stopsHeartbeat?.() === true
   }
 
   /** Why the result of an alerting rule cannot be trusted although its query has succeeded; null if it can. */

@@ -21,7 +21,7 @@ import type { RuleGroup } from './options.ts'
 import type { QueryOrigin, QueryVector } from './querying.ts'
 import { afterMissingSample, incompleteInput, type IncompleteInput } from './recorded-inputs.ts'
 import { recordSamples } from './recording-rule.ts'
-import { limitProblems, openRules, statusOf, type Rule } from './rule-state.ts'
+import { failuresOf, limitProblems, openRules, statusOf, type Rule, type RuleFailure } from './rule-state.ts'
 import type { RuleSamples } from './samples.ts'
 import type { RuleGroupStatus } from '../../../protocols/bus/status.ts'
 import { writeStale, type WrittenSeries } from './written-series.ts'
@@ -310,6 +310,7 @@ export class GroupState {
     const code = thrown instanceof PromhiveError ? thrown.code : null
     rule.health = 'err'
     rule.lastError = messageOf(thrown)
+    rule.hasFailed = true
     rule.isBroken = code !== 'UNAVAILABLE'
     this.canCatchUp ||= !rule.isBroken
     this.#environment.metrics.evaluationFailures.labels(this.key).inc()
@@ -371,6 +372,7 @@ export class GroupState {
     if (droppedAlerts > 0) this.#environment.metrics.evaluationFailures.labels(this.key).inc()
 
     if (lacks !== undefined) throw new PromhiveError('UNAVAILABLE', `alerts stay as they are: ${lacks.join('; ')}`)
+    rule.hasFailed = false
     rule.isBroken = false
     // If this fails, the hashes remain, and the next evaluation tries again
     if (rule.leftoverHashes.size > 0) await this.#endLeftSeries(rule, slotMs, sampleMs).catch(() => {})
@@ -527,6 +529,10 @@ export class GroupState {
     } catch (thrown) {
       this.#logger.warn({ err: messageOf(thrown) }, 'Stale sample appending for previous configuration failed')
     }
+  }
+
+  failures(): RuleFailure[] {
+    return failuresOf(this.options, this.#rules)
   }
 
   status(): RuleGroupStatus {

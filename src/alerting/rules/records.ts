@@ -172,6 +172,11 @@ export class RuleRecords {
     return [...this.#incomplete].filter(({ incompleteUntilMs }) => timeMs < incompleteUntilMs!)
   }
 
+  /** The records of a rule, and of other rules with its tenant, name and labels. */
+  entriesOf(group: RuleGroup, rule: RuleOptions): RecordEntry[] {
+    return [...(this.#byIdentity.get(identityOf(group, rule))?.entries.values() ?? [])]
+  }
+
   get hasRules(): boolean {
     return this.#byIdentity.values().some(({ rules }) => rules.length > 0)
   }

@@ -54,6 +54,8 @@ export type Rule = {
   loadedMs: number
   /** Whether the last evaluation failed, for another reason than missing samples. */
   isBroken: boolean
+  /** Whether the last evaluation has failed for any reason. A result that the storage refuses is no failure. */
+  hasFailed: boolean
   /** The series that the rule currently writes, which get staleness markers when a result lacks them. */
   written: WrittenSeriesSet
   health: RuleHealth
@@ -109,6 +111,7 @@ export function* openRules(
       leftoverHashes: noSeries,
       loadedMs: -Infinity,
       isBroken: false,
+      hasFailed: false,
       written: createSeriesSet(options, alerting),
       health: 'unknown',
       lastError: '',
@@ -163,6 +166,16 @@ export function limitProblems({ alerting }: Rule, refused: string): Readonly<{ m
 
 function ruleIdentity(rule: Pick<Rule, 'options' | 'labels'>): string {
   return labelsKey([rule.options.name, ...rule.labels])
+}
+
+export type RuleFailure = Readonly<{ group: RuleGroup; rule: string; isBroken: boolean; droppedCount: number }>
+
+/** The rules whose last evaluation has failed, or has dropped alerts. */
+export function failuresOf(group: RuleGroup, rules: readonly Rule[]): RuleFailure[] {
+  return rules.flatMap(({ options, hasFailed, isBroken, alerting }) => {
+    const droppedCount = alerting?.omissions.dropped ?? 0
+    return hasFailed || droppedCount > 0 ? [{ group, rule: options.name, isBroken, droppedCount }] : []
+  })
 }
 
 export function statusOf(rule: Rule): RuleStatus {

@@ -1,12 +1,9 @@
 // The alerting rules that `promhive init` writes. Each summary says where and what is wrong, because it is the title of
 // a notification.
 import { manualLink } from '../../../protocols/http/manual.ts'
-import { receiverFailingMetricName } from '../../../protocols/http/deliveries.ts'
 import { diskFullness } from '../../../protocols/http/disk-fullness.ts'
 import { printDuration } from '../../core/model/duration.ts'
-import { blindSpotRule } from '../../alerting/blind-spots/alert-rule.ts'
 import { checkAnnotation } from '../../alerting/rules/selectors/needs.ts'
-import { receiverName } from './alertmanager-file.ts'
 import { checkAlerts, checkRuleFileText, ruleFileText, siteAlerts } from '../../server/targets/alerts.ts'
 import { knownExporters } from '../../server/targets/exporters.ts'
 import { sitesJob } from '../../server/targets/jobs.ts'
@@ -132,10 +129,10 @@ ${serviceRules.join('')}${pushRule}
   - name: monitoring
     rules:
       - alert: NotificationsFailing
-        # BlindSpot reports a receiver that delivers nothing. This rule is for one that fails now and then
+        # The server reports a receiver that delivers nothing. This rule is for one that fails now and then
         expr: >-
           sum by (integration) (increase(alertmanager_notifications_failed_total{reason!="contextCanceled"}[10m])) > 0
-          unless on () ALERTS{alertname="BlindSpot", kind="failing-receiver", alertstate="firing"}
+          unless on () promhive_blind_spot{kind="failing-receiver"}
         for: 20m
         labels:
           severity: warning
@@ -169,8 +166,7 @@ ${serviceRules.join('')}${pushRule}
         annotations:
           summary: 'Retention rules on {{ $labels.instance }} have been held for two days: the page Storage says why'
           runbook_url: ${runbook('runbook-server#retention-rules-are-held')}
-
-${blindSpotRule}`
+`
 }
 
 export const heartbeatRules = `# This alert fires while alerting works. alertmanager.yml sends it to a service that notifies you when it stops arriving.
@@ -179,9 +175,8 @@ groups:
   - name: heartbeat
     rules:
       - alert: Watchdog
-        # It stops while all integrations of your receiver are failing, because no alert could report that. It waits
-        # ten minutes, so that BlindSpot gets through first if the receiver has only refused one message
-        expr: vector(1) unless on () min(min_over_time(${receiverFailingMetricName}{receiver="${receiverName}"}[10m])) == 1
+        # The server ends it while an outage would not notify you, as when your receiver delivers nothing
+        expr: vector(1)
         labels:
           severity: none
         annotations:

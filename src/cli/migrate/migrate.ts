@@ -6,7 +6,6 @@
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { manualLink } from '../../../protocols/http/manual.ts'
-import { blindSpotRuleFile } from '../../alerting/blind-spots/alert-rule.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import { isRunning } from '../../core/ports/systemd.ts'
 import { backSteps, checkWayBack, cleanUp, enterPhaseIfPossible, preparingSteps } from './back.ts'
@@ -113,19 +112,13 @@ async function move(context: Context, recorded: Migration | null, options: Migra
     `\nPromhive runs at ${migration.plan.prometheus.url}. Reload it with: sudo systemctl reload promhive\nTo return: ${backCommand}`,
   )
   context.print(`To free the space of the old data: ${finishCommand}`)
-  context.print(blindSpotOffer(migration.plan.prometheus.url))
+  context.print(blindSpotNotice(migration.plan.prometheus.url))
 }
 
-/**
- * Suggests the rule that alerts on blind spots: things that have stopped being monitored unnoticed. The move adds no
- * rule itself, so that it cannot cause a new page.
- */
-function blindSpotOffer(url: string): string {
-  return `
-Promhive lists blind spots, such as a dead agent or a job that has lost its targets. To be notified of them, let a job
-scrape Promhive itself, and add this file to rule_files (${url.replace(/\/$/, '')}/${manualLink('blind-spots')}):
-
-${blindSpotRuleFile}`
+/** The only alert that the move adds. */
+function blindSpotNotice(url: string): string {
+  const guide = `${url.replace(/\/$/, '')}/${manualLink('blind-spots')}`
+  return `Promhive sends the alert BlindSpot if it misses something, as after a dead agent or on a full disk: ${guide}`
 }
 
 /** Responds to a repeated command after a completed move. */

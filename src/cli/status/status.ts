@@ -50,6 +50,15 @@ export async function printStatus(flags: StatusFlags, io: ToolIo): Promise<void>
     const activeNotices = notices.filter(({ active }) => active).map(({ text }) => text)
     printSection(`The server at ${url} is running.`, activeNotices)
 
+    // Blind spots come first, because everything below may be wrong meanwhile
+    if (blindSpots !== null && blindSpots.data.length > 0) {
+      const { data, omitted } = blindSpots
+      const total = data.length + omitted
+      const lines = everyKindFirst(data).map(({ id, message }) => `${id} ${message}`)
+      printSection(`Blind spots: ${total}`, lines, total)
+      io.print('  If one is on purpose: promhive dismiss ID')
+    }
+
     const up = activeTargets.filter(({ health }) => health === 'up')
     const down = activeTargets.filter(({ health }) => health === 'down')
     const unscrapedCount = activeTargets.length - up.length - down.length
@@ -62,16 +71,6 @@ export async function printStatus(flags: StatusFlags, io: ToolIo): Promise<void>
     const incidents = await withCurrentAnnotations(firing.incidents, client)
     printSection(`Alerts: ${firing.total} firing${undeliveredNote}`, incidents.map(incidentLine), firing.total)
 
-    // A blind spot is something that has stopped being monitored unnoticed, such as a job that has lost its targets.
-    // `omitted` counts those that the response leaves out
-    if (blindSpots !== null && blindSpots.data.length > 0) {
-      const { data, omitted, suggestedRule } = blindSpots
-      const total = data.length + omitted
-      const lines = everyKindFirst(data).map(({ id, message }) => `${id} ${message}`)
-      printSection(`Blind spots: ${total}`, lines, total)
-      io.print('  If one is gone on purpose: promhive dismiss ID')
-      if (suggestedRule !== undefined) io.print('  No rule alerts on this list. The overview offers one.')
-    }
     const notes = everyKindFirst(blindSpots?.notes ?? []).map(({ message }) => message)
     if (notes.length > 0) printSection(`Notes that notify nobody: ${notes.length}`, notes)
 

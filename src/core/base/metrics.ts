@@ -221,10 +221,14 @@ function printBound(bound: number): string {
   return String(bound).replace(/e(?<sign>[+-])(?<digit>\d)$/, 'e$<sign>0$<digit>')
 }
 
+type Collector = () => MetricFamily[] | Promise<MetricFamily[]>
+
 /** A registry of metrics. Each process has one; tests create their own. */
 export class MetricsRegistry {
   readonly #families = new Map<string, Family>()
-  readonly #collectors: (() => MetricFamily[] | Promise<MetricFamily[]>)[] = []
+  readonly #collectors: Collector[] = []
+  /** The families that each collector has returned to `collected`. */
+  readonly #namesByCollector = new Map<Collector, ReadonlySet<string>>()
   #add<T extends Family>(family: T): T {
     if (this.#families.has(family.name)) throw new Error(`BUG: metric ${family.name} registered twice`)
     this.#families.set(family.name, family)
@@ -243,12 +247,26 @@ export class MetricsRegistry {
     return this.#add(new SummaryMetric(name, help, quantiles, labels))
   }
   /** Adds a function that computes families on demand, for example with data from storage workers. */
-  collect(collector: () => MetricFamily[] | Promise<MetricFamily[]>): void {
+  collect(collector: Collector): void {
     this.#collectors.push(collector)
   }
   /** All registered families in the order of registration, without those of collectors. */
   families(): MetricFamily[] {
     return Array.from(this.#families.values(), familyOf)
+  }
+  /** The samples of a registered family; undefined if there is none of this name. */
+  samplesOf(name: string): readonly MetricSample[] | undefined {
+    return this.#families.get(name)?.samples()
+  }
+  /** Some families of collectors. A collector that has none of them at the first call does not run again. */
+  async collected(names: ReadonlySet<string>): Promise<MetricFamily[]> {
+    const needed = this.#collectors.filter((collector) => !this.#namesByCollector.get(collector)?.isDisjointFrom(names))
+    const results = needed.map(async (collector) => {
+      const families = await collector()
+      this.#namesByCollector.set(collector, new Set(families.map(({ name }) => name)))
+      return families.filter(({ name }) => names.has(name))
+    })
+    return (await Promise.all(results)).flat()
   }
   /** All families. Those with the same name are joined. */
   async gather(): Promise<MetricFamily[]> {

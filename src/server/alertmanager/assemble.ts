@@ -236,7 +236,7 @@ export async function openAlertmanager(
     alertmanager,
     schedules,
     runtime,
-    own: embeddedPeer ? ownAlertmanager(alertmanager, embeddedPeer, lacksAlerts, logger) : null,
+    own: embeddedPeer ? ownAlertmanager(alertmanager, embeddedPeer, lacksAlerts, { logger, metrics }) : null,
     async close() {
       await alertmanager.stop()
       decisionsFile.close()

@@ -1,4 +1,4 @@
-// Runs the checks for blind spots (src/alerting/blind-spots/) on a timer.
+// Runs the checks for blind spots (src/alerting/blind-spots/) on a timer, and sends their alerts.
 //
 // The intervals derive from --query.lookback-delta, which says how long a user accepts a sample as current. With its
 // default of five minutes, the checks that read only memory run every 15 s, and those that read samples every minute.
@@ -10,6 +10,7 @@ import { nodeOf } from '../../../protocols/bus/cluster-table.ts'
 import { hiveSupports } from '../../../protocols/bus/older-members.ts'
 import type { BlindSpotKind } from '../../../protocols/http/blind-spots.ts'
 import { currentNodes } from '../../../protocols/http/node-states.ts'
+import { BlindSpotAlerts } from '../../alerting/blind-spots/alerts.ts'
 import { DeadRules } from '../../alerting/blind-spots/dead-rules.ts'
 import { EmptyJobs } from '../../alerting/blind-spots/empty-jobs.ts'
 import {
@@ -24,6 +25,7 @@ import type { Round } from '../../alerting/blind-spots/round.ts'
 import { senderSeries } from '../../alerting/blind-spots/sender-series.ts'
 import { senderLimits, SilentSenders } from '../../alerting/blind-spots/silent-senders.ts'
 import { forgetSourcesOfScraped } from '../../alerting/blind-spots/target-sources.ts'
+import type { OutgoingAlert } from '../../alerting/notifier/alert.ts'
 import type { RuleGroup } from '../../alerting/rules/options.ts'
 import type { JoinQuery } from '../../alerting/rules/selectors/join-watch.ts'
 import { StoredSeries } from '../../alerting/rules/selectors/stored-series.ts'
@@ -40,7 +42,9 @@ import { shardsQueryable } from '../../storage/query/shards-queryable.ts'
 import type { RoleContext } from '../prometheus/role-parts.ts'
 import type { DurableRuleStore } from '../rule-store.ts'
 import { CheckFailures } from './check-failures.ts'
+import { rulesReading } from './reporting-rules.ts'
 import { scrapeJobsOf } from './scrape-jobs.ts'
+import { ServerFaults } from './server-faults.ts'
 
 export type CheckedParts = Readonly<{
   /**
@@ -51,6 +55,7 @@ export type CheckedParts = Readonly<{
   rules: RuleManager
   scrapes: ScrapeManager
   ruleStore: DurableRuleStore
+  send: (alerts: readonly OutgoingAlert[]) => void
 }>
 
 const ticksPerLookback = 20
@@ -75,6 +80,9 @@ export class BlindSpotChecks {
   readonly #silentSenders: SilentSenders
   readonly #emptyJobs: EmptyJobs
   readonly #deadRules: DeadRules
+  readonly #serverFaults: ServerFaults
+  /** Null with --no-blind-spots.notify. */
+  readonly #alerts: BlindSpotAlerts | null
   readonly #failures: CheckFailures
   readonly #abort = new AbortController()
   readonly #lookbackMs: number
@@ -124,6 +132,15 @@ export class BlindSpotChecks {
       queryOf: (group) => this.#queryOf(group),
       run: (steps) => takeSlices(steps, ports.clock, () => !signal.aborted),
     })
+    this.#serverFaults = new ServerFaults(context, records, parts.rules)
+    this.#alerts = settings.flags['blind-spots.notify']
+      ? new BlindSpotAlerts({
+          rulesReading: (metrics) => rulesReading(metrics, context.loaded().groups, ruleStore.records),
+          externalUrl: settings.externalUrl,
+          lookbackMs,
+          intervalMs: this.#tickMs,
+        })
+      : null
     const membership = ports.hive?.membership
     const node = () => (membership && nodeOf(membership.table, membership.number)?.name) ?? null
     this.#failures = new CheckFailures({ ...ports, records, node, toleratedMs: lookbackMs })
@@ -165,7 +182,7 @@ export class BlindSpotChecks {
 
   #tick(): void {
     const { ports, loaded } = this.#context
-    const { records, rules, scrapes } = this.#parts
+    const { records, rules, scrapes, send } = this.#parts
     const { clock, disk, hive } = ports
     const round = this.#beginRound()
 
@@ -175,6 +192,12 @@ export class BlindSpotChecks {
       listFaults(records, 'unscraped-target', unscrapedTargets, round)
     })
     this.#run('empty-job', () => this.#emptyJobs.check(scrapeJobsOf(loaded().config.scrapeJobs, scrapes, disk), round))
+    this.#run('failing-disk', () => this.#serverFaults.check(round))
+
+    const now = { nowMs: round.nowMs, monotonicMs: clock.monotonicMs() }
+    if (this.#alerts !== null) send(this.#alerts.update(records.listed(), now))
+    if (this.#tickCount % ticksPerRead === 0)
+      this.#startUnlessRunning('damaged-data', () => this.#serverFaults.collect())
 
     this.#tickCount++
     if (this.#tickCount % ticksPerRead !== 0) return

@@ -1,8 +1,8 @@
 // The list of blind spots as users see it: in the API and as metrics, without what the configuration exempts.
 import type { ReportedRecord } from '../../../protocols/bus/blind-spot-records.ts'
 import type { BlindSpot } from '../../../protocols/http/blind-spots.ts'
-import { blindSpotRuleFile, hasBlindSpotAlert } from '../../alerting/blind-spots/alert-rule.ts'
 import { exemptReceiverNotes } from '../../alerting/blind-spots/faults.ts'
+import { mustStopHeartbeat } from '../../alerting/blind-spots/heartbeat.ts'
 import { blindSpotMetrics, entryOf, shownNotes, withinLimit } from '../../alerting/blind-spots/listing.ts'
 import type { Subject } from '../../alerting/blind-spots/records.ts'
 import { TargetSources } from '../../alerting/blind-spots/target-sources.ts'
@@ -20,6 +20,7 @@ export class BlindSpots implements BlindSpotsBackend {
   readonly store: BlindSpotStore
   readonly #loaded: RoleContext['loaded']
   readonly #ports: RoleContext['ports']
+  readonly #lookbackMs: number
   readonly #sources: TargetSources
   /** A cache, keyed by the selectors of the loaded configuration. */
   readonly #exemptions = new WeakMap<readonly (readonly Matcher[])[], Scope[]>()
@@ -33,11 +34,12 @@ export class BlindSpots implements BlindSpotsBackend {
       node: ports.hive?.membership.number ?? null,
       isExempt: (subject) => this.#isExempt(subject),
     })
-    this.#sources = new TargetSources(this.store.records, settings.flags['query.lookback-delta'])
+    this.#lookbackMs = settings.flags['query.lookback-delta']
+    this.#sources = new TargetSources(this.store.records, this.#lookbackMs)
     if (!settings.isAgent) ports.metrics.collect(() => this.metrics())
 
-    // The server also exposes the Alertmanager's metric of deliveries, which the heartbeat alert of `promhive init`
-    // reads. A hive stores the server's metrics of every node, but often scrapes only the first machine's Alertmanager.
+    // The server also exposes the Alertmanager's metric of deliveries, which a rule for a heartbeat may
+    // read. A hive stores the server's metrics of every node, but often scrapes only the first machine's Alertmanager.
     // Once that machine is down, the heartbeat would otherwise miss a failing receiver.
     // The metric names every receiver, so it is left out if the server's users may not read the Alertmanager
     if (!hasSeparateAlertmanagerUsers(settings.flags))
@@ -48,6 +50,16 @@ export class BlindSpots implements BlindSpotsBackend {
     return blindSpotMetrics(this.store.records.listed())
   }
 
+  get stopsHeartbeat(): boolean {
+    const { ownAlertmanager, clock } = this.#ports
+    const topReceiver = ownAlertmanager?.topReceiver()
+    const integrations = (ownAlertmanager?.deliveries() ?? []).filter(
+      ({ owner, receiver }) => owner === null && receiver === topReceiver,
+    )
+    const times = { nowMs: clock.nowMs(), lookbackMs: this.#lookbackMs }
+    return mustStopHeartbeat(this.store.records.listed(), integrations, times)
+  }
+
   noteSource(sourceId: string, targetIds: readonly string[], isAccepted: boolean): void {
     this.#sources.note(sourceId, targetIds, Math.floor(this.#ports.clock.nowMs()), isAccepted)
   }
@@ -56,8 +68,6 @@ export class BlindSpots implements BlindSpotsBackend {
   list(scope: Scope | null): BlindSpotList {
     const visible = this.#visible(scope)
     const shown = withinLimit(visible)
-    // An alerting rule is suggested only to the operator, because a tenant's rule could not read the metric
-    const lacksAlert = scope === null && !hasBlindSpotAlert(this.#loaded().groups)
     const { records } = this.store
     const notes = [
       ...records.notes(),
@@ -67,7 +77,6 @@ export class BlindSpots implements BlindSpotsBackend {
       data: shown.map(entryOf),
       omitted: visible.length - shown.length,
       notes: shownNotes(notes),
-      ...(lacksAlert && { suggestedRule: blindSpotRuleFile }),
     }
   }
 

@@ -92,7 +92,7 @@ export function* loadConfigurationSteps(
 
   // Refuses a reload that would drop files in use only because their directory has become unreadable
   if (before !== null) skipped.refuseLoss(before.checksums.keys(), loaded.checksums.keys())
-  return { ...loaded, warnings: [...loaded.warnings, ...skipped.warnings] }
+  return { ...loaded, warnings: [...loaded.warnings, ...skipped.warnings], skippedDirectories: skipped.paths }
 }
 
 /** Caches contents for one load, so that parsing and checksums see the same version of each file. */

@@ -222,11 +222,13 @@ type RuleParts = Readonly<{
   store: RuleStore
   /** Blind spots are failures of the monitoring itself, such as a rule that can never fire. */
   blindSpots: BlindSpotRecords
+  /** Whether an outage might notify nobody. */
+  stopsHeartbeat: () => boolean
 }>
 
 export function createRules(
   { settings, storage, ports, runtime, loaded }: RoleContext,
-  { queries, notifier, pauses, store, blindSpots }: RuleParts,
+  { queries, notifier, pauses, store, blindSpots, stopsHeartbeat }: RuleParts,
 ): RuleManager {
   const { flags, given: givenFlags, features, promql, externalUrl, memory } = settings
   const { clock, metrics, logger } = ports
@@ -256,6 +258,7 @@ export function createRules(
       // Whether a user has dismissed or exempted this finding in the list of blind spots
       isWaived: (group, rule, metric) => blindSpots.isWaived(deadRule(group, rule, { metric })),
     },
+    stopsHeartbeat,
     appender: storage.appender,
     alertBytes: alertBytes(memory),
     tenantLabel: ports.scopeLabel,

@@ -44,7 +44,7 @@ import {
 } from './role-parts.ts'
 import type { Discovered } from '../../replication/setup/node-setup.ts'
 import { ruleSlots } from '../../analysis/incidents/rule-slots.ts'
-import { BlindSpotChecks } from '../blind-spots/checks.ts'
+import { BlindSpotChecks, type CheckedParts } from '../blind-spots/checks.ts'
 import { BlindSpots } from '../blind-spots/list.ts'
 import { CronStore } from '../cron-store.ts'
 import { DurableRuleStore } from '../rule-store.ts'
@@ -161,14 +161,16 @@ export class Roles {
       pauses: this.#pauses,
       store,
       blindSpots: records,
+      stopsHeartbeat: () => this.blindSpots.stopsHeartbeat,
     })
     this.#scrapes = createScrapes(context, this.#pauses, this.cron, (isStored) => store.noteScrape(isStored))
-    const checkedParts = {
+    const checkedParts: CheckedParts = {
       records,
       queries: this.queries,
       rules: this.#rules,
       scrapes: this.#scrapes,
       ruleStore: store,
+      send: (alerts) => this.#notifier.send(alerts),
     }
     this.blindSpotChecks = settings.isAgent ? null : new BlindSpotChecks(context, checkedParts)
 

@@ -70,7 +70,7 @@ export const actedOnFlags: ReadonlySet<ServeFlagName> = new Set<ServeFlagName>([
   'storage.tsdb.delay-compact-file.path', 'scrape.adjust-timestamps', 'scrape.timestamp-tolerance',
   'web.search.max-limit', 'web.metadata.default-time-range', 'rules.alert.for-outage-tolerance',
   'rules.alert.for-grace-period', 'rules.alert.resend-delay', 'incidents.retention', 'incidents.max-size',
-  'blind-spots.expect-after',
+  'blind-spots.expect-after', 'blind-spots.notify',
   'rules.max-concurrent-evals', 'alertmanager.notification-queue-capacity', 'alertmanager.notification-batch-size',
   'alertmanager.drain-notification-queue-on-shutdown', 'query.lookback-delta', 'query.timeout', 'query.max-concurrency',
   'pushgateway.web.listen-address', 'pushgateway.web.config.file', 'pushgateway.web.cors.origin',

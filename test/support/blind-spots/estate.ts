@@ -1,8 +1,6 @@
-// Whole servers in virtual time, with scraped jobs, agents, rules, an Alertmanager and the shipped alert `BlindSpot`.
+// Whole servers in virtual time, with scraped jobs, agents, rules and an Alertmanager.
 // Tests change what the hosts and agents send, and look at the list and at what reaches the pager.
-import { parse } from 'yaml'
 import type { BlindSpot } from '../../../protocols/http/blind-spots.ts'
-import { blindSpotRuleFile } from '../../../src/alerting/blind-spots/alert-rule.ts'
 import { silentLogger } from '../../../src/core/base/logger.ts'
 import { MetricsRegistry } from '../../../src/core/base/metrics.ts'
 import { seededRng } from '../../../src/core/base/rng.ts'
@@ -24,6 +22,9 @@ export type EstateOptions = Readonly<{
   /** Scrapes, evaluations and requests of each agent in a lookback. The default is 5, as on a server. */
   intervalsPerLookback?: number
   retentionMs?: number
+  /** Whether the rule files have the alert `BlindSpot`, as `init` of release 0.11 wrote it. */
+  hasRule?: boolean
+  flags?: readonly string[]
 }>
 
 export class Estate {
@@ -106,8 +107,15 @@ export class Estate {
       blind_spots: { exempt: this.exempt, agent_labels: this.agentLabels },
     }
 
-    const { groups } = parse(blindSpotRuleFile)
-    Object.assign(groups[0].rules[0], { for: `${lookbackMs}ms`, keep_firing_for: `${2 * lookbackMs}ms` })
+    const blindSpotRule = {
+      alert: 'BlindSpot',
+      expr: 'max by (kind, subject, since) (promhive_blind_spot)',
+      for: `${lookbackMs}ms`,
+      keep_firing_for: `${2 * lookbackMs}ms`,
+      labels: { severity: 'warning' },
+      annotations: { summary: 'the rule reports {{ $labels.subject }}' },
+    }
+    const groups = [{ name: 'blind-spots', rules: this.options.hasRule ? [blindSpotRule] : [] }]
     const rules = Object.entries(this.rules).map(([name, expr]) => ({
       [name.includes(':') ? 'record' : 'alert']: name,
       expr,
@@ -120,6 +128,7 @@ export class Estate {
       ...(this.options.isHive ? ['--cluster.nats=nats://simulated'] : []),
       `--query.lookback-delta=${lookbackMs}ms`,
       `--blind-spots.expect-after=${expectAfter * lookbackMs}ms`,
+      ...(this.options.flags ?? []),
     ]
     this.world.newestVersion = this.#configurations.push(configurationOf(files, flags)) - 1
     for (const name of this.names) this.world.reload(name, this.world.newestVersion)

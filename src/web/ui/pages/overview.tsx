@@ -51,6 +51,8 @@ export default function OverviewPage() {
   const Changes = useLater(async () => (await import('./overview/changes.tsx')).Changes)
   const Services = useLater(async () => (await import('./overview/services.tsx')).Services)
 
+  // Alerts may be missing while there is a blind spot. Mere notes stay below them
+  const leadsWithBlindSpots = blindSpots.all.length > 0
   const counts = targets.answer?.data.counts
   const mayShowNextStep = !isTenant && !isTrial
   // `gaps` are the server's warnings that data is missing
@@ -77,9 +79,10 @@ export default function OverviewPage() {
       <div class={styles.page}>
         <div class={styles.layout}>
           <div>
+            {leadsWithBlindSpots && <BlindSpots {...blindSpots} />}
             <Firing {...alerts} />
             <DownTargets loaded={targets} />
-            <BlindSpots {...blindSpots} hasRules={alerts.rules.length > 0} />
+            {!leadsWithBlindSpots && <BlindSpots {...blindSpots} />}
           </div>
           <div class={styles.side}>
             {Changes && <Changes chosen={chosenRange} range={range} />}

@@ -1,7 +1,6 @@
 // The checks for blind spots that need no samples, and how their entries are shown. test/sim/blind-spots.test.ts has
 // the others.
 import { describe, expect, it } from 'vitest'
-import { hasBlindSpotAlert } from '../../../../src/alerting/blind-spots/alert-rule.ts'
 import { EmptyJobs } from '../../../../src/alerting/blind-spots/empty-jobs.ts'
 import {
   endAfterDelivery,
@@ -16,6 +15,8 @@ import { TargetSources } from '../../../../src/alerting/blind-spots/target-sourc
 import { labelBytes } from '../../../../src/core/model/label-bytes.ts'
 import { labelsFromObject, labelsToObject } from '../../../../src/core/model/labels.ts'
 import { Scope } from '../../../../src/core/model/scope.ts'
+import { RuleRecords } from '../../../../src/alerting/rules/records.ts'
+import { rulesReading } from '../../../../src/server/blind-spots/reporting-rules.ts'
 import { BlindSpots } from '../../../../src/server/blind-spots/list.ts'
 import { scrapeJobsOf } from '../../../../src/server/blind-spots/scrape-jobs.ts'
 import { configurationOf } from '../../../../src/simulation/configuration.ts'
@@ -229,7 +230,8 @@ it.each([
   { kind: 'record', expr: 'count(promhive_blind_spot)', hasAlert: false },
   { kind: 'alert', expr: 'promhive_blind_spot', owner: ['team', 'a'], hasAlert: false },
 ])('the $kind $expr notifies the operator of blind spots: $hasAlert', ({ kind, expr, owner, hasAlert }) => {
-  expect(hasBlindSpotAlert([{ owner, rules: [{ kind, name: 'Own', expr }] }])).toBe(hasAlert)
+  const groups = [{ owner, labels: [], rules: [{ kind, name: 'Own', expr, labels: [] }] }]
+  expect(rulesReading(['promhive_blind_spot'], groups, new RuleRecords())).toHaveLength(Number(hasAlert))
 })
 
 it.each([

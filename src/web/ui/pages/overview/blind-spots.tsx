@@ -1,10 +1,11 @@
 // The overview's list of blind spots: faults that keep alerts from firing or arriving, such as a job without targets or
-// a failing receiver. If no rule alerts on blind spots, the list also suggests one, even while it has no entries.
+// a failing receiver.
 import { useState } from 'preact/hooks'
 import {
   blindSpotsPath,
   dismissalPath,
   everyKindFirst,
+  isServerFault,
   type BlindSpot,
   type BlindSpotKind,
   type BlindSpotNote,
@@ -17,13 +18,11 @@ import { Long } from '../../design/labels.tsx'
 import { List } from '../../design/list.tsx'
 import { State } from '../../design/state.tsx'
 import { isTrial } from '../../navigation/address.ts'
-import { CopyButton } from '../../parts/copy-button.tsx'
 import { useOrder } from '../../parts/order-button.tsx'
-import { Highlighted } from '../../parts/source-code.tsx'
 import { Sure } from '../../parts/sure.tsx'
 import { WithoutRows } from '../../parts/without-rows.tsx'
 import { formOf } from '../../server/api.ts'
-import { isTenant, may } from '../../server/caller.ts'
+import { may } from '../../server/caller.ts'
 import { useApiState } from '../../server/load.ts'
 import { agoText, countText, queryLink, seriesText, timeText, type LabelSet } from '../../text.ts'
 import styles from './overview-blind-spots.module.css'
@@ -39,6 +38,15 @@ const linkTo = (page: string, search = ''): string => `${page}?${formOf({ search
 
 /** The name of each kind, and the page that has its details. */
 const kinds: Readonly<Record<BlindSpotKind, Readonly<{ name: string; link: (labels: LabelSet) => string }>>> = {
+  'failing-disk': { name: 'Failing disk', link: () => 'tsdb-status' },
+  'wrong-clock': { name: 'Wrong clock', link: () => manualLink('storage#a-wrong-clock') },
+  'refused-series': { name: 'Refused series', link: () => 'tsdb-status?view=series' },
+  'failing-rule': { name: 'Failing rule', link: () => 'rules' },
+  'failing-alertmanager': { name: 'Failing Alertmanager', link: () => 'alertmanager-discovery' },
+  'invalid-file': { name: 'File that does not load', link: () => manualLink('runbook-server#a-reload-has-failed') },
+  'damaged-data': { name: 'Damaged data', link: ({ cause }) => (cause === 'bucket' ? 'history' : 'tsdb-status') },
+  'failing-bucket': { name: 'Failing bucket', link: () => 'history' },
+  'failing-remote-write': { name: 'Failing remote write', link: () => manualLink('remote-write') },
   'silent-sender': {
     name: 'Silent sender',
     link: ({ job = '', instance }) =>
@@ -53,33 +61,14 @@ const kinds: Readonly<Record<BlindSpotKind, Readonly<{ name: string; link: (labe
 export function useBlindSpots() {
   // A trial notifies nobody, and has no such list
   const loaded = useApiState<readonly BlindSpot[]>(relative(blindSpotsPath), { everyMs: 10_000, isEnabled: !isTrial })
-  // `omitted` counts the spots beyond the server's limit. `suggestedRule` is absent if a rule alerts on blind spots
-  const {
-    data: all = [],
-    omitted = 0,
-    notes = [],
-    suggestedRule,
-  } = (loaded.answer ?? {}) as Partial<BlindSpotsResponse>
-  return { loaded, all, omitted, notes, suggestedRule }
+  // `omitted` counts the spots beyond the server's limit.
+  const { data: all = [], omitted = 0, notes = [] } = (loaded.answer ?? {}) as Partial<BlindSpotsResponse>
+  return { loaded, all, omitted, notes }
 }
 
-/**
- * @param hasRules whether the server has any alerting rule. If it has none, the overview asks for a first one, so the
- * rule for blind spots is suggested only if there is a blind spot.
- */
-export function BlindSpots({
-  loaded,
-  all,
-  omitted,
-  notes,
-  suggestedRule,
-  hasRules,
-}: ReturnType<typeof useBlindSpots> & Readonly<{ hasRules: boolean }>) {
+export function BlindSpots({ loaded, all, omitted, notes }: ReturnType<typeof useBlindSpots>) {
   const [rowsMax, setRowsMax] = useState(initialRowCount)
-  const maySuggestRule = !isTenant && (hasRules || all.length > 0)
-  const offeredRule = maySuggestRule ? suggestedRule : undefined
-  if (all.length === 0 && notes.length === 0 && offeredRule === undefined)
-    return <WithoutRows title="Blind spots" loaded={loaded} />
+  if (all.length === 0 && notes.length === 0) return <WithoutRows title="Blind spots" loaded={loaded} />
 
   const shown = everyKindFirst(all).slice(0, rowsMax)
   return (
@@ -92,7 +81,6 @@ export function BlindSpots({
           <li class="quiet">{countText(omitted)} more are beyond the limit of this list.</li>
         )}
         {notes.length > 0 && <Notes notes={notes} />}
-        {offeredRule !== undefined && <RuleOffer rule={offeredRule} />}
       </List>
       <ShowMore count={Math.min(rowsPerClick, all.length - rowsMax)} show={() => setRowsMax(rowsMax + rowsPerClick)} />
     </OverviewSection>
@@ -128,7 +116,7 @@ function Entry({ spot, onDismissed }: Readonly<{ spot: BlindSpot; onDismissed: (
       {isConfirming && (
         <Sure action="Dismiss" act={() => send(relative(dismissalPath(id)), {})} close={() => setConfirming(false)}>
           Is this on purpose? {kinds[kind].name} <code>{seriesText(labels)}</code> is then no longer listed or notified,
-          until {kind === 'failing-receiver' ? 'it fails again' : 'it has worked again'}.
+          until {kind === 'failing-receiver' || isServerFault(kind) ? 'it fails again' : 'it has worked again'}.
         </Sure>
       )}
     </li>
@@ -147,21 +135,6 @@ const Notes = ({ notes }: Readonly<{ notes: readonly BlindSpotNote[] }>) => (
           <Long text={message} most={500} />
         </p>
       ))}
-    </details>
-  </li>
-)
-
-const RuleOffer = ({ rule }: { rule: string }) => (
-  <li>
-    <details class={styles.offer}>
-      <Summary>No alert reports blind spots, such as a dead agent. Add the rule BlindSpot.</Summary>
-      <p>
-        Save this as a file, and name it under <code>rule_files</code>. A job must scrape this server itself.
-      </p>
-      <pre tabIndex={0}>
-        <Highlighted text={rule} language="yaml" />
-      </pre>
-      <CopyButton isSmall text={rule} children="Copy the rule" />
     </details>
   </li>
 )

@@ -36,12 +36,12 @@ export function headlineOf({
 }: Health): Headline {
   // A problem that is not bad is a warning
   const problems = [
+    { count: blindSpots, phrase: counted(blindSpots, 'blind spot'), isBad: true },
     { count: alerts.length, phrase: `${counted(alerts.length, 'alert')} firing`, isBad: alerts.includes('bad') },
     { count: targets.down, phrase: `${counted(targets.down, 'target')} down`, isBad: true },
     { count: sites.down, phrase: `${counted(sites.down, sites.noun)} down`, isBad: true },
     { count: nodesUnresponsive, phrase: `${counted(nodesUnresponsive, 'node')} unresponsive`, isBad: true },
     { count: rules.failing, phrase: `${counted(rules.failing, 'rule')} failing`, isBad: true },
-    { count: blindSpots, phrase: counted(blindSpots, 'blind spot'), isBad: true },
     { count: machinesMissing, phrase: `${counted(machinesMissing, 'machine')} without data`, isBad: false },
     { count: sites.missing, phrase: `${counted(sites.missing, sites.noun)} without data`, isBad: false },
   ].filter(({ count }) => count > 0)
