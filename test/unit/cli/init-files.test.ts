@@ -187,3 +187,10 @@ it.each([
   )
   expect(text).toContain('Alerts Firing')
 })
+
+it('the status hides the topic of ntfy', () => {
+  const file = alertmanagerFile(destinationsOf({ ntfy: 'http://127.0.0.1:1/k3q9x7v2' }))
+  const { yaml } = parseAlertmanagerConfig(file, 'alertmanager.yml').config
+  expect([file.includes('k3q9x7v2'), yaml.includes('k3q9x7v2')]).toEqual([true, false])
+  expect(yaml).toContain('topic: <secret>')
+})

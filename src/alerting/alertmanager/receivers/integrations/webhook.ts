@@ -17,6 +17,14 @@ import { commonFields, exactlyOne, secretUrl } from '../fields.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
 import { expandStructure } from '../payload.ts'
 
+const payload = anything({ keepsLargeIntegers: true })
+
+/** ntfy takes its topic in the payload. Whoever knows a public topic can read its notifications and send false ones. */
+function withHiddenTopic(value: unknown): unknown {
+  const hasTopic = typeof value === 'object' && value !== null && 'topic' in value
+  return hasTopic ? { ...value, topic: '<secret>' } : value
+}
+
 /** An entry of `webhook_configs`. `webhook.plain` is its type's name in error messages. */
 const section = struct(
   'webhook.plain',
@@ -26,7 +34,7 @@ const section = struct(
     url_file: alwaysPrinted(filePath()),
     max_alerts: alwaysPrinted(uint('uint64')),
     timeout: alwaysPrinted(goDuration()),
-    payload: field(anything({ keepsLargeIntegers: true })),
+    payload: field({ ...payload, print: (value) => payload.print(withHiddenTopic(value)) }),
   },
   { check: (value, report) => exactlyOne(value, report, 'url', 'url_file') },
 )
