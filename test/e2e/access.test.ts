@@ -204,6 +204,16 @@ describe.each(shapes)('%s', (_, count) => {
     },
   )
 
+  it('blocks only the failing client of a proxy on this machine, and lets its writes be retried', async () => {
+    const attempt = async (client, headers, path = 'labels', method = 'GET') =>
+      (await fetch(`${node.server}/api/v1/${path}`, { method, headers: { ...headers, 'X-Forwarded-For': client } }))
+        .status
+    for (let i = 0; i < 10; i++) expect(await attempt('192.0.2.9, 192.0.2.1', basic('bob', `typo ${i}`))).toBe(401)
+    expect(await attempt('192.0.2.1', basic('bob', password))).toBe(429)
+    expect(await attempt('192.0.2.1', basic('bob', password), 'write', 'POST')).toBe(503)
+    expect(await attempt('192.0.2.9', basic('bob', password))).toBe(200)
+  })
+
   it('keeps the last valid file, and forgets a removed token without a restart', async () => {
     guarded.rewrite('grants:\n  - { users: [bob], may: [reed] }\n')
     await until('the file is refused', async () => {

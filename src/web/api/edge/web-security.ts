@@ -276,10 +276,7 @@ export class WebGuard {
     if (Object.keys(this.#users).length === 0) return false
     const userExists = this.hasUser(user)
     const hash = userExists ? this.#users[user]! : nobodyHash
-    this.#key ??= randomBytes(32)
-    const cacheKey = createHmac('sha256', this.#key)
-      .update(JSON.stringify([user, hash, password]))
-      .digest('base64')
+    const cacheKey = this.#cacheKey(user, hash, password)
     const cachedVerdict = this.#cachedVerdict(user, cacheKey)
     if (cachedVerdict !== undefined) return cachedVerdict
 
@@ -304,6 +301,18 @@ export class WebGuard {
         return false
       })
       .finally(() => this.#pendingComparisons--)
+  }
+
+  /** Whether `checkPassword` has accepted these credentials, and they are still valid. It compares no hash. */
+  hasAccepted(user: string, password: string): boolean {
+    return this.hasUser(user) && this.#accepted.get(user) === this.#cacheKey(user, this.#users[user]!, password)
+  }
+
+  #cacheKey(user: string, hash: string, password: string): string {
+    this.#key ??= randomBytes(32)
+    return createHmac('sha256', this.#key)
+      .update(JSON.stringify([user, hash, password]))
+      .digest('base64')
   }
 
   /** Whether these credentials were correct; undefined if they are not cached. */

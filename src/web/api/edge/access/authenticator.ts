@@ -15,10 +15,10 @@ import { plainError, type ApiResponse } from '../envelope.ts'
 import type { EdgeClock } from '../routes.ts'
 import { basicCredentials, type WebGuard } from '../web-security.ts'
 import { Caller } from './caller.ts'
-import type { FailedLogins } from './failed-logins.ts'
+import type { Client, FailedLogins } from './failed-logins.ts'
 import type { AccessOptions } from './options.ts'
 import { Sessions } from './sessions.ts'
-import { TrustedProxy } from './trusted-proxy.ts'
+import { forwardedAddress, TrustedProxy } from './trusted-proxy.ts'
 
 export type AuthenticatorDependencies = Readonly<{
   /** Has the users and passwords of --web.config.file. */
@@ -31,6 +31,8 @@ export type AuthenticatorDependencies = Readonly<{
 
 /** The user name under which failed logins are counted if their credentials name no user. */
 const noUser = ''
+/** The length of the passwords that Promhive generates, such as that of the server's own login. */
+const unguessableLength = 32
 
 /** A caller, or the response to wrong credentials. */
 export type Identified = Caller | ApiResponse
@@ -80,9 +82,15 @@ export class Authenticator {
     return tokenCaller?.name === basic.user ? tokenCaller : this.#checkPassword(request, basic.user, basic.password)
   }
 
-  /** The address of the client, also behind the trusted proxy. */
-  addressOf(request: IncomingMessage): string {
-    return this.#proxy?.clientOf(request) ?? unmapped(request.socket.remoteAddress ?? '')
+  /** The client, also behind the trusted proxy or one on this machine. */
+  clientOf(request: IncomingMessage): Client {
+    const trustedAddress = this.#proxy?.clientOf(request) ?? null
+    if (trustedAddress !== null) return { address: trustedAddress, isClaimed: false }
+
+    const address = unmapped(request.socket.remoteAddress ?? '')
+    const isLocal = address === '::1' || address.startsWith('127.')
+    const claimedAddress = isLocal ? forwardedAddress(request) : null
+    return { address: claimedAddress ?? address, isClaimed: claimedAddress !== null }
   }
 
   /** The response that asks for credentials. */
@@ -114,23 +122,28 @@ export class Authenticator {
   }
 
   #checkPassword(request: IncomingMessage, user: string, password: string): Identified | Promise<Identified> {
-    const blocked = this.#blockedResponse(this.addressOf(request), user)
-    if (blocked !== null) return blocked
+    const { web, failures } = this.#deps
+    const client = this.clientOf(request)
+    const blocked = this.#blockedResponse(client, user)
+    // Like a token, a long password that is in use also works from an address that is blocked
+    if (blocked !== null && !(password.length >= unguessableLength && web.hasAccepted(user, password))) return blocked
 
     // `isCorrect` is null if too many checks are waiting
     const applyVerdict = (isCorrect: boolean | null): Identified => {
       // Senders drop their samples after 401, but retry after 503.
       if (isCorrect === null) return plainError(503, 'cannot check the password now', { 'Retry-After': '5' })
-      return isCorrect ? new Caller(this.options, 'password', { name: user, groups: [] }) : this.#reject(request, user)
+      if (!isCorrect) return this.#reject(request, user)
+      failures.noteAccepted(client, user)
+      return new Caller(this.options, 'password', { name: user, groups: [] })
     }
-    const verdict = this.#deps.web.checkPassword(user, password)
+    const verdict = web.checkPassword(user, password)
     return verdict instanceof Promise ? verdict.then(applyVerdict) : applyVerdict(verdict)
   }
 
   /** Counts a failed login, and returns the response to it. */
   #reject(request: IncomingMessage, user: string, reason?: string): ApiResponse {
     const { failures, logger, web } = this.#deps
-    const client = this.addressOf(request)
+    const client = this.clientOf(request)
     const blocked = this.#blockedResponse(client, user)
     if (blocked !== null) return blocked
 
@@ -139,13 +152,13 @@ export class Authenticator {
     const isNewFailure = failures.record(client, user, digest)
     if (isNewFailure) {
       // An unknown name may be a password or a token that was typed into the wrong field.
-      logger.warn({ client, user: web.hasUser(user) ? user : undefined, err: reason }, 'Login failed')
+      logger.warn({ client: client.address, user: web.hasUser(user) ? user : undefined, err: reason }, 'Login failed')
     }
     return this.challenge(reason ?? 'the token or the password is wrong')
   }
 
   /** The response while this address has too many failed logins; otherwise null. */
-  #blockedResponse(client: string, user: string): ApiResponse | null {
+  #blockedResponse(client: Client, user: string): ApiResponse | null {
     const seconds = Math.ceil(this.#deps.failures.blockedForMs(client, user) / 1000)
     return seconds === 0
       ? null

@@ -1,5 +1,9 @@
 // Limits how fast credentials can be guessed. Only different wrong credentials count: a sender that keeps repeating an
 // outdated password is not guessing, and must not lock out others at its address.
+//
+// Behind a proxy on this machine, each client is counted by the address that the proxy reports. A proxy that passes on
+// X-Forwarded-For without adding to it lets a client choose that address. So the clients of such proxies also share a
+// wider limit, which spares those that have logged in from their address before.
 import type { EdgeClock } from '../routes.ts'
 
 const windowMs = 60_000
@@ -8,6 +12,8 @@ const windowMs = 60_000
  * in total.
  */
 export const failuresMax = { user: 10, address: 100 } as const
+/** The limits that the clients of a proxy share are so many times as high. */
+export const sharedFactor = 10
 /** If more addresses fail within a window, the oldest one is forgotten. */
 const addressesMax = 10_000
 
@@ -17,28 +23,63 @@ const addressesMax = 10_000
  */
 type Window = Readonly<{ endMs: number; credentials: Set<string>; failuresByUser: Map<string, number> }>
 
+/** `isClaimed`: a proxy that is not known to check the address has reported it. */
+export type Client = Readonly<{ address: string; isClaimed: boolean }>
+
 export class FailedLogins {
+  readonly #own: FailureCounts
+  readonly #shared: FailureCounts
+  /** The claimed addresses and users with an accepted password, the oldest first. */
+  readonly #accepted = new Set<string>()
+
+  constructor(clock: Pick<EdgeClock, 'monotonicMs'>) {
+    this.#own = new FailureCounts(clock, 1)
+    this.#shared = new FailureCounts(clock, sharedFactor)
+  }
+
+  /** The time until this client may try this user's password again; 0 if it may now. */
+  blockedForMs({ address, isClaimed }: Client, user: string): number {
+    const sharesLimit = isClaimed && !this.#accepted.has(`${address} ${user}`)
+    return Math.max(this.#own.blockedForMs(address, user), sharesLimit ? this.#shared.blockedForMs('', user) : 0)
+  }
+
+  /**
+   * Counts a failed login. Returns false if the client has already sent these credentials in this window.
+   * @param digest identifies the credentials.
+   */
+  record({ address, isClaimed }: Client, user: string, digest: string): boolean {
+    if (isClaimed) this.#shared.record('', user, digest)
+    return this.#own.record(address, user, digest)
+  }
+
+  noteAccepted({ address, isClaimed }: Client, user: string): void {
+    if (!isClaimed) return
+    this.#accepted.add(`${address} ${user}`)
+    if (this.#accepted.size > addressesMax) this.#accepted.delete(this.#accepted.values().next().value!)
+  }
+}
+
+class FailureCounts {
   readonly #clock: Pick<EdgeClock, 'monotonicMs'>
+  /** Multiplies `failuresMax`. */
+  readonly #factor: number
   /** By address, the oldest first. */
   readonly #windows = new Map<string, Window>()
 
-  constructor(clock: Pick<EdgeClock, 'monotonicMs'>) {
+  constructor(clock: Pick<EdgeClock, 'monotonicMs'>, factor: number) {
     this.#clock = clock
+    this.#factor = factor
   }
 
-  /** The time until this address may try this user's password again; 0 if it may now. */
   blockedForMs(address: string, user: string): number {
     const window = this.#windows.get(address)
     if (window === undefined) return 0
     const userFailures = window.failuresByUser.get(shortUserName(user)) ?? 0
-    const isBlocked = window.credentials.size >= failuresMax.address || userFailures >= failuresMax.user
+    const isBlocked =
+      window.credentials.size >= failuresMax.address * this.#factor || userFailures >= failuresMax.user * this.#factor
     return isBlocked ? Math.max(0, window.endMs - this.#clock.monotonicMs()) : 0
   }
 
-  /**
-   * Counts a failed login. Returns false if the address has already sent these credentials in this window.
-   * @param digest identifies the credentials.
-   */
   record(address: string, user: string, digest: string): boolean {
     const nowMs = this.#clock.monotonicMs()
     // Drops the windows that have ended, and the oldest one if a new address needs its place

@@ -76,9 +76,12 @@ export class AccessGuard {
    * Returns the caller, or the response that asks for credentials. A known caller's right is checked by `demandRight`.
    */
   identify(request: IncomingMessage, { right }: Pick<Route, 'right'>): Identified | Promise<Identified> {
-    const authenticator = this.#authenticator
-    const caller = authenticator.identify(request)
-    if (!(caller instanceof Caller) || caller.credential !== 'anonymous') return caller
+    const caller = this.#authenticator.identify(request)
+    if (!(caller instanceof Caller)) {
+      if (right !== 'write') return caller
+      return caller instanceof Promise ? caller.then(retriable) : retriable(caller)
+    }
+    if (caller.credential !== 'anonymous') return caller
 
     // The caller is anonymous. A route with `none` is open to everybody. A route with `login` admits any known caller,
     // but an anonymous one only if it may read
@@ -109,10 +112,10 @@ export class AccessGuard {
    */
   noteFailedLogin(request: IncomingMessage, { message }: PromhiveError): void {
     const { failures, logger } = this.#deps
-    const client = this.#authenticator.addressOf(request)
+    const client = this.#authenticator.clientOf(request)
     if (failures.blockedForMs(client, providerUser) > 0) return
     const isNewFailure = failures.record(client, providerUser, hash('sha256', message, 'base64'))
-    if (isNewFailure) logger.warn({ client, err: message }, 'Login failed')
+    if (isNewFailure) logger.warn({ client: client.address, err: message }, 'Login failed')
   }
 
   /** Writes the beginning or end of a session to the audit log. */
@@ -121,7 +124,7 @@ export class AccessGuard {
     { name: user, warning }: Pick<Identity, 'name' | 'warning'>,
     outcome: 'signed in' | 'signed out',
   ): void {
-    const client = this.#authenticator.addressOf(request)
+    const client = this.#authenticator.clientOf(request).address
     this.#auditLog.noteSession({ user, credential: 'session', client }, outcome, warning)
   }
 
@@ -146,6 +149,11 @@ export class AccessGuard {
 
   /** Who has made a request whose caller is known, for the audit log. */
   authorOf({ caller, raw }: ApiRequest): Author {
-    return { user: caller!.name, credential: caller!.credential, client: this.#authenticator.addressOf(raw) }
+    return { user: caller!.name, credential: caller!.credential, client: this.#authenticator.clientOf(raw).address }
   }
+}
+
+/** Senders drop their samples after status 429, but retry after 503. */
+function retriable(identified: Identified): Identified {
+  return identified instanceof Caller || identified.status !== 429 ? identified : { ...identified, status: 503 }
 }

@@ -23,14 +23,9 @@ export class TrustedProxy {
     return { name, groups: groups.map((group) => group.trim()) }
   }
 
-  /**
-   * The address that the proxy has appended to X-Forwarded-For. Earlier entries come from the client, and prove
-   * nothing. Null if there is no such address, or the request does not come from the proxy.
-   */
+  /** Null if the request does not come from the proxy, or has no `forwardedAddress`. */
   clientOf(request: IncomingMessage): string | null {
-    const entries = headerText(request, 'x-forwarded-for').split(',')
-    const lastEntry = entries.at(-1)!.trim()
-    return isIP(lastEntry) !== 0 && this.#comesFromProxy(request) ? lastEntry : null
+    return this.#comesFromProxy(request) ? forwardedAddress(request) : null
   }
 
   #comesFromProxy({ socket: { remoteAddress = '' } }: IncomingMessage): boolean {
@@ -38,6 +33,15 @@ export class TrustedProxy {
     const address = unmapped(remoteAddress)
     return this.#addresses.check(address, address.includes(':') ? 'ipv6' : 'ipv4')
   }
+}
+
+/**
+ * The address that a proxy has appended to X-Forwarded-For; null if there is none. Earlier entries come from the
+ * client, and prove nothing.
+ */
+export function forwardedAddress(request: IncomingMessage): string | null {
+  const lastEntry = headerText(request, 'x-forwarded-for').split(',').at(-1)!.trim()
+  return isIP(lastEntry) === 0 ? null : lastEntry
 }
 
 /** Node decodes headers as Latin-1, but senders write UTF-8. '' if the header is missing. */
