@@ -1,8 +1,9 @@
 // `promhive cluster backup` on a hive whose nodes have different shards. A single server and a real Prometheus start on
 // the result.
-import { mkdirSync, readdirSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
+import { restoreInPlace } from '../support/backups.ts'
 import { natsMissing, startNats } from '../support/nats/server.ts'
 import { freePort, missingPrograms, Process, until } from '../support/processes.ts'
 import { compressed, encodeV1 } from '../support/remote-write.ts'
@@ -67,6 +68,12 @@ it.skipIf(missing)(`a backup of a hive has every sample once ${missing}`, { time
   expect(await backUp(b, directory)).toEqual([0, expect.stringMatching(/^Wrote \d+ blocks/)])
   for (const { dataDirectory } of homes) expect(readdirSync(join(dataDirectory, 'promhive/backups'))).toEqual([])
   expect(await backUp(b, directory)).toEqual([1, expect.stringContaining('it is not empty')])
+
+  const files = readdirSync(directory)
+  expect(files.filter((name) => (statSync(join(directory, name)).mode & 0o077) !== 0)).toEqual([])
+  await expect(alone.start()).rejects.toThrow('it is a backup')
+  expect(readdirSync(directory)).toEqual(files)
+  await restoreInPlace(directory)
 
   await a.stop('SIGKILL')
   const incomplete = join(alone.path, 'incomplete')

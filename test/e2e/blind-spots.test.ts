@@ -4,6 +4,7 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { expect, it, onTestFinished } from 'vitest'
+import { restoreInPlace } from '../support/backups.ts'
 import { bearer, tokenLine, tokenOf } from '../support/access/guarded.ts'
 import { Process } from '../support/processes.ts'
 import { compressed, encodeV1 } from '../support/remote-write.ts'
@@ -157,6 +158,7 @@ it('silent senders are listed for their tenants, dismissed, and restored', { tim
   })
 
   expect((await run('cluster', 'backup', restored.dataDirectory)).code).toBe(0)
+  await restoreInPlace(restored.dataDirectory)
   await server.stop()
   await start(restored)
   expect((await list('admin')).data).toEqual([till])

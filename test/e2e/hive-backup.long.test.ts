@@ -2,6 +2,7 @@
 import { readdirSync, readFileSync, truncateSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
+import { restoreInPlace } from '../support/backups.ts'
 import { Exporter } from '../support/exporter.ts'
 import { onDiskOf, realHive, waitMs } from '../support/hive/real-hive.ts'
 import { canMount } from '../support/machines/namespace-rights.ts'
@@ -28,6 +29,7 @@ describe.skipIf(natsMissing)(`a backup of a hive ${natsMissing}`, { timeout: 2 *
         log: expect.stringMatching(/Left out .*space/),
       })
       free()
+      await restoreInPlace(dataDirectory)
       expect(await hive.countHistory(await restored.start('a'))).toBe(samples)
     }
   })

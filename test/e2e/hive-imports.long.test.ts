@@ -4,6 +4,7 @@ import { cpSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { describe, expect, it } from 'vitest'
+import { restoreInPlace } from '../support/backups.ts'
 import { blocksOf, countWithWarnings } from '../support/hive/real-damage.ts'
 import { hourMs, launcher, realHive, waitMs, write } from '../support/hive/real-hive.ts'
 import { natsMissing } from '../support/nats/server.ts'
@@ -75,7 +76,9 @@ describe.skipIf(missing)(`foreign blocks ${missing}`, { timeout: 2 * waitMs }, (
     await old.settled()
     const samples = await old.writeHistory(24, 100, 60)
     const hive = await realHive(flags)
-    expect((await old.tool('backup', (await hive.prepare('a')).dataDirectory)).code).toBe(0)
+    const { dataDirectory } = await hive.prepare('a')
+    expect((await old.tool('backup', dataDirectory)).code).toBe(0)
+    await restoreInPlace(dataDirectory)
     await Promise.all(Object.values(old.servers).map((server) => server.stop('SIGKILL')))
     // A node has half of the samples
     const bytes = Number.parseInt(

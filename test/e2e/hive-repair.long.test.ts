@@ -2,6 +2,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
+import { restoreInPlace } from '../support/backups.ts'
 import { eventually, expectAccessible, screenshot, startBrowser } from '../support/browser.ts'
 import { blocksOf, countWithWarnings, flipBit } from '../support/hive/real-damage.ts'
 import { launcher, realHive, waitMs } from '../support/hive/real-hive.ts'
@@ -59,6 +60,7 @@ describe.skipIf(natsMissing)(`damage ${natsMissing}`, { timeout: waitMs }, () =>
     const home = new ServerHome({ config: '', launcher })
     onTestFinished(() => home.remove())
     expect(await hive.tool('backup', home.dataDirectory)).toMatchObject({ code: 0 })
+    await restoreInPlace(home.dataDirectory)
     hive.servers.restored = await home.start()
     expect(await countWithWarnings(hive.servers.restored)).toEqual([samples, []])
   })

@@ -4,6 +4,7 @@
 import { existsSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, it, onTestFinished } from 'vitest'
+import { restoreInPlace } from '../support/backups.ts'
 import { isLong, variants } from '../support/long-tests.ts'
 import { Writer } from '../support/hive/load.ts'
 import { natsMissing, startNats } from '../support/nats/server.ts'
@@ -196,6 +197,7 @@ it.skipIf(missing)(
       .poll(() => undelayed(inOrder.server), { timeout: 30_000, interval: 2_000 })
       .toEqual(await undelayed(reference.server))
     expect(await tool(running()[0], 'backup', alone.dataDirectory)).toMatchObject({ code: 0 })
+    await restoreInPlace(alone.dataDirectory)
     nodes.push({ home: alone, server: await alone.start() })
     await expectAll(running().at(-1))
     expect([logs, ...running().map(({ log }) => log)].join('').match(/^.*BUG.*$/gm)).toBeNull()

@@ -2,6 +2,7 @@
 // once it is gone.
 import { rmSync } from 'node:fs'
 import { expect, it, onTestFinished } from 'vitest'
+import { restoreInPlace } from '../support/backups.ts'
 import { bearer, tokenLine, tokenOf } from '../support/access/guarded.ts'
 import { Exporter } from '../support/exporter.ts'
 import { freePort, Process, until } from '../support/processes.ts'
@@ -149,6 +150,7 @@ it('incidents keep their ids and times, and tenants see only their own', { timeo
   broken.shop = 0
   await untilLatest('shop', `${paged},acknowledged,ended,notified resolved`)
   await runTool('cluster', 'backup', restored.dataDirectory, `--url=${server.url}`, login)
+  await restoreInPlace(restored.dataDirectory)
   const before = await record()
   expect(before).toHaveLength(4)
 

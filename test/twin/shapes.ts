@@ -3,6 +3,7 @@ import { execFile } from 'node:child_process'
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
+import { restoreInPlace } from '../support/backups.ts'
 import type { Rng } from '../../src/core/base/rng.ts'
 import { startNats, type NatsServers } from '../support/nats/server.ts'
 import { freePort, until } from '../support/processes.ts'
@@ -193,9 +194,10 @@ export abstract class Shape {
   async restore(): Promise<void> {
     const old = this.nodes
     const restored = join(old[0].home.path, 'restored')
-    if (this.rng.chance(0.5))
+    if (this.rng.chance(0.5)) {
       await promisify(execFile)(runtime, [program, 'cluster', 'backup', restored, `--url=${this.server.url}`])
-    else {
+      await restoreInPlace(restored)
+    } else {
       const { name } = await post(this.server, '/api/v1/admin/tsdb/snapshot')
       for (const { home } of old)
         cpSync(join(home.dataDirectory, 'snapshots', name), restored, { recursive: true, force: false })

@@ -11,6 +11,7 @@ import type { FeatureName } from '../../config/features.ts'
 import { parseServeFlags, needlessFlags, unsupportedFlags } from '../../config/serve-flags.ts'
 import { nodeCompute } from '../../core/ports/node/compute.ts'
 import { nodeDisk } from '../../core/ports/node/disk.ts'
+import { refuseBackup } from '../../storage/data-directory/backup-mark.ts'
 import { nodeLogger, type LogFormat, type LogLevel } from '../../core/ports/node/logger.ts'
 import { loadMachineZones } from '../../core/ports/node/machine-zone.ts'
 import { nameSourcesInStacks } from '../../core/ports/node/source-places.ts'
@@ -143,6 +144,7 @@ export async function serve(
     // These two throw if the flags contradict each other or the data directory
     checkPartsRun(settings)
     checkHiveMode(settings)
+    refuseBackup(nodeDisk(), settings.dataDirectory)
     logger.info({ version: buildInfo.version, node: process.version, config: settings.configFile }, 'Starting Promhive')
     warnOfTemporaryStorage(settings.dataDirectory, logger)
 

@@ -3,6 +3,7 @@ import { resolve } from 'node:path'
 import type { Backup, BackupFile } from '../../../protocols/http/backup-responses.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import { finishSteps } from '../../core/base/steps.ts'
+import { markBackup } from '../../storage/data-directory/backup-mark.ts'
 import { hasDenseBlocks, markDense } from '../../storage/data-directory/dense-mark.ts'
 import { protectSecrets } from '../../config/saved/kinds.ts'
 import { checkRoom } from '../../core/ports/disk-reserve.ts'
@@ -76,6 +77,8 @@ function backUpOnce(destination: string, deps: BackupDependencies): Promise<Back
       const stateDirectories = states.map((state) => state.directory)
       mergeState(disk, stateDirectories, directory)
       disk.remove(`${directory}/nodes`)
+      markBackup(disk, directory)
+      disk.makePrivate?.(directory)
       return { blocks, skipped: backup.skipped ?? [], gaps: backup.gaps }
     } finally {
       // If this fails, the nodes remove their parts after a while

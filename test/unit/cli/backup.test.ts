@@ -34,7 +34,7 @@ it('a backup and its restore are durable when they return', async () => {
   expect(await backUp('/backup', deps)).toEqual({ blocks: [], skipped: [] })
   expect([durableIn(disk, '/backup'), disk.list('/backup')]).toEqual([
     ['abcabc', '{}'],
-    ['alertmanager', 'origin'],
+    ['BACKUP.txt', 'alertmanager', 'origin'],
   ])
   expect([deps.requests, reported.splice(0).at(-1)]).toEqual([['start', 'end'], '10/10'])
   expect(await restoreBackup('/backup', '/data', deps)).toBe(0)
