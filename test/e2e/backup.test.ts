@@ -3,7 +3,7 @@
 import { mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
-import { restoreInPlace } from '../support/backups.ts'
+import { restoreInPlace } from '../support/storage/backups.ts'
 import { natsMissing, startNats } from '../support/nats/server.ts'
 import { freePort, missingPrograms, Process, until } from '../support/processes.ts'
 import { compressed, encodeV1 } from '../support/remote-write.ts'

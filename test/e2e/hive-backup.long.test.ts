@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync, truncateSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { restoreInPlace } from '../support/backups.ts'
+import { restoreInPlace } from '../support/storage/backups.ts'
 import { Exporter } from '../support/exporter.ts'
 import { onDiskOf, realHive, waitMs } from '../support/hive/real-hive.ts'
 import { canMount } from '../support/machines/namespace-rights.ts'

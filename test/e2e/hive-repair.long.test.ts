@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { restoreInPlace } from '../support/backups.ts'
+import { restoreInPlace } from '../support/storage/backups.ts'
 import { eventually, expectAccessible, screenshot, startBrowser } from '../support/browser.ts'
 import { blocksOf, countWithWarnings, flipBit } from '../support/hive/real-damage.ts'
 import { launcher, realHive, waitMs } from '../support/hive/real-hive.ts'

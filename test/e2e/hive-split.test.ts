@@ -4,7 +4,7 @@
 import { existsSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, it, onTestFinished } from 'vitest'
-import { restoreInPlace } from '../support/backups.ts'
+import { restoreInPlace } from '../support/storage/backups.ts'
 import { isLong, variants } from '../support/long-tests.ts'
 import { Writer } from '../support/hive/load.ts'
 import { natsMissing, startNats } from '../support/nats/server.ts'

@@ -2,7 +2,7 @@
 // once it is gone.
 import { rmSync } from 'node:fs'
 import { expect, it, onTestFinished } from 'vitest'
-import { restoreInPlace } from '../support/backups.ts'
+import { restoreInPlace } from '../support/storage/backups.ts'
 import { bearer, tokenLine, tokenOf } from '../support/access/guarded.ts'
 import { Exporter } from '../support/exporter.ts'
 import { freePort, Process, until } from '../support/processes.ts'

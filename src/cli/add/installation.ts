@@ -8,6 +8,7 @@ import { serviceDirectory, targetDirectories } from '../../config/init-layout.ts
 import { PromhiveError } from '../../core/base/errors.ts'
 import { unlessAbsent } from '../../core/base/file-errors.ts'
 import { serviceEnvironment } from '../init/service-environment.ts'
+import { decodeText } from '../../core/base/text-file.ts'
 import { flagsIn, startFile } from '../init/start-file.ts'
 import { splitWords } from '../init/systemd-words.ts'
 
@@ -39,7 +40,7 @@ export function findInstallation(given: string | undefined, files: ConfigFiles):
   if (!existsSync(configFile))
     throw new PromhiveError('NOT_FOUND', `cannot find ${configFile}: run \`promhive init\` first, or give --directory`)
 
-  const readStartFile = (): string => unlessAbsent(() => readFileSync(join(directory, startFile), 'utf8')) ?? ''
+  const readStartFile = (): string => unlessAbsent(() => decodeText(readFileSync(join(directory, startFile)))) ?? ''
   return { configFile, isService, flags: isService ? serviceFlags : flagsIn(readStartFile()), serviceVariables }
 }
 

@@ -1,9 +1,9 @@
 // The addresses on which a new server listens, and at which it is reached.
 import { hostname, networkInterfaces } from 'node:os'
+import { isLoopback } from '../../core/model/net/address.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { isFree } from '../../core/ports/node/net/free-port.ts'
 import { wellKnownPorts } from '../../server/targets/exporters.ts'
-import { isLoopback } from './loopback.ts'
 
 const portsToTry = 100
 /** The usual ports of exporters, and those of an Alertmanager (9093) and its cluster (9094). */

@@ -1,8 +1,6 @@
 // Which addresses only this machine can reach.
 import type { ServeFlags } from '../../config/serve-flags.ts'
-
-/** @param address a host with a colon and a port. */
-export const isLoopback = (address: string): boolean => /^(localhost|127\.[\d.]+|\[::1\]):/.test(address)
+import { isLoopback } from '../../core/model/net/address.ts'
 
 /** Whether only this machine can reach the server. An external URL on another host means that a proxy exposes it. */
 export function isPrivate(flags: ServeFlags): boolean {

@@ -1,12 +1,12 @@
 // The choices of `promhive init`, and the command line of the server that follows from them.
 import { join } from 'node:path'
+import { isLoopback } from '../../core/model/net/address.ts'
 import { defaultBlackboxAddress } from '../../server/targets/jobs.ts'
 import { serviceDirectory, targetDirectories } from '../../config/init-layout.ts'
 import { pathPrefixOf, reachableAddress, browserUrlOf } from './addresses.ts'
 import { retryFlag } from './alertmanager-file.ts'
 import type { Destination } from './destinations.ts'
 import type { Exporter } from './exporters.ts'
-import { isLoopback } from './loopback.ts'
 
 export { defaultBlackboxAddress, serviceDirectory }
 /** The systemd environment file whose variable ARGS has the flags of the service. */

@@ -42,14 +42,23 @@ ${flags.join('\n')}
 
 export function flagsIn(text: string): string[] {
   return text
-    .split('\n')
+    .split(/\r\n?|\n/)
     .map((line) => line.trim())
     .filter((line) => line !== '' && !line.startsWith('#'))
 }
 
+/** Why a server must not start with the flags of the file, although they may be valid; or null. */
+export function flagsProblem(flags: readonly string[]): string | null {
+  if (flags.length === 0) return `${startFile} has no flags, so the server would have no password and no Alertmanager`
+  // A value such as `Team #1` has no comment
+  const commented = flags.find((flag) => /\s#(?!\d)/.test(flag))
+  if (commented === undefined) return null
+  return `in ${startFile}, the comment after --${flagName(commented)} would be part of its value: give it a line of its own`
+}
+
 /** Adds flags after the last one in the text of the file, with the same line ends. */
 export function withAddedFlags(text: string, flags: readonly string[]): string {
-  const lineEnd = text.includes('\r\n') ? '\r\n' : '\n'
+  const lineEnd = /\r\n?/.exec(text)?.[0] ?? '\n'
   const lastFlag = Array.from(text.matchAll(/^[ \t]*[^#\s].*$/gm)).at(-1)
   if (lastFlag === undefined) return flags.map((flag) => flag + lineEnd).join('') + text
   const end = lastFlag.index + lastFlag[0].length

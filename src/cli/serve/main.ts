@@ -39,7 +39,7 @@ import { warnOfTemporaryStorage } from '../container-storage.ts'
 import { onShutdownSignal } from '../shutdown-signals.ts'
 import { workersOf } from './workers.ts'
 import { appliesAccessFile, embeddedParts } from '../../server/embedded-listeners.ts'
-import { planStart, restartProblem } from './start.ts'
+import { droppedSetupProblem, planStart, restartProblem } from './start.ts'
 import { replaceProcess, StopRequests, type RestartCheck } from './stop-requests.ts'
 import { tuneHeap } from './heap.ts'
 import { listenForReloads, type ReloadResult } from '../../server/reload-socket.ts'
@@ -98,7 +98,9 @@ export async function serve(
     return exitCodes.success
   }
 
-  const refusals = refusedFlags(parsed)
+  const isStart = checkRestart !== undefined
+  const setupProblem = isStart ? null : droppedSetupProblem(parsed.flags, parsed.given)
+  const refusals = [...refusedFlags(parsed), ...(setupProblem === null ? [] : [setupProblem])]
   if (refusals.length > 0) {
     for (const line of refusals) console.error(line)
     return exitCodes.invalidConfiguration

@@ -1,14 +1,24 @@
 // `promhive start`: `promhive serve` with the flags that `promhive init` has written to the current directory.
 //
-// `serve` itself never reads them, because it must behave like Prometheus whatever files are around it.
+// `serve` itself never applies them, because it must behave like Prometheus. It only refuses to drop them by accident.
 import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
-import { unlessAbsent } from '../../core/base/file-errors.ts'
+import { dirname, join, resolve } from 'node:path'
+import { messageOf } from '../../core/base/errors.ts'
+import { unlessAbsent, unlessUnusable } from '../../core/base/file-errors.ts'
+import { decodeText } from '../../core/base/text-file.ts'
 import { parseYaml } from '../../core/yaml/tree.ts'
 import { parseServeFlags, type ServeFlags } from '../../config/serve-flags.ts'
 import { isPrivate } from '../init/loopback.ts'
 import { olderSetupAdvice } from '../init/older-setup.ts'
-import { flagName, flagsIn, isOfOtherUser, loginFlags, startFile, withOverrides } from '../init/start-file.ts'
+import {
+  flagName,
+  flagsIn,
+  flagsProblem,
+  isOfOtherUser,
+  loginFlags,
+  startFile,
+  withOverrides,
+} from '../init/start-file.ts'
 
 /** The flags that let a visitor change something. */
 const writingFlags = [
@@ -31,7 +41,12 @@ export function planStart(commandLine: readonly string[], directory: string): St
   if (commandLine.includes('--help') || commandLine.includes('-h'))
     return { kind: 'help', text: `usage: promhive start [<flags>]\n\n${startDescription}` }
 
-  const text = readIfPresent(join(directory, startFile))
+  let text: string | null
+  try {
+    text = readIfPresent(join(directory, startFile))
+  } catch (thrown) {
+    return { kind: 'problem', text: `cannot read ${startFile} in ${directory}: ${messageOf(thrown)}` }
+  }
   if (text === null) {
     const advice =
       olderSetupAdvice(directory) ??
@@ -44,7 +59,11 @@ export function planStart(commandLine: readonly string[], directory: string): St
     return { kind: 'problem', text: `${startFile} in ${directory} belongs to another user: ${advice}` }
   }
 
-  const argv = withOverrides(flagsIn(text), commandLine)
+  const fileFlags = flagsIn(text)
+  const problem = flagsProblem(fileFlags)
+  if (problem !== null) return { kind: 'problem', text: problem }
+
+  const argv = withOverrides(fileFlags, commandLine)
   const parsed = parseServeFlags(argv, { program: 'promhive start', version: '' })
   // If the flags are invalid, `serve` parses them again and reports the error
   if (parsed.kind !== 'flags') return { kind: 'serve', argv }
@@ -65,6 +84,24 @@ export function planStart(commandLine: readonly string[], directory: string): St
   }
 }
 
+/**
+ * Why `promhive serve` must not run: its configuration is that of `init`, and it would listen on all addresses, without
+ * the login and the Alertmanager. Null if it may, also because a flag chooses the address or the login.
+ */
+export function droppedSetupProblem(flags: ServeFlags, given: ReadonlySet<string>): string | null {
+  if (['web.listen-address', ...loginFlags].some((name) => given.has(name))) return null
+
+  const configFile = resolve(flags['config.file'])
+  const directory = dirname(configFile)
+  const fileFlags = flagsIn(unlessUnusable(() => readIfPresent(join(directory, startFile))) ?? '')
+  const configOfSetup = fileFlags.findLast((flag) => flagName(flag) === 'config.file')?.slice('--config.file='.length)
+  if (configOfSetup === undefined || resolve(directory, configOfSetup) !== configFile) return null
+  return (
+    `${configFile} belongs to the setup in ${startFile}, which has its address, login and Alertmanager. ` +
+    `Run \`promhive start\` in ${directory}; it takes the same flags. To run without that setup, give --web.listen-address.`
+  )
+}
+
 /** Why a restart with the same command line would not apply the logins that the file now names; or null. */
 export function restartProblem(commandLine: readonly string[], directory: string): string | null {
   const overridden = loginFlags.find((name) => commandLine.some((word) => flagName(word) === name))
@@ -73,7 +110,7 @@ export function restartProblem(commandLine: readonly string[], directory: string
   return decision.kind === 'serve' ? null : decision.text
 }
 
-const readIfPresent = (path: string): string | null => unlessAbsent(() => readFileSync(path, 'utf8'))
+const readIfPresent = (path: string): string | null => unlessAbsent(() => decodeText(readFileSync(path)))
 
 function needsLogin(flags: ServeFlags): boolean {
   const webConfig = flags['web.config.file'] === '' ? null : readIfPresent(flags['web.config.file'])

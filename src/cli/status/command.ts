@@ -4,7 +4,7 @@ import { Command } from 'commander'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { defaultUrl, directoryArguments } from '../init/local-service.ts'
 import { olderSetupAdvice } from '../init/older-setup.ts'
-import { startFile } from '../init/start-file.ts'
+import { flagsProblem, startFile } from '../init/start-file.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
 import type { DismissFlags } from './dismiss.ts'
 import type { StatusFlags } from './status.ts'
@@ -53,7 +53,10 @@ export function checkCommand(io: ToolIo, setExitCode: (code: number) => void): C
 
       const { checkService } = await import('../tool/check/service.ts')
       // An empty list of flags makes `checkService` check this machine's systemd service
-      const flags = directoryArguments(io) ?? []
+      const fileFlags = directoryArguments(io)
+      const problem = fileFlags && flagsProblem(fileFlags)
+      if (problem !== null) throw new PromhiveError('CONFIG_INVALID', problem)
+      const flags = fileFlags ?? []
       setExitCode(await checkService(flags, io, { isStrict: true }))
     })
 }

@@ -30,7 +30,7 @@ import { isInteractive, progressBar, sleep, toolPorts, type ToolIo } from './too
 import { printVerification, verify } from './verify.ts'
 import { addServiceVerbs } from '../join/commands.ts'
 import { isYes, terminalDialog } from '../init/dialog.ts'
-import { defaultUrl } from '../init/local-service.ts'
+import { defaultUrl, directoryArguments } from '../init/local-service.ts'
 import { readableDefaults } from './readable-defaults.ts'
 
 const pollEveryMs = 1_000
@@ -156,7 +156,8 @@ export function clusterCommands(io: ToolIo, setExitCode: (code: number) => void)
         nowMs: toolPorts.clock.nowMs(),
       })
       giveToOwner(directory)
-      io.print(`Restored ${blocks} blocks. To use them: promhive serve --storage.tsdb.path=${directory}`)
+      const command = directoryArguments(io) === null ? 'serve' : 'start'
+      io.print(`Restored ${blocks} blocks. To use them: promhive ${command} --storage.tsdb.path=${directory}`)
       for (const line of retentionNotice(toolPorts.disk, directory, toolPorts.clock.nowMs())) io.print(line)
       if (hasDenseBlocks(toolPorts.disk, directory)) io.print(denseNotice(directory))
       const ownersNotice = targetOwnersNotice(toolPorts.disk, directory)

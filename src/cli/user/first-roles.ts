@@ -6,12 +6,13 @@
 // An embedded Alertmanager or Pushgateway that does not share the server's passwords stays as it is. Otherwise the
 // access file would lock out its senders, and a grant for them would open the server's own address too.
 import { join } from 'node:path'
+import { isLoopback } from '../../core/model/net/address.ts'
 import type { ServeFlags } from '../../config/serve-flags.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import type { FileChange } from '../../core/ports/node/replace-files.ts'
 import { readYamlData } from '../../core/yaml/text-edit.ts'
 import { embeddedParts, sharesWebConfig, type EmbeddedPart } from '../../server/embedded-listeners.ts'
-import { isLoopback, isPrivate } from '../init/loopback.ts'
+import { isPrivate } from '../init/loopback.ts'
 import {
   clientFileName,
   decodeSecret,

@@ -17,6 +17,7 @@ import { printFlag } from '../../config/flag-parser.ts'
 import { memoryLimit } from '../../core/ports/node/memory-limit.ts'
 import type { AccessFile } from '../../web/login/access-file.ts'
 import { appliesAccessFile } from '../embedded-listeners.ts'
+import { isProtectedByLoopback } from '../loopback-only.ts'
 import { budgetOf, type Settings } from '../prometheus/settings.ts'
 import type { Alertmanager } from '../../../actors/alertmanager/alertmanager.ts'
 import type { OwnAlertmanager } from '../../../actors/alertmanager/own-alertmanager.ts'
@@ -84,6 +85,7 @@ export function embeddedAlertmanager(
         destinations,
         separatesGroups: flags['web.enable-config-api'],
         appliesAccessFile: appliesAccessFile('alertmanager', flags),
+        isProtectedByLoopback: isProtectedByLoopback(flags, 'alertmanager.'),
       }),
     own: () => server.own,
     handler: (key) => server.handler(key),

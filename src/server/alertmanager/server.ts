@@ -98,6 +98,8 @@ export type Host = Readonly<{
   separatesGroups: boolean
   /** Whether the server's access file also applies at the Alertmanager's own address. */
   appliesAccessFile: boolean
+  /** Whether only its address on loopback protects the Alertmanager (../loopback-only.ts). */
+  isProtectedByLoopback: boolean
   /** Null if the server is alone. */
   hive: GossipHive | null
   incidents: IncidentRecorder
@@ -260,7 +262,7 @@ export class AlertmanagerServer {
     }
 
     const listenerAccess = host?.appliesAccessFile === false ? null : access
-    this.#api = await this.#listen(backend, runtime, listenerAccess, host?.incidentRoutes ?? [])
+    this.#api = await this.#listen(backend, runtime, listenerAccess, host)
   }
 
   /** Starts the HTTP listeners. */
@@ -268,8 +270,9 @@ export class AlertmanagerServer {
     backend: AlertmanagerBackend,
     runtime: OpenAlertmanager['runtime'],
     access: AccessFile | null,
-    hostRoutes: readonly Route[],
+    host: Host | undefined,
   ): Promise<Api> {
+    const hostRoutes = host?.incidentRoutes ?? []
     const { options, flags, routePrefix } = this.#settings
     const clock = this.#clock
     const logger = this.#logger
@@ -305,6 +308,7 @@ export class AlertmanagerServer {
             externalUrl: options.externalUrl,
             routePrefix,
             corsOrigin: flags['web.cors.origin'],
+            servesOnlyOwnNames: host?.isProtectedByLoopback === true,
             getRequestsMax,
             requestTimeoutMs: flags['web.timeout'],
             rpc: rpcLimits(flags, getRequestsMax),

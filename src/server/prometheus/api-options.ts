@@ -3,6 +3,7 @@ import type { ApiOptions } from '../../web/api/prometheus/options.ts'
 import type { Random } from '../../core/ports/random.ts'
 import { webFiles } from '../../config/node/web-files.ts'
 import type { Settings } from './settings.ts'
+import { isProtectedByLoopback } from '../loopback-only.ts'
 import { requestLimits } from '../request-limits.ts'
 
 /** The paths that need no login with --web.open-probes. */
@@ -11,7 +12,7 @@ const gibibyte = 1 << 30
 const int32Max = 0x7fffffff
 
 export function apiOptions(
-  { flags, features, externalUrl, routePrefix, memory }: Settings,
+  { flags, given, features, externalUrl, routePrefix, memory }: Settings,
   random: Random,
 ): ApiOptions {
   const withRoutePrefix = (path: string): string => (routePrefix === '/' ? path : routePrefix + path)
@@ -26,7 +27,8 @@ export function apiOptions(
     headBytes: memory.headBytes,
     responseBytesMax: Math.min(gibibyte, memory.limitBytes / 4),
     ...requestLimits(memory.limitBytes),
-    corsOrigin: flags['web.cors.origin'],
+    corsOrigin: isProtectedByLoopback(flags) && !given.has('web.cors.origin') ? '' : flags['web.cors.origin'],
+    servesOnlyOwnNames: isProtectedByLoopback(flags),
     enableLifecycle: flags['web.enable-lifecycle'],
     enableConfigApi: flags['web.enable-config-api'],
     enableAdminApi: flags['web.enable-admin-api'],

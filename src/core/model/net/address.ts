@@ -45,3 +45,6 @@ export const isWildcard = (host: string): boolean => host === '' || host === '0.
 
 /** A socket for both families reports an IPv4 peer as `::ffff:10.0.0.1`. This returns the usual form. */
 export const unmapped = (ip: string): string => ip.replace(/^::ffff:(?=\d+\.[\d.]+$)/i, '')
+
+/** @param address a host with a colon and a port. */
+export const isLoopback = (address: string): boolean => /^(localhost|127\.[\d.]+|\[::1\]):/.test(address)

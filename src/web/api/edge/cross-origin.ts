@@ -40,6 +40,10 @@ export class CrossOriginPolicy {
     this.#externalOrigin = URL.parse(externalUrl)?.origin
   }
 
+  get isReadableByAll(): boolean {
+    return this.#trustedOrigins === null
+  }
+
   /** The CORS headers of a response to a page of this origin. */
   headersFor(origin: string): Headers {
     if (this.#trustedOrigins === null) return [...this.#fixedHeaders, ['Access-Control-Allow-Origin', '*']]

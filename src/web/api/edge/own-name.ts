@@ -5,21 +5,37 @@
 // name, and has none of the credentials that the browser keeps for the server's real name.
 import type { IncomingHttpHeaders } from 'node:http'
 import { PromhiveError } from '../../../core/base/errors.ts'
+import { isUnsafeMethod } from './cross-origin.ts'
 import type { ApiRequest } from './routes.ts'
 
-/** Hosts, as `URL` prints them, that nobody else can point at this server: IP addresses and `localhost`. */
-const fixedHost = /^(\d+\.\d+\.\d+\.\d+|\[.*\]|localhost)$/
+/**
+ * Hosts, as `URL` prints them, that nobody else can point at this server: IP addresses, and names that cannot
+ * be registered, such as `localhost` and `host.docker.internal`.
+ */
+const fixedHost = /^(\d+\.\d+\.\d+\.\d+|\[.*\]|(.+\.)?localhost|.+\.internal)$/
 
 /** Throws FORBIDDEN if a request without a secret names the server by a name that may be somebody else's. */
 export function demandOwnName(request: Pick<ApiRequest, 'raw' | 'caller' | 'webUser'>, externalUrl: string): void {
-  if (hasSecret(request)) return
+  // A reverse proxy may replace the Host header with the server's address, so the page's origin counts as well
+  const { origin } = request.raw.headers
+  if (!hasSecret(request))
+    demandOwn([...(origin === undefined ? [] : [origin]), ...hostUrls(request.raw.headers)], externalUrl)
+}
 
+/** The same for the Host header alone, where cross-origin.ts decides which origins are served. */
+export function demandOwnHost({ raw: { method, headers } }: Pick<ApiRequest, 'raw'>, externalUrl: string): void {
+  // Browsers send Origin with these methods. So this is a program, such as a sender that would drop its samples
+  const isProgram = isUnsafeMethod(method) && headers.origin === undefined
+  if (!isProgram) demandOwn(hostUrls(headers), externalUrl)
+}
+
+function demandOwn(urls: readonly string[], externalUrl: string): void {
   const externalHost = URL.parse(externalUrl)?.hostname
   const isOwn = (url: string): boolean => {
     const host = URL.parse(url)?.hostname
     return host !== undefined && (fixedHost.test(host) || host === externalHost)
   }
-  const foreignUrl = namedUrls(request.raw.headers).find((url) => !isOwn(url))
+  const foreignUrl = urls.find((url) => !isOwn(url))
   if (foreignUrl !== undefined)
     throw new PromhiveError(
       'FORBIDDEN',
@@ -34,8 +50,6 @@ function hasSecret({ caller, webUser }: Pick<ApiRequest, 'caller' | 'webUser'>):
   return caller.credential !== 'anonymous' && caller.credential !== 'proxy'
 }
 
-/** A reverse proxy may replace the Host header with the server's address, so the page's origin counts as well. */
-function namedUrls({ host, ':authority': authority, origin }: IncomingHttpHeaders): string[] {
-  const hostUrls = [host, authority].filter((name) => name !== undefined).map((name) => `http://${String(name)}`)
-  return origin === undefined ? hostUrls : [origin, ...hostUrls]
+function hostUrls({ host, ':authority': authority }: IncomingHttpHeaders): string[] {
+  return [host, authority].filter((name) => name !== undefined).map((name) => `http://${String(name)}`)
 }

@@ -25,7 +25,7 @@ import { loginRoutes } from './access/login-routes.ts'
 import { CrossOriginPolicy, crossOriginRefusal, isUnsafeMethod } from './cross-origin.ts'
 import { failure, type ApiResponse } from './envelope.ts'
 import { Form, readForm } from './form.ts'
-import { demandOwnName } from './own-name.ts'
+import { demandOwnHost, demandOwnName } from './own-name.ts'
 import { RequestMemory, type RequestPool } from './request-memory.ts'
 import { byteLength, compress, send } from './responder.ts'
 import type { ResponseMemory } from './response-memory.ts'
@@ -167,7 +167,8 @@ function checkOrigins(app: FastifyInstance, policy: CrossOriginPolicy): void {
     const { origin = '' } = headers
     const vary = varyHeader(config.api, config.compress)
     if (vary !== '') reply.raw.setHeader('Vary', vary)
-    if (config.api && origin !== '')
+    const isClosed = config.needsNamedOrigin === true && policy.isReadableByAll
+    if (config.api && origin !== '' && !isClosed)
       for (const [name, value] of policy.headersFor(origin)) reply.raw.setHeader(name, value)
 
     const isChange = config.readsOnly !== true && isUnsafeMethod(method)
@@ -208,6 +209,8 @@ function authorizer(surface: Surface, { access, logger }: RouteDependencies): Au
   const callHandler: Authorize = (route, request) => {
     if (request.caller !== null) demandRight(request.caller, route)
     if (route.connectsAnywhere === true) demandOwnName(request, surface.externalUrl)
+    const isOpen = route.right === 'none' || route.hasOwnCredential === true
+    if (surface.servesOnlyOwnNames === true && !isOpen) demandOwnHost(request, surface.externalUrl)
     request.scope = scopes.resolve(request, route)
     const handled = route.handler(request)
     return route.reloadsAccess === true && access !== null ? access.reloadAfter(handled) : handled

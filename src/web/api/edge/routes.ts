@@ -39,6 +39,8 @@ export type Surface = Readonly<{
    * CORS headers.
    */
   corsWrites?: boolean
+  /** Whether requests under a name that may be somebody else's are refused (own-name.ts). */
+  servesOnlyOwnNames?: boolean
   /** The beginning of the API's paths: `/api/v1/`. */
   apiPrefix: string
   /** Where Alertmanager's API v2 is served, whose router ignores a trailing slash and does not answer OPTIONS. */
@@ -143,6 +145,8 @@ export type Route = Readonly<{
    * paths below /api/v1.
    */
   api?: boolean
+  /** Whether only the origins that `corsOrigin` names may read the route, and not all of them by `.*`. */
+  needsNamedOrigin?: boolean
   /** Whether responses are compressed if the client accepts this. Default: the value of `api`. */
   compress?: boolean
   /** The route is also served without the route prefix, if there is one. */

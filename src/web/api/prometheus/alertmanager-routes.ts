@@ -40,6 +40,8 @@ export function alertmanagerRoutes({ backend: { alertmanager }, options }: Pick<
     // The Alertmanager's handlers read their bodies themselves, except those for admins, which take a form
     ownBody: method === 'POST' && right !== 'admin',
     api: right === 'read',
+    // Alertmanager allows no other origin by default
+    needsNamedOrigin: true,
     handler: (request) => {
       demandEnabled(options, gate, request)
       const handlerPath = path === '/*' ? `/${request.parameters['*'] ?? ''}` : path

@@ -12,6 +12,7 @@ export type ApiOptions = EdgeOptions &
     routePrefix: string
     /** RE2 pattern, matched against the whole Origin header; `.*` allows all origins with the header value `*`. */
     corsOrigin: string
+    servesOnlyOwnNames?: boolean
     enableLifecycle: boolean
     enableAdminApi: boolean
     /** Whether the embedded Alertmanager's silences can be changed at this server's address. */

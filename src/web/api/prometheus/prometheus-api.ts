@@ -171,6 +171,7 @@ function prometheusSurface(edge: Edge): Surface {
     routePrefix: options.routePrefix,
     externalUrl: options.externalUrl,
     corsOrigin: options.corsOrigin,
+    servesOnlyOwnNames: options.servesOnlyOwnNames === true,
     apiV2Prefix: '/alertmanager/api/v2/',
     apiPrefix,
     errorResponse,

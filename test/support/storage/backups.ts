@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process'
 import { renameSync } from 'node:fs'
 import { promisify } from 'node:util'
-import { node, program } from './server.ts'
+import { node, program } from '../server.ts'
 
 /** Replaces a backup by the data directory that `restore-backup` makes of it. */
 export async function restoreInPlace(directory: string): Promise<void> {
