@@ -204,8 +204,8 @@ export const serveFlagTable = [
       'Has no effect: the write-ahead log is truncated as soon as all its samples are sent.',
     ),
     'storage.agent.retention.max-time': duration(
-      '4h',
-      'Age at which samples are dropped even if they have not been sent.',
+      '7d',
+      "Age at which samples are dropped even if they have not been sent. Prometheus' default is 4h.",
     ),
     'storage.agent.checkpoint-from-in-memory-series': bool('Has no effect: there are no checkpoints.'),
     'storage.agent.checkpoint-batch-size': int('1000', 'Has no effect: there are no checkpoints.'),

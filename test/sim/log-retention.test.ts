@@ -206,6 +206,25 @@ it.each([
 })
 
 it.each([
+  { disk: 'is large', freeBytes: 2 ** 31, isDropped: false },
+  { disk: 'is in its reserve, but has room for the backlog twice', freeBytes: 600_000, isDropped: false },
+  { disk: 'would fill up', freeBytes: 130_000, isDropped: true },
+])('if the disk of an agent $disk, its oldest samples are dropped: $isDropped', async ({ freeBytes, isDropped }) => {
+  const life = await started(endpoint, {}, { forgetsChunks: true })
+  life.world.disk.setFree(freeBytes)
+  life.answer = () => ({ status: 503 })
+  await run(life, 24)
+  await recover(life)
+
+  expect(await life.droppedBacklogs()).toEqual(isDropped ? { limit: expect.any(Number) } : {})
+  expect(life.received.samples.length < samplesIn(24)).toBe(isDropped)
+  expect(life.received.samples.length).toBeGreaterThanOrEqual(samplesIn(6))
+  const appended = life.bySeries(life.appended)
+  for (const [name, lines] of Object.entries(life.bySeries(life.received.samples)))
+    expect(lines).toEqual(appended[name]!.slice(-lines.length))
+})
+
+it.each([
   [3_600_000, true],
   [0, false],
 ])('with a retention time of %i ms, a removal by size is reported: %s', async (retentionMs, isReported) => {

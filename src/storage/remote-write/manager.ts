@@ -593,7 +593,7 @@ export class RemoteWrite implements Backlog {
       if (this.#timer === null || oldestMs > untilMs) return false
 
       const offsets = this.droppableOffsets(oldestMs)
-      await this.#dropUnsent(new Map(offsets.entries()), 'the size limit of the retention leaves no room for them')
+      await this.#dropUnsent(new Map(offsets.entries()), 'the size limit or the disk leaves no room for them')
       // This does not wait for the new positions to be saved, which a full disk would prevent. After a crash, endpoints
       // skip to the oldest base anyway.
       for (const [shard, bases] of this.#bases.entries()) {

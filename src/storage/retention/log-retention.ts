@@ -14,7 +14,7 @@ import { messageOf } from '../../core/base/errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import type { ShardId } from '../../core/model/ids.ts'
 import type { Clock } from '../../core/ports/clock.ts'
-import { spareBytes } from '../../core/ports/disk-reserve.ts'
+import { freeBytesOf, spareBytes } from '../../core/ports/disk-reserve.ts'
 import type { Disk } from '../../core/ports/disk.ts'
 import type { Backlog } from '../shards/shared/backlog.ts'
 import type { LogAppender } from '../shards/main/appender.ts'
@@ -72,6 +72,15 @@ const backlogStepBytesMax = 4 << 20
 /** A larger log gets a checkpoint right after a start, so that frequent restarts cannot put it off. */
 const bytesAtStartMax = 1 << 20
 
+/**
+ * An agent has neither blocks nor a size limit, so its backlog may grow until the disk's reserve is reached. On a disk
+ * that is that full anyway, it may take half of the space that other files leave.
+ */
+export function agentRoom(disk: Disk, dataDirectory: string, logBytes: number): LogRoom {
+  const limitBytes = (logBytes + freeBytesOf(disk, dataDirectory)) / 2
+  return { limitBytes, headBytes: 0, keptBlockBytes: () => 0 }
+}
+
 export class LogRetention {
   readonly #deps: LogRetentionDependencies
   readonly #intervalMs: number
@@ -91,7 +100,7 @@ export class LogRetention {
 
   /**
    * Never rejects, because the retention of blocks must also run on a full disk.
-   * @param room null if the size of the log cannot cause samples to be lost, as in an agent or with a bucket.
+   * @param room null if the size of the log cannot cause samples to be lost, as with a bucket.
    */
   async run(newestSampleMs: number, room: LogRoom | null): Promise<void> {
     const { log, clock, logger } = this.#deps

@@ -20,7 +20,7 @@ import { EndedHeads } from './ended-heads.ts'
 import { recordExpiry } from './expiry-record.ts'
 import type { ShardId } from '../../core/model/ids.ts'
 import { LeavingBlocks, noticeMsMin } from './leaving-blocks.ts'
-import { LogRetention, type LogRoom, type OwnLog } from './log-retention.ts'
+import { agentRoom, LogRetention, type LogRoom, type OwnLog } from './log-retention.ts'
 import type { RuleRetention } from './rules/rule-retention.ts'
 import { uploadRoomBytes } from './upload-room.ts'
 import { repairOperations } from '../shards/shared/repair-operations.ts'
@@ -358,9 +358,11 @@ export class Maintenance {
     return { blocks, headBytes }
   }
 
-  /** The room that the log can take without costing history. An agent has no history, and a bucket keeps it. */
+  /** The room that the log can take without costing history. A bucket keeps that history. */
   #logRoom(blocks: MaintainResponse['blocks'], limits: RetentionLimits): LogRoom | null {
-    if (this.shipping !== null || this.#deps.options.forgetsChunks === true) return null
+    const { disk, options, logFiles } = this.#deps
+    if (options.forgetsChunks === true) return agentRoom(disk, options.dataDirectory, logFiles.size().bytes)
+    if (this.shipping !== null) return null
     const { maxBytes, headBytes } = limits
     return {
       limitBytes: maxBytes > 0 ? maxBytes : Infinity,

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest'
+import { limits } from '../../../src/core/base/limits.ts'
 import { configFeatures } from '../../../src/config/features.ts'
 import {
   commandLineForApi,
@@ -237,4 +238,10 @@ it('takes the working directory for its data, but not for whole blocks too', () 
 
 it('refuses an empty path for its data, as an unset variable gives', () => {
   expect(JSON.stringify(parse('--storage.tsdb.path='))).toContain('must not be empty')
+})
+
+it('an agent keeps its backlog for as long as every server accepts it', () => {
+  expect(parseServeFlags(['--agent'], { program: 'p', version: 'v' })).toMatchObject({
+    flags: { 'storage.agent.retention.max-time': limits.backlogMsMin },
+  })
 })
