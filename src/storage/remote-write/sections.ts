@@ -7,6 +7,7 @@ import { sameValue } from '../../core/base/secret.ts'
 import { count, object, text, withDefault } from '../../core/base/shape.ts'
 import type { RemoteWriteOptions } from '../../config/remote-config.ts'
 import { redactUrl } from '../../core/model/net/url.ts'
+import { parseHttpUrl } from '../../core/ports/http-url.ts'
 import type { EndpointPositions } from './positions.ts'
 
 /**
@@ -54,6 +55,21 @@ export function urlOf(key: string, { section }: Progress): string {
 }
 
 /**
+ * Whether a section differs from an unnamed one only in the scheme, port or path of its URL. Another host, user or
+ * query may mean another receiver or tenant, which must not get earlier samples.
+ */
+function correctsUrl({ section, options }: WantedSection, storedKey: string, progress: Progress): boolean {
+  const storedUrl = urlOf(storedKey, progress)
+  const wasUnnamed = storedKey.startsWith(storedUrl)
+  if (!wasUnnamed || !sameValue(sectionOf({ ...options, url: storedUrl }), progress.section)) return false
+
+  const before = parseHttpUrl(storedUrl)
+  const after = parseHttpUrl(section.url)
+  if (before === null || after === null) return false
+  return before.hostname === after.hostname && before.username === after.username && before.search === after.search
+}
+
+/**
  * Returns a map from the key of each wanted section to the key of the stored progress from which it continues. New
  * sections are not in the map.
  * @param stopped the options of the endpoints that a reload has just stopped, by key. Unlike checksums, they include
@@ -89,5 +105,14 @@ export function matchProgress(
   // A section that keeps its name always continues, even if a copy of its old settings has got the same progress
   for (const { key, options } of wanted)
     if (!matches.has(key) && !isUnnamed(options) && stored.has(key)) matches.set(key, key)
+
+  // A corrected URL is certain only if no other section has come or gone
+  const continuedKeys = new Set(matches.values())
+  const added = wanted.filter(({ key }) => !matches.has(key))
+  const removed = [...stored].filter(([key]) => !continuedKeys.has(key))
+  if (added.length === 1 && removed.length === 1) {
+    const [storedKey, progress] = removed[0]!
+    if (correctsUrl(added[0]!, storedKey, progress)) matches.set(added[0]!.key, storedKey)
+  }
   return matches
 }

@@ -27,6 +27,22 @@ it.each([
   expect(world.values('tenant="a"')).toEqual(entries.length > 1 ? [1, 2] : [1])
 })
 
+it.each(['reload', 'restart'])('an entry keeps its backlog when its path is corrected with a %s', async (event) => {
+  const world = sending()
+  await world.apply({ url: `${url}wrong` })
+  world.isDown = () => true
+  await world.append(1)
+  if (event === 'restart') {
+    await world.stop()
+    world.restart()
+  }
+  await world.apply({ url })
+  world.isDown = () => false
+  await world.append(2)
+  await world.stop()
+  expect(world.values()).toEqual([1, 2])
+})
+
 it('entries whose URLs differ only in the password both send', async () => {
   const world = sending()
   await world.apply(...['a', 'b'].map((name) => ({ ...tenant(name), url: `http://user:${name}@receiver/` })))

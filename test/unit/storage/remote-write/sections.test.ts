@@ -27,6 +27,16 @@ it.each([
   ['a second section with the same settings', [{ url: u, name: 'a' }], [{ url: u, name: 'b' }, { url: u, name: 'a' }], { a: 'a' }],
   ['swapped names', [tenant('1', 'a'), tenant('2', 'b')], [tenant('1', 'b'), tenant('2', 'a')], { a: 'b', b: 'a' }],
   ['a name for the first of two tenants', [tenant('1'), tenant('2')], [tenant('1', 'a'), tenant('2')], { a: u, [u]: `${u} 1` }],
+  ['a corrected scheme, port and path', [{ url: u }, { url: v }], [{ url: v }, { url: 'https://u:1/w' }], { [v]: v, 'https://u:1/w': u }],
+  ['a corrected path, and a first name', [{ url: u }], [{ url: `${u}w`, name: 'a' }], { a: u }],
+  ['a corrected path, with a password', [{ url: 'http://a:b@u/' }], [{ url: 'http://a:b@u/w', name: 'a' }], { a: 'http://a:xxxxx@u/' }],
+  ['another path and name', [{ url: u, name: 'a' }], [{ url: `${u}w`, name: 'b' }], {}],
+  ['another host', [{ url: u }], [{ url: v }], {}],
+  ['another user', [{ url: 'http://a:b@u/' }], [{ url: 'http://c:b@u/' }], {}],
+  ['another query', [{ url: `${u}?db=a` }], [{ url: `${u}?db=b` }], {}],
+  ['another path and tenant', [tenant('1')], [{ ...tenant('2'), url: `${u}w` }], {}],
+  ['two paths for one', [{ url: u }], [{ url: `${u}a` }, { url: `${u}b` }], {}],
+  ['one path for two', [{ url: `${u}a` }, { url: `${u}b` }], [{ url: u }], {}],
 ])('%s', (_, before, after, expected) => {
   expect(Object.fromEntries(matchProgress(sections(after), stored(before), new Map()))).toEqual(expected)
 }) // prettier-ignore
