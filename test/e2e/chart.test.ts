@@ -132,6 +132,18 @@ describe.skipIf(missingPrograms(helm))('the Helm chart', () => {
   ] // prettier-ignore
   it.each(variants)('renders objects that fit together: %s', (_, args) => check(template(...args)))
 
+  const receiverFlag = 'server.extraFlags={web.enable-remote-write-receiver}'
+  it.each([
+    ['server.retention=30d', undefined],
+    [receiverFlag, { out_of_order_time_window: '3d' }],
+    ['server.extraArgs.web\\.enable-remote-write-receiver=true', { out_of_order_time_window: '3d' }],
+    [`${receiverFlag},extraConfig.storage.tsdb.out_of_order_time_window=0s`, { out_of_order_time_window: '0s' }],
+    [`${receiverFlag},extraConfig.storage.tsdb.retention.time=1y`, { out_of_order_time_window: '3d', retention: { time: '1y' } }],
+  ])('accepts a reordered backlog if it receives remote write: %s', (values, tsdb) => {
+    const [config] = parseAllDocuments(find(template('--set', values), 'ConfigMap', 'promhive').data!['prometheus.yml']!)
+    expect(config!.toJS().storage?.tsdb).toEqual(tsdb)
+  }) // prettier-ignore
+
   describe('retention rules', () => {
     const rules = [{ match: `{__name__=~"slo:.*|up", job!='a: b'}`, time: '2y' }, { time: '30d' }]
     const withRules = ['--set-json', `server.retentionRules=${JSON.stringify({ rules, delay: '1h' })}`]

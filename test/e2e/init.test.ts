@@ -84,6 +84,8 @@ it('finds exporters by their metrics, asks until a mail arrives, and writes vali
     'machines',
     'checks',
   ])
+  const weekendMs = 64 * 3_600_000
+  expect(config.storage.outOfOrderTimeWindowMs).toBeGreaterThan(weekendMs)
   expect(groups.flatMap(({ rules }) => rules.map(({ name }) => name))).toEqual(
     expect.arrayContaining(['DiskAlmostFull', 'PostgresDown']),
   )

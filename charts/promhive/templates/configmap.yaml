@@ -103,6 +103,10 @@ dashboards, so they get another name and keep their label `job`.
 {{- end }}
 {{- $_ := set $config "alerting" (dict "alertmanagers" (list $to)) }}
 {{- end }}
+{{- /* Senders with parallel queues, such as vmagent, deliver their backlog out of order. This covers a weekend. */}}
+{{- if hasKey (fromJson (include "promhive.userFlags" .Values.server)) "web.enable-remote-write-receiver" }}
+{{- $_ := set $config "storage" (dict "tsdb" (dict "out_of_order_time_window" "3d")) }}
+{{- end }}
 {{- $config = mergeOverwrite $config .Values.extraConfig }}
 {{- with concat $rules (default list .Values.extraConfig.rule_files) }}
 {{- $_ := set $config "rule_files" . }}

@@ -48,8 +48,7 @@ export function prometheusFile(setup: Setup): string {
   const { isService, intervalMs, retentionMs } = setup
   const startAdvice = isService ? '' : ' To run the server in this directory: promhive start'
   const checkCommand = isService ? 'sudo promhive tool check service' : 'promhive check'
-  const storageSection =
-    retentionMs === null ? '' : `\nstorage:\n  tsdb:\n    retention:\n      time: ${printDuration(retentionMs)}\n`
+  const retentionLines = retentionMs === null ? '' : `    retention:\n      time: ${printDuration(retentionMs)}\n`
 
   return `# What to scrape, and which rules to evaluate, in the format of Prometheus.${startAdvice}
 # The server notices changes of this file and of rules within 30 seconds. To check them: ${checkCommand}
@@ -57,7 +56,12 @@ export function prometheusFile(setup: Setup): string {
 global:
   scrape_interval: ${printDuration(intervalMs)}
   evaluation_interval: ${printDuration(intervalMs)}
-${storageSection}
+
+storage:
+  tsdb:
+${retentionLines}    # Senders with parallel queues, such as vmagent, deliver their backlog out of order. This covers a weekend.
+    out_of_order_time_window: 3d
+
 rule_files:${isService ? '' : '\n  - rules.yml'}
   - rules/*.yml
   - rules/*.yaml
