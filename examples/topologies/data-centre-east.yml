@@ -14,6 +14,7 @@ scrape_configs:
 
 remote_write:
   - url: http://localhost:9092/api/v1/write
+    queue_config: { retry_on_http_429: true }
     write_relabel_configs:
       - source_labels: [__name__, dc]
         regex: job:.*;east

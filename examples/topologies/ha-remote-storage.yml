@@ -13,6 +13,7 @@ scrape_configs:
 
 remote_write:
   - url: http://localhost:9099/api/v1/write
+    queue_config: { retry_on_http_429: true }
 
 remote_read:
   - url: http://localhost:9099/api/v1/read
