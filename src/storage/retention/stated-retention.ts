@@ -61,12 +61,7 @@ export function stateRetention(disk: Disk, dataDirectory: string, retention: Sta
   }
 }
 
-/** What the server of a directory will remove of added samples, in whole sentences. Empty if nothing is known. */
-export function removalWarningsIn(disk: Disk, dataDirectory: string, addition: Addition): string[] {
-  const retention = readStatedRetention(disk, dataDirectory)
-  return retention === null ? [] : removalWarnings(retention, addition)
-}
-
+/** What a server will remove of added samples, in whole sentences. */
 export function removalWarnings(
   retention: StatedRetention,
   { oldestMs, nowMs }: Addition,

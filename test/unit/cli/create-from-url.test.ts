@@ -47,6 +47,7 @@ async function setUp(series = seriesOf(6)) {
       match: [],
       concurrency: 1,
       dryRun: false,
+      force: false,
       quiet: false,
       maxBlockMs: 0,
       allowsIncompatibleDuration: false,
@@ -358,12 +359,18 @@ it('does not multiply the overhead of requests in the estimate for a small sourc
   expect(await run({ start: String(fromMs / 1000), dryRun: true }, ports)).toMatch(/^Estimated .*B, \ds\.$/m)
 })
 
-it('warns of the retention first', async () => {
-  const { data, run } = await setUp()
+it('refuses samples that the retention would remove, unless it is forced', async () => {
+  const { data, run, source, expectEachSampleOnce } = await setUp()
   expect(await run({ dryRun: true })).toMatch(/^WARNING: no server has recorded its retention/)
   mkdirSync(`${data}/promhive`, { recursive: true })
   stateRetention(disk, data, { ...unlimitedRetention, timeMs: 24 * hourMs }, loggerInto([]))
-  expect(await run()).toMatch(/^WARNING: The server's retention is 1d/)
+  const requestCount = source.requests.length
+  await expect(run()).rejects.toThrow(/retention is 1d.*--force/)
+  expect(source.requests).toHaveLength(requestCount)
+
+  for (const flags of [{ dryRun: true }, { force: true }])
+    expect(await run(flags)).toMatch(/^WARNING: The server's retention is 1d/)
+  await expectEachSampleOnce()
 })
 
 it.each([

@@ -190,6 +190,8 @@ function addBenchCommands(bench: Command, verb: Verb, io: ToolIo): void {
     .option('--scrapes <count>', 'number of scrapes to simulate', readInteger, 3_000)
 }
 
+const forceHelp = "add samples even if the server's retention would remove them at once"
+
 function addCreateCommands(create: Command, verb: Verb, features: () => PromqlFeatures, io: ToolIo): void {
   create
     .option('-r, --human-readable', 'print times and sizes in a readable format', false)
@@ -218,16 +220,16 @@ function addCreateCommands(create: Command, verb: Verb, features: () => PromqlFe
     create,
     'openmetrics <file>',
     'Reads an OpenMetrics text.',
-    async (file: string, directory: string | undefined, flags: { label: string[] }) => {
+    async (file: string, directory: string | undefined, flags: { label: string[]; force: boolean }) => {
       const { createBlocksFromOpenMetrics, readLabelFlag } = await import('./create-blocks.ts')
       const options = {
         ...sharedFlags(),
         outputDirectory: directory ?? defaultDirectory,
         labels: flags.label.map(readLabelFlag),
       }
-      const { warnOfRetention } = await import('./retention-warnings.ts')
-      // Called with the time of the oldest sample, to warn if the server's retention would remove it
-      const onOldest = (timeMs: number): void => warnOfRetention(options.outputDirectory, timeMs, io)
+      const { checkAgainstRetention } = await import('./retention-check.ts')
+      const onOldest = (oldestMs: number): void =>
+        checkAgainstRetention({ dataDirectory: options.outputDirectory, oldestMs, force: flags.force }, io)
       createBlocksFromOpenMetrics(textFile(file), options, {
         disk,
         newUlid,
@@ -244,6 +246,7 @@ function addCreateCommands(create: Command, verb: Verb, features: () => PromqlFe
         .argParser(gather) // collects the repeated values in a list
         .default([], 'none'),
     )
+    .option('--force', forceHelp, false)
 
   verb(
     create,
@@ -264,6 +267,7 @@ function addCreateCommands(create: Command, verb: Verb, features: () => PromqlFe
     .option('--end <time>', 'RFC 3339 or Unix seconds, default three hours ago', '')
     .option('--output-dir <directory>', 'directory for the blocks', defaultDirectory)
     .option('--eval-interval <duration>', 'interval of groups without one', readDuration, 60_000)
+    .option('--force', forceHelp, false)
 
   verb(
     create,
@@ -294,6 +298,7 @@ function addCreateCommands(create: Command, verb: Verb, features: () => PromqlFe
     .option('--server.http.config.file <file>', 'like --http.config.file, for --server.url', '')
     .option('--concurrency <count>', 'number of requests at a time, at most 16', readInteger, 1)
     .option('--dry-run', 'only estimate the time and the disk space', false)
+    .option('--force', forceHelp, false)
 }
 
 /** promtool's default, a path in Prometheus' source tree. */
@@ -315,6 +320,7 @@ type CreateRulesFlags = {
   end: string
   outputDir: string
   evalInterval: number
+  force: boolean
   'http.config.file': string
 }
 type CreateFromUrlFlags = {
@@ -324,6 +330,7 @@ type CreateFromUrlFlags = {
   header: Record<string, string>
   concurrency: number
   dryRun: boolean
+  force: boolean
   'http.config.file': string
   'server.url'?: string
   'server.http.config.file': string

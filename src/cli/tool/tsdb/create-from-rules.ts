@@ -16,7 +16,7 @@ import { exitCodes, type ExitCode } from '../check/io.ts'
 import { ruleChecks } from '../../../server/prometheus/rule-checks.ts'
 import { newUlid, progressOf, toolPorts, type ToolIo } from '../tool-io.ts'
 import { createBlocksFromRules, type CreateRulesIo } from './create-rules.ts'
-import { warnOfRetention } from './retention-warnings.ts'
+import { checkAgainstRetention } from './retention-check.ts'
 
 /** Without --end, the range ends this long before now. */
 const defaultEndAgeMs = 3 * hourMs
@@ -31,6 +31,7 @@ export type CreateFromRulesOptions = Readonly<{
   /** Milliseconds. */
   evalInterval: number
   quiet: boolean
+  force: boolean
   /** The longest block to write; 0 for the default. */
   maxBlockMs: number
   /** If set, `maxBlockMs` is not rounded to one of the block lengths that Prometheus uses. */
@@ -55,7 +56,7 @@ export async function createFromRules(
   if (startMs >= endMs) throw new PromhiveError('BAD_REQUEST', 'start time is not before end time')
 
   const groups = files.flatMap((file) => readRuleGroups(file, options.features, io))
-  warnOfRetention(options.outputDir, startMs, io)
+  checkAgainstRetention({ dataDirectory: options.outputDir, oldestMs: startMs, force: options.force }, io)
 
   const client = new ApiClient(
     { url: options.url, httpConfigFile: options.httpConfigFile, headers: {} },

@@ -35,7 +35,7 @@ import { gunzip, inLockedFolder, type ImportPorts, type WorkPaths } from './impo
 import { ImportReport, rangesText } from './import-report.ts'
 import { OwnServer } from './own-server.ts'
 import { giveToOwner } from './owner.ts'
-import { warnOfRetention } from './retention-warnings.ts'
+import { checkAgainstRetention } from './retention-check.ts'
 
 type Context = Readonly<{
   flags: ImportFlags
@@ -58,7 +58,10 @@ export async function createFromUrl(
   const nowMs = ports.clock.nowMs()
   // Only the start is needed here, and it does not depend on when the import first ran
   const { startMs } = requestedRange(flags, nowMs, nowMs)
-  warnOfRetention(flags.dataDirectory, startMs, io)
+  checkAgainstRetention(
+    { dataDirectory: flags.dataDirectory, oldestMs: startMs, force: flags.force || flags.dryRun },
+    io,
+  )
   if (readStatedRetention(ports.disk, flags.dataDirectory) === null)
     io.printError(unknownRetentionWarning(flags.dataDirectory))
 

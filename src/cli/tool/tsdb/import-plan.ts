@@ -26,6 +26,7 @@ export type ImportFlags = Readonly<{
   match: readonly string[]
   concurrency: number
   dryRun: boolean
+  force: boolean
   quiet: boolean
   /** 0 for the default. */
   maxBlockMs: number

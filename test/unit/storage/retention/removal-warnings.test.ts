@@ -3,7 +3,11 @@ import { expect, it } from 'vitest'
 import { silentLogger } from '../../../../src/core/base/logger.ts'
 import { seededRng } from '../../../../src/core/base/rng.ts'
 import { simulatedDisk } from '../../../../src/core/ports/simulated/disk.ts'
-import { removalWarningsIn, stateRetention } from '../../../../src/storage/retention/stated-retention.ts'
+import {
+  readStatedRetention,
+  removalWarnings,
+  stateRetention,
+} from '../../../../src/storage/retention/stated-retention.ts'
 import { silentRuleWarnings } from '../../../../src/storage/retention/usage/idle-rules.ts'
 import { rulesOf } from '../../../support/storage/retention-rules.ts'
 
@@ -17,12 +21,12 @@ it.each([
 ])('says what a server removes of added samples that are $days days old', ({ days, expected }) => {
   const disk = simulatedDisk(seededRng(1))
   disk.makeDirectory('/data/promhive')
-  const warnings = () => removalWarningsIn(disk, '/data', { oldestMs: nowMs - days * dayMs, nowMs })
-  expect(warnings()).toEqual([])
+  expect(readStatedRetention(disk, '/data')).toBeNull()
 
   const retention = { timeMs: 365 * dayMs, hasSizeLimit: false, ...rulesOf({ up: '1y', '': '30d' }, '2d') }
   stateRetention(disk, '/data', retention, silentLogger)
-  expect(warnings()).toEqual(expected.map((pattern) => expect.stringMatching(pattern)))
+  const warnings = removalWarnings(readStatedRetention(disk, '/data'), { oldestMs: nowMs - days * dayMs, nowMs })
+  expect(warnings).toEqual(expected.map((pattern) => expect.stringMatching(pattern)))
 })
 
 it('warns of a long rule that has stored series, but gets no new samples', async () => {
