@@ -70,6 +70,7 @@ export function addServiceVerbs(cluster: Command, io: ToolIo): void {
       'As root: makes the service on this machine a hive, unless it is in one, and prints what another machine needs to join.',
     )
     .option('--yes', 'end `promhive migrate --back` without confirmation')
+    .option('--force', 'make a hive even if that drops samples which remote write has yet to send')
     .action(async (flags: InviteFlags) => {
       const { invite } = await import('./invite.ts')
       await runOnThisMachine(io, 'Nothing was changed.', (deps) => invite(flags, deps))

@@ -21,9 +21,10 @@ import { readMigration } from '../migrate/plan.ts'
 import { spaceProblem } from './founding-space.ts'
 import { dataDirectoryOf, nodeFiles, serviceUnit, type CommandDependencies, type NodeService } from './node-service.ts'
 import { parseServiceFlags, joinFlagValues, nodeArgs, withArguments, type NodeChoices } from './service-flags.ts'
+import { waitForRemoteWrite } from './unsent-samples.ts'
 import { defaultPeerPort } from '../../../cluster/generations/addresses.ts'
 
-export type InviteFlags = NodeChoices & Readonly<{ yes?: true }>
+export type InviteFlags = NodeChoices & Readonly<{ yes?: true; force?: true }>
 
 const rulesDirectory = `${serviceDirectory}/rules`
 const initFlag = '--cluster.init'
@@ -81,13 +82,24 @@ function foundingArgs(currentArgs: readonly string[], { host, files }: NodeServi
 }
 
 /** Throws if the server cannot or should not become a hive. Changes nothing. */
-async function checkFounding(args: readonly string[], { yes }: InviteFlags, deps: CommandDependencies): Promise<void> {
+async function checkFounding(
+  args: readonly string[],
+  { yes, force }: InviteFlags,
+  deps: CommandDependencies,
+): Promise<void> {
   const { host, files } = deps.service
   const flags = parseServiceFlags(args)
   await deps.checkNats()
   await checkPortsAreFree(nodeOptionsOf(flags).listen)
-  const problem = spaceProblem(host.disk, files.locate(dataDirectoryOf(flags)), args.includes(oneShardFlag))
+  const dataDirectory = files.locate(dataDirectoryOf(flags))
+  const problem = spaceProblem(host.disk, dataDirectory, args.includes(oneShardFlag))
   if (problem !== null) throw refusal(problem)
+
+  const lagging = force ? [] : await waitForRemoteWrite(host, dataDirectory, deps.io)
+  if (lagging.length > 0)
+    throw refusal(
+      `remote write has a backlog for ${lagging.join(', ')}, which a hive would drop, so let the service send it first, or give --force`,
+    )
 
   const migration = readMigration(host)
   if (migration === null) return

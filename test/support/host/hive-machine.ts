@@ -6,7 +6,7 @@ import { peerCredentials } from '../../../cluster/nats/managed/certificates.ts'
 import { encodeTable, type ClusterNode } from '../../../protocols/bus/cluster-table.ts'
 import type { Endpoint, ServiceConfiguration } from '../../../protocols/bus/member-messages.ts'
 import { serviceArguments } from '../../../src/cli/init/service-arguments.ts'
-import { invite } from '../../../src/cli/join/invite.ts'
+import { invite, type InviteFlags } from '../../../src/cli/join/invite.ts'
 import { join, type JoinFlags } from '../../../src/cli/join/join.ts'
 import { dataDirectoryOf, NodeService, type CommandDependencies } from '../../../src/cli/join/node-service.ts'
 import { pull } from '../../../src/cli/join/pull.ts'
@@ -119,7 +119,7 @@ export async function hiveMachine(name: string) {
       const describe = (path: string): string => `${statSync(path).mode.toString(8)} ${readFileSync(path, 'utf8')}`
       return Object.fromEntries(files.map((path) => [path.slice(root.length), describe(path)]))
     },
-    invite: (own = host) => invite(choices, dependencies(own)),
+    invite: (own = host, options: Partial<InviteFlags> = {}) => invite({ ...choices, ...options }, dependencies(own)),
     join: (member: Member, options: Partial<JoinFlags> = {}, own = host) =>
       join(
         member.address,

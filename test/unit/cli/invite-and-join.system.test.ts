@@ -1,14 +1,18 @@
 // `cluster invite`, `join` and `cluster pull` on the files that `promhive migrate` leaves. test/install/ runs them with
 // real servers and systemd.
-import { chmodSync, linkSync, rmSync, truncateSync } from 'node:fs'
-import { describe, expect, it } from 'vitest'
+import { chmodSync, linkSync, rmSync, symlinkSync, truncateSync } from 'node:fs'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { describe, expect, it, onTestFinished } from 'vitest'
 import { argumentsText } from '../../../src/cli/init/systemd-words.ts'
 import { unitFiles } from '../../../src/cli/init/service.ts'
 import { flagsFile, variablesFile } from '../../../src/cli/init/setup.ts'
 import { enterPhase } from '../../../src/cli/migrate/plan.ts'
 import { writeWorkerCount } from '../../../src/storage/data-directory/worker-count.ts'
+import { Exporter } from '../../support/exporter.ts'
 import { hiveMachine, type HiveMachine } from '../../support/host/hive-machine.ts'
 import { killAfter } from '../../support/host/machine.ts'
+import { until } from '../../support/processes.ts'
+import { ServerHome } from '../../support/server.ts'
 import { writeBlock } from '../../support/tsdb/blocks.ts'
 
 const timeout = 60_000
@@ -69,6 +73,50 @@ describe('invite', { timeout }, () => {
     expect(first.words()).toContain('--cluster.self-monitoring')
     expect(first.read(flagsFile)).not.toMatch(/cluster\.(init|shards)/)
     expect(first.snapshot('/etc/prometheus')).toEqual(before)
+  })
+
+  /** Gives the machine the data directory of a running server, whose endpoints respond with this status. */
+  async function startRemoteWrite({ root }: HiveMachine, status: number): Promise<void> {
+    let requests = 0
+    const receiver = await Exporter.start(({ method }, response) => {
+      if (method === 'POST') requests++
+      response.writeHead(status).end()
+    })
+    const url = `http://${receiver.address}`
+    const config = `global: { scrape_interval: 1s }
+scrape_configs: [{ job_name: a, static_configs: [{ targets: ['${receiver.address}'] }] }]
+remote_write:
+  - { name: store, url: '${url}', queue_config: { min_shards: 16, batch_send_deadline: 1s } }
+  - { name: idle, url: '${url}', write_relabel_configs: [{ action: drop }] }`
+    const home = new ServerHome({ config })
+    const sender = await home.start()
+    onTestFinished(async () => {
+      await sender.stop('SIGKILL')
+      await receiver.stop()
+      home.remove()
+    })
+    await until('the endpoint gets a request', () => requests > 0, timeout)
+    rmSync(`${root}${data}/promhive`, { recursive: true })
+    symlinkSync(`${home.dataDirectory}/promhive`, `${root}${data}/promhive`)
+  }
+
+  it('keeps a backlog of remote write, unless it is forced', async () => {
+    const first = await server()
+    await startRemoteWrite(first, 503)
+    const before = first.snapshot()
+    await expect(first.invite()).rejects.toThrow('backlog for store')
+    expect(first.snapshot()).toEqual(before)
+
+    await first.invite(first.host, { force: true })
+    expect(first.state.firstWords).toContain('--cluster.init')
+  })
+
+  it('founds a hive if remote write has sent all', async () => {
+    const first = await server()
+    await startRemoteWrite(first, 204)
+    await first.invite({ ...first.host, sleep })
+    expect(first.state.output).toContain('Waiting until remote write')
+    expect(first.state.firstWords).toContain('--cluster.init')
   })
 
   it('gives the files of init a rule file instead', async () => {
