@@ -94,6 +94,20 @@ describe('a single server', { timeout: waitMs }, () => {
     await expect.poll(() => totals(server), polling).toEqual(correct)
   })
 
+  it('refuses an import until it has received the series, although it has others', async () => {
+    const { server, data } = await startServer()
+    const awaited = [{ metric: { __name__: 'later_total' }, samples: times.map((ms) => [ms, rounded] as const) }]
+    const source = await MockSource.start(awaited)
+    const words = ['create-blocks-from', 'url', source.url, data, ...range]
+    for (const flags of [[], [`--server.url=${server.url}`]])
+      expect(await tsdb(...words, ...flags)).toEqual({ code: 1, log: expect.stringContaining('receive them first') })
+
+    expect(await write(server, [{ labels: [['__name__', 'later_total']], samples: [[exact, nowMs]] }])).toBe(204)
+    expect(await tsdb(...words)).toMatchObject({ code: 0 })
+    await expect.poll(() => server.value('count_over_time(later_total[30d])', nowMs), polling).toBe(times.length + 1)
+    expect(await server.value('resets(later_total[30d])', nowMs)).toBe(0)
+  })
+
   it('is repaired without losing a sample, also if the repair is interrupted', async () => {
     const { server, data, home } = await startServer('--web.enable-admin-api')
     await importUncorrected(server, data)
@@ -185,7 +199,7 @@ describe.skipIf(natsMissing)(`a hive ${natsMissing}`, { timeout: 2 * waitMs }, (
     return { ...hive.servers, hive, data: hive.homes.a.dataDirectory }
   }
 
-  it('gets no false reset from an import with --server.url, and a warning without', async () => {
+  it('gets no false reset from an import with --server.url, and refuses one without', async () => {
     const { a, b, data } = await startHive()
     const source = await MockSource.start(history)
     const words = ['create-blocks-from', 'url', source.url, data, ...range]
@@ -193,7 +207,7 @@ describe.skipIf(natsMissing)(`a hive ${natsMissing}`, { timeout: 2 * waitMs }, (
     await expect.poll(() => totals(b), polling).toEqual(correct)
 
     const withoutUrl = await tsdb(...words, '--match={n="1"}')
-    expect(withoutUrl).toEqual({ code: 0, log: expect.stringContaining('repeat it with --server.url') })
+    expect(withoutUrl).toEqual({ code: 1, log: expect.stringContaining('Give --server.url') })
   })
 
   it('is repaired', async () => {

@@ -45,9 +45,9 @@ async function flush(source: Server, samples: number): Promise<void> {
   await fetch(`${source.url}/internal/force_flush`)
 }
 
-async function importFrom(source: Server, directory: string, startMs: number): Promise<string> {
+async function importFrom(source: Server, directory: string, startMs: number, ...flags: string[]): Promise<string> {
   const words = ['tool', 'tsdb', 'create-blocks-from', 'url', source.url, directory, `--start=${startMs / 1000}`]
-  const command = new Process(node, [launcher, ...words])
+  const command = new Process(node, [launcher, ...words, ...flags])
   expect(await command.exited, command.log).toBe(0)
   return command.log
 }
@@ -141,7 +141,12 @@ describe.skipIf(missing)(`an import from VictoriaMetrics ${missing}`, { timeout:
     await first.process.stop()
 
     const data = temporaryPath()
-    const log = await importFrom(await startSource(storage, '-dedup.minScrapeInterval=5m'), data, timestamps[0])
+    const log = await importFrom(
+      await startSource(storage, '-dedup.minScrapeInterval=5m'),
+      data,
+      timestamps[0],
+      '--force',
+    )
     expect(log).not.toContain('trying again')
     const stored = await storedSamples(nodeDisk(), data)
     expect(Object.keys(stored)).toEqual(['{__name__="a"}', '{job="nameless"}'])

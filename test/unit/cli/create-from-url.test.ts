@@ -89,7 +89,8 @@ it('remembers the default end, and imports only the rest of a longer time', asyn
   const { run, expectEachSampleOnce, source } = await setUp()
   const at = (nowMs: number) => ({ clock: { ...clock, nowMs: () => nowMs } })
   const later = { start: String((startMs + hourMs) / 1000), end: undefined }
-  await run(later, at(endMs - hourMs))
+  await expect(run(later, at(endMs - hourMs))).rejects.toThrow('receive them first')
+  await run({ ...later, force: true }, at(endMs - hourMs))
   expect(await run(later, at(endMs))).toMatch(/Nothing was added[^]*WARNING: this import ends at 2025-06-09T23:00:00Z/)
   // An end in the future must not count as imported
   expect(await run({ end: '2030-01-01T00:00:00Z' }, at(endMs - minuteMs))).toContain(

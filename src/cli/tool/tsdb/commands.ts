@@ -298,7 +298,7 @@ function addCreateCommands(create: Command, verb: Verb, features: () => PromqlFe
     .option('--server.http.config.file <file>', 'like --http.config.file, for --server.url', '')
     .option('--concurrency <count>', 'number of requests at a time, at most 16', readInteger, 1)
     .option('--dry-run', 'only estimate the time and the disk space', false)
-    .option('--force', forceHelp, false)
+    .option('--force', `${forceHelp}, or if rounded values may cause false counter resets`, false)
 }
 
 /** promtool's default, a path in Prometheus' source tree. */

@@ -12,6 +12,7 @@ import { metricNameLabel } from '../../../core/model/labels.ts'
 import { Room, spareBytes } from '../../../core/ports/disk-reserve.ts'
 import type { HttpClient } from '../../../core/ports/http.ts'
 import { isUnsent } from '../../../core/ports/http-request.ts'
+import { requiringContinuedSeries } from '../../../storage/offline/import/continued-series.ts'
 import { DirectoryNeighbours } from '../../../storage/offline/import/directory-neighbours.ts'
 import { divideSelector } from '../../../storage/offline/import/divide-selector.ts'
 import { estimateImport } from '../../../storage/offline/import/estimate.ts'
@@ -133,7 +134,10 @@ async function importMissing(context: Context, { dataDirectory, directory }: Wor
   )
   try {
     if (missing.length > 0) {
-      const reader = await openReader(context, missing, writerDeps, report)
+      const windows = await openReader(context, missing, writerDeps, report)
+      // An import that has begun has passed this check, or was forced
+      const skipsCheck = flags.force || earlierState.imported.length > 0
+      const reader = skipsCheck ? windows : requiringContinuedSeries(windows, { ...writerDeps, readNeighbours, nowMs })
       for (const part of missing) await staging.import(part, reader, report.onWindow)
     }
     // Moves the remaining blocks into the data directory
@@ -207,7 +211,10 @@ async function openReader(
   io.flush()
 
   const isHive = ports.disk.exists(memberFileOf(flags.dataDirectory))
-  if (source.isRounded && isHive && ownServer === null) io.printError(hiveWarning)
+  if (source.isRounded && isHive && ownServer === null) {
+    if (!flags.force && !flags.dryRun) throw new PromhiveError('BAD_REQUEST', hiveProblem)
+    io.printError(`WARNING: ${hiveProblem}`)
+  }
 
   const address = addressOf(url, search)
   const externalLabels = source instanceof RemoteReadSource ? await externalLabelsOf(address, deps) : []
@@ -225,9 +232,9 @@ async function openReader(
   )
 }
 
-const hiveWarning =
-  "WARNING: the directory has only a part of the hive's samples, so the source's rounding may add false counter " +
-  'resets. Interrupt the import, and repeat it with --server.url, the URL of a node.'
+const hiveProblem =
+  "the directory has only a part of the hive's samples, so the source's rounding may add false counter resets. " +
+  'Give --server.url, the URL of a node.'
 
 function unknownRetentionWarning(dataDirectory: string): string {
   return (
