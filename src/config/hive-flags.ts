@@ -21,8 +21,8 @@ export const hiveFlagTable = onlyIn('server', {
     'With --cluster.secret-file: address for requests of other nodes. NATS uses the next two ports.',
   ),
   'cluster.self-monitoring': bool(
-    'false',
-    'With --cluster.secret-file: store the metrics of this node as the job promhive-self-monitoring, and evaluate the shipped alerts about the hive. Give it to all nodes.',
+    'true',
+    'With --cluster.secret-file: evaluate the shipped alerts about the hive, and store the metrics of this node for them as the job promhive-self-monitoring. Unless the flag is given, that job is left out if the configuration has the job of `promhive init`, or all these alerts. Set it alike on all nodes.',
   ),
   'cluster.nats': text(
     { initial: '', placeholder: '<URLs>' },

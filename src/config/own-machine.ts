@@ -24,13 +24,19 @@ function machineOf({ targets, labels }: TargetGroup): string | undefined {
   return machine
 }
 
-export function withOwnMachine(loaded: Loaded, nodeName: string): Loaded {
-  const { scrapeJobs } = loaded.config
-  const sections = scrapeJobs.find(({ options }) => options.jobName === 'promhive')?.discovery ?? []
+/** The machine in the job with which `promhive init` scrapes the server; undefined without such a job. */
+export function firstMachineOf({ config }: Loaded): string | undefined {
+  const sections = config.scrapeJobs.find(({ options }) => options.jobName === 'promhive')?.discovery ?? []
   const staticGroups = sections.flatMap((section) => (section.kind === 'static' ? section.groups : []))
   const [firstMachine, ...otherMachines] = staticGroups.flatMap((group) => machineOf(group) ?? [])
   // If the job lists several machines, the user has named each one explicitly, and these names are kept
-  if (firstMachine === undefined || firstMachine === nodeName || otherMachines.length > 0) return loaded
+  return otherMachines.length > 0 ? undefined : firstMachine
+}
+
+export function withOwnMachine(loaded: Loaded, nodeName: string): Loaded {
+  const { scrapeJobs } = loaded.config
+  const firstMachine = firstMachineOf(loaded)
+  if (firstMachine === undefined || firstMachine === nodeName) return loaded
 
   const renameInstance = (group: TargetGroup): TargetGroup => {
     if (machineOf(group) !== firstMachine) return group

@@ -40,10 +40,10 @@ it.skipIf(skipped !== '')(
     console.log(`The hive was complete after ${Math.round((Date.now() - startMs) / 1000)} s`)
 
     const query = (text: string) => third.output(`promtool query instant http://localhost:9090 '${text}'`)
-    await eventually(() => query('sum(up)')).toContain('=> 3 @')
+    await eventually(() => query('sum(up{job="promhive"})')).toContain('=> 3 @')
 
     expect(await first.stop()).toBe(0)
     await eventually(() => query('up == 0')).toContain('instance="first:9090"')
-    expect(await query('sum(max_over_time(up[1h]))')).toContain('=> 3 @')
+    expect(await query('sum(max_over_time(up{job="promhive"}[1h]))')).toContain('=> 3 @')
   },
 )

@@ -1,4 +1,4 @@
-// --cluster.self-monitoring, with a configuration that says nothing about the hive.
+// A hive with default flags monitors itself, with a configuration that says nothing about the hive.
 import { expect, it } from 'vitest'
 import { ManagedHive } from '../support/hive/managed-hive.ts'
 import { natsMissing } from '../support/nats/server.ts'
@@ -10,7 +10,6 @@ it.skipIf(natsMissing !== '')(
     const hive = new ManagedHive({
       config: 'global: { evaluation_interval: 1s, sample_limit: 1 }\nrule_files: [own.yml]\n',
       files: { 'own.yml': 'groups: [{ name: own, rules: [{ alert: HiveSplit, expr: vector(0) > 1 }] }]' },
-      flags: ['--cluster.self-monitoring'],
     })
     await hive.start('a', '--cluster.init')
     const second = await hive.start('b', hive.joinFlag('a'))
@@ -30,5 +29,29 @@ it.skipIf(natsMissing !== '')(
 
     await hive.kill('a')
     await valuesOf('member', 'ALERTS{alertname="HiveNodeDown"}').toEqual(['a'])
+  },
+)
+
+it.skipIf(natsMissing !== '')(
+  `no alert fires in a healthy hive, or in a rolling restart ${natsMissing}`,
+  { timeout: 300_000 },
+  async () => {
+    const names = ['a', 'b', 'c']
+    const hive = new ManagedHive({ config: 'global: { evaluation_interval: 1s }', flags: ['--cluster.shards=1'] })
+    await hive.start('a', '--cluster.init')
+    for (const name of ['b', 'c']) await hive.start(name, hive.joinFlag('a'))
+    await hive.settled(...names)
+
+    for (const name of names) {
+      await hive.servers[name].stop('SIGTERM', 60_000)
+      await hive.start(name)
+      await hive.settled(...names)
+    }
+
+    const seriesOf = async (query: string) => (await hive.servers.a.api('query', { query })).result
+    const scrapedSinceRestart = `timestamp(promhive_cluster_configurations) > ${Date.now() / 1000}`
+    await expect.poll(() => seriesOf(scrapedSinceRestart), { timeout: 60_000, interval: 500 }).toHaveLength(3)
+    await expect.poll(() => seriesOf('ALERTS'), { timeout: 60_000, interval: 500 }).toEqual([])
+    expect(await seriesOf('last_over_time(ALERTS{alertstate="firing"}[1h])')).toEqual([])
   },
 )

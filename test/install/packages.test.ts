@@ -36,7 +36,7 @@ async function expectServer(promhive, folder, env = {}, flags = []) {
   )
   writeFileSync(
     join(folder, 'rules.yml'),
-    "groups: [{ name: g, rules: [{ alert: Up, expr: up == 1, annotations: { job: '{{ $labels.job }}' } }] }]",
+    `groups: [{ name: g, rules: [{ alert: Up, expr: 'up{job="a"} == 1', annotations: { job: '{{ $labels.job }}' } }] }]`,
   )
   writeFileSync(join(folder, 'alertmanager.yml'), pager.config('/'))
   const server = new Process(

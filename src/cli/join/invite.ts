@@ -29,6 +29,7 @@ export type InviteFlags = NodeChoices & Readonly<{ yes?: true; force?: true }>
 const rulesDirectory = `${serviceDirectory}/rules`
 const initFlag = '--cluster.init'
 const oneShardFlag = '--cluster.shards=1'
+const selfMonitoringFlag = '--cluster.self-monitoring'
 
 const refusal = (why: string): Error => new PromhiveError('BAD_REQUEST', `cannot invite: ${why}`)
 
@@ -77,7 +78,7 @@ function foundingArgs(currentArgs: readonly string[], { host, files }: NodeServi
 
   // The configuration of `promhive init` scrapes each node, and loads the rules that `foundHive` adds
   const isFromInit = flags['config.file'] === `${serviceDirectory}/prometheus.yml` && files.exists(rulesDirectory)
-  if (!isFromInit) args.push('--cluster.self-monitoring')
+  if (!isFromInit) args.push(selfMonitoringFlag)
   return args
 }
 
@@ -122,7 +123,7 @@ async function foundHive(
   const { files } = service
   const flags = parseServiceFlags(args)
   const original = { text: singleServerText(service), access: files.stat(flagsFile) }
-  const addedFiles = [...nodeFiles(secrets), ...ruleFiles(flags)].filter(({ path }) => !files.exists(path))
+  const addedFiles = [...nodeFiles(secrets), ...ruleFiles(args)].filter(({ path }) => !files.exists(path))
   // The files are removed again if the check of the service fails
   await files.createAll(addedFiles, service.groupOf(flags), () => service.check())
   io.print('Restarting the service as the first node of a hive …')
@@ -161,8 +162,8 @@ function singleServerText(service: NodeService): string | Buffer {
   return singleServerArgs.length === args.length ? content : withArguments(String(content), singleServerArgs)
 }
 
-function ruleFiles(flags: ServeFlags): NewFile[] {
-  if (flags['cluster.self-monitoring']) return []
+function ruleFiles(args: readonly string[]): NewFile[] {
+  if (args.includes(selfMonitoringFlag)) return []
   return [{ path: `${rulesDirectory}/hive.yml`, purpose: 'alerts for the hive', text: readFileSync(hiveRulesFile) }]
 }
 

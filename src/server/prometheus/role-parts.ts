@@ -53,7 +53,7 @@ import { buildInfo } from './build-info.ts'
 import type { Loaded } from './configuration.ts'
 import { allMetrics } from './control-backend.ts'
 import { failureLogs } from './failure-log.ts'
-import { listenPort, type Settings } from './settings.ts'
+import { listenPort, monitorsItself, type Settings } from './settings.ts'
 import { wholeFromMs } from '../../storage/query/remote-read/local-start.ts'
 import type { RequestOwn } from '../../replication/peers/request-everyone.ts'
 import type { Storage } from '../storage/storage.ts'
@@ -326,7 +326,7 @@ export function createScrapes(
       () => storage.workers.headBytes,
       () => storage.workers.freeBytes(),
     ),
-    http: flags['cluster.self-monitoring'] ? withOwnMetrics(scrapeHttp, metrics) : scrapeHttp,
+    http: monitorsItself(flags) ? withOwnMetrics(scrapeHttp, metrics) : scrapeHttp,
     logger: scrapeLogger,
     features: {
       createdTimestampZeroIngestion: features.has('created-timestamp-zero-ingestion'),

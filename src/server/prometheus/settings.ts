@@ -166,6 +166,9 @@ export function checkPartsRun({ given }: Settings): void {
 export const isInHive = (flags: ServeFlags): boolean =>
   flags['cluster.nats'] !== '' || flags['cluster.secret-file'] !== ''
 
+export const monitorsItself = (flags: ServeFlags): boolean =>
+  flags['cluster.secret-file'] !== '' && flags['cluster.self-monitoring']
+
 /** Whether the embedded Alertmanager has a web configuration of its own, and so may refuse the server's users. */
 export function hasSeparateAlertmanagerUsers(flags: ServeFlags): boolean {
   const alertmanagerFile = flags['alertmanager.web.config.file']

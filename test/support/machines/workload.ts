@@ -134,8 +134,10 @@ export function alertmanagerFile(pagerAddress: string): object {
       routes: [
         { matchers: [`alertname=${heartbeat}`], repeat_interval: '5s' },
         { matchers: ['alertname=Killed'], group_interval: '5m' },
+        // A hive reports its own dead machines, which the pair cannot
+        { matchers: ['alertname=~"Hive.+"'], receiver: 'nobody' },
       ],
     },
-    receivers: [{ name: 'pager', webhook_configs: [{ url: `http://${pagerAddress}/` }] }],
+    receivers: [{ name: 'nobody' }, { name: 'pager', webhook_configs: [{ url: `http://${pagerAddress}/` }] }],
   }
 }
