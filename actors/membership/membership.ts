@@ -40,6 +40,8 @@ const noNode: NodeId = 0
 export interface WorkShare {
   /** Whether this node should scrape or evaluate the item now. */
   isOwn(item: WorkItem): boolean
+  /** The node that should do the item now; 0 if there is none. */
+  ownerOf?(item: WorkItem): NodeId
   /** Why an item has its owner, in words; undefined if the table simply assigns it. */
   ownerReason?(item: WorkItem): string | undefined
   /** Why nobody scrapes a target or records it as down, and what to do about it; undefined in all other cases. */

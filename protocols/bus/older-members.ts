@@ -95,6 +95,8 @@ export const firstFormats = {
   longBacklogs: 10,
   /** OTLP's zero threshold of 0 is stored as 1e-128, because such a node would take the change for a counter reset. */
   otlpZeroThreshold: 10,
+  /** Each node adds up the deltas of OTLP that it receives. */
+  forwardedDeltas: 10,
 } as const
 export type Capability = keyof typeof firstFormats
 

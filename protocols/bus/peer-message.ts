@@ -17,6 +17,7 @@ import type { VerificationAction } from '../http/verification-responses.ts'
 import type { HiddenAppends, SpooledId } from './append-report.ts'
 import type { BatchDeletion, DeletionRequest } from './batch-parts.ts'
 import { olderFailureDetail } from './older-failures.ts'
+import type { ForwardedDeltas } from './forwarded-deltas.ts'
 import type { ForwardedWrite } from './sender-claims.ts'
 
 /** Relative to the node's route prefix. */
@@ -93,6 +94,7 @@ export type PeerRequest =
   | RepairRequest
   | PushgatewayRequest
   | ForwardedWrite
+  | ForwardedDeltas
   /** An admin command for the whole hive, which each node runs on its own data. */
   | AdminOrder
   /** Starts the transfer of a shard's files. They stay unchanged for `read` requests until `release`. */

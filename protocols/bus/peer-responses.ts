@@ -13,6 +13,7 @@ import type {
   ShardTransfer,
 } from './peer-message.ts'
 import type { ImportState } from './repair-messages.ts'
+import type { OtlpOutcome } from '../otlp/response.ts'
 import type { WriteResponse } from '../remote/write-response.ts'
 
 /**
@@ -60,6 +61,8 @@ export type PeerResponses = Readonly<{
   scrub: null
   pushgateway: PushgatewayResponses[keyof PushgatewayResponses]
   write: WriteResponse
+  /** Null if the node's flags keep it from adding up deltas for others. */
+  deltas: OtlpOutcome | null
   cleanTombstones: null
   verify: NodeVerification
   /** Descriptions of what the snapshot lacks. */

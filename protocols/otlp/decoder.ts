@@ -28,6 +28,7 @@ import { readOutline } from './outline.ts'
 import { Point, pointTags, type PointKind } from './points.ts'
 import type { OtlpTranslation } from './series-labels.ts'
 import { dataTag, metricTag } from './tags.ts'
+import { temporality } from './temporality.ts'
 
 export type OtlpOptions = OtlpTranslation &
   Readonly<{
@@ -52,7 +53,6 @@ const pointKindByTag = new Map<number, PointKind>([
   [metricTag.exponentialHistogram, 'exponential'],
   [metricTag.summary, 'summary'],
 ])
-const temporality = { delta: 1, cumulative: 2 }
 
 const endOfAttributes = 0
 /** The bound of a series that is neither a bucket nor a quantile. It is not used. */

@@ -36,6 +36,11 @@ export class DeltaStreams {
       }
   }
 
+  /** Makes all totals restart at zero. */
+  clear(): void {
+    this.#streams.clear()
+  }
+
   /** The number for the identity of a sender. It stays the same for as long as the sender has streams. */
   senderNumber(identity: string, nowMs: number): number {
     const sender = this.#senders.get(identity)

@@ -67,7 +67,7 @@ export const hiveFlagTable = onlyIn('server', {
   ),
   'cluster.forward-writes': bool(
     'true',
-    'Pass each request of remote write on to one node for its sender, so that a load balancer does not make every node cache all series. With --no-cluster.forward-writes, this node decodes the requests that reach it, and no others.',
+    'Pass each request of remote write on to one node for its sender, so that a load balancer does not make every node cache all series. With otlp-deltatocumulative, also pass all deltas of OTLP to one node. With --no-cluster.forward-writes, this node decodes the requests that reach it, and no others.',
   ),
   'cluster.nats-credentials': text(
     { initial: '', placeholder: '<file>' },

@@ -181,7 +181,11 @@ it.skipIf(natsMissing !== '')('the log and the status warn of loopback targets a
   const port = await freePort()
   const listen = `127.0.0.1:${port}`
   // With a plain loopback address, the node would know that the hive has only one machine
-  const flags = ['--cluster.shards=1', `--cluster.address=http://[::ffff:127.0.0.1]:${port}`]
+  const flags = [
+    '--cluster.shards=1',
+    `--cluster.address=http://[::ffff:127.0.0.1]:${port}`,
+    '--no-cluster.forward-writes',
+  ]
   const hive = await realHive([...flags, '--web.enable-otlp-receiver', '--enable-feature=otlp-deltatocumulative'])
   const server = await hive.start('a', {
     listen,

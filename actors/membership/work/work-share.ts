@@ -99,6 +99,10 @@ export class OwnWork implements WorkShare {
     return isOwner && !recent.some(mayRunElsewhere)
   }
 
+  ownerOf(item: WorkItem): NodeId {
+    return this.#ownerOf(this.#current, item)
+  }
+
   /** The wall time since which a newly taken item may have missed scrapes or evaluations; Infinity for other items. */
   missedFromMs(item: WorkItem): number {
     const past = this.#lastAssignmentElsewhere(item, historyMs)

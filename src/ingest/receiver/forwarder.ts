@@ -1,5 +1,6 @@
-// How the receiver of remote write (remote-write.ts) shares its requests with the other nodes of a hive.
+// How the receivers of remote write and OTLP share their requests with the other nodes of a hive.
 // src/replication/forwarding/ implements it.
+import type { OtlpOutcome } from '../../../protocols/otlp/response.ts'
 import type { Scope } from '../../core/model/scope.ts'
 import type { WriteMessage, WriteOutcome } from './remote-write.ts'
 
@@ -27,4 +28,21 @@ export interface WriteForwarder {
    * @param client the address of the sender, as far as it is known.
    */
   forward(write: WriteRequest, client: string): Promise<WriteOutcome | null>
+}
+
+/** `body` is decompressed. */
+export type OtlpRequest = Readonly<{ contentType: string; body: Uint8Array; scope: Scope | null }>
+
+/** What a forwarder of deltas needs of this node's receiver of OTLP. */
+export type DeltaReceiver = Readonly<{
+  /** Decodes and stores a request that another node has forwarded. Never rejects. */
+  receive(request: OtlpRequest): Promise<OtlpOutcome>
+  forgetTotals(): void
+}>
+
+/** Like `WriteForwarder`, for the requests of OTLP whose deltas another node adds up. */
+export interface DeltaForwarder {
+  start(receiver: DeltaReceiver): void
+  stop(): void
+  forward(request: OtlpRequest): Promise<OtlpOutcome | null>
 }

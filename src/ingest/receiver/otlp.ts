@@ -127,6 +127,11 @@ export class OtlpReceiver {
     this.#decoder?.sweep(this.#deps.clock.nowMs(), idleMs)
   }
 
+  /** Makes the totals of all deltas restart at zero. */
+  forgetTotals(): void {
+    this.#streams.clear()
+  }
+
   /** Releases all series handles. */
   close(): void {
     this.#decoder?.cache.clear()

@@ -1,6 +1,7 @@
 // Settings that work on a single server, but in a hive only under a condition that the operator has to meet.
 import { isNamedAfter } from '../../../cluster/placement/local-targets.ts'
 import { nodeLabelName, type WorkItem } from '../../../cluster/placement/work-item.ts'
+import { allSupport } from '../../../protocols/bus/older-members.ts'
 import { currentNodes } from '../../../protocols/http/node-states.ts'
 import { quote } from '../../core/model/labels.ts'
 import { isLoopbackUrl } from '../../core/model/net/url.ts'
@@ -21,7 +22,9 @@ export type RiskySetting = Readonly<{
 export function* riskySettings(setup: NodeSetup): Iterable<RiskySetting> {
   const { settings, config, discovered, isBucketDirectory, membership } = setup
   const { flags, features } = settings
-  if (flags['web.enable-otlp-receiver'] && features.has('otlp-deltatocumulative'))
+  const addsUpDeltas = flags['web.enable-otlp-receiver'] && features.has('otlp-deltatocumulative')
+  const forwardsDeltas = flags['cluster.forward-writes'] && allSupport(membership.table, 'forwardedDeltas')
+  if (addsUpDeltas && !forwardsDeltas)
     yield {
       kind: 'otlp-deltas',
       warning:

@@ -69,6 +69,8 @@ export type MemberStorageDependencies = Readonly<{
   autoSplit?: boolean
   /** Whether this node shares its requests of remote write with the other nodes. */
   forwardsWrites?: boolean
+  /** Whether one node adds up the deltas of OTLP for all. */
+  forwardsDeltas?: boolean
 }>
 
 /**

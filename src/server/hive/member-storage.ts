@@ -20,6 +20,7 @@ import {
   withDenseFormat,
 } from '../../../protocols/bus/older-members.ts'
 import type { ReplicaStatus } from '../../../protocols/http/cluster-responses.ts'
+import { HiveDeltaForwarder } from '../../replication/forwarding/delta-forwarder.ts'
 import { HiveForwarder } from '../../replication/forwarding/hive-forwarder.ts'
 import { RecordAcks } from '../../replication/writing/record-acks.ts'
 import type { HiveLog } from '../../replication/writing/hive-log.ts'
@@ -75,6 +76,8 @@ export class MemberStorage implements HivePart {
   readonly recovery: ReplicaRecovery
   /** Null unless `forwardsWrites` is set. */
   readonly forwarder: HiveForwarder | null
+  /** Null unless `forwardsDeltas` is set. */
+  readonly deltaForwarder: HiveDeltaForwarder | null
   readonly #partsStarted = Promise.withResolvers<MemberParts>()
   /** Resolves if this process may no longer act as a member, once its samples are safe and it should exit. */
   readonly fenced = this.#partsStarted.promise.then(({ fenced }) => fenced)
@@ -129,6 +132,8 @@ export class MemberStorage implements HivePart {
             lastOverloadMs: () => this.#appender?.lastOverloadMs ?? -Infinity,
           })
         : null
+    this.deltaForwarder =
+      deps.forwardsDeltas === true ? new HiveDeltaForwarder({ ...deps, request: this.requestPeer }) : null
     this.held = shardsToOpen(deps)
     this.recovery = new ReplicaRecovery({
       ...deps,
@@ -491,6 +496,7 @@ export class MemberStorage implements HivePart {
       if (request.kind === 'gossip' || request.kind === 'rules' || request.kind === 'incidents')
         return this.#gossipHandlers[request.kind]?.({ ...request, kind: 'gossip' })
       if (request.kind === 'write') return this.forwarder?.respond(request)
+      if (request.kind === 'deltas') return this.deltaForwarder?.respond(request) ?? Promise.resolve(null)
 
       return this.#parts?.responder.respond(request, requesterGone)
     })

@@ -103,6 +103,7 @@ export async function openHiveNode(
     dataDirectory,
     autoSplit: flags['cluster.auto-split'],
     forwardsWrites: flags['web.enable-remote-write-receiver'] && flags['cluster.forward-writes'],
+    forwardsDeltas: settings.features.has('otlp-deltatocumulative') && flags['cluster.forward-writes'],
   })
   managed?.attach(hive.membership, storage)
   storage.watchAvailability()

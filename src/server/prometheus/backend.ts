@@ -39,7 +39,18 @@ export type BackendDependencies = ReadDependencies &
   QueryCostsDependencies &
   TargetEditingDependencies &
   ApiBackend['life'] &
-  Pick<ApiBackend, 'appender' | 'forwarder' | 'pairs' | 'metadata' | 'otlp' | 'profiles' | 'cluster' | 'alertmanager'> &
+  Pick<
+    ApiBackend,
+    | 'appender'
+    | 'forwarder'
+    | 'deltaForwarder'
+    | 'pairs'
+    | 'metadata'
+    | 'otlp'
+    | 'profiles'
+    | 'cluster'
+    | 'alertmanager'
+  > &
   Readonly<{
     disk: Disk
     random: Random
@@ -123,6 +134,7 @@ export function apiBackend(deps: BackendDependencies): ApiBackend {
     },
     appender: deps.appender,
     forwarder: deps.forwarder,
+    deltaForwarder: deps.deltaForwarder,
     pairs: deps.pairs,
     metadata: deps.metadata,
     otlp: deps.otlp,

@@ -165,7 +165,9 @@ export class Server {
     this.#shared.metrics.collect(() => this.#deps.access?.metrics() ?? [])
     this.#shared.notifications.add(notices.starting)
 
-    if (this.#settings.flags['web.enable-otlp-receiver']) {
+    // Any node of a hive may have to add up the deltas that others receive
+    const takesForwardedDeltas = Boolean(this.#deps.member?.storage.deltaForwarder)
+    if (this.#settings.flags['web.enable-otlp-receiver'] || takesForwardedDeltas) {
       const { otlpReceiver } = await import('./receiving/otlp.ts')
       this.#otlp = otlpReceiver({
         ...this.#backendDependencies(),
@@ -383,6 +385,7 @@ export class Server {
 
     this.#state = 'stopping'
     member?.storage.forwarder?.stop()
+    member?.storage.deltaForwarder?.stop()
     this.#shared.notifications.add(notices.stopping)
     this.#tasks.stop()
     this.#opened?.everyone?.close()
@@ -563,6 +566,7 @@ export class Server {
       metrics: this.#shared.metrics,
       appender: this.#shared.receiverAppender,
       forwarder: member?.storage.forwarder ?? null,
+      deltaForwarder: member?.storage.deltaForwarder ?? null,
       pairs: this.#shared.pairs,
       metadata: this.#shared.writtenMetadata,
       isMetadataShared: () => member !== null && hiveSupports(member.hive, 'writtenMetadata'),

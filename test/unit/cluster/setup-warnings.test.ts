@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest'
 import { targetItem } from '../../../cluster/placement/work-item.ts'
 import { simulatedNats } from '../../../cluster/simulated/nats.ts'
+import { newestFormat } from '../../../protocols/bus/older-members.ts'
 import { silentLogger } from '../../../src/core/base/logger.ts'
 import { seededRng } from '../../../src/core/base/rng.ts'
 import { parseConfig } from '../../../src/config/prometheus-config.ts'
@@ -34,12 +35,14 @@ function newHive() {
     unscrapedTargets = [],
     labels = [],
     files = {},
+    reads = newestFormat,
   }) {
     const number = nodes.length
     nodes.push({
       number,
       name: `n${number}`,
       state: 'member',
+      reads,
       configuration,
       address: `http://${host}:${9090 + number}`,
     })
@@ -74,8 +77,12 @@ function newHive() {
   return { clock, start, nodes }
 }
 
+const deltaFlags = ['--web.enable-otlp-receiver', '--enable-feature=otlp-deltatocumulative']
+
 it.each([
-  [{ flags: ['--web.enable-otlp-receiver', '--enable-feature=otlp-deltatocumulative'] }, /OTLP deltas/],
+  [{ flags: deltaFlags }, null],
+  [{ flags: deltaFlags, reads: 9 }, /OTLP deltas/],
+  [{ flags: [...deltaFlags, '--no-cluster.forward-writes'] }, /OTLP deltas/],
   [{ flags: ['--web.enable-otlp-receiver', '--enable-feature=otlp-native-delta-ingestion'] }, null],
   [{ urls: ['http://127.0.0.1:9100/metrics'] }, /in job "j"$/],
   [{ urls: ['http://127.0.0.1:9100/metrics'], labels: ['__promhive_node__', 'n0'] }, null],

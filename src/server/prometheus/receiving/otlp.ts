@@ -1,4 +1,4 @@
-// Receives OpenTelemetry metrics. Loaded only with --web.enable-otlp-receiver.
+// Receives OpenTelemetry metrics. Loaded only with --web.enable-otlp-receiver, or for the deltas of other nodes.
 import type { MetricsRegistry } from '../../../core/base/metrics.ts'
 import type { Logger } from '../../../core/base/logger.ts'
 import type { Appender } from '../../../core/model/appender.ts'

@@ -3,7 +3,7 @@
 // errorType (src/web/api/edge/envelope.ts). An AbortSignal aborts when the client disconnects or the server stops: the
 // function may then throw any error.
 import type { WrittenMetadata } from '../../../../protocols/remote/written-metadata.ts'
-import type { WriteForwarder } from '../../../ingest/receiver/forwarder.ts'
+import type { DeltaForwarder, WriteForwarder } from '../../../ingest/receiver/forwarder.ts'
 import type { PairOptions } from '../../../ingest/ha-pairs/election/pair-appender.ts'
 import type { Appender } from '../../../core/model/appender.ts'
 import type { AssetsBackend } from '../edge/web-application.ts'
@@ -23,7 +23,7 @@ import type { RulesBackend } from './rule-routes.ts'
 import type { SeriesBackend } from './series-routes.ts'
 import type { StatusBackend } from './status-routes.ts'
 import type { TargetsBackend } from './target-routes.ts'
-import type { OtlpBackend } from './writes/write-routes.ts'
+import type { OtlpBackend } from './writes/reserved-otlp.ts'
 import type { CardinalityBackend } from './usage/cardinality-routes.ts'
 import type { StorageBackend } from './usage/storage-routes.ts'
 import type { CronBackend } from './writes/cron-route.ts'
@@ -67,6 +67,8 @@ export interface ApiBackend {
   readonly appender: Appender
   /** Passes requests of remote write to other nodes; null outside a hive, or with --no-cluster.forward-writes. */
   readonly forwarder: WriteForwarder | null
+  /** Likewise for requests of OTLP; also null without otlp-deltatocumulative. */
+  readonly deltaForwarder: DeltaForwarder | null
   /** Receives the metadata of remote write. Requests read it through `targets`, which filters it for tenants. */
   readonly metadata: WrittenMetadata
   /** Of two servers that send the same targets by remote write (an HA pair), elects the one to store samples from. */

@@ -48,6 +48,7 @@ import { savedDocumentRoutes } from './rules/saved-document-routes.ts'
 
 /** The dependencies of the API, besides its options and backend. */
 export type ApiTools = EdgeTools & Readonly<{ metrics: MetricsRegistry; notifications: Notifications }>
+import { deltaReceiver } from './writes/reserved-otlp.ts'
 import { forwardingReceiver } from './writes/reserved-write.ts'
 
 /**
@@ -56,7 +57,7 @@ import { forwardingReceiver } from './writes/reserved-write.ts'
  *   deleted series stop counting against the limits.
  * - `resumePairs` passes the receiver the journal in which it keeps its state for HA pairs, once the storage is open.
  *   An HA pair is two senders that scrape the same targets, whose samples are stored only once.
- * - `startForwarding` lets the receiver share requests with the other nodes of a hive, once the server is ready.
+ * - `startForwarding` lets the receivers share requests with the other nodes of a hive, once the server is ready.
  */
 export type PrometheusApi = Api &
   Readonly<{ releaseIdle(idleMs: number): void; resumePairs: WriteReceiver['resume']; startForwarding(): void }>
@@ -117,6 +118,7 @@ export async function startApi(options: ApiOptions, backend: ApiBackend, tools: 
       resumePairs: (log) => receiver?.resume(log) ?? log.close(),
       startForwarding() {
         if (receiver !== null) backend.forwarder?.start(forwardingReceiver(receiver, options, api.newRequestMemory))
+        if (backend.otlp !== null) backend.deltaForwarder?.start(deltaReceiver(backend.otlp, api.newRequestMemory))
       },
       close: async (graceMs) => {
         await api.close(graceMs)

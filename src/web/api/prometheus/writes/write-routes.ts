@@ -1,33 +1,25 @@
 // The routes that receive samples: remote write (/api/v1/write) and OTLP (/api/v1/otlp/v1/metrics).
-import { otlpResponse, otlpTypes, type OtlpOutcome } from '../../../../../protocols/otlp/response.ts'
+import { otlpResponse, type OtlpOutcome } from '../../../../../protocols/otlp/response.ts'
 import { PromhiveError } from '../../../../core/base/errors.ts'
 import { limits } from '../../../../core/base/limits.ts'
-import { parsingCosts } from '../../../../core/base/memory/text-cost.ts'
-import type { Scope } from '../../../../core/model/scope.ts'
-import type { WriteForwarder } from '../../../../ingest/receiver/forwarder.ts'
+import type { DeltaForwarder, WriteForwarder } from '../../../../ingest/receiver/forwarder.ts'
 import { plainError, type ApiResponse } from '../../edge/envelope.ts'
 import { decompress, readBody } from '../../edge/read-body.ts'
 import { MemoryRefusal } from '../../edge/request-memory.ts'
 import type { ApiRequest, Handler } from '../../edge/routes.ts'
 import { LateSenders } from './late-senders.ts'
 import { senderAddress, sourceOf } from './request-source.ts'
+import { reserveForOtlp, type OtlpBackend } from './reserved-otlp.ts'
 import { decompressedLength, memoryPerByte, receiveReserved } from './reserved-write.ts'
 import type { ApiRoute, Operation } from '../openapi-operation.ts'
 import type { EdgeOf } from '../prometheus-edge.ts'
 import type { BlindSpotsBackend } from '../rules/blind-spot-routes.ts'
 
-export interface OtlpBackend {
-  /**
-   * `body` is decompressed, and does not change until the promise resolves. `scope` restricts what a tenant's request
-   * may write; null for no restriction.
-   */
-  receive(contentType: string, body: Uint8Array, scope: Scope | null): Promise<OtlpOutcome>
-}
-
 type Edge = EdgeOf<
   Readonly<{
     otlp: OtlpBackend | null
     forwarder: WriteForwarder | null
+    deltaForwarder: DeltaForwarder | null
     blindSpots: Pick<BlindSpotsBackend, 'noteSource'>
   }>
 >
@@ -197,13 +189,13 @@ async function receiveOtlp(
       encoding === ''
         ? body.bytes
         : await decompress(encoding, body.bytes, limits.remoteWriteDecompressedBytesMax, memory)
-    if (contentType === otlpTypes.json) await memory.acquireParsed(bytes, parsingCosts.otlpJson)
-    else await memory.acquire(bytes.length * memoryPerByte)
+    await reserveForOtlp(memory, contentType, bytes)
   } catch (thrown) {
     if (!(thrown instanceof PromhiveError) || thrown.code === 'QUERY_CANCELED') throw thrown
     if (thrown.code === 'UNAVAILABLE') return { ...refusal(503, thrown.message), retryAfterSeconds: 1 }
     return refusal(thrown.code === 'TOO_LARGE' ? 413 : 400, thrown.message)
   }
   // Unlike in remote write, the body's buffer is not released for reuse: `receive` may read it until it resolves
-  return backend.otlp.receive(contentType, bytes, scope)
+  const forwarded = await backend.deltaForwarder?.forward({ contentType, body: bytes, scope })
+  return forwarded ?? backend.otlp.receive(contentType, bytes, scope)
 }
