@@ -430,13 +430,19 @@ function secretLines({ secretChange }: ClusterStatus): string[] {
   return ['The secret is being replaced:', ...steps, `Next: ${secretChange.next}`]
 }
 
+function natsLine({ managedNats }: ClusterStatus): string {
+  if (managedNats !== undefined) return `NATS runs on ${managedNats.nodes.join(', ')}`
+  // NATS shows this setting only to its system account and on its monitoring port, and a stream cannot ask for it
+  return 'NATS is external: cannot tell whether it has "sync_interval: always", without which a power cut can lose samples'
+}
+
 function summaryLines(status: ClusterStatus): string[] {
   const isNatsDegraded = troubledNatsServers(status).length > 0
   const settledText = isNatsDegraded ? 'all copies are in place, but NATS is degraded' : 'all is where it should be'
   const progress = status.settled ? settledText : status.underWay.join(', ')
 
   const lines = [`hive ${status.hive}, ${status.shards.length} shards with ${status.copies} copies each: ${progress}`]
-  if (status.managedNats !== undefined) lines.push(`NATS runs on ${status.managedNats.nodes.join(', ')}`)
+  lines.push(natsLine(status))
   // Says whether the hive would survive the loss of a machine
   if (status.machineLoss !== undefined) lines.push(status.machineLoss.text)
   return lines

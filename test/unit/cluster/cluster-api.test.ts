@@ -39,7 +39,7 @@ it('shows the hive, and takes orders by name', async () => {
   const backend = clusterBackend('h', a, async () => [])
   await clock.advance(10_000)
   expect(backend.status()).toMatchObject({ hive: 'h', node: 'a', settled: false, cutOff: false, copies: 2 })
-  expect(printStatus(backend.status()).at(-1)).toBe(
+  expect(printStatus(backend.status()).at(-2)).toBe(
     'hive h, 4 shards with 2 copies each: 2 copies are being made, 4 shards have fewer copies than they should',
   )
   expect(printStatus(backend.status()).slice(0, 3)).toEqual([
@@ -51,7 +51,12 @@ it('shows the hive, and takes orders by name', async () => {
     void b.promote(shard)
     await clock.advance(3000)
   }
-  expect(printStatus(backend.status()).at(-1)).toBe('hive h, 4 shards with 2 copies each: all is where it should be')
+  expect(printStatus(backend.status()).slice(-2)).toEqual([
+    'hive h, 4 shards with 2 copies each: all is where it should be',
+    expect.stringContaining('cannot tell whether it has "sync_interval: always"'),
+  ])
+  const managedNats = { generation: 1, nodes: ['a'] }
+  expect(printStatus({ ...backend.status(), managedNats }).at(-1)).toBe('NATS runs on a')
   const gone = { records: 0, shards: 1, from: '2026-01-02T03:04:05.000Z', until: '2026-01-02T03:05:00.000Z' }
   expect(
     [
