@@ -209,12 +209,16 @@ export class Generations {
     return this.#chores.run('save the addresses of the hive', () => this.#roster.save(disk, dataDirectory))
   }
 
+  /** Resolves when this node has the targets. */
   #shareFiles(): Promise<void> {
     const { files, clock } = this.#deps
     this.#sharingDueMs = clock.monotonicMs() + shareEveryMs
-    return this.#chores.run('share the targets of `promhive add`', () =>
-      files.poll(this.#roster.otherContacts, (node) => this.#greetings.latestFrom(node)),
+    const others = this.#roster.otherContacts
+    const greetingOf = (node: NodeId) => this.#greetings.latestFrom(node)
+    void this.#chores.run('take what a command has changed on another node', () =>
+      files.pollChanges(others, greetingOf),
     )
+    return this.#chores.run('share the targets of `promhive add`', () => files.poll(others, greetingOf))
   }
 
   #greet(): Promise<void> {

@@ -93,9 +93,14 @@ export interface LocalServer {
 
 /** The configuration files that nodes compare by the digests in their greetings. */
 export interface SharedFiles {
-  readonly digests: Pick<Greeting, 'targetsDigest' | 'checksDigest' | 'routesDigest' | 'routeVariablesDigest'>
+  readonly digests: Pick<
+    Greeting,
+    'targetsDigest' | 'checksDigest' | 'changesDigest' | 'routesDigest' | 'routeVariablesDigest'
+  >
   /** Reads this node's files again, and fetches the targets of the nodes whose greetings show a difference. */
   poll(others: readonly Contact[], greetingOf: (node: NodeId) => Greeting | undefined): Promise<void>
+  /** The same for what commands have changed in other files. Rejects while this node refuses a change. */
+  pollChanges(others: readonly Contact[], greetingOf: (node: NodeId) => Greeting | undefined): Promise<void>
 }
 
 /** What an earlier run of this node has left in the data directory. */

@@ -8,6 +8,7 @@ import type { Address } from '../../src/core/model/net/address.ts'
 import type { ServerRoute } from '../../src/core/model/net/server-route.ts'
 import type { ClusterStatus } from '../http/cluster-responses.ts'
 import type { Generation } from './nats-generation.ts'
+import type { SharedChanges } from './shared-changes.ts'
 
 /** The URL of a request is this path, followed by the request's name in `MemberMessages`. */
 export const memberPath = '/promhive/member/'
@@ -59,6 +60,8 @@ export type Greeting = Readonly<{
   targetsDigest: string
   /** The same for the files of checks, which `targetsDigest` leaves out. Absent before release 0.11. */
   checksDigest?: string
+  /** A digest of the sender's `SharedChanges`; '' if it has none. Absent up to release 0.11. */
+  changesDigest?: string
   /** A digest of the Alertmanager's configuration; '' if the sender has none. */
   routesDigest: string
   /** A digest of the variables in that configuration; '' if it has none. Absent before release 0.8. */
@@ -143,6 +146,10 @@ export type MemberMessages = {
   /** Tests the ports of the node at this address, and returns those to which the receiver cannot connect. */
   probe: (request: Address) => readonly number[]
   targetFiles: (request: null) => readonly TargetFile[]
+  /** The changes that the node has applied. Releases up to 0.11 know neither this request nor the next. */
+  sharedChanges: (request: null) => SharedChanges
+  /** Returns what keeps the node from applying these changes. If that is nothing, they are in force. */
+  takeChanges: (request: SharedChanges) => readonly string[]
   serviceFiles: (request: null) => ServiceConfiguration
   /** `status` and `endpoints` fail until the node is ready. */
   status: (request: null) => ClusterStatus

@@ -8,6 +8,7 @@
     src/core/ports/node/exists.ts,
     protocols/http,
     protocols/bus/member-messages.ts,
+    protocols/bus/shared-changes.ts,
     src/ingest/discovery,
     src/ingest/relabel,
     src/ingest/scrape,

@@ -3,6 +3,11 @@
 
 export const serviceDirectory = '/etc/promhive'
 export const serviceSecretFile = `${serviceDirectory}/cluster.secret`
+/**
+ * The flags of `promhive start`. The service's file has another name, so that root cannot start a second server on its
+ * data by accident.
+ */
+export const startFile = 'promhive.flags'
 /** A subdirectory of `serviceDirectory` that is never copied to other machines. */
 export const localDirectory = 'local'
 
@@ -19,3 +24,10 @@ export const sharedMarker = '.shared'
 export const formerNamesMarker = '.former-names'
 /** In a shared directory, `promhive remove` appends this to a file's name, so that other nodes remove it too. */
 export const removedSuffix = '.removed'
+
+/** The changes of commands that the nodes of a hive share. It has secrets. */
+export const sharedChangesFile = 'shared-changes.json'
+/** In the data directory: the changes that a node asks `promhive tool take-changes` to apply. */
+export const receivedChangesFile = 'cluster/received-changes.json'
+/** That command appends this to the path for its result. */
+export const resultSuffix = '.result'

@@ -1,9 +1,9 @@
 // The file in which `promhive init` stores the server's flags, for `promhive start` and for the tools. Each line is one
 // flag and is taken literally, so no value needs quotes.
 import { statSync } from 'node:fs'
+import { startFile } from '../../config/init-layout.ts'
 
-/** The service's file has another name, so that root cannot start a second server on its data by accident. */
-export const startFile = 'promhive.flags'
+export { startFile }
 
 /** The flags that decide who may log in. */
 export const loginFlags = [

@@ -62,6 +62,7 @@ export async function invite(options: InviteFlags, deps: CommandDependencies): P
   }
 
   service.allowWritingTargets(flags)
+  await service.allowTakingChanges(flags)
   // With --cluster.init, the service would found a second hive if it lost its disk
   if (args.includes(initFlag)) service.writeArgs(args.filter((arg) => arg !== initFlag && arg !== oneShardFlag))
   printInvitation(flags, secrets, io)

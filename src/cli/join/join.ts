@@ -85,6 +85,7 @@ export async function join(member: string, options: JoinFlags, deps: CommandDepe
   io.flush()
   // Nodes exchange the target files of `promhive add`
   service.allowWritingTargets(flags)
+  await service.allowTakingChanges(flags)
   await service.host.systemd.setEnabled([serviceUnit], true)
   // A running member is left alone. Any other service must restart to read its new arguments
   if (service.isMember(flags)) {

@@ -12,10 +12,11 @@ import type { MemberClient } from '../../../cluster/nats/managed/member-client.t
 import { nodeOptionsOf } from '../../server/hive/managed/node-options.ts'
 import type { Dialog } from '../init/dialog.ts'
 import { serviceArguments } from '../init/service-arguments.ts'
-import type { NewFile } from '../init/new-files.ts'
+import { sameOwner, type NewFile } from '../init/new-files.ts'
 import { allowWriting, blackbox, program } from '../init/service.ts'
 import { dataDirectory, flagsFile, targetPaths } from '../init/setup.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
+import { changesPathUnit, changeUnits } from './change-units.ts'
 import { MachineFiles } from './machine-files.ts'
 import { parseServiceFlags, withArguments } from './service-flags.ts'
 import { locally } from '../../../cluster/generations/addresses.ts'
@@ -107,6 +108,15 @@ export class NodeService {
   allowWritingTargets(flags: ServeFlags): void {
     for (const path of targetPaths.filter((candidate) => this.files.exists(candidate)))
       allowWriting(this.files.locate(path), this.groupOf(flags))
+  }
+
+  /** Sets up the units that apply changes from other nodes, unless they exist. So a masked one stays masked. */
+  async allowTakingChanges(flags: ServeFlags): Promise<void> {
+    const missing = changeUnits(dataDirectoryOf(flags)).filter(({ path }) => this.files.entry(path) === null)
+    if (missing.length === 0) return
+    for (const { path, text } of missing) this.files.replace(path, text, { mode: 0o644, gid: sameOwner })
+    await this.host.systemd.reloadUnits()
+    if (missing.some(({ path }) => path.endsWith(changesPathUnit))) await this.host.systemd.start([changesPathUnit])
   }
 
   /** Releases up to 0.10 made no such folder. The service needs it for other nodes' checks, and may not make it. */

@@ -70,7 +70,10 @@ export async function pull(node: string, options: PullFlags, deps: CommandDepend
   const problems = [...outsidePlan.problems, ...remainingProblems(fetched, outsidePlan.writes, files)]
   for (const warning of [...problems, ...outsidePlan.warnings]) io.printError(`Warning: ${warning}.`)
 
-  if (!options.dryRun) service.addFolderOfChecks(flags)
+  if (!options.dryRun) {
+    service.addFolderOfChecks(flags)
+    await service.allowTakingChanges(flags)
+  }
 
   const changes = [...changesInServiceDirectory(fetched, files), ...changesOutside(outsidePlan, host.root)]
   if (changes.length === 0 && addedFlags.length === 0) return io.print(`${serviceDirectory} is the same as on ${node}.`)

@@ -1,7 +1,7 @@
 // The alertmanager.yml of a directory's server, or of the service. Reads it as that server does, saves it, and makes
 // the server use it.
 import { spawnSync } from 'node:child_process'
-import { constants, existsSync, statSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { join, resolve } from 'node:path'
 import {
@@ -9,14 +9,14 @@ import {
   type AlertmanagerConfig,
   type AlertmanagerLoadResult,
 } from '../../config/alertmanager/alertmanager-config.ts'
-import { serviceDirectory, serviceSecretFile } from '../../config/init-layout.ts'
+import type { SharedChanges } from '../../../protocols/bus/shared-changes.ts'
+import { serviceDirectory } from '../../config/init-layout.ts'
 import { processEnvironment } from '../../config/node/environment.ts'
 import { loadConfig } from '../../config/prometheus-config.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
-import { shellWord } from '../../core/base/escapes.ts'
 import { decodeText } from '../../core/base/text-file.ts'
 import { printDuration } from '../../core/model/duration.ts'
-import { replaceFiles } from '../../core/ports/node/replace-files.ts'
+import { replaceFiles, type FileChange } from '../../core/ports/node/replace-files.ts'
 import { explainProblem } from '../../core/schema/problem.ts'
 import { configOrThrow } from '../../server/alertmanager/config-file.ts'
 import { isInHive } from '../../server/prometheus/settings.ts'
@@ -24,6 +24,7 @@ import { olderSetupFlags } from '../init/older-setup.ts'
 import { serviceEnvironment, unitProperty } from '../init/service-environment.ts'
 import { startFile } from '../init/start-file.ts'
 import { parseServiceFlags } from '../join/service-flags.ts'
+import { isReadableByAll, recordFiles } from '../share/record.ts'
 import { exitCodes, type ExitCode } from '../tool/check/io.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
 import { findInstallation, readIfPresent, type Installation } from '../user/installation.ts'
@@ -32,14 +33,14 @@ import { knownTargets, type KnownTarget } from './known-targets.ts'
 /** The text of the file, or of a draft of it, with what the server would load from that. */
 export type Version = Readonly<{ text: string; config: AlertmanagerConfig }>
 
-type Server = Pick<Installation, 'isService' | 'workingDirectory' | 'flags' | 'env'>
-
 export class ServerFile {
   readonly path: string
   readonly current: Version
-  readonly #installation: Server
+  readonly #installation: Installation
   readonly #io: ToolIo
   readonly #bytes: Uint8Array
+  /** What the nodes of a hive need; null outside one, and until a file is written. */
+  #shared: SharedChanges | null = null
 
   constructor(directory: string | undefined, io: ToolIo) {
     this.#io = io
@@ -95,14 +96,27 @@ export class ServerFile {
 
   save(text: string): void {
     configOrThrow(this.path, this.load(text))
-    replaceFiles([{ path: this.path, before: this.#bytes, text }])
+    const writes = [{ path: this.path, before: this.#bytes, text }]
+    replaceFiles([...writes, ...this.#record(writes)])
+  }
+
+  /** Gives the nodes of a hive further files that the command has written. */
+  share(written: readonly FileChange[]): void {
+    replaceFiles(this.#record(written))
+  }
+
+  #record(writes: readonly FileChange[]): FileChange[] {
+    const record = recordFiles(this.#installation, writes)
+    if (record === null) return []
+    this.#shared = record.changes
+    return [record.write]
   }
 
   get isReadableByAll(): boolean {
-    return (statSync(this.path).mode & constants.S_IROTH) !== 0
+    return isReadableByAll(this.path)
   }
 
-  /** Reloads the service, or says when the saved file takes effect. In a hive, says what the other nodes need. */
+  /** Reloads the service, or says when the saved file takes effect. In a hive, the nodes reload themselves. */
   async activate(): Promise<ExitCode> {
     const io = this.#io
     const { flags } = this.#installation
@@ -114,16 +128,17 @@ export class ServerFile {
         io.printError('The file is saved, but the reload of the service has failed. `sudo promhive check` says why.')
         exitCode = exitCodes.failure
       }
-    } else if (flags['config.auto-reload']) {
-      io.print(`A running server notices the change within ${printDuration(flags['config.auto-reload-interval'])}.`)
-    } else {
-      io.print('If the server runs, send it SIGHUP or restart it.')
+    } else if (this.#shared === null) {
+      io.print(
+        flags['config.auto-reload']
+          ? `A running server notices the change within ${printDuration(flags['config.auto-reload-interval'])}.`
+          : 'If the server runs, send it SIGHUP or restart it.',
+      )
     }
 
-    if (this.isService && flags['cluster.secret-file'] === serviceSecretFile) {
-      const { nodeOptionsOf } = await import('../../server/hive/managed/node-options.ts')
-      const node = shellWord(nodeOptionsOf(flags).name)
-      io.print(`Any node of the hive may notify. On each of the others, run: sudo promhive cluster pull ${node}`)
+    if (this.#shared !== null) {
+      const { announce } = await import('../join/announce-change.ts')
+      await announce(this.#installation, this.#shared, io)
     } else if (isInHive(flags) || flags['alertmanager.cluster.listen-address'] !== '') {
       io.print(`Any node of the cluster may notify. Copy ${this.path} to each of the others, and reload it.`)
     }
@@ -138,7 +153,7 @@ export class ServerFile {
 }
 
 /** A directory that has an alertmanager.yml, but no record of its server's flags. Null for any other. */
-function directoryWithoutFlags(directory: string): Server | null {
+function directoryWithoutFlags(directory: string): Installation | null {
   const has = (name: string): boolean => existsSync(join(directory, name))
   if (
     directory === serviceDirectory ||
@@ -147,6 +162,14 @@ function directoryWithoutFlags(directory: string): Server | null {
     olderSetupFlags(directory) !== null
   )
     return null
-  const flags = parseServiceFlags(['--alertmanager.config.file=alertmanager.yml'])
-  return { isService: false, workingDirectory: directory, flags, env: processEnvironment }
+  const args = ['--alertmanager.config.file=alertmanager.yml']
+  return {
+    isService: false,
+    directory,
+    workingDirectory: directory,
+    args,
+    flags: parseServiceFlags(args),
+    flagsFile: { path: join(directory, startFile), bytes: null },
+    env: processEnvironment,
+  }
 }

@@ -240,6 +240,7 @@ export async function serve(
   }
   process.off('SIGHUP', deferReload).on('SIGHUP', () => void reload())
   if (isReloadPending) void reload()
+  hiveNode?.managed?.takeChanges({ reload, runTool })
   // If the fallback copy was loaded, reload the invalid files on purpose: the failure then shows on pages and in
   // metrics
   if (configFiles.usesCopy()) void server.reload().catch(() => {})
@@ -268,6 +269,11 @@ export async function serve(
   if (fence !== undefined) return endFenced(hiveNode!, fence === 'displaced', logger)
   if (stopRequests.isRestart) replaceProcess()
   return exitCodes.success
+}
+
+/** Loads its code only on first use, which most servers never reach. */
+async function runTool(args: readonly string[], timeoutMs: number): Promise<void> {
+  return (await import('../share/run-tool.ts')).runTool(args, timeoutMs)
 }
 
 /** Returns the exit code, unless the process is replaced. */

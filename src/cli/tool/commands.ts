@@ -120,6 +120,14 @@ function setupCommands(program: Command, verb: Verb, io: ToolIo): void {
       (await import('./reload.ts')).reloadServer(socket, flags.pid, io),
   ).option('--pid <id>', 'process that gets SIGHUP if nothing listens on the socket')
 
+  verb(
+    program,
+    'take-changes <file>',
+    'Applies what commands have changed on other nodes of a hive. The node runs this itself.',
+    async (file: string, flags: { directory?: string }) =>
+      (await import('../share/take.ts')).takeChanges(file, flags.directory, io),
+  ).option('--directory <path>', 'directory of promhive init')
+
   verb(program, 'token <name>', 'Makes a token, and prints its line for the access file.', async (name: string) =>
     (await import('./access.ts')).makeToken(name, io),
   )

@@ -131,7 +131,7 @@ export class ManagedWorld {
         closedPorts: async () => [],
         whileListening: async (_, task) => void (await task()),
       },
-      files: { digests: { targetsDigest: '', routesDigest: '' }, poll: async () => {} },
+      files: { digests: { targetsDigest: '', routesDigest: '' }, poll: async () => {}, pollChanges: async () => {} },
     }
     return Generations.open(this.#options.tamper?.(deps) ?? deps)
   }

@@ -19,6 +19,8 @@ export class FakeSystemd implements Systemd {
   readonly programs = new Map<string, ServiceProgram>()
   /** What DefaultEnvironment= sets. */
   readonly defaultVariables: Record<string, string> = {}
+  /** Of the path units that were started. Nothing triggers them. */
+  readonly watchedPaths = new Set<string>()
   readonly #root: string
   readonly #units = new Map<string, Settings>()
   readonly #enabled = new Set<string>()
@@ -78,6 +80,7 @@ export class FakeSystemd implements Systemd {
       const settings = this.#units.get(unit)
       if (settings === undefined) refusals.push(`Unit ${unit} not found.`)
       else if (!this.#assertionsHold(settings)) refusals.push(`Assertion failed on job for ${unit}.`)
+      else if (unit.endsWith('.path')) this.watchedPaths.add(settings['PathExists']!)
       else await this.#execute(unit, settings)
     }
     if (refusals.length > 0) throw new PromhiveError('UNAVAILABLE', refusals.join('\n'))
@@ -105,7 +108,7 @@ export class FakeSystemd implements Systemd {
 
   async reloadUnits(): Promise<void> {
     this.#units.clear()
-    for (const path of globSync(`${this.#root}/etc/systemd/system/*.service`)) {
+    for (const path of globSync(`${this.#root}/etc/systemd/system/*.{service,path}`)) {
       const lines = (await this.unitText(basename(path))).split('\n')
       this.#units.set(basename(path), readAssignments(lines.filter((line) => !line.startsWith('#'))))
     }

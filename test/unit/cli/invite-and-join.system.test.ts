@@ -119,6 +119,18 @@ remote_write:
     expect(first.state.firstWords).toContain('--cluster.init')
   })
 
+  it('lets systemd apply the changes of other nodes, unless that unit is masked', async () => {
+    const first = await server()
+    await first.invite()
+    expect([...first.systemd.watchedPaths]).toEqual([`${data}/cluster/received-changes.json`])
+
+    // An empty file masks a unit, as a link to /dev/null does
+    const unit = '/etc/systemd/system/promhive-changes.path'
+    first.write(unit, '')
+    await first.invite()
+    expect(first.read(unit)).toBe('')
+  })
+
   it('gives the files of init a rule file instead', async () => {
     const configFile = '/etc/promhive/prometheus.yml'
     const { first } = await twoMachines({ configFile, files: { [configFile]: '', '/etc/promhive/rules/a.yml': '' } })

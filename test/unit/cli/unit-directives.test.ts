@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import { blackbox } from '../../../src/cli/init/service.ts'
+import { changeUnits } from '../../../src/cli/join/change-units.ts'
 import { nodeFiles } from '../../../src/cli/join/node-service.ts'
 import { unitSettingsFor } from '../../../src/cli/join/unit-access.ts'
 import { checkSharedVariables } from '../../../src/cli/migrate/shared-variables.ts'
@@ -127,7 +128,7 @@ it('writes only directives that the oldest supported systemd knows', () => {
   )
   const texts = [
     read('examples/promhive.service'),
-    ...[...migrated, ...joined, blackbox.dropIn]
+    ...[...migrated, ...joined, ...changeUnits('/data'), blackbox.dropIn]
       .filter(({ path }) => path.includes('/systemd/'))
       .map(({ text }) => text),
   ]

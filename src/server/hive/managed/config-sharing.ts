@@ -1,5 +1,6 @@
 // Shares configuration between the nodes of a hive. Nodes regularly send each other greetings, which carry digests:
 // - a digest of the target files of `promhive add`. A node that sees a different digest fetches the files;
+// - a digest of what other commands have changed (change-sharing.ts);
 // - digests of the Alertmanager's applied configuration ("routes") and of its variables. A difference is only reported.
 //
 // A node that is installed as a service also serves its configuration directory, for `promhive join` and `promhive
@@ -19,8 +20,10 @@ import { serviceSecretFile } from '../../../config/init-layout.ts'
 import { processEnvironment } from '../../../config/node/environment.ts'
 import { SharedTargets } from '../../../config/node/shared-targets.ts'
 import type { NodeId } from '../../../core/model/ids.ts'
+import type { Clock } from '../../../core/ports/clock.ts'
 import { variableValuesIn } from '../../../core/yaml/environment.ts'
 import type { Settings } from '../../prometheus/settings.ts'
+import { ChangeSharing } from './change-sharing.ts'
 import { readConfiguration } from './service-files.ts'
 
 type Dependencies = Readonly<{
@@ -28,6 +31,7 @@ type Dependencies = Readonly<{
   client: PeerClient
   /** The listener for direct requests of other nodes. `client` sends such requests. */
   port: PeerListener
+  clock: Clock
   logger: Logger
 }>
 type RouteDigests = Pick<Greeting, 'routesDigest' | 'routeVariablesDigest'>
@@ -59,6 +63,7 @@ export class ConfigSharing implements SharedFiles {
   membership: Pick<Membership, 'number' | 'table'> | null = null
   /** The Alertmanager's configuration file as it was applied; null before that, and without an Alertmanager. */
   appliedRoutes: () => Uint8Array | null = () => null
+  readonly changes: ChangeSharing
   readonly #deps: Dependencies
   readonly #targets: SharedTargets
   /** The last result of `appliedRoutes`, with its digests. */
@@ -67,6 +72,7 @@ export class ConfigSharing implements SharedFiles {
   constructor(deps: Dependencies) {
     const { settings, port } = deps
     this.#deps = deps
+    this.changes = new ChangeSharing(deps)
     this.#targets = new SharedTargets(dirname(resolve(settings.configFile)))
 
     port.handle('targetFiles', () => this.#targets.scan())
@@ -83,8 +89,13 @@ export class ConfigSharing implements SharedFiles {
     })
   }
 
-  get digests(): Pick<Greeting, 'targetsDigest' | 'checksDigest'> & RouteDigests {
-    return { targetsDigest: this.#targets.digest, checksDigest: this.#targets.checksDigest, ...this.#routeDigests() }
+  get digests(): SharedFiles['digests'] {
+    const { digest: targetsDigest, checksDigest } = this.#targets
+    return { targetsDigest, checksDigest, changesDigest: this.changes.digest, ...this.#routeDigests() }
+  }
+
+  pollChanges(others: readonly Contact[], greetingOf: (node: NodeId) => Greeting | undefined): Promise<void> {
+    return this.changes.poll(others, greetingOf)
   }
 
   #routeDigests(): RouteDigests {

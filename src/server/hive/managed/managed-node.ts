@@ -39,6 +39,7 @@ import { buildInfo } from '../../prometheus/build-info.ts'
 import { natsMemoryBytes, type Settings } from '../../prometheus/settings.ts'
 import { nodeNamed } from '../cluster-backend.ts'
 import type { MemberStorage } from '../member-storage.ts'
+import type { ChangeActions } from './change-sharing.ts'
 import { ConfigSharing } from './config-sharing.ts'
 import { nodeOptionsOf } from './node-options.ts'
 import { NodeSecrets } from './node-secrets.ts'
@@ -114,7 +115,7 @@ export class ManagedNode {
     const client = new MemberClient(loaded)
     const secrets = new NodeSecrets(loaded, { ...ports, file: flags['cluster.secret-file'], directory, client })
     const port = new PeerPort(node.listen, secrets.peerCredentials())
-    const sharing = new ConfigSharing({ settings, client, port, logger })
+    const sharing = new ConfigSharing({ settings, client, port, clock: ports.clock, logger })
     const server = new NatsSupervisor({
       ...ports,
       secrets: loaded,
@@ -265,6 +266,11 @@ export class ManagedNode {
   /** Sets the source of the Alertmanager's applied configuration file, which nodes compare. */
   compareRoutes(appliedRoutes: () => Uint8Array | null): void {
     this.#parts.sharing.appliedRoutes = appliedRoutes
+  }
+
+  /** Begins to apply what commands have changed on other nodes. */
+  takeChanges(actions: ChangeActions): void {
+    this.#parts.sharing.changes.actions = actions
   }
 
   /** Begins to tell joining machines the status of the hive, and the addresses that they must be able to reach. */
