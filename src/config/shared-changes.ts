@@ -1,10 +1,12 @@
 // The rules by which the nodes of a hive merge what commands have changed (protocols/bus/shared-changes.ts).
+// Those for users are in shared-users.ts.
 //
 // A node replaces a file only if it has exactly a text that a command has replaced. So an edit by hand is neither
 // overwritten nor spread, and of two commands that did not know of each other, neither undoes the other. All files have
 // one version, because a rule may need its route.
 import type { SharedChanges, SharedFile } from '../../protocols/bus/shared-changes.ts'
 import { sha256Hex } from '../core/base/digests.ts'
+import { hasOvertakenUser, mergeUsers, missingUsers } from './shared-users.ts'
 
 /** `before` is null for a new file. */
 export type WrittenFile = Readonly<{ path: string; before: string | null; text: string; isSecret: boolean }>
@@ -21,7 +23,7 @@ const versionsOf = (files: readonly SharedFile[]): number[] =>
 export const filesVersion = ({ files }: SharedChanges): number =>
   versionsOf(files).reduce((highest, version) => Math.max(highest, version), 0)
 
-export const isEmpty = ({ files }: SharedChanges): boolean => files.length === 0
+export const isEmpty = ({ files, users }: SharedChanges): boolean => files.length === 0 && users.length === 0
 
 export const digestOfChanges = (changes: SharedChanges): string =>
   isEmpty(changes) ? '' : sha256Hex(JSON.stringify(changes))
@@ -41,16 +43,19 @@ export function withFiles(changes: SharedChanges, written: readonly WrittenFile[
 }
 
 export function mergeChanges(local: SharedChanges, remote: SharedChanges): SharedChanges {
-  return { files: filesVersion(remote) > filesVersion(local) ? remote.files : local.files }
+  const files = filesVersion(remote) > filesVersion(local) ? remote.files : local.files
+  return { files, users: mergeUsers(local.users, remote.users) }
 }
 
 /** The part of `remote` that a node with `local` has yet to apply. */
 export function missingChanges(local: SharedChanges, remote: SharedChanges): SharedChanges {
-  return { files: filesVersion(remote) > filesVersion(local) ? remote.files : [] }
+  const files = filesVersion(remote) > filesVersion(local) ? remote.files : []
+  return { files, users: missingUsers(local.users, remote.users) }
 }
 
-/** Whether `local` has later files, whose commands did not know the last change of `remote`. */
+/** Whether a node that has merged `remote` lacks its effect, because of commands that did not know of it. */
 export function hasOvertaken(local: SharedChanges, remote: SharedChanges): boolean {
+  if (remote.users.some((user) => hasOvertakenUser(local.users, user))) return true
   const version = filesVersion(remote)
   if (version > filesVersion(local) || versionsOf(local.files).includes(version)) return false
   return remote.files.some(({ path, text }) => local.files.find((file) => file.path === path)?.text !== text)

@@ -45,12 +45,28 @@ describe.skipIf(!process.env['DEBIAN_ROOT'])(
 
     it('needs no restart for later changes', async () => {
       const before = await Promise.all([first, second].map(processOf))
-      await first.shell('promhive user remove ann')
-      expect(await status(first, 'ann:secret')).toBe('401')
+      const confirmation = 'In force on these nodes: first, second.'
+      expect(await first.shell('promhive user remove ann')).toContain(confirmation)
+      expect([await status(first, 'ann:secret'), await status(second, 'ann:secret')]).toEqual(['401', '401'])
 
-      await second.shell('promhive cluster pull first --yes')
-      expect(await status(second, 'ann:secret')).toBe('401')
+      expect(await second.shell('promhive user add bob --role=viewer', 'secret\nsecret\n')).toContain(confirmation)
+      expect(await status(first, 'bob:secret')).toBe('200')
+      expect(await status(first, 'bob:secret', snapshotRequest)).toBe('403')
+      expect(await first.shell('promhive notify add --no-test --webhook=http://127.0.0.1:1/')).toContain(confirmation)
+
+      expect(await second.shell('promhive cluster pull first --yes')).toContain('is the same as on first')
+      const modes =
+        'cd /etc/promhive; stat -c "%U:%G %a" web.yml access.yml alertmanager.yml shared-changes.json | uniq'
+      for (const machine of [first, second]) expect(await machine.shell(modes)).toBe('root:promhive 640\n')
       expect(await Promise.all([first, second].map(processOf))).toEqual(before)
+    })
+
+    it('removes a user from a machine that was off', async () => {
+      await second.shell('systemctl stop promhive')
+      await first.shell('promhive user remove bob')
+      await second.reboot()
+      await eventually(() => status(second, 'admin:password')).toBe('200')
+      await eventually(() => status(second, 'bob:secret')).toBe('401')
     })
   },
 )

@@ -6,6 +6,7 @@ import { encodeChanges, type SharedChanges } from '../../../protocols/bus/shared
 import { serviceSecretFile, sharedMarker, targetDirectories } from '../../config/init-layout.ts'
 import { readChangesFile } from '../../config/node/changes-file.ts'
 import { withFiles } from '../../config/shared-changes.ts'
+import { userNamed, withUserCommand, type UserCommand } from '../../config/shared-users.ts'
 import { decodeText } from '../../core/base/text-file.ts'
 import type { FileChange } from '../../core/ports/node/replace-files.ts'
 import { toolPorts } from '../tool/tool-io.ts'
@@ -15,7 +16,7 @@ import { permissionsOf, type Installation } from '../user/installation.ts'
 export type ChangeRecord = Readonly<{ write: FileChange; changes: SharedChanges }>
 
 /** Whether this is a node of a hive that runs NATS itself, with files that `init` or `join` has written. */
-export function sharesChanges({ isService, directory, flags, flagsFile }: Installation): boolean {
+function sharesChanges({ isService, directory, flags, flagsFile }: Installation): boolean {
   if (flags['cluster.nats'] !== '' || flagsFile.bytes === null) return false
   if (isService) return flags['cluster.secret-file'] === serviceSecretFile
   // `promhive start` may have got the flags of the hive on its command line
@@ -43,5 +44,16 @@ export function recordFiles(installation: Installation, files: readonly FileChan
     text: text!,
     isSecret: !isReadableByAll(path),
   }))
-  return updateRecord(installation, (changes) => withFiles(changes, written, toolPorts.clock.nowMs()))
+  const { write, changes } = updateRecord(installation, (known) => withFiles(known, written, toolPorts.clock.nowMs()))
+  return { write, changes: { files: changes.files, users: [] } }
+}
+
+/** Null if the installation shares nothing. */
+export function recordUser(installation: Installation, command: UserCommand): ChangeRecord | null {
+  if (!sharesChanges(installation)) return null
+  const { write, changes } = updateRecord(installation, ({ files, users }) => ({
+    files,
+    users: withUserCommand(users, command, toolPorts.clock.nowMs()),
+  }))
+  return { write, changes: { files: [], users: [userNamed(changes.users, command.name)] } }
 }

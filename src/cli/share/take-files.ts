@@ -29,7 +29,7 @@ export function takeFiles(received: SharedChanges, installation: Installation, i
   const routes = writes.find(({ path }) => path === routesPath(installation))
   if (routes !== undefined) checkRoutes(routes, installation, io)
 
-  const record = updateRecord(installation, (changes) => mergeChanges(changes, { ...changes, files }))
+  const record = updateRecord(installation, (changes) => mergeChanges(changes, { files, users: [] }))
   for (const { path } of writes) makeDirectories(dirname(path), dirname(configPath(installation)))
   replaceFiles([...writes, record.write])
   for (const { path } of writes) io.print(`Wrote ${path}.`)

@@ -5,13 +5,17 @@
 import { closeSync, constants, fchmodSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { decodeChanges, type SharedChanges, type TakenChanges } from '../../../protocols/bus/shared-changes.ts'
 import { resultSuffix } from '../../config/init-layout.ts'
+import { readChangesFile } from '../../config/node/changes-file.ts'
 import { digestOfChanges } from '../../config/shared-changes.ts'
+import { stepsOfUser } from '../../config/shared-users.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import { unlessAbsent } from '../../core/base/file-errors.ts'
+import { checkEveryMs as accessFileDelayMs } from '../../web/login/access-file.ts'
 import { exitCodes, type ExitCode } from '../tool/check/io.ts'
-import type { ToolIo } from '../tool/tool-io.ts'
+import { sleep, type ToolIo } from '../tool/tool-io.ts'
 import { findInstallation, type Installation } from '../user/installation.ts'
 import { takeFiles } from './take-files.ts'
+import { takeUser } from './take-user.ts'
 
 export async function takeChanges(path: string, directory: string | undefined, io: ToolIo): Promise<ExitCode> {
   const changes = consume(path)
@@ -28,6 +32,15 @@ export async function takeChanges(path: string, directory: string | undefined, i
     }
   }
   await attempt((installation) => takeFiles(changes, installation, io))
+
+  let hasNewRights = false
+  for (const user of changes.users)
+    await attempt(async (installation) => {
+      for (const step of stepsOfUser(readChangesFile(installation.directory).changes.users, user))
+        if (await takeUser(step, installation, io)) hasNewRights = true
+    })
+  // The result says that the changes are in force
+  if (hasNewRights) await sleep(accessFileDelayMs)
 
   for (const problem of problems) io.printError(`This node has not taken a change: ${problem}`)
   writeResult(path + resultSuffix, { digest: digestOfChanges(changes), problems: [...problems] })

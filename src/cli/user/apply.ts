@@ -9,6 +9,7 @@ import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import { decodeText } from '../../core/base/text-file.ts'
 import { replaceFiles, type FileChange } from '../../core/ports/node/replace-files.ts'
 import { program, run } from '../init/service.ts'
+import type { ChangeRecord } from '../share/record.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
 import type { Draft } from './draft.ts'
 import type { Preparation } from './first-roles.ts'
@@ -16,18 +17,24 @@ import { flagsChange, type Installation } from './installation.ts'
 import type { Logins } from './logins.ts'
 import type { RunningServer } from './running-server.ts'
 
-export type Plan = Preparation & Readonly<{ installation: Installation; logins: Logins }>
+export type Plan = Preparation &
+  Readonly<{
+    installation: Installation
+    logins: Logins
+    /** For the other nodes of a hive; null if there are none to share it with. */
+    record: ChangeRecord | null
+  }>
 
 /** When the change takes effect. */
 export type Effect = 'now' | 'after-restart' | 'next-start'
 
 /** The files that the plan writes, each before those that refer to it. */
 export function changesOf(plan: Plan): FileChange[] {
-  const { installation, logins, addedFlags, newFiles, drafts } = plan
+  const { installation, logins, addedFlags, newFiles, drafts, record } = plan
   const edited = (list: readonly Draft[]): FileChange[] =>
     list.filter(({ isEdited }) => isEdited).map((draft) => draft.change())
   const flags = addedFlags.length === 0 ? [] : [flagsChange(installation, addedFlags)]
-  return [...newFiles, ...edited([...drafts, logins.access, logins.web]), ...flags]
+  return [...newFiles, ...edited([...drafts, logins.access, logins.web]), ...flags, ...(record ? [record.write] : [])]
 }
 
 /** Throws, with the edits to make by hand, if a file is beyond what can be edited safely. */
@@ -100,7 +107,9 @@ export async function applyPlan(plan: Plan, server: RunningServer | null, io: To
     return 'after-restart'
   }
 
-  const late = readsPasswords(plan, server) ? changes.filter(({ path }) => path === plan.logins.web.path) : []
+  // The record comes last too, because other nodes must not take a change that may yet be undone
+  const latePaths = [readsPasswords(plan, server) ? plan.logins.web.path : null, plan.record?.write.path]
+  const late = changes.filter(({ path }) => latePaths.includes(path))
   const early = changes.filter((change) => !late.includes(change))
   replaceFiles(early, check)
   const undo = early.map(inverseOf).reverse()

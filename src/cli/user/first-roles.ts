@@ -16,6 +16,7 @@ import { isPrivate } from '../init/loopback.ts'
 import {
   clientFileName,
   decodeSecret,
+  hashPassword,
   randomPassword,
   selfScrapeCredentials,
   selfScrapeLogin,
@@ -138,7 +139,7 @@ async function addOwnLogin(
   const permissions = permissionsOf(installation, { isSecret: true })
   const newFiles =
     storedPassword === null ? [{ path: passwordPath, before: null, text: `${password}\n`, permissions }] : []
-  logins.setPassword(selfScrapeUser, password, selfScrapeRemark)
+  logins.setHash(selfScrapeUser, hashPassword(password), selfScrapeRemark)
   logins.setRole(selfScrapeUser, 'admin', ownRemark)
 
   const client = new Draft(join(installation.directory, clientFileName), {

@@ -7,7 +7,7 @@ import { PromhiveError } from '../../core/base/errors.ts'
 import { explainProblem, type ConfigProblem } from '../../core/schema/problem.ts'
 import { printYaml } from '../../core/yaml/text-edit.ts'
 import type { Grant } from '../../web/api/edge/access/options.ts'
-import { hashPassword, selfScrapeUser, webFileHeader, webFileName } from '../init/password.ts'
+import { selfScrapeUser, webFileHeader, webFileName } from '../init/password.ts'
 import { Draft } from './draft.ts'
 import { pathOf, permissionsOf, type Installation } from './installation.ts'
 import { describeGrants, rightsOfRole, roleOf, type Role } from './roles.ts'
@@ -28,6 +28,7 @@ export class Logins {
   /** The users with a password, before any edit. */
   readonly users: readonly string[]
   readonly servesTls: boolean
+  readonly #hashes: ReadonlyMap<string, string>
 
   /** Throws if a file that the flags name is missing or invalid. */
   constructor(installation: Installation) {
@@ -46,7 +47,8 @@ export class Logins {
     this.hasAccessFile = flags['web.access.file'] !== ''
 
     const webConfig = this.hasWebFile ? this.#webConfig() : null
-    this.users = Object.keys(webConfig?.users ?? {})
+    this.#hashes = new Map(Object.entries(webConfig?.users ?? {}))
+    this.users = [...this.#hashes.keys()]
     this.servesTls = Boolean(webConfig?.tls)
     if (this.hasAccessFile) this.#accessConfig()
   }
@@ -94,8 +96,12 @@ export class Logins {
     return people.some((user) => this.isAdmin(user)) || roleOf(sharedGrants) === 'admin'
   }
 
-  setPassword(name: string, password: string, remark = ''): void {
-    const hash = hashPassword(password)
+  /** Before any edit; undefined without a password. */
+  hashOf(name: string): string | undefined {
+    return this.#hashes.get(name)
+  }
+
+  setHash(name: string, hash: string, remark = ''): void {
     const verb = this.users.includes(name) ? 'replace the line of this user' : 'add under basic_auth_users'
     this.web.edit(
       { kind: 'set', path: ['basic_auth_users', name], yaml: `${hash} ${remark}`.trim() },

@@ -3,7 +3,8 @@ import { PromhiveError } from '../../core/base/errors.ts'
 import { serviceSecretFile } from '../../config/init-layout.ts'
 import { isInHive } from '../../server/prometheus/settings.ts'
 import { terminalDialog } from '../init/dialog.ts'
-import { askForPassword, checkedPassword, decodeSecret, selfScrapeUser } from '../init/password.ts'
+import { askForPassword, checkedPassword, decodeSecret, hashPassword, selfScrapeUser } from '../init/password.ts'
+import { isReadableByAll, recordUser } from '../share/record.ts'
 import { oneLine } from '../tool/terminal-text.ts'
 import { sleep, type ToolIo } from '../tool/tool-io.ts'
 import { checkEveryMs as accessFileDelayMs } from '../../web/login/access-file.ts'
@@ -43,11 +44,17 @@ export async function addUser(name: string, flags: UserFlags & Readonly<{ role: 
     refuseLastAdmin(name, 'change', logins)
   const lacksAdmin = role !== 'admin' && !logins.hasAdminBesides(name)
 
-  logins.setPassword(name, await readPassword(name, flags, io))
+  const password = await setPassword(name, logins, flags, io)
   const preparation = await prepareFor(name, role, logins, installation, io)
   if (logins.hasAccessFile || logins.access.isEdited || role !== 'admin') logins.setRole(name, role)
 
-  await carryOut({ ...preparation, installation, logins }, `Added ${name} as ${role}.`, { mayRestart: true }, io)
+  const record = recordUser(installation, { kind: 'add', name, role, ...password })
+  await carryOut(
+    { ...preparation, installation, logins, record },
+    `Added ${name} as ${role}.`,
+    { mayRestart: true },
+    io,
+  )
   if (formerRights !== role)
     io.print(`This replaces the rights that the access file had for ${name}: ${oneLine(formerRights)}.`)
   if (lacksAdmin)
@@ -64,7 +71,8 @@ export async function changeRole(name: string, role: Role, flags: UserFlags, io:
 
   const preparation = await prepareFor(name, role, logins, installation, io)
   logins.setRole(name, role)
-  await carryOut({ ...preparation, installation, logins }, `${name} is now ${role}.`, { mayRestart: true }, io)
+  const record = recordUser(installation, { kind: 'role', name, role })
+  await carryOut({ ...preparation, installation, logins, record }, `${name} is now ${role}.`, { mayRestart: true }, io)
 }
 
 export async function changePassword(name: string, flags: UserFlags, io: ToolIo): Promise<void> {
@@ -74,9 +82,10 @@ export async function changePassword(name: string, flags: UserFlags, io: ToolIo)
   refuseUnknown(name, logins.users, verb)
   await refuseScraper(name, verb, installation, io)
 
-  logins.setPassword(name, await readPassword(name, flags, io))
+  const password = await setPassword(name, logins, flags, io)
+  const record = recordUser(installation, { kind: 'password', name, ...password })
   const outcome = `Changed the password of ${name}. The old one no longer works.`
-  await carryOut({ ...noPreparation, installation, logins }, outcome, { mayRestart: false }, io)
+  await carryOut({ ...noPreparation, installation, logins, record }, outcome, { mayRestart: false }, io)
 }
 
 export async function removeUser(name: string, flags: UserFlags, io: ToolIo): Promise<void> {
@@ -93,7 +102,13 @@ export async function removeUser(name: string, flags: UserFlags, io: ToolIo): Pr
         `If ${name} also logs in by single sign-on or a proxy, the rights of their groups remain until you remove them there.`,
       ]
     : []
-  await carryOut({ ...noPreparation, notes, installation, logins }, `Removed ${name}.`, { mayRestart: false }, io)
+  const record = recordUser(installation, { kind: 'remove', name })
+  await carryOut(
+    { ...noPreparation, notes, installation, logins, record },
+    `Removed ${name}.`,
+    { mayRestart: false },
+    io,
+  )
 }
 
 export function listUsers(flags: UserFlags, io: ToolIo): void {
@@ -157,6 +172,18 @@ async function refuseScraper(name: string, verb: string, installation: Installat
     )
 }
 
+/** Returns what the other nodes of a hive need for the same password. */
+async function setPassword(
+  name: string,
+  logins: Logins,
+  flags: UserFlags,
+  io: ToolIo,
+): Promise<Readonly<{ hash: string; isSecret: boolean }>> {
+  const hash = hashPassword(await readPassword(name, flags, io))
+  logins.setHash(name, hash)
+  return { hash, isSecret: logins.web.before === null || !isReadableByAll(logins.web.path) }
+}
+
 async function readPassword(name: string, { passwordFile }: UserFlags, io: ToolIo): Promise<string> {
   if (passwordFile !== undefined) return checkedPassword(decodeSecret(io.readFile(passwordFile)))
 
@@ -178,7 +205,7 @@ async function carryOut(
   { mayRestart }: Readonly<{ mayRestart: boolean }>,
   io: ToolIo,
 ): Promise<void> {
-  const { installation, logins, notes } = plan
+  const { installation, logins, notes, record, addedFlags } = plan
   checkPlan(plan)
   const server = mayRestart ? await findRunningServer(installation, logins.servesTls) : null
   refuseUnsafe(plan, server)
@@ -188,14 +215,16 @@ async function carryOut(
   // What follows this command in a script can then rely on the new rights
   if (logins.hasAccessFile && logins.access.isEdited) await sleep(accessFileDelayMs)
 
-  const lines = [
-    outcome,
-    `Wrote ${paths.join(', ')}.`,
-    ...notes,
-    ...effectLines(effect, plan),
-    ...(await hiveLines(plan)),
-  ]
+  const lines = [outcome, `Wrote ${paths.join(', ')}.`, ...notes, ...effectLines(effect, plan)]
   for (const line of lines) io.print(oneLine(line))
+
+  // New flags need a restart of each node, and these must not coincide
+  if (record === null || addedFlags.length > 0) {
+    for (const line of await hiveLines(plan)) io.print(oneLine(line))
+  } else {
+    const { announce } = await import('../join/announce-change.ts')
+    await announce(installation, record.changes, io)
+  }
 }
 
 function effectLines(effect: Effect, { installation: { isService, flagsFile } }: Plan): string[] {

@@ -1,14 +1,17 @@
 // What a node does with the changes of another node's commands, on real files and without servers.
 import { chmodSync, existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { hashSync } from 'bcryptjs'
+import * as fc from 'fast-check'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { encodeChanges, noChanges, type SharedChanges } from '../../../protocols/bus/shared-changes.ts'
+import { encodeChanges, noChanges, type SharedChanges, type SharedUser } from '../../../protocols/bus/shared-changes.ts'
 import { recordFiles } from '../../../src/cli/share/record.ts'
 import { takeChanges } from '../../../src/cli/share/take.ts'
 import type { ToolIo } from '../../../src/cli/tool/tool-io.ts'
 import { findInstallation, readIfPresent } from '../../../src/cli/user/installation.ts'
 import { readChangesFile } from '../../../src/config/node/changes-file.ts'
 import { hasOvertaken, withFiles } from '../../../src/config/shared-changes.ts'
+import { mergeUsers, userNamed, withUserCommand, type UserCommand } from '../../../src/config/shared-users.ts'
 import { replaceFiles } from '../../../src/core/ports/node/replace-files.ts'
 import { temporaryDirectory } from '../../support/processes.ts'
 
@@ -170,5 +173,96 @@ describe('files', () => {
     const node = new Node(flags)
     node.command(routes(one))
     expect(existsSync(node.path('shared-changes.json'))).toBe(false)
+  })
+})
+
+describe('users', () => {
+  const [oldHash, hash] = [hashSync('old', 4), hashSync('new', 4)]
+  const webFile = (...names: string[]): string =>
+    `basic_auth_users:\n${names.map((name) => `  ${name}: ${oldHash}\n`).join('')}`
+  /** A stopped server without roles. */
+  const nodeWith = (...names: string[]): Node =>
+    new Node(['--web.config.file=web.yml', '--web.listen-address=127.0.0.1:1'], { 'web.yml': webFile(...names) })
+  const after = (...commands: UserCommand[]): Pick<Node, 'changes'> => ({
+    changes: { files: [], users: commands.reduce<SharedUser[]>((users, one) => withUserCommand(users, one, 1), []) },
+  })
+  const remove = { kind: 'remove', name: 'bob' } as const
+  const password = { kind: 'password', name: 'bob', hash, isSecret: true } as const
+  const add = { ...password, kind: 'add', role: 'admin' } as const
+  const lower = { kind: 'role', name: 'bob', role: 'viewer' } as const
+
+  it('are removed from a file that was edited by hand, and from one with an older state', async () => {
+    const node = nodeWith('admin', 'bob', 'by-hand')
+    expect(await node.take(after(remove))).toBe('')
+    expect(await node.take(after(add, password, password))).toBe('')
+    expect(node.read('web.yml')).toBe(webFile('admin', 'by-hand'))
+  })
+
+  it('can be added again after a removal', async () => {
+    const node = nodeWith('admin', 'bob')
+    expect(await node.take(after(remove, add))).toBe('')
+    expect(node.read('web.yml')).toBe(`${webFile('admin')}  bob: ${hash}\n`)
+  })
+
+  it.each([
+    ['a viewer without roles', ['admin'], [{ ...add, role: 'viewer' }], 'first role'],
+    ['the first password', [], [add], 'first password'],
+    ['the password of a user who was removed by hand', ['admin'], [password], 'lacks a user'],
+    ['a user who was added by hand', ['admin', 'bob'], [add], 'is not overwritten'],
+    ['the removal of the last password', ['bob'], [remove], 'admit everybody'],
+    ["the server's own user", ['admin', 'promhive'], [{ ...remove, name: 'promhive' }], 'own user'],
+    ['an unknown role', ['admin'], [{ ...add, role: 'sender' }], 'later release'],
+  ])('do not get %s', async (_, names, commands, problem) => {
+    const node = nodeWith(...names)
+    expect(await node.take(after(...commands))).toContain(problem)
+    expect(node.read('web.yml')).toBe(webFile(...names))
+    expect(node.changes).toEqual(noChanges)
+  })
+
+  it('get no hash in a file that everybody may read, but are removed from it', async () => {
+    const node = nodeWith('admin', 'bob')
+    chmodSync(node.path('web.yml'), 0o644)
+    expect(await node.take(after(remove, add))).toContain('every user may read')
+    expect(node.read('web.yml')).toBe(webFile('admin'))
+  })
+
+  it('get a password although their role is refused', async () => {
+    const node = nodeWith('admin', 'bob')
+    expect(await node.take(after(lower, password))).toContain('first role')
+    expect(node.read('web.yml')).toContain(`bob: ${hash}`)
+  })
+
+  it('converge, and return only by a command that knew of a removal, whatever the clocks say', async () => {
+    const node = fc.nat(2)
+    const command = fc.record({
+      node,
+      command: fc.constantFrom<UserCommand>(remove, add, password, lower),
+      nowMs: fc.nat(9),
+    })
+    const steps = fc.array(fc.oneof(command, fc.record({ node, from: node })), { maxLength: 20 })
+    await fc.assert(
+      fc.asyncProperty(steps, async (all) => {
+        const nodes: SharedUser[][] = [[], [], []]
+        let isRemoved = false
+        let isChangedAfterRemoval = false
+        const knowsRemoval = [false, false, false]
+        for (const step of all) {
+          if ('from' in step) {
+            nodes[step.node] = mergeUsers(nodes[step.node], nodes[step.from])
+            knowsRemoval[step.node] ||= knowsRemoval[step.from]
+            continue
+          }
+          nodes[step.node] = withUserCommand(nodes[step.node], step.command, step.nowMs)
+          if (step.command.kind === 'remove') isRemoved = knowsRemoval[step.node] = true
+          else isChangedAfterRemoval ||= knowsRemoval[step.node]
+        }
+
+        const merged = nodes.reduce((a, b) => mergeUsers(a, b))
+        expect(JSON.stringify(nodes.reduceRight((a, b) => mergeUsers(a, b)))).toBe(JSON.stringify(merged))
+        const { password: lastPassword, role } = userNamed(merged, 'bob')
+        expect(isRemoved && !isChangedAfterRemoval && (lastPassword ?? role) !== null).toBe(false)
+      }),
+      { seed: 1, numRuns: 500 },
+    )
   })
 })

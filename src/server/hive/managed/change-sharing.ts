@@ -1,5 +1,5 @@
-// Brings the changes of `promhive notify` to this node. The command sends them to every node. A node that has missed
-// them sees another digest in a greeting, and fetches them.
+// Brings the changes of `promhive notify` and `user` to this node. The command sends them to every node. A node that
+// has missed them sees another digest in a greeting, and fetches them.
 //
 // The server does not edit its files, which a service may not even write. It leaves the changes in its data directory
 // for `promhive tool take-changes` (src/cli/share/take.ts). For a service, systemd runs that command as root.
@@ -106,7 +106,8 @@ export class ChangeSharing {
     if (this.#directory === null) return ['its files are not those of `promhive init` or `join`']
     if (this.actions === null) throw new PromhiveError('UNAVAILABLE', 'it is starting')
     const problems = await this.#take(changes)
-    return hasOvertaken(this.#readLocal(), changes) ? ['another command has changed its files meanwhile'] : problems
+    if (problems.length > 0) return problems
+    return hasOvertaken(this.#readLocal(), changes) ? ['it has the change of another command instead'] : []
   }
 
   #readLocal(): SharedChanges {
@@ -146,8 +147,9 @@ export class ChangeSharing {
     }
 
     this.#refusal = problems.length === 0 ? null : { digest, problems, atMs: clock.monotonicMs() }
-    if (problems.length === 0)
-      logger.info({ files: changes.files.map((file) => file.path).join(', ') }, 'Took the changes of another node')
+    const files = changes.files.map((file) => file.path).join(', ')
+    const users = changes.users.map((user) => user.name).join(', ')
+    if (problems.length === 0) logger.info({ files, users }, 'Took the changes of commands on another node')
     return problems
   }
 
