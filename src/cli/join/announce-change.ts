@@ -37,9 +37,7 @@ export async function announce(installation: Installation, changes: SharedChange
 
     io.flush()
     const outcomes = await Promise.all(currentNodes(status).map((node) => sendTo(node, changes, client)))
-    const remedy = isService
-      ? `run there: sudo promhive cluster pull ${shellWord(status.node)}`
-      : 'copy the changed files to it'
+    const remedy = isService ? `run there: sudo promhive cluster pull ${shellWord(status.node)}` : 'copy them there.'
     printOutcomes(outcomes, remedy, io)
   } finally {
     await client?.close()
