@@ -52,9 +52,8 @@ function consume(path: string): SharedChanges | null {
   const file = unlessAbsent(() => openSync(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK))
   if (file === null) return null
   try {
-    const changes = decodeChanges(readFileSync(file, 'utf8'), path)
     rmSync(path, { force: true })
-    return changes
+    return decodeChanges(readFileSync(file, 'utf8'), path)
   } finally {
     closeSync(file)
   }
