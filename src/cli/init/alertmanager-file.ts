@@ -1,10 +1,11 @@
 // The alertmanager.yml that `promhive init` writes.
+import { heartbeatAlertName } from '../../core/model/alerts/heartbeat.ts'
 import { printJson } from '../../core/yaml/flow.ts'
 import type { Destination } from './destinations.ts'
 import { textsByIntegration } from './message-templates.ts'
 
 export const receiverName = 'team'
-export const heartbeatAlertName = 'Watchdog'
+export const heartbeatReceiverName = 'heartbeat'
 
 /**
  * An alert that joins a group waits at most this long, so it is named within a minute. Machines that fail together
@@ -44,17 +45,23 @@ function entryLines(destination: Destination): string[] {
   return [`      - ${firstLine}`, ...otherLines.map((line) => (line === '' ? '' : `        ${line}`))]
 }
 
-/** Sends the alert Watchdog, which always fires, every minute to an outside service that reports when it stops. */
-const heartbeatRoute = `routes:
-    - matchers: [alertname=${heartbeatAlertName}] # keep this route first
-      receiver: heartbeat
-      group_interval: 10s
-      repeat_interval: 55s # rounded up to a multiple of group_interval`
+/** Sends an alert that always fires every minute to an outside service, which reports when it stops. */
+export const heartbeatRoute = (alertName: string, receiver: string): string =>
+  `matchers: [alertname=${alertName}] # keep this route first
+receiver: ${receiver}
+group_interval: 10s
+repeat_interval: 55s # rounded up to a multiple of group_interval`
 
-const heartbeatReceiver = (url: string): string => `  - name: heartbeat
+export const heartbeatEntry = (url: string): string => `url: ${printJson(url)}\nsend_resolved: false`
+
+const listItem = (indent: string, yaml: string): string => `${indent}- ${yaml.replaceAll('\n', `\n${indent}  `)}`
+
+const heartbeatRoutes = `routes:
+${listItem('    ', heartbeatRoute(heartbeatAlertName, heartbeatReceiverName))}`
+
+const heartbeatReceiver = (url: string): string => `  - name: ${heartbeatReceiverName}
     webhook_configs:
-      - url: ${JSON.stringify(url)}
-        send_resolved: false
+${listItem('      ', heartbeatEntry(url))}
 `
 
 export function alertmanagerFile(destinations: readonly Destination[], heartbeatUrl: string | null = null): string {
@@ -67,9 +74,8 @@ export function alertmanagerFile(destinations: readonly Destination[], heartbeat
     : '[alertname] # alerts with the same name share a notification'
 
   const hasHeartbeat = heartbeatUrl !== null
-  const routes = hasHeartbeat ? heartbeatRoute : '# routes:'
+  const routes = hasHeartbeat ? heartbeatRoutes : '# routes:'
   const firstReceiver = hasHeartbeat ? heartbeatReceiver(heartbeatUrl) : ''
-  const nameComment = hasHeartbeat ? ' # rules/heartbeat.yml has this name too' : ''
 
   return `# Who is notified of alerts, in the format of Alertmanager. This file may contain secrets.
 # The server notices changes within 30 seconds. These commands edit this file, and keep your own changes:
@@ -88,6 +94,6 @@ route:
   #     receiver: pager
 
 receivers:
-${firstReceiver}  - name: ${receiverName}${nameComment}
+${firstReceiver}  - name: ${receiverName}
 ${integrationLines.map((line) => `${line}\n`).join('')}`
 }

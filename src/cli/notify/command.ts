@@ -9,9 +9,10 @@ import type { ChannelFlags } from './notify.ts'
 const examples = `Examples:
   promhive notify add --slack=URL
   promhive notify add --email=ann@example.org --for=db1.example.org
+  promhive notify add --heartbeat=URL
   promhive notify remove ann@example.org`
 
-const channelName = 'its name in `promhive notify list`'
+const channelName = 'its name in `promhive notify list`, or `heartbeat`'
 
 export function notifyCommand(io: ToolIo, setExitCode: (code: number) => void): Command {
   const program = new Command('promhive notify')
@@ -44,9 +45,17 @@ export function notifyCommand(io: ToolIo, setExitCode: (code: number) => void): 
     'the receiver in alertmanager.yml to add it to, default that of the top route',
   )
   withDestinationFlags(add)
+  const channelFlags = add.options.map((option) => option.attributeName()).filter((name) => name !== 'directory')
+  const heartbeatHelp =
+    'add or replace the heartbeat: a request every minute to a service that notifies you when these stop'
+  add
+    .addOption(new Option('--heartbeat <url>', heartbeatHelp).conflicts(channelFlags))
     .option('--no-test', 'send no test notification')
     .option('--force', 'accept a name for --for that is in no file of targets')
-    .action(async (flags: AddFlags) => setExitCode(await (await import('./add.ts')).add(flags, io)))
+    .action(async ({ heartbeat, ...flags }: AddFlags & Readonly<{ heartbeat?: string }>) => {
+      if (heartbeat === undefined) setExitCode(await (await import('./add.ts')).add(flags, io))
+      else setExitCode(await (await import('./heartbeat.ts')).addHeartbeat(heartbeat, flags, io))
+    })
 
   verb('list', 'Lists the channels, without their secrets. The server need not run.').action(
     async (flags: ChannelFlags) => (await import('./notify.ts')).list(flags, io),

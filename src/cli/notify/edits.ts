@@ -1,4 +1,5 @@
 // The edits of alertmanager.yml that add and remove a channel.
+import { heartbeatReceivers } from '../../alerting/alertmanager/routing/heartbeat.ts'
 import type { RouteOptions } from '../../alerting/alertmanager/routing/route.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { printFlow, printJson } from '../../core/yaml/flow.ts'
@@ -78,7 +79,8 @@ function receiverFor(
     return unlessRouted(audience.receiver, routesForMatcher(top, audience.receiver, audience.matcher))
 
   const receiver = top.receiver!
-  const channels = channelsOf(version.config)
+  const heartbeats = heartbeatReceivers(top)
+  const channels = channelsOf(version.config).filter((one) => !heartbeats.has(one.receiver))
   const dropsAlerts =
     receiver !== receiverName && channels.length > 0 && !channels.some((one) => one.receiver === receiver)
   if (dropsAlerts) {
@@ -164,7 +166,7 @@ export function removal(version: Version, channel: Channel): Readonly<{ edits: Y
 }
 
 /** For a receiver that does not exist, the position that it will get. */
-function indexOfReceiver({ config: { receivers } }: Version, receiver: string): number {
+export function indexOfReceiver({ config: { receivers } }: Version, receiver: string): number {
   const index = receivers.findIndex(({ name }) => name === receiver)
   return index < 0 ? receivers.length : index
 }
@@ -177,7 +179,7 @@ const pathOf = (version: Version, { receiver, integration, index }: Place): Yaml
 ]
 
 /** The pairs of a map as they are written: without defaults, and before variables are expanded. */
-function pairsAt({ text }: Version, path: YamlPath): readonly YamlPair[] {
+export function pairsAt({ text }: Version, path: YamlPath): readonly YamlPair[] {
   let node: YamlNode | undefined = parseYaml(text, '').root
   for (const step of path) {
     if (node?.kind === 'list') node = node.items[Number(step)]

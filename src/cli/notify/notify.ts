@@ -1,5 +1,6 @@
 // `promhive notify list`, `test` and `remove`.
 import { printMatchers } from '../../alerting/alertmanager/matching/matchers.ts'
+import { heartbeatReceivers } from '../../alerting/alertmanager/routing/heartbeat.ts'
 import { Route } from '../../alerting/alertmanager/routing/route.ts'
 import type { AlertmanagerConfig } from '../../config/alertmanager/alertmanager-config.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
@@ -13,15 +14,20 @@ import { receiverOfSubject, removal } from './edits.ts'
 import { ServerFile } from './server-file.ts'
 import { subjectOf } from './known-targets.ts'
 import { editOrExplain } from './manual-edits.ts'
-import { divertingRoutes, isHeartbeat } from './routes.ts'
+import { divertingRoutes } from './routes.ts'
 
 export type ChannelFlags = Readonly<{ directory?: string; for?: string; receiver?: string; force?: true }>
+
+/** Stands for the heartbeat's channel in `test` and `remove`. */
+const heartbeatWord = 'heartbeat'
 
 export function list(flags: ChannelFlags, io: ToolIo): void {
   const { current, commandPrefix } = new ServerFile(flags.directory, io)
   const channels = channelsOf(current.config)
-  if (channels.length === 0) return io.print(`Nobody is notified. To add a channel: ${commandPrefix} notify add`)
-  io.print(table(channels, current.config))
+  const heartbeats = heartbeatReceivers(current.config.route)
+  if (channels.length > 0) io.print(table(channels, current.config))
+  if (channels.every(({ receiver }) => heartbeats.has(receiver)))
+    io.print(`Nobody is notified. To add a channel: ${commandPrefix} notify add`)
 }
 
 function table(channels: readonly Channel[], config: AlertmanagerConfig): string {
@@ -37,6 +43,7 @@ function table(channels: readonly Channel[], config: AlertmanagerConfig): string
 
 /** Which alerts a receiver gets, in a few words. */
 function alertsOf(receiver: string, { route: top }: AlertmanagerConfig): string {
+  if (heartbeatReceivers(top).has(receiver)) return `the ${heartbeatWord}`
   const subject = receiver.slice(receiverOfSubject('').length)
   const hasOtherRoutes = divertingRoutes(top).length > 0
   const matchersOf = (route: Route): Route['matchers'] => [
@@ -52,11 +59,14 @@ function alertsOf(receiver: string, { route: top }: AlertmanagerConfig): string 
   return selections.join(' or ') || 'none'
 }
 
-/** @param name also the kind of channels, such as `slack`. Without one, all channels match. */
+/** @param name also the kind of channels, such as `slack`, or `heartbeat`. Without one, all channels match. */
 function findChannels(name: string | undefined, flags: ChannelFlags, { current, path }: ServerFile): Channel[] {
   const receiver = flags.for === undefined ? flags.receiver : receiverOfSubject(subjectOf(flags.for.trim()))
+  const heartbeats = heartbeatReceivers(current.config.route)
   const hasName = (channel: Channel): boolean =>
-    name === undefined || [channel.name.toLowerCase(), channel.kind].includes(name.toLowerCase())
+    name === heartbeatWord
+      ? heartbeats.has(channel.receiver)
+      : name === undefined || [channel.name.toLowerCase(), channel.kind].includes(name.toLowerCase())
   const channels = channelsOf(current.config).filter(
     (one) => hasName(one) && (receiver ?? one.receiver) === one.receiver,
   )
@@ -73,10 +83,10 @@ export async function test(name: string | undefined, flags: ChannelFlags, io: To
   const { externalUrl, environment, current } = file
 
   // A request to the heartbeat would hide for a while that the server is down, so it is sent only if asked for by name
-  const heartbeats = current.config.route.routes.filter(isHeartbeat).map(({ receiver }) => receiver)
-  const channels = findChannels(name, flags, file).filter(
-    (channel) => channel.name === name || channel.receiver === flags.receiver || !heartbeats.includes(channel.receiver),
-  )
+  const heartbeats = heartbeatReceivers(current.config.route)
+  const isNamed = (channel: Channel): boolean =>
+    name === heartbeatWord || name === channel.name || flags.receiver === channel.receiver
+  const channels = findChannels(name, flags, file).filter((one) => isNamed(one) || !heartbeats.has(one.receiver))
   if (channels.length === 0) throw new PromhiveError('NOT_FOUND', 'cannot find any such channel except the heartbeat')
 
   let exitCode: ExitCode = exitCodes.success
@@ -104,13 +114,15 @@ export async function remove(name: string, flags: ChannelFlags, io: ToolIo): Pro
   }
 
   const { edits, isLast } = removal(current, channel)
-  if (isLast && !flags.force)
+  // The heartbeat keeps its route and its rule. Without the route, a server that still has the rule would notify people
+  if (isLast && !flags.force && name !== heartbeatWord)
     throw new PromhiveError(
       'BAD_REQUEST',
       `${channel.name} is the last channel of the receiver ${channel.receiver}, whose alerts would reach nobody. Add another one first, or give --force`,
     )
   file.save(editOrExplain(path, current.text, edits))
   io.print(oneLine(`Removed ${channel.name} from the receiver ${channel.receiver} in ${path}.`))
+  if (name === heartbeatWord) io.print('Turn off the check at its service, or that will notify you.')
   if (channels.length > 1) io.print('That receiver has the same channel once more.')
   return file.activate()
 }

@@ -11,9 +11,10 @@
 // The fallback has the matchers of the copy. One without matchers would change the key of every group, so that all
 // firing alerts would page again.
 import { printMatchers } from '../../alerting/alertmanager/matching/matchers.ts'
+import { isHeartbeatRoute } from '../../alerting/alertmanager/routing/heartbeat.ts'
 import type { RouteOptions } from '../../alerting/alertmanager/routing/route.ts'
 import { printYaml, type YamlEdit } from '../../core/yaml/text-edit.ts'
-import { groupingByMachine, heartbeatAlertName } from '../init/alertmanager-file.ts'
+import { groupingByMachine } from '../init/alertmanager-file.ts'
 
 const routesPath = ['route', 'routes']
 
@@ -28,15 +29,12 @@ export function isFallback(route: RouteOptions, { routes }: RouteOptions): boole
   return Object.values(settings).every(isEmpty) && routes.some((copy) => copy.continue && haveSameMatchers(copy, route))
 }
 
-export const isHeartbeat = ({ matchers }: RouteOptions): boolean =>
-  matchers.some(({ name, kind, value }) => name === 'alertname' && kind === '=' && value === heartbeatAlertName)
-
 /** The routes that take alerts away from the top route's receiver, except the heartbeat. */
 export function divertingRoutes(top: RouteOptions): RouteOptions[] {
   const namesOtherReceiver = ({ receiver }: RouteOptions): boolean => receiver !== null && receiver !== top.receiver
   return top.routes.filter((route) => {
     const isCopy = route.continue && isTakenLater(route, top)
-    return !isCopy && !isHeartbeat(route) && [route, ...descendantsOf(route)].some(namesOtherReceiver)
+    return !isCopy && !isHeartbeatRoute(route) && [route, ...descendantsOf(route)].some(namesOtherReceiver)
   })
 }
 
@@ -61,7 +59,7 @@ function fallbackEdits(top: RouteOptions, matchers: string): YamlEdit[] {
 export function routesForMatcher(top: RouteOptions, receiver: string, matcher: string): YamlEdit[] {
   const matchers = `['${matcher.replaceAll("'", "''")}']`
   const yaml = `matchers: ${matchers}\n${printYaml({ receiver, continue: true })}`
-  const index = top.routes[0] !== undefined && isHeartbeat(top.routes[0]) ? 1 : 0
+  const index = top.routes[0] !== undefined && isHeartbeatRoute(top.routes[0]) ? 1 : 0
   return [{ kind: 'insert', path: routesPath, yaml, index }, ...fallbackEdits(top, matchers)]
 }
 

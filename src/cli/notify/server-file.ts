@@ -20,13 +20,14 @@ import { replaceFiles, type FileChange } from '../../core/ports/node/replace-fil
 import { explainProblem } from '../../core/schema/problem.ts'
 import { configOrThrow } from '../../server/alertmanager/config-file.ts'
 import { isInHive } from '../../server/prometheus/settings.ts'
+import type { FilesContext } from '../../server/targets/context.ts'
 import { olderSetupFlags } from '../init/older-setup.ts'
 import { serviceEnvironment, unitProperty } from '../init/service-environment.ts'
 import { startFile } from '../init/start-file.ts'
 import { parseServiceFlags } from '../join/service-flags.ts'
 import { isReadableByAll, recordFiles } from '../share/record.ts'
 import { exitCodes, type ExitCode } from '../tool/check/io.ts'
-import type { ToolIo } from '../tool/tool-io.ts'
+import { toolPorts, type ToolIo } from '../tool/tool-io.ts'
 import { findInstallation, readIfPresent, type Installation } from '../user/installation.ts'
 import { knownTargets, type KnownTarget } from './known-targets.ts'
 
@@ -92,6 +93,14 @@ export class ServerFile {
     const { config, problems } = loadConfig(path, { ...this.#io, env, expandsEnv: flags['config.expand-env'] })
     if (config !== null) return knownTargets(config.scrapeJobs, this.#io)
     throw new PromhiveError('CONFIG_INVALID', problems.map((problem) => explainProblem(problem)).join('\n'))
+  }
+
+  /** Reads the server's prometheus.yml and its rule files. */
+  filesContext(): FilesContext {
+    const { flags, workingDirectory, env } = this.#installation
+    const { readFile, glob } = this.#io
+    const configFile = resolve(workingDirectory, flags['config.file'])
+    return { configFile, source: { readFile, glob, env }, externalNodeName: null, ports: toolPorts }
   }
 
   save(text: string): void {

@@ -1,8 +1,6 @@
 // Plans what an installation needs before it can have a check: the job that reads the check's file, and the alerts of
 // its kind. `promhive init` writes these, but its earlier releases did not, and neither does a migration from
 // Prometheus. Nothing here writes a file.
-import { lstatSync } from 'node:fs'
-import { dirname, join, relative } from 'node:path'
 import { checkMetrics, type CheckKind } from '../../../protocols/http/checks.ts'
 import type { PrometheusConfig } from '../../config/prometheus-config.ts'
 import type { ScrapeJob } from '../../config/scrape-config.ts'
@@ -26,6 +24,7 @@ import type { FilesContext } from './context.ts'
 import { coverageOf, isVersionOf, loadInstalledRules, type InstalledRule } from './installed-rules.ts'
 import { asListItem, checksJob, checksJobYaml } from './jobs.ts'
 import { PlannedEdits, type SetupChange } from './planned-edits.ts'
+import { addRuleFile, firstFree } from './rule-file.ts'
 import type { NewTarget } from './target-files.ts'
 
 export type SetupPlan = Readonly<{
@@ -61,7 +60,7 @@ export function* planSetup(
 
   const edits = new PlannedEdits(context)
   if (isFirstCheck || kind === 'http') for (const rule of rules.filter(hasOlderSummary)) nameCause(rule, edits)
-  if (missingAlerts.length > 0) addRuleFile(missingAlerts, rules, config, edits)
+  if (missingAlerts.length > 0) addAlerts(missingAlerts, rules, config, edits)
   if (isFirstCheck) addJob(jobName, config, edits)
 
   const changedConfig = edits.changes.length === 0 ? config : yield* loadChanged(edits.contextAfter)
@@ -133,27 +132,19 @@ function nameCause({ file, name, path }: InstalledRule, edits: PlannedEdits): vo
   edits.edit(change, { kind: 'set', path: [...path, 'annotations', 'summary'], yaml })
 }
 
-function addRuleFile(
+function addAlerts(
   alerts: readonly CheckAlert[],
   rules: readonly InstalledRule[],
   config: PrometheusConfig,
   edits: PlannedEdits,
 ): void {
-  const folder = join(dirname(config.file), 'rules')
-  const pathOf = (name: string): string => join(folder, `${name}.yml`)
-  const file = pathOf(firstFree('checks', (name) => lstatSync(pathOf(name), { throwIfNoEntry: false }) === undefined))
   // `init --down-after` has set the delay of this rule
   const downAfterMs = rules.find(({ name }) => name === siteDown.name)?.forMs || defaultDownAfterMs
   // After `migrate --back`, Prometheus reads this file, and before 2.42 it would not start with `keep_firing_for`
   const isFromInit = jobReading(config, 'machines') !== null
   const written = isFromInit ? alerts : alerts.map(({ keepFiringFor: _, ...alert }) => alert)
-  edits.create({ file, purpose: 'alerts for checks', addedText: checkRuleFileText(written, downAfterMs) })
-
-  const isLoaded = [file, pathOf('*'), join(folder, '*')].some((pattern) => config.ruleFiles.includes(pattern))
-  if (isLoaded) return
-  const yaml = relative(dirname(config.file), file)
-  const change = { file: config.file, purpose: 'an entry in rule_files', addedText: `  - ${yaml}\n` }
-  edits.edit(change, { kind: 'insert', path: ['rule_files'], yaml })
+  const content = { purpose: 'alerts for checks', addedText: checkRuleFileText(written, downAfterMs) }
+  addRuleFile('checks', content, config, edits)
 }
 
 function addJob(name: string, { file }: PrometheusConfig, edits: PlannedEdits): void {
@@ -171,11 +162,3 @@ function* loadChanged(context: FilesContext): Steps<PrometheusConfig> {
 
 const freeJobName = ({ scrapeJobs }: PrometheusConfig): string =>
   firstFree(checksJob, (name) => scrapeJobs.every(({ options }) => options.jobName !== name))
-
-/** The name itself, or else the name with a number. */
-function firstFree(name: string, isFree: (candidate: string) => boolean): string {
-  for (let number = 1; ; number++) {
-    const candidate = number === 1 ? name : `${name}-${number}`
-    if (isFree(candidate)) return candidate
-  }
-}

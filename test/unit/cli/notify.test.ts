@@ -5,6 +5,7 @@ import { describe, expect, it, onTestFinished } from 'vitest'
 import { Route } from '../../../src/alerting/alertmanager/routing/route.ts'
 import { alertmanagerFile } from '../../../src/cli/init/alertmanager-file.ts'
 import { destinationsOf } from '../../../src/cli/init/destinations.ts'
+import { heartbeatRules } from '../../../src/cli/init/starter-rules.ts'
 import { notifyCommand } from '../../../src/cli/notify/command.ts'
 import { notificationWarnings } from '../../../src/cli/notify/warnings.ts'
 import { toolIo } from '../../../src/cli/tool/tool-io.ts'
@@ -157,6 +158,77 @@ it('keeps every alert with the first receiver, in whichever order copies come an
   await notify('remove', 'pagerduty')
   await notify('remove', 'ann@example.org')
   expect([receiversOf(db1), receiversOf(router)]).toEqual([['team'], ['for-10.0.0.1', 'team']])
+})
+
+describe('the heartbeat', () => {
+  const url = 'http://127.0.0.1:1/hidden5'
+  const watchdog = { alertname: 'Watchdog', severity: 'none' }
+  const withRoute = (route: string, receiver: string): string =>
+    `route:\n  receiver: team\n  routes:\n    - ${route}\nreceivers:\n  - name: team\n  - ${receiver}\n`
+  const webhooksOf = ({ config, receiversOf }: ReturnType<typeof setUp>, labels: Record<string, string> = watchdog) =>
+    config()
+      .receivers.filter(({ name }) => receiversOf(labels).includes(name))
+      .flatMap(({ webhook_configs }) => webhook_configs)
+
+  it.each(Object.entries(files))('is added to a file from %s, removed, and added again', async (_, text) => {
+    const setup = setUp(text)
+    const { directory, notify, read, routesOf } = setup
+    const otherKeys = () => [{}, { severity: 'critical' }].map((labels) => routesOf(labels)[0]!.key)
+    const keysBefore = otherKeys()
+
+    expect(await notify('add', `--heartbeat=${url}`)).toContain('It is sent every 1m.')
+    expect(webhooksOf(setup).map((entry) => [entry.url.reveal(), entry.send_resolved])).toEqual([[url, false]])
+    expect(otherKeys()).toEqual(keysBefore)
+    const { ruleFiles } = loadConfig(join(directory, 'prometheus.yml'), { ...io, env: () => undefined }).config!
+    expect(ruleFiles.map((path) => readFileSync(path, 'utf8'))).toEqual([heartbeatRules])
+    expect(await notify('list')).toMatch(/^webhook-\w+ +127.0.0.1:1 +heartbeat +the heartbeat/m)
+    expect(await notify('add', `--heartbeat=${url}`)).toContain('Nothing was changed')
+
+    const withHeartbeat = read()
+    expect(await notify('remove', 'heartbeat')).toContain('Removed webhook-')
+    expect([setup.receiversOf(watchdog), webhooksOf(setup)]).toEqual([['heartbeat'], []])
+    await notify('add', `--heartbeat=${url}`)
+    expect(read()).toBe(withHeartbeat)
+    expect(readdirSync(join(directory, 'rules'))).toEqual(['heartbeat.yml'])
+  })
+
+  it.each([
+    ['Watchdog', withRoute('{ matchers: [alertname=Watchdog], receiver: "null" }', 'name: "null"')],
+    ['DeadMansSwitch', withRoute('{ matchers: [severity=none], receiver: heartbeat }', 'name: heartbeat')],
+  ])('uses an existing rule %s, and no receiver that has another purpose', async (alertname, text) => {
+    const setup = setUp(text)
+    const { directory, notify, routesOf } = setup
+    writeFileSync(join(directory, 'prometheus.yml'), 'rule_files: [own.yml]')
+    writeFileSync(join(directory, 'own.yml'), `groups: [{name: a, rules: [{alert: ${alertname}, expr: vector(1)}]}]`)
+
+    await notify('add', `--heartbeat=${url}`)
+    expect(readdirSync(directory)).not.toContain('rules')
+    expect(routesOf({ alertname }).map(({ repeatIntervalMs }) => repeatIntervalMs)).toEqual([55_000])
+    expect(webhooksOf(setup, { alertname })).toHaveLength(1)
+    expect(webhooksOf(setup, { alertname: 'Other', severity: 'none' })).toEqual([])
+  })
+
+  it("keeps the old entry's proxy and timing, but not its login", async () => {
+    const http = 'http_config: { proxy_url: "http://127.0.0.1:2", authorization: { credentials: hidden6 } }'
+    const receiver = `name: snitch\n    webhook_configs:\n      - url_file: old\n        ${http}`
+    const setup = setUp(
+      withRoute('{ match: { alertname: Watchdog }, receiver: snitch, repeat_interval: 2m }', receiver),
+    )
+    expect(await setup.notify('add', `--heartbeat=${url}`)).toMatch(/every 5m[^]*webhook-\w+ no longer gets it/)
+    expect(webhooksOf(setup).map((entry) => entry.url.reveal())).toEqual([url])
+    expect(setup.read()).toContain('proxy_url')
+    expect(setup.read()).not.toContain('hidden6')
+  })
+
+  it('changes nothing for a wrong URL, or while a rule file is invalid', async () => {
+    const { directory, notify, read } = setUp(olderFile)
+    expect(await notify('add', '--heartbeat=hc-ping.test/hidden7')).toContain('FAILED: Nothing was changed')
+    writeFileSync(join(directory, 'prometheus.yml'), 'rule_files: [own.yml]')
+    writeFileSync(join(directory, 'own.yml'), 'groups: 1')
+    expect(await notify('add', `--heartbeat=${url}`)).toMatch(/FAILED: .*own.yml/)
+    expect(read()).toBe(olderFile)
+    expect(readdirSync(directory)).not.toContain('rules')
+  })
 })
 
 it('reuses the mail server, and replaces it with its login if another is given', async () => {

@@ -1,0 +1,69 @@
+// The edits of alertmanager.yml that send the heartbeat to a URL.
+import { heartbeatReceivers } from '../../alerting/alertmanager/routing/heartbeat.ts'
+import { Route } from '../../alerting/alertmanager/routing/route.ts'
+import { labelValue, type Labels } from '../../core/model/labels.ts'
+import { printJson } from '../../core/yaml/flow.ts'
+import type { YamlEdit } from '../../core/yaml/text-edit.ts'
+import { firstFree } from '../../server/targets/rule-file.ts'
+import { heartbeatEntry, heartbeatReceiverName, heartbeatRoute } from '../init/alertmanager-file.ts'
+import { channelsOf } from './channels.ts'
+import { indexOfReceiver, pairsAt } from './edits.ts'
+import type { Version } from './server-file.ts'
+
+/** After the edits, the first webhook of `receiver` has the URL. */
+export type HeartbeatEdits = Readonly<{ receiver: string; edits: readonly YamlEdit[] }>
+
+/** The settings of `http_config` that may hold a login. */
+const loginKey = /^(authorization|basic_auth|oauth2|bearer_token(_file)?|http_headers)$/
+
+/** @param alert the labels of the heartbeat's alert. */
+export function heartbeatEdits(version: Version, alert: Labels, url: string): HeartbeatEdits {
+  const { route: top, receivers } = version.config
+  const { receiver } = new Route(top).match(alert)[0]!
+  if (heartbeatReceivers(top).has(receiver)) {
+    const channels = channelsOf(version.config).filter((channel) => channel.receiver === receiver)
+    if (channels.length === 1 && channels[0]!.kind === 'webhook')
+      return { receiver, edits: newUrl(version, receiver, url) }
+    // `notify remove` leaves this. Another empty receiver, such as "null", has a route that repeats too rarely
+    if (channels.length === 0 && receiver.startsWith(heartbeatReceiverName))
+      return { receiver, edits: [newEntry(version, receiver, url)] }
+  }
+
+  const name = firstFree(heartbeatReceiverName, (candidate) => receivers.every((other) => other.name !== candidate))
+  const edits: YamlEdit[] = [
+    { kind: 'insert', path: ['route', 'routes'], yaml: heartbeatRoute(labelValue(alert, 'alertname'), name), index: 0 },
+    { kind: 'insert', path: ['receivers'], yaml: `name: ${name}` },
+    newEntry(version, name, url),
+  ]
+  return { receiver: name, edits }
+}
+
+const entriesPath = (version: Version, receiver: string) => [
+  'receivers',
+  indexOfReceiver(version, receiver),
+  'webhook_configs',
+]
+
+function newEntry(version: Version, receiver: string, url: string): YamlEdit {
+  return { kind: 'insert', path: entriesPath(version, receiver), yaml: heartbeatEntry(url) }
+}
+
+/** Keeps the other settings of the entry, such as a proxy. */
+function newUrl(version: Version, receiver: string, url: string): YamlEdit[] {
+  const [entry] = version.config.receivers[indexOfReceiver(version, receiver)]!.webhook_configs
+  const oldUrl = entry!.url.reveal()
+  if (oldUrl === url) return []
+
+  const path = [...entriesPath(version, receiver), 0]
+  const edits: YamlEdit[] = [{ kind: 'set', path: [...path, 'url'], yaml: printJson(url) }]
+  if (entry!.url_file !== '') edits.push({ kind: 'remove', path: [...path, 'url_file'] })
+  if (URL.parse(oldUrl)?.host === URL.parse(url)?.host) return edits
+
+  // The login of the old service must not be sent to the new one
+  const httpPath = [...path, 'http_config']
+  const settings = pairsAt(version, httpPath).map(({ key }) => key.text)
+  const logins = settings.filter((key) => loginKey.test(key))
+  if (logins.length > 0 && logins.length === settings.length) edits.push({ kind: 'remove', path: httpPath })
+  else for (const key of logins) edits.push({ kind: 'remove', path: [...httpPath, key] })
+  return edits
+}
