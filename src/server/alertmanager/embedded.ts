@@ -45,6 +45,8 @@ export type EmbeddedAlertmanager = Readonly<{
   /** Null before the start. */
   appliedFiles: () => AppliedFiles | null
   reload: () => Promise<void>
+  /** With --config.auto-reload, reloads soon if the files have changed. */
+  checkFiles: () => void
   /** Reads only the time zone data again. */
   reloadZones: () => Promise<void>
   stop: () => Promise<void>
@@ -96,6 +98,7 @@ export function embeddedAlertmanager(
       server.alertmanager === null ? [] : untestableIntegrations(server.alertmanager.config, disk),
     appliedFiles: () => server.appliedFiles,
     reload: () => server.reload(),
+    checkFiles: () => server.checkFiles(),
     reloadZones: () => server.reloadZones(),
     stop: () => server.stop(),
   }

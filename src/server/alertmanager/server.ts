@@ -128,6 +128,7 @@ export class AlertmanagerServer {
   /** The last valid configuration file, without the sections of AlertmanagerConfigs. */
   #fileConfig: AlertmanagerConfig
   #stopAutoReload: (() => void) | null = null
+  #checkFiles: (() => void) | null = null
   /** The notices that the web application currently shows, by their texts. `#notices` also passes them to the host. */
   readonly #shownNotices = new Map<string, Readonly<{ details: readonly string[]; manual: ManualTopic | undefined }>>()
   #hostNotices: Notices | undefined
@@ -352,7 +353,7 @@ export class AlertmanagerServer {
     const intervalMs = Math.max(autoReloadIntervalMsMin, this.#settings.flags['config.auto-reload-interval'])
     let loadedFingerprint = initialFingerprint
     let pendingReload: Timer | undefined
-    const stop = every(this.#clock, intervalMs, () => {
+    this.#checkFiles = () => {
       const currentFingerprint = this.#fingerprint()
       const hasReloadFailed = this.#shownNotices.has(reloadFailedNotice)
       if (currentFingerprint === loadedFingerprint && !hasReloadFailed) return
@@ -364,11 +365,18 @@ export class AlertmanagerServer {
         // reload logs its error
         this.reload().catch(() => {})
       })
-    })
+    }
+    const stop = every(this.#clock, intervalMs, () => this.checkFiles())
     return () => {
       stop()
+      this.#checkFiles = null
       pendingReload?.cancel()
     }
+  }
+
+  /** With --config.auto-reload, looks for changes now instead of at the next interval. */
+  checkFiles(): void {
+    this.#checkFiles?.()
   }
 
   #fingerprint(): string | null {

@@ -153,14 +153,16 @@ export class ConfigurationInUse {
    * Returns a function that reloads if the files differ from the configuration in use.
    * After a failed reload, every call reloads again, as in Prometheus. The cause may be in a file that the
    * configuration in use does not list, so its repair would not be noticed as a change.
+   * @param onChange is called before a change is loaded.
    */
-  reloaderOfChanges(): () => Promise<void> {
+  reloaderOfChanges(onChange: () => void): () => Promise<void> {
     return async () => {
       // Wait for a running reload, so that the files which it is about to apply do not count as changed
       await this.#queueTail
       if (this.isReloaded) {
         const hasChanged = await this.#fileReader.run(haveFilesChanged(this.#current.files)).catch(() => false)
         if (!hasChanged) return
+        onChange()
       }
       this.#deps.logger.info({}, 'Configuration file change detected, reloading the configuration.')
       await this.reload().catch(() => {})

@@ -311,8 +311,11 @@ export class Server {
     // Releases the ended, idle and refused series of the OTLP receiver
     if (this.#otlp !== null) this.#tasks.every(refusedRetryMs, async () => this.#otlp?.sweep())
     this.#tasks.every(flags['storage.tsdb.block-reload-interval'], () => this.#maintainStorage(storage))
-    if (flags['config.auto-reload'] || features.has('auto-reload-config'))
-      this.#tasks.every(flags['config.auto-reload-interval'], this.#configuration.reloaderOfChanges())
+    if (flags['config.auto-reload'] || features.has('auto-reload-config')) {
+      // A new rule may come with a new route, so its alerts must not meet the old routes
+      const reloadOnChange = this.#configuration.reloaderOfChanges(() => this.#deps.alertmanager?.checkFiles())
+      this.#tasks.every(flags['config.auto-reload-interval'], reloadOnChange)
+    }
   }
 
   /**

@@ -48,7 +48,7 @@ async function start(duringStart = (_write) => {}) {
   await inUse.apply()
   inUse.begin()
   const shared = () => sharedChecksumOf(inUse.effective, settings)
-  return { inUse, clock, directory, write, applied, duringApply, shared, poll: inUse.reloaderOfChanges() }
+  return { inUse, clock, directory, write, applied, duringApply, shared, poll: inUse.reloaderOfChanges(() => {}) }
 }
 
 it('reloads once for each added, removed or edited file', async () => {
