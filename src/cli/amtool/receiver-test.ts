@@ -10,6 +10,7 @@ import {
   testProblem,
   type TestAlert,
 } from '../../alerting/alertmanager/receivers/test-notification.ts'
+import { heartbeatReceivers } from '../../alerting/alertmanager/routing/heartbeat.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { silentLogger, type Logger } from '../../core/base/logger.ts'
 import type { AlertmanagerConfig } from '../../config/alertmanager/alertmanager-config.ts'
@@ -102,7 +103,8 @@ export async function sendTest(
     error: (fields, message) => session.io.printError(`${message}: ${String(fields['err'] ?? '')}`),
   }
   const logger: Logger = { ...silentLogger, child: () => errorPrinter }
-  const integrations = openReceivers(options, { ...deps, templates: opened.templates, logger })
+  const isHeartbeat = heartbeatReceivers(config.route).has(name)
+  const integrations = openReceivers(options, { ...deps, templates: opened.templates, logger, isHeartbeat })
 
   const chosen = integrationsToTest(name, integrations, test.integration || null)
   const notification = testNotification(name, alertOf(words, test, session), test.externalUrl, session.nowMs())

@@ -12,7 +12,7 @@ import { exitCodes, type ExitCode } from '../tool/check/io.ts'
 import { nodeExporterPort } from '../../server/targets/exporters.ts'
 import { toolPorts, type ToolIo } from '../tool/tool-io.ts'
 import { findFreeAddress, reachableAddress, browserUrlOf } from './addresses.ts'
-import { alertmanagerFile, receiverName } from './alertmanager-file.ts'
+import { alertmanagerFile, heartbeatReceiverName, receiverName } from './alertmanager-file.ts'
 import { askUntilSent, printProblems, sendTestTo } from './destination-test.ts'
 import { destinationsOf, type Destination, type DestinationFlags } from './destinations.ts'
 import { isYes, terminalDialog, type Dialog } from './dialog.ts'
@@ -174,10 +174,13 @@ async function askForSetup(flags: InitFlags, volume: string | undefined, dialog:
   const externalUrl =
     flags['web.externalUrl'] ?? (await choose('URL for links in notifications', defaultUrl, readExternalUrl))
 
-  const testDestinations = (destinations: readonly Destination[]): Promise<boolean> =>
-    checkDestinations(destinations, { sendsTest: flags.test && !flags.dryRun, externalUrl }, io)
-  // A heartbeat URL is tested like a destination, with a test notification
-  const testHeartbeat = (webhook: string): Promise<boolean> => testDestinations(destinationsOf({ webhook }))
+  const sendsTest = flags.test && !flags.dryRun
+  const testDestinations = (destinations: readonly Destination[]): Promise<boolean> => {
+    const test = { sendsTest: sendsTest && destinations.length > 0, externalUrl }
+    return checkReceiver(alertmanagerFile(destinations), receiverName, test, io)
+  }
+  const testHeartbeat = (url: string): Promise<boolean> =>
+    checkReceiver(alertmanagerFile([], url), heartbeatReceiverName, { sendsTest, externalUrl }, io)
   const failedTest = (): Error => {
     const advice = flags.test ? ' With --no-test, no test notification is needed.' : ''
     return new PromhiveError('BAD_REQUEST', `Nothing was written.${advice}`)
@@ -252,19 +255,20 @@ function osRelease(): string {
   }
 }
 
-/** Checks the destinations, and may send a test notification to them. Prints what fails; true if nothing does. */
-async function checkDestinations(
-  destinations: readonly Destination[],
+/** Checks an alertmanager.yml, and may send a test notification to a receiver. Prints what fails; true if nothing does. */
+async function checkReceiver(
+  text: string,
+  receiver: string,
   { sendsTest, externalUrl }: Readonly<{ sendsTest: boolean; externalUrl: string }>,
   io: ToolIo,
 ): Promise<boolean> {
-  const { config, problems } = parseAlertmanagerConfig(alertmanagerFile(destinations), 'alertmanager.yml')
+  const { config, problems } = parseAlertmanagerConfig(text, 'alertmanager.yml')
   printProblems(problems, io)
   if (config === null) return false
-  if (!sendsTest || destinations.length === 0) return true
+  if (!sendsTest) return true
 
   io.print('Sending a test notification …')
-  return sendTestTo(config, { receiver: receiverName, integration: '', externalUrl, environment: process.env }, io)
+  return sendTestTo(config, { receiver, integration: '', externalUrl, environment: process.env }, io)
 }
 
 async function askForHeartbeat(

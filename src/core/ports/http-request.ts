@@ -5,7 +5,7 @@ import type { HttpClientOptions } from '../model/http-options.ts'
 import { redactUrl } from '../model/net/url.ts'
 import type { HttpRequest } from './http.ts'
 import { parseHttpUrl } from './http-url.ts'
-import { isResultPage, LossyRedirect } from './lossy-redirect.ts'
+import { isResultPage, LossyRedirect, mayBeLoginPage } from './lossy-redirect.ts'
 
 /**
  * Returns a secret from the configuration, or from a file. The result has one character for each byte: secrets in files
@@ -85,8 +85,10 @@ export async function follow<A extends Readonly<{ status: number; headers: Reado
     throw new PromhiveError('BAD_REQUEST', `cannot request "${url}": ${why}`, { url })
   }
 
+  let lastUrl = firstUrl
   const sendFrom = async (hop: Hop, redirectCount: number): Promise<A> => {
     const { method, url } = hop
+    lastUrl = url
     if (url.protocol !== 'http:' && url.protocol !== 'https:')
       throw asUnsent(requestError(method, url.href, `unsupported protocol scheme "${url.protocol.slice(0, -1)}"`))
     const response = await sendOnce(hop)
@@ -109,9 +111,16 @@ export async function follow<A extends Readonly<{ status: number; headers: Reado
     const lastResponse = sendFrom(nextHop, redirectCount + 1)
     if (keepsMethod || isResultPage(nextUrl)) return lastResponse
 
-    // The GET is sent all the same, because it is enough for a heartbeat. Its result says nothing about the request.
+    if (request.isHeartbeat === true) {
+      const { headers } = await lastResponse
+      if (!mayBeLoginPage(firstUrl, lastUrl, headers['content-type'] ?? '')) return lastResponse
+      const cause = new LossyRedirect(response.status, firstUrl, lastUrl, 'may be a login page')
+      throw requestError(method, firstUrl.href, cause.message, cause)
+    }
+
+    // The GET is sent all the same, for a heartbeat with another name. Its result says nothing about the request.
     await lastResponse.catch(() => {})
-    const cause = new LossyRedirect(response.status, firstUrl, nextUrl)
+    const cause = new LossyRedirect(response.status, firstUrl, nextUrl, "drops the request's content")
     throw requestError(method, firstUrl.href, cause.message, cause)
   }
   return sendFrom({ method: request.method, url: firstUrl, body: request.body, foreign: false }, 0)

@@ -46,6 +46,8 @@ export type HttpRequest = Readonly<{
    * If a kept connection turns out to be closed, such a request is sent again at once.
    */
   repeatable?: boolean
+  /** Whether only the request's arrival matters. A redirect may then drop its content, unless it leads to a login. */
+  isHeartbeat?: boolean
   /**
    * Memory for the body. `response.body` is then a view of it, which is valid until the buffer is used again or freed.
    * Must not be used before the response is there.

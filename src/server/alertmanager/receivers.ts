@@ -2,6 +2,7 @@
 import { confinedPorts } from '../../alerting/alertmanager/receivers/confined-ports.ts'
 import { Destinations } from '../../alerting/alertmanager/receivers/destinations.ts'
 import { openReceivers } from '../../alerting/alertmanager/receivers/open.ts'
+import { heartbeatReceivers } from '../../alerting/alertmanager/routing/heartbeat.ts'
 import type { ReceiverDependencies } from '../../alerting/alertmanager/receivers/dependencies.ts'
 import type { TimeZone } from '../../core/base/time-zone.ts'
 import type { AlertmanagerConfig } from '../../config/alertmanager/alertmanager-config.ts'
@@ -60,9 +61,11 @@ function openWithTemplates(
 
   // Each integration of a configured receiver, such as its email or webhook, is opened as one `Receiver`
   const integrationsByName = new Map<string, Receiver[]>()
+  const heartbeats = heartbeatReceivers(config.route)
   for (const receiver of config.receivers) {
     if (!usedNames.has(receiver.name)) continue
-    const integrations = openReceivers(receiver, { ...deps, ...restrictedPorts, templates })
+    const isHeartbeat = heartbeats.has(receiver.name)
+    const integrations = openReceivers(receiver, { ...deps, ...restrictedPorts, templates, isHeartbeat })
     integrationsByName.set(receiver.name, integrations.map(standIn))
   }
 

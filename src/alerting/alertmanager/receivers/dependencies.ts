@@ -25,6 +25,8 @@ export type ReceiverDependencies = Readonly<{
   logger: Logger
   /** Environment variables, which may contain AWS' keys. */
   environment: Readonly<Record<string, string | undefined>>
+  /** Whether the receiver gets no alert but a heartbeat. Default: false. */
+  isHeartbeat?: boolean
 }>
 
 /** The dependencies of one integration, with an HTTP client that uses its `http_config`. */

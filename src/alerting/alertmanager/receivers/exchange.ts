@@ -39,6 +39,8 @@ export type Post = Readonly<{
   headers?: Readonly<Record<string, string>>
   /** 0 = no timeout of its own. */
   timeoutMs?: number
+  /** Whether only the request's arrival matters. */
+  isHeartbeat?: boolean
 }>
 
 /**
@@ -62,6 +64,7 @@ export async function exchange(client: HttpClient, post: Post, signal: Cancellat
       bodyBytesMax: responseBytesMax,
       // Resend at once if a kept-alive connection turns out to be closed. The pipeline would wait half a second.
       repeatable: true,
+      isHeartbeat: post.isHeartbeat ?? false,
       signal,
     })
     return new ReceiverResponse(post.url, response.status, response.headers, response.body)

@@ -75,7 +75,7 @@ export function firstAlerts(
   return { notification: { ...whole, alerts: whole.alerts.slice(0, max) }, truncatedAlerts: whole.alerts.length - max }
 }
 
-function open(options: WebhookOptions, { client, files }: IntegrationDependencies): Send {
+function open(options: WebhookOptions, { client, files, isHeartbeat = false }: IntegrationDependencies): Send {
   return async (attempt) => {
     const { notification, truncatedAlerts } = firstAlerts(attempt.notification, options.max_alerts)
     const texts = attempt.texts.forAlertsOf(notification)
@@ -89,6 +89,6 @@ function open(options: WebhookOptions, { client, files }: IntegrationDependencie
       throw new SendFailure('webhook URL is empty after templating', { retry: false, reason: 'configError' })
 
     // As in Alertmanager, no status of 4xx but 429 is retried
-    await post(client, { url, body, timeoutMs: options.timeout }, attempt.signal, { temporary: [] })
+    await post(client, { url, body, timeoutMs: options.timeout, isHeartbeat }, attempt.signal, { temporary: [] })
   }
 }
