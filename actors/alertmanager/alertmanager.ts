@@ -247,6 +247,12 @@ export class Alertmanager {
   routesOf(labels: Labels): Route[] {
     return this.#configsFor(this.#tenantOf(labels)).flatMap(({ dispatcher }) => dispatcher.tree.match(labels))
   }
+  /** Whether any of these routes has a receiver with an integration. */
+  reachesIntegration(labels: Labels): boolean {
+    return this.#configsFor(this.#tenantOf(labels)).some(({ dispatcher, receivers }) =>
+      dispatcher.tree.match(labels).some(({ receiver }) => (receivers.get(receiver)?.length ?? 0) > 0),
+    )
+  }
   #tenantOf(labels: Labels): string {
     return labelValue(labels, this.#tenancy.label)
   }

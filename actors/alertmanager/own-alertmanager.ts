@@ -4,6 +4,7 @@ import { hasEnded } from '../../src/alerting/alertmanager/alerts/versions.ts'
 import type { IntegrationDeliveries } from '../../src/alerting/alertmanager/notifying/delivery-log.ts'
 import type { Logger } from '../../src/core/base/logger.ts'
 import type { MetricFamily, MetricsRegistry } from '../../src/core/base/metrics.ts'
+import type { Labels } from '../../src/core/model/labels.ts'
 import { momentOf } from '../../src/core/model/moment.ts'
 import type { OutgoingAlert } from '../../src/alerting/notifier/alert.ts'
 import type { StoredAlerts } from '../../src/alerting/rules/environment.ts'
@@ -15,6 +16,8 @@ export type OwnAlertmanager = StoredAlerts &
   Readonly<{
     /** Posts alerts. Returns false if the HTTP API would respond with an error; the valid alerts are still stored. */
     take: (alerts: readonly OutgoingAlert[]) => boolean
+    /** Whether the routes send an alert with these labels to a receiver that has an integration. */
+    reachesIntegration: (labels: Labels) => boolean
     /** The last deliveries of each integration. */
     deliveries: () => readonly IntegrationDeliveries[]
     /** Ends the failure of an integration, because a user has dismissed it. */
@@ -42,6 +45,7 @@ export function ownAlertmanager(
   }
   return {
     lacksAlerts,
+    reachesIntegration: (labels) => alertmanager.reachesIntegration(labels),
     deliveries: () => alertmanager.deliveries.list(),
     endFailure: (integration) => alertmanager.deliveries.dismissFailure(integration),
     deliveryMetrics: () => alertmanager.deliveries.metrics(),

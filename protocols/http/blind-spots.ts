@@ -45,8 +45,11 @@ export type BlindSpot = Readonly<{
   message: string
 }>
 
-/** Something that may be a blind spot, but notifies nobody, and is not in the metric. It ends by itself. */
-export type BlindSpotNote = Omit<BlindSpot, 'id'>
+/**
+ * Something that may be a blind spot, but notifies nobody, and is not in the metric. It ends by itself. Only a note has
+ * the kind `no-heartbeat`.
+ */
+export type BlindSpotNote = Omit<BlindSpot, 'id' | 'kind'> & Readonly<{ kind: BlindSpotKind | 'no-heartbeat' }>
 
 /** The most entries of each kind in the list and in the metric, and the most notes of each kind. */
 export const blindSpotsPerKindMax = 100
@@ -63,7 +66,7 @@ export type BlindSpotsResponse = Readonly<{
 }>
 
 /** Puts one entry of each kind first, so that the many targets of one dead site cannot hide a failing receiver. */
-export function everyKindFirst<Entry extends Pick<BlindSpot, 'kind'>>(entries: readonly Entry[]): Entry[] {
+export function everyKindFirst<Entry extends Pick<BlindSpotNote, 'kind'>>(entries: readonly Entry[]): Entry[] {
   const byKind = [...Map.groupBy(entries, ({ kind }) => kind).values()]
   return [...byKind.map(([first]) => first!), ...byKind.flatMap((ofKind) => ofKind.slice(1))]
 }

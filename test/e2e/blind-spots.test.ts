@@ -128,7 +128,7 @@ it('silent senders are listed for their tenants, dismissed, and restored', { tim
   const sendAndList = () => sendLive('kept').then(() => list('admin'))
   await expect
     .poll(sendAndList, { timeout: 120_000, interval: 500 })
-    .toMatchObject({ data: { length: 2 }, notes: { length: 1 } })
+    .toMatchObject({ data: { length: 2 }, notes: [{ kind: 'silent-sender' }, { kind: 'no-heartbeat' }] })
 
   const ofShop = await list('shop')
   const labels = { instance: 'till-1', job: 'tills', team: 'shop' }

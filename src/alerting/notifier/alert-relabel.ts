@@ -7,12 +7,12 @@ import type { Relabel } from './options.ts'
  * Adds external labels that an alert does not have yet, and then relabels it. Dropped alerts are removed. Unchanged
  * alerts are the same objects. Source: prometheus notifier/alert.go relabelAlerts.
  */
-export function relabelAlerts(
-  alerts: readonly OutgoingAlert[],
+export function relabelAlerts<Alert extends Pick<OutgoingAlert, 'labels'>>(
+  alerts: readonly Alert[],
   externalLabels: Labels,
   relabel: Relabel,
-): OutgoingAlert[] {
-  const result: OutgoingAlert[] = []
+): Alert[] {
+  const result: Alert[] = []
   for (const alert of alerts) {
     let labels = alert.labels
     for (const [name, value] of labelPairs(externalLabels))

@@ -1,6 +1,6 @@
 // The list of blind spots as users see it: in the API and as metrics, without what the configuration exempts.
 import type { ReportedRecord } from '../../../protocols/bus/blind-spot-records.ts'
-import type { BlindSpot } from '../../../protocols/http/blind-spots.ts'
+import type { BlindSpot, BlindSpotNote } from '../../../protocols/http/blind-spots.ts'
 import { exemptReceiverNotes } from '../../alerting/blind-spots/faults.ts'
 import { mustStopHeartbeat } from '../../alerting/blind-spots/heartbeat.ts'
 import { blindSpotMetrics, entryOf, shownNotes, withinLimit } from '../../alerting/blind-spots/listing.ts'
@@ -14,6 +14,7 @@ import { Scope } from '../../core/model/scope.ts'
 import type { BlindSpotList, BlindSpotsBackend } from '../../web/api/prometheus/rules/blind-spot-routes.ts'
 import type { RoleContext } from '../prometheus/role-parts.ts'
 import { hasSeparateAlertmanagerUsers } from '../prometheus/settings.ts'
+import { missingHeartbeatNote } from './missing-heartbeat.ts'
 import { BlindSpotStore } from './store.ts'
 
 export class BlindSpots implements BlindSpotsBackend {
@@ -22,12 +23,14 @@ export class BlindSpots implements BlindSpotsBackend {
   readonly #ports: RoleContext['ports']
   readonly #lookbackMs: number
   readonly #sources: TargetSources
+  readonly #startedMs: number
   /** A cache, keyed by the selectors of the loaded configuration. */
   readonly #exemptions = new WeakMap<readonly (readonly Matcher[])[], Scope[]>()
 
   constructor({ settings, ports, loaded }: RoleContext) {
     this.#loaded = loaded
     this.#ports = ports
+    this.#startedMs = ports.clock.nowMs()
     this.store = new BlindSpotStore({
       ...ports,
       dataDirectory: settings.dataDirectory,
@@ -76,7 +79,7 @@ export class BlindSpots implements BlindSpotsBackend {
     return {
       data: shown.map(entryOf),
       omitted: visible.length - shown.length,
-      notes: shownNotes(notes),
+      notes: [...shownNotes(notes), ...(scope === null ? this.#heartbeatNotes() : [])],
     }
   }
 
@@ -93,7 +96,12 @@ export class BlindSpots implements BlindSpotsBackend {
     return this.store.records.listed().filter((record) => scope === null || isWithin(scope, record))
   }
 
-  #isExempt({ kind, labels }: Subject): boolean {
+  #heartbeatNotes(): BlindSpotNote[] {
+    const note = missingHeartbeatNote(this.#loaded(), this.#ports.ownAlertmanager, this.#startedMs)
+    return note === null || this.#isExempt({ kind: note.kind, labels: [] }) ? [] : [note]
+  }
+
+  #isExempt({ kind, labels }: Pick<BlindSpotNote, 'kind'> & Pick<Subject, 'labels'>): boolean {
     const selectors = this.#loaded().config.blindSpotExemptions
     if (selectors.length === 0) return false
 

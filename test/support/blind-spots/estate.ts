@@ -167,9 +167,10 @@ export class Estate {
     return this.servers.map(({ roles }) => roles.blindSpots.list(scope).data)
   }
 
-  /** The messages of the first server's notes. */
+  /** The messages of the first server's notes, except the one that it has no heartbeat. */
   notes(scope: Scope | null = null): string[] {
-    return this.servers[0].roles.blindSpots.list(scope).notes.map(({ message }) => message)
+    const { notes } = this.servers[0].roles.blindSpots.list(scope)
+    return notes.filter(({ kind }) => kind !== 'no-heartbeat').map(({ message }) => message)
   }
 
   /** The receivers for which the metric that the heartbeat reads is 1. */
