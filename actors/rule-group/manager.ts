@@ -86,6 +86,8 @@ export type RuleManagerDependencies = Readonly<{
   ownAlertmanager?: StoredAlerts
   /** Groups that users have paused; default: none. */
   pauses?: Pauses
+  /** Finds the alerts of paused targets; default: there are none. */
+  targetPauseEndMs?: RuleEnvironment['targetPauseEndMs']
 }>
 
 /** Longest time between the death of a node and the takeover of its groups. */
@@ -192,6 +194,7 @@ export class RuleManager {
       alertMemory: new AlertMemory(deps.alertBytes, deps.tenantLabel),
       slices: () => this.#newYielder(),
       pausedUntilMs: ({ file, name }) => deps.pauses?.untilMs('group', name, ...pathEndings(file)) ?? notPaused,
+      targetPauseEndMs: deps.targetPauseEndMs,
       ...(share !== undefined && { isMoving: (group) => share.isMoving?.(groupItem(group)) === true }),
       notify: (expr, alerts, rule) => deps.send(alerts.map((alert) => outgoing(alert, expr, flags.externalUrl, rule))),
     }

@@ -11,6 +11,7 @@ import { messageOf } from '../../src/core/base/errors.ts'
 import { isShortage } from '../../src/core/base/file-errors.ts'
 import type { Logger } from '../../src/core/base/logger.ts'
 import { count, list, object, text, textOf, type Shape } from '../../src/core/base/shape.ts'
+import { dayMs } from '../../src/core/base/time/units.ts'
 import type { Clock } from '../../src/core/ports/clock.ts'
 import { makeDurableDirectory, replaceFile, type Disk } from '../../src/core/ports/disk.ts'
 import { pauseMsMax, type Pause } from '../../protocols/bus/control.ts'
@@ -67,11 +68,21 @@ export class Pauses {
    */
   untilMs(kind: Pause['kind'], name: string, ...items: readonly string[]): number {
     if (this.#orders.size === 0) return notPaused
+    const endMs = this.lastEndMs(kind, name, ...items)
+    return endMs > this.#deps.clock.nowMs() ? endMs : notPaused
+  }
 
+  /** Like `untilMs`, also for a pause that has ended. */
+  lastEndMs(kind: Pause['kind'], name: string, ...items: readonly string[]): number {
     const orders = [...items, allItems].flatMap((item) => this.#orders.get(keyOf(kind, name, item)) ?? [])
     const [latest] = orders.sort((a, b) => b.orderedMs - a.orderedMs)
-    const isPaused = latest !== undefined && latest.untilMs > this.#deps.clock.nowMs()
-    return isPaused ? latest.untilMs : notPaused
+    return latest?.untilMs ?? notPaused
+  }
+
+  /** The scrape pools or rule groups with a pause that has not ended, or only within a day before this time. */
+  namesOf(kind: Pause['kind'], timeMs: number): Set<string> {
+    const orders = this.#orders.values().filter((order) => order.kind === kind && order.untilMs + dayMs > timeMs)
+    return new Set(orders.map((order) => order.of))
   }
 
   /**

@@ -33,6 +33,7 @@ import type { WorkItem } from '../../cluster/placement/work-item.ts'
 import { configuredStatus, unownedStatus } from './target-status.ts'
 import type { WorkShare } from '../membership/membership.ts'
 import { allItems, notPaused, type Pauses } from '../runtime/pauses.ts'
+import { PausedTargets } from './paused-targets.ts'
 import type { ActorRuntime } from '../runtime/runtime.ts'
 import { immediately, type ActorHandle } from '../runtime/supervised.ts'
 import { networkHealthOf, type LastScrape } from './failed-scrapes.ts'
@@ -97,6 +98,8 @@ export class ScrapeManager {
   /** Counts the changes of this node's share of the targets, so that pools notice when to check ownership again. */
   #shareChanges = 0
   #isStopped = false
+  /** Null if no target can be paused. */
+  readonly paused: PausedTargets | null
 
   constructor(setup: ScrapeManagerSetup) {
     this.#setup = setup
@@ -121,6 +124,7 @@ export class ScrapeManager {
       shareChanges: () => this.#shareChanges,
       pausedUntilMs: (scrapePool, url) => setup.pauses?.untilMs('target', scrapePool, url) ?? notPaused,
     }
+    this.paused = setup.pauses === undefined ? null : new PausedTargets(setup.pauses, this.#jobs)
     this.#unsubscribeFromShare = setup.share?.onChange(() => this.#syncAll()) ?? null
     setup.metrics.collect(() => this.#metadataMetrics())
   }

@@ -348,6 +348,11 @@ export class ScrapePool {
     for (const group of this.#relabelled) yield* group.explainOthers(explain)
   }
 
+  /** The discovered groups of all nodes. Each sync makes a new list. */
+  get groups(): readonly RelabelledGroup[] {
+    return this.#relabelled
+  }
+
   /** In a hive: a target of any node. */
   find(keyHash: number): Target | undefined {
     return this.#relabelled

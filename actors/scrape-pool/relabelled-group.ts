@@ -76,6 +76,12 @@ export class RelabelledGroup {
     return this.#sharedTargets.map(({ item }) => item)
   }
 
+  /** The targets of all nodes. Those of other nodes are relabelled again. */
+  allTargets(): readonly Target[] {
+    if (this.#sharedTargets.length === 0) return this.#ownTargets
+    return this.#sharedTargets.map(({ index, target }) => target ?? this.#relabelAgain(index))
+  }
+
   /** In a hive: a target of any node. */
   find(keyHash: number): Target | undefined {
     const shared = this.#sharedTargets.find(({ item }) => item.keyHash === keyHash)

@@ -6,8 +6,9 @@
 //                 not in the result: forgotten   not in the result ▼
 //                                                           inactive: kept and sent as resolved for 15 minutes
 //
-// A result can also leave an alert unknown: when samples cannot be read, or a result during a warm-up lacks it. An
-// unknown alert keeps its state. It neither resolves nor comes closer to firing, and does not count against the limit.
+// A result can also leave an alert unknown: when samples cannot be read, when a result during a warm-up lacks it, or
+// when it fires and its target is paused. An unknown alert keeps its state. It neither resolves nor comes closer to
+// firing, and does not count against the limit.
 //
 // An alert is live while it is pending or firing.
 //
@@ -25,8 +26,10 @@
 // Source: prometheus rules/alerting.go.
 import { PromhiveError } from '../../core/base/errors.ts'
 import { alertLimits } from '../../core/base/limits.ts'
+import { printIsoSeconds } from '../../core/base/time/text.ts'
+import { pausedTargetAnnotation } from '../../core/model/alerts/paused-target.ts'
 import type { Labels } from '../../core/model/labels.ts'
-import { labelPairs, labelsKey, labelValue, metricNameLabel } from '../../core/model/labels.ts'
+import { labelPairs, labelsKey, labelValue, metricNameLabel, withLabel } from '../../core/model/labels.ts'
 import { metadataLabels } from '../../core/model/metadata.ts'
 import type { Alert } from '../../../protocols/bus/rule-records.ts'
 import { valueLabelWarning } from '../../../protocols/http/value-label.ts'
@@ -80,6 +83,8 @@ export type AlertEvaluation = TextEvaluation &
     mayBeOutdated?: boolean
     /** The most by which this evaluation postpones unknown alerts. Default: the whole time since the last one. */
     intervalMs?: number
+    /** If the result may lack an alert because its target is paused, the end of that pause; otherwise null. */
+    targetPauseEndMs?: ((labels: Labels) => number | null) | undefined
     /** The maximum number of alerts; 0 for no limit. */
     limit: number
   }>
@@ -120,6 +125,7 @@ export class AlertingRule {
   slotMs = -Infinity
   /** Grows when an alert begins, changes its state or ends. group-records.ts then writes the record. */
   changes = 0
+  readonly #owner: Labels
   readonly #labelTexts: Texts
   readonly #annotationTexts: Texts
 
@@ -131,6 +137,7 @@ export class AlertingRule {
   ) {
     this.options = options
     this.labels = mergePairs(groupLabels, options.labels, owner)
+    this.#owner = owner
     this.memory = memory
     this.labelWarning = valueLabelWarning(labelPairs(this.labels))
     // The name of a tenant is never a template
@@ -168,6 +175,8 @@ export class AlertingRule {
         alert.keepFiringSinceMs = null
       } else if (alert.state !== 'inactive' && (isPartial || isWarmingUp(alert, evaluation))) {
         this.#postpone(alert, elapsedMs, timeMs)
+        continue
+      } else if (this.#applyTargetPause(alert, evaluation)) {
         continue
       } else if (!this.#applyKeepFiring(alert, timeMs)) {
         this.#endAbsent(key, alert, timeMs)
@@ -298,6 +307,24 @@ export class AlertingRule {
       alert.keepFiringSinceMs = null
       this.changes++
     }
+  }
+
+  /** Holds an absent alert while its target is paused, and says so in an annotation. Returns whether it is held. */
+  #applyTargetPause(alert: Alert, { targetPauseEndMs }: AlertEvaluation): boolean {
+    // Within `keep_firing_for`, the problem had ended before the pause
+    if (targetPauseEndMs === undefined || alert.state !== 'firing' || alert.keepFiringSinceMs !== null) return false
+
+    // A label of the rule, such as `team`, may differ from the target's label of that name
+    const removals = [...labelPairs(this.labels)].flatMap(([name]) => [name, ''])
+    const endMs = targetPauseEndMs(overrideLabels(alert.labels, mergePairs(removals, this.#owner)))
+    const text =
+      endMs === null ? '' : `This alert is not checked, because its target is paused until ${printIsoSeconds(endMs)}.`
+    if (labelValue(alert.annotations, pausedTargetAnnotation) !== text) {
+      alert.annotations = withLabel(alert.annotations, pausedTargetAnnotation, text)
+      alert.lastSentAtMs = null
+      this.changes++
+    }
+    return endMs !== null
   }
 
   /** Applies `keep_firing_for` to an alert that is absent. Returns whether it still fires. */

@@ -4,6 +4,7 @@ import type { Logger } from '../../core/base/logger.ts'
 import type { Tracer } from '../../core/base/span.ts'
 import type { StoredAlert } from '../../core/model/alerts/origin.ts'
 import type { Appender } from '../../core/model/appender.ts'
+import type { Labels } from '../../core/model/labels.ts'
 import type { PromqlFeatures } from '../../promql/ast.ts'
 import { labelsMap } from '../template/alert-template.ts'
 import type { MapValue } from '../template/value.ts'
@@ -119,6 +120,11 @@ export type RuleEnvironment = Readonly<{
   isMoving?: (group: RuleGroup) => boolean
   /** The end of the pause of a group; 0 if it is not paused. Default: no group is. */
   pausedUntilMs?: (group: RuleGroup) => number
+  /**
+   * If the pause of a target may be why data of this time lacks an alert with these labels, the end of that pause;
+   * otherwise null. Default: no target is paused.
+   */
+  targetPauseEndMs?: ((labels: Labels, dataMs: number) => number | null) | undefined
   /** A semaphore for --rules.max-concurrent-evals. */
   places: EvaluationPlaces
   /** Default: no limit. */

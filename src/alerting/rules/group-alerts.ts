@@ -189,14 +189,17 @@ export class GroupAlerts {
   }
 
   #alertEvaluation(rule: Rule, slotMs: number): AlertEvaluation & Readonly<{ intervalMs: number }> {
-    const { flags, settings, metrics, monotonicMs } = this.#environment
+    const { flags, settings, metrics, monotonicMs, targetPauseEndMs } = this.#environment
     const { options, isSureWhereSeen } = rule
+    // The rule may read recorded series, which are about one interval older than the scrapes
+    const dataMs = slotMs - this.#group.queryOffsetMs() - this.#group.intervalMs
     return {
       timeMs: slotMs,
       intervalMs: this.#group.intervalMs,
       queryOffsetMs: this.#group.queryOffsetMs(),
       isSureWhereSeen,
       ...this.#group.warmUp.effectOn(rule, slotMs),
+      targetPauseEndMs: targetPauseEndMs && ((labels) => targetPauseEndMs(labels, dataMs)),
       limit: this.#group.options.limit,
       externalLabels: settings.externalLabels,
       externalUrl: flags.externalUrl,

@@ -6,6 +6,7 @@ import { incidentsPath, type IncidentList, type ListedIncident } from '../../../
 import type { RulesData, RuntimeInfoData } from '../../../protocols/http/prometheus-responses.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import { decodeJsonText } from '../../core/base/text-file.ts'
+import { pausedTargetAnnotation } from '../../core/model/alerts/paused-target.ts'
 import { redactUrl } from '../../core/model/net/url.ts'
 import { ApiClient } from '../tool/api-client.ts'
 import { oneLine } from '../tool/terminal-text.ts'
@@ -122,5 +123,6 @@ function targetLine({ labels: { instance = '', job = '' }, lastError }: Target):
 function incidentLine({ labels, annotations, failedReceivers }: ListedIncident): string {
   const failure = failedReceivers === undefined ? '' : ` (not delivered to ${failedReceivers.join(', ')})`
   const summary = annotations['summary'] ?? labels['instance'] ?? ''
-  return `${labels['alertname'] ?? ''} ${summary}${failure}`
+  const hold = pausedTargetAnnotation in annotations ? ' (its target is paused)' : ''
+  return `${labels['alertname'] ?? ''} ${summary}${hold}${failure}`
 }

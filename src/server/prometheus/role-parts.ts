@@ -36,7 +36,7 @@ import { QueryService } from '../../storage/query/query-service.ts'
 import type { Bus } from '../../../cluster/ports.ts'
 import type { GossipHive } from '../../../cluster/shared-state/hive-peer.ts'
 import { warmUpAt, type ScrapeIntervals } from '../../alerting/rules/warm-up.ts'
-import type { RuleStore } from '../../alerting/rules/environment.ts'
+import type { RuleEnvironment, RuleStore } from '../../alerting/rules/environment.ts'
 import { RuleManager } from '../../../actors/rule-group/manager.ts'
 import type { Pauses } from '../../../actors/runtime/pauses.ts'
 import type { ActorRuntime } from '../../../actors/runtime/runtime.ts'
@@ -219,6 +219,7 @@ type RuleParts = Readonly<{
   queries: QueryService
   notifier: Notifier<RelabelRule>
   pauses: Pauses
+  targetPauseEndMs: RuleEnvironment['targetPauseEndMs']
   store: RuleStore
   /** Blind spots are failures of the monitoring itself, such as a rule that can never fire. */
   blindSpots: BlindSpotRecords
@@ -228,7 +229,7 @@ type RuleParts = Readonly<{
 
 export function createRules(
   { settings, storage, ports, runtime, loaded }: RoleContext,
-  { queries, notifier, pauses, store, blindSpots, stopsHeartbeat }: RuleParts,
+  { queries, notifier, pauses, targetPauseEndMs, store, blindSpots, stopsHeartbeat }: RuleParts,
 ): RuleManager {
   const { flags, given: givenFlags, features, promql, externalUrl, memory } = settings
   const { clock, metrics, logger } = ports
@@ -239,6 +240,7 @@ export function createRules(
     metrics,
     runtime,
     ...workFilters(ports, pauses),
+    targetPauseEndMs,
     store,
     // A warm-up is the period after a downtime in which queries still lack recent samples
     warmUpAt: (timeMs) => warmUpAt(timeMs, store.uptime, () => scrapeIntervalsOf(loaded())),

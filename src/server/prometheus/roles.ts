@@ -159,6 +159,7 @@ export class Roles {
       queries: this.queries,
       notifier: this.#notifier,
       pauses: this.#pauses,
+      targetPauseEndMs: (labels, dataMs) => this.#scrapes.paused?.pauseEndMs(labels, dataMs) ?? null,
       store,
       blindSpots: records,
       stopsHeartbeat: () => this.blindSpots.stopsHeartbeat,
