@@ -20,6 +20,7 @@ import { describeDisks, findExporters, mountsAdvice, nodeExporterAdvice, type Ex
 import { configurationFiles, mainFiles } from './files.ts'
 import { readExternalUrl, readRetention } from './flag-values.ts'
 import { printContents, refuseExisting, writeAll } from './new-files.ts'
+import { applyExporterChange, plannedExporterChange, type ExporterChange } from './node-exporter-flags.ts'
 import { adminUser, askForPassword, checkedPassword, decodeSecret } from './password.ts'
 import { pingFiles } from './ping-right.ts'
 import { blackboxFiles, checkServiceIsPossible, installService, serviceFiles, startService } from './service.ts'
@@ -49,6 +50,9 @@ export type InitFlags = DestinationFlags &
     'alertmanager.web.listenAddress'?: string
   }>
 
+/** `advises`: whether to say how the node exporter can report the disks below /mnt and /media. */
+type DiscoveryOptions = Readonly<{ expectsNodeExporter: boolean; advises: boolean }>
+
 const defaultServerPort = 9090
 const defaultAlertmanagerPort = 9093
 /** Where image/launcher.sh looks for a setup, below the volume. */
@@ -69,7 +73,9 @@ export async function initialize(givenDirectory: string | undefined, flags: Init
   const noAnswerMessage = `Nothing was written. In a script, give ${flagsForScripts}: see --help`
   const dialog = terminalDialog(process.stdout, () => io.flush(), noAnswerMessage)
   try {
-    const setup = await askForSetup(flags, volume, dialog, io)
+    const exporterChange = flags.service ? plannedExporterChange() : null
+    const options = { expectsNodeExporter: volume === undefined, advises: exporterChange === null }
+    const setup = await askForSetup(flags, volume, options, dialog, io)
     if (!isLoopback(setup.address)) {
       const risk =
         setup.password === null
@@ -79,7 +85,7 @@ export async function initialize(givenDirectory: string | undefined, flags: Init
     }
     if (setup.destinations.length === 0) io.print('Nobody is notified of alerts until you run `promhive notify add`.')
 
-    if (flags.service) await setUpService(setup, flags, dialog, io)
+    if (flags.service) await setUpService(setup, exporterChange, flags, dialog, io)
     else setUpDirectory(directory, setup, flags, io)
     return exitCodes.success
   } finally {
@@ -111,23 +117,33 @@ function setUpDirectory(directory: string, setup: Setup, flags: InitFlags, io: T
   io.print(`\nThen open ${loginInstructions(setup)}`)
 }
 
-async function setUpService(setup: Setup, flags: InitFlags, dialog: Dialog, io: ToolIo): Promise<void> {
+async function setUpService(
+  setup: Setup,
+  exporterChange: ExporterChange | null,
+  flags: InitFlags,
+  dialog: Dialog,
+  io: ToolIo,
+): Promise<void> {
   const files = [
     ...configurationFiles(serviceDirectory, setup),
     ...serviceFiles(setup),
     ...(setup.blackboxAddress === defaultBlackboxAddress ? blackboxFiles() : []),
   ]
   const shownFiles = [...files, ...pingFiles('GROUP-ID')]
-  if (flags.dryRun) return printContents(shownFiles, io)
+  const changedFiles = exporterChange === null ? [] : [exporterChange]
+  if (flags.dryRun) return printContents([...shownFiles, ...changedFiles], io)
 
   io.print(`\nThe service will listen on ${setup.address}, with these new files:\n`)
   for (const { path, purpose } of shownFiles) io.print(`  ${path.padEnd(35)}  ${purpose}`)
+  for (const { path, purpose } of changedFiles)
+    io.print(`\nA new flag in ${path} ${purpose}. This restarts the exporter.`)
   io.print('')
   if (!flags.yes && !isYes(await dialog.ask('Write them and start the service?', 'yes')))
     throw new PromhiveError('BAD_REQUEST', 'Nothing was written.')
 
   dialog.close()
   await installService(files)
+  if (exporterChange !== null) applyExporterChange(exporterChange, io)
   await startService(localUrl(setup), io)
 
   io.print(`Open ${loginInstructions(setup)}`)
@@ -142,7 +158,13 @@ const loginInstructions = ({ externalUrl, password }: Setup): string =>
   password === null ? externalUrl : `${externalUrl} as the user ${adminUser}`
 
 /** Asks for what the flags leave open. Except for a service or a container, that is only the destination. */
-async function askForSetup(flags: InitFlags, volume: string | undefined, dialog: Dialog, io: ToolIo): Promise<Setup> {
+async function askForSetup(
+  flags: InitFlags,
+  volume: string | undefined,
+  discovery: DiscoveryOptions,
+  dialog: Dialog,
+  io: ToolIo,
+): Promise<Setup> {
   const isService = flags.service === true
   const isContainer = volume !== undefined
   const isInstalled = isService || isContainer
@@ -164,7 +186,7 @@ async function askForSetup(flags: InitFlags, volume: string | undefined, dialog:
   const givenPassword = flags.passwordFile === undefined ? null : checkedPassword(readSecret(flags.passwordFile))
   const givenHeartbeatUrl = flags.heartbeat?.trim()
 
-  const exporters = await discoverExporters(flags.ports, { expectsNodeExporter: !isContainer }, io)
+  const exporters = await discoverExporters(flags.ports, discovery, io)
   // A container's published port does not lead to its loopback, and its host name is unknown outside
   const address =
     flags['web.listenAddress'] ?? (isContainer ? `:${defaultServerPort}` : await findFreeAddress(defaultServerPort))
@@ -229,12 +251,13 @@ async function askForSetup(flags: InitFlags, volume: string | undefined, dialog:
  */
 async function discoverExporters(
   ports: readonly number[],
-  { expectsNodeExporter }: Readonly<{ expectsNodeExporter: boolean }>,
+  { expectsNodeExporter, advises }: DiscoveryOptions,
   io: ToolIo,
 ): Promise<Exporter[]> {
   const foundExporters = await findExporters(ports, toolPorts.http)
   for (const { job, address } of foundExporters) io.print(`Found an exporter at ${address}: ${job}`)
-  for (const line of foundExporters.flatMap(({ address, disks }) => describeDisks(address, disks))) io.printError(line)
+  for (const line of foundExporters.flatMap(({ address, disks }) => describeDisks(address, disks, { advises })))
+    io.printError(line)
 
   const hasNodeExporter = foundExporters.some(({ job }) => job === 'node' || job === 'windows')
   if (hasNodeExporter || !expectsNodeExporter) return foundExporters
@@ -243,7 +266,7 @@ async function discoverExporters(
   io.print("No node exporter was found. It provides this machine's CPU, memory and disks. To install it:\n")
   io.print(`  ${nodeExporterAdvice(process.platform, osRelease())}\n`)
   io.print(`The server will expect it at ${address}, and alert while it is missing.`)
-  io.printError(mountsAdvice)
+  if (advises) io.printError(mountsAdvice)
   return [{ job: 'node', address, disks: null }, ...foundExporters]
 }
 
@@ -255,7 +278,7 @@ function osRelease(): string {
   }
 }
 
-/** Checks an alertmanager.yml, and may send a test notification to a receiver. Prints what fails; true if nothing does. */
+/** Checks an alertmanager.yml, and may send a test to one receiver. Prints what fails; true if nothing does. */
 async function checkReceiver(
   text: string,
   receiver: string,
