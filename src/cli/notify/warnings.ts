@@ -13,6 +13,8 @@ import { descendantsOf, isFallback, takesAll } from './routes.ts'
 
 /** What `init` wrote up to release 0.10. Another value is the user's own choice. */
 const olderGroupIntervalMs = 5 * 60_000
+/** What `init` of release 0.11 wrote for --alertmanager.notify.retry-for. */
+const olderRetryForMs = 5 * 60_000
 const defaultMailHtml = '{{ template "email.default.html" . }}'
 
 /** @param retryForMs the server's --alertmanager.notify.retry-for. */
@@ -34,15 +36,16 @@ export function notificationWarnings(
 function olderDefaults({ route: top, receivers, templates }: AlertmanagerConfig, retryForMs: number): string[] {
   if (top.receiver !== receiverName) return []
   const warnings: string[] = []
+  const isRetryShort = retryForMs === 0 || retryForMs === olderRetryForMs
   if (top.groupIntervalMs === olderGroupIntervalMs)
     warnings.push(
       'if a second machine or site fails soon after the first, its notification waits up to five minutes. ' +
         `Change "group_interval: 5m" to "group_interval: ${groupInterval}" under "route"` +
-        (retryForMs === 0 ? `, and restart the server with ${retryFlag}` : ''),
+        (isRetryShort ? `, and restart the server with ${retryFlag}` : ''),
     )
-  if (retryForMs === 0 && top.groupIntervalMs !== null && printDuration(top.groupIntervalMs) === groupInterval)
+  if (isRetryShort && top.groupIntervalMs !== null && printDuration(top.groupIntervalMs) === groupInterval)
     warnings.push(
-      `an alert that ends while a channel is down reaches nobody there. Restart the server with ${retryFlag}`,
+      `an alert that ends while a channel is down may reach nobody there. Restart the server with ${retryFlag}`,
     )
 
   // With template files, the user may have redefined the default mail

@@ -92,7 +92,7 @@ function setUp(text: string, flags: readonly string[] = []) {
   }
   const routesOf = (labels: Record<string, string>) => new Route(config().route).match(labelsFromObject(labels))
   const receiversOf = (labels: Record<string, string>) => routesOf(labels).map(({ receiver }) => receiver)
-  const warnings = (retryForMs = 300_000): string[] => {
+  const warnings = (retryForMs = 72 * 3_600_000): string[] => {
     const { scrapeJobs } = loadConfig(join(directory, 'prometheus.yml'), { ...io, env: () => undefined }).config!
     return notificationWarnings(config(), retryForMs, scrapeJobs, io).map((warning) => warning.slice(path.length + 2))
   }
@@ -328,7 +328,8 @@ describe('promhive check', () => {
     expect(warnings(0)[0]).toContain('--alertmanager.notify.retry-for=72h')
     await notify('add', '--email=ops@example.org')
     writeFileSync(path, read().replace('5m', '45s'))
-    expect(warnings(0)).toEqual([expect.stringContaining('--alertmanager.notify.retry-for=72h')])
+    for (const retryForMs of [0, 300_000])
+      expect(warnings(retryForMs)).toEqual([expect.stringContaining('--alertmanager.notify.retry-for=72h')])
     expect(warnings()).toEqual([])
   })
 
