@@ -15,6 +15,8 @@ export type NotifiedAlert = Readonly<{
   startsAt: Moment
   /** End of the alert, which may be in the future. Receivers show the end only of resolved alerts. */
   endsAt: Moment
+  /** Whether the alert was resolved only because its target was lost. It reads the disk. Default: false. */
+  hasDataEnded?: () => boolean
 }>
 
 /** Why a notification is sent, as templates and webhooks see the reason. */

@@ -1,5 +1,5 @@
 // The entry point through which rules and the Alertmanager record incidents. An incident is the record of one alert
-// from its start to its end. The methods only queue work, so recording can neither delay nor break paging. The work
+// from its start to its end. Recording only queues work, so it can neither delay nor break paging. The work
 // runs in order and in slices, once the store has been loaded.
 //
 // Once a minute, a review ends the incidents whose end nobody will report: their rule is no longer evaluated, or the
@@ -14,7 +14,7 @@ import { takeSlices } from '../../core/base/slices.ts'
 import type { Steps } from '../../core/base/steps.ts'
 import type { EvaluatedRule, RuleRecorder } from '../../alerting/rules/environment.ts'
 import { AlertmanagerFacts, type AlertmanagerFactsDependencies } from './alertmanager-facts.ts'
-import { setEnd } from './facts.ts'
+import { hashOfLabels, setEnd } from './facts.ts'
 import type { IndexEntry } from './incident-index.ts'
 import { noRuleKey } from './incident.ts'
 import { recordRule, ruleKeyOf } from './rule-facts.ts'
@@ -108,6 +108,19 @@ export class IncidentRecorder implements RuleRecorder, NotificationRecorder {
 
   missed(group: AlertGroup, alerts: readonly Alert[]): void {
     this.#enqueue(this.#facts.missed(alerts, group.route.receiver, group.key), alerts.length)
+  }
+
+  /** False until data-end-recorder.ts has checked the resolution. No notification waits for that. */
+  hasDataEnded({ origin }: Alert): boolean {
+    const { store } = this.#deps
+    if (origin?.beganAtMs === undefined || !store.isLoaded || this.#isClosed) return false
+    const entry = store.index.find(hashOfLabels(origin.labels), origin.beganAtMs)
+    try {
+      return entry !== undefined && store.read(entry)?.dataEnd?.endMs === entry.endMs
+    } catch (thrown) {
+      store.options.logger.debug({ err: messageOf(thrown) }, 'Cannot read why an alert was resolved')
+      return false
+    }
   }
 
   get hasAlertmanager(): boolean {

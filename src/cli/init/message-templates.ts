@@ -16,6 +16,11 @@ const escapes = {
 /** The summary of the alert in `.`, or else its name and instance. */
 const summary = 'or .Annotations.summary (print .Labels.alertname " " .Labels.instance)'
 
+/** Whether the alert in `.` was resolved only because its target was lost, so that the problem may still exist. */
+const hasDataEnded = '.Annotations.DataEnded'
+/** What precedes the summary of the alert in `.`, if that no longer fires. */
+const endPrefix = `or (and ${hasDataEnded} "Data ended: ") "Resolved: "`
+
 /** Sets `$latest` to the alert that began last. It is the news, if the others were in an earlier notification. */
 const findLatest =
   '{{ $alerts := or .Alerts.Firing .Alerts }}{{ $latest := index $alerts 0 }}' +
@@ -23,7 +28,7 @@ const findLatest =
 
 /** Sets `$title`, for example to "[FIRING] ‹summary› (1 of 3 alerts)". It needs `findLatest`. */
 const makeTitle = (escape: string): string =>
-  `{{ $title := "" }}{{ with $latest }}{{ $title = ${summary} | printf "[%s] %.200s" (toUpper $.Status)${escape} }}{{ end }}` +
+  `{{ $title := "" }}{{ with $latest }}{{ $title = ${summary} | printf "[%s] %.200s" (or (and ${hasDataEnded} "DATA ENDED") (toUpper $.Status))${escape} }}{{ end }}` +
   '{{ if gt (len $alerts) 1 }}{{ $title = printf "%s (1 of %d alerts)" $title (len $alerts) }}{{ end }}'
 
 const title = (escape = escapes.none): string => `${findLatest}${makeTitle(escape)}{{ $title }}`
@@ -52,7 +57,7 @@ const forEachDetail = (body: string): string =>
 
 const detailName = '{{ if ne .Name "description" }}{{ .Name }}: {{ end }}'
 const timeLayout = '"2 Jan 15:04 MST"'
-const stateAndTime = `{{ if eq .Status "firing" }}Firing since {{ .StartsAt.Format ${timeLayout} }}{{ else }}Resolved at {{ .EndsAt.Format ${timeLayout} }}{{ end }}`
+const stateAndTime = `{{ if eq .Status "firing" }}Firing since {{ .StartsAt.Format ${timeLayout} }}{{ else if ${hasDataEnded} }}Data ended at {{ .EndsAt.Format ${timeLayout} }}, so the problem may still exist{{ else }}Resolved at {{ .EndsAt.Format ${timeLayout} }}{{ end }}`
 const labelList = '{{ range $i, $label := .Labels.SortedPairs }}{{ if $i }}, {{ end }}{{ .Name }}={{ .Value }}{{ end }}'
 
 /** It has no tables, widths or colours of text, so that it fits a phone and follows the mail program's dark mode. */
@@ -63,8 +68,8 @@ const mailHtml = `<!DOCTYPE html>
 <div style="font:16px/1.4 system-ui,sans-serif;max-width:40em;overflow-wrap:anywhere;word-break:break-word">
 {{ if gt (len .Alerts) 1 }}<h1 style="font-size:20px">${title()}</h1>{{ end }}
 ${forEachAlert(`${makeUrl}
-<div style="margin:16px 0;padding-left:12px;border-left:4px solid {{ if eq .Status "firing" }}#e5484d{{ else }}#30a46c{{ end }}">
-<h2 style="font-size:18px;margin:0">{{ if ne .Status "firing" }}Resolved: {{ end }}{{ ${summary} }}</h2>
+<div style="margin:16px 0;padding-left:12px;border-left:4px solid {{ if eq .Status "firing" }}#e5484d{{ else if ${hasDataEnded} }}#8b8d98{{ else }}#30a46c{{ end }}">
+<h2 style="font-size:18px;margin:0">{{ if ne .Status "firing" }}{{ ${endPrefix} }}{{ end }}{{ ${summary} }}</h2>
 <div>${stateAndTime}</div>
 ${forEachDetail(`<p style="margin:8px 0;white-space:pre-line">${detailName}{{ .Value }}</p>`)}
 <p style="margin:12px 0"><a href="{{ $url }}">Open the alert</a>{{ with .Annotations.runbook_url }} &nbsp;·&nbsp; <a href="{{ . }}">Runbook</a>{{ end }}</p>
@@ -77,7 +82,7 @@ ${forEachDetail(`<p style="margin:8px 0;white-space:pre-line">${detailName}{{ .V
 
 const mailText = `{{ if gt (len .Alerts) 1 }}${title()}
 
-{{ end }}${forEachAlert(`${makeUrl}{{ if ne .Status "firing" }}Resolved: {{ end }}{{ ${summary} }}
+{{ end }}${forEachAlert(`${makeUrl}{{ if ne .Status "firing" }}{{ ${endPrefix} }}{{ end }}{{ ${summary} }}
 ${stateAndTime}
 ${forEachDetail(`${detailName}{{ .Value }}\n`)}Alert: {{ $url }}
 {{ with .Annotations.runbook_url }}Runbook: {{ . }}
@@ -91,7 +96,7 @@ function markdownMessage(escape: string): string {
 
 Alerts ${state}:
 {{ range . }}
-- {{ ${summary}${escape} }}{{ end }}{{ end }}`
+- {{ if ${hasDataEnded} }}Data ended: {{ end }}{{ ${summary}${escape} }}{{ end }}{{ end }}`
 
   return `${findLatest}{{ with $latest }}${makeUrl}[Open the incident]({{ $url }}){{ with .Annotations.runbook_url }}
 
@@ -109,7 +114,7 @@ const appendLines = (sizeOf: string): string =>
   '{{ $isFull := false }}' +
   forEachAlert(
     `{{ if not $isFull }}{{ $line := ${summary} | printf "%.200s\\n" }}` +
-      '{{ if ne .Status "firing" }}{{ $line = print "Resolved: " $line }}{{ end }}' +
+      `{{ if ne .Status "firing" }}{{ $line = print (${endPrefix}) $line }}{{ end }}` +
       `{{ if gt (print $text $line | ${sizeOf}) 4000 }}{{ $line = "and more alerts" }}{{ $isFull = true }}{{ end }}` +
       '{{ $text = print $text $line }}{{ end }}',
   )
@@ -141,7 +146,7 @@ export const textsByIntegration: Readonly<Record<string, object>> = {
     title: title(escapes.slack),
     title_link: latestUrl,
     fallback: title(escapes.slack),
-    text: `{{ range .Alerts }}{{ .Status }}: {{ ${summary}${escapes.slack} }}\n{{ end }}`,
+    text: `{{ range .Alerts }}{{ if ${hasDataEnded} }}data ended{{ else }}{{ .Status }}{{ end }}: {{ ${summary}${escapes.slack} }}\n{{ end }}`,
   },
   discord: { title: title(), message: markdownMessage(escapes.discord) },
   msteamsv2: { title: title(escapes.teams), text: markdownMessage(escapes.teams) },

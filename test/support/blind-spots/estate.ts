@@ -25,6 +25,8 @@ export type EstateOptions = Readonly<{
   /** Whether the rule files have the alert `BlindSpot`, as `init` of release 0.11 wrote it. */
   hasRule?: boolean
   flags?: readonly string[]
+  /** The integrations of the receiver `chat`. The default is a webhook. */
+  chat?: object
 }>
 
 export class Estate {
@@ -226,7 +228,10 @@ export class Estate {
         repeat_interval: '100h',
         routes: [{ matchers: ['alertname=BlindSpot'], receiver: 'pager' }],
       },
-      receivers: ['pager', 'chat'].map((name) => ({ name, webhook_configs: [{ url: `http://${name}/` }] })),
+      receivers: [
+        { name: 'pager', webhook_configs: [{ url: 'http://pager/' }] },
+        { name: 'chat', ...(this.options.chat ?? { webhook_configs: [{ url: 'http://chat/' }] }) },
+      ],
     }
     return alertmanagerConfigurationOf(JSON.stringify(config), [
       '--web.external-url=http://hive',

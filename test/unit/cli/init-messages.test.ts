@@ -97,6 +97,17 @@ it.each(Object.entries(channels))('%s names each of fifty machines', async (_, f
   expect(new Set(text.match(/web\d+(?=\.example\.org:9100 is down)/g)).size).toBe(50)
 })
 
+it.each(Object.entries(channels))('%s tells an end of data from a recovery', async (_, flags) => {
+  const ended = (hasDataEnded: boolean) =>
+    alertsOf(1).map((alert) => ({ ...alert, status: 'resolved' as const, hasDataEnded: () => hasDataEnded }))
+  const lost = JSON.stringify(await send(flags, ended(true)))
+  expect(lost).toContain('[DATA ENDED] web0.example.org:9100 is down')
+  expect(lost).not.toMatch(/Resolved at|resolved: web/i)
+  const recovered = JSON.stringify(await send(flags, ended(false)))
+  expect(recovered).toContain('[RESOLVED] web0.example.org:9100 is down')
+  expect(recovered).not.toMatch(/data ended/i)
+})
+
 it('begins the mail with the fault, and links to the alert and its runbook', async () => {
   const { mail } = await send(channels.email, alertsOf(1))
   const url = 'http://am/alert?alertname=Down&instance=web0.example.org%3A9100&severity=critical&__at=1767324600000'

@@ -38,6 +38,8 @@ export interface NotificationRecorder {
   suppressed(group: AlertGroup, snapshot: GroupSnapshot): void
   /** Resolved alerts that the group's receiver may never have been notified of, although nothing mutes them. */
   missed(group: AlertGroup, alerts: readonly Alert[]): void
+  /** Whether the incident says that the alert was resolved only because its target was lost. */
+  hasDataEnded(alert: Alert): boolean
 }
 
 export type PipelineDependencies = Readonly<{

@@ -625,7 +625,7 @@ export class IntegrationNotifier {
     previous: LoggedNotification | null,
   ): Notification {
     const relevant = this.#withoutBacklogOfOthers(group, receiver, snapshot)
-    const notifiable = alertsToSend(relevant).map((alert) => notifiedAlert(alert, snapshot.atMs))
+    const notifiable = alertsToSend(relevant).map((alert) => notifiedAlert(alert, snapshot.atMs, this.#deps.incidents))
     const alerts = Object.freeze(
       receiver.sendResolved ? notifiable : notifiable.filter(({ status }) => status === 'firing'),
     )

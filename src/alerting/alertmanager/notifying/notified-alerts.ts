@@ -1,6 +1,7 @@
 // Which alerts of a snapshot go into a notification, and in what form.
 import { compareAlerts, isResolved, type Alert } from '../alerts/alert.ts'
 import type { NotifiedAlert, Receiver } from '../notification.ts'
+import type { NotificationRecorder } from './dependencies.ts'
 import type { GroupSnapshot } from './group-snapshot.ts'
 
 /**
@@ -16,15 +17,21 @@ export function alertsWantedBy({ sendResolved }: Receiver, snapshot: GroupSnapsh
   return alertsToSend(snapshot).filter((alert) => sendResolved || !isResolved(alert, snapshot.atMs))
 }
 
-export function notifiedAlert(alert: Alert, atMs: number): NotifiedAlert {
+export function notifiedAlert(
+  alert: Alert,
+  atMs: number,
+  incidents?: Pick<NotificationRecorder, 'hasDataEnded'>,
+): NotifiedAlert {
   const { identity, annotations, generatorUrl, startsAt, endsAt } = alert
+  const status = isResolved(alert, atMs) ? 'resolved' : 'firing'
   return Object.freeze({
-    status: isResolved(alert, atMs) ? 'resolved' : 'firing',
+    status,
     labels: identity.labels,
     annotations,
     fingerprint: identity.fingerprint,
     generatorUrl,
     startsAt,
     endsAt,
+    ...(status === 'resolved' && incidents && { hasDataEnded: () => incidents.hasDataEnded(alert) }),
   })
 }

@@ -63,12 +63,22 @@ const keyValueMethods: Methods<MapValue> = {
   },
 }
 
-function keyValues(pairs: Iterable<readonly [string, string]>): MapValue {
+function keyValues(pairs: Iterable<readonly [string, string]>, methods = keyValueMethods): MapValue {
   const valueOfMissingKey = ''
-  return new MapValue(new Map(pairs), 'template.KV', valueOfMissingKey, keyValueMethods)
+  return new MapValue(new Map(pairs), 'template.KV', valueOfMissingKey, methods)
 }
 
 const labelMap = (labels: Labels): MapValue => keyValues(labelPairs(labels))
+
+/**
+ * `.Annotations.DataEnded` is a method, so that it is in no list of annotations and in no webhook. Alertmanager takes
+ * it for a missing annotation, so a template that uses it works there too.
+ */
+function annotationMap({ annotations, hasDataEnded }: NotifiedAlert): MapValue {
+  if (hasDataEnded === undefined) return labelMap(annotations)
+  const DataEnded = { params: noParams, call: () => (hasDataEnded() ? 'true' : '') }
+  return keyValues(labelPairs(annotations), { ...keyValueMethods, DataEnded })
+}
 
 const alertsWithStatus = (alerts: ListValue, status: string): ListValue =>
   new ListValue(
@@ -109,7 +119,7 @@ function alertData(alert: NotifiedAlert, endsAt: Moment): StructValue {
   const fields = new Map<string, unknown>([
     ['Status', alert.status],
     ['Labels', labelMap(alert.labels)],
-    ['Annotations', labelMap(alert.annotations)],
+    ['Annotations', annotationMap(alert)],
     ['StartsAt', toTimeValue(alert.startsAt)],
     ['EndsAt', toTimeValue(endsAt)],
     ['GeneratorURL', alert.generatorUrl],
