@@ -4,7 +4,8 @@ import { heartbeatAlerts } from '../../alerting/rules/heartbeat-alerts.ts'
 import { loadRuleFiles } from '../../config/rule-files.ts'
 import { appendAll } from '../../core/base/append-all.ts'
 import { finishSteps } from '../../core/base/steps.ts'
-import type { Labels } from '../../core/model/labels.ts'
+import { isStandardHeartbeat } from '../../core/model/alerts/heartbeat.ts'
+import { labelValue, type Labels } from '../../core/model/labels.ts'
 import { replaceFiles, type FileChange } from '../../core/ports/node/replace-files.ts'
 import { allFeatures } from '../../promql/parse/parse.ts'
 import { ruleChecks } from '../../server/prometheus/rule-checks.ts'
@@ -26,7 +27,8 @@ export function planHeartbeatRule(context: FilesContext): HeartbeatRule {
   const { groups, problems } = loadRuleFiles(config.ruleFiles, checks)
   if (problems.length > 0) throw invalidConfig(problems)
 
-  const [alert = null] = heartbeatAlerts(groups)
+  // With another name, `notify` could not tell the heartbeat's route from that of a real alert
+  const alert = heartbeatAlerts(groups).find((labels) => isStandardHeartbeat(labelValue(labels, 'alertname'))) ?? null
   const edits = new PlannedEdits(context)
   if (alert === null)
     addRuleFile('heartbeat', { purpose: 'an alert that always fires', addedText: heartbeatRules }, config, edits)

@@ -1,5 +1,5 @@
 // The routes and receivers that get nothing but a heartbeat.
-import { isHeartbeatName } from '../../../core/model/alerts/heartbeat.ts'
+import { isStandardHeartbeat } from '../../../core/model/alerts/heartbeat.ts'
 import type { CompiledMatcher } from '../../../core/model/matching.ts'
 import { Route, type RouteOptions } from './route.ts'
 
@@ -8,7 +8,7 @@ export const isHeartbeatRoute = ({ matchers }: Pick<RouteOptions, 'matchers'>): 
 
 function selectsOnlyHeartbeats({ name, kind, value }: CompiledMatcher): boolean {
   if (name !== 'alertname') return false
-  return kind === '=' ? isHeartbeatName(value) : kind === '=~' && value.split('|').every(isHeartbeatName)
+  return kind === '=' ? isStandardHeartbeat(value) : kind === '=~' && value.split('|').every(isStandardHeartbeat)
 }
 
 /** The names of the receivers that a heartbeat can reach, and no other alert. */

@@ -3,6 +3,9 @@
 /** The name in the rules of `promhive init`, of the chart and of kube-prometheus. */
 export const heartbeatAlertName = 'Watchdog'
 
-/** Older releases of kube-prometheus call it `DeadMansSwitch`. */
-export const isHeartbeatName = (alertName: string): boolean =>
+/**
+ * Whether the name alone shows that an alert is a heartbeat. kube-prometheus used to call it `DeadMansSwitch`.
+ * A name that only resembles these, such as `HeartbeatMissing`, may be that of a real alert.
+ */
+export const isStandardHeartbeat = (alertName: string): boolean =>
   alertName === heartbeatAlertName || alertName === 'DeadMansSwitch'
