@@ -38,4 +38,9 @@ it.skipIf(natsMissing !== '')(`all nodes get a channel ${natsMissing}`, { timeou
   copyFileSync(hive.path('b', 'alertmanager.yml'), hive.path('a', 'alertmanager.yml'))
   await eventually(() => warnings('a')).not.toContain('is not overwritten')
   expect(await loadedChannels('a')).toBe(4)
+
+  expect(await hive.run('a', 'notify add --no-test --heartbeat=http://127.0.0.1:1/beat')).toContain('nodes: a, b.')
+  for (const file of ['alertmanager.yml', 'rules/heartbeat.yml'])
+    expect(hive.read('b', file)).toBe(hive.read('a', file))
+  expect(await loadedChannels('b')).toBe(5)
 })

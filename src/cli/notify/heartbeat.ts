@@ -37,7 +37,10 @@ export async function addHeartbeat(url: string, flags: AddFlags, io: ToolIo): Pr
   }
 
   const isRuleNew = rule !== null && rule.alert === null
-  if (isRuleNew) saveRule(rule, context.configFile, io)
+  if (isRuleNew) {
+    saveRule(rule, context.configFile, io)
+    file.share(rule.edits.writes)
+  }
   if (rule === null) io.print(`The server that sends alerts to this Alertmanager needs this rule:\n\n${heartbeatRules}`)
 
   if (edits.length > 0 || isRuleNew) return file.activate()
