@@ -6,6 +6,7 @@
 import { messageOf } from '../../core/base/errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import { pathOf } from '../../core/base/url-path.ts'
+import { isStandardHeartbeat } from '../../core/model/alerts/heartbeat.ts'
 import type { AlertEvaluation, SentAlert } from './alerting-rule.ts'
 import { isInHive, type RuleEnvironment } from './environment.ts'
 import { clockSetMs, type GroupRecords } from './group-records.ts'
@@ -113,7 +114,8 @@ export class GroupAlerts {
 
   /** Other rules that always fire, such as a reminder or one that inhibits alerts, must not end. */
   #isStoppedHeartbeat({ isHeartbeat, options }: Rule): boolean {
-    return isHeartbeat && isHeartbeatName(options.name) && this.#environment.stopsHeartbeat?.() === true
+    const isForOutside = isStandardHeartbeat(options.name) || (isHeartbeat && isHeartbeatName(options.name))
+    return isForOutside && this.#environment.stopsHeartbeat?.() === true
   }
 
   /** Why the result of an alerting rule cannot be trusted although its query has succeeded; null if it can. */
