@@ -39,6 +39,19 @@ export type TargetSource = Readonly<{
   sinceMs: number
   /** The source that has sent the target before. */
   formerId?: string
+  /** Release 0.11 records none, and drops it when the source changes. */
+  group?: TargetGroup
+}>
+
+/** Targets of a source that are known to come from one agent. */
+export type TargetGroup = Readonly<{
+  id: string
+  /** When the group was formed. */
+  sinceMs: number
+  /** The latest groups that this target was in before, the newest first. */
+  formerIds: readonly string[]
+  /** Whether this target has arrived on a channel that had lasted long enough to carry all targets of its agent. */
+  isComplete: boolean
 }>
 
 /** Something that users should see, but that notifies nobody. */

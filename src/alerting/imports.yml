@@ -12,7 +12,16 @@ rules:
     src/alerting/template,
   ]
 blind-spots:
-  [src/core/base, src/core/model, protocols/bus, protocols/http, src/promql, src/alerting/rules, src/alerting/notifier]
+  [
+    src/core/base,
+    src/core/model,
+    protocols/bus,
+    protocols/http,
+    protocols/remote/write-client.ts,
+    src/promql,
+    src/alerting/rules,
+    src/alerting/notifier,
+  ]
 notifier: [src/core/base, src/core/model, src/core/ports, src/alerting/template]
 alertmanager: [src/core/base, src/core/model, src/core/ports, protocols, src/alerting/template]
 # A receiver's file also has its section of the configuration

@@ -142,6 +142,9 @@ describe.each(agentPrograms)('$name as the agent', ({ needs, command }) => {
       const sidecar = await agent('sidecar', 6, sidecarJobs('app-1'))
       const berlin = await agent('berlin', 7, shopJobs, { site: 'berlin' })
       await agent('paris', 7, shopJobs, { site: 'paris' })
+      // These share their address with an agent that removes jobs, and with each other
+      const till = await agent('till', 3, [job('counters', { instance: 'till' })])
+      await agent('scale', 3, [job('counters', { instance: 'scale' })])
 
       const everListed = new Set<string>()
       const list = async () => {
@@ -152,7 +155,7 @@ describe.each(agentPrograms)('$name as the agent', ({ needs, command }) => {
       const watch = async (seconds: number): Promise<void> => {
         for (let second = 0; second < seconds; second++) await Promise.all([list(), sleep(1_000)])
       }
-      const targetCount = 2 * (jobsBefore.length + federated.length) + 6
+      const targetCount = 2 * (jobsBefore.length + federated.length) + 8
       await expect.poll(() => server.value('count(up)'), { timeout: 120_000, interval: 1_000 }).toBe(targetCount)
       await watch(expectAfterSeconds + lookbackSeconds)
 
@@ -170,9 +173,10 @@ describe.each(agentPrograms)('$name as the agent', ({ needs, command }) => {
           .then(() => sleep(5_000))
           .then(() => sidecar.stop('SIGTERM')),
         berlin.stop('SIGKILL'),
+        till.stop('SIGKILL'),
       ])
       await watch(7 * lookbackSeconds)
-      expect([...everListed].sort()).toEqual(['db1 machines', 'localhost:9100 shops berlin'])
+      expect([...everListed].sort()).toEqual(['db1 machines', 'localhost:9100 shops berlin', 'till counters'])
       const { data, notes } = await list()
       expect(notes).toContainEqual(expect.objectContaining({ message: expect.stringContaining('job "removed"') }))
 

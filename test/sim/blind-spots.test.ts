@@ -4,6 +4,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { EmptyJobs } from '../../src/alerting/blind-spots/empty-jobs.ts'
 import { equals } from '../../src/core/model/matcher.ts'
 import { Scope } from '../../src/core/model/scope.ts'
+import type { Agent, SentLabels } from '../support/blind-spots/agent.ts'
 import { Estate } from '../support/blind-spots/estate.ts'
 import { Month } from '../support/blind-spots/month.ts'
 
@@ -114,12 +115,11 @@ describe('a sender', { timeout: 120_000 }, () => {
   it.each([
     { agentLabels: undefined, listed: [] },
     { agentLabels: ['instance'], listed: [{ instance: 'dead', job: 'node', team: 'a' }] },
-  ])('behind a shared address, with the agent labels $agentLabels', async ({ agentLabels, listed }) => {
+  ])('behind a relay, with the agent labels $agentLabels', async ({ agentLabels, listed }) => {
     const estate = estateOf()
     estate.agentLabels = agentLabels
-    const [dying] = ['dead', 'alive'].map((name) =>
-      Object.assign(estate.addAgent([up(name, { team: 'a' })]), { source: 'nat' }),
-    )
+    const relay = { source: 'relay', connection: {} }
+    const [dying] = ['dead', 'alive'].map((name) => Object.assign(estate.addAgent([up(name, { team: 'a' })]), relay))
     estate.start()
     await estate.pass(4)
     dying.isAlive = false
@@ -270,6 +270,75 @@ describe('a sender', { timeout: 120_000 }, () => {
     estate.reload()
     await estate.pass(0.2)
     expect(labelsOf(estate)).toEqual([])
+  })
+})
+
+describe.each([
+  { route: 'a NAT', isProxied: false, isHive: false },
+  { route: 'a NAT, in a hive', isProxied: false, isHive: true },
+  { route: 'a NAT and a proxy', isProxied: true, isHive: false },
+])('of several agents behind $route', { timeout: 120_000 }, ({ isProxied, isHive }) => {
+  async function running(...targetsOfAgents: SentLabels[][]) {
+    const estate = estateOf({ isHive, lookbackMs: 30_000 })
+    const agents = targetsOfAgents.map((targets) => Object.assign(estate.addAgent(targets), { source: 'nat' }))
+    const reconnect = (agent: Agent) => (agent.connection = isProxied ? null : {})
+    for (const agent of agents) {
+      agent.sendsTargetsApart = true
+      reconnect(agent)
+    }
+    estate.start()
+    await estate.pass(4)
+    return { estate, agents, reconnect }
+  }
+  const instancesOf = (estate: Estate) => labelsOf(estate).map(({ instance }) => instance)
+
+  it('a dead one is listed, although the other has the same self-scrape and reconnects', async () => {
+    const self = up('localhost:9090', { job: 'agent' })
+    const { estate, agents, reconnect } = await running([self, up('till')], [self, up('office')])
+    agents[0].isAlive = false
+    reconnect(agents[1])
+    await estate.pass(5)
+    expect(instancesOf(estate)).toEqual(['till'])
+    expect(estate.notifications).toHaveLength(1)
+  })
+
+  it('one is listed that does not return from a power cut, after which the others have a new address', async () => {
+    const { estate, agents, reconnect } = await running([up('till')], [up('office'), up('office', { job: 'old' })])
+    agents[0].isAlive = false
+    agents[1].source = 'new address'
+    agents[1].series.pop()
+    reconnect(agents[1])
+    await estate.pass(5)
+    expect(labelsOf(estate)).toEqual([{ instance: 'till', job: 'node' }])
+  })
+
+  it('none is listed for a job that it loses or renames, also if it restarts twice', async () => {
+    const local = (job: string, port: number) => up(`localhost:${port}`, { job })
+    const { estate, agents, reconnect } = await running(
+      [up('till'), up('db', { job: 'removed' })],
+      [up('office', { job: 'old-name' })],
+      [local('agent', 9090), up('printer', { job: 'printers' }), local('cache', 9121)],
+    )
+    agents[0].series.pop()
+    agents[1].series = [up('office', { job: 'new-name' })]
+    agents[2].series.splice(1)
+    agents.forEach(reconnect)
+    expect(await estate.pass(0.8)).toEqual([])
+    agents.forEach(reconnect)
+    expect(await estate.pass(5)).toEqual([])
+    expect(estate.notes()).toHaveLength(4)
+  })
+
+  if (isProxied) return
+  it('a dead one with a job of its own is listed, and a removed target of a live one is not', async () => {
+    const { estate, agents, reconnect } = await running([up('till', { job: 'till' })], [up('office'), up('removed')])
+    const restarted = estate.restart(1)
+    agents[0].isAlive = false
+    agents[1].series.pop()
+    reconnect(agents[1])
+    await restarted
+    await estate.pass(6)
+    expect(instancesOf(estate)).toEqual(['till'])
   })
 })
 

@@ -1,46 +1,81 @@
 // Tells whether the agent of a target that has stopped still sends other targets.
 //
-// An agent is a source (target-sources.ts) together with the values of `blind_spots.agent_labels`, which tell apart the
-// agents behind a relay or a shared address. The evidence is a stored `up`, and not a mere request: an agent whose
-// samples are refused, or arrive too late for rules, is as silent as a dead one.
+// The agents of one source (target-sources.ts) differ in their groups of targets (target-groups.ts). Those behind a
+// relay, which mixes their samples, differ only in the values of `blind_spots.agent_labels`. A source together with
+// these values is called an origin here.
+//
+// The evidence is a stored `up`, and not a mere request: an agent whose samples are refused, or arrive too late for
+// rules, is as silent as a dead one.
 import type { SubjectRecord } from '../../../protocols/bus/blind-spot-records.ts'
 import { labelsKey, labelValue, valuesKey, type Labels } from '../../core/model/labels.ts'
-import { isLoopbackUrl } from '../../core/model/net/url.ts'
+import { isOnLoopback } from './sender-series.ts'
 
 /** A target with the time of its last sample. */
 export type SampledTarget = Readonly<{ record: SubjectRecord; lastMs: number }>
 
+/** Some live targets: the time of their newest sample, and when the first and the last of them began. */
+type Activity = Readonly<{ newestMs: number; firstBeganMs: number; lastBeganMs: number }>
+
+/** Stands for the group of the targets that only release 0.11 has recorded. */
+const noGroup = ''
+
+/** Live targets, summed up by a key. */
+class Activities {
+  readonly #byKey = new Map<string, Activity>()
+
+  add(key: readonly string[], lastMs: number, beganMs: number): void {
+    const known = this.get(key)
+    this.#byKey.set(labelsKey(key), {
+      newestMs: Math.max(lastMs, known?.newestMs ?? -Infinity),
+      firstBeganMs: Math.min(beganMs, known?.firstBeganMs ?? Infinity),
+      lastBeganMs: Math.max(beganMs, known?.lastBeganMs ?? -Infinity),
+    })
+  }
+
+  get(key: readonly string[]): Activity | undefined {
+    return this.#byKey.get(labelsKey(key))
+  }
+}
+
 export class LiveAgents {
   readonly #agentLabels: readonly string[]
-  /** By agent: the time of its newest sample. */
-  readonly #newestMs = new Map<string, number>()
-  /** By source: the time of its newest sample, of its first request, and when its oldest live target began. */
-  readonly #sources = new Map<string, Readonly<{ newestMs: number; sinceMs: number; firstTargetMs: number }>>()
-  /** By agent: the sources that have taken over some of its targets. */
-  readonly #laterSourceIds = new Map<string, Set<string>>()
+  readonly #bySource = new Activities()
+  readonly #byOrigin = new Activities()
+  // The keys of all the following begin with an origin.
+  readonly #byGroup = new Activities()
+  readonly #byJob = new Activities()
+  readonly #byInstance = new Activities()
+  // Targets that have been taken over count as begun with their new source or group.
+  readonly #byFormerOrigin = new Activities()
+  readonly #byFormerGroup = new Activities()
 
   /** @param targets all that have a current sample. */
   constructor(targets: Iterable<SampledTarget>, agentLabels: readonly string[]) {
     this.#agentLabels = agentLabels
-    for (const { record, lastMs } of targets) {
-      const { source, labels, firstSeenMs } = record
-      if (source === undefined) continue
+    for (const target of targets) this.#add(target)
+  }
 
-      const agent = this.#agentKey(source.id, labels)
-      this.#newestMs.set(agent, Math.max(lastMs, this.#newestMs.get(agent) ?? -Infinity))
+  #add({ record, lastMs }: SampledTarget): void {
+    const { source, labels, firstSeenMs } = record
+    if (source === undefined) return
+    const origin = this.#originOf(source.id, labels)
+    const job = labelValue(labels, 'job')
+    const { id: groupId = noGroup, sinceMs: groupSinceMs = 0, formerIds = [] } = source.group ?? {}
 
-      const known = this.#sources.get(source.id)
-      this.#sources.set(source.id, {
-        newestMs: Math.max(lastMs, known?.newestMs ?? -Infinity),
-        sinceMs: Math.min(source.sinceMs, known?.sinceMs ?? Infinity),
-        firstTargetMs: Math.min(firstSeenMs, known?.firstTargetMs ?? Infinity),
-      })
+    this.#bySource.add([source.id], lastMs, firstSeenMs)
+    this.#byOrigin.add([origin], lastMs, firstSeenMs)
+    this.#byGroup.add([origin, groupId], lastMs, firstSeenMs)
+    this.#byJob.add([origin, job], lastMs, firstSeenMs)
+    for (const id of formerIds) this.#byFormerGroup.add([origin, id], lastMs, groupSinceMs)
 
-      // A target on loopback is another one on each machine, so it shows no replacement
-      if (source.formerId === undefined || isLoopbackUrl(`http://${labelValue(labels, 'instance')}`)) continue
-      const formerAgent = this.#agentKey(source.formerId, labels)
-      this.#laterSourceIds.set(formerAgent, (this.#laterSourceIds.get(formerAgent) ?? new Set<string>()).add(source.id))
-    }
+    // A target on loopback is another one on each machine, so it shows no replacement
+    if (isOnLoopback(record)) return
+    this.#byInstance.add([origin, labelValue(labels, 'instance')], lastMs, firstSeenMs)
+    if (source.formerId === undefined) return
+    const formerOrigin = this.#originOf(source.formerId, labels)
+    this.#byFormerOrigin.add([formerOrigin], lastMs, source.sinceMs)
+    this.#byJob.add([formerOrigin, job], lastMs, firstSeenMs)
+    for (const id of formerIds) this.#byFormerGroup.add([formerOrigin, id], lastMs, source.sinceMs)
   }
 
   /**
@@ -49,24 +84,35 @@ export class LiveAgents {
    */
   newestSampleMs({ record: { source, labels }, lastMs }: SampledTarget, replacedFromMs: number): number | null {
     if (source === undefined) return null
-    const agent = this.#agentKey(source.id, labels)
-    const times = [this.#newestMs.get(agent) ?? -Infinity]
+    const origin = this.#originOf(source.id, labels)
+    const groupId = source.group?.id ?? noGroup
+    const signsOfLife = [this.#byGroup.get([origin, groupId])]
 
     // The agent has changed its external labels, if all that its source sends now began after the target's end
-    const sameSource = this.#sources.get(source.id)
-    if (sameSource !== undefined && sameSource.firstTargetMs > lastMs) times.push(sameSource.newestMs)
+    const ofSource = this.#bySource.get([source.id])
+    if (ofSource !== undefined && ofSource.firstBeganMs > lastMs) signsOfLife.push(ofSource)
 
-    // The agent was replaced or has a new address, if a new source sends some of its targets
-    for (const id of this.#laterSourceIds.get(agent) ?? []) {
-      const { sinceMs, newestMs } = this.#sources.get(id)!
-      if (sinceMs >= replacedFromMs) times.push(newestMs)
-    }
+    // The target was renamed, if its instance has begun again with other labels
+    const ofInstance = this.#byInstance.get([origin, labelValue(labels, 'instance')])
+    if (ofInstance !== undefined && ofInstance.lastBeganMs > lastMs) signsOfLife.push(ofInstance)
 
-    const newestMs = times.reduce((a, b) => Math.max(a, b))
-    return newestMs === -Infinity ? null : newestMs
+    // The agent was replaced or has a new address, if a new source or group has some of its targets
+    const ifNew = (activity?: Activity) => (activity && activity.lastBeganMs >= replacedFromMs ? activity : undefined)
+    signsOfLife.push(ifNew(this.#byFormerGroup.get([origin, groupId])))
+
+    // Without a complete group, the other targets of the origin may or may not be of the same agent. A job that has
+    // ended as a whole was probably removed. If the job goes on, an agent has probably died, because a live one writes
+    // a staleness marker for a target that leaves a job, unless it restarts for that
+    const ofJob = this.#byJob.get([origin, labelValue(labels, 'job')])
+    const hasJobEnded = ofJob === undefined || ofJob.firstBeganMs > lastMs
+    if (source.group?.isComplete !== true && hasJobEnded)
+      signsOfLife.push(this.#byOrigin.get([origin]), ifNew(this.#byFormerOrigin.get([origin])))
+
+    const times = signsOfLife.flatMap((activity) => activity?.newestMs ?? [])
+    return times.length === 0 ? null : times.reduce((a, b) => Math.max(a, b))
   }
 
-  #agentKey(sourceId: string, labels: Labels): string {
+  #originOf(sourceId: string, labels: Labels): string {
     return labelsKey([sourceId, valuesKey(labels, this.#agentLabels)])
   }
 }

@@ -57,6 +57,6 @@ export function silentSenderReport(sender: SampledTarget, subject: string, place
 export function stoppedTargetsNote(subject: string): string {
   return (
     `Samples of ${subject} have stopped, but the same agent still sends other targets, so nobody is notified. ` +
-    'If several agents share an address or a relay, one of them may be dead: name the labels that tell them apart in blind_spots.agent_labels.'
+    'If several agents share a relay, or an address behind a proxy, one of them may be dead: name the labels that tell them apart in blind_spots.agent_labels.'
   )
 }

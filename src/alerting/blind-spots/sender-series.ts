@@ -10,6 +10,7 @@ import {
   withoutLabels,
   type Labels,
 } from '../../core/model/labels.ts'
+import { isLoopbackUrl } from '../../core/model/net/url.ts'
 import { untagged } from '../../core/model/senders/replica-tag.ts'
 import { subjectId, type Subject } from './records.ts'
 
@@ -22,6 +23,8 @@ const lowercaseA = 0x61
 
 /** Whether the sender is a target, and not an OTLP job. */
 export const isTarget = ({ labels }: Subject): boolean => labelValue(labels, 'instance') !== ''
+
+export const isOnLoopback = ({ labels }: Subject): boolean => isLoopbackUrl(`http://${labelValue(labels, 'instance')}`)
 
 /**
  * The sender for which a series stands; null if it lacks the labels that name one.

@@ -1,15 +1,18 @@
 // Records from which source each watched target arrives. A source is a client of remote write or OTLP, as far as its
 // requests tell it from others. The node that has served a request calls this, whichever node has decoded it.
-import type { SubjectRecord } from '../../../protocols/bus/blind-spot-records.ts'
+import type { SubjectRecord, TargetSource } from '../../../protocols/bus/blind-spot-records.ts'
+import type { WriteClient } from '../../../protocols/remote/write-client.ts'
 import { metricNameLabel, withLabel, type Labels } from '../../core/model/labels.ts'
 import { isReported, type BlindSpotRecords } from './records.ts'
 import { senderOf } from './sender-series.ts'
+import { TargetGroups } from './target-groups.ts'
 
 /** The most sources whose first request is remembered. */
 const sourcesMax = 100_000
 
 export class TargetSources {
   readonly #records: BlindSpotRecords
+  readonly #groups: TargetGroups
   readonly #lookbackMs: number
   readonly #handOverMs: number
   /** The time of the first request of any source. */
@@ -24,15 +27,18 @@ export class TargetSources {
     this.#lookbackMs = lookbackMs
     // Shorter than the lookback, so that a replaced agent's targets have moved before one of them can be missed
     this.#handOverMs = lookbackMs / 2
+    this.#groups = new TargetGroups(this.#handOverMs)
   }
 
   /**
-   * @param targetIds the records of the targets whose `up` was in a request of `sourceId`.
+   * @param targetIds the records of the targets whose `up` was in a request of the client.
    * @param isAccepted whether the response to that request was a success.
    */
-  note(sourceId: string, targetIds: readonly string[], nowMs: number, isAccepted: boolean): void {
+  note({ sourceId, channel }: WriteClient, targetIds: readonly string[], nowMs: number, isAccepted: boolean): void {
     const sinceMs = this.#firstRequestMs.get(sourceId) ?? this.#addSource(sourceId, nowMs)
-    for (const id of targetIds) {
+    const arrivals: { record: SubjectRecord; source: TargetSource; isOfSource: boolean }[] = []
+    // A backlog has each target many times
+    for (const id of new Set(targetIds)) {
       const record = this.#records.get({ kind: 'silent-sender', id })
       if (record === undefined || record.state === 'ended') continue
 
@@ -42,11 +48,18 @@ export class TargetSources {
       const needsFirstSource = isAccepted && record.state === 'open' && recorded === undefined
       if (isReported(record) && !needsFirstSource) continue
 
-      if (recorded === undefined) this.#records.setSource(record, { id: sourceId, sinceMs })
-      else if (recorded.id === sourceId) this.#confirmedMs.set(record, nowMs)
-      else if (this.#hasSourceStopped(record, nowMs))
-        this.#records.setSource(record, { id: sourceId, sinceMs, formerId: recorded.id })
+      if (recorded?.id === sourceId) {
+        this.#confirmedMs.set(record, nowMs)
+        arrivals.push({ record, source: recorded, isOfSource: true })
+      } else if (recorded === undefined || this.#hasSourceStopped(record, nowMs)) {
+        const source = { id: sourceId, sinceMs, ...(recorded && { formerId: recorded.id }) }
+        arrivals.push({ record, source, isOfSource: false })
+      }
     }
+
+    const groups = this.#groups.assign(channel, arrivals, nowMs)
+    for (const [i, { record, source }] of arrivals.entries())
+      if (groups[i] !== source.group) this.#records.setSource(record, { ...source, group: groups[i]! })
   }
 
   /** Both servers of an HA pair send the same targets. Without a wait, each of their requests would change records. */

@@ -1,6 +1,7 @@
 // The list of blind spots as users see it: in the API and as metrics, without what the configuration exempts.
 import type { ReportedRecord } from '../../../protocols/bus/blind-spot-records.ts'
 import type { BlindSpot, BlindSpotNote } from '../../../protocols/http/blind-spots.ts'
+import type { WriteClient } from '../../../protocols/remote/write-client.ts'
 import { exemptReceiverNotes } from '../../alerting/blind-spots/faults.ts'
 import { mustStopHeartbeat } from '../../alerting/blind-spots/heartbeat.ts'
 import { blindSpotMetrics, entryOf, shownNotes, withinLimit } from '../../alerting/blind-spots/listing.ts'
@@ -63,8 +64,8 @@ export class BlindSpots implements BlindSpotsBackend {
     return mustStopHeartbeat(this.store.records.listed(), integrations, times)
   }
 
-  noteSource(sourceId: string, targetIds: readonly string[], isAccepted: boolean): void {
-    this.#sources.note(sourceId, targetIds, Math.floor(this.#ports.clock.nowMs()), isAccepted)
+  noteSource(client: WriteClient, targetIds: readonly string[], isAccepted: boolean): void {
+    this.#sources.note(client, targetIds, Math.floor(this.#ports.clock.nowMs()), isAccepted)
   }
 
   /** @param scope the series that a tenant may see; null for the operator, who sees everything. */

@@ -112,7 +112,7 @@ export function apiBackend(deps: BackendDependencies): ApiBackend {
     blindSpots: {
       list: (scope) => deps.blindSpots().list(scope),
       dismiss: (id, scope) => deps.blindSpots().dismiss(id, scope),
-      noteSource: (sourceId, targetIds, isAccepted) => deps.blindSpots().noteSource(sourceId, targetIds, isAccepted),
+      noteSource: (client, targetIds, isAccepted) => deps.blindSpots().noteSource(client, targetIds, isAccepted),
     },
     cron: deps.cron,
     status: statusBackend(deps),

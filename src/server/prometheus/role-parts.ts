@@ -13,7 +13,7 @@ import type { Keys } from '../../core/ports/keys.ts'
 import type { OpenLineFile } from '../../core/ports/line-file.ts'
 import type { Prober } from '../../core/ports/prober.ts'
 import type { Programs } from '../../core/ports/programs.ts'
-import type { Random } from '../../core/ports/random.ts'
+import { randomId, type Random } from '../../core/ports/random.ts'
 import type { Resolver } from '../../core/ports/resolver.ts'
 import type { Sockets } from '../../core/ports/sockets.ts'
 import type { Watcher } from '../../core/ports/watcher.ts'
@@ -43,6 +43,7 @@ import type { ActorRuntime } from '../../../actors/runtime/runtime.ts'
 import { operations } from '../../storage/shards/shared/operations.ts'
 import type { HistoryQueries } from '../../storage/bucket/service/querying.ts'
 import { RemoteRead } from '../../storage/query/remote-read/reader.ts'
+import { withAgentId } from '../../storage/remote-write/agent-id.ts'
 import { RemoteWrite } from '../../storage/remote-write/manager.ts'
 import { awsClient } from '../../storage/remote-write/signed-client.ts'
 import { ScrapeManager } from '../../../actors/scrape-pool/manager.ts'
@@ -376,12 +377,13 @@ export function createRemoteWrite(
   const { settings, storage, ports } = context
   const { flags, features } = settings
   const { clock, disk, metrics, logger } = ports
+  const http = ports.tracedHttp ?? ports.http
   const options = {
     metadata: () => collectMetadata(context, requestOwn),
     dataDirectory: settings.dataDirectory,
     disk,
     clock,
-    http: ports.tracedHttp ?? ports.http,
+    http: settings.isAgent ? withAgentId(http, randomId(ports.random)) : http,
     metrics,
     logger: logger.child({ component: 'remote' }),
     userAgent,

@@ -1,4 +1,5 @@
 // A sender of remote write in virtual time. It keeps what it cannot deliver, and later works off that backlog in order.
+import type { WriteClient } from '../../../protocols/remote/write-client.ts'
 import type { Clock } from '../../../src/core/ports/clock.ts'
 import { staleNaN } from '../../../src/core/model/staleness.ts'
 import { compressed, encodeV1, withStaleMarkers } from '../remote-write.ts'
@@ -16,6 +17,10 @@ export class Agent {
   isAlive = true
   /** Stands for its address. Agents behind a relay have the same one. */
   source = `agent-${++agentCount}`
+  /** Stands for its connection; null behind a proxy, where each request has its own. */
+  connection: object | null = {}
+  /** Whether each target has its own request, as when the scrapes of a small agent are spread over their interval. */
+  sendsTargetsApart = false
   /** Series with such a job are scraped only once in so many intervals. */
   readonly slowJobs = new Map<string, number>()
   #scrapeCount = 0
@@ -27,7 +32,7 @@ export class Agent {
     series: SentLabels[],
     clock: Clock,
     intervalMs: number,
-    send: (body: Uint8Array, source: string) => Promise<boolean>,
+    send: (body: Uint8Array, client: WriteClient) => Promise<boolean>,
   ) {
     this.series = series
     this.#clock = clock
@@ -39,9 +44,13 @@ export class Agent {
       if (isSending) return
       isSending = true
       const sent = this.#scrapes.slice(0, scrapesPerRequest)
-      void send(requestOf(sent.flat()), this.source).then((isDelivered) => {
+      const requests = Map.groupBy(sent.flat(), ({ labels }) => this.sendsTargetsApart && JSON.stringify(labels))
+      const deliveries = Array.from(requests.values(), (samples) =>
+        send(requestOf(samples), { sourceId: this.source, channel: this.connection ?? {} }),
+      )
+      void Promise.all(deliveries).then((areDelivered) => {
         isSending = false
-        if (isDelivered) this.#scrapes.splice(0, sent.length)
+        if (areDelivered.every(Boolean)) this.#scrapes.splice(0, sent.length)
       })
     }
     clock.after(intervalMs, tick)

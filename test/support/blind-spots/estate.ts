@@ -1,6 +1,7 @@
 // Whole servers in virtual time, with scraped jobs, agents, rules and an Alertmanager.
 // Tests change what the hosts and agents send, and look at the list and at what reaches the pager.
 import type { BlindSpot } from '../../../protocols/http/blind-spots.ts'
+import type { WriteClient } from '../../../protocols/remote/write-client.ts'
 import { silentLogger } from '../../../src/core/base/logger.ts'
 import { MetricsRegistry } from '../../../src/core/base/metrics.ts'
 import { seededRng } from '../../../src/core/base/rng.ts'
@@ -48,6 +49,8 @@ export class Estate {
   readonly #pages = new Map<string, string>()
   readonly #configurations: ReturnType<typeof configurationOf>[] = []
   readonly #receivers = new WeakMap<object, WriteReceiver>()
+  /** By channel: the number of its first request. */
+  readonly #turns = new WeakMap<object, number>()
   #requests = 0
 
   constructor(options: EstateOptions) {
@@ -86,7 +89,7 @@ export class Estate {
   }
 
   addAgent(series: SentLabels[]): Agent {
-    return new Agent(series, this.world.clock, this.intervalMs, (body, source) => this.#write(body, source))
+    return new Agent(series, this.world.clock, this.intervalMs, (body, client) => this.#write(body, client))
   }
 
   /** Writes the configuration, which running servers load. */
@@ -195,12 +198,13 @@ export class Estate {
   }
 
   /**
-   * Sends to the running servers in turn, like a load balancer. In a hive, the next one decodes the request. Resolves
-   * to false if the sender has to retry.
+   * Gives new connections to the running servers in turn, like a load balancer. In a hive, any one decodes the request.
+   * Resolves to false if the sender has to retry.
    */
-  async #write(body: Uint8Array, source: string): Promise<boolean> {
+  async #write(body: Uint8Array, client: WriteClient): Promise<boolean> {
     const { servers, world } = this
-    const reached = servers[this.#requests++ % servers.length]
+    const turn = this.#requests++
+    const reached = servers[this.#turns.getOrInsert(client.channel, turn) % servers.length]
     const server = servers[this.#requests % servers.length]
     if (server === undefined) return false
     if (!this.#receivers.has(server))
@@ -214,7 +218,7 @@ export class Estate {
     const timeout = world.clock.sleep(Math.min(30_000, this.options.lookbackMs / 2)).then(() => ({ status: 504 }))
     const { status, targetIds } = await Promise.race([outcome, timeout])
     if (targetIds && this.servers.includes(reached))
-      reached.roles.blindSpots.noteSource(source, targetIds, status === 204)
+      reached.roles.blindSpots.noteSource(client, targetIds, status === 204)
     return status < 500
   }
 

@@ -42,8 +42,9 @@ export class Month {
     }
 
     const pair = (replica: string) => estate.addAgent([up('node', 'paired', { replica })])
+    const relay = { source: 'relay', connection: {} }
     const behindRelay = (site: string) =>
-      Object.assign(estate.addAgent([up('shops', 'localhost:9100', { site })]), { source: 'relay' })
+      Object.assign(estate.addAgent([up('shops', 'localhost:9100', { site })]), relay)
     behindRelay('paris')
     this.#agents = {
       office: estate.addAgent([up('printers', 'p1'), up('agent', 'office-0')]),
@@ -87,6 +88,7 @@ export class Month {
         const id = ++this.#generation
         cluster.series = ['agent', 'pods'].map((job) => up(job, `${job}-${id}`, { pod: `${job}-${id}` }))
         cluster.source = `cluster-${id}`
+        cluster.connection = {}
         cluster.isAlive = true
       },
       // No event of a live agent writes a staleness marker, as with Prometheus, or with any agent that restarts for it
@@ -112,6 +114,7 @@ export class Month {
         await wait(0.4)
         office.source = `office-${++this.#generation}`
         office.series = [up('printers', 'p1'), up('agent', office.source)]
+        office.connection = {}
         office.isAlive = true
       },
       'targets are removed, and a short-lived one dies': async (wait) => {

@@ -20,7 +20,7 @@ import { rulesReading } from '../../../../src/server/blind-spots/reporting-rules
 import { BlindSpots } from '../../../../src/server/blind-spots/list.ts'
 import { scrapeJobsOf } from '../../../../src/server/blind-spots/scrape-jobs.ts'
 import { configurationOf } from '../../../../src/simulation/configuration.ts'
-import { sourceOf } from '../../../../src/web/api/prometheus/writes/request-source.ts'
+import { clientOf } from '../../../../src/web/api/prometheus/writes/request-source.ts'
 
 /** Nodes that get each other's records at once. Each round takes one lookback. */
 function hiveOf(count: number) {
@@ -272,6 +272,8 @@ it('a note expires after a day', () => {
   expect(records.notes()).toEqual([])
 })
 
+const clientAt = (sourceId: string) => ({ sourceId, channel: {} })
+
 it('two sources that take turns with a target change its record only once one of them stops', () => {
   let nowMs = 0
   const sources = []
@@ -279,25 +281,52 @@ it('two sources that take turns with a target change its record only once one of
   const records = new BlindSpotRecords({ nowMs: () => nowMs, node: null, publish, isExempt: () => false })
   records.set({ id: 't', kind: 'silent-sender', labels: [] }, { state: 'expected' })
   const targets = new TargetSources(records, 300_000)
-  for (; nowMs < 3_600_000; nowMs += 60_000) for (const source of ['a', 'b']) targets.note(source, ['t'], nowMs, true)
+  for (; nowMs < 3_600_000; nowMs += 60_000)
+    for (const source of ['a', 'b']) targets.note(clientAt(source), ['t'], nowMs, true)
   expect(sources).toEqual(['a'])
-  for (let i = 0; i < 4; i++, nowMs += 60_000) targets.note('b', ['t'], nowMs, true)
+  for (let i = 0; i < 4; i++, nowMs += 60_000) targets.note(clientAt('b'), ['t'], nowMs, true)
   expect(sources).toEqual(['a', 'b'])
+})
+
+it('a target that has moved to another agent at its address joins their groups for only a day', () => {
+  let nowMs = 0
+  let writes = 0
+  const records = new BlindSpotRecords({
+    nowMs: () => nowMs,
+    node: null,
+    publish: () => writes++,
+    isExempt: () => false,
+  })
+  for (const id of ['a', 'b', 'moves'])
+    records.set({ id, kind: 'silent-sender', labels: ['instance', id] }, { state: 'expected' })
+  const targets = new TargetSources(records, 300_000)
+  const clients = [clientAt('nat'), clientAt('nat')]
+  const send = (hours: number, ...targetIds: string[][]) => {
+    for (const endMs = nowMs + hours * 3_600_000; nowMs < endMs; nowMs += 60_000)
+      for (const [i, client] of clients.entries()) targets.note(client, targetIds[i], nowMs, true)
+    return new Set(records.subjects('silent-sender').map(({ source }) => source.group.id)).size
+  }
+
+  expect(send(1, ['a', 'moves'], ['b'])).toBe(2)
+  expect(send(1, ['a'], ['b', 'moves'])).toBe(1)
+  expect(send(23, ['a'], ['b', 'moves'])).toBe(2)
+  expect(writes).toBeLessThan(20)
 })
 
 it('an entry of release 0.10 gets a source from the next accepted request, and stays listed', () => {
   const records = new BlindSpotRecords({ nowMs: () => 0, node: null, publish() {}, isExempt: () => false })
   records.open({ id: 't', kind: 'silent-sender', labels: [] }, { subject: 'slow', message: 'No sample' })
   const targets = new TargetSources(records, 300_000)
-  targets.note('refused', ['t'], 0, false)
-  targets.note('a', ['t'], 0, true)
-  targets.note('b', ['t'], 600_000, true)
+  targets.note(clientAt('refused'), ['t'], 0, false)
+  targets.note(clientAt('a'), ['t'], 0, true)
+  targets.note(clientAt('b'), ['t'], 600_000, true)
   expect(records.listed()).toMatchObject([{ id: 't', source: { id: 'a' } }])
 })
 
 describe('two requests', () => {
-  const source = ({ address = '10.0.0.1', user = '', tenant = '', ...headers }) =>
-    sourceOf({
+  const client = ({ address = '10.0.0.1', user = '', tenant = '', socket = {}, session = null, ...headers }) =>
+    clientOf({
+      raw: { socket, stream: session && { session } },
       caller: null,
       webUser: () => user,
       scope: tenant === '' ? null : { text: tenant },
@@ -317,6 +346,19 @@ describe('two requests', () => {
     { a: forwarded('10.1.0.1:4001'), b: forwarded('10.1.0.1:4002', '10.0.0.2'), isSame: true },
     { a: forwarded('fd00::1'), b: forwarded('fd00::2'), isSame: false },
   ])('$a and $b have the same source: $isSame', ({ a, b, isSame }) => {
-    expect(source(a) === source(b)).toBe(isSame)
+    expect(client(a).sourceId === client(b).sourceId).toBe(isSame)
+  })
+
+  const socket = {}
+  const ofAgent = (id: string, more = {}) => ({ 'x-promhive-agent': id, ...more })
+  it.each([
+    { name: 'on one connection', a: { socket }, b: { socket }, isSame: true },
+    { name: 'on two connections', a: {}, b: {}, isSame: false },
+    { name: 'in one session of HTTP/2', a: { session: socket }, b: { session: socket }, isSame: true },
+    { name: 'on one connection of a proxy', a: { socket, via: 'p' }, b: { socket, via: 'p' }, isSame: false },
+    { name: 'of one process', a: ofAgent('1'), b: ofAgent('1'), isSame: true },
+    { name: 'of two processes', a: ofAgent('1', { socket }), b: ofAgent('2', { socket }), isSame: false },
+  ])('$name have the same channel: $isSame', ({ a, b, isSame }) => {
+    expect(client(a).channel === client(b).channel).toBe(isSame)
   })
 })

@@ -7,6 +7,7 @@ import {
   type BlindSpot,
   type BlindSpotsResponse,
 } from '../../../../../protocols/http/blind-spots.ts'
+import type { WriteClient } from '../../../../../protocols/remote/write-client.ts'
 import type { Scope } from '../../../../core/model/scope.ts'
 import { success } from '../../edge/envelope.ts'
 import type { Route } from '../../edge/routes.ts'
@@ -18,8 +19,8 @@ export interface BlindSpotsBackend {
   list(scope: Scope | null): BlindSpotList
   /** Rejects with NOT_FOUND. */
   dismiss(id: string, scope: Scope | null): Promise<BlindSpot>
-  /** Records that a request from this source (`sourceOf`) has had the `up` of these targets. */
-  noteSource(sourceId: string, targetIds: readonly string[], isAccepted: boolean): void
+  /** Records that a request from this client has had the `up` of these targets. */
+  noteSource(client: WriteClient, targetIds: readonly string[], isAccepted: boolean): void
 }
 
 export function blindSpotRoutes({ blindSpots }: Readonly<{ blindSpots: BlindSpotsBackend }>): Route[] {

@@ -1,15 +1,34 @@
 // Tells the clients that write samples from each other, so that the checks for blind spots know whose targets stop.
+import type { Http2ServerRequest } from 'node:http2'
+import { agentIdHeader, type Channel, type WriteClient } from '../../../../../protocols/remote/write-client.ts'
 import { sha256Hex } from '../../../../core/base/digests.ts'
 import type { ApiRequest } from '../../edge/routes.ts'
 
 type Request = Pick<ApiRequest, 'caller' | 'webUser' | 'remoteAddress' | 'scope' | 'header'>
 
+const proxyHeaders = ['x-forwarded-for', 'x-real-ip', 'x-forwarded-proto', 'forwarded', 'via']
+
+export function clientOf(request: Request & Pick<ApiRequest, 'raw'>): WriteClient {
+  const sourceId = sourceOf(request)
+  return { sourceId, channel: channelOf(request, sourceId) }
+}
+
 /** The same on all nodes of a hive, and after an upgrade of the client. */
-export function sourceOf(request: Request): string {
+function sourceOf(request: Request): string {
   const { caller, webUser, scope, header } = request
   const product = header('user-agent').replaceAll(/\d[\w.+-]*/g, '')
   const identity = [caller?.name ?? webUser(), scope?.text ?? '', senderAddress(request), product]
   return sha256Hex(JSON.stringify(identity)).slice(0, 16)
+}
+
+/** The longest-lived thing that carries only the samples of this request's agent. */
+function channelOf({ header, raw }: Pick<ApiRequest, 'header' | 'raw'>, sourceId: string): Channel {
+  const agentId = header(agentIdHeader)
+  if (agentId !== '') return sha256Hex(`${sourceId} ${agentId}`).slice(0, 16)
+  // A proxy may use one connection for the requests of all its clients
+  if (proxyHeaders.some((name) => header(name) !== '')) return raw
+  // In HTTP/2, each request has a socket object of its own
+  return (raw as Partial<Pick<Http2ServerRequest, 'stream'>>).stream?.session ?? raw.socket
 }
 
 /**

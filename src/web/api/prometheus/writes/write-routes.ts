@@ -8,7 +8,7 @@ import { decompress, readBody } from '../../edge/read-body.ts'
 import { MemoryRefusal } from '../../edge/request-memory.ts'
 import type { ApiRequest, Handler } from '../../edge/routes.ts'
 import { LateSenders } from './late-senders.ts'
-import { senderAddress, sourceOf } from './request-source.ts'
+import { clientOf, senderAddress } from './request-source.ts'
 import { reserveForOtlp, type OtlpBackend } from './reserved-otlp.ts'
 import { decompressedLength, memoryPerByte, receiveReserved } from './reserved-write.ts'
 import type { ApiRoute, Operation } from '../openapi-operation.ts'
@@ -100,7 +100,7 @@ function receivingRoutes(edge: Edge): ApiRoute[] {
         const outcome = forwarded ?? (await receiveReserved(receiver, write, memory, body.release))
         const { status, message, lateRefusal, targetIds, written, retryAfterSeconds } = outcome
         lateSenders.note(request, lateRefusal)
-        if (targetIds) edge.backend.blindSpots.noteSource(sourceOf(request), targetIds, status === 204)
+        if (targetIds) edge.backend.blindSpots.noteSource(clientOf(request), targetIds, status === 204)
 
         const headers: Record<string, string> = {}
         if (written !== null) {
@@ -137,7 +137,7 @@ function receivingRoutes(edge: Edge): ApiRoute[] {
         const outcome = await receiveOtlp(edge, request, contentType, header('content-encoding').toLowerCase())
         lateSenders.note(request, outcome.lateRefusal)
         if (outcome.targetIds)
-          edge.backend.blindSpots.noteSource(sourceOf(request), outcome.targetIds, outcome.status === 200)
+          edge.backend.blindSpots.noteSource(clientOf(request), outcome.targetIds, outcome.status === 200)
 
         const { contentType: responseType, body } = otlpResponse(outcome, contentType)
         const headers: Record<string, string> =
