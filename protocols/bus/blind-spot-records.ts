@@ -25,8 +25,9 @@ export type Report = Readonly<{
 }>
 
 export type SubjectState =
-  /** Present, but not yet for long enough to be missed. */
-  | Readonly<{ state: 'new' | 'expected' }>
+  /** Present, but not yet for long enough to be missed. `dismissal` is the entry from which it has returned. */
+  | Readonly<{ state: 'new'; dismissal?: Readonly<{ sinceMs: number; report: Report }> }>
+  | Readonly<{ state: 'expected' }>
   /** One node no longer sees the subject. Any node that still sees it sets the state back to `expected`. */
   | Readonly<{ state: 'missing'; sinceMs: number }>
   /** The subject is a blind spot. It is `open` until a user dismisses it. */

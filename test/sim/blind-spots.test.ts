@@ -76,6 +76,25 @@ describe('a sender', { timeout: 120_000 }, () => {
     expect(await estate.pass(3)).toHaveLength(1)
   })
 
+  it('that dies in its first hour is listed, unless it is a pod, an OTLP job, or was dismissed', async () => {
+    const estate = estateOf({ expectAfter: 12 })
+    const agent = estate.addAgent([up('m'), up('p', { pod: 'p' }), { __name__: 'target_info', job: 'batch' }])
+    const runFor = async (lookbacks: number): Promise<string[]> => {
+      agent.isAlive = true
+      await estate.pass(lookbacks)
+      agent.isAlive = false
+      return estate.pass(4)
+    }
+    estate.start()
+    expect(await runFor(0.8)).toEqual([])
+    await runFor(2.4)
+    expect(labelsOf(estate)).toEqual([{ instance: 'm', job: 'node' }])
+
+    await estate.dismissAll()
+    expect(await runFor(3)).toEqual([])
+    expect(await runFor(3)).toEqual([])
+  })
+
   it('is not hidden by a larger site that died earlier, and is shown only to its tenant', async () => {
     const estate = estateOf()
     const site = estate.addAgent(Array.from({ length: 200 }, (_, i) => up(`m${i}`, { team: 'a' })))

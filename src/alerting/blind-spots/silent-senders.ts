@@ -9,9 +9,9 @@
 // show that, because a federated `up`, or that of a target which was removed during a restart, also ends without a
 // marker. Everything else is read from the storage, by one node of a hive.
 //
-// A sender's record is `new` when it is first seen, and `expected` once it has sent for `expectAfterMs`. If it then
-// falls silent, the record is `open`: listed for users. It is "reported" while it is open or dismissed. A sender is
-// either a target of an agent, or an OTLP job. A successor is a similar new pod that replaces one that has ended.
+// A sender's record is `new` when it is first seen, and `expected` once it has sent for long enough (`isExpected`). If
+// it then falls silent, the record is `open`: listed for users. It is "reported" while it is open or dismissed. A
+// sender is either a target of an agent, or an OTLP job. A successor is a similar new pod that replaces an ended one.
 import type { SubjectRecord } from '../../../protocols/bus/blind-spot-records.ts'
 import { dayMs, hourMs } from '../../core/base/time/units.ts'
 import { labelPairs, labelValue, metricNameLabel, type Labels } from '../../core/model/labels.ts'
@@ -188,8 +188,10 @@ export class SilentSenders {
       if (!sender || !record) return
       alive.set(sender.id, Math.max(timeMs, alive.get(sender.id) ?? -Infinity))
       // What was gone on purpose begins anew, so that a short return does not undo the dismissal
-      if (record.state === 'dismissed') records.end(record)
-      if (record.state === 'ended' || record.state === 'dismissed') records.set(sender, { state: 'new' })
+      if (record.state === 'dismissed') {
+        records.end(record)
+        records.set(sender, { state: 'new', dismissal: { sinceMs: record.sinceMs, report: record.report } })
+      } else if (record.state === 'ended') records.set(sender, { state: 'new' })
       else if (record.state === 'open' || (record.state === 'new' && isExpected(record, timeMs, round)))
         records.set(sender, { state: 'expected' })
     }
@@ -250,7 +252,10 @@ export class SilentSenders {
 
   /** Stops watching a sender. A pod is remembered for a while in `#retired`. */
   #retire(record: SubjectRecord, lastMs: number, round: Round): void {
-    this.#deps.records.end(record)
+    const { records } = this.#deps
+    // The dismissal also holds for the next short return
+    if (record.state === 'new' && record.dismissal) records.set(record, { state: 'dismissed', ...record.dismissal })
+    else records.end(record)
     if (isPod(record)) this.#retired.push(asPredecessor(record, lastMs, round))
   }
 
@@ -293,8 +298,14 @@ export class SilentSenders {
   }
 }
 
-function isExpected({ state, firstSeenMs }: SubjectRecord, lastMs: number, { expectAfterMs }: Round): boolean {
-  return state === 'expected' || lastMs - firstSeenMs >= expectAfterMs
+/**
+ * Pods and OTLP jobs are often meant to be short-lived, and so is what has been dismissed. Any other target is expected
+ * after a lookback, or a machine that keeps crashing would never be.
+ */
+function isExpected(record: SubjectRecord, lastMs: number, { expectAfterMs, lookbackMs }: Round): boolean {
+  if (record.state !== 'new') return record.state === 'expected'
+  const mayBeShortLived = isPod(record) || !isTarget(record) || record.dismissal !== undefined
+  return lastMs - record.firstSeenMs >= (mayBeShortLived ? expectAfterMs : Math.min(lookbackMs, expectAfterMs))
 }
 
 /** Describes an ended target. Only a pod or agent first seen from `replacedFromMs` on can have replaced it. */
