@@ -125,18 +125,6 @@ groups:
           summary: 'The nodes have different {{ if eq $labels.kind "jobs" }}targets{{ else }}{{ $labels.kind }}{{ end }}: see "promhive cluster status"'
           runbook_url: '{{ $externalURL }}/manual?page=runbook#targets-or-flags-differ'
 
-      - alert: HiveTargetsLost
-        expr: >-
-          max by (member, number) (last_over_time(promhive_cluster_sole_targets[1h])) > 0
-          unless on (number) promhive_cluster_sole_targets
-        for: 2m
-        labels:
-          severity: critical
-        annotations:
-          summary: 'Nobody scrapes {{ $value }} targets, because only the node {{ $labels.member }} knew them'
-          runbook_url: '{{ $externalURL }}/manual?page=runbook#targets-are-lost'
-          promhive_check_selectors: 'false' # releases up to 0.7 have no such metric
-
       - alert: HiveShardsAway
         expr: max(promhive_cluster_shards_away) > 0
         for: 6m

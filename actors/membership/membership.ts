@@ -200,6 +200,10 @@ export interface Membership {
   readonly work: WorkShare
   /** The targets of this node's configuration that no node scrapes. Walks all targets. */
   readonly unscrapedTargets: readonly UnscrapedTarget[]
+  /** The targets that no other member knows; undefined while this node takes no work. Walks all targets. */
+  readonly soleTargets: readonly WorkItem[] | undefined
+  /** Whether a node scrapes targets and evaluates rules. */
+  takesWork(node: NodeId): boolean
   /** Takes the reports of bugs that must not end the process. */
   readonly invariants: InvariantMonitor
   /** Tells whether this node's wall clock disagrees with those of the other nodes. */

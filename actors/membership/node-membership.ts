@@ -31,6 +31,7 @@ import { publish, serve, subscribe } from '../../cluster/messaging.ts'
 import { LifeCycle } from '../runtime/life-cycle.ts'
 import type { LocalTargetHome } from '../../cluster/placement/local-target-homes.ts'
 import type { UnscrapedTarget } from '../../cluster/placement/unscraped-targets.ts'
+import type { WorkItem } from '../../cluster/placement/work-item.ts'
 import type { AssignedTarget } from '../../protocols/http/cluster-responses.ts'
 import { checkAssignment, withDraining, withRestored } from './drains.ts'
 import { BackloggedNodes } from './backlogged-nodes.ts'
@@ -357,7 +358,15 @@ export class NodeMembership implements Membership {
 
   /** The number of targets that no other member knows; undefined while this node takes no work. */
   get soleTargetCount(): number | undefined {
-    return this.#assigner.soleTargetCount
+    return this.soleTargets?.length
+  }
+
+  get soleTargets(): readonly WorkItem[] | undefined {
+    return this.#assigner.soleTargets
+  }
+
+  takesWork(node: NodeId): boolean {
+    return this.#assigner.workingNodes.candidates.includes(node)
   }
 
   /** The targets on loopback that this node knows, with their machines. */

@@ -295,3 +295,44 @@ it.each(['a', 'b'])('an assignment on %s leaves another job at the same address 
   expect(await valueOf('machine{job="wiki", name="b"}')).toBe(1)
   expect(await valueOf('count(machine)')).toBe(2)
 })
+
+it.each([
+  { why: 'is down', begin: (world) => world.crash('a'), repair: 'its return' },
+  { why: 'is down', begin: (world) => world.crash('a'), repair: 'a dismissal' },
+  { why: 'was drained', begin: (world) => world.run(world.node('b').membership.drain(1)), repair: 'another node' },
+])('the targets of a node that $why are a blind spot until $repair', async ({ begin, repair }) => {
+  const [shared, ...sole] = apps.slice(0, 3)
+  const discovered = { a: [shared, ...sole], b: [shared], c: [shared] }
+  const { world, wait } = await hiveOf(discovered, ['--query.lookback-delta=60s'])
+  const entriesOf = (name) => world.node(name).roles.blindSpots.list(null).data
+  const listed = () =>
+    ['b', 'c'].map((name) =>
+      entriesOf(name)
+        .map(({ labels }) => labels.instance)
+        .sort(),
+    )
+  await wait(120)
+
+  await world.run(world.stopNode('a'))
+  await wait(30)
+  expect(listed()).toEqual([[], []])
+  world.startNode('a')
+  await wait(20)
+
+  await begin(world)
+  await wait(100)
+  expect(listed()).toEqual([sole, sole])
+  const entries = entriesOf('b')
+  await world.run(world.stopNode('b'))
+  world.startNode('b')
+  await wait(300)
+  expect(entriesOf('b')).toEqual(entries)
+
+  if (repair === 'its return') world.startNode('a')
+  else if (repair === 'another node') discovered.c = discovered.a
+  else for (const { id } of entries) await world.run(world.node('c').roles.blindSpots.dismiss(id, null))
+  await wait(60)
+  expect(listed()).toEqual([[], []])
+  await wait(120)
+  expect(listed()).toEqual([[], []])
+})

@@ -343,11 +343,11 @@ export class WorkAssigner {
     return allSupport(this.#localNode.table, 'nodeLabels')
   }
 
-  /** The number of targets that no other member knows; undefined while this node takes no work. */
-  get soleTargetCount(): number | undefined {
+  /** The targets that no other member knows; undefined while this node takes no work. */
+  get soleTargets(): WorkItem[] | undefined {
     const { number } = this.#localNode
     if (!this.workingNodes.candidates.includes(number)) return undefined
-    return soleTargets(this.#buildAssignment(), number, this.knownWork.targets()).length
+    return soleTargets(this.#buildAssignment(), number, this.knownWork.targets())
   }
 
   get localTargets(): LocalTargetHome[] {

@@ -181,15 +181,6 @@ groups:
         annotations:
           summary: A node is down or takes no work, so targets that only it can scrape are not watched.
           description: 'promhive_cluster_idle_node has the reason for {{ $labels.member }}.'
-      - alert: PromhiveTargetsLost
-        expr: >-
-          max by (member, number) (last_over_time(promhive_cluster_sole_targets{job="promhive"}[1h])) > 0
-          unless on (number) promhive_cluster_sole_targets{job="promhive"}
-        for: 5m
-        labels: { severity: critical }
-        annotations:
-          summary: Nobody scrapes some targets, because the only node that knew them no longer works.
-          description: 'Only {{ $labels.member }} had discovered {{ $value }} targets.'
       - alert: PromhiveDeltasSplit
         expr: >-
           count(group by (job, instance) (rate(prometheus_http_requests_total{job="promhive", handler=~".*/otlp.*", code="200"}[10m]) > 0)

@@ -80,6 +80,8 @@ export const redirects: Readonly<Record<string, string>> = {
   receivers: 'reference/receivers',
   'receivers#receivers': 'reference/receivers',
   'reference/alerts#blindspot-1': 'reference/alerts#blindspot',
+  'reference/alerts#hivetargetslost': 'runbook#targets-are-lost',
+  'reference/alerts#promhivetargetslost': 'runbook#targets-are-lost',
   'reliability#what-can-delay-a-notification': 'internals/guarantees#what-can-delay-a-notification',
   'retention#before-you-begin': 'retention#keep-some-metrics-longer',
   'runbook#a-clock-is-wrong': 'storage#in-a-hive',

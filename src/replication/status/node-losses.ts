@@ -180,7 +180,7 @@ function* soleTargetLosses({ nodes }: Departure): Iterable<Loss> {
 
     const targets = soleTargets === 1 ? '1 target' : `${soleTargets} targets`
     yield {
-      consequence: `${targets} that only ${name} knows would vanish without an alert`,
+      consequence: `${targets} that only ${name} knows would no longer be scraped`,
       reason: `no other node knows ${targets} of ${name}`,
       advice: 'Give its jobs and target files to the other nodes',
       isObstacle: false,

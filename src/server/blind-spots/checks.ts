@@ -20,6 +20,7 @@ import {
   settleDismissal,
   unscrapedTarget,
 } from '../../alerting/blind-spots/faults.ts'
+import { isSoleTarget, LostTargets } from '../../alerting/blind-spots/lost-targets.ts'
 import type { BlindSpotRecords } from '../../alerting/blind-spots/records.ts'
 import type { Round } from '../../alerting/blind-spots/round.ts'
 import { senderSeries } from '../../alerting/blind-spots/sender-series.ts'
@@ -45,6 +46,7 @@ import { CheckFailures } from './check-failures.ts'
 import { rulesReading } from './reporting-rules.ts'
 import { scrapeJobsOf } from './scrape-jobs.ts'
 import { ServerFaults } from './server-faults.ts'
+import { workingNodeOf } from './working-node.ts'
 
 export type CheckedParts = Readonly<{
   /**
@@ -79,6 +81,7 @@ export class BlindSpotChecks {
   readonly #parts: CheckedParts
   readonly #silentSenders: SilentSenders
   readonly #emptyJobs: EmptyJobs
+  readonly #lostTargets: LostTargets
   readonly #deadRules: DeadRules
   readonly #serverFaults: ServerFaults
   /** Null with --no-blind-spots.notify. */
@@ -125,6 +128,7 @@ export class BlindSpotChecks {
       onRefused: () => this.#warnOfLimit(),
     })
     this.#emptyJobs = new EmptyJobs(records)
+    this.#lostTargets = new LostTargets(records)
     this.#deadRules = new DeadRules({
       records,
       features: settings.promql,
@@ -189,7 +193,9 @@ export class BlindSpotChecks {
     this.#run('failing-receiver', () => this.#checkReceivers(round))
     this.#run('unscraped-target', () => {
       const unscrapedTargets = hive?.membership.unscrapedTargets.map(unscrapedTarget) ?? []
-      listFaults(records, 'unscraped-target', unscrapedTargets, round)
+      const mayForget = (record: SubjectRecord) => (hive === null || !isSoleTarget(record)) && round.mayForget(record)
+      listFaults(records, 'unscraped-target', unscrapedTargets, { ...round, mayForget })
+      if (hive !== null) this.#lostTargets.check(workingNodeOf(hive.membership, scrapes), round)
     })
     this.#run('empty-job', () => this.#emptyJobs.check(scrapeJobsOf(loaded().config.scrapeJobs, scrapes, disk), round))
     this.#run('failing-disk', () => this.#serverFaults.check(round))

@@ -20,13 +20,13 @@ it('the alerts of a hive fire as hive-rules.test.yml expects', { timeout: 60_000
   expect(code, errors.join('\n')).toBe(0)
 })
 
-it.each([
-  { file: 'examples/hive-rules.yml', ofAbsence: 'HiveTargetsLost' },
-  { file: 'charts/promhive/rules/promhive.yaml', ofAbsence: 'PromhiveTargetsLost' },
-])('of the alerts on the hive in $file, only $ofAbsence waits for unavailable shards', ({ file, ofAbsence }) => {
-  const [{ rules }] = parse(readFileSync(join(import.meta.dirname, '../../..', file), 'utf8')).groups
-  const waiting = rules.filter(
-    ({ expr }) => expr.includes('promhive_cluster_') && !isSureWhereSeen(parseExpr(expr, stableFeatures).expr),
-  )
-  expect(waiting.map(({ alert }) => alert)).toEqual([ofAbsence])
-})
+it.each(['examples/hive-rules.yml', 'charts/promhive/rules/promhive.yaml'])(
+  'no alert on the hive in %s waits for unavailable shards',
+  (file) => {
+    const [{ rules }] = parse(readFileSync(join(import.meta.dirname, '../../..', file), 'utf8')).groups
+    const waiting = rules.filter(
+      ({ expr }) => expr.includes('promhive_cluster_') && !isSureWhereSeen(parseExpr(expr, stableFeatures).expr),
+    )
+    expect(waiting.map(({ alert }) => alert)).toEqual([])
+  },
+)

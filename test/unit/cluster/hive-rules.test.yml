@@ -47,19 +47,6 @@ tests:
         eval_time: 6m
         exp_samples: [{ labels: '{alertname="HiveNodeDown", member="b"}', value: 1 }]
 
-  - name: a is drained with targets of its own, b has passed them on before, c restarts, and d is renamed
-    interval: 15s
-    input_series:
-      - { series: 'promhive_cluster_sole_targets{member="a", number="1"}', values: 20x4 stale }
-      - { series: 'promhive_cluster_sole_targets{member="b", number="2"}', values: 20x3 0 stale }
-      - { series: 'promhive_cluster_sole_targets{member="c", number="3"}', values: 20x4 stale _x3 20x20 }
-      - { series: 'promhive_cluster_sole_targets{member="d", number="4"}', values: 20x4 stale }
-      - { series: 'promhive_cluster_sole_targets{member="e", number="4"}', values: _x7 20x20 }
-    promql_expr_test:
-      - expr: *fired
-        eval_time: 5m
-        exp_samples: [{ labels: '{alertname="HiveTargetsLost", member="a"}', value: 1 }]
-
   - name: targets differ, and change every ten minutes
     interval: 1m
     input_series:
