@@ -10,7 +10,7 @@ export type OtlpOutcome = Readonly<{
   message: string
   /** The line of `message` that refuses a sample as too old or out of order, if there is one. */
   lateRefusal?: string | undefined
-  /** The targets whose `up` the request has had (`Appender.targetsIn`). */
+  /** The senders whose `up` or `target_info` the request has had (`Appender.targetsIn`). */
   targetIds?: readonly string[]
   /** The number of data points that were not written. With status 200, all others were. */
   rejected: number

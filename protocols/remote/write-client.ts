@@ -6,5 +6,13 @@ export const agentIdHeader = 'x-promhive-agent'
 /** Something that carries the samples of only one agent: the id of its process, or a connection or request. */
 export type Channel = string | object
 
-/** `sourceId` stands for the client's login, tenant, address and product, which several agents may share. */
-export type WriteClient = Readonly<{ sourceId: string; channel: Channel }>
+export type WriteClient = Readonly<{
+  /** Stands for the client's login, tenant, address and product, which several agents may share. */
+  sourceId: string
+  channel: Channel
+  /** '' if it has not logged in. */
+  login: string
+  address: string
+  /** The first word of its `User-Agent`, without the version. */
+  product: string
+}>

@@ -9,7 +9,7 @@ export type WriteResponse = Readonly<{
   message: string
   /** The line of `message` that refuses a sample as too old or out of order, if there is one. */
   lateRefusal?: string | undefined
-  /** The targets whose `up` the request has had (`Appender.targetsIn`). */
+  /** The senders whose `up` or `target_info` the request has had (`Appender.targetsIn`). */
   targetIds?: readonly string[]
   retryAfterSeconds: number
   written: Readonly<{ samples: number; histograms: number; exemplars: number }> | null

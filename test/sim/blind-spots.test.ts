@@ -361,6 +361,31 @@ describe.each([
   })
 })
 
+describe.each([{ isHive: false }, { isHive: true }])('a client without up, in a hive: $isHive', ({ isHive }) => {
+  it('is listed if it stops after writing steadily, but not if it only moves', { timeout: 120_000 }, async () => {
+    const estate = estateOf({ isHive, lookbackMs: 30_000, expectAfter: 3 })
+    const [dying, moving, brief] = ['dying', 'moving', 'brief'].map((host) =>
+      Object.assign(estate.addAgent([{ __name__: 'cpu', host }]), { source: host }),
+    )
+    estate.start()
+    await estate.pass(2)
+    brief.isAlive = false
+    expect(await estate.pass(4)).toEqual([])
+    moving.source = 'moved'
+    expect(await estate.pass(5)).toEqual([])
+
+    await estate.restart(3)
+    dying.isAlive = false
+    await estate.pass(6)
+    expect(labelsOf(estate)).toEqual([{ address: 'dying', client: 'Agent' }])
+    expect(estate.notifications).toEqual([[expect.stringContaining('from the client "Agent" at dying')]])
+
+    dying.isAlive = true
+    await estate.pass(1)
+    expect(labelsOf(estate)).toEqual([])
+  })
+})
+
 it('a check that keeps failing gets a note, and does not end the others', { timeout: 120_000 }, async () => {
   const estate = estateOf()
   const agent = estate.addAgent([up('m')])

@@ -29,6 +29,7 @@ import { isReported, type BlindSpotRecords, type Subject } from './records.ts'
 import type { Round } from './round.ts'
 import { namedGroups, silentSenderReport, stoppedTargetsNote } from './sender-reports.ts'
 import { isTarget, senderMetrics, senderOf } from './sender-series.ts'
+import { isClient } from './silent-clients.ts'
 import { isPod, replacedPods, returnedPods, type Predecessor } from './successors.ts'
 
 export type SenderDependencies = Readonly<{
@@ -95,7 +96,7 @@ export class SilentSenders {
 
   /**
    * To be called for each series with one of `senderMetrics` that a receiver opens.
-   * @returns the id of the target for which the series stands; null for other series.
+   * @returns the id of the sender for which the series stands; null for other series.
    */
   noteReceived(series: Labels): string | null {
     const { records, tenantLabel, onRefused } = this.#deps
@@ -110,7 +111,7 @@ export class SilentSenders {
       }
       records.set(sender, { state: 'new' })
     }
-    return isTarget(sender) ? sender.id : null
+    return sender.id
   }
 
   /** Forgets unconfirmed suspicions, when another node takes over the checks. */
@@ -126,7 +127,7 @@ export class SilentSenders {
     if (records.count('silent-sender') === 0) return
 
     // The senders are listed before the read, because one that is first seen during the read is not in its result
-    const senders = records.subjects('silent-sender')
+    const senders = records.subjects('silent-sender').filter((record) => !isClient(record))
     const wereAllReadRecently = Math.abs(round.nowMs - this.#allReadAtMs) < readAllLookbacks * round.lookbackMs
     if (previousSuspects.size === 0 && wereAllReadRecently) {
       const silent = senders.filter(({ state }) => state === 'open').slice(0, instancesPerRead)

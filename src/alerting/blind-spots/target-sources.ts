@@ -4,7 +4,7 @@ import type { SubjectRecord, TargetSource } from '../../../protocols/bus/blind-s
 import type { WriteClient } from '../../../protocols/remote/write-client.ts'
 import { metricNameLabel, withLabel, type Labels } from '../../core/model/labels.ts'
 import { isReported, type BlindSpotRecords } from './records.ts'
-import { senderOf } from './sender-series.ts'
+import { isTarget, senderOf } from './sender-series.ts'
 import { TargetGroups } from './target-groups.ts'
 
 /** The most sources whose first request is remembered. */
@@ -31,7 +31,7 @@ export class TargetSources {
   }
 
   /**
-   * @param targetIds the records of the targets whose `up` was in a request of the client.
+   * @param targetIds the records of the senders whose `up` or `target_info` was in a request of the client.
    * @param isAccepted whether the response to that request was a success.
    */
   note({ sourceId, channel }: WriteClient, targetIds: readonly string[], nowMs: number, isAccepted: boolean): void {
@@ -40,7 +40,7 @@ export class TargetSources {
     // A backlog has each target many times
     for (const id of new Set(targetIds)) {
       const record = this.#records.get({ kind: 'silent-sender', id })
-      if (record === undefined || record.state === 'ended') continue
+      if (record === undefined || record.state === 'ended' || !isTarget(record)) continue
 
       const recorded = record.source
       // Only stored samples end an entry, because these may have been refused. But an entry of release 0.10 needs its

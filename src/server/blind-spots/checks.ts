@@ -24,6 +24,7 @@ import { isSoleTarget, LostTargets } from '../../alerting/blind-spots/lost-targe
 import type { BlindSpotRecords } from '../../alerting/blind-spots/records.ts'
 import type { Round } from '../../alerting/blind-spots/round.ts'
 import { senderSeries } from '../../alerting/blind-spots/sender-series.ts'
+import type { SilentClients } from '../../alerting/blind-spots/silent-clients.ts'
 import { senderLimits, SilentSenders } from '../../alerting/blind-spots/silent-senders.ts'
 import { forgetSourcesOfScraped } from '../../alerting/blind-spots/target-sources.ts'
 import type { OutgoingAlert } from '../../alerting/notifier/alert.ts'
@@ -53,6 +54,7 @@ export type CheckedParts = Readonly<{
    * One record for each watched subject, such as a job or a sender. The checks update them, and all nodes share them.
    */
   records: BlindSpotRecords
+  clients: Pick<SilentClients, 'check'>
   queries: QueryService
   rules: RuleManager
   scrapes: ScrapeManager
@@ -152,7 +154,7 @@ export class BlindSpotChecks {
 
   /**
    * To be called with the encoded labels of each series that remote write or OTLP begins to write.
-   * @returns the id of the watched target whose `up` this is; null for other series.
+   * @returns the id of the watched sender whose `up` or `target_info` this is; null for other series.
    */
   noteReceived(labels: Uint8Array): string | null {
     const series = senderSeries(labels)
@@ -214,6 +216,7 @@ export class BlindSpotChecks {
       if (checkedRules !== null) await this.#deadRules.check(checkedRules, round)
     })
     this.#startUnlessRunning('silent-sender', async () => {
+      this.#parts.clients.check(round)
       const isOncePerLookback = this.#tickCount % ticksPerLookback === 0
       if (isOncePerLookback && records.count('silent-sender') > 0)
         forgetSourcesOfScraped(records, scrapes.activeTargets())

@@ -6,6 +6,7 @@ import { exemptReceiverNotes } from '../../alerting/blind-spots/faults.ts'
 import { mustStopHeartbeat } from '../../alerting/blind-spots/heartbeat.ts'
 import { blindSpotMetrics, entryOf, shownNotes, withinLimit } from '../../alerting/blind-spots/listing.ts'
 import type { Subject } from '../../alerting/blind-spots/records.ts'
+import { SilentClients } from '../../alerting/blind-spots/silent-clients.ts'
 import { TargetSources } from '../../alerting/blind-spots/target-sources.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import type { MetricFamily } from '../../core/base/metrics.ts'
@@ -20,6 +21,7 @@ import { BlindSpotStore } from './store.ts'
 
 export class BlindSpots implements BlindSpotsBackend {
   readonly store: BlindSpotStore
+  readonly clients: SilentClients
   readonly #loaded: RoleContext['loaded']
   readonly #ports: RoleContext['ports']
   readonly #lookbackMs: number
@@ -38,8 +40,10 @@ export class BlindSpots implements BlindSpotsBackend {
       node: ports.hive?.membership.number ?? null,
       isExempt: (subject) => this.#isExempt(subject),
     })
-    this.#lookbackMs = settings.flags['query.lookback-delta']
-    this.#sources = new TargetSources(this.store.records, this.#lookbackMs)
+    const { 'query.lookback-delta': lookbackMs, 'blind-spots.expect-after': expectAfterMs } = settings.flags
+    this.#lookbackMs = lookbackMs
+    this.#sources = new TargetSources(this.store.records, lookbackMs)
+    this.clients = new SilentClients(this.store.records, { lookbackMs, expectAfterMs })
     if (!settings.isAgent) ports.metrics.collect(() => this.metrics())
 
     // The server also exposes the Alertmanager's metric of deliveries, which a rule for a heartbeat may
@@ -65,7 +69,9 @@ export class BlindSpots implements BlindSpotsBackend {
   }
 
   noteSource(client: WriteClient, targetIds: readonly string[], isAccepted: boolean): void {
-    this.#sources.note(client, targetIds, Math.floor(this.#ports.clock.nowMs()), isAccepted)
+    const nowMs = Math.floor(this.#ports.clock.nowMs())
+    this.clients.note(client, targetIds.length > 0, isAccepted, nowMs)
+    if (targetIds.length > 0) this.#sources.note(client, targetIds, nowMs, isAccepted)
   }
 
   /** @param scope the series that a tenant may see; null for the operator, who sees everything. */

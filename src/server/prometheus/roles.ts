@@ -167,6 +167,7 @@ export class Roles {
     this.#scrapes = createScrapes(context, this.#pauses, this.cron, (isStored) => store.noteScrape(isStored))
     const checkedParts: CheckedParts = {
       records,
+      clients: this.blindSpots.clients,
       queries: this.queries,
       rules: this.#rules,
       scrapes: this.#scrapes,

@@ -45,9 +45,7 @@ export class Agent {
       isSending = true
       const sent = this.#scrapes.slice(0, scrapesPerRequest)
       const requests = Map.groupBy(sent.flat(), ({ labels }) => this.sendsTargetsApart && JSON.stringify(labels))
-      const deliveries = Array.from(requests.values(), (samples) =>
-        send(requestOf(samples), { sourceId: this.source, channel: this.connection ?? {} }),
-      )
+      const deliveries = Array.from(requests.values(), (samples) => send(requestOf(samples), this.#client()))
       void Promise.all(deliveries).then((areDelivered) => {
         isSending = false
         if (areDelivered.every(Boolean)) this.#scrapes.splice(0, sent.length)
@@ -60,6 +58,10 @@ export class Agent {
   remove(isRemoved: (labels: SentLabels) => boolean): void {
     this.#ending.push(...this.series.filter(isRemoved))
     this.series = this.series.filter((labels) => !isRemoved(labels))
+  }
+
+  #client(): WriteClient {
+    return { sourceId: this.source, channel: this.connection ?? {}, login: '', address: this.source, product: 'Agent' }
   }
 
   #scrape(): void {

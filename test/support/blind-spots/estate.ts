@@ -217,8 +217,7 @@ export class Estate {
     // A request to a crashed server gets no response. With a short lookback, 30 s without samples would be a real fault
     const timeout = world.clock.sleep(Math.min(30_000, this.options.lookbackMs / 2)).then(() => ({ status: 504 }))
     const { status, targetIds } = await Promise.race([outcome, timeout])
-    if (targetIds && this.servers.includes(reached))
-      reached.roles.blindSpots.noteSource(client, targetIds, status === 204)
+    if (this.servers.includes(reached)) reached.roles.blindSpots.noteSource(client, targetIds ?? [], status === 204)
     return status < 500
   }
 

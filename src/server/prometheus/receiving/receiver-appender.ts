@@ -10,7 +10,7 @@ export class ReceiverAppender implements Appender {
   /**
    * Called with the encoded labels of each series that `openBytes` opens. `openSporadic` does not call it: a sporadic
    * series has no samples while its sender is idle, so a pause does not mean that the series has ended.
-   * @returns the id of the target whose `up` the series is, or else null.
+   * @returns the id of the sender whose `up` or `target_info` the series is, or else null.
    */
   onSeries: (labels: Uint8Array) => string | null = () => null
   #storage: Appender | null = null

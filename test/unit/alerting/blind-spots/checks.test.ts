@@ -279,7 +279,7 @@ it('two sources that take turns with a target change its record only once one of
   const sources = []
   const publish = ({ source }) => source && sources.push(source.id)
   const records = new BlindSpotRecords({ nowMs: () => nowMs, node: null, publish, isExempt: () => false })
-  records.set({ id: 't', kind: 'silent-sender', labels: [] }, { state: 'expected' })
+  records.set({ id: 't', kind: 'silent-sender', labels: ['instance', 't'] }, { state: 'expected' })
   const targets = new TargetSources(records, 300_000)
   for (; nowMs < 3_600_000; nowMs += 60_000)
     for (const source of ['a', 'b']) targets.note(clientAt(source), ['t'], nowMs, true)
@@ -315,7 +315,7 @@ it('a target that has moved to another agent at its address joins their groups f
 
 it('an entry of release 0.10 gets a source from the next accepted request, and stays listed', () => {
   const records = new BlindSpotRecords({ nowMs: () => 0, node: null, publish() {}, isExempt: () => false })
-  records.open({ id: 't', kind: 'silent-sender', labels: [] }, { subject: 'slow', message: 'No sample' })
+  records.open({ id: 't', kind: 'silent-sender', labels: ['instance', 't'] }, { subject: 'slow', message: 'No sample' })
   const targets = new TargetSources(records, 300_000)
   targets.note(clientAt('refused'), ['t'], 0, false)
   targets.note(clientAt('a'), ['t'], 0, true)

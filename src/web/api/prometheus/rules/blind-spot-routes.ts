@@ -19,7 +19,7 @@ export interface BlindSpotsBackend {
   list(scope: Scope | null): BlindSpotList
   /** Rejects with NOT_FOUND. */
   dismiss(id: string, scope: Scope | null): Promise<BlindSpot>
-  /** Records that a request from this client has had the `up` of these targets. */
+  /** Records that a request from this client has had the `up` or `target_info` of these senders, if any. */
   noteSource(client: WriteClient, targetIds: readonly string[], isAccepted: boolean): void
 }
 

@@ -9,16 +9,15 @@ type Request = Pick<ApiRequest, 'caller' | 'webUser' | 'remoteAddress' | 'scope'
 const proxyHeaders = ['x-forwarded-for', 'x-real-ip', 'x-forwarded-proto', 'forwarded', 'via']
 
 export function clientOf(request: Request & Pick<ApiRequest, 'raw'>): WriteClient {
-  const sourceId = sourceOf(request)
-  return { sourceId, channel: channelOf(request, sourceId) }
-}
-
-/** The same on all nodes of a hive, and after an upgrade of the client. */
-function sourceOf(request: Request): string {
   const { caller, webUser, scope, header } = request
-  const product = header('user-agent').replaceAll(/\d[\w.+-]*/g, '')
-  const identity = [caller?.name ?? webUser(), scope?.text ?? '', senderAddress(request), product]
-  return sha256Hex(JSON.stringify(identity)).slice(0, 16)
+  const login = caller?.name ?? webUser()
+  const address = senderAddress(request)
+  const userAgent = header('user-agent')
+
+  // The id is the same on all nodes of a hive, and after an upgrade of the client
+  const identity = [login, scope?.text ?? '', address, userAgent.replaceAll(/\d[\w.+-]*/g, '')]
+  const sourceId = sha256Hex(JSON.stringify(identity)).slice(0, 16)
+  return { sourceId, channel: channelOf(request, sourceId), login, address, product: userAgent.split(/[/ ]/, 1)[0]! }
 }
 
 /** The longest-lived thing that carries only the samples of this request's agent. */

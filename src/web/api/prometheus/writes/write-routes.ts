@@ -100,7 +100,7 @@ function receivingRoutes(edge: Edge): ApiRoute[] {
         const outcome = forwarded ?? (await receiveReserved(receiver, write, memory, body.release))
         const { status, message, lateRefusal, targetIds, written, retryAfterSeconds } = outcome
         lateSenders.note(request, lateRefusal)
-        if (targetIds) edge.backend.blindSpots.noteSource(clientOf(request), targetIds, status === 204)
+        edge.backend.blindSpots.noteSource(clientOf(request), targetIds ?? [], status === 204)
 
         const headers: Record<string, string> = {}
         if (written !== null) {

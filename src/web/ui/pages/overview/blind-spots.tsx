@@ -49,8 +49,11 @@ const kinds: Readonly<Record<BlindSpotKind, Readonly<{ name: string; link: (labe
   'failing-remote-write': { name: 'Failing remote write', link: () => manualLink('remote-write') },
   'silent-sender': {
     name: 'Silent sender',
-    link: ({ job = '', instance }) =>
-      queryLink(instance === undefined ? `target_info${seriesText({ job })}` : `up${seriesText({ job, instance })}`),
+    link: ({ job = '', instance }) => {
+      if (instance !== undefined) return queryLink(`up${seriesText({ job, instance })}`)
+      // No series stands for a client that sends neither `up` nor `target_info`
+      return job === '' ? manualLink('blind-spots#agents') : queryLink(`target_info${seriesText({ job })}`)
+    },
   },
   'empty-job': { name: 'Job without targets', link: () => 'service-discovery' },
   'unscraped-target': { name: 'Target that nobody scrapes', link: () => 'targets' },
