@@ -17,10 +17,10 @@ export type Report = Readonly<{
   message: string
   /** Set only for a rule that can no longer fire. The rule is repaired when one of the selectors has series. */
   rule?: Readonly<{ id: string; repairedBy: readonly (readonly Matcher[])[] }>
-  /** This and the next two are set only for a fault of the server itself. */
-  severity?: 'critical' | 'warning'
   /** The metrics by which an alerting rule can report the same fault. */
   metrics?: readonly string[]
+  /** This and the next are set only for a fault of the server itself. */
+  severity?: 'critical' | 'warning'
   stopsHeartbeat?: boolean
 }>
 

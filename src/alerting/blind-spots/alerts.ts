@@ -88,7 +88,7 @@ export class BlindSpotAlerts {
     const { rulesReading, lookbackMs } = this.#deps
     const { record } = tracked
     const isOwn = isServerFault(record.kind)
-    const rules = rulesReading(isOwn ? (record.report.metrics ?? []) : [blindSpotMetricName])
+    const rules = rulesReading([...(record.report.metrics ?? []), ...(isOwn ? [] : [blindSpotMetricName])])
     // After the clock was set back, the wall time alone would never be due
     const ageMs = Math.max(nowMs - record.sinceMs, monotonicMs - tracked.awaitedSinceMs)
     const ruleMs = ruleLookbacks * lookbackMs

@@ -53,7 +53,7 @@ export class LostTargets {
       const scraped = new Set(self.scrapedTargets().map(targetKey))
       for (const record of targets) {
         if (scraped.has(targetKey(record.labels))) this.#records.end(record)
-        else if (isLost) this.#records.open(record, reportOf(record))
+        else if (isLost) this.#records.open(record, reportOf(record), sinceMs)
       }
     }
   }
@@ -84,6 +84,7 @@ function reportOf({ labels }: Subject): Report {
   const target = `${labelValue(labels, 'instance')} of job ${quote(labelValue(labels, 'job'))}`
   return {
     subject: `the targets that only ${node} knew`,
+    metrics: ['promhive_cluster_sole_targets'],
     message: `Nobody scrapes ${target}: only ${node} knew it, and that node takes no work. Bring it back, give its jobs and target files to the other nodes, or dismiss this entry if the target is gone on purpose.`,
   }
 }
