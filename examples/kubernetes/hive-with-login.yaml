@@ -3380,22 +3380,6 @@ data:
         keep_firing_for: 5m
         labels:
           severity: warning
-      - alert: BlindSpot
-        annotations:
-          description: '{{ if eq $labels.kind "silent-sender" }}No samples arrive from
-            {{ $labels.subject }} {{- else if eq $labels.kind "empty-job" }}The {{ $labels.subject
-            }} has lost all its targets {{- else if eq $labels.kind "unscraped-target"
-            }}No node scrapes {{ $labels.subject }} {{- else if eq $labels.kind "dead-rule"
-            }}The rule {{ $labels.subject }} can no longer have a result {{- else }}Notifications
-            to {{ $labels.subject }} are not delivered{{ end }}. The overview says what
-            to do.'
-          summary: Promhive cannot see something that it should watch, or cannot deliver
-            notifications.
-        expr: max by (kind, subject, since) (promhive_blind_spot{job="promhive"})
-        for: 5m
-        keep_firing_for: 10m
-        labels:
-          severity: warning
       - alert: PromhiveResourceRejected
         annotations:
           description: '{{ $value }} of kind {{ $labels.kind }}: /monitors and the events
@@ -3568,16 +3552,6 @@ data:
         for: 10m
         labels:
           severity: warning
-      - alert: PromhiveTargetsLost
-        annotations:
-          description: Only {{ $labels.member }} had discovered {{ $value }} targets.
-          summary: Nobody scrapes some targets, because the only node that knew them no
-            longer works.
-        expr: max by (member, number) (last_over_time(promhive_cluster_sole_targets{job="promhive"}[1h]))
-          > 0 unless on (number) promhive_cluster_sole_targets{job="promhive"}
-        for: 5m
-        labels:
-          severity: critical
       - alert: PromhiveDeltasSplit
         annotations:
           description: Counters are wrong unless all deltas of a series go to one of the
