@@ -77,7 +77,7 @@ describe('a sender', { timeout: 120_000 }, () => {
   })
 
   it('that dies in its first hour is listed, unless it is a pod, an OTLP job, or was dismissed', async () => {
-    const estate = estateOf({ expectAfter: 12 })
+    const estate = estateOf({ lookbackMs: 300_000, expectAfter: 12 })
     const agent = estate.addAgent([up('m'), up('p', { pod: 'p' }), { __name__: 'target_info', job: 'batch' }])
     const runFor = async (lookbacks: number): Promise<string[]> => {
       agent.isAlive = true

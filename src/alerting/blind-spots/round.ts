@@ -11,6 +11,8 @@ export type Round = Readonly<{
   lookbackMs: number
   /** --blind-spots.expect-after: how long something must have been present before its absence counts as a fault. */
   expectAfterMs: number
+  /** The same for a target of an agent that is no pod. */
+  expectTargetAfterMs: number
   /**
    * False for a while after a start, a freeze or a partition, until senders and service discovery have caught up. The
    * absence of something means nothing then.

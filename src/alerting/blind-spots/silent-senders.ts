@@ -301,12 +301,12 @@ export class SilentSenders {
 
 /**
  * Pods and OTLP jobs are often meant to be short-lived, and so is what has been dismissed. Any other target is expected
- * after a lookback, or a machine that keeps crashing would never be.
+ * sooner, or a machine that keeps crashing would never be.
  */
-function isExpected(record: SubjectRecord, lastMs: number, { expectAfterMs, lookbackMs }: Round): boolean {
+function isExpected(record: SubjectRecord, lastMs: number, { expectAfterMs, expectTargetAfterMs }: Round): boolean {
   if (record.state !== 'new') return record.state === 'expected'
   const mayBeShortLived = isPod(record) || !isTarget(record) || record.dismissal !== undefined
-  return lastMs - record.firstSeenMs >= (mayBeShortLived ? expectAfterMs : Math.min(lookbackMs, expectAfterMs))
+  return lastMs - record.firstSeenMs >= (mayBeShortLived ? expectAfterMs : expectTargetAfterMs)
 }
 
 /** Describes an ended target. Only a pod or agent first seen from `replacedFromMs` on can have replaced it. */

@@ -275,11 +275,13 @@ export class BlindSpotChecks {
     const isPartitioned = ports.hive?.membership.isPartitioned === true
     if (isLate || !isCollectingSamples || isPartitioned) this.#lastDisturbedMs = monotonicMs
 
+    const expectAfterMs = settings.flags['blind-spots.expect-after']
     const isSettled = monotonicMs - this.#startedMs >= Math.min(settlingMs, this.#graceMs)
     return {
       nowMs,
       lookbackMs: this.#lookbackMs,
-      expectAfterMs: settings.flags['blind-spots.expect-after'],
+      expectAfterMs,
+      expectTargetAfterMs: settings.given.has('blind-spots.expect-after') ? expectAfterMs : this.#lookbackMs,
       isSteady: monotonicMs - this.#lastDisturbedMs >= this.#graceMs,
       mayForget: (record) => isSettled && this.#isResponsibleFor(record),
     }

@@ -5,6 +5,7 @@ import type { WriteClient } from '../../../protocols/remote/write-client.ts'
 import { silentLogger } from '../../../src/core/base/logger.ts'
 import { MetricsRegistry } from '../../../src/core/base/metrics.ts'
 import { seededRng } from '../../../src/core/base/rng.ts'
+import { hourMs } from '../../../src/core/base/time/units.ts'
 import { printLabels } from '../../../src/core/model/labels.ts'
 import type { Scope } from '../../../src/core/model/scope.ts'
 import { WriteReceiver } from '../../../src/ingest/receiver/remote-write.ts'
@@ -132,7 +133,7 @@ export class Estate {
     const flags = [
       ...(this.options.isHive ? ['--cluster.nats=nats://simulated'] : []),
       `--query.lookback-delta=${lookbackMs}ms`,
-      `--blind-spots.expect-after=${expectAfter * lookbackMs}ms`,
+      ...(expectAfter * lookbackMs === hourMs ? [] : [`--blind-spots.expect-after=${expectAfter * lookbackMs}ms`]),
       ...(this.options.flags ?? []),
     ]
     this.world.newestVersion = this.#configurations.push(configurationOf(files, flags)) - 1

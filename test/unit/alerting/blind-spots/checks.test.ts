@@ -32,6 +32,7 @@ function hiveOf(count: number) {
       nowMs,
       lookbackMs: 1,
       expectAfterMs: 2,
+      expectTargetAfterMs: 2,
       isSteady: true,
       mayForget: (one) => one.node === node,
     })
