@@ -137,6 +137,16 @@ it.each(seeds)(
   },
 )
 
+it('deletes nothing after a start with the clock ahead, also if it restarts again', { timeout }, async () => {
+  const one = await server(1, { blocks: { ...smallWorld.blocks, retentionMs: 15 * day } })
+  await one.scrape(30)
+  for (const jumpMs of [year, 0, -year]) {
+    await one.restart('close', jumpMs)
+    await one.scrape(40)
+    await one.check()
+  }
+})
+
 it('pauses retention and copies while the clock is ahead, and resumes if the new time lasts', { timeout }, async () => {
   const { world, ...one } = await server(1, {
     blocks: { ...smallWorld.blocks, retentionMs: 15 * day },

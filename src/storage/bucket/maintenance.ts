@@ -30,6 +30,7 @@ import {
   type CompactionJob,
 } from './compaction-plan.ts'
 import { compactHistory, hasRoomFor, type CompactorDependencies } from './compactor.ts'
+import { confirmedAfterMs, retentionTimeMs } from '../tsdb/compact/retention-time.ts'
 import { overlaps } from './overview.ts'
 import { removeBlocks, removePartialBlock, type FromBucket } from './blocks/remove.ts'
 import { checkBlock, forgetChecks } from './blocks/check.ts'
@@ -70,6 +71,8 @@ export type HaltedBlocks = Readonly<{ overlapping: number; marked: number }>
 export class Maintenance {
   readonly #options: MaintenanceOptions
   readonly #deps: CompactorDependencies & FromBucket
+  /** On the monotonic clock. */
+  readonly #startedMs: number
   /** All work is paused until then, on the monotonic clock. */
   #pausedUntilMs = -Infinity
   /** By ULID: until when jobs with this block are skipped, and why. */
@@ -95,6 +98,7 @@ export class Maintenance {
   constructor(options: MaintenanceOptions, deps: CompactorDependencies & FromBucket) {
     this.#options = options
     this.#deps = deps
+    this.#startedMs = deps.clock.monotonicMs()
   }
 
   /**
@@ -146,11 +150,13 @@ export class Maintenance {
         ? (step: () => Promise<void>) => step().catch((thrown) => this.#pauseCleanup(thrown))
         : null
     await cleanUp?.(() => this.#removePartial(catalog))
+    // A server that has run for long enough trusts its clock, even if it uploads nothing
+    const isClockConfirmed = clock.monotonicMs() - this.#startedMs >= confirmedAfterMs
+    const blocks = catalog.entries.map(({ block }) => block)
     const nowMs = clock.nowMs()
+    const expiryMs = isClockConfirmed ? nowMs : retentionTimeMs(blocks, nowMs)
 
-    this.#verifiedSuccessors = this.#verifiedSuccessors.intersection(
-      new Set(catalog.entries.map(({ block }) => block.ulid)),
-    )
+    this.#verifiedSuccessors = this.#verifiedSuccessors.intersection(new Set(blocks.map(({ ulid }) => ulid)))
     const checkingUntilMs = clock.monotonicMs() + checkingMsMax
     const isOutOfTime = (): boolean => clock.monotonicMs() > checkingUntilMs
     const checks = new SuccessorChecks({ ...this.#deps, passed: this.#verifiedSuccessors, isOutOfTime })
@@ -167,7 +173,7 @@ export class Maintenance {
       // Another server's ranges that ended by this time count as complete
       const endedMs = labelsEqual(group.labels, labels) ? -Infinity : nowMs - retiredAfterMs
       // Decides which blocks have expired, and which are due for downsampling
-      const resolutions = new Resolutions(staying, mayDelete ? retention : keepAll, nowMs, endedMs)
+      const resolutions = new Resolutions(staying, mayDelete ? retention : keepAll, expiryMs, endedMs)
       await cleanUp?.(() => this.#markExpired(resolutions.expired(), staying, checks))
       planned.push([group, dueJobs(group.queried, resolutions, mergesOverlapping && mayDelete, group.damaged)])
     }

@@ -9,6 +9,7 @@ import { printDuration } from '../../core/model/duration.ts'
 import type { Clock } from '../../core/ports/clock.ts'
 import type { Disk } from '../../core/ports/disk.ts'
 import { planRetention, retentionBytes, type RetentionLimits } from '../tsdb/compact/plan.ts'
+import { retentionTimeMs } from '../tsdb/compact/retention-time.ts'
 import { planWholeBlocks, wholeBlockNames, type WholeBlockPlan } from '../tsdb/compact/whole-blocks.ts'
 import type { LogAppender } from '../shards/main/appender.ts'
 import { operations } from '../shards/shared/operations.ts'
@@ -196,7 +197,7 @@ export class Maintenance {
   }
 
   async run(settings: Settings): Promise<void> {
-    const { workers, options, conversion, rules, clock } = this.#deps
+    const { workers, options, conversion, rules } = this.#deps
     const responses = await workers.requestAll(operations.maintain, null)
     this.diskWait = responses.find(({ diskWait }) => diskWait !== undefined)?.diskWait ?? null
     conversion.observe(responses.flatMap(({ blocks }) => blocks))
@@ -212,7 +213,7 @@ export class Maintenance {
     )
 
     await rules.run({
-      newestMs: Math.min(clock.nowMs(), newestEndMs(this.#blocks)),
+      newestMs: Math.min(this.#retentionTimeMs(responses), newestEndMs(this.#blocks)),
       isClockDoubted: this.#isRetentionPaused || this.#isClockDoubted,
       uncopied,
       hasArrivals: responses.some(({ hasArrivals }) => hasArrivals),
@@ -263,16 +264,30 @@ export class Maintenance {
     return plan.missing.flatMap(({ parts }) => parts)
   }
 
+  #retentionTimeMs(responses: readonly MaintainResponse[]): number {
+    const { clock, options } = this.#deps
+    const blocks = responses.flatMap((response) => response.blocks.map(({ meta }) => meta))
+    // Until its next cut, a head may have samples from both sides of a gap
+    const heads = responses
+      .flatMap((response) => response.heads)
+      .filter(({ fromMs }) => fromMs < Infinity)
+      .flatMap(({ fromMs, newestMs }) => [
+        { minTime: fromMs, maxTime: Math.min(newestMs, fromMs + options.chunkRangeMs) },
+        { minTime: Math.max(fromMs, newestMs - options.chunkRangeMs), maxTime: newestMs },
+      ])
+    return retentionTimeMs([...blocks, ...heads], clock.nowMs())
+  }
+
   /** Removes blocks according to the retention. @returns their names. */
   async #applyRetention(settings: Settings, responses: readonly MaintainResponse[]): Promise<ReadonlySet<string>> {
-    const { clock, logger, workers, logFiles, hive, disk, options } = this.#deps
+    const { logger, workers, logFiles, hive, disk, options } = this.#deps
     const { retentionMs, retentionBytes: bytes, retentionPercentage } = settings.blocks
     const maxBytes = this.#bytesMax(settings)
     const { blocks, headBytes } = this.#countedSizes(responses)
     this.#sizeLimitKey = retentionPercentage > 0 ? `${retentionPercentage}%` : `${bytes}`
     const roomFromMs = hive?.horizon.fromMs(this.#sizeLimitKey) ?? -Infinity
 
-    const nowMs = clock.nowMs()
+    const nowMs = this.#retentionTimeMs(responses)
     const hasJumped = this.#clockJumps.retention.check()
     if (hasJumped && !this.#isRetentionPaused)
       logger.warn({}, 'the clock has jumped ahead: retention by time pauses until the clock is set back, or for a day')

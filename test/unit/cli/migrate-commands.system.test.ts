@@ -1,6 +1,7 @@
 // `promhive migrate`, `--back` and `--finish` on a fake machine. test/install/migrate.test.ts has the real systemd.
 import { existsSync, globSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
+import { readMeta } from '../../../src/storage/tsdb/block/meta.ts'
 import { silentLogger } from '../../../src/core/base/logger.ts'
 import { enterPhase, readMigration } from '../../../src/cli/migrate/plan.ts'
 import { checkSpaceForMove } from '../../../src/cli/migrate/space.ts'
@@ -233,8 +234,10 @@ describe('--finish', () => {
     async (limit) => {
       const { root, host, systemd, migrate, oldDirectory, block } = await monitoredMachine()
       const own = `${root}/var/lib/promhive`
-      const rows = [{ labels: { a: 'b'.repeat(2 << 20) }, samples: [[1, 1] as const] }]
-      const expiring = writeBlock(host.disk, oldDirectory, rows, { minTime: 0 }).ulid
+      // Within a day of the next block, because retention waits after a longer gap
+      const minTime = readMeta(host.disk, `${oldDirectory}/${block}`).minTime - 6 * 3_600_000
+      const rows = [{ labels: { a: 'b'.repeat(2 << 20) }, samples: [[minTime, 1] as const] }]
+      const expiring = writeBlock(host.disk, oldDirectory, rows, { minTime }).ulid
       await migrate()
       await systemd.shutDown()
 

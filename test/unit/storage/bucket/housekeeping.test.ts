@@ -112,8 +112,9 @@ it.each([
     expected: [],
   },
 ])('blocks of a retired server are $name', async ({ maintenance, nowMs, expected }) => {
-  const { server, staying, clock, catalog } = await worldAt(nowMs)
+  const { server, staying, clock, catalog } = await worldAt(nowMs - day)
   const { run } = server(maintenance)
+  await clock.advance(day)
   await run()
   expect(await staying()).toEqual(expected)
   // in the other cases, more would happen within the delete delay
@@ -121,6 +122,16 @@ it.each([
   clock.jumpWall(2 * day + 1_000)
   await run()
   expect((await catalog()).entries).toHaveLength(expected.length)
+})
+
+it('nothing expires on the first day after a start with the clock far ahead', async () => {
+  const { server, staying, clock } = await worldAt(365 * day)
+  const { run } = server({ compacts: 'on', retention, deletesOthers: true })
+  await run()
+  expect(await staying()).toEqual(downsampled)
+  await clock.advance(day)
+  await run()
+  expect(await staying()).toEqual([])
 })
 
 it.each([false, true])(

@@ -61,6 +61,9 @@ async function live(bucket: DirectoryBucket, clock: SimulatedClock): Promise<voi
   }
   for (let round = 0; round < rounds; round++) {
     const history = new History(options, { bucket, disk: simulatedDisk(seededRng(9)), clock, logger: silentLogger })
+    // Blocks expire by the clock only when the server has run for a day
+    clock.jumpWall(-day)
+    await clock.advance(day)
     const work = async (): Promise<void> => {
       await history.list()
       for (let i = 0; i < 3; i++) await history.compact()

@@ -146,7 +146,7 @@ it('samples expire only when their downsampled points are intact', async () => {
   const points = async () => (await new CatalogReader(bucket, clock).read()).blocks.find((one) => one.resolutionMs > 0)!
   zero(disk, `/bucket/${(await points()).ulid}/chunks/000001`)
 
-  clock.jumpWall(100 * hour)
+  await clock.advance(100 * hour)
   await compact()
   expect([history.status().removals.expired, await findDamage(bucket, await points())]).toEqual([1, null])
 })
