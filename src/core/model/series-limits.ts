@@ -20,9 +20,12 @@ export const noSeriesLimits: SeriesLimits = { seriesMax: 0, labels: [] }
 
 /**
  * The limits as a log record carries them to its shard. `shards` is the number of shards that share them.
- * `headBytesMax` is the memory for the series of this one shard, or Infinity.
+ * `headBytesMax` is the memory for the series of this one shard, or Infinity. With `completesHistograms`, the limits
+ * admit further buckets of a classic histogram that they have admitted. Records carry it for the same reason as
+ * `accounting`.
  */
-export type ShardLimits = SeriesLimits & Readonly<{ shards: number; headBytesMax: number; accounting?: Accounting }>
+export type ShardLimits = SeriesLimits &
+  Readonly<{ shards: number; headBytesMax: number; accounting?: Accounting; completesHistograms?: boolean }>
 
 /**
  * The version of the rules by which the memory of series is counted. Version 1 is the default, and the only one that

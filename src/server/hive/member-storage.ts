@@ -521,6 +521,7 @@ export class MemberStorage implements HivePart {
   }
 
   /** The newest method for counting the memory of series that all members support. */
+  completesHistograms = (): boolean => allSupport(this.#deps.membership.table, 'wholeHistograms')
   accounting: HivePart['accounting'] = () => accountingOf(this.#deps.membership.table)
 
   acceptsLongBacklogs(): boolean {

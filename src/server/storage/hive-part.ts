@@ -73,6 +73,8 @@ export interface HivePart extends RetentionInHive {
   shardHeadBytes(shard: ShardId): number | null
   /** The newest version of the method for counting the memory of series that all members support. */
   accounting(): Accounting
+  /** Whether all members admit the remaining buckets of a classic histogram at a series limit. */
+  completesHistograms(): boolean
   /** Whether all members accept a sender's backlog up to the age that a record states. */
   acceptsLongBacklogs(): boolean
   /** The log rejects larger records. */

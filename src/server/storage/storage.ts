@@ -620,7 +620,14 @@ function shardLimits(
 
   const hasNoLimit = headBytesMax === Infinity && seriesMax === 0 && enforced.length === 0
   if (hasNoLimit) return null
-  return { seriesMax, labels: enforced, shards, headBytesMax, accounting: hive?.accounting() ?? newestAccounting }
+  return {
+    seriesMax,
+    labels: enforced,
+    shards,
+    headBytesMax,
+    accounting: hive?.accounting() ?? newestAccounting,
+    completesHistograms: hive?.completesHistograms() ?? true,
+  }
 }
 
 /** Stands in for the log's files on a node of a hive, whose log is on NATS. */

@@ -42,6 +42,12 @@ export function selectSeries(head: Head, matchers: readonly CompiledMatcher[], s
   return applyRequirements(head, required, tests, shards)
 }
 
+/** The series that have all these label pairs, ascending. */
+export function seriesWithPairs(head: Head, pairs: readonly number[]): Uint32Array {
+  const required = pairs.map((pair) => [pair])
+  return applyRequirements(head, required, [], allShards)
+}
+
 function seriesTest({ pairs }: Head, matcher: CompiledMatcher): SeriesTest {
   const pairsWithName = pairs.pairsOf(matcher.name)
   const count = pairsWithName.length

@@ -10,6 +10,9 @@
 // used, ended series are retired: they cease to count, and move to blocks. `accounting` is the version of the rules for
 // counting memory: in version 1, ended series never make room, and all native histograms cost the same.
 //
+// A classic histogram with only some buckets gives wrong quantiles, and its buckets may arrive in separate records. So
+// once one of them is admitted, the others may exceed a limit by a margin.
+//
 // Unused series no longer count, but are still in the head, because each replica removes them in its own time. A cause
 // is the limit that has refused a series.
 import { growTo } from '../../../core/base/grow-column.ts'
@@ -27,6 +30,7 @@ import {
 import type { Accounting, LimitCause, ShardLimits } from '../../../core/model/series-limits.ts'
 import { nextCapacity } from './columns.ts'
 import type { Head } from './head.ts'
+import { BucketSiblings } from './histogram-buckets.ts'
 import { MemoryAccount, type MemoryState } from './memory-account.ts'
 import { slotBytesFor } from './histogram-slot.ts'
 import {
@@ -82,6 +86,11 @@ const lateMemoryMin = { part: 0.05, bytes: 256 << 10 }
 const unknownCause = 0xffffffff
 /** The label name `job` in canonical bytes: its length, then its characters. */
 const jobNameBytes = [3, ...Array.from('job', (letter) => letter.charCodeAt(0))]
+const leNameBytes = [2, ...Array.from('le', (letter) => letter.charCodeAt(0))]
+/** The margin for the buckets of admitted histograms: this part of a limit or this many series, whichever is more. */
+const bucketMargin = { part: 0.1, series: 128 }
+/** The part of the memory that such buckets leave free, for the series of other jobs. */
+const freeAfterBucketsMin = 0.025
 /** In place of the number of a cause. */
 const admitted = 0
 /** The `seriesMax` that does not limit the number of series. */
@@ -102,6 +111,7 @@ export class SeriesLimiter {
   /** By publisher, then by ref: the number of the cause for which the series was refused, or `admitted`. */
   readonly #refusalCauses = new Map<number, Uint32Array>()
   readonly #causes = new CauseTable<Refusals>()
+  readonly #siblings: BucketSiblings
   /** The label pairs of the series that is being judged; −1 for those that the head lacks. */
   readonly #judgedPairs: number[] = []
   /** The estimated memory of series that are in the head although they no longer count. Differs between replicas. */
@@ -119,11 +129,13 @@ export class SeriesLimiter {
   constructor(head: Head, shard: number) {
     this.#head = head
     this.usage = new SeriesUsage(head, shard)
+    this.#siblings = new BucketSiblings(head, (series) => this.usage.isActive(series))
   }
 
   /** Sets the limits that came with a record; null: none. Must be called before its announcements. */
   begin(limits: ShardLimits | null): void {
     this.#limits = limits
+    this.#siblings.forget()
     this.#rules = (limits?.labels ?? []).map(({ by, seriesMax, except }) => {
       let lowestMax = infinityIfUnlimited(seriesMax)
       for (const [, exceptionMax] of except) lowestMax = Math.min(lowestMax, infinityIfUnlimited(exceptionMax))
@@ -151,6 +163,7 @@ export class SeriesLimiter {
   admits(publisher: number, ref: number, bytes: Uint8Array, from: number, to: number, isExempt: boolean): boolean {
     const cause = isExempt || this.#limits === null ? admitted : this.#judge(this.#limits, bytes, from, to)
     this.#setRefusal(publisher, ref, cause)
+    if (cause === admitted) this.#siblings.forget()
     return cause === admitted
   }
 
@@ -175,13 +188,13 @@ export class SeriesLimiter {
       // Fast path: the head's series with this pair are an upper bound for the active ones, which take longer to count
       if (pair < 0 || postings.count(pair) < rule.shareMin) continue
       const limit = rule.except.get(pairs.value(pair)) ?? rule.seriesMax
-      if (usage.count(pair) >= shardShare(limit, shards))
+      if (this.#isOver(usage.count(pair), shardShare(limit, shards), bytes, from, to))
         return this.#refuse(rule.by, pairs.value(pair), limit, bytes.subarray(from, to))
     }
 
     // The limit on all series
     const share = shardShare(seriesMax, shards)
-    if (live >= share && usage.count() >= share)
+    if (live >= share && this.#isOver(usage.count(), share, bytes, from, to))
       return this.#refuse(byTotal, noValue, seriesMax, bytes.subarray(from, to))
 
     // The limit on memory
@@ -194,7 +207,24 @@ export class SeriesLimiter {
     const job = this.#judgedJob(bytes, from, to)
     const bytesAtMost = SeriesUsage.bytesAtMost(this.#judgedPairs.length, to - from)
     if (memory.admits(job, bytesAtMost)) return admitted
+    // The margin for buckets is the part of the reserve that the job has left to others
+    const hasMargin = memory.freeBytes - bytesAtMost >= memory.bytesMax * freeAfterBucketsMin
+    if (hasMargin && this.#isFurtherBucket(bytes, from, to)) return admitted
     return this.#refuse(byMemory, job ?? noValue, noLimit, bytes.subarray(from, to))
+  }
+
+  /** Whether a limit on numbers that has `count` series refuses the series that is being judged. */
+  #isOver(count: number, share: number, bytes: Uint8Array, from: number, to: number): boolean {
+    if (count < share) return false
+    const margin = Math.max(bucketMargin.series, share * bucketMargin.part)
+    return count >= share + margin || !this.#isFurtherBucket(bytes, from, to)
+  }
+
+  /** Whether the series that is being judged is a bucket of a classic histogram that has an active one. */
+  #isFurtherBucket(bytes: Uint8Array, from: number, to: number): boolean {
+    if (this.#limits?.completesHistograms !== true) return false
+    const index = indexOfLabel(leNameBytes, bytes, from, to)
+    return index >= 0 && this.#siblings.has(this.#judgedPairs.toSpliced(index, 1))
   }
 
   /** Retires the series that have ended, if the memory account finds that worthwhile. Returns whether it did. */
@@ -246,9 +276,7 @@ export class SeriesLimiter {
     const pair = this.#pairNamed('job')
     if (pair >= 0) return this.usage.count(pair) >= ownReserveSeriesMin ? this.#head.pairs.value(pair) : null
     // The series may still have a job that the head does not know yet
-    for (let offset = from; offset < to; offset = labelEnd(bytes, offset))
-      if (jobNameBytes.every((byte, i) => bytes[offset + i] === byte)) return null
-    return noValue
+    return indexOfLabel(jobNameBytes, bytes, from, to) >= 0 ? null : noValue
   }
 
   /** Counts a refusal, and returns the number of its cause. */
@@ -462,4 +490,11 @@ export class SeriesLimiter {
     for (const [publisher, refs] of state.refused)
       for (const ref of refs) this.#setRefusal(publisher, ref, unknownCause)
   }
+}
+
+/** The position of a label among those in the canonical label bytes[from, to); −1 if there is none with this name. */
+function indexOfLabel(nameBytes: readonly number[], bytes: Uint8Array, from: number, to: number): number {
+  for (let offset = from, index = 0; offset < to; offset = labelEnd(bytes, offset), index++)
+    if (nameBytes.every((byte, i) => bytes[offset + i] === byte)) return index
+  return -1
 }

@@ -1,5 +1,5 @@
 // Replicas of one shard get the same records, but cut their heads and restart at different moments.
-import { expect, it } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import { ByteWriter } from '../../../../src/core/base/bytes.ts'
 import { silentLogger } from '../../../../src/core/base/logger.ts'
 import { seededRng } from '../../../../src/core/base/rng.ts'
@@ -142,6 +142,57 @@ it.each([1, 2, 3])('limits of labels refuse what a plain model does, seed %d', (
     if (rng.chance(0.02)) replica.restart()
   })
   expect(refused).toBeGreaterThan(100)
+})
+
+describe('a classic histogram at a limit', () => {
+  const bucket = (id, le) => ['__name__', 'h_bucket', 'id', id, 'job', 'j', 'le', `${le}`]
+  const buckets = (id, count) => Array.from({ length: count }, (_, le) => bucket(id, le))
+  /** Returns a function that announces series in one record, and counts those that are admitted. */
+  function shardWith(limits) {
+    const replica = new Replica()
+    let nextRef = 0
+    return (series) => {
+      const builder = new WriteBatchBuilder()
+      for (const labels of series) {
+        builder.announce(nextRef, labelBytes(labels))
+        builder.add(nextRef++, minute, 1)
+      }
+      const refused = replica.apply(builder.encode(minute, 0, limitsOf({ completesHistograms: true, ...limits })))
+      replica.restart()
+      return series.length - refused.length
+    }
+  }
+
+  describe.each([
+    { limit: 'all series', limits: { seriesMax: 15 } },
+    { limit: 'a label', limits: { labels: [{ by: 'job', seriesMax: 15, except: [], isEnforced: true }] } },
+  ])('on $limit', ({ limits }) => {
+    it('is admitted whole or not at all', () => {
+      const admit = shardWith(limits)
+      expect(['a', 'b', 'c'].map((id) => admit(buckets(id, 12)))).toEqual([12, 12, 0])
+    })
+
+    it('is completed by buckets of later records, but not by other series', () => {
+      const admit = shardWith(limits)
+      expect(admit(buckets('a', 15))).toBe(15)
+      const similar = [bucket('a', 1).slice(0, -2), [...bucket('a', 1), 'more', 'x'], bucket('a', 1).toSpliced(2, 2)]
+      expect([admit(similar), admit([bucket('a', '+Inf')])]).toEqual([0, 1])
+    })
+
+    it('cannot grow without bound', () => expect(shardWith(limits)(buckets('a', 1_000))).toBe(15 + 128))
+
+    it('is cut as before in the records of an older release', () =>
+      expect(shardWith({ ...limits, completesHistograms: undefined })(buckets('a', 20))).toBe(15))
+  })
+
+  it('on memory is admitted whole or not at all', () => {
+    const admit = shardWith({ headBytesMax: 2_000_000, accounting: 2 })
+    const series = Array.from({ length: 50 }, (_, i) =>
+      Array.from({ length: 10 }, (_, k) => buckets(`${i} ${k}`, 13)).flat(),
+    )
+    const admitted = series.map(admit)
+    expect([admitted.at(-1), admitted.filter((count) => count % 13 !== 0)]).toEqual([0, []])
+  })
 })
 
 it.each([1, 2, 3])('all replicas refuse the same series for lack of memory, seed %d', (seed) => {
