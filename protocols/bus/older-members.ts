@@ -97,6 +97,8 @@ export const firstFormats = {
   otlpZeroThreshold: 10,
   /** Each node adds up the deltas of OTLP that it receives. */
   forwardedDeltas: 10,
+  /** Rules lack the samples that such a node cannot store. */
+  unstoredSamples: 10,
   /** A series limit may admit only some buckets of a classic histogram. */
   wholeHistograms: 10,
 } as const

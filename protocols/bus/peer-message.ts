@@ -2,6 +2,7 @@
 // is down, such as parts of queries and the files of replicas. Requests and responses are msgpack, with columns in
 // binary. Nodes of different versions work together, so the names of kinds and fields must not change.
 // peer-responses.ts has the response to each kind.
+import type { UnstoredRequest } from './unstored-samples.ts'
 import {
   messageOf,
   PromhiveError,
@@ -95,6 +96,7 @@ export type PeerRequest =
   | PushgatewayRequest
   | ForwardedWrite
   | ForwardedDeltas
+  | UnstoredRequest
   /** An admin command for the whole hive, which each node runs on its own data. */
   | AdminOrder
   /** Starts the transfer of a shard's files. They stay unchanged for `read` requests until `release`. */

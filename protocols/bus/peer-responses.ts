@@ -14,6 +14,7 @@ import type {
 } from './peer-message.ts'
 import type { ImportState } from './repair-messages.ts'
 import type { OtlpOutcome } from '../otlp/response.ts'
+import type { UnstoredResponse } from './unstored-samples.ts'
 import type { WriteResponse } from '../remote/write-response.ts'
 
 /**
@@ -63,6 +64,8 @@ export type PeerResponses = Readonly<{
   write: WriteResponse
   /** Null if the node's flags keep it from adding up deltas for others. */
   deltas: OtlpOutcome | null
+  /** Null if the node should have new samples in memory, but does not. */
+  unstored: UnstoredResponse | null
   cleanTombstones: null
   verify: NodeVerification
   /** Descriptions of what the snapshot lacks. */

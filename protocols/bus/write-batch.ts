@@ -415,6 +415,18 @@ export class WriteBatchBuilder {
     this.#pendingReleases = Array.from(failed.released).concat(this.#pendingReleases)
   }
 
+  /** Removes the series that are both announced and released, and returns their refs. They must have no samples. */
+  dropReleased(): Set<number> {
+    const released = new Set(this.#pendingReleases)
+    const dropped = new Set<number>()
+    readAnnouncements(this.takeAnnouncements(), (ref, bytes, from, to, createdUs) => {
+      if (released.has(ref)) dropped.add(ref)
+      else this.announce(ref, bytes.subarray(from, to), createdUs)
+    })
+    this.#pendingReleases = this.#pendingReleases.filter((ref) => !dropped.has(ref))
+    return dropped
+  }
+
   #grow(): void {
     const size = this.#refs.length * 2
     const refs = new Uint32Array(size)

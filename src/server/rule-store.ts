@@ -146,8 +146,7 @@ export class DurableRuleStore implements RuleStore, GossipedState {
    * like a step back into a time that already has samples.
    */
   get #hasWrongClock(): boolean {
-    const problem = this.#deps.hive?.membership.clocks.problem ?? null
-    return problem !== null
+    return this.clockProblem() !== null
   }
 
   /** Whether discovery has reported for all jobs since the start, or has had the time to. */
@@ -179,20 +178,19 @@ export class DurableRuleStore implements RuleStore, GossipedState {
     return this.#exchanging
   }
 
-  /** Why this node's clock makes an evaluation for the time `slotMs` meaningless; null if it does not. */
-  clockProblem(slotMs: number): string | null {
-    const { clock, hive } = this.#deps
-    if (this.#hasWrongClock) return hive!.membership.clocks.problem
+  /** Why this node's clock makes evaluations meaningless; null if it does not. */
+  clockProblem(): string | null {
+    return this.#deps.hive?.membership.clocks.problem ?? null
+  }
 
+  /** If the wall clock passes a time again because it was set back: the end of that period. Otherwise null. */
+  repeatedUntilMs(): number | null {
     // The clock may have been set since the last poll
-    if (this.isWorking) this.uptime.extend()
+    if (this.#hasStalled() && this.isWorking) this.uptime.extend()
 
-    // `repeated` has the periods that the wall clock passes a second time, because it was set back
-    const repeatedPeriod = this.uptime.repeated.find(([fromMs, toMs]) => clock.nowMs() >= fromMs && slotMs <= toMs)
-    if (repeatedPeriod === undefined) return null
-
-    const [, untilMs] = repeatedPeriod
-    return `the clock was set back, and until ${new Date(untilMs).toISOString()} queries see the samples from before`
+    const nowMs = this.#deps.clock.nowMs()
+    const [, untilMs = null] = this.uptime.repeated.find(([fromMs, toMs]) => nowMs >= fromMs && nowMs <= toMs) ?? []
+    return untilMs
   }
 
   /** Runs tasks in order, each after the last record has reached the disk, or after `syncMsMax`. */
@@ -237,9 +235,9 @@ export class DurableRuleStore implements RuleStore, GossipedState {
     if (this.#deps.hasReceivers) this.uptime.receivedMs = Math.max(this.uptime.receivedMs, untilMs)
   }
 
-  /** Scrapes that cannot be stored, as on a full disk, leave the same gap as a downtime. */
-  noteScrape(isStored: boolean): void {
-    this.#scrapeRefusedMs = isStored ? -Infinity : this.#deps.clock.monotonicMs()
+  /** Scrapes that are neither stored nor kept in memory leave the same gap as a downtime. */
+  noteScrape(isReadable: boolean): void {
+    this.#scrapeRefusedMs = isReadable ? -Infinity : this.#deps.clock.monotonicMs()
   }
 
   /** To be called when samples arrive by remote write or OTLP. */

@@ -59,6 +59,7 @@ export type HiveNode = Readonly<{
   roles: Roles
   alertmanager: OpenAlertmanager | null
   incidents: Incidents
+  metrics: MetricsRegistry
 }>
 /** A running server that is not part of a hive. */
 export type LoneServer = Omit<HiveNode, 'membership' | 'member'> & Readonly<{ membership: null }>
@@ -501,6 +502,7 @@ export class HiveWorld {
 
     const version = this.#versions.getOrInsert(name, this.newestVersion)
     const { settings, loaded } = this.#configuration(version)
+    const stubs = this.#stubPorts(name, alertmanager)
     const roles = new Roles(settings, storage, loaded, {
       ...deps,
       incidents,
@@ -511,7 +513,7 @@ export class HiveWorld {
         bus: hiveConnection.bus,
         gossip: member.ruleGossip,
       },
-      ...this.#stubPorts(name, alertmanager),
+      ...stubs,
       ...(history !== undefined && { history }),
     })
     await roles.apply(loaded)
@@ -530,7 +532,7 @@ export class HiveWorld {
       this.startNode(name)
     })
     this.addToLog(`${name} serves`)
-    return { name, membership, member, storage, roles, alertmanager, incidents }
+    return { name, membership, member, storage, roles, alertmanager, incidents, metrics: stubs.metrics }
   }
 
   /** The links of a node whose hive has external NATS servers. */
@@ -555,9 +557,10 @@ export class HiveWorld {
     incidents.open()
     const version = this.#versions.getOrInsert(name, this.newestVersion)
     const { settings, loaded } = this.#configuration(version)
+    const stubs = this.#stubPorts(name, alertmanager)
     const roles = new Roles(settings, storage, loaded, {
       ...ports,
-      ...this.#stubPorts(name, alertmanager),
+      ...stubs,
       incidents,
       hostname: name,
       hive: null,
@@ -566,7 +569,7 @@ export class HiveWorld {
     roles.start()
     keepMaintained(storage, ports)
     this.addToLog(`${name} serves`)
-    return { name, membership: null, storage, roles, alertmanager, incidents }
+    return { name, membership: null, storage, roles, alertmanager, incidents, metrics: stubs.metrics }
   }
 
   #newRandom(): MachinePorts['random'] {

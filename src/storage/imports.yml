@@ -24,6 +24,7 @@ shards: &services
   - cluster/placement
   - src/storage/tsdb
 query: [*services, src/alerting/notifier/payload.ts, src/storage/shards]
+unstored: [*services, src/storage/shards/shared, src/storage/query]
 remote-write: [*services, src/storage/shards/shared]
 bucket/service: [*services, src/storage/shards/shared, src/storage/shards/main, src/storage/query, src/storage/bucket]
 retention: [*services, src/storage/shards, src/storage/bucket/blocks/remove.ts, src/storage/bucket/coverage.ts]

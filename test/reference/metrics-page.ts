@@ -12,7 +12,7 @@ const topics = [
       limit, and \`by="__total__"\` is \`max_series\`.`,
   },
   { title: 'Queries', names: /^promhive_(query|partial)_/, note: '' },
-  { title: 'Rules and configuration', names: /^promhive_(rule|saved|access|kubernetes)_/, note: '' },
+  { title: 'Rules and configuration', names: /^promhive_(rules?|saved|access|kubernetes)_/, note: '' },
   { title: 'Blind spots', names: /^promhive_(blind_spot|server_fault)/, note: 'See [blind spots](../blind-spots.md).' },
   { title: 'Incidents', names: /^promhive_incidents/, note: '' },
   { title: 'Remote write', names: /^promhive_remote_write_/, note: '' },

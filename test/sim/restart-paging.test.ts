@@ -154,8 +154,8 @@ describe.each(shapes)('$shape', ({ isHive }) => {
     it('a new outage pages, and one that ends is resolved', async () => {
       const { site, broken } = await stepped()
       Object.assign(broken, { h0: 0, h1: 1 })
-      // The slots of a time that comes again have their samples already, so no rule can see the change earlier
-      const waitSeconds = Math.max(0, -byMs / 1000) + (byMs < 0 ? 2 * 15 : 0)
+      // After a step back, alerts end only when every target has been scraped again
+      const waitSeconds = byMs < 0 ? 2 * 15 + 10 : 0
       expect(await site.pagesWithin(waitSeconds + 2 * 15 + 30 + notifiedWithin)).toEqual([
         'Broken h0 resolved',
         'Broken h1 firing',

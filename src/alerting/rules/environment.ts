@@ -53,8 +53,8 @@ export interface RuleStore {
   readonly resumedMs: number
   /** Resolves when the store has received the records of other nodes; undefined if it has them already. */
   whenCurrent(): Promise<void> | undefined
-  /** Why this node's clock makes the results of a slot meaningless; null if it does not. */
-  clockProblem(slotMs: number): string | null
+  /** Why this node's clock makes the results of rules meaningless; null if it does not. */
+  clockProblem(): string | null
   /** Runs tasks in order, each when all records so far are durable. A slow or failing disk delays them only briefly. */
   whenDurable(task: () => void): void
   /**

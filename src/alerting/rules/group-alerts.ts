@@ -121,7 +121,7 @@ export class GroupAlerts {
   /** Why the result of an alerting rule cannot be trusted although its query has succeeded; null if it can. */
   async reasonToDistrust(rule: Rule, slotMs: number): Promise<string | null> {
     const { store, selectLast } = this.#environment
-    const problem = store?.clockProblem(slotMs) ?? null
+    const problem = store?.clockProblem() ?? null
     if (problem !== null) return problem
     if (!rule.isHeartbeat || !isInHive(this.#environment)) return null
 

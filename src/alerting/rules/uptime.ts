@@ -3,7 +3,7 @@
 // count as downtimes too.
 //
 // After the clock was set back, a range of time is repeated. The storage already has samples for that range, so new
-// scrapes are refused as duplicates.
+// scrapes are refused as duplicates, and rules read them from memory (src/storage/unstored/).
 //
 // Nodes merge their periods of uptime by union, so the hive has a downtime only while no node works.
 import type { Period, UptimeEntry } from '../../../protocols/bus/rule-records.ts'

@@ -35,8 +35,9 @@ export function warmUpAt(
   intervals: () => ScrapeIntervals,
 ): WarmUp | null {
   let latest: WarmUp | null = null
-  // Times that are repeated because the clock was set back count as downtimes
-  const repeated = uptime.repeated.map(([startMs, endMs]) => ({ startMs, endMs }))
+  // A time that is repeated because the clock was set back counts as a downtime once it is over, because rules then
+  // return to the stored samples. Until then, their results say whether they are complete
+  const repeated = uptime.repeated.filter(([, endMs]) => timeMs > endMs).map(([startMs, endMs]) => ({ startMs, endMs }))
   for (const downtime of [...uptime.downtimes(), ...repeated]) {
     const { startMs, endMs } = downtime
     // The time before the very first start (−Infinity) is followed by no warm-up

@@ -80,7 +80,7 @@ export type PeerResponderDependencies = Readonly<{
 }>
 
 /** The other kinds are handled elsewhere; gossip, for example, must work before the storage is open. */
-type StorageRequest = Exclude<PeerRequest, { kind: 'gossip' | 'rules' | 'incidents' | 'write' | 'deltas' }>
+type StorageRequest = Exclude<PeerRequest, { kind: 'gossip' | 'rules' | 'incidents' | 'write' | 'deltas' | 'unstored' }>
 
 /** Operations that other nodes may request. */
 export const peerOperations = new Map<string, Operation<unknown, unknown>>(

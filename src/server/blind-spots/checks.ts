@@ -271,7 +271,8 @@ export class BlindSpotChecks {
     const isLate = Math.abs(nowMs - this.#lastTickMs) > this.#tickMs + lateMsMax
     this.#lastTickMs = nowMs
 
-    const isCollectingSamples = this.#parts.ruleStore.isWorking
+    // The checks read the storage, so samples that only the rules have in memory do not count
+    const isCollectingSamples = this.#parts.ruleStore.isWorking && this.#context.storage.appender.health.fault === null
     const isPartitioned = ports.hive?.membership.isPartitioned === true
     if (isLate || !isCollectingSamples || isPartitioned) this.#lastDisturbedMs = monotonicMs
 

@@ -36,6 +36,8 @@ import { nextToSplit } from '../../../cluster/placement/plan-splits.ts'
 import type { PeerResponse } from '../../../protocols/bus/peer-responses.ts'
 import { operationRequest } from '../../replication/peers/operation-request.ts'
 import { collectedBlocks, collectWindow, type BlockLists } from '../../replication/bucket/window-collector.ts'
+import { UnstoredPeers } from '../../replication/reading/unstored-peers.ts'
+import type { SelectOnNode } from '../../storage/unstored/queryable.ts'
 import type { LogAppender } from '../../storage/shards/main/appender.ts'
 import { operations, type SeriesHolders } from '../../storage/shards/shared/operations.ts'
 import { publisherEpochs } from '../../storage/shards/shared/publishers.ts'
@@ -108,6 +110,7 @@ export class MemberStorage implements HivePart {
     obey: () => Promise.reject(new PromhiveError('UNAVAILABLE', 'this node is starting')),
     pushgateway: async () => ({ groups: null }),
   }
+  #selectUnstored: SelectOnNode | null = null
   readonly requestPeer: Peers['request'] = (...request) => this.#peers.request(...request)
 
   constructor(deps: MemberStorageDependencies) {
@@ -474,6 +477,11 @@ export class MemberStorage implements HivePart {
     }
   }
 
+  shareUnstored(select: SelectOnNode): UnstoredPeers {
+    this.#selectUnstored = select
+    return new UnstoredPeers({ ...this.#deps, request: this.requestPeer })
+  }
+
   /** Registers handlers for requests of other nodes. */
   serve(handlers: Partial<PeerHandlers>): void {
     this.#peerHandlers = { ...this.#peerHandlers, ...handlers }
@@ -497,6 +505,7 @@ export class MemberStorage implements HivePart {
         return this.#gossipHandlers[request.kind]?.({ ...request, kind: 'gossip' })
       if (request.kind === 'write') return this.forwarder?.respond(request)
       if (request.kind === 'deltas') return this.deltaForwarder?.respond(request) ?? Promise.resolve(null)
+      if (request.kind === 'unstored') return this.#selectUnstored?.(request.selections)
 
       return this.#parts?.responder.respond(request, requesterGone)
     })

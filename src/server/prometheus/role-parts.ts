@@ -55,6 +55,8 @@ import type { Loaded } from './configuration.ts'
 import { allMetrics } from './control-backend.ts'
 import { failureLogs } from './failure-log.ts'
 import { listenPort, monitorsItself, type Settings } from './settings.ts'
+import type { Unstored } from '../storage/unstored.ts'
+import type { DurableRuleStore } from '../rule-store.ts'
 import { wholeFromMs } from '../../storage/query/remote-read/local-start.ts'
 import type { RequestOwn } from '../../replication/peers/request-everyone.ts'
 import type { Storage } from '../storage/storage.ts'
@@ -147,7 +149,12 @@ export function createRemoteRead({ storage, ports }: RoleContext): RemoteRead {
 
 export function createQueries(
   { settings: { flags, features, promql }, storage, ports, loaded }: RoleContext,
-  { remote, log, active }: Readonly<{ remote: RemoteRead; log: QueryLog; active: ActiveQueries }>,
+  {
+    remote,
+    log,
+    active,
+    unstored,
+  }: Readonly<{ remote: RemoteRead; log: QueryLog; active: ActiveQueries; unstored: Unstored }>,
 ): QueryService {
   const { clock, metrics, logger } = ports
   const shards = shardsQueryable(storage)
@@ -164,6 +171,7 @@ export function createQueries(
     clock,
     metrics,
     queryable: ports.withPast?.(shardsAndBucket) ?? withRemoteRead(shardsAndBucket, remote),
+    forRules: unstored.forRules,
     isolation,
     log,
     active,
@@ -222,6 +230,7 @@ type RuleParts = Readonly<{
   pauses: Pauses
   targetPauseEndMs: RuleEnvironment['targetPauseEndMs']
   store: RuleStore
+  unstored: Unstored
   /** Blind spots are failures of the monitoring itself, such as a rule that can never fire. */
   blindSpots: BlindSpotRecords
   /** Whether an outage might notify nobody. */
@@ -230,7 +239,7 @@ type RuleParts = Readonly<{
 
 export function createRules(
   { settings, storage, ports, runtime, loaded }: RoleContext,
-  { queries, notifier, pauses, targetPauseEndMs, store, blindSpots, stopsHeartbeat }: RuleParts,
+  { queries, notifier, pauses, targetPauseEndMs, store, unstored, blindSpots, stopsHeartbeat }: RuleParts,
 ): RuleManager {
   const { flags, given: givenFlags, features, promql, externalUrl, memory } = settings
   const { clock, metrics, logger } = ports
@@ -262,7 +271,7 @@ export function createRules(
       isWaived: (group, rule, metric) => blindSpots.isWaived(deadRule(group, rule, { metric })),
     },
     stopsHeartbeat,
-    appender: storage.appender,
+    appender: unstored.samples.forRules(storage.appender),
     alertBytes: alertBytes(memory),
     tenantLabel: ports.scopeLabel,
     send: (alerts) => notifier.send(alerts),
@@ -293,17 +302,12 @@ function scrapeIntervalsOf({ config }: Loaded): ScrapeIntervals {
   }
 }
 
-/** @param onAppended is told whether each scrape was stored. Rules treat a time without stored scrapes as downtime. */
 export function createScrapes(
   { settings, storage, ports, runtime, loaded }: RoleContext,
   pauses: Pauses,
   cron: Pick<CronStore, 'judge'>,
-  onAppended: (isStored: boolean) => void,
+  { unstored, store }: Readonly<{ unstored: Unstored; store: Pick<DurableRuleStore, 'noteScrape'> }>,
 ): ScrapeManager {
-  // Scrapes wait briefly for each other, to share one sync of the log
-  const appender = storage.appender.lingering()
-  const noteStored = () => onAppended(true)
-  const noteFailed = () => onAppended(false)
   const { flags, features } = settings
   const { clock, random, hive, prober, metrics, logger } = ports
   const scrapeLogger = logger.child({ component: 'scrape manager' })
@@ -316,14 +320,8 @@ export function createScrapes(
     runtime,
     ...workFilters(ports, pauses),
     isOwnPushgateway: (url) => gatewayPorts.some((port) => url.includes(`:${port}/`)),
-    appender: {
-      ...appender,
-      append(batch) {
-        const result = appender.append(batch)
-        result.then(noteStored, noteFailed)
-        return result
-      },
-    },
+    // Scrapes linger: they wait briefly for each other, to share one sync of the log
+    appender: unstored.samples.forScrapes(storage.appender.lingering(), (isReadable) => store.noteScrape(isReadable)),
     memory: new ScrapeMemory(
       settings.memory,
       () => storage.workers.headBytes,

@@ -42,6 +42,7 @@ import {
   type RoleContext,
   type RolePorts,
 } from './role-parts.ts'
+import { createUnstored, type Unstored } from '../storage/unstored.ts'
 import type { Discovered } from '../../replication/setup/node-setup.ts'
 import { ruleSlots } from '../../analysis/incidents/rule-slots.ts'
 import { BlindSpotChecks, type CheckedParts } from '../blind-spots/checks.ts'
@@ -84,6 +85,7 @@ export class Roles {
   /** Sends a request to all nodes of a hive. Set after construction; null outside a hive. */
   requestEveryone: RequestOwn | null = null
   readonly discoveryPorts: Omit<DiscoveryPorts, 'trouble'>
+  readonly #unstored: Unstored
   readonly #remoteRead: RemoteRead
   /** The targets and rule groups that users have paused. */
   readonly #pauses: Pauses
@@ -115,10 +117,13 @@ export class Roles {
       logger: logger.child({ component: 'activeQueryTracker' }),
     })
     this.#remoteRead = createRemoteRead(context)
+    const unstored = createUnstored(context, () => this.ruleStore)
+    this.#unstored = unstored
     this.queries = createQueries(context, {
       remote: this.#remoteRead,
       log: this.#queryLog,
       active: this.#activeQueries,
+      unstored,
     })
 
     this.#notifier = createNotifier(context)
@@ -161,10 +166,11 @@ export class Roles {
       pauses: this.#pauses,
       targetPauseEndMs: (labels, dataMs) => this.#scrapes.paused?.pauseEndMs(labels, dataMs) ?? null,
       store,
+      unstored,
       blindSpots: records,
       stopsHeartbeat: () => this.blindSpots.stopsHeartbeat,
     })
-    this.#scrapes = createScrapes(context, this.#pauses, this.cron, (isStored) => store.noteScrape(isStored))
+    this.#scrapes = createScrapes(context, this.#pauses, this.cron, { unstored, store })
     const checkedParts: CheckedParts = {
       records,
       clients: this.blindSpots.clients,
@@ -345,6 +351,7 @@ export class Roles {
     this.ruleStore.endWork()
     await this.#scrapes.stop()
     await this.#rules.stop()
+    this.#unstored.samples.stop()
     // Closed first, so that it accepts no report which could not be sent to the other nodes any more
     await this.cron.close()
     await this.ruleStore.close()

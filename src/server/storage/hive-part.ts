@@ -11,6 +11,8 @@ import type { HiveRemoteWriteDependencies } from '../../replication/sending/remo
 import type { RetentionInHive } from '../../storage/retention/maintenance.ts'
 import type { RuleAgreement } from '../../storage/retention/rules/rule-retention.ts'
 import type { RemoteWrite } from '../../storage/remote-write/manager.ts'
+import type { UnstoredPeers } from '../../replication/reading/unstored-peers.ts'
+import type { SelectOnNode } from '../../storage/unstored/queryable.ts'
 import type { LogAppender, RecordLog } from '../../storage/shards/main/appender.ts'
 import type { SeriesHolders } from '../../storage/shards/shared/operations.ts'
 import type { OtherReplicas } from '../../storage/shards/main/other-replicas.ts'
@@ -96,6 +98,8 @@ export interface HivePart extends RetentionInHive {
     wasCleanShutdown: boolean,
     limitBytes: () => number,
   ): SeriesHolders
+  /** Lets the rules of other nodes read the samples that this one has only in memory. Returns access to theirs. */
+  shareUnstored(select: SelectOnNode): Pick<UnstoredPeers, 'list'>
   /** Starts outgoing remote write. The nodes of the hive divide the sending among them. */
   remoteWrite(workers: StorageWorkers, deps: RemoteWriteOfHive): Pick<RemoteWrite, 'apply' | 'stop'>
   stop(): void

@@ -544,7 +544,7 @@ function ruleDelayAtStart({ retentionRules, dataDirectory }: StorageOptions, dis
 }
 
 type AppenderParts = Readonly<{
-  /** Why appends are refused at present. */
+  /** Why appends are refused at present, to leave room on the disk. */
   refusal: () => string | null
   /** The general retention time at present; 0 for none. */
   retentionMs: () => number
@@ -560,7 +560,12 @@ function newAppender(
   shards: number,
   { refusal, retentionMs, directoryWatch, workers }: AppenderParts,
 ): LogAppender {
-  const appender = new LogAppender({
+  const whyNoRoom = (): string | null => {
+    const reason = refusal()
+    if (reason !== null) appender.health.noteFault('disk-full')
+    return reason
+  }
+  const appender: LogAppender = new LogAppender({
     log,
     clock,
     shards: hive?.shards ?? shards,
@@ -572,7 +577,7 @@ function newAppender(
     appliedWaitMs: hive === undefined ? appliedWaitMs : hiveAppliedWaitMs,
     outstandingBytesMax,
     receivedBytesMax: Math.min(outstandingBytesMax, options.memory?.scrapeBytes ?? Infinity),
-    refusal: (isScrape) => hive?.refusal(isScrape) ?? refusal(),
+    refusal: (isScrape) => hive?.refusal(isScrape) ?? whyNoRoom(),
     // The log of a hive is on NATS
     whyNotDurable: () => (hive === undefined && directoryWatch.isGone() ? 'the data directory is gone' : null),
     storesStartTimes: options.startTimes ?? false,

@@ -61,6 +61,8 @@ export type QueryServiceOptions = Readonly<{
   workers: StorageWorkers
   /** All sources of samples. */
   queryable: Queryable
+  /** Adds the samples that only rules may read; default: there are none. */
+  forRules?: (inner: Queryable) => Queryable
   /**
    * Returns the unfinished appends that a new query must not see, and in a hive its read index: the offsets that
    * replicas must have applied. Only a rule passes its timestamp. Default: nothing is hidden.
@@ -499,8 +501,10 @@ export class QueryService {
    * Workers take turns as coordinators, but a query that may reuse steps goes to the worker that keeps them.
    */
   async #evaluate<T>({ scope, ...request }: QueryRequest, signal: Reservation, origin: QueryOrigin | null): Promise<T> {
+    const isOfRule = origin !== null && 'ruleGroup' in origin
+    const sources = (isOfRule ? this.#options.forRules?.(this.queryable) : null) ?? this.queryable
     // A rule also sees its group's results that still wait for the disk (`unsynced`)
-    const queryable = withScope(withUnsynced(this.queryable, origin?.unsynced ?? []), scope)
+    const queryable = withScope(withUnsynced(sources, origin?.unsynced ?? []), scope)
     // Null unless a single worker has all samples
     const direct = queryable.direct()
     const isolate = async (): Promise<Visibility> => {
@@ -508,7 +512,7 @@ export class QueryService {
       return this.#options.isolation?.(ruleTimeMs) ?? { isolation: [] }
     }
     const read = new Read(signal, origin?.span ?? null)
-    read.isOfRule = origin !== null && 'ruleGroup' in origin
+    read.isOfRule = isOfRule
     if (direct === null) return this.#runInStages<T>(queryable, request, signal, read, isolate)
 
     const visibility = await isolate()

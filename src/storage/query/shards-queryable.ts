@@ -104,16 +104,17 @@ export function shardsQueryable({
   }
 }
 
+/** Whether a leaf needs more than the newest sample of each series. */
+export function readsRange({ work, grid }: LeavesRequest['leaves'][number]): boolean {
+  const isInstantSelector = work.kind === 'lookback'
+  return !isInstantSelector || grid.steps > 1
+}
+
 /**
  * Returns a collector for the data that the leaves (the parts of a query that read samples) cannot read. For a rule, a
  * range is unreadable if any part of it is.
  */
 export function gapsOf({ leaves, changes }: LeavesRequest, { form }: QueryRequest, { isOfRule }: Read): Gaps {
-  const readsRange = ({ work, grid }: LeavesRequest['leaves'][number]): boolean => {
-    const isInstantSelector = work.kind === 'lookback'
-    return !isInstantSelector || grid.steps > 1
-  }
-
   return new Gaps({
     isOfRule,
     // Reused steps are not read, but their gaps belong to the response

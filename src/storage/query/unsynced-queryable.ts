@@ -1,6 +1,8 @@
 // Lets the queries of a rule group see the group's earlier results that still wait to be written to a slow disk
 // (src/alerting/rules/group-writes.ts).
+import type { Matcher } from '../../core/model/matcher.ts'
 import { Scope } from '../../core/model/scope.ts'
+import type { Leaf } from '../../promql/leaf/leaf.ts'
 import { nativeMatchers } from '../../promql/native-as-classic.ts'
 import type { TimedSamples } from '../../alerting/rules/samples.ts'
 import type { RemoteColumns } from '../shards/shared/query-protocol.ts'
@@ -17,12 +19,9 @@ export function withUnsynced(inner: Queryable, unsynced: readonly TimedSamples[]
     leaves(stage, query, read) {
       // Each leaf (a part of the query that reads one selector) takes its matching results along like series of another
       // server, and the workers merge them in
-      const remote = stage.leaves.map(({ matchers, features, startMs, endMs }) => {
-        // With this feature, a selector for classic series also reads the native histograms that are shown as such
-        const histogramMatchers = features.nativeAsClassic === true ? nativeMatchers(matchers) : null
+      const remote = stage.leaves.map(({ startMs, endMs, ...leaf }) => {
         // A `Scope` tests labels against matchers
-        const selectors = [new Scope(matchers)]
-        if (histogramMatchers !== null) selectors.push(new Scope(histogramMatchers))
+        const selectors = selectorsOfLeaf(leaf).map((matchers) => new Scope(matchers))
         return reversed
           .filter(({ timeMs }) => timeMs >= startMs && timeMs <= endMs)
           .flatMap((samples) => matchingSeries(samples, selectors))
@@ -30,6 +29,12 @@ export function withUnsynced(inner: Queryable, unsynced: readonly TimedSamples[]
       return inner.leaves({ ...stage, remote }, query, read)
     },
   }
+}
+
+/** With `nativeAsClassic`, a selector for classic series also reads the native histograms that are shown as such. */
+export function selectorsOfLeaf({ matchers, features }: Pick<Leaf, 'matchers' | 'features'>): (readonly Matcher[])[] {
+  const histogramMatchers = features.nativeAsClassic === true ? nativeMatchers(matchers) : null
+  return histogramMatchers === null ? [matchers] : [matchers, histogramMatchers]
 }
 
 /** The series of one evaluation's result that match any of the selectors, each with its single sample. */

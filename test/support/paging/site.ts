@@ -26,6 +26,8 @@ const alertmanagerText = (groupIntervalMs: number, pagerTimeoutMs = 0) =>
       repeat_interval: '4d',
       routes: [
         { match: unroutedLabels, receiver: 'nobody' },
+        // The pager shows what the rules send. blind-spots.test.ts covers the server's own reports
+        { matchers: ['alertname=BlindSpot'], receiver: 'nobody' },
         { matchers: ['alertname=Heartbeat'], receiver: 'watchdog', repeat_interval: `${heartbeatRepeatMs}ms` },
       ],
     },

@@ -100,7 +100,7 @@ export class AckTracker {
     return this.#shards.reduce((sum, { waiting }) => sum + waiting.size, 0)
   }
 
-  /** The records that await a shard's ack, oldest first. Only in a hive. */
+  /** The records that await a shard's ack, oldest first. They have their `bytes` only in a hive. */
   unacked(shard: number): Omit<Sealed, 'released'>[] {
     return Array.from(this.#shards[shard]!.waiting.values(), (waiter) => ({ ...waiter, bytes: waiter.bytes! }))
   }

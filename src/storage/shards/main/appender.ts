@@ -31,12 +31,14 @@ import { AckTracker } from './ack-tracker.ts'
 import type { AppenderOptions, RecordLog } from './appender-options.ts'
 import { GroupCommit } from './group-commit.ts'
 import { HistogramOrder } from '../../../../protocols/bus/histogram-order.ts'
+import { readOpenLabels, type AppliedAnnouncements } from './open-labels.ts'
 import type { OpenSeries } from './open-series.ts'
 import { PendingAppend } from './pending-append.ts'
 import { RecordSender } from './record-sender.ts'
 import { unappliedBytesMax } from './record-backlog.ts'
 import { beginPart, takeRef, type ShardOutbox } from './shard-outbox.ts'
 import { hiddenAppends } from './unfinished-appends.ts'
+import type { WriteHealth } from './write-health.ts'
 import { isOwnMetric, isOwnMetricBytes, WriterLimits } from './writer-limits.ts'
 import type { LimitsOf } from '../../../../protocols/bus/write-batch.ts'
 import type { BatchDeletion } from '../../../../protocols/bus/batch-parts.ts'
@@ -83,6 +85,8 @@ export class LogAppender implements Appender {
   activeAppends = 0
   /** The monotonic time at which a request was last refused because this node or the shards were behind. */
   lastOverloadMs = -Infinity
+  /** The monotonic time of the last append of remote write or OTLP, whether it was stored or not. */
+  lastReceivedMs = -Infinity
   /** Deletions that some shards have yet to apply. */
   activeDeletions = 0
   /** Set by `fence`. */
@@ -220,6 +224,7 @@ export class LogAppender implements Appender {
       isRefused: (handle) => this.isRefused(handle),
       release: (handle) => this.release(handle),
       append: (batch) => {
+        this.lastReceivedMs = this.#options.clock.monotonicMs()
         this.#options.onReceived?.()
         const reason = this.#options.whyNotDurable?.() ?? null
         if (reason !== null) return this.#refuse(batch, reason)
@@ -468,6 +473,20 @@ export class LogAppender implements Appender {
 
   get publisher(): number {
     return this.#options.publisher
+  }
+
+  get health(): WriteHealth {
+    return this.#sender.health
+  }
+
+  /** Calls `onLabels` for all handles that are open now, and for some that were. The last call for a handle holds. */
+  async readOpenLabels(
+    applied: AppliedAnnouncements,
+    onLabels: (handle: SeriesHandle, labels: Uint8Array) => void,
+  ): Promise<void> {
+    const deps = { acks: this.#acks, clock: this.#options.clock, applied }
+    for (const outbox of this.#sender.outboxes)
+      await readOpenLabels(outbox, deps, (ref, labels) => onLabels(this.limits.handleOf(outbox.shard, ref), labels))
   }
 
   /** The series that this node has announced to a shard. Only in a hive. */

@@ -58,6 +58,11 @@ export class OpenSeries {
     this.#hasReleased ||= entry.released.length > 0
   }
 
+  /** Forgets the records from this sequence on, which have failed. A later record repeats what they announce. */
+  forgetFrom(sequence: number): void {
+    while ((this.#entries.at(-1)?.sequence ?? -Infinity) >= sequence) this.#bytes -= bytesOf(this.#entries.pop()!)
+  }
+
   /** Whether the entries have grown enough since the last `tidy` that many may be for released series. */
   get needsTidying(): boolean {
     return !this.#isTidying && this.#hasReleased && this.#bytes > Math.max(tidyBytesMin, this.#bytesAfterTidy * 2)

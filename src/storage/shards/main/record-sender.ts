@@ -18,6 +18,7 @@ import type { AckTracker } from './ack-tracker.ts'
 import type { AppenderOptions, RecordLog } from './appender-options.ts'
 import {
   childOutbox,
+  dropEndedSeries,
   endPart,
   failQueue,
   giveBackRefs,
@@ -26,6 +27,7 @@ import {
   type ShardOutbox,
 } from './shard-outbox.ts'
 import { noteSealed } from './unfinished-appends.ts'
+import { WriteHealth } from './write-health.ts'
 import type { WriterLimits } from './writer-limits.ts'
 import { assert } from '../../../core/base/assert.ts'
 
@@ -45,6 +47,13 @@ const releaseEveryRecords = 16
  * carried over from failed records.
  */
 const carriedOverFactor = 1.25
+/**
+ * After a start on a full disk, each attempt encodes the labels of all series again. Pauses limit that work, which
+ * would starve scrapes and rules.
+ */
+const carriedOverBytesPerMs = 256
+const failedPauseMsMin = 500
+const failedPauseMsMax = 5_000
 /** Records without samples need no out-of-order window. */
 const noOutOfOrderWindow = 0
 /** How often an append with an unknown outcome is repeated, and the first of the waits, which double. */
@@ -60,6 +69,7 @@ export class RecordSender {
   /** For metrics. */
   recordsAppended = 0
   bytesAppended = 0
+  readonly health: WriteHealth
   readonly #options: AppenderOptions
   readonly #limits: WriterLimits
   readonly #acks: AckTracker
@@ -77,6 +87,7 @@ export class RecordSender {
     outOfOrderWindowMs: () => number,
   ) {
     this.#options = options
+    this.health = new WriteHealth(options.clock)
     this.#limits = writerLimits
     this.#acks = acks
     this.#outOfOrderWindowMs = outOfOrderWindowMs
@@ -281,6 +292,7 @@ export class RecordSender {
         result = { kind: 'unavailable', why: String(thrown) }
       }
       outbox.inFlight = null
+      this.health.note(result)
 
       if (result.kind === 'ok') {
         this.recordsAppended++
@@ -300,6 +312,9 @@ export class RecordSender {
         // Fails the appends of this record and of all queued ones
         const queuedBytes = failQueue(outbox, record, result)
         this.bytes -= size + queuedBytes
+        giveBackRefs(outbox, dropEndedSeries(outbox), this.#options.clock.monotonicMs(), isRefused)
+        const pauseMs = Math.min(outbox.builder.announcementBytes / carriedOverBytesPerMs, failedPauseMsMax)
+        if (pauseMs >= failedPauseMsMin) await this.#options.clock.sleep(pauseMs)
         // carried-over announcements wait for the next append; retrying them at once would fail in a tight loop
         if (outbox.parts.length === 0) break
       }

@@ -261,6 +261,7 @@ export function failQueue(outbox: ShardOutbox, record: Sealed, result: Exclude<A
   )
 
   const queued = outbox.queue.splice(0)
+  outbox.openSeries?.forgetFrom(record.sequence)
   // Newest first, because `carryOver` puts a record's announcements and releases before those in the builder
   for (const failed of [record, ...queued].reverse()) {
     outbox.builder.carryOver(decodeWriteBatch(failed.bytes))
@@ -272,4 +273,16 @@ export function failQueue(outbox: ShardOutbox, record: Sealed, result: Exclude<A
     }
   }
   return queued.reduce((sum, { bytes }) => sum + bytes.length, 0)
+}
+
+/**
+ * After a failure, forgets the series that have begun and ended without a stored record, and returns their refs. On a
+ * disk that stays full, every record would otherwise repeat all series that there have been since.
+ */
+export function dropEndedSeries(outbox: ShardOutbox): number[] {
+  const hasSamples = outbox.parts.length > 0
+  if (hasSamples || outbox.released.length === 0) return []
+  const dropped = outbox.builder.dropReleased()
+  outbox.released = outbox.released.filter((ref) => !dropped.has(ref))
+  return [...dropped]
 }

@@ -155,8 +155,8 @@ export type LeavesRequest = Readonly<{
   /** Like `remote`, but as chunks. Only trials (`promhive try`) set it, because nodes before 0.6 would ignore it. */
   flat?: readonly (readonly FlatSeries[])[]
   /**
-   * Set by trials and earlier releases: for each leaf, the time from which the storage is used, because `remote` has
-   * earlier samples.
+   * For each leaf, the time from which the storage is used, because `remote` or `flat` has the earlier samples. It has
+   * no effect on a leaf without such series.
    */
   localFromMs?: readonly number[]
 }>

@@ -327,3 +327,25 @@ describe('a split', () => {
     expect(await moduli()).toEqual([4, 1, 4])
   })
 })
+
+describe.each([
+  { where: 'on a single server', options: {} },
+  { where: 'in a hive', options: inHive },
+])('on a disk that stays full $where', ({ options }) => {
+  it('records and memory do not grow with the series that have ended', async () => {
+    const { appender, append, open, responses, sent } = scriptedAppender(options)
+    responses.push(...Array(1_000).fill({ kind: 'full', why: 'a test' }))
+    for (let i = 0; i < 50; i++) {
+      const handle = open(`pod ${i}`)
+      await append({ handles: [handle] })
+      appender.release(handle)
+    }
+    expect(appender.health.fault).toBe('disk-full')
+
+    responses.length = 0
+    await append()
+    const firstStored = sent.findLast(({ announcements }) => announcements.length > 0)
+    expect(namesIn(firstStored)).toEqual(['first', 'pod 49'])
+    expect(appender.openSeries(0)?.entries.length ?? 0).toBeLessThanOrEqual(2)
+  })
+})

@@ -1,0 +1,114 @@
+// Lets the queries of rules see the samples that are only in memory (unstored-samples.ts), on this node and on others.
+//
+// After a fault of the disk, they are merged with the stored ones. After the clock was set back, they replace them,
+// because the storage would replay what happened before:
+//
+//   stored    ● ● ● ● ● ● ● ● ● ● ● ● ● ● ●│○ ○ ○ ○        ● before the clock was set back
+//   in memory         │○ ○ ○ ○ ○ ○ ○ ○ ○ ○ │○ ○ ○ ○        ○ after
+//                     └─── repeated time ──┘
+//
+// A range that begins before the repeated time and ends in it cannot be read. Joining both parts would put all that a
+// counter has gained in between into one step, and the new part alone would lack what the rule looks for.
+import type { Selected, Selection, UnstoredResponse } from '../../../protocols/bus/unstored-samples.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import { largest } from '../../core/base/extremes.ts'
+import type { Queryable } from '../query/queryable.ts'
+import { readsRange } from '../query/shards-queryable.ts'
+import { selectorsOfLeaf } from '../query/unsynced-queryable.ts'
+import type { LeavesRequest, RemoteColumns } from '../shards/shared/query-protocol.ts'
+import type { RepeatedTime, UnstoredSamples } from './unstored-samples.ts'
+
+type Leaf = LeavesRequest['leaves'][number]
+/** Resolves with null if the node has samples that cannot be read. */
+export type SelectOnNode = (selections: readonly Selection[]) => Promise<UnstoredResponse | null>
+
+export type UnstoredSources = Readonly<{
+  own: Pick<UnstoredSamples, 'isInUse' | 'repeated' | 'select' | 'noteLack'>
+  /** The other nodes of a hive that may have samples in memory. */
+  others: () => readonly SelectOnNode[]
+  /** The time within which every target is scraped, and every recording rule evaluated. */
+  roundMs: () => number
+  /** Whether series also arrive by remote write or OTLP. Memory does not have those. */
+  hasSenders: () => boolean
+}>
+
+/** Workers apply `localFromMs` only to leaves that bring series. They ignore one without samples. */
+const noSeries: RemoteColumns = {
+  labels: [],
+  times: new Float64Array(0),
+  values: new Float64Array(0),
+  histograms: null,
+}
+
+export function withUnstored(inner: Queryable, sources: UnstoredSources): Queryable {
+  const { own } = sources
+  const { isInUse } = own
+  const others = sources.others()
+  if (!isInUse && others.length === 0) return inner
+
+  return {
+    ...inner,
+    // The fast path would read only the storage
+    direct: () => null,
+    async leaves(stage, query, read) {
+      const selections = stage.leaves.flatMap(({ startMs, endMs, ...leaf }, leafIndex) =>
+        selectorsOfLeaf(leaf).map((matchers) => ({ leafIndex, selection: { matchers, startMs, endMs } })),
+      )
+      const request = selections.map(({ selection }) => selection)
+      const responses = await Promise.all([own.select(request), ...others.map((select) => select(request))])
+      const selectedFor = (leafIndex: number): Selected[] =>
+        responses.flatMap(
+          (response) => response?.selected.filter((_, i) => selections[i]!.leafIndex === leafIndex) ?? [],
+        )
+
+      const { repeated } = own
+      // Memory has all series from this time on
+      const wholeSinceMs = sources.hasSenders() ? Infinity : largest(responses.map((one) => one?.sinceMs ?? Infinity))
+      const plans = stage.leaves.map((leaf, i) => {
+        const selected = selectedFor(i)
+        const reading = repeated === null ? 'merged' : readingOf(leaf, repeated, wholeSinceMs, sources.roundMs())
+        const lack = whyIncomplete(responses, selected)
+        if (lack !== null || (reading === 'partial' && wholeSinceMs === Infinity)) own.noteLack()
+        if (lack !== null) read.note({ lacks: [lack] })
+        if (reading === 'partial') {
+          // A function over a part of its range would give a wrong value
+          if (readsRange(leaf)) throw new PromhiveError('UNAVAILABLE', whyRepeated(repeated!))
+          read.note({ lacks: [whyRepeated(repeated!)] })
+        }
+        return {
+          remote: [noSeries, ...selected.flatMap(({ series }) => series), ...(stage.remote?.[i] ?? [])],
+          localFromMs: reading === 'merged' ? leaf.startMs : leaf.endMs + 1,
+        }
+      })
+
+      const remote = plans.map((plan) => plan.remote)
+      return inner.leaves({ ...stage, remote, localFromMs: plans.map((plan) => plan.localFromMs) }, query, read)
+    },
+  }
+}
+
+/** `memory` and `partial` hide the stored samples. With `partial`, memory may lack some that the leaf should read. */
+function readingOf(
+  leaf: Leaf,
+  repeated: RepeatedTime,
+  wholeSinceMs: number,
+  roundMs: number,
+): 'merged' | 'memory' | 'partial' {
+  if (leaf.endMs < repeated.startMs || leaf.startMs > repeated.endMs) return 'merged'
+
+  const hasWholeWindow = leaf.startMs >= wholeSinceMs
+  const hasNewestSamples = !readsRange(leaf) && leaf.endMs >= wholeSinceMs + roundMs
+  if (hasWholeWindow || hasNewestSamples) return 'memory'
+  // After the repeated time, the storage has the newest samples again
+  return leaf.endMs > repeated.endMs ? 'merged' : 'partial'
+}
+
+function whyIncomplete(responses: readonly (UnstoredResponse | null)[], selected: readonly Selected[]): string | null {
+  if (responses.includes(null)) return 'new samples cannot be stored, and some cannot be read from memory either'
+  const [name] = selected.flatMap(({ dropped }) => dropped)
+  return name === undefined ? null : `new samples cannot be stored, and memory has no room for those of ${name}`
+}
+
+function whyRepeated({ endMs }: RepeatedTime): string {
+  return `the clock was set back, and until ${new Date(endMs).toISOString()} only the newest scrapes can be read`
+}

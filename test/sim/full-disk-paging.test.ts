@@ -1,0 +1,186 @@
+// While no sample can be stored, outages must page and resolve as on a healthy server. Intervals are 15 s.
+import { describe, expect, it } from 'vitest'
+import { variants } from '../support/long-tests.ts'
+import { brokenRule, inOneGroup, notifiedWithin, restart, started } from '../support/paging/cases.ts'
+import type { Site } from '../support/paging/site.ts'
+
+const setFree = (site: Site, bytes: number) => {
+  for (const name of site.names) site.world.disk(name).setFree(bytes)
+  // NATS shares these disks
+  if (site.names.length > 1) for (const shard of [0, 1]) site.world.nats.limit(shard, bytes)
+}
+const fill = (site: Site) => setFree(site, 0)
+const makeRoom = (site: Site) => setFree(site, 2 ** 40)
+
+/** The gauges of the first server that are 1. */
+async function raised(site: Site): Promise<string[]> {
+  const families = await site.world.server(site.names[0]).metrics.gather()
+  return families
+    .filter(({ name }) => name === 'promhive_storage_failing' || name === 'promhive_rules_lack_samples')
+    .flatMap(({ name, samples }) => samples.filter(({ value }) => value === 1).map(({ labels }) => labels[1] ?? name))
+}
+
+/** Each outage has another path to its alert. `Gone` and `Stalled` must stay quiet while the hosts are as they are. */
+async function watching(isHive: boolean) {
+  const state = { broken: 0, hasSeries: false, errors: 0, isErring: false, requests: 0 }
+  const hosts = {
+    h0: () => `broken ${state.broken}`,
+    h1: () => (state.hasSeries ? 'appears 1' : 'other 1'),
+    h2: () => `errors ${(state.errors += Number(state.isErring))}\nrequests ${state.requests++}`,
+  }
+  const recording = { name: 'recording', rules: [{ record: 'errors:rate', expr: 'rate(errors[1m])' }] }
+  const alerting = {
+    name: 'alerting',
+    rules: [
+      { ...brokenRule, for: '30s' },
+      { alert: 'Appeared', expr: 'appears' },
+      { alert: 'Erring', expr: 'errors:rate > 0' },
+      { alert: 'Gone', expr: 'absent(broken)', for: '1m' },
+      { alert: 'Stalled', expr: 'increase(requests[6m]) < 15 and on () requests > 30' },
+    ],
+  }
+  const site = started({ isHive, hosts, rules: { '/rules.yml': [recording, alerting] } })
+  expect(await site.pagesWithin(120)).toEqual([])
+
+  const setOutage = async (isOn: boolean): Promise<void> => {
+    Object.assign(state, { broken: Number(isOn), hasSeries: isOn, isErring: isOn })
+    const pages = await site.pagesWithin(notifiedWithin + 90)
+    const status = isOn ? 'firing' : 'resolved'
+    expect(pages.sort()).toEqual([`Appeared h1 ${status}`, `Broken h0 ${status}`, `Erring h2 ${status}`])
+  }
+  return { site, setOutage }
+}
+
+describe.each([
+  { shape: 'a lone server', isHive: false },
+  { shape: 'a hive', isHive: true },
+])('$shape', ({ isHive }) => {
+  /** A hive is much slower to simulate. */
+  const rowsOf = <T>(rows: readonly T[]): readonly T[] => (isHive ? variants(rows) : rows)
+
+  it.each(
+    rowsOf([
+      { how: 'on a full disk', fail: fill },
+      { how: 'with room (control)', fail: makeRoom },
+    ]),
+  )('pages and resolves $how, and is quiet when room returns', async ({ fail }) => {
+    const { site, setOutage } = await watching(isHive)
+    fail(site)
+    await setOutage(true)
+    expect(await site.pagesWithin(400)).toEqual([])
+    await setOutage(false)
+    expect(await raised(site)).toEqual(fail === fill ? ['disk-full'] : [])
+
+    await setOutage(true)
+    makeRoom(site)
+    expect(await site.pagesWithin(400)).toEqual([])
+    expect(await raised(site)).toEqual([])
+    expect(await site.query('broken')).toMatchObject([{ value: [expect.anything(), '1'] }])
+    await setOutage(false)
+  })
+
+  it('resolves what fired before the disk was full', async () => {
+    const { site, setOutage } = await watching(isHive)
+    await setOutage(true)
+    fill(site)
+    expect(await site.pagesWithin(400)).toEqual([])
+    await setOutage(false)
+  })
+
+  it('pages while the disk is full every other moment', async () => {
+    const { site, setOutage } = await watching(isHive)
+    let isFull = false
+    const toggle = (): void => {
+      isFull = !isFull
+      setFree(site, isFull ? 0 : 2 ** 40)
+      site.world.clock.after(isFull ? 7_000 : 23_000, toggle)
+    }
+    toggle()
+    await setOutage(true)
+    expect(await site.pagesWithin(400)).toEqual([])
+    await setOutage(false)
+  })
+
+  it.each(
+    rowsOf([
+      { when: 'while it runs', isStopped: false },
+      { when: 'while it is stopped', isStopped: true },
+    ]),
+  )('pages and resolves after the clock was set back $when, and replays nothing', async ({ isStopped }) => {
+    const { site, setOutage } = await watching(isHive)
+    await site.pagesWithin(240)
+    await setOutage(true)
+    await setOutage(false)
+    await site.pagesWithin(60)
+
+    if (isStopped) await site.stop()
+    site.world.clock.jumpWall(-660_000)
+    site.start()
+    expect(await site.pagesWithin(60)).toEqual([])
+    expect(await raised(site)).toEqual(['clock'])
+    await setOutage(true)
+    await setOutage(false)
+    // The stored outage comes again meanwhile
+    expect(await site.pagesWithin(400)).toEqual([])
+    expect(await raised(site)).toEqual([])
+    await setOutage(true)
+  })
+})
+
+describe('a lone server', () => {
+  it.each(['an orderly stop', 'a crash'])('pages after %s on a full disk', async (event) => {
+    const { site, setOutage } = await watching(false)
+    fill(site)
+    await site.pagesWithin(60)
+    if (event === 'a crash') site.kill()
+    else await site.stop()
+    site.start()
+    expect(await site.pagesWithin(60)).toEqual([])
+    await setOutage(true)
+    await setOutage(false)
+
+    makeRoom(site)
+    expect([...(await site.pagesWithin(360)), ...(await restart(site, 5)), ...(await site.pagesWithin(20))]).toEqual([])
+    expect(await site.query('{__name__=~"broken|errors:rate"}')).toHaveLength(2)
+  })
+
+  it.each([
+    { failure: 'is read-only', kind: 'unavailable' },
+    { failure: 'cannot even undo a failed write', kind: 'ambiguous' },
+  ])('pages and resolves while its disk $failure', async ({ kind }) => {
+    const { site, setOutage } = await watching(false)
+    const { storage } = site.world.server('a')
+    Object.assign(storage.logFiles, { append: async () => ({ kind, why: 'a test' }) })
+    await setOutage(true)
+    await setOutage(false)
+    expect(await raised(site)).toEqual(['disk-error'])
+  })
+
+  it('refuses received samples on a full disk, and says that the rules lack them', async () => {
+    const { site } = await watching(false)
+    fill(site)
+    await site.pagesWithin(30)
+    const appender = site.world.server('a').storage.appender.receiving()
+    const handles = Uint32Array.of(appender.open(['__name__', 'received']))
+    const batch = { length: 1, handles, values: Float64Array.of(1), times: null, timeMs: site.world.clock.nowMs() }
+    const outcome = await site.world.run(appender.append(batch).catch(({ code }) => code))
+    expect([outcome, await raised(site)]).toEqual(['STORAGE_FULL', ['promhive_rules_lack_samples', 'disk-full']])
+  })
+
+  it('takes no more memory as the hours pass, although its series keep changing', async () => {
+    const host = { broken: 0, scrapes: 0 }
+    const hosts = { h0: () => `broken ${host.broken}\npod{name="${host.scrapes++}"} 1` }
+    const site = started({ isHive: false, intervalMs: 60_000, hosts, rules: inOneGroup(brokenRule) })
+    await site.pagesWithin(120)
+    fill(site)
+    const bytesAfter = async (hours: number): Promise<number> => {
+      expect(await site.pagesWithin(hours * 3_600)).toEqual([])
+      const families = await site.world.server(site.names[0]).metrics.gather()
+      return families.find(({ name }) => name === 'promhive_rules_unstored_bytes').samples[0].value
+    }
+    const earlyBytes = await bytesAfter(2.5)
+    expect(await bytesAfter(3)).toBeLessThan(earlyBytes * 1.1)
+    host.broken = 1
+    expect(await site.pagesWithin(200)).toEqual(['Broken h0 firing'])
+  })
+})
