@@ -255,7 +255,7 @@ export const serveFlagTable = [
     ),
     'blind-spots.expect-after': duration(
       '1h',
-      'How long a sender, the targets of a job, or a metric or label of a rule must have existed for their loss to be a blind spot. For a target of an agent that is no pod, --query.lookback-delta is enough.',
+      'How long a sender, the targets of a job, or a metric or label of a rule must have existed for their loss to be a blind spot. Without this flag, --query.lookback-delta is enough for a target of an agent that is no pod.',
     ),
     'blind-spots.notify': bool(
       'true',
