@@ -62,14 +62,14 @@ export const metricFaults: readonly MetricFault[] = [
   {
     ...storageFailing('disk-error'),
     kind: 'failing-disk',
-    subject: (node) => `The data disk of ${node} fails`,
+    subject: (node) => `The data disk of ${node} fails, or is gone`,
     advice: 'New samples cannot be stored. The log has the error.',
   },
   {
     ...storageFailing('clock'),
     kind: 'wrong-clock',
-    subject: (node) => `The clock of ${node} was set back`,
-    advice: 'New samples cannot be stored until the clock has passed the newest stored ones. Check the time.',
+    subject: (node) => `The clock of ${node} is wrong, or was set back`,
+    advice: 'New samples may not be stored until it is right, and has passed the newest stored ones.',
   },
   {
     kind: 'failing-rule',
@@ -239,15 +239,6 @@ export const diskFilling: ServerFault = {
   afterLookbacks: 1,
   subject: (node) => `The data disk of ${node} will soon be full`,
   advice: 'Free some space, enlarge the disk, or shorten the retention. The page Storage shows what takes the space.',
-}
-
-export const directoryGone: ServerFault = {
-  kind: 'failing-disk',
-  cause: 'directory-gone',
-  severity: 'critical',
-  afterLookbacks: halfMinute,
-  subject: (node) => `The data directory of ${node} is gone`,
-  advice: 'New samples will not survive a restart. Provide the directory again, and restart the server.',
 }
 
 export const unreadableDirectory: ServerFault = {

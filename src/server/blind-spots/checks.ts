@@ -46,7 +46,7 @@ import type { DurableRuleStore } from '../rule-store.ts'
 import { CheckFailures } from './check-failures.ts'
 import { rulesReading } from './reporting-rules.ts'
 import { scrapeJobsOf } from './scrape-jobs.ts'
-import { ServerFaults } from './server-faults.ts'
+import { ServerFaults, type WatchedParts } from './server-faults.ts'
 import { workingNodeOf } from './working-node.ts'
 
 export type CheckedParts = Readonly<{
@@ -59,6 +59,7 @@ export type CheckedParts = Readonly<{
   rules: RuleManager
   scrapes: ScrapeManager
   ruleStore: DurableRuleStore
+  storageHealth: WatchedParts['storageHealth']
   send: (alerts: readonly OutgoingAlert[]) => void
 }>
 
@@ -138,7 +139,7 @@ export class BlindSpotChecks {
       queryOf: (group) => this.#queryOf(group),
       run: (steps) => takeSlices(steps, ports.clock, () => !signal.aborted),
     })
-    this.#serverFaults = new ServerFaults(context, records, parts.rules)
+    this.#serverFaults = new ServerFaults(context, parts)
     this.#alerts = settings.flags['blind-spots.notify']
       ? new BlindSpotAlerts({
           rulesReading: (metrics) => rulesReading(metrics, context.loaded().groups, ruleStore.records),

@@ -11,7 +11,6 @@ import { MetricWatch } from '../../alerting/blind-spots/metric-watch.ts'
 import { isReported, subjectId, type BlindSpotRecords } from '../../alerting/blind-spots/records.ts'
 import type { Round } from '../../alerting/blind-spots/round.ts'
 import {
-  directoryGone,
   diskFilling,
   droppedAlerts,
   failingGroup,
@@ -28,6 +27,13 @@ import { byMemory, byTotal, causeText, forgottenCause } from '../../core/model/s
 import { reserveBytes } from '../../core/ports/disk-reserve.ts'
 import type { RoleContext } from '../prometheus/role-parts.ts'
 
+export type WatchedParts = Readonly<{
+  records: BlindSpotRecords
+  rules: RuleManager
+  /** The metrics that say whether samples are stored. They cost little, and are too urgent to wait for `collect`. */
+  storageHealth: () => MetricFamily[]
+}>
+
 /** A fault that holds now. `labels` tell several of one cause apart, and `detail` is a clause for the message. */
 type Finding = Readonly<{ fault: ServerFault; labels?: Readonly<Record<string, string>>; detail?: string }>
 
@@ -39,6 +45,7 @@ export class ServerFaults {
   readonly #context: RoleContext
   readonly #records: BlindSpotRecords
   readonly #rules: RuleManager
+  readonly #storageHealth: () => MetricFamily[]
   readonly #metricWatch: MetricWatch
   readonly #diskForecast = new DiskForecast()
   /** The watched metrics that are computed on demand, as of the last `collect`. */
@@ -46,10 +53,11 @@ export class ServerFaults {
   /** Since when each fault has held, by the id of its entry, on the monotonic clock. */
   #heldSinceMs = new Map<string, number>()
 
-  constructor(context: RoleContext, records: BlindSpotRecords, rules: RuleManager) {
+  constructor(context: RoleContext, { records, rules, storageHealth }: WatchedParts) {
     this.#context = context
     this.#records = records
     this.#rules = rules
+    this.#storageHealth = storageHealth
     this.#metricWatch = new MetricWatch(context.settings.flags['query.lookback-delta'])
   }
 
@@ -60,8 +68,11 @@ export class ServerFaults {
 
   check(round: Round): void {
     const monotonicMs = this.#context.ports.clock.monotonicMs()
+    const families = [...this.#storageHealth(), ...this.#collected]
     const findings: Finding[] = [
-      ...this.#metricWatch.holding((metric) => this.#samplesOf(metric), monotonicMs).map((fault) => ({ fault })),
+      ...this.#metricWatch
+        .holding((metric) => this.#samplesOf(metric, families), monotonicMs)
+        .map((fault) => ({ fault })),
       ...this.#diskFindings(monotonicMs),
       ...this.#refusals(round),
       ...this.#unreadableDirectories(),
@@ -102,16 +113,14 @@ export class ServerFaults {
     return (hive && nodeOf(hive.membership.table, hive.membership.number)?.name) ?? hostname
   }
 
-  #samplesOf(metric: string): readonly MetricSample[] {
+  #samplesOf(metric: string, families: readonly MetricFamily[]): readonly MetricSample[] {
     const { metrics, ownAlertmanager } = this.#context.ports
     const registered = metrics.samplesOf(metric) ?? ownAlertmanager?.samplesOf(metric)
-    return registered ?? this.#collected.filter(({ name }) => name === metric).flatMap(({ samples }) => samples)
+    return registered ?? families.find(({ name }) => name === metric)?.samples ?? []
   }
 
   #diskFindings(monotonicMs: number): Finding[] {
-    const { storage, ports, settings } = this.#context
-    if (storage.problems().directoryGone) return [{ fault: directoryGone }]
-
+    const { ports, settings } = this.#context
     const space = ports.disk.space(settings.dataDirectory)
     if (space === null) return []
     const reading = { ...space, reserveBytes: reserveBytes(space.totalBytes) }

@@ -178,6 +178,7 @@ export class Roles {
       rules: this.#rules,
       scrapes: this.#scrapes,
       ruleStore: store,
+      storageHealth: unstored.metrics,
       send: (alerts) => this.#notifier.send(alerts),
     }
     this.blindSpotChecks = settings.isAgent ? null : new BlindSpotChecks(context, checkedParts)

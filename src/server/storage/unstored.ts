@@ -15,7 +15,11 @@ import type { Loaded } from '../prometheus/configuration.ts'
 import type { Settings } from '../prometheus/settings.ts'
 import type { Storage } from './storage.ts'
 
-export type Unstored = Readonly<{ samples: UnstoredSamples; forRules: (inner: Queryable) => Queryable }>
+export type Unstored = Readonly<{
+  samples: UnstoredSamples
+  forRules: (inner: Queryable) => Queryable
+  metrics: () => MetricFamily[]
+}>
 type UnstoredContext = Readonly<{
   settings: Settings
   storage: Storage
@@ -61,7 +65,7 @@ export function createUnstored(context: UnstoredContext, store: () => Store): Un
     clock.monotonicMs() - appender.lastReceivedMs < sendersExpectedMs ||
     clock.nowMs() - store().uptime.receivedMs < sendersExpectedMs
 
-  metrics.collect(() => {
+  const currentMetrics = (): MetricFamily[] => {
     const fault = storage.problems().directoryGone ? 'disk-error' : appender.health.fault
     const isRepeated = store().repeatedUntilMs() !== null
     const hasWrongClock = isRepeated || (hive?.membership.clocks.problem ?? null) !== null
@@ -73,7 +77,8 @@ export function createUnstored(context: UnstoredContext, store: () => Store): Un
       lacksSamples && !settings.isAgent,
       samples.bytes,
     )
-  })
+  }
+  metrics.collect(currentMetrics)
 
   const peers = storage.hive?.shareUnstored((selections) => samples.select(selections))
   const sources: UnstoredSources = {
@@ -82,7 +87,7 @@ export function createUnstored(context: UnstoredContext, store: () => Store): Un
     roundMs: () => 2 * longestIntervalMs(loaded()) + warmUpMarginMs,
     hasSenders,
   }
-  return { samples, forRules: (inner) => withUnstored(inner, sources) }
+  return { samples, forRules: (inner) => withUnstored(inner, sources), metrics: currentMetrics }
 }
 
 /** All words of the rules' expressions, among which are the names of their metrics. Blind spots are found by `up`. */
