@@ -25,6 +25,7 @@ import type { MetricFamily, MetricSample } from '../../core/base/metrics.ts'
 import { labelsFromObject, quote } from '../../core/model/labels.ts'
 import { byMemory, byTotal, causeText, forgottenCause } from '../../core/model/series-limits.ts'
 import { reserveBytes } from '../../core/ports/disk-reserve.ts'
+import type { DiskSpace } from '../../core/ports/disk.ts'
 import type { RoleContext } from '../prometheus/role-parts.ts'
 
 export type WatchedParts = Readonly<{
@@ -120,11 +121,20 @@ export class ServerFaults {
   }
 
   #diskFindings(monotonicMs: number): Finding[] {
-    const { ports, settings } = this.#context
-    const space = ports.disk.space(settings.dataDirectory)
+    const space = this.#diskSpace()
     if (space === null) return []
     const reading = { ...space, reserveBytes: reserveBytes(space.totalBytes) }
     return this.#diskForecast.isFilling(reading, monotonicMs) ? [{ fault: diskFilling }] : []
+  }
+
+  /** A disk that cannot be measured must not keep its own failure from being listed. */
+  #diskSpace(): DiskSpace | null {
+    const { ports, settings } = this.#context
+    try {
+      return ports.disk.space(settings.dataDirectory)
+    } catch {
+      return null
+    }
   }
 
   #refusals({ nowMs, lookbackMs }: Round): Finding[] {
