@@ -66,6 +66,13 @@ describe.each([
     expect([held(), resolved()]).toEqual([[], ['Broken node a2:80']])
   })
 
+  it('keeps an alert until its range has filled again', async () => {
+    const { estate, pause, resolved } = await firingEstate(isHive, { Full: 'count_over_time(broken[2m]) > 8' })
+    await pause('node', 'a2', 4)
+    await estate.pass(9)
+    expect(resolved()).toEqual([])
+  })
+
   it('holds no alert that is also about a target that is scraped', async () => {
     const { estate, setBroken, pause, held, resolved } = await firingEstate(isHive, {
       Broken: 'broken == 1',

@@ -5,6 +5,7 @@
 // as `vector(1)`, which shows that alerting works.
 import { messageOf } from '../../core/base/errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
+import { hourMs } from '../../core/base/time/units.ts'
 import { pathOf } from '../../core/base/url-path.ts'
 import { isStandardHeartbeat } from '../../core/model/alerts/heartbeat.ts'
 import type { AlertEvaluation, SentAlert } from './alerting-rule.ts'
@@ -18,6 +19,9 @@ import type { Rule } from './rule-state.ts'
 import type { RuleSamples } from './samples.ts'
 import type { GroupWarmUp } from './group-warm-up.ts'
 import { OlderAlertSearch } from './older-alert-search.ts'
+
+/** How long a range delays a resolution after a pause, at most. */
+const pausedRangeMsMax = hourMs
 
 const emptyResult: QueryVector = { labels: [], values: new Float64Array(0), warnings: [] }
 /** A result that leaves all alerts unknown. Even an empty list of `lacks` marks a result as incomplete. */
@@ -191,10 +195,12 @@ export class GroupAlerts {
   }
 
   #alertEvaluation(rule: Rule, slotMs: number): AlertEvaluation & Readonly<{ intervalMs: number }> {
-    const { flags, settings, metrics, monotonicMs, targetPauseEndMs } = this.#environment
+    const { flags, settings, metrics, monotonicMs, targetPauseEndMs, lookbackMs = 0 } = this.#environment
     const { options, isSureWhereSeen } = rule
-    // The rule may read recorded series, which are about one interval older than the scrapes
-    const dataMs = slotMs - this.#group.queryOffsetMs() - this.#group.intervalMs
+    // A rate over a range that begins in a pause is too low. The rule may also read a recorded rate, whose range is
+    // unknown here, and which is about one interval older than the scrapes
+    const rangeMs = Math.max(Math.min(rule.reachMs, pausedRangeMsMax), lookbackMs)
+    const dataMs = slotMs - this.#group.queryOffsetMs() - this.#group.intervalMs - rangeMs
     return {
       timeMs: slotMs,
       intervalMs: this.#group.intervalMs,

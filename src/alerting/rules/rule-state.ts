@@ -10,6 +10,8 @@ import type { PromqlFeatures } from '../../promql/ast.ts'
 import type { AlertMemory } from './alert-memory.ts'
 import { AlertingRule } from './alerting-rule.ts'
 import { dependencyFinder } from './dependencies.ts'
+import { largest } from '../../core/base/extremes.ts'
+import { needOf, selectorNeeds } from './selectors/needs.ts'
 import { isHeartbeat, readExpression } from './expression.ts'
 import type { RecordingRuleOptions, RuleFlags, RuleGroup, RulePairs } from './options.ts'
 import { isSureWhereSeen } from './partial-data.ts'
@@ -29,6 +31,8 @@ export type Rule = {
   readonly isSureWhereSeen: boolean
   /** Whether it is an alerting rule such as `vector(1)`, whose alert shows that alerting works (expression.ts). */
   readonly isHeartbeat: boolean
+  /** How far an alerting rule's ranges and offsets reach into the past. */
+  readonly reachMs: number
   /** How many earlier rules of the group have the same name and labels. */
   readonly namesakes: number
   /** The index of the last earlier rule whose series this one may read; −1 if there is none. */
@@ -96,6 +100,7 @@ export function* openRules(
       query: text === rule.expr ? rule.expr : text,
       isSureWhereSeen: alerting !== null && isSureWhereSeen(expr),
       isHeartbeat: alerting !== null && isHeartbeat(expr),
+      reachMs: alerting === null ? 0 : largest([0, ...selectorNeeds(needOf(expr)).map(({ reachMs }) => reachMs)]),
       namesakes,
       lastDependency: findLastDependency({ kind: rule.kind, name: rule.name, expr }, i),
       cost: 0,
