@@ -60,6 +60,7 @@ export class UndeliveredAlerts {
   /** Notes the alerts that are due in a flush: those that fire at its start, and those that were due before. */
   note(group: AlertGroup, first: GroupSnapshot, recipients: readonly Recipient[]): void {
     const key = keyOf(group)
+    if (!this.#backlogs.has(key)) this.#store(key, this.#ofFormerGroups(first, recipients))
     const before = this.#backlogs.get(key)
     if (before !== undefined) passOnToNewDestinations(before, recipients)
 
@@ -81,6 +82,23 @@ export class UndeliveredAlerts {
     this.#store(key, { hashes, monotonicMs: first.monotonicMs, endedCount, alerts: [] })
     if (this.#failed.has(key)) this.#publish(group, first.atMs)
     this.#removeAbandoned(first.monotonicMs)
+  }
+
+  /** A change of the routes gives alerts a new group. Its integrations still lack what they lacked in the old one. */
+  #ofFormerGroups(first: GroupSnapshot, recipients: readonly Recipient[]): Backlog | null {
+    if (this.#failed.size === 0) return null
+    const ended = new Set(first.notifiable.filter((alert) => isResolved(alert, first.atMs)).map(hashOf))
+    if (ended.size === 0) return null
+
+    const hashes = new Map<string, ReadonlySet<bigint>>()
+    for (const { receiver, entry } of recipients) {
+      if (entry !== null) continue
+      const destination = destinationOf(receiver)
+      const lackedByGroup = this.#failed.values().map((key) => this.#backlogs.get(key)!.hashes.get(destination))
+      const lacked = new Set(lackedByGroup.flatMap((ofGroup) => ofGroup?.intersection(ended) ?? []))
+      if (lacked.size > 0) hashes.set(destination, lacked)
+    }
+    return { hashes, monotonicMs: first.monotonicMs, endedCount: 0, alerts: [] }
   }
 
   /** The ended alerts that stay due for an integration: at most `room`, the latest first. */
@@ -187,6 +205,7 @@ export class UndeliveredAlerts {
   }
 }
 
+const hashOf = ({ identity }: Alert): bigint => identity.hash
 const keyOf = ({ key, route }: AlertGroup): string => `${route.receiver} ${key}`
 
 /** Identifies an integration in its receiver, also after a reload has renumbered it. */

@@ -30,6 +30,16 @@ describe.each([1, 3])('with %d nodes, an alert that fires for a minute', (count)
     expect(await pagesWithin(900)).toEqual(expected)
   })
 
+  it('still pages once if its route has changed meanwhile', async () => {
+    const { nodes, pager, pagesWithin } = await failingHive(count, ['--notify.retry-for=72h'], 503)
+    await pagesWithin(300)
+    for (const { alertmanager } of nodes) alertmanager.apply(configOf('{matchers: [alertname=Down]}'))
+    await pagesWithin(300)
+    pager.accepts = () => true
+    const statuses = (await pagesWithin(1_800)).map((page) => page.split(' ')[0])
+    expect(statuses).toEqual(['firing', 'resolved'])
+  })
+
   it('does not page again if another node has delivered it', async () => {
     const { pager, pagesWithin } = await failingHive(count, retryFlags, 503)
     pager.accepts = (from) => from === `n${count - 1}`
