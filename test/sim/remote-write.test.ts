@@ -101,7 +101,7 @@ describe('remote write', () => {
     await life.stop()
   })
 
-  it.each([401, 403, 404])('an agent keeps its samples after status %d, also across a restart', async (status) => {
+  it.each([401, 403, 404, 405])('an agent keeps its samples after status %d, also across a restart', async (status) => {
     const life = new Life()
     life.isAgent = true
     await life.start(', metadata_config: {send: false}')

@@ -232,7 +232,7 @@ function backlogMetrics(
 ): Readonly<Record<'denied' | 'droppedBacklogs', Numbers>> {
   const denied = registry.gauge(
     'promhive_remote_write_denied',
-    'Whether an agent keeps its samples because the endpoint responds with status 401, 403 or 404.',
+    'Whether an agent keeps its samples because the endpoint responds with status 401, 403, 404 or 405.',
     endpointLabels,
   )
   const droppedBacklogs = registry.counter(

@@ -24,7 +24,7 @@ export type Outcome =
   | Readonly<{ kind: 'retry'; reason: string; retryAfterMs: number; isDenied: boolean }>
 
 /** These statuses mean a wrong login, right or URL. They say nothing about the samples, and end with a repair. */
-const deniedStatuses = [401, 403, 404]
+const deniedStatuses = [401, 403, 404, 405]
 
 /** Receivers send only short responses. */
 const responseBytesMax = 1 << 20

@@ -8,7 +8,7 @@
 //                                5xx, no response, 429 if configured ──┴──────────────────────────────┘
 //                                the same request after a wait, which doubles each time
 //
-// An agent also retries after 401, 403 and 404.
+// An agent also retries after 401 and 403 to 405.
 //
 // A receiver may refuse a whole request for one sample. So the old and the late samples of a batch go in requests of
 // their own, and a refused request is sent again in halves if the receiver may have refused only some of its samples.
