@@ -354,7 +354,8 @@ alertmanager:
     inhibit_rules:
       - source_matchers: [severity = critical]
         target_matchers: ['severity =~ "warning|info"']
-        equal: [namespace, alertname]
+        # The label subject tells the alerts BlindSpot apart
+        equal: [namespace, alertname, subject]
       - { source_matchers: [severity = warning], target_matchers: [severity = info], equal: [namespace, alertname] }
       # alerts with the severity info are only sent while there is another problem in their namespace
       - { source_matchers: [alertname = InfoInhibitor], target_matchers: [severity = info], equal: [namespace] }

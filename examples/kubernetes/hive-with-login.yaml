@@ -125,6 +125,7 @@ stringData:
     - equal:
       - namespace
       - alertname
+      - subject
       source_matchers:
       - severity = critical
       target_matchers:

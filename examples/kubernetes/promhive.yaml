@@ -61,6 +61,7 @@ stringData:
     - equal:
       - namespace
       - alertname
+      - subject
       source_matchers:
       - severity = critical
       target_matchers:

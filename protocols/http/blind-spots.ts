@@ -70,3 +70,7 @@ export function everyKindFirst<Entry extends Pick<BlindSpotNote, 'kind'>>(entrie
   const byKind = [...Map.groupBy(entries, ({ kind }) => kind).values()]
   return [...byKind.map(([first]) => first!), ...byKind.flatMap((ofKind) => ofKind.slice(1))]
 }
+
+/** Whether the label `cause` of a fault says that new samples are not stored, so that queries show an earlier state. */
+export const keepsSamplesUnstored = (cause: string | undefined): boolean =>
+  cause === 'disk-full' || cause === 'disk-error' || cause === 'clock'

@@ -52,13 +52,15 @@ const failedReload = (cause: string, metric: string) =>
     holds: 'if-zero',
   }) as const
 
+export const diskFull: MetricFault = {
+  ...storageFailing('disk-full'),
+  kind: 'failing-disk',
+  subject: (node) => `The data disk of ${node} is full`,
+  advice: 'New samples cannot be stored. Free some space, or enlarge the disk.',
+}
+
 export const metricFaults: readonly MetricFault[] = [
-  {
-    ...storageFailing('disk-full'),
-    kind: 'failing-disk',
-    subject: (node) => `The data disk of ${node} is full`,
-    advice: 'New samples cannot be stored. Free some space, or enlarge the disk.',
-  },
+  diskFull,
   {
     ...storageFailing('disk-error'),
     kind: 'failing-disk',
@@ -114,7 +116,7 @@ export const metricFaults: readonly MetricFault[] = [
   },
   {
     kind: 'failing-disk',
-    cause: 'alertmanager',
+    cause: 'alertmanager-state',
     severity: 'warning',
     afterLookbacks: 1,
     metrics: ['promhive_alertmanager_storage_failing'],

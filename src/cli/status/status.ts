@@ -1,7 +1,12 @@
 // `promhive status`: what the overview of the web application says, in a few lines. It fails only if the server does
 // not respond.
 import { isDeepStrictEqual } from 'node:util'
-import { blindSpotsPath, everyKindFirst, type BlindSpotsResponse } from '../../../protocols/http/blind-spots.ts'
+import {
+  blindSpotsPath,
+  everyKindFirst,
+  keepsSamplesUnstored,
+  type BlindSpotsResponse,
+} from '../../../protocols/http/blind-spots.ts'
 import { incidentsPath, type IncidentList, type ListedIncident } from '../../../protocols/http/incidents.ts'
 import type { RulesData, RuntimeInfoData } from '../../../protocols/http/prometheus-responses.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
@@ -66,7 +71,9 @@ export async function printStatus(flags: StatusFlags, io: ToolIo): Promise<void>
     const unscrapedNote = unscrapedCount === 0 ? '' : `, ${unscrapedCount} not scraped yet`
     printSection(`Targets: ${up.length} of ${activeTargets.length} up${unscrapedNote}`, down.map(targetLine))
 
-    for (const { title, lines } of checks) printSection(title, lines)
+    const areChecksOutdated = blindSpots?.data.some(({ labels }) => keepsSamplesUnstored(labels['cause'])) === true
+    if (areChecksOutdated) io.print('Sites and checks: unknown while new samples are not stored. See the alerts.')
+    else for (const { title, lines } of checks) printSection(title, lines)
 
     const undeliveredNote = undelivered.total === 0 ? '' : `, ${undelivered.total} not delivered`
     const incidents = await withCurrentAnnotations(firing.incidents, client)

@@ -104,6 +104,8 @@ export class BlindSpots implements BlindSpotsBackend {
   }
 
   #heartbeatNotes(): BlindSpotNote[] {
+    // Its rule may be in a directory that cannot be read
+    if (this.stopsHeartbeat) return []
     const note = missingHeartbeatNote(this.#loaded(), this.#ports.ownAlertmanager, this.#startedMs)
     return note === null || this.#isExempt({ kind: note.kind, labels: [] }) ? [] : [note]
   }

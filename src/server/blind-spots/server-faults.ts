@@ -4,7 +4,7 @@ import { basename } from 'node:path'
 import type { RuleManager } from '../../../actors/rule-group/manager.ts'
 import type { Report } from '../../../protocols/bus/blind-spot-records.ts'
 import { nodeOf } from '../../../protocols/bus/cluster-table.ts'
-import { serverFaultKinds } from '../../../protocols/http/blind-spots.ts'
+import { keepsSamplesUnstored, serverFaultKinds } from '../../../protocols/http/blind-spots.ts'
 import { DiskForecast } from '../../alerting/blind-spots/disk-forecast.ts'
 import { listFaults, type Fault } from '../../alerting/blind-spots/faults.ts'
 import { MetricWatch } from '../../alerting/blind-spots/metric-watch.ts'
@@ -12,6 +12,7 @@ import { isReported, subjectId, type BlindSpotRecords } from '../../alerting/bli
 import type { Round } from '../../alerting/blind-spots/round.ts'
 import {
   diskFilling,
+  diskFull,
   droppedAlerts,
   failingGroup,
   metricFaults,
@@ -39,8 +40,10 @@ export type WatchedParts = Readonly<{
 type Finding = Readonly<{ fault: ServerFault; labels?: Readonly<Record<string, string>>; detail?: string }>
 
 const watchedMetrics = new Set(metricFaults.map(({ metrics: [metric] }) => metric))
-/** The same disk causes these, so they add nothing to a fault that stores no samples. */
-const causesBesideFailingDisk = new Set(['almost-full', 'slow', 'compaction', 'alertmanager'])
+/** These follow from a fault that keeps samples from being stored, and add nothing to it. */
+const consequences = new Set(['almost-full', 'slow', 'compaction', 'alertmanager-state', 'unavailable'])
+/** A node of a hive hands its work over before its writes fail, so only its free space shows a full disk. */
+const fullBelowBytes = 1 << 20
 
 export class ServerFaults {
   readonly #context: RoleContext
@@ -79,7 +82,7 @@ export class ServerFaults {
       ...this.#unreadableDirectories(),
       ...this.#ruleFailures(),
     ]
-    const isDiskFailing = findings.some(({ fault }) => fault.cause === 'disk-full' || fault.cause === 'disk-error')
+    const isNothingStored = findings.some(({ fault }) => keepsSamplesUnstored(fault.cause))
     const server = this.#serverName()
 
     const heldSinceMs = new Map<string, number>()
@@ -93,7 +96,7 @@ export class ServerFaults {
       // An entry from before a restart must not end and begin again
       const record = this.#records.get({ kind, id })
       const isListed = isReported(record)
-      if (!isListed && isDiskFailing && kind === 'failing-disk' && causesBesideFailingDisk.has(cause)) continue
+      if (!isListed && isNothingStored && consequences.has(cause)) continue
 
       heldSinceMs.set(id, this.#heldSinceMs.get(id) ?? monotonicMs)
       const heldMs = monotonicMs - heldSinceMs.get(id)!
@@ -124,7 +127,9 @@ export class ServerFaults {
     const space = this.#diskSpace()
     if (space === null) return []
     const reading = { ...space, reserveBytes: reserveBytes(space.totalBytes) }
-    return this.#diskForecast.isFilling(reading, monotonicMs) ? [{ fault: diskFilling }] : []
+    const isFilling = this.#diskForecast.isFilling(reading, monotonicMs)
+    const isFull = isFilling && space.freeBytes < fullBelowBytes
+    return [...(isFull ? [{ fault: diskFull }] : []), ...(isFilling ? [{ fault: diskFilling }] : [])]
   }
 
   /** A disk that cannot be measured must not keep its own failure from being listed. */

@@ -43,7 +43,7 @@ it("shows an alert's current summary, not that of the time when it fired", async
 })
 
 it('shows every kind of blind spot, although one job has hundreds', async () => {
-  const entry = (kind: string, id: string) => ({ kind, id, message: `about ${kind}` })
+  const entry = (kind: string, id: string) => ({ kind, id, labels: {}, message: `about ${kind}` })
   const senders = Array.from({ length: 100 }, (_, i) => entry('silent-sender', `s${i}`))
   const data = [...senders, entry('dead-rule', 'd'), entry('failing-receiver', 'f')]
   const lines = await statusLines({ '/api/promhive/blind-spots': { data, omitted: 200 } })
@@ -53,4 +53,13 @@ it('shows every kind of blind spot, although one job has hundreds', async () => 
     '  f about failing-receiver',
     ...senders.slice(1, 8).map(({ id }) => `  ${id} about silent-sender`),
   ])
+})
+
+it('leads with a full disk, and does not show the last stored state of sites as the present one', async () => {
+  const data = [{ id: '1', kind: 'failing-disk', labels: { cause: 'disk-full' }, message: 'The disk is full.' }]
+  const lines = await statusLines({
+    '/api/promhive/blind-spots': { data, omitted: 0 },
+  })
+  expect(lines.slice(1, 3)).toEqual(['Blind spots: 1', '  1 The disk is full.'])
+  expect(lines).toContainEqual(expect.stringMatching(/^Sites and checks: unknown/))
 })
