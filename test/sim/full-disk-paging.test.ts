@@ -51,6 +51,55 @@ async function watching(isHive: boolean) {
   return { site, setOutage }
 }
 
+/** An agent that sends its targets' `up` and a counter in order, and repeats a request until it is accepted. */
+function startAgent(site: Site) {
+  const { clock } = site.world
+  const agent = { isPaused: false, isDbUp: false }
+  const series = [
+    ['__name__', 'up', 'instance', 'db', 'job', 'agent'],
+    ['__name__', 'up', 'instance', 'web', 'job', 'agent'],
+    ['__name__', 'requests', 'instance', 'web', 'job', 'agent'],
+  ]
+  const backlog: { timeMs: number; values: Float64Array }[] = []
+  const scrape = (): void => {
+    backlog.push({ timeMs: clock.nowMs(), values: Float64Array.of(Number(agent.isDbUp), 1, site.nowMs / 1000) })
+    clock.after(15_000, scrape)
+  }
+  const send = async (): Promise<void> => {
+    const appender = site.world.server('a')?.storage.appender.receiving()
+    if (appender !== undefined && backlog.length > 0 && !agent.isPaused) {
+      site.world.server('a').roles.ruleStore.noteReceived()
+      const handles = Uint32Array.from(series, (labels) => appender.open(labels))
+      await appender.append({ length: 3, handles, times: null, ...backlog[0] }).then(
+        () => backlog.shift(),
+        () => {},
+      )
+      for (const handle of handles) appender.release(handle)
+    }
+    clock.after(2_000, () => void send())
+  }
+  scrape()
+  void send()
+  return agent
+}
+
+/** The agent's `Down db` has paged. Its other target and the scraped host are healthy. */
+async function watchingAgent(isHive: boolean) {
+  const host = { isUp: true, requests: 0, step: 15 }
+  const hosts = { h0: () => (host.isUp ? `requests ${(host.requests += host.step)}\nlocal 1` : null) }
+  const rules = inOneGroup(
+    { alert: 'Down', expr: 'up == 0', for: '30s' },
+    { alert: 'Slow', expr: 'rate(requests[2m]) < 0.5', for: '90s' },
+    { alert: 'WebGone', expr: 'absent(up{instance="web"})', for: '1m' },
+    { alert: 'LocalGone', expr: 'absent(local)', for: '1m' },
+  )
+  const site = started({ isHive, hosts, rules })
+  await site.pagesWithin(20)
+  const agent = startAgent(site)
+  expect(await site.pagesWithin(200)).toEqual(['Down db firing'])
+  return { site, host, agent }
+}
+
 describe.each([
   { shape: 'a lone server', isHive: false },
   { shape: 'a hive', isHive: true },
@@ -85,6 +134,22 @@ describe.each([
     fill(site)
     expect(await site.pagesWithin(400)).toEqual([])
     await setOutage(false)
+  })
+
+  it('keeps the alerts of a refused sender as they are until it has caught up, and pages for scrapes', async () => {
+    const { site, host, agent } = await watchingAgent(isHive)
+    fill(site)
+    expect(await site.pagesWithin(420)).toEqual([])
+    host.step = 0
+    expect(await site.pagesWithin(210)).toEqual(['Slow h0 firing'])
+    host.isUp = false
+    expect(await site.pagesWithin(360)).toEqual(['Down h0 firing', 'LocalGone firing'])
+
+    agent.isPaused = true
+    makeRoom(site)
+    expect(await site.pagesWithin(90)).toEqual([])
+    Object.assign(agent, { isPaused: false, isDbUp: true })
+    expect(await site.pagesWithin(300)).toEqual(['Down db resolved', 'Slow h0 resolved'])
   })
 
   it('pages while the disk is full every other moment', async () => {
@@ -165,6 +230,24 @@ describe('a lone server', () => {
     const batch = { length: 1, handles, values: Float64Array.of(1), times: null, timeMs: site.world.clock.nowMs() }
     const outcome = await site.world.run(appender.append(batch).catch(({ code }) => code))
     expect([outcome, await raised(site)]).toEqual(['STORAGE_FULL', ['promhive_rules_lack_samples', 'disk-full']])
+  })
+
+  it('pages for a sender that does not return after the disk was full', async () => {
+    const { site, agent } = await watchingAgent(false)
+    fill(site)
+    await site.pagesWithin(420)
+    agent.isPaused = true
+    makeRoom(site)
+    expect(await site.pagesWithin(330)).toEqual(['Down db resolved', 'WebGone web firing'])
+  })
+
+  it('keeps the alerts of a refused sender after a crash on a full disk', async () => {
+    const { site } = await watchingAgent(false)
+    fill(site)
+    await site.pagesWithin(720)
+    site.kill()
+    site.start()
+    expect(await site.pagesWithin(420)).toEqual([])
   })
 
   it('takes no more memory as the hours pass, although its series keep changing', async () => {

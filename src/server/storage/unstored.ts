@@ -1,14 +1,16 @@
 // Connects the samples that are only in memory (src/storage/unstored/) to the storage, the rules and the metrics.
 import type { Membership } from '../../../actors/membership/membership.ts'
+import { otherNodes } from '../../../protocols/http/node-states.ts'
 import { largest } from '../../core/base/extremes.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import { singleMetric, type MetricFamily, type MetricsRegistry } from '../../core/base/metrics.ts'
 import { minuteMs } from '../../core/base/time/units.ts'
 import type { Clock } from '../../core/ports/clock.ts'
-import { warmUpMarginMs } from '../../alerting/rules/warm-up.ts'
+import { warmUpMarginMs, warmUpMsMax } from '../../alerting/rules/warm-up.ts'
 import type { Queryable } from '../../storage/query/queryable.ts'
 import { operations } from '../../storage/shards/shared/operations.ts'
 import { withUnstored, type UnstoredSources } from '../../storage/unstored/queryable.ts'
+import { RefusedSenders } from '../../storage/unstored/refused-senders.ts'
 import { UnstoredSamples } from '../../storage/unstored/unstored-samples.ts'
 import type { DurableRuleStore } from '../rule-store.ts'
 import type { Loaded } from '../prometheus/configuration.ts'
@@ -61,9 +63,27 @@ export function createUnstored(context: UnstoredContext, store: () => Store): Un
     ruleMetrics: () => wordsOfRules(loaded()),
   })
 
-  const hasSenders = (): boolean =>
-    clock.monotonicMs() - appender.lastReceivedMs < sendersExpectedMs ||
-    clock.nowMs() - store().uptime.receivedMs < sendersExpectedMs
+  const hasSendersSince = (timeMs: number): boolean => {
+    const ownReceivedMs = clock.nowMs() - (clock.monotonicMs() - appender.lastReceivedMs)
+    return Math.max(ownReceivedMs, store().uptime.receivedMs) > timeMs - sendersExpectedMs
+  }
+  const hasSenders = (): boolean => hasSendersSince(clock.nowMs())
+  const refusedSenders = new RefusedSenders({
+    nowMs: () => clock.nowMs(),
+    lookbackMs: settings.flags['query.lookback-delta'],
+    failingNodes: () => {
+      const areFailing = [appender.health.fault !== null, ...areOthersFull(hive?.membership)]
+      if (!areFailing.includes(true)) return 'none'
+      return areFailing.includes(false) ? 'some' : 'all'
+    },
+    faultStartMs: () => {
+      // After a start on a full disk, nothing has been stored since the downtime began
+      const { startMs = -Infinity, endMs = -Infinity } = store().uptime.downtimes().at(-1) ?? {}
+      const followsDowntime = startMs > -Infinity && clock.nowMs() < endMs + warmUpMsMax
+      return followsDowntime ? startMs : clock.nowMs()
+    },
+    hasSendersSince,
+  })
 
   const currentMetrics = (): MetricFamily[] => {
     const fault = storage.problems().directoryGone ? 'disk-error' : appender.health.fault
@@ -86,8 +106,17 @@ export function createUnstored(context: UnstoredContext, store: () => Store): Un
     others: () => peers?.list(samples.repeated !== null) ?? [],
     roundMs: () => 2 * longestIntervalMs(loaded()) + warmUpMarginMs,
     hasSenders,
+    refusedSenders,
   }
   return { samples, forRules: (inner) => withUnstored(inner, sources), metrics: currentMetrics }
+}
+
+/** For each other node of the hive that runs, whether it reports a full disk. */
+function areOthersFull(membership: Membership | undefined): boolean[] {
+  if (membership === undefined) return []
+  return otherNodes(membership.table, membership.number)
+    .filter(({ number }) => membership.fullNodes.has(number) || !membership.isTakenOver(number))
+    .map(({ number }) => membership.fullNodes.has(number))
 }
 
 /** All words of the rules' expressions, among which are the names of their metrics. Blind spots are found by `up`. */

@@ -16,6 +16,7 @@ import type { Queryable } from '../query/queryable.ts'
 import { readsRange } from '../query/shards-queryable.ts'
 import { selectorsOfLeaf } from '../query/unsynced-queryable.ts'
 import type { LeavesRequest, RemoteColumns } from '../shards/shared/query-protocol.ts'
+import type { RefusedSenders } from './refused-senders.ts'
 import type { RepeatedTime, UnstoredSamples } from './unstored-samples.ts'
 
 type Leaf = LeavesRequest['leaves'][number]
@@ -30,6 +31,7 @@ export type UnstoredSources = Readonly<{
   roundMs: () => number
   /** Whether series also arrive by remote write or OTLP. Memory does not have those. */
   hasSenders: () => boolean
+  refusedSenders: RefusedSenders
 }>
 
 /** Workers apply `localFromMs` only to leaves that bring series. They ignore one without samples. */
@@ -41,10 +43,11 @@ const noSeries: RemoteColumns = {
 }
 
 export function withUnstored(inner: Queryable, sources: UnstoredSources): Queryable {
-  const { own } = sources
+  const { own, refusedSenders } = sources
   const { isInUse } = own
   const others = sources.others()
-  if (!isInUse && others.length === 0) return inner
+  const mayHaveBacklog = refusedSenders.mayHaveBacklog()
+  if (!isInUse && others.length === 0 && !mayHaveBacklog) return inner
 
   return {
     ...inner,
@@ -81,8 +84,20 @@ export function withUnstored(inner: Queryable, sources: UnstoredSources): Querya
         }
       })
 
+      // A series that is missing as a whole begins no alert, whereas its outdated samples could
+      const withoutOverdue = async (leaf: Leaf, i: number): Promise<Leaf> => {
+        const inMemory = selectedFor(i).flatMap(({ series }) => series)
+        const exclusion = await refusedSenders.exclusionFor(leaf, inMemory, inner, read)
+        if (exclusion === null) return leaf
+        own.noteLack()
+        read.note({ lacks: ['remote write or OTLP was refused, and the senders have yet to deliver those samples'] })
+        return { ...leaf, matchers: [...leaf.matchers, exclusion] }
+      }
+      const leaves = mayHaveBacklog ? await Promise.all(stage.leaves.map(withoutOverdue)) : stage.leaves
+
       const remote = plans.map((plan) => plan.remote)
-      return inner.leaves({ ...stage, remote, localFromMs: plans.map((plan) => plan.localFromMs) }, query, read)
+      const localFromMs = plans.map((plan) => plan.localFromMs)
+      return inner.leaves({ ...stage, leaves, remote, localFromMs }, query, read)
     },
   }
 }
