@@ -250,6 +250,37 @@ describe('a lone server', () => {
     expect(await site.pagesWithin(420)).toEqual([])
   })
 
+  it.each(['nothing else', 'a sender', 'a crash', 'a late crash'])(
+    'computes no rate across the end of a repeated time, with %s',
+    async (event) => {
+      const host = { perSecond: 1, requests: 0 }
+      const hosts = { h0: () => `served ${(host.requests += 15 * host.perSecond)}` }
+      const rules = inOneGroup(
+        { record: 'served:rate1m', expr: 'rate(served[1m])' },
+        { record: 'served:rate10m', expr: 'rate(served[10m])' },
+        { alert: 'Busy', expr: 'rate(served[1m]) > 2' },
+      )
+      const site = started({ isHive: false, hosts, rules })
+      await site.pagesWithin(20)
+      if (event === 'a sender') startAgent(site)
+      await site.pagesWithin(700)
+      site.world.clock.jumpWall(-180_000)
+      const pages = await site.pagesWithin(event === 'a late crash' ? 200 : 150)
+      if (event.endsWith('crash')) {
+        site.kill()
+        site.start()
+      }
+      expect([...pages, ...(await site.pagesWithin(750))]).toEqual([])
+      for (const metric of ['served:rate1m', 'served:rate10m']) {
+        const [{ value }] = await site.query(`max_over_time(${metric}[1h]) and ${metric}`)
+        expect(Number(value[1])).toBeCloseTo(1, 1)
+      }
+
+      host.perSecond = 5
+      expect(await site.pagesWithin(90)).toEqual(['Busy h0 firing'])
+    },
+  )
+
   it('takes no more memory as the hours pass, although its series keep changing', async () => {
     const host = { broken: 0, scrapes: 0 }
     const hosts = { h0: () => `broken ${host.broken}\npod{name="${host.scrapes++}"} 1` }

@@ -107,6 +107,8 @@ export function createUnstored(context: UnstoredContext, store: () => Store): Un
     roundMs: () => 2 * longestIntervalMs(loaded()) + warmUpMarginMs,
     hasSenders,
     refusedSenders,
+    allRepeated: () => store().uptime.repeated,
+    nowMs: () => clock.nowMs(),
   }
   return { samples, forRules: (inner) => withUnstored(inner, sources), metrics: currentMetrics }
 }

@@ -8,7 +8,9 @@
 //                     └─── repeated time ──┘
 //
 // A range that begins before the repeated time and ends in it cannot be read. Joining both parts would put all that a
-// counter has gained in between into one step, and the new part alone would lack what the rule looks for.
+// counter has gained in between into one step, and the new part alone would lack what the rule looks for. For the
+// same reason, a rate across the end of the repeated time is read only from memory (seams.ts).
+import type { Period } from '../../../protocols/bus/rule-records.ts'
 import type { Selected, Selection, UnstoredResponse } from '../../../protocols/bus/unstored-samples.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { largest } from '../../core/base/extremes.ts'
@@ -17,6 +19,7 @@ import { readsRange } from '../query/shards-queryable.ts'
 import { selectorsOfLeaf } from '../query/unsynced-queryable.ts'
 import type { LeavesRequest, RemoteColumns } from '../shards/shared/query-protocol.ts'
 import type { RefusedSenders } from './refused-senders.ts'
+import { distortingSeams, hasRecentSeam } from './seams.ts'
 import type { RepeatedTime, UnstoredSamples } from './unstored-samples.ts'
 
 type Leaf = LeavesRequest['leaves'][number]
@@ -32,6 +35,18 @@ export type UnstoredSources = Readonly<{
   /** Whether series also arrive by remote write or OTLP. Memory does not have those. */
   hasSenders: () => boolean
   refusedSenders: RefusedSenders
+  /** All times that were repeated, also before this process began. */
+  allRepeated: () => readonly Period[]
+  nowMs: () => number
+}>
+
+type Timeline = Readonly<{
+  repeated: RepeatedTime | null
+  allRepeated: readonly Period[]
+  /** After the clock was set back, memory has all scraped and recorded series from this time on. */
+  memorySinceMs: number
+  hasSenders: boolean
+  roundMs: number
 }>
 
 /** Workers apply `localFromMs` only to leaves that bring series. They ignore one without samples. */
@@ -47,7 +62,9 @@ export function withUnstored(inner: Queryable, sources: UnstoredSources): Querya
   const { isInUse } = own
   const others = sources.others()
   const mayHaveBacklog = refusedSenders.mayHaveBacklog()
-  if (!isInUse && others.length === 0 && !mayHaveBacklog) return inner
+  const allRepeated = sources.allRepeated()
+  const hasSeam = allRepeated.length > 0 && hasRecentSeam(allRepeated, sources.roundMs(), sources.nowMs())
+  if (!isInUse && others.length === 0 && !mayHaveBacklog && !hasSeam) return inner
 
   return {
     ...inner,
@@ -64,20 +81,23 @@ export function withUnstored(inner: Queryable, sources: UnstoredSources): Querya
           (response) => response?.selected.filter((_, i) => selections[i]!.leafIndex === leafIndex) ?? [],
         )
 
-      const { repeated } = own
-      // Memory has all series from this time on
-      const wholeSinceMs = sources.hasSenders() ? Infinity : largest(responses.map((one) => one?.sinceMs ?? Infinity))
+      const timeline: Timeline = {
+        repeated: own.repeated,
+        allRepeated,
+        memorySinceMs: own.repeated === null ? Infinity : largest(responses.map((one) => one?.sinceMs ?? Infinity)),
+        hasSenders: sources.hasSenders(),
+        roundMs: sources.roundMs(),
+      }
       const plans = stage.leaves.map((leaf, i) => {
         const selected = selectedFor(i)
-        const reading = repeated === null ? 'merged' : readingOf(leaf, repeated, wholeSinceMs, sources.roundMs())
+        const reading = readingOf(leaf, timeline)
         const lack = whyIncomplete(responses, selected)
-        if (lack !== null || (reading === 'partial' && wholeSinceMs === Infinity)) own.noteLack()
+        const isShortOfSamples = reading === 'partial' || reading === 'unreadable'
+        const lacksNewSamples = own.repeated !== null && (timeline.hasSenders || timeline.memorySinceMs === Infinity)
+        if (lack !== null || (isShortOfSamples && lacksNewSamples)) own.noteLack()
         if (lack !== null) read.note({ lacks: [lack] })
-        if (reading === 'partial') {
-          // A function over a part of its range would give a wrong value
-          if (readsRange(leaf)) throw new PromhiveError('UNAVAILABLE', whyRepeated(repeated!))
-          read.note({ lacks: [whyRepeated(repeated!)] })
-        }
+        if (reading === 'unreadable') throw new PromhiveError('UNAVAILABLE', whyRepeated(leaf, timeline))
+        if (reading === 'partial') read.note({ lacks: [whyRepeated(leaf, timeline)] })
         return {
           remote: [noSeries, ...selected.flatMap(({ series }) => series), ...(stage.remote?.[i] ?? [])],
           localFromMs: reading === 'merged' ? leaf.startMs : leaf.endMs + 1,
@@ -102,20 +122,24 @@ export function withUnstored(inner: Queryable, sources: UnstoredSources): Querya
   }
 }
 
-/** `memory` and `partial` hide the stored samples. With `partial`, memory may lack some that the leaf should read. */
-function readingOf(
-  leaf: Leaf,
-  repeated: RepeatedTime,
-  wholeSinceMs: number,
-  roundMs: number,
-): 'merged' | 'memory' | 'partial' {
-  if (leaf.endMs < repeated.startMs || leaf.startMs > repeated.endMs) return 'merged'
+/**
+ * Where a leaf gets its samples:
+ * - `merged`: from the storage and from memory.
+ * - `memory`: only from memory.
+ * - `partial`: only from memory, which may lack whole series.
+ * - `unreadable`: nowhere, because a function over a part of its range would give a wrong value.
+ */
+function readingOf(leaf: Leaf, timeline: Timeline): 'merged' | 'memory' | 'partial' | 'unreadable' {
+  const { repeated, allRepeated, memorySinceMs, hasSenders, roundMs } = timeline
+  const isDistorted = distortingSeams(leaf, allRepeated, roundMs).length > 0
+  const overlaps = repeated !== null && leaf.endMs >= repeated.startMs && leaf.startMs <= repeated.endMs
+  if (!overlaps && !isDistorted) return 'merged'
 
-  const hasWholeWindow = leaf.startMs >= wholeSinceMs
-  const hasNewestSamples = !readsRange(leaf) && leaf.endMs >= wholeSinceMs + roundMs
-  if (hasWholeWindow || hasNewestSamples) return 'memory'
+  const isInMemory = leaf.startMs >= memorySinceMs || (!readsRange(leaf) && leaf.endMs >= memorySinceMs + roundMs)
+  if (isInMemory && !hasSenders) return 'memory'
   // After the repeated time, the storage has the newest samples again
-  return leaf.endMs > repeated.endMs ? 'merged' : 'partial'
+  if (!isDistorted && leaf.endMs > repeated!.endMs) return 'merged'
+  return isInMemory || !readsRange(leaf) ? 'partial' : 'unreadable'
 }
 
 function whyIncomplete(responses: readonly (UnstoredResponse | null)[], selected: readonly Selected[]): string | null {
@@ -124,6 +148,9 @@ function whyIncomplete(responses: readonly (UnstoredResponse | null)[], selected
   return name === undefined ? null : `new samples cannot be stored, and memory has no room for those of ${name}`
 }
 
-function whyRepeated({ endMs }: RepeatedTime): string {
-  return `the clock was set back, and until ${new Date(endMs).toISOString()} only the newest scrapes can be read`
+function whyRepeated(leaf: Leaf, { repeated, allRepeated, roundMs }: Timeline): string {
+  const seamMs = distortingSeams(leaf, allRepeated, roundMs).at(-1)
+  if (seamMs !== undefined)
+    return `the clock was set back, so a range that includes ${new Date(seamMs).toISOString()} would give a wrong rate`
+  return `the clock was set back, and until ${new Date(repeated!.endMs).toISOString()} only the newest scrapes can be read`
 }
