@@ -21,6 +21,7 @@ import type { Disk } from '../core/ports/disk.ts'
 import type { RuleRecorder, RuleStore } from '../alerting/rules/environment.ts'
 import { RuleRecords } from '../alerting/rules/records.ts'
 import { Uptime, uptimeEveryMs, type Downtime } from '../alerting/rules/uptime.ts'
+import type { ScrapeFate } from '../storage/unstored/unstored-samples.ts'
 
 export type RuleStoreDependencies = Readonly<{
   clock: Clock
@@ -94,6 +95,8 @@ export class DurableRuleStore implements RuleStore, GossipedState {
   #sharesUntilMs = -Infinity
   /** When a scrape last failed to be stored; −Infinity once one has been stored. */
   #scrapeRefusedMs = -Infinity
+  /** The wall time since which no scrape has been stored; Infinity while they are. */
+  #unstoredSinceMs = Infinity
   /** The original extent of a downtime that `noteEarlierWork` has shortened, because another program ran during it. */
   #originalDowntime: Downtime | undefined
   /** The running `#exchange`, for which evaluations wait. */
@@ -236,8 +239,10 @@ export class DurableRuleStore implements RuleStore, GossipedState {
   }
 
   /** Scrapes that are neither stored nor kept in memory leave the same gap as a downtime. */
-  noteScrape(isReadable: boolean): void {
-    this.#scrapeRefusedMs = isReadable ? -Infinity : this.#deps.clock.monotonicMs()
+  noteScrape(fate: ScrapeFate): void {
+    const { clock } = this.#deps
+    this.#scrapeRefusedMs = fate === 'lost' ? clock.monotonicMs() : -Infinity
+    this.#unstoredSinceMs = fate === 'stored' ? Infinity : Math.min(this.#unstoredSinceMs, clock.nowMs())
   }
 
   /** To be called when samples arrive by remote write or OTLP. */
@@ -248,7 +253,7 @@ export class DurableRuleStore implements RuleStore, GossipedState {
 
   /** The uptime and the records written since this time, for another node. */
   encode(sinceMs = -Infinity): Uint8Array {
-    return Buffer.concat(this.#encodeEntries(sinceMs))
+    return Buffer.concat([encodeEntry(this.uptime.entry(this.isWorking)), ...this.#encodeRecords(sinceMs)])
   }
 
   /** Adopts the records and the uptime that another node has sent. */
@@ -288,11 +293,15 @@ export class DurableRuleStore implements RuleStore, GossipedState {
     await this.#file?.close()
   }
 
-  /** Encodes the uptime, and the records written since this time. A record's `version` is its evaluation's time. */
-  #encodeEntries(sinceMs: number): Uint8Array[] {
-    const uptimeEntry = this.uptime.entry(this.isWorking)
+  /** Encodes the records written since this time. A record's `version` is its evaluation's time. */
+  #encodeRecords(sinceMs: number): Uint8Array[] {
     const records = this.records.published().filter(({ version }) => version >= sinceMs)
-    return [uptimeEntry, ...records].map(encodeEntry)
+    return records.map(encodeEntry)
+  }
+
+  /** A restart loses the scrapes that are only in memory, so the next process must find a downtime in their place. */
+  #encodeUptimeForFile(): Uint8Array {
+    return encodeEntry(this.uptime.entry(this.isWorking, this.#unstoredSinceMs))
   }
 
   /** Returns the file. The first call reads its entries into `records` and `uptime`. */
@@ -305,7 +314,7 @@ export class DurableRuleStore implements RuleStore, GossipedState {
       if (entry.kind === 'record') this.records.merge(entry)
       else this.uptime.load(entry)
     }
-    const entriesForRewrite = (): Uint8Array[] => this.#encodeEntries(-Infinity)
+    const entriesForRewrite = (): Uint8Array[] => [this.#encodeUptimeForFile(), ...this.#encodeRecords(-Infinity)]
     this.#file = new StateFile({ clock, logger, disk, path: this.#path }, loadEntry, entriesForRewrite)
     return this.#file
   }
@@ -319,9 +328,9 @@ export class DurableRuleStore implements RuleStore, GossipedState {
     this.#uptimePublishedMs = this.#deps.clock.monotonicMs()
     if (!this.records.hasRules && this.#deps.needsUptime?.() !== true) return
 
-    const bytes = encodeEntry(this.uptime.entry(this.isWorking))
-    if (!this.isWorking || this.#uptimePublishedMs < this.#sharesUntilMs) this.broadcast(bytes)
-    void this.#open().append(bytes)
+    const isShared = !this.isWorking || this.#uptimePublishedMs < this.#sharesUntilMs
+    if (isShared) this.broadcast(encodeEntry(this.uptime.entry(this.isWorking)))
+    void this.#open().append(this.#encodeUptimeForFile())
   }
 
   /**

@@ -12,9 +12,9 @@ const setFree = (site: Site, bytes: number) => {
 const fill = (site: Site) => setFree(site, 0)
 const makeRoom = (site: Site) => setFree(site, 2 ** 40)
 
-/** The gauges of the first server that are 1. */
-async function raised(site: Site): Promise<string[]> {
-  const families = await site.world.server(site.names[0]).metrics.gather()
+/** The gauges of a server that are 1. */
+async function raised(site: Site, server = site.names[0]): Promise<string[]> {
+  const families = await site.world.server(server).metrics.gather()
   return families
     .filter(({ name }) => name === 'promhive_storage_failing' || name === 'promhive_rules_lack_samples')
     .flatMap(({ name, samples }) => samples.filter(({ value }) => value === 1).map(({ labels }) => labels[1] ?? name))
@@ -128,6 +128,13 @@ describe.each([
     await setOutage(false)
   })
 
+  it('does not report that the rules lack samples when the disk fills', async () => {
+    const { site } = await watching(isHive)
+    fill(site)
+    await site.pagesWithin(45)
+    for (const name of site.names) expect(await raised(site, name)).not.toContain('promhive_rules_lack_samples')
+  })
+
   it('resolves what fired before the disk was full', async () => {
     const { site, setOutage } = await watching(isHive)
     await setOutage(true)
@@ -219,6 +226,22 @@ describe('a lone server', () => {
     await setOutage(true)
     await setOutage(false)
     expect(await raised(site)).toEqual(['disk-error'])
+  })
+
+  it('counts the time in which scrapes were only in memory as downtime, but only after a restart', async () => {
+    const { site } = await watching(false)
+    const downSeconds = (): number => {
+      const nowMs = site.world.clock.nowMs()
+      return site.world.server('a').roles.ruleStore.uptime.downMs(nowMs - 330_000, nowMs) / 1000
+    }
+    // The file of the uptime can still be written
+    Object.assign(site.world.server('a').storage.logFiles, { append: async () => ({ kind: 'full', why: 'a test' }) })
+    await site.pagesWithin(300)
+    expect(downSeconds()).toBe(0)
+    site.kill()
+    site.start()
+    await site.pagesWithin(20)
+    expect(downSeconds()).toBeGreaterThan(280)
   })
 
   it('refuses received samples on a full disk, and says that the rules lack them', async () => {

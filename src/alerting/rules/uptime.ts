@@ -96,9 +96,10 @@ export class Uptime {
     return this.#periods.at(-1)?.[1] ?? null
   }
 
-  /** The state that this node stores, and sends to other nodes. */
-  entry(isWorking: boolean): UptimeEntry {
-    return { kind: 'uptime', periods: this.#periods, repeated: this.repeated, receivedMs: this.receivedMs, isWorking }
+  /** The state that this node stores, and sends to other nodes. It leaves out the uptime after `untilMs`. */
+  entry(isWorking: boolean, untilMs = Infinity): UptimeEntry {
+    const periods = clippedAt(this.#periods, untilMs)
+    return { kind: 'uptime', periods, repeated: this.repeated, receivedMs: this.receivedMs, isWorking }
   }
 
   /** The gap before each period, and an open-ended one if this process has seen no work yet. */

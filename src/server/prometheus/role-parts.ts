@@ -321,7 +321,7 @@ export function createScrapes(
     ...workFilters(ports, pauses),
     isOwnPushgateway: (url) => gatewayPorts.some((port) => url.includes(`:${port}/`)),
     // Scrapes linger: they wait briefly for each other, to share one sync of the log
-    appender: unstored.samples.forScrapes(storage.appender.lingering(), (isReadable) => store.noteScrape(isReadable)),
+    appender: unstored.samples.forScrapes(storage.appender.lingering(), (fate) => store.noteScrape(fate)),
     memory: new ScrapeMemory(
       settings.memory,
       () => storage.workers.headBytes,

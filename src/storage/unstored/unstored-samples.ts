@@ -39,6 +39,9 @@ export type UnstoredSamplesDependencies = Readonly<{
 /** A time that has samples from before the clock was set back. It begins when this process has noticed that. */
 export type RepeatedTime = Readonly<{ startMs: number; endMs: number }>
 
+/** What has become of the samples of a scrape. With `lost`, some rules cannot read them. */
+export type ScrapeFate = 'stored' | 'in-memory' | 'lost'
+
 const pollEveryMs = minuteMs
 /** After a fault, the buffer fills the gap in the ranges of rules for this long. */
 export const keepAfterFaultMs = hourMs
@@ -107,17 +110,17 @@ export class UnstoredSamples {
 
   /**
    * Wraps the appender of scrapes. Appends still fail if the storage refuses them.
-   * @param onAppended is told whether rules can read the samples of each append.
+   * @param onAppended is called when the outcome of an append is known.
    */
-  forScrapes(inner: Appender, onAppended: (isReadable: boolean) => void): Appender {
+  forScrapes(inner: Appender, onAppended: (fate: ScrapeFate) => void): Appender {
     return this.#wrap(inner, (batch) => {
       const { stored, isCaptured } = this.#append(inner, batch)
       const onFailure = async (): Promise<void> => {
         const isReadable = (await isCaptured()) && this.#deps.isKnownToRules()
         if (!isReadable) this.noteLack()
-        onAppended(isReadable)
+        onAppended(isReadable ? 'in-memory' : 'lost')
       }
-      stored.then(() => onAppended(true), onFailure)
+      stored.then(() => onAppended('stored'), onFailure)
       return stored
     })
   }

@@ -198,9 +198,9 @@ describe('uptime', () => {
     const { store, clock } = startedServer()
     store.records.configure([])
     await clock.advance(1_000)
-    store.noteScrape(false)
+    store.noteScrape('lost')
     await clock.advance(9_000)
-    if (isStoredAgain) store.noteScrape(true)
+    if (isStoredAgain) store.noteScrape('stored')
     await clock.advance(seconds * 1_000 - 10_000)
     expect(periodsOf(store)).toEqual([
       [0, 1],
