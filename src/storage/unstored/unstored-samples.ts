@@ -47,6 +47,8 @@ const pollEveryMs = minuteMs
 export const keepAfterFaultMs = hourMs
 /** How long `lacksSamples` stays true. It covers the gaps between the scrapes and evaluations of usual intervals. */
 const lackingMs = 75_000
+/** Other nodes learn of a full disk within this time, and then also read the samples from before. */
+const announcingMsMax = 15_000
 /** A smaller step back of the clock costs at most a sample of each series. */
 const stepBackMsMin = 7_000
 
@@ -116,7 +118,7 @@ export class UnstoredSamples {
     return this.#wrap(inner, (batch) => {
       const { stored, isCaptured } = this.#append(inner, batch)
       const onFailure = async (): Promise<void> => {
-        const isReadable = (await isCaptured()) && this.#deps.isKnownToRules()
+        const isReadable = (await isCaptured()) && (this.#deps.isKnownToRules() || this.#hasJustBegun())
         if (!isReadable) this.noteLack()
         onAppended(isReadable ? 'in-memory' : 'lost')
       }
@@ -189,6 +191,10 @@ export class UnstoredSamples {
     const isCaptured = async (): Promise<boolean> =>
       hasOnlyFloats && this.#capture !== null && this.#isCaptured(this.#capture)
     return { stored, isCaptured }
+  }
+
+  #hasJustBegun(): boolean {
+    return this.#capture !== null && this.#deps.clock.nowMs() - this.#capture.sinceMs < announcingMsMax
   }
 
   async #isCaptured(capture: Capture | null): Promise<boolean> {
