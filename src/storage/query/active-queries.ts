@@ -40,7 +40,7 @@ export class ActiveQueries {
    * Logs the queries that the last run did not finish, and starts a new file. If the old file is damaged or cannot be
    * read, logs this and continues.
    * @param slots the maximum number of concurrent queries.
-   * @throws PromhiveError if the file cannot be written.
+   * @throws PromhiveError if the file cannot be created. A full disk must not prevent a start, so writes may fail.
    */
   constructor(directory: string, slots: number, deps: Readonly<{ disk: Disk; clock: Clock; logger: Logger }>) {
     this.#deps = deps
@@ -57,7 +57,7 @@ export class ActiveQueries {
     this.#file = deps.disk.open(path, 'create')
     const emptyFile = new Uint8Array(firstSlotOffset + slots * entryBytes)
     emptyFile[0] = openingBracket
-    this.#file.write(emptyFile, 0)
+    this.#write(emptyFile, 0)
     // In descending order, because slots are taken from the end
     this.#freeSlots = Array.from({ length: slots }, (_, slot) => slots - 1 - slot)
   }
@@ -73,12 +73,12 @@ export class ActiveQueries {
     const queryBytesMax = commaOffset - entryPrefix.length - timeText.length
     encoder.encodeInto(`${entryPrefix}${escapeAndTruncate(query, queryBytesMax)}${timeText}`, entry)
     entry[commaOffset] = comma
-    this.#write(slot, entry)
+    this.#write(entry, offsetOf(slot))
     return slot
   }
 
   remove(slot: number): void {
-    this.#write(slot, this.#emptyEntry)
+    this.#write(this.#emptyEntry, offsetOf(slot))
     this.#freeSlots.push(slot)
   }
 
@@ -87,17 +87,19 @@ export class ActiveQueries {
     this.#file.close()
   }
 
-  /** Writes an entry. If the disk fails, the query continues without one. */
-  #write(slot: number, entry: Uint8Array): void {
+  /** If the disk fails, queries continue without their entries. */
+  #write(bytes: Uint8Array, offset: number): void {
     if (this.#isClosed) return
     try {
-      this.#file.write(entry, firstSlotOffset + slot * entryBytes)
+      this.#file.write(bytes, offset)
     } catch (thrown) {
       if (!this.#hasFailed) this.#deps.logger.warn({ err: messageOf(thrown) }, 'Cannot write the log of active queries')
       this.#hasFailed = true
     }
   }
 }
+
+const offsetOf = (slot: number): number => firstSlotOffset + slot * entryBytes
 
 /** The entries in a file as JSON texts, and what is wrong with the file, if anything. */
 function unfinishedQueries(disk: Disk, path: string): { queries: string[]; problem: string | null } {
