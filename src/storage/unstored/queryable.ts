@@ -152,5 +152,7 @@ function whyRepeated(leaf: Leaf, { repeated, allRepeated, roundMs }: Timeline): 
   const seamMs = distortingSeams(leaf, allRepeated, roundMs).at(-1)
   if (seamMs !== undefined)
     return `the clock was set back, so a range that includes ${new Date(seamMs).toISOString()} would give a wrong rate`
-  return `the clock was set back, and until ${new Date(repeated!.endMs).toISOString()} only the newest scrapes can be read`
+
+  const end = new Date(repeated!.endMs).toISOString()
+  return `the clock was set back, and until ${end} only the newest scrapes can be read`
 }
