@@ -53,6 +53,8 @@ export type TargetGroup = Readonly<{
   formerIds: readonly string[]
   /** Whether this target has arrived on a channel that had lasted long enough to carry all targets of its agent. */
   isComplete: boolean
+  /** When it was found that several agents send this target. */
+  sharedSinceMs?: number
 }>
 
 /** Something that users should see, but that notifies nobody. */

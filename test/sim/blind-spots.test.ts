@@ -296,11 +296,15 @@ describe.each([
   { route: 'a NAT', isProxied: false, isHive: false },
   { route: 'a NAT, in a hive', isProxied: false, isHive: true },
   { route: 'a NAT and a proxy', isProxied: true, isHive: false },
-])('of several agents behind $route', { timeout: 120_000 }, ({ isProxied, isHive }) => {
+  { route: 'a NAT, with ids', hasIds: true, isHive: false },
+  { route: 'a NAT, with ids, in a hive', hasIds: true, isHive: true },
+])('of several agents behind $route', { timeout: 120_000 }, ({ isProxied = false, hasIds = false, isHive }) => {
   async function running(...targetsOfAgents: SentLabels[][]) {
     const estate = estateOf({ isHive, lookbackMs: 30_000 })
     const agents = targetsOfAgents.map((targets) => Object.assign(estate.addAgent(targets), { source: 'nat' }))
-    const reconnect = (agent: Agent) => (agent.connection = isProxied ? null : {})
+    let processCount = 0
+    const newChannel = () => (hasIds ? `process-${++processCount}` : {})
+    const reconnect = (agent: Agent) => (agent.connection = isProxied ? null : newChannel())
     for (const agent of agents) {
       agent.sendsTargetsApart = true
       reconnect(agent)
@@ -358,6 +362,24 @@ describe.each([
     await restarted
     await estate.pass(6)
     expect(instancesOf(estate)).toEqual(['till'])
+  })
+
+  // A node sees only its own connections
+  if (isHive && !hasIds) return
+  it.each([0, 1, 2])('number %i is listed if it dies, although all scrape the router', async (dying) => {
+    const names = ['till', 'office', 'store']
+    const { estate, agents, reconnect } = await running(
+      ...names.map((name) => [up('router'), up(name), up(name, { job: 'old' })]),
+    )
+    for (const agent of agents) agent.series.pop()
+    agents.forEach(reconnect)
+    expect(await estate.pass(5)).toEqual([])
+
+    const restarted = estate.restart(1)
+    agents[dying].isAlive = false
+    await restarted
+    await estate.pass(6)
+    expect(instancesOf(estate)).toEqual([names[dying]])
   })
 })
 

@@ -9,6 +9,7 @@
 import type { SubjectRecord } from '../../../protocols/bus/blind-spot-records.ts'
 import { labelsKey, labelValue, valuesKey, type Labels } from '../../core/model/labels.ts'
 import { isOnLoopback } from './sender-series.ts'
+import { mayBeOfSeveralAgents } from './target-groups.ts'
 
 /** A target with the time of its last sample. */
 export type SampledTarget = Readonly<{ record: SubjectRecord; lastMs: number }>
@@ -48,10 +49,16 @@ export class LiveAgents {
   // Targets that have been taken over count as begun with their new source or group.
   readonly #byFormerOrigin = new Activities()
   readonly #byFormerGroup = new Activities()
+  /** The groups whose own targets show which group they continue. A target of several agents adds nothing to that. */
+  readonly #continuingGroupIds = new Set<string>()
 
   /** @param targets all that have a current sample. */
-  constructor(targets: Iterable<SampledTarget>, agentLabels: readonly string[]) {
+  constructor(targets: readonly SampledTarget[], agentLabels: readonly string[]) {
     this.#agentLabels = agentLabels
+    for (const { record } of targets) {
+      const group = record.source?.group
+      if (group && group.formerIds.length > 0 && !mayBeOfSeveralAgents(record)) this.#continuingGroupIds.add(group.id)
+    }
     for (const target of targets) this.#add(target)
   }
 
@@ -66,7 +73,8 @@ export class LiveAgents {
     this.#byOrigin.add([origin], lastMs, firstSeenMs)
     this.#byGroup.add([origin, groupId], lastMs, firstSeenMs)
     this.#byJob.add([origin, job], lastMs, firstSeenMs)
-    for (const id of formerIds) this.#byFormerGroup.add([origin, id], lastMs, groupSinceMs)
+    if (!mayBeOfSeveralAgents(record) || !this.#continuingGroupIds.has(groupId))
+      for (const id of formerIds) this.#byFormerGroup.add([origin, id], lastMs, groupSinceMs)
 
     // A target on loopback is another one on each machine, so it shows no replacement
     if (isOnLoopback(record)) return
@@ -105,7 +113,8 @@ export class LiveAgents {
     // a staleness marker for a target that leaves a job, unless it restarts for that
     const ofJob = this.#byJob.get([origin, labelValue(labels, 'job')])
     const hasJobEnded = ofJob === undefined || ofJob.firstBeganMs > lastMs
-    if (source.group?.isComplete !== true && hasJobEnded)
+    // Without any group, all targets of the origin count as one agent's, as they did when the record was written
+    if (source.group === undefined || (!source.group.isComplete && hasJobEnded))
       signsOfLife.push(this.#byOrigin.get([origin]), ifNew(this.#byFormerOrigin.get([origin])))
 
     const times = signsOfLife.flatMap((activity) => activity?.newestMs ?? [])

@@ -1,34 +1,44 @@
 // Tells apart the agents that share a source (target-sources.ts), as behind a NAT, by grouping their targets.
 //
-// All targets on one channel come from one agent. A channel is the process of a Promhive agent, else a connection, and
-// behind a proxy a single request. A target joins the oldest group on its channel, and brings that group to the next
-// channel that carries it. So the targets of one agent end up in one group, which survives reconnections and restarts:
+// All targets on one channel come from one agent. The process of a Promhive agent is a channel with a group of its own.
+// Other agents have many channels: their connections, or single requests if a proxy hides those. A target joins the
+// oldest group on such a channel, and brings that group to the next channel that carries it. So the targets of one
+// agent end up in one group, which survives reconnections and restarts:
 //
 //   connection 1: a b ─┐
 //   connection 2:   b c ┴─▶ group of a, b, c          connection 3: x y ──▶ group of x, y
 //
-// A target that moves to another agent would join two groups for ever, so groups expire and are formed anew.
+// A target that moves to another agent would join two groups for ever, so groups expire and are formed anew. A target
+// that several agents send joins no groups. It is known by its return to a process that it has left, or else by
+// shared-targets.ts.
 import type { SubjectRecord, TargetGroup } from '../../../protocols/bus/blind-spot-records.ts'
-import type { Channel } from '../../../protocols/remote/write-client.ts'
+import type { Channel, WriteClient } from '../../../protocols/remote/write-client.ts'
 import { sha256Hex } from '../../core/base/digests.ts'
 import { dayMs } from '../../core/base/time/units.ts'
 import { compareText, labelPairs } from '../../core/model/labels.ts'
 import { isOnLoopback } from './sender-series.ts'
+import { SharedTargets } from './shared-targets.ts'
 
 type GroupName = Pick<TargetGroup, 'id' | 'sinceMs'>
-type ChannelState = { readonly sinceMs: number; group: GroupName | undefined }
+type ChannelState = {
+  readonly sinceMs: number
+  group: GroupName | undefined
+  /** The latest time at which one of its targets was found to be shared. */
+  sharedSinceMs: number
+}
 /** `isOfSource` is false if the target has just come over from another source. */
 type Arrival = Readonly<{ record: SubjectRecord; isOfSource: boolean }>
 
 const groupLifetimeMs = dayMs
 /** An agent may restart several times before the loss of one of its targets is judged. */
-const formerIdsMax = 3
-const processesMax = 100_000
+const formerIdsMax = 8
+const channelIdsMax = 100_000
 
 export class TargetGroups {
   readonly #longestIntervalMs: number
-  readonly #connections = new WeakMap<object, ChannelState>()
-  readonly #processes = new Map<string, ChannelState>()
+  readonly #shared: SharedTargets
+  readonly #byObject = new WeakMap<object, ChannelState>()
+  readonly #byId = new Map<string, ChannelState>()
   /** When a channel of the target's group has last carried it to this process. */
   readonly #confirmedMs = new WeakMap<SubjectRecord, number>()
   #groupCount = 0
@@ -36,59 +46,90 @@ export class TargetGroups {
   /** @param longestIntervalMs an agent sends each of its targets at least once in this time. */
   constructor(longestIntervalMs: number) {
     this.#longestIntervalMs = longestIntervalMs
+    this.#shared = new SharedTargets(longestIntervalMs)
   }
 
   /** Returns the group of each target of one request. An unchanged group is the object that its record has. */
-  assign(channel: Channel, arrivals: readonly Arrival[], nowMs: number): TargetGroup[] {
+  assign(client: WriteClient, arrivals: readonly Arrival[], nowMs: number): TargetGroup[] {
     if (arrivals.length === 0) return []
+    const { channel, isProcess } = client
     const state = this.#stateOf(channel, nowMs)
     const isLasting = nowMs - state.sinceMs >= this.#longestIntervalMs
 
-    const linking = arrivals.filter(({ record, isOfSource }) => isOfSource && !mayBeOfSeveralAgents(record))
-    const known = [state.group, ...linking.map(({ record }) => record.source?.group)]
-    const group = oldestUnexpired(known, nowMs) ?? { id: this.#newId(channel, arrivals[0]!, nowMs), sinceMs: nowMs }
+    const targets = arrivals.map(({ record, isOfSource }) => {
+      const sharedSinceMs = this.#sharedSinceMs(record, client, state, nowMs)
+      state.sharedSinceMs = Math.max(state.sharedSinceMs, sharedSinceMs ?? -Infinity)
+      return { record, isOfSource, sharedSinceMs, isOwn: sharedSinceMs === undefined && !isAlikeEverywhere(record) }
+    })
+
+    const linking = targets.filter(({ isOfSource, isOwn }) => isOfSource && isOwn)
+    const known = [state.group, ...linking.map(({ record }) => record.source?.group)].filter(
+      (name) => name !== undefined,
+    )
+    // A shared target may have joined the groups from before it was found. The clock may have been set back since
+    const formedFromMs = state.sharedSinceMs <= nowMs ? state.sharedSinceMs : -Infinity
+    const usable = known.filter(({ id, sinceMs }) =>
+      isProcess ? id === channel : sinceMs >= formedFromMs && isUnexpired(sinceMs, nowMs),
+    )
+    const group = oldest(usable) ?? { id: this.#newId(channel, arrivals[0]!, nowMs), sinceMs: nowMs }
     state.group = group
 
-    return arrivals.map(({ record, isOfSource }) => {
+    return targets.map(({ record, isOfSource, sharedSinceMs, isOwn }) => {
       const previous = record.source?.group
-      if (!mayBeOfSeveralAgents(record)) return joined(previous, group, isLasting)
+      if (isOwn) return joined(previous, group, isLasting)
 
       // Such a target stays in its group for as long as that group carries it, or each request would change its record
       if (previous?.id === group.id) this.#confirmedMs.set(record, nowMs)
       const unconfirmedMs = Math.abs(nowMs - (this.#confirmedMs.get(record) ?? record.version))
       const mayMove = !isOfSource || (isLasting && unconfirmedMs >= this.#longestIntervalMs)
-      return previous === undefined || mayMove ? joined(previous, group, false) : previous
+      const isComplete = isLasting && !isAlikeEverywhere(record)
+      const next = previous === undefined || mayMove ? joined(previous, group, isComplete) : previous
+      return sharedSinceMs === undefined || sharedSinceMs === next.sharedSinceMs ? next : { ...next, sharedSinceMs }
     })
   }
 
+  /** Since when several agents are known to send a target that has just arrived. That expires like a group. */
+  #sharedSinceMs(record: SubjectRecord, client: WriteClient, state: ChannelState, nowMs: number): number | undefined {
+    if (isAlikeEverywhere(record)) return undefined
+    const { id, formerIds = [], sharedSinceMs } = record.source?.group ?? {}
+    const isShared = client.isProcess
+      ? id !== client.channel && formerIds.some((formerId) => formerId === client.channel)
+      : this.#shared.noteArrival(record.id, state, nowMs)
+    if (sharedSinceMs !== undefined && isUnexpired(sharedSinceMs, nowMs)) return sharedSinceMs
+    return isShared ? nowMs : undefined
+  }
+
   #newId(channel: Channel, { record }: Arrival, nowMs: number): string {
-    // The requests of a process may be spread over the nodes of a hive, which must then choose the same id
+    // The requests of a channel with an id may be spread over the nodes of a hive, which must then choose the same id
     if (typeof channel === 'string') return channel
     return sha256Hex(`${record.id} ${nowMs} ${this.#groupCount++}`).slice(0, 16)
   }
 
   #stateOf(channel: Channel, nowMs: number): ChannelState {
-    const begin = (): ChannelState => ({ sinceMs: nowMs, group: undefined })
-    if (typeof channel !== 'string') return this.#connections.getOrInsertComputed(channel, begin)
+    const begin = (): ChannelState => ({ sinceMs: nowMs, group: undefined, sharedSinceMs: -Infinity })
+    if (typeof channel !== 'string') return this.#byObject.getOrInsertComputed(channel, begin)
 
-    if (this.#processes.size >= processesMax) this.#processes.delete(this.#processes.keys().next().value!)
-    return this.#processes.getOrInsertComputed(channel, begin)
+    if (this.#byId.size >= channelIdsMax) this.#byId.delete(this.#byId.keys().next().value!)
+    return this.#byId.getOrInsertComputed(channel, begin)
   }
+}
+
+export function mayBeOfSeveralAgents(record: SubjectRecord): boolean {
+  return record.source?.group?.sharedSinceMs !== undefined || isAlikeEverywhere(record)
 }
 
 /** Agents that scrape `localhost` and add no label send the same series, which must not join their groups. */
-function mayBeOfSeveralAgents(record: SubjectRecord): boolean {
+function isAlikeEverywhere(record: SubjectRecord): boolean {
   return [...labelPairs(record.labels)].every(([name]) => name === 'job' || name === 'instance') && isOnLoopback(record)
 }
 
-function oldestUnexpired(groups: readonly (GroupName | undefined)[], nowMs: number): GroupName | undefined {
-  let oldest: GroupName | undefined
-  for (const group of groups) {
-    // The clock may have been set back
-    if (group === undefined || Math.abs(nowMs - group.sinceMs) >= groupLifetimeMs) continue
-    if (oldest === undefined || (group.sinceMs - oldest.sinceMs || compareText(group.id, oldest.id)) < 0) oldest = group
-  }
-  return oldest
+function isUnexpired(sinceMs: number, nowMs: number): boolean {
+  // The clock may have been set back
+  return Math.abs(nowMs - sinceMs) < groupLifetimeMs
+}
+
+function oldest(groups: readonly GroupName[]): GroupName | undefined {
+  return groups.toSorted((a, b) => a.sinceMs - b.sinceMs || compareText(a.id, b.id))[0]
 }
 
 function joined(previous: TargetGroup | undefined, { id, sinceMs }: GroupName, isComplete: boolean): TargetGroup {

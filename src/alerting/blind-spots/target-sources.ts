@@ -34,7 +34,8 @@ export class TargetSources {
    * @param targetIds the records of the senders whose `up` or `target_info` was in a request of the client.
    * @param isAccepted whether the response to that request was a success.
    */
-  note({ sourceId, channel }: WriteClient, targetIds: readonly string[], nowMs: number, isAccepted: boolean): void {
+  note(client: WriteClient, targetIds: readonly string[], nowMs: number, isAccepted: boolean): void {
+    const { sourceId } = client
     const sinceMs = this.#firstRequestMs.get(sourceId) ?? this.#addSource(sourceId, nowMs)
     const arrivals: { record: SubjectRecord; source: TargetSource; isOfSource: boolean }[] = []
     // A backlog has each target many times
@@ -57,7 +58,7 @@ export class TargetSources {
       }
     }
 
-    const groups = this.#groups.assign(channel, arrivals, nowMs)
+    const groups = this.#groups.assign(client, arrivals, nowMs)
     for (const [i, { record, source }] of arrivals.entries())
       if (groups[i] !== source.group) this.#records.setSource(record, { ...source, group: groups[i]! })
   }

@@ -17,8 +17,8 @@ export class Agent {
   isAlive = true
   /** Stands for its address. Agents behind a relay have the same one. */
   source = `agent-${++agentCount}`
-  /** Stands for its connection; null behind a proxy, where each request has its own. */
-  connection: object | null = {}
+  /** Stands for its connection, or as a string for its process; null behind a proxy, where each request has its own. */
+  connection: object | string | null = {}
   /** Whether each target has its own request, as when the scrapes of a small agent are spread over their interval. */
   sendsTargetsApart = false
   /** Series with such a job are scraped only once in so many intervals. */
@@ -61,7 +61,9 @@ export class Agent {
   }
 
   #client(): WriteClient {
-    return { sourceId: this.source, channel: this.connection ?? {}, login: '', address: this.source, product: 'Agent' }
+    const channel = this.connection ?? {}
+    const isProcess = typeof channel === 'string'
+    return { sourceId: this.source, channel, isProcess, login: '', address: this.source, product: 'Agent' }
   }
 
   #scrape(): void {

@@ -1,7 +1,7 @@
 // Whole servers in virtual time, with scraped jobs, agents, rules and an Alertmanager.
 // Tests change what the hosts and agents send, and look at the list and at what reaches the pager.
 import type { BlindSpot } from '../../../protocols/http/blind-spots.ts'
-import type { WriteClient } from '../../../protocols/remote/write-client.ts'
+import type { Channel, WriteClient } from '../../../protocols/remote/write-client.ts'
 import { silentLogger } from '../../../src/core/base/logger.ts'
 import { MetricsRegistry } from '../../../src/core/base/metrics.ts'
 import { seededRng } from '../../../src/core/base/rng.ts'
@@ -51,7 +51,7 @@ export class Estate {
   readonly #configurations: ReturnType<typeof configurationOf>[] = []
   readonly #receivers = new WeakMap<object, WriteReceiver>()
   /** By channel: the number of its first request. */
-  readonly #turns = new WeakMap<object, number>()
+  readonly #turns = new Map<Channel, number>()
   #requests = 0
 
   constructor(options: EstateOptions) {

@@ -8,6 +8,7 @@ import {
   listFaults,
   unscrapedTarget,
 } from '../../../../src/alerting/blind-spots/faults.ts'
+import { LiveAgents } from '../../../../src/alerting/blind-spots/live-agents.ts'
 import { BlindSpotRecords } from '../../../../src/alerting/blind-spots/records.ts'
 import { senderSeries } from '../../../../src/alerting/blind-spots/sender-series.ts'
 import { replacedPods } from '../../../../src/alerting/blind-spots/successors.ts'
@@ -289,7 +290,8 @@ it('two sources that take turns with a target change its record only once one of
   expect(sources).toEqual(['a', 'b'])
 })
 
-it('a target that has moved to another agent at its address joins their groups for only a day', () => {
+/** Two connections from one address. `send` gives each its targets once a minute, and then counts the groups. */
+function twoConnections() {
   let nowMs = 0
   let writes = 0
   const records = new BlindSpotRecords({
@@ -298,7 +300,7 @@ it('a target that has moved to another agent at its address joins their groups f
     publish: () => writes++,
     isExempt: () => false,
   })
-  for (const id of ['a', 'b', 'moves'])
+  for (const id of ['a', 'b', 'c'])
     records.set({ id, kind: 'silent-sender', labels: ['instance', id] }, { state: 'expected' })
   const targets = new TargetSources(records, 300_000)
   const clients = [clientAt('nat'), clientAt('nat')]
@@ -307,11 +309,34 @@ it('a target that has moved to another agent at its address joins their groups f
       for (const [i, client] of clients.entries()) targets.note(client, targetIds[i], nowMs, true)
     return new Set(records.subjects('silent-sender').map(({ source }) => source.group.id)).size
   }
+  return { send, writes: () => writes }
+}
 
-  expect(send(1, ['a', 'moves'], ['b'])).toBe(2)
-  expect(send(1, ['a'], ['b', 'moves'])).toBe(1)
-  expect(send(23, ['a'], ['b', 'moves'])).toBe(2)
-  expect(writes).toBeLessThan(20)
+it('a target that moves between two agents at one address, or that both send, does not join their groups', () => {
+  const { send, writes } = twoConnections()
+  expect(send(1, ['a', 'c'], ['b'])).toBe(2)
+  expect(send(1, ['a'], ['b', 'c'])).toBe(2)
+  for (let hour = 0; hour < 50; hour++) expect(send(1, ['a', 'c'], ['b', 'c'])).toBe(2)
+  expect(writes()).toBeLessThan(40)
+})
+
+it('an agent that spreads its targets over two connections has one group', () => {
+  const { send } = twoConnections()
+  send(0.01, ['a', 'b', 'c'], [])
+  send(0.01, [], ['a', 'b', 'c'])
+  for (let i = 0; i < 10; i++) {
+    expect(send(0.2, ['a', 'c'], ['b'])).toBe(1)
+    expect(send(0.2, ['b', 'c'], ['a'])).toBe(1)
+  }
+})
+
+it('a target that only release 0.11 has recorded has a live agent while its source sends the same job', () => {
+  const target = (instance: string, lastMs: number, group?: object) => ({
+    record: { labels: ['instance', instance, 'job', 'node'], firstSeenMs: 0, source: { id: 's', sinceMs: 0, group } },
+    lastMs,
+  })
+  const agents = new LiveAgents([target('stays', 900, { id: 'g', sinceMs: 200, formerIds: [], isComplete: true })], [])
+  expect(agents.newestSampleMs(target('removed', 100), 50)).toBe(900)
 })
 
 it('an entry of release 0.10 gets a source from the next accepted request, and stays listed', () => {
@@ -352,7 +377,12 @@ describe('two requests', () => {
 
   const socket = {}
   const ofAgent = (id: string, more = {}) => ({ 'x-promhive-agent': id, ...more })
+  const proxied = (id: string, chain = '10.1.0.1') => ({ 'x-promhive-connection': id, ...forwarded(chain) })
+  const chain = '10.1.0.1, 10.0.0.9'
   it.each([
+    { name: 'on one connection to a proxy', a: proxied('1'), b: proxied('1'), isSame: true },
+    { name: 'on two connections to a proxy', a: proxied('1'), b: proxied('2'), isSame: false },
+    { name: 'on one connection between proxies', a: proxied('1', chain), b: proxied('1', chain), isSame: false },
     { name: 'on one connection', a: { socket }, b: { socket }, isSame: true },
     { name: 'on two connections', a: {}, b: {}, isSame: false },
     { name: 'in one session of HTTP/2', a: { session: socket }, b: { session: socket }, isSame: true },

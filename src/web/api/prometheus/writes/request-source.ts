@@ -1,6 +1,11 @@
 // Tells the clients that write samples from each other, so that the checks for blind spots know whose targets stop.
 import type { Http2ServerRequest } from 'node:http2'
-import { agentIdHeader, type Channel, type WriteClient } from '../../../../../protocols/remote/write-client.ts'
+import {
+  agentIdHeader,
+  connectionIdHeader,
+  type Channel,
+  type WriteClient,
+} from '../../../../../protocols/remote/write-client.ts'
 import { sha256Hex } from '../../../../core/base/digests.ts'
 import type { ApiRequest } from '../../edge/routes.ts'
 
@@ -17,13 +22,17 @@ export function clientOf(request: Request & Pick<ApiRequest, 'raw'>): WriteClien
   // The id is the same on all nodes of a hive, and after an upgrade of the client
   const identity = [login, scope?.text ?? '', address, userAgent.replaceAll(/\d[\w.+-]*/g, '')]
   const sourceId = sha256Hex(JSON.stringify(identity)).slice(0, 16)
-  return { sourceId, channel: channelOf(request, sourceId), login, address, product: userAgent.split(/[/ ]/, 1)[0]! }
+  const isProcess = header(agentIdHeader) !== ''
+  const product = userAgent.split(/[/ ]/, 1)[0]!
+  return { sourceId, channel: channelOf(request, sourceId), isProcess, login, address, product }
 }
 
 /** The longest-lived thing that carries only the samples of this request's agent. */
 function channelOf({ header, raw }: Pick<ApiRequest, 'header' | 'raw'>, sourceId: string): Channel {
-  const agentId = header(agentIdHeader)
-  if (agentId !== '') return sha256Hex(`${sourceId} ${agentId}`).slice(0, 16)
+  // In a chain of proxies, the named connection may be that of another proxy
+  const connectionId = header('x-forwarded-for').includes(',') ? '' : header(connectionIdHeader)
+  const id = header(agentIdHeader) || connectionId
+  if (id !== '') return sha256Hex(`${sourceId} ${id}`).slice(0, 16)
   // A proxy may use one connection for the requests of all its clients
   if (proxyHeaders.some((name) => header(name) !== '')) return raw
   // In HTTP/2, each request has a socket object of its own
