@@ -62,16 +62,18 @@ export class TargetGroups {
       return { record, isOfSource, sharedSinceMs, isOwn: sharedSinceMs === undefined && !isAlikeEverywhere(record) }
     })
 
-    const linking = targets.filter(({ isOfSource, isOwn }) => isOfSource && isOwn)
-    const known = [state.group, ...linking.map(({ record }) => record.source?.group)].filter(
-      (name) => name !== undefined,
+    const linked = targets.flatMap(
+      ({ record, isOfSource, isOwn }) => (isOfSource && isOwn && record.source?.group) || [],
     )
+    // An agent's connection must not bring targets back to a group that its other connections have given up
+    const isGivenUp = !isProcess && linked.some(({ formerIds }) => formerIds.some((id) => id === state.group?.id))
+    const known = state.group === undefined || isGivenUp ? linked : [state.group, ...linked]
     // A shared target may have joined the groups from before it was found. The clock may have been set back since
     const formedFromMs = state.sharedSinceMs <= nowMs ? state.sharedSinceMs : -Infinity
     const usable = known.filter(({ id, sinceMs }) =>
       isProcess ? id === channel : sinceMs >= formedFromMs && isUnexpired(sinceMs, nowMs),
     )
-    const group = oldest(usable) ?? { id: this.#newId(channel, arrivals[0]!, nowMs), sinceMs: nowMs }
+    const group = oldest(usable) ?? { id: this.#newId(client, arrivals[0]!, nowMs), sinceMs: nowMs }
     state.group = group
 
     return targets.map(({ record, isOfSource, sharedSinceMs, isOwn }) => {
@@ -99,9 +101,9 @@ export class TargetGroups {
     return isShared ? nowMs : undefined
   }
 
-  #newId(channel: Channel, { record }: Arrival, nowMs: number): string {
-    // The requests of a channel with an id may be spread over the nodes of a hive, which must then choose the same id
-    if (typeof channel === 'string') return channel
+  #newId({ channel, isProcess }: WriteClient, { record }: Arrival, nowMs: number): string {
+    // The requests of a process may be spread over the nodes of a hive, which must then choose the same id
+    if (isProcess && typeof channel === 'string') return channel
     return sha256Hex(`${record.id} ${nowMs} ${this.#groupCount++}`).slice(0, 16)
   }
 

@@ -290,8 +290,8 @@ it('two sources that take turns with a target change its record only once one of
   expect(sources).toEqual(['a', 'b'])
 })
 
-/** Two connections from one address. `send` gives each its targets once a minute, and then counts the groups. */
-function twoConnections() {
+/** Connections from one address. `send` gives each its targets once a minute, and then counts the groups of a and b. */
+function sharedAddress() {
   let nowMs = 0
   let writes = 0
   const records = new BlindSpotRecords({
@@ -303,25 +303,41 @@ function twoConnections() {
   for (const id of ['a', 'b', 'c'])
     records.set({ id, kind: 'silent-sender', labels: ['instance', id] }, { state: 'expected' })
   const targets = new TargetSources(records, 300_000)
-  const clients = [clientAt('nat'), clientAt('nat')]
+  const clients = Array.from({ length: 4 }, () => clientAt('nat'))
   const send = (hours: number, ...targetIds: string[][]) => {
     for (const endMs = nowMs + hours * 3_600_000; nowMs < endMs; nowMs += 60_000)
-      for (const [i, client] of clients.entries()) targets.note(client, targetIds[i], nowMs, true)
-    return new Set(records.subjects('silent-sender').map(({ source }) => source.group.id)).size
+      for (const [i, client] of clients.entries()) targets.note(client, targetIds[i] ?? [], nowMs, true)
+    return new Set(['a', 'b'].map((id) => records.get({ kind: 'silent-sender', id }).source.group.id)).size
   }
   return { send, writes: () => writes }
 }
 
-it('a target that moves between two agents at one address, or that both send, does not join their groups', () => {
-  const { send, writes } = twoConnections()
+it('a target that has moved to another agent at its address joins their groups for at most a day', () => {
+  const { send, writes } = sharedAddress()
   expect(send(1, ['a', 'c'], ['b'])).toBe(2)
-  expect(send(1, ['a'], ['b', 'c'])).toBe(2)
+  expect(send(24, ['a'], ['b', 'c'])).toBe(2)
+  expect(writes()).toBeLessThan(20)
+})
+
+it('a target that two agents send does not join their groups, although each uses two connections', () => {
+  const { send, writes } = sharedAddress()
+  const turns = () => {
+    send(1 / 60, ['a', 'c'], [], ['b', 'c'], [])
+    return send(1 / 60, [], ['a'], [], ['b', 'c'])
+  }
+  for (let i = 0; i < 5; i++) turns()
+  for (let i = 0; i < 1_000; i++) expect(turns()).toBe(2)
+  expect(writes()).toBeLessThan(30)
+})
+
+it('a target that two agents send does not join their groups on later days', () => {
+  const { send, writes } = sharedAddress()
   for (let hour = 0; hour < 50; hour++) expect(send(1, ['a', 'c'], ['b', 'c'])).toBe(2)
   expect(writes()).toBeLessThan(40)
 })
 
 it('an agent that spreads its targets over two connections has one group', () => {
-  const { send } = twoConnections()
+  const { send } = sharedAddress()
   send(0.01, ['a', 'b', 'c'], [])
   send(0.01, [], ['a', 'b', 'c'])
   for (let i = 0; i < 10; i++) {
