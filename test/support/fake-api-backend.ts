@@ -78,6 +78,7 @@ export class FakeBackend implements ApiBackend {
   pairs = { isSupported: () => true, isElecting: () => false, elect: async () => [] }
   readonly registry = new MetricsRegistry()
   otlp: ApiBackend['otlp'] = null
+  blindSpots = { noteSource: () => {} }
   consoles: ApiBackend['consoles'] = null
   readonly dashboards: ApiBackend['dashboards'] = {
     over: () => this.dashboards,

@@ -76,6 +76,7 @@ function world() {
     Uint32Array.from({ length: count }, (_, i) => appender.open(numberedLabels(first + i)))
   const drain = () => Promise.all([appender.drain(), clock.advance(100)])
   return {
+    clock,
     appender,
     log,
     head,
@@ -116,11 +117,15 @@ it.each([
 })
 
 it('the announcements of several failed records are too large for one record', async () => {
-  const { appender, log, head } = world()
+  const { clock, appender, log, head } = world()
   const handles = Uint32Array.from({ length: 1500 }, (_, n) => appender.open(['a', `${n}`.padEnd(1000, 'x') + n]))
   const batch = { ...nothing, length: handles.length, handles, values: new Float64Array(handles.length) }
   log.isFull = true
-  for (let i = 0; i < 2; i++) await expect(appender.append(batch)).rejects.toThrow('no space')
+  for (let i = 0; i < 2; i++) {
+    await expect(appender.append(batch)).rejects.toThrow('no space')
+    // The appender pauses before it encodes so many labels again
+    await clock.advance(5_000)
+  }
   log.isFull = false
   expect(await appender.append(batch)).toMatchObject({ appended: handles.length })
   expect(head.live).toBe(handles.length)
