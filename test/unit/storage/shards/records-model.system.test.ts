@@ -121,11 +121,9 @@ it('the announcements of several failed records are too large for one record', a
   const handles = Uint32Array.from({ length: 1500 }, (_, n) => appender.open(['a', `${n}`.padEnd(1000, 'x') + n]))
   const batch = { ...nothing, length: handles.length, handles, values: new Float64Array(handles.length) }
   log.isFull = true
-  for (let i = 0; i < 2; i++) {
-    await expect(appender.append(batch)).rejects.toThrow('no space')
-    // The appender pauses before it encodes so many labels again
-    await clock.advance(5_000)
-  }
+  // After each failure, the appender pauses before it encodes so many labels again
+  for (let i = 0; i < 2; i++)
+    await Promise.all([expect(appender.append(batch)).rejects.toThrow('no space'), clock.advance(60_000)])
   log.isFull = false
   expect(await appender.append(batch)).toMatchObject({ appended: handles.length })
   expect(head.live).toBe(handles.length)
