@@ -88,7 +88,8 @@ async function watchingAgent(isHive: boolean) {
   const host = { isUp: true, requests: 0, step: 15 }
   const hosts = { h0: () => (host.isUp ? `requests ${(host.requests += host.step)}\nlocal 1` : null) }
   const rules = inOneGroup(
-    { alert: 'Down', expr: 'up == 0', for: '30s' },
+    // With `unless`, a result that lacks any other samples would begin no alert
+    { alert: 'Down', expr: 'up == 0 unless on (instance) maintenance', for: '30s' },
     { alert: 'Slow', expr: 'rate(requests[2m]) < 0.5', for: '90s' },
     { alert: 'WebGone', expr: 'absent(up{instance="web"})', for: '1m' },
     { alert: 'LocalGone', expr: 'absent(local)', for: '1m' },

@@ -8,6 +8,7 @@ import type { Logger } from '../../core/base/logger.ts'
 import { hourMs } from '../../core/base/time/units.ts'
 import { pathOf } from '../../core/base/url-path.ts'
 import { isStandardHeartbeat } from '../../core/model/alerts/heartbeat.ts'
+import { refusedSendersLack } from '../../core/model/senders/refusal.ts'
 import type { AlertEvaluation, SentAlert } from './alerting-rule.ts'
 import { isInHive, type RuleEnvironment } from './environment.ts'
 import { clockSetMs, type GroupRecords } from './group-records.ts'
@@ -99,10 +100,10 @@ export class GroupAlerts {
         isKept: ownAlertmanager !== undefined,
       }
       if (downMs > 0) alerting.skipDowntime(downMs, slotMs, { ...settings, intervalMs })
-      await alerting.evaluate(
-        this.#isStoppedHeartbeat(rule) ? emptyResult : vector,
-        this.#alertEvaluation(rule, slotMs),
-      )
+      const lacksOnlySenders = vector.lacks?.every((lack) => lack === refusedSendersLack) === true
+      const isSureWhereSeen = rule.isSureWhereSeen || (lacksOnlySenders && rule.staysWithinInstances)
+      const evaluation = { ...this.#alertEvaluation(rule, slotMs), isSureWhereSeen }
+      await alerting.evaluate(this.#isStoppedHeartbeat(rule) ? emptyResult : vector, evaluation)
     }
 
     // A hive may evaluate a slot late, so its alerts are valid from now on

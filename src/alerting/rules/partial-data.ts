@@ -2,6 +2,7 @@
 // Each series is either complete or missing as a whole. With missing series, sums are too small, and `absent` reports
 // series that exist.
 import type { Aggregate, Binary, Expr } from '../../promql/ast.ts'
+import { nodesOf } from '../../promql/walk.ts'
 
 /**
  * How an element of a partial result relates to the result with all samples:
@@ -25,6 +26,19 @@ export function isSureWhereSeen(expr: Expr): boolean {
   if (expr.kind === 'binary' && expr.op === 'or' && comparesAllLabels(expr))
     return isSureWhereSeen(expr.left) && isSureWhereSeen(expr.right)
   return certaintyOf(expr) !== 'unsure'
+}
+
+/** Functions whose result does not come from the series of one instance. */
+const crossInstanceFunctions = new Set(['absent', 'absent_over_time', 'scalar', 'vector', 'info'])
+
+/** Whether each alert depends only on series of its own `instance`, and so is sure if other instances are missing. */
+export function staysWithinInstances(expr: Expr): boolean {
+  return nodesOf(expr).every((node) => {
+    if (node.kind === 'call') return !crossInstanceFunctions.has(node.func)
+    if (node.kind === 'aggregate') return node.grouping.includes('instance') !== node.without
+    if (node.kind !== 'binary' || node.matching === null) return true
+    return node.matching.labels.includes('instance') === node.matching.on
+  })
 }
 
 /** Whether the operation has no `on`, and ignores no labels. */

@@ -14,7 +14,7 @@ import { largest } from '../../core/base/extremes.ts'
 import { needOf, selectorNeeds } from './selectors/needs.ts'
 import { isHeartbeat, readExpression } from './expression.ts'
 import type { RecordingRuleOptions, RuleFlags, RuleGroup, RulePairs } from './options.ts'
-import { isSureWhereSeen } from './partial-data.ts'
+import { isSureWhereSeen, staysWithinInstances } from './partial-data.ts'
 import { derivesMetadata, keepsSeries, type MetadataRule } from './recorded-metadata.ts'
 import { WrittenSeriesSet } from './written-series.ts'
 
@@ -29,6 +29,8 @@ export type Rule = {
   readonly query: string
   /** Whether each alert in a result from partial data would also be there with all samples. */
   readonly isSureWhereSeen: boolean
+  /** The same for a result that lacks only whole targets. */
+  readonly staysWithinInstances: boolean
   /** Whether it is an alerting rule such as `vector(1)`, whose alert shows that alerting works (expression.ts). */
   readonly isHeartbeat: boolean
   /** How far an alerting rule's ranges and offsets reach into the past. */
@@ -99,6 +101,7 @@ export function* openRules(
       // Reuses the configuration's string if it is equal, so that only one copy stays in memory
       query: text === rule.expr ? rule.expr : text,
       isSureWhereSeen: alerting !== null && isSureWhereSeen(expr),
+      staysWithinInstances: alerting !== null && staysWithinInstances(expr),
       isHeartbeat: alerting !== null && isHeartbeat(expr),
       reachMs: alerting === null ? 0 : largest([0, ...selectorNeeds(needOf(expr)).map(({ reachMs }) => reachMs)]),
       namesakes,

@@ -82,7 +82,9 @@ export class ServerFaults {
       ...this.#unreadableDirectories(),
       ...this.#ruleFailures(),
     ]
-    const isNothingStored = findings.some(({ fault }) => keepsSamplesUnstored(fault.cause))
+    const isNothingStored = findings.some(
+      ({ fault: { cause } }) => keepsSamplesUnstored(cause) || cause === 'no-samples',
+    )
     const server = this.#serverName()
 
     const heldSinceMs = new Map<string, number>()

@@ -14,6 +14,7 @@ import type { Period } from '../../../protocols/bus/rule-records.ts'
 import type { Selected, Selection, UnstoredResponse } from '../../../protocols/bus/unstored-samples.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { largest } from '../../core/base/extremes.ts'
+import { refusedSendersLack } from '../../core/model/senders/refusal.ts'
 import type { Queryable } from '../query/queryable.ts'
 import { readsRange } from '../query/shards-queryable.ts'
 import { selectorsOfLeaf } from '../query/unsynced-queryable.ts'
@@ -110,7 +111,7 @@ export function withUnstored(inner: Queryable, sources: UnstoredSources): Querya
         const exclusion = await refusedSenders.exclusionFor(leaf, inMemory, inner, read)
         if (exclusion === null) return leaf
         own.noteLack()
-        read.note({ lacks: ['remote write or OTLP was refused, and the senders have yet to deliver those samples'] })
+        read.note({ lacks: [refusedSendersLack] })
         return { ...leaf, matchers: [...leaf.matchers, exclusion] }
       }
       const leaves = mayHaveBacklog ? await Promise.all(stage.leaves.map(withoutOverdue)) : stage.leaves

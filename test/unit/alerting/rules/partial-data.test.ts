@@ -2,7 +2,7 @@
 // there.
 import { expect, it } from 'vitest'
 import { AlertingRule } from '../../../../src/alerting/rules/alerting-rule.ts'
-import { isSureWhereSeen } from '../../../../src/alerting/rules/partial-data.ts'
+import { isSureWhereSeen, staysWithinInstances } from '../../../../src/alerting/rules/partial-data.ts'
 import { readExpression } from '../../../../src/alerting/rules/expression.ts'
 
 const features = {
@@ -152,4 +152,18 @@ it.each([
     const found = { plain: isSure(text), above: isSure(`(${text}) > 5`), below: isSure(`(${text}) < 5`) }
     expect(found, text).toEqual(expected)
   }
+})
+
+it.each([
+  ['a == 0 unless b unless on (job, instance) c', true],
+  ['(a or b) / sum without (cpu) (c) > 0.9', true],
+  ['sum by (instance) (a) < 1', true],
+  ['sum by (job) (a) < 1', false],
+  ['sum without (instance) (a) < 1', false],
+  ['a unless on (job) b', false],
+  ['a unless ignoring (instance) b', false],
+  ['absent(a{instance="x"})', false],
+  ['a or vector(0)', false],
+])('%s stays within instances: %s', (text, expected) => {
+  expect(staysWithinInstances(readExpression(text, features).expr)).toBe(expected)
 })
