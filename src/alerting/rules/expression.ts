@@ -1,5 +1,6 @@
 import { receiverFailingMetricName } from '../../../protocols/http/deliveries.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
+import { isStandardHeartbeat } from '../../core/model/alerts/heartbeat.ts'
 import type { Expr, PromqlFeatures, VectorSelector } from '../../promql/ast.ts'
 import { parseExpr, printProblem } from '../../promql/parse/parse.ts'
 import { printExpr } from '../../promql/print.ts'
@@ -28,8 +29,13 @@ export function isHeartbeat(expr: Expr): boolean {
   return isHeartbeat(expr.left) && selectorsOf(expr.right).every(({ name }) => name === receiverFailingMetricName)
 }
 
-/** Whether an alert has one of the usual names of a heartbeat, such as `Watchdog` or `DeadMansSwitch`. */
-export const isHeartbeatName = (name: string): boolean => /watchdog|dead_?man|heartbeat/i.test(name)
+/**
+ * Whether an alert is a heartbeat for an outside service: it has a standard name, or a similar one and always fires.
+ * @param alwaysFires is called only for a similar name, because it may have to parse the expression.
+ */
+export function isOutsideHeartbeat(name: string, alwaysFires: () => boolean): boolean {
+  return isStandardHeartbeat(name) || (/watchdog|dead_?man|heartbeat/i.test(name) && alwaysFires())
+}
 
 /** All selectors below a node, in the order of the text. */
 export function selectorsOf(expr: Expr): VectorSelector[] {

@@ -7,14 +7,13 @@ import { messageOf } from '../../core/base/errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import { hourMs } from '../../core/base/time/units.ts'
 import { pathOf } from '../../core/base/url-path.ts'
-import { isStandardHeartbeat } from '../../core/model/alerts/heartbeat.ts'
 import { refusedSendersLack } from '../../core/model/senders/refusal.ts'
 import type { AlertEvaluation, SentAlert } from './alerting-rule.ts'
 import { isInHive, type RuleEnvironment } from './environment.ts'
 import { clockSetMs, type GroupRecords } from './group-records.ts'
 import { writtenMatchers } from './left-series.ts'
 import type { RuleGroup } from './options.ts'
-import { isHeartbeatName } from './expression.ts'
+import { isOutsideHeartbeat } from './expression.ts'
 import type { QueryVector } from './querying.ts'
 import type { Rule } from './rule-state.ts'
 import type { RuleSamples } from './samples.ts'
@@ -119,8 +118,7 @@ export class GroupAlerts {
 
   /** Other rules that always fire, such as a reminder or one that inhibits alerts, must not end. */
   #isStoppedHeartbeat({ isHeartbeat, options }: Rule): boolean {
-    const isForOutside = isStandardHeartbeat(options.name) || (isHeartbeat && isHeartbeatName(options.name))
-    return isForOutside && this.#environment.stopsHeartbeat?.() === true
+    return isOutsideHeartbeat(options.name, () => isHeartbeat) && this.#environment.stopsHeartbeat?.() === true
   }
 
   /** Why the result of an alerting rule cannot be trusted although its query has succeeded; null if it can. */

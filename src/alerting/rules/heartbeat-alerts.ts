@@ -1,9 +1,8 @@
 // The heartbeats among the configured rules.
-import { isStandardHeartbeat } from '../../core/model/alerts/heartbeat.ts'
 import { mergePairs, overrideLabels } from '../../core/model/label-changes.ts'
 import { emptyLabels, type Labels } from '../../core/model/labels.ts'
 import { allFeatures } from '../../promql/parse/parse.ts'
-import { isHeartbeat, isHeartbeatName, readExpression } from './expression.ts'
+import { isHeartbeat, isOutsideHeartbeat, readExpression } from './expression.ts'
 import type { RuleGroup, RuleOptions } from './options.ts'
 
 /** The labels of each heartbeat's alert. The rules of tenants do not count, because they do not notify the operator. */
@@ -18,6 +17,5 @@ export function heartbeatAlerts(groups: readonly RuleGroup[]): Labels[] {
 }
 
 function isHeartbeatRule({ kind, name, expr }: RuleOptions): boolean {
-  if (kind !== 'alert' || !isHeartbeatName(name)) return false
-  return isStandardHeartbeat(name) || isHeartbeat(readExpression(expr, allFeatures).expr)
+  return kind === 'alert' && isOutsideHeartbeat(name, () => isHeartbeat(readExpression(expr, allFeatures).expr))
 }

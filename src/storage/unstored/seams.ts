@@ -7,7 +7,7 @@ type Leaf = LeavesRequest['leaves'][number]
 
 /** Functions that relate a change of the value to the time that has passed. Others read true values on both sides. */
 const slopeFunctions = new Set(['rate', 'irate', 'increase', 'delta', 'idelta', 'deriv', 'predict_linear'])
-/** A range of this many times the repeated time is off by a tenth at most, which beats hours without alerts. */
+/** A range of this many times the repeated time is off by a tenth at most. Waiting would cost hours of alerts. */
 const toleratedRangeFactor = 10
 
 /**
