@@ -21,10 +21,7 @@ export type WantedSection = Readonly<{ key: string; section: Section; options: R
 
 export const sectionShape = withDefault<Section | undefined>(object({ url: text, settings: count }), undefined)
 
-/**
- * The checksum leaves out the name, and the queue settings, which a hive divides by its number of shards. It does not
- * depend on secrets either, because they print as `<secret>`.
- */
+/** The checksum leaves out the name, and the queue settings, which a hive divides by its number of shards. */
 export function sectionOf(options: RemoteWriteOptions): Section {
   const url = redactUrl(options.url)
   const settingsText = JSON.stringify({ ...options, url, name: '', queue: null })
@@ -55,13 +52,13 @@ export function urlOf(key: string, { section }: Progress): string {
 }
 
 /**
- * Whether a section differs from an unnamed one only in the scheme, port or path of its URL. Another host, user or
- * query may mean another receiver or tenant, which must not get earlier samples.
+ * Whether a URL differs from that of an unnamed section only in its scheme, port or path. Another host, user or query
+ * may mean another receiver, which must not get earlier samples. Other settings may change, as they may with one URL.
  */
-function correctsUrl({ section, options }: WantedSection, storedKey: string, progress: Progress): boolean {
+function correctsUrl({ section }: WantedSection, storedKey: string, progress: Progress): boolean {
   const storedUrl = urlOf(storedKey, progress)
   const wasUnnamed = storedKey.startsWith(storedUrl)
-  if (!wasUnnamed || !sameValue(sectionOf({ ...options, url: storedUrl }), progress.section)) return false
+  if (!wasUnnamed) return false
 
   const before = parseHttpUrl(storedUrl)
   const after = parseHttpUrl(section.url)
@@ -73,7 +70,7 @@ function correctsUrl({ section, options }: WantedSection, storedKey: string, pro
  * Returns a map from the key of each wanted section to the key of the stored progress from which it continues. New
  * sections are not in the map.
  * @param stopped the options of the endpoints that a reload has just stopped, by key. Unlike checksums, they include
- * secrets.
+ * all secrets.
  */
 export function matchProgress(
   wanted: readonly WantedSection[],

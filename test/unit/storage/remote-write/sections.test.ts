@@ -9,6 +9,7 @@ import { memoryFiles } from '../../../support/config-files.ts'
 const u = 'http://u/'
 const v = 'http://v/'
 const tenant = (id, name = '') => ({ url: u, name, headers: { tenant: id } })
+const login = (username, password = 'p') => ({ username, password })
 const rows = [Float64Array.of(3, 0)]
 
 function sections(entries) {
@@ -30,11 +31,15 @@ it.each([
   ['a corrected scheme, port and path', [{ url: u }, { url: v }], [{ url: v }, { url: 'https://u:1/w' }], { [v]: v, 'https://u:1/w': u }],
   ['a corrected path, and a first name', [{ url: u }], [{ url: `${u}w`, name: 'a' }], { a: u }],
   ['a corrected path, with a password', [{ url: 'http://a:b@u/' }], [{ url: 'http://a:b@u/w', name: 'a' }], { a: 'http://a:xxxxx@u/' }],
+  ['a corrected path, and a first login', [{ url: u }], [{ url: `${u}w`, basic_auth: login('a') }], { [`${u}w`]: u }],
+  ['a corrected path, and a first token', [{ url: u }], [{ url: `${u}w`, authorization: { credentials: 't' } }], { [`${u}w`]: u }],
+  ['a corrected path and password', [{ url: u, basic_auth: login('a', 'typo') }], [{ url: `${u}w`, basic_auth: login('a') }], { [`${u}w`]: u }],
+  ['a corrected header', [tenant('1')], [tenant('2')], { [u]: u }],
+  ['a corrected path and header', [tenant('1')], [{ ...tenant('2'), url: `${u}w` }], { [`${u}w`]: u }],
   ['another path and name', [{ url: u, name: 'a' }], [{ url: `${u}w`, name: 'b' }], {}],
   ['another host', [{ url: u }], [{ url: v }], {}],
   ['another user', [{ url: 'http://a:b@u/' }], [{ url: 'http://c:b@u/' }], {}],
   ['another query', [{ url: `${u}?db=a` }], [{ url: `${u}?db=b` }], {}],
-  ['another path and tenant', [tenant('1')], [{ ...tenant('2'), url: `${u}w` }], {}],
   ['two paths for one', [{ url: u }], [{ url: `${u}a` }, { url: `${u}b` }], {}],
   ['one path for two', [{ url: `${u}a` }, { url: `${u}b` }], [{ url: u }], {}],
 ])('%s', (_, before, after, expected) => {
