@@ -61,6 +61,16 @@ describe.skipIf(!process.env['DEBIAN_ROOT'])(
       expect(await Promise.all([first, second].map(processOf))).toEqual(before)
     })
 
+    it("reads no file for a test notification that the service's user cannot read", async () => {
+      const login = 'http_config: { authorization: { credentials_file: /etc/shadow } }'
+      const receiver = `{ name: r, webhook_configs: [{ url: "http://127.0.0.1:1/", ${login} }] }`
+      const routes = `route: { receiver: r }\nreceivers: [${receiver}]\n`
+      await first.shell('cd /etc/promhive; cp -p alertmanager.yml saved; cat > alertmanager.yml', routes)
+      const output = await first.shell('promhive notify test 2>&1 || true')
+      await first.shell('cd /etc/promhive; mv saved alertmanager.yml')
+      expect(output).toContain('unable to read file /etc/shadow: permission denied')
+    })
+
     it('removes a user from a machine that was off', async () => {
       await second.shell('systemctl stop promhive')
       await first.shell('promhive user remove bob')

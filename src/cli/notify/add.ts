@@ -3,7 +3,7 @@ import { printMatchers } from '../../alerting/alertmanager/matching/matchers.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { spellingHint } from '../../core/schema/problem.ts'
 import { receiverNamed } from '../amtool/routes.ts'
-import { askUntilSent, printProblems, sendTestTo } from '../init/destination-test.ts'
+import { askUntilSent, printProblems } from '../init/destination-test.ts'
 import { destinationsOf, type Destination, type DestinationFlags } from '../init/destinations.ts'
 import { terminalDialog } from '../init/dialog.ts'
 import { decodeSecret } from '../init/password.ts'
@@ -121,16 +121,9 @@ function draftWith(
 }
 
 async function passesTest({ version, additions }: Draft, file: ServerFile, io: ToolIo): Promise<boolean> {
-  const { externalUrl, environment } = file
   for (const { names, place } of additions) {
     io.print(oneLine(`Sending a test notification to ${names} …`))
-    const test = {
-      receiver: place.receiver,
-      integration: `${place.integration}[${place.index}]`,
-      externalUrl,
-      environment,
-    }
-    if (!(await sendTestTo(version.config, test, io))) return false
+    if (!(await file.passesTest(version.config, place.receiver, `${place.integration}[${place.index}]`))) return false
   }
   return true
 }

@@ -6,7 +6,7 @@ import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import { heartbeatAlertName } from '../../core/model/alerts/heartbeat.ts'
 import { printDuration } from '../../core/model/duration.ts'
 import { labelsFromObject, type Labels } from '../../core/model/labels.ts'
-import { printProblems, sendTestTo } from '../init/destination-test.ts'
+import { printProblems } from '../init/destination-test.ts'
 import { heartbeatRules } from '../init/starter-rules.ts'
 import { exitCodes, type ExitCode } from '../tool/check/io.ts'
 import { oneLine } from '../tool/terminal-text.ts'
@@ -62,8 +62,7 @@ async function testedDraft(
   if (!flags.test) return { text, config }
 
   io.print('Sending a test notification to the heartbeat …')
-  const { externalUrl, environment } = file
-  if (await sendTestTo(config, { receiver, integration: '', externalUrl, environment }, io)) return { text, config }
+  if (await file.passesTest(config, receiver, '')) return { text, config }
   throw new PromhiveError('BAD_REQUEST', 'Nothing was changed. With --no-test, no test notification is needed.')
 }
 

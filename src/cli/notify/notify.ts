@@ -5,7 +5,6 @@ import { Route } from '../../alerting/alertmanager/routing/route.ts'
 import type { AlertmanagerConfig } from '../../config/alertmanager/alertmanager-config.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { layOutColumns } from '../amtool/columns.ts'
-import { sendTestTo } from '../init/destination-test.ts'
 import { exitCodes, type ExitCode } from '../tool/check/io.ts'
 import { oneLine } from '../tool/terminal-text.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
@@ -80,7 +79,7 @@ function findChannels(name: string | undefined, flags: ChannelFlags, { current, 
 
 export async function test(name: string | undefined, flags: ChannelFlags, io: ToolIo): Promise<ExitCode> {
   const file = new ServerFile(flags.directory, io)
-  const { externalUrl, environment, current } = file
+  const { current } = file
 
   // A request to the heartbeat would hide for a while that the server is down, so it is sent only if asked for by name
   const heartbeats = heartbeatReceivers(current.config.route)
@@ -96,8 +95,7 @@ export async function test(name: string | undefined, flags: ChannelFlags, io: To
   for (const [channel] of entries.values()) {
     const { receiver, integration, index, otherAddresses } = channel!
     io.print(oneLine(`Sending a test notification to ${[channel!.name, ...otherAddresses].join(', ')} …`))
-    const entry = { receiver, integration: `${integration}[${index}]`, externalUrl, environment }
-    if (!(await sendTestTo(current.config, entry, io))) exitCode = exitCodes.failure
+    if (!(await file.passesTest(current.config, receiver, `${integration}[${index}]`))) exitCode = exitCodes.failure
   }
   return exitCode
 }

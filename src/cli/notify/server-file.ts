@@ -21,8 +21,10 @@ import { explainProblem } from '../../core/schema/problem.ts'
 import { configOrThrow } from '../../server/alertmanager/config-file.ts'
 import { isInHive } from '../../server/prometheus/settings.ts'
 import type { FilesContext } from '../../server/targets/context.ts'
+import { sendTestTo } from '../init/destination-test.ts'
 import { olderSetupFlags } from '../init/older-setup.ts'
 import { serviceEnvironment, unitProperty } from '../init/service-environment.ts'
+import { asServiceUser } from '../init/service-user.ts'
 import { startFile } from '../init/start-file.ts'
 import { parseServiceFlags } from '../join/service-flags.ts'
 import { isReadableByAll, recordFiles } from '../share/record.ts'
@@ -65,11 +67,6 @@ export class ServerFile {
     return this.#installation.isService
   }
 
-  /** The variables that the server runs with, such as those for a proxy. */
-  get environment(): NodeJS.ProcessEnv {
-    return this.isService ? Object.fromEntries(serviceEnvironment(this.#io).variables) : process.env
-  }
-
   /** The URL that links in notifications begin with. */
   get externalUrl(): string {
     const { flags } = this.#installation
@@ -85,6 +82,18 @@ export class ServerFile {
   /** Loads a draft as if it were the file. */
   load(text: string): AlertmanagerLoadResult {
     return this.#load(Buffer.from(text))
+  }
+
+  /**
+   * Sends a test notification with the server's variables, such as those for a proxy, and only with its rights: other
+   * nodes of a hive can change the file, and must not make root send them any file as a password.
+   * @param integration such as `slack[1]`; '' for all of the receiver.
+   */
+  passesTest(config: AlertmanagerConfig, receiver: string, integration: string): Promise<boolean> {
+    const environment = this.isService ? Object.fromEntries(serviceEnvironment(this.#io).variables) : process.env
+    const test = { receiver, integration, externalUrl: this.externalUrl, environment }
+    const send = (): Promise<boolean> => sendTestTo(config, test, this.#io)
+    return this.isService ? asServiceUser(send) : send()
   }
 
   knownTargets(): KnownTarget[] {

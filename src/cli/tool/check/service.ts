@@ -14,12 +14,8 @@ import { loadUsable } from '../../../server/prometheus/configuration.ts'
 import { actedOnFlags, checkHiveMode, checkPartsRun, settingsOf } from '../../../server/prometheus/settings.ts'
 import { memberFileOf } from '../../../storage/data-directory/member-file.ts'
 import { splitWords } from '../../init/systemd-words.ts'
-import {
-  runningVariables,
-  serviceEnvironment,
-  unitProperty,
-  type ServiceEnvironment,
-} from '../../init/service-environment.ts'
+import { runningVariables, serviceEnvironment, type ServiceEnvironment } from '../../init/service-environment.ts'
+import { becomeServiceUser } from '../../init/service-user.ts'
 import { dataDirectory, flagsFile } from '../../init/setup.ts'
 import { notificationWarnings } from '../../notify/warnings.ts'
 import { checkAccess } from '../access.ts'
@@ -162,17 +158,7 @@ function enterService(io: CheckIo): ServiceEnvironment {
   if (!environment.variables.has('ARGS')) return environment
   Object.assign(process.env, Object.fromEntries(environment.variables))
 
-  const { uid, gid } = statSync(dataDirectory)
   process.chdir(dataDirectory)
-  // Node's type declarations lack this function
-  const { initgroups } = process as unknown as { initgroups: (uid: number, gid: number) => void }
-  initgroups(uid, gid)
-  // After `promhive migrate`, the unit adds the groups of the former Alertmanager
-  const unitGroups = splitWords(unitProperty('SupplementaryGroups')).map((group) =>
-    /^\d+$/.test(group) ? Number(group) : group,
-  )
-  process.setgid!(gid)
-  process.setgroups!([...process.getgroups!(), ...unitGroups])
-  process.setuid!(uid)
+  becomeServiceUser()
   return environment
 }
