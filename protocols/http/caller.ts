@@ -1,8 +1,8 @@
 // The rights that an access file (--web.access.file) grants, and the response of /api/promhive/caller, which tells the
 // sender of a request who the server takes it for.
 
-/** `admin` includes the others. */
-export const rights = ['read', 'write', 'silence', 'edit', 'configure', 'admin'] as const
+/** `ingest` is for samples. `write` includes it, and adds sending alerts. `admin` includes all others. */
+export const rights = ['read', 'ingest', 'write', 'silence', 'edit', 'configure', 'admin'] as const
 export type Right = (typeof rights)[number]
 
 /**

@@ -21,9 +21,9 @@ import { habits, spellings } from '../twin/http/requests.ts'
 
 const access = {
   proxy: { from: ['127.0.0.2/32'], user_header: 'X-Forwarded-Email', groups_header: 'X-Forwarded-Groups' },
-  tokens: ['read', 'write', 'silence', 'leaving'].map(tokenLine),
+  tokens: ['read', 'ingest', 'write', 'silence', 'leaving'].map(tokenLine),
   grants: [
-    ...['read', 'write', 'silence'].map((right) => ({ tokens: [right], may: [right] })),
+    ...['read', 'ingest', 'write', 'silence'].map((right) => ({ tokens: [right], may: [right] })),
     { tokens: ['leaving'], users: ['bob', 'carol'], may: ['read'] },
     { users: ['alice'], groups: ['on-call', 'Büro'], may: ['read', 'silence'] },
   ],
@@ -57,7 +57,7 @@ describe.each(shapes)('%s', (_, count) => {
     )
     const weak = changes.filter(
       ({ right, path }) =>
-        !['write', 'silence', 'edit', 'configure', 'admin'].includes(right) && !path.startsWith('/api/grpc.'),
+        !['ingest', 'write', 'silence', 'edit', 'configure', 'admin'].includes(right) && !path.startsWith('/api/grpc.'),
     )
     expect(weak.map(({ path }) => path)).toEqual([])
     const open = guardedRoutes.filter(({ right, method }) => right === 'none' && method !== 'OPTIONS')
@@ -68,11 +68,21 @@ describe.each(shapes)('%s', (_, count) => {
     ).toEqual([])
   })
 
+  it('lets `ingest` write only samples', () => {
+    const pathsOf = (needed) => routes.filter(({ right }) => right === needed).map(({ path }) => path)
+    expect(pathsOf('ingest')).toEqual(
+      expect.arrayContaining(['/api/v1/write', '/api/v1/otlp/v1/metrics', '/metrics/*']),
+    )
+    expect(pathsOf('ingest').filter((path) => path.includes('alerts'))).toEqual([])
+    expect(pathsOf('write').filter((path) => !path.endsWith('/alerts'))).toEqual([])
+  })
+
   it('demands that right on every route', async () => {
     const wrong = []
     for (const { program, method, url, right } of routes) {
-      for (const name of ['', 'read', 'write', 'silence']) {
-        const isAllowed = right === 'none' || (name !== '' && (right === 'login' || right === name))
+      for (const name of ['', 'read', 'ingest', 'write', 'silence']) {
+        const hasRight = right === name || (right === 'ingest' && name === 'write')
+        const isAllowed = right === 'none' || (name !== '' && (right === 'login' || hasRight))
         const expected = isAllowed ? 'allowed' : name === '' ? 401 : 403
         const response = await fetch(node[program] + url, {
           method,
@@ -183,6 +193,7 @@ describe.each(shapes)('%s', (_, count) => {
     expect(await callerOf({ 'X-Forwarded-Email': 'admin' })).toMatchObject({ rights: [] })
     expect((await getFrom('127.0.0.1', url, headers)).status).toBe(401)
     expect(JSON.parse((await getFrom('127.0.0.1', url, { ...headers, ...bearer('write') })).text).data.rights).toEqual([
+      'ingest',
       'write',
     ])
   })

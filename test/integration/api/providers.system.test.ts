@@ -171,7 +171,7 @@ describe('bearer JWTs', () => {
     expect(await bearing(token({ groups: ['shop'] }))).toMatchObject({
       name: email,
       credential: 'jwt',
-      rights: ['read', 'write'],
+      rights: ['read', 'ingest', 'write'],
     })
     for (const access of ['opaque', token({ aud: 'graph' })])
       expect((await bearing(access, { 'X-ID-Token': token() })).name).toBe(email)

@@ -148,7 +148,7 @@ export function pushgatewaySurface(
 
   // Settings that several routes share. `api` gives a route CORS headers, and by default also compression
   const writing = { api: corsWrites, compress: false }
-  const groupWrite = { path: '/metrics/*', right: 'write', ...writing, forTenants: true } as const
+  const groupWrite = { path: '/metrics/*', right: 'ingest', ...writing, forTenants: true } as const
   const pageRead = { methods: ['GET'], right: 'read', compress: true, forTenants: true } as const
   const apiRead = { methods: ['GET'], right: 'read', api: true, forTenants: true } as const
 

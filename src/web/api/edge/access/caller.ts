@@ -76,9 +76,10 @@ export class Caller {
   }
 }
 
-/** The right `admin` includes all others. */
 const givesRight = (grant: Grant, right: Right): boolean =>
-  grant.rights.includes(right) || grant.rights.includes('admin')
+  grant.rights.some(
+    (granted) => granted === right || granted === 'admin' || (granted === 'write' && right === 'ingest'),
+  )
 
 /**
  * The names by which grants can refer to these groups. Keycloak sends paths: `/shop` is also `shop`, but `/bank/shop`

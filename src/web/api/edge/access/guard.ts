@@ -21,6 +21,7 @@ import { Caller } from './caller.ts'
 import { FailedLogins } from './failed-logins.ts'
 import { loginPage, redirect } from './login-page.ts'
 import type { AccessSource, Identity } from './options.ts'
+import { isForSenders } from './rights.ts'
 import type { Sessions } from './sessions.ts'
 
 /** The name under which failed logins at the provider are counted. No user of basic authentication has a colon. */
@@ -78,7 +79,7 @@ export class AccessGuard {
   identify(request: IncomingMessage, { right }: Pick<Route, 'right'>): Identified | Promise<Identified> {
     const caller = this.#authenticator.identify(request)
     if (!(caller instanceof Caller)) {
-      if (right !== 'write') return caller
+      if (!isForSenders(right)) return caller
       return caller instanceof Promise ? caller.then(retriable) : retriable(caller)
     }
     if (caller.credential !== 'anonymous') return caller

@@ -11,13 +11,15 @@ export function demandRight(caller: Caller, { right }: Route): void {
   throw new PromhiveError('FORBIDDEN', `${caller.toString()} does not have the right "${right}"`)
 }
 
+/** Whether a route with this right takes samples, pushes or alerts. */
+export const isForSenders = (right: Route['right']): boolean => right === 'ingest' || right === 'write'
+
 /**
  * Whether a request belongs in the audit log: all changes do, except samples, pushes and alerts, which arrive too
  * often.
  */
 export function isAudited({ right, readsOnly }: Route, method: string): boolean {
-  // Samples, pushes and alerts need the right `write`
-  if (right === 'write') return method === 'DELETE'
+  if (isForSenders(right)) return method === 'DELETE'
   const isChange = isUnsafeMethod(method) && readsOnly !== true
   return isChange && ['silence', 'edit', 'configure', 'admin'].includes(right)
 }

@@ -66,7 +66,7 @@ function receivingRoutes(edge: Edge): ApiRoute[] {
     {
       methods: ['POST'],
       path: '/api/v1/write',
-      right: 'write',
+      right: 'ingest',
       forTenants: true,
       openapi: {
         tag: 'remote',
@@ -116,7 +116,7 @@ function receivingRoutes(edge: Edge): ApiRoute[] {
     {
       methods: ['POST'],
       path: '/api/v1/otlp/v1/metrics',
-      right: 'write',
+      right: 'ingest',
       forTenants: true,
       ...(isOtlpEnabled && {
         openapi: {
