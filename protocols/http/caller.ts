@@ -5,9 +5,7 @@
 export const rights = ['read', 'ingest', 'write', 'silence', 'edit', 'configure', 'admin'] as const
 export type Right = (typeof rights)[number]
 
-/**
- * How a caller was identified. `session`: by the cookie of single sign-on. `anonymous`: the request has no credentials.
- */
+/** How a caller was identified. `session`: by the cookie of a login. `anonymous`: the request has no credentials. */
 export type Credential = 'token' | 'password' | 'proxy' | 'session' | 'jwt' | 'anonymous'
 
 export type CallerData = Readonly<{

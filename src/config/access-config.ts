@@ -7,7 +7,7 @@
 // 'access.Proxy' and '[]string' are the names of types in error messages.
 import { rights, type Right } from '../../protocols/http/caller.ts'
 import { isLegacyLabelName, quote } from '../core/model/labels.ts'
-import { Reader, bool, field, list, optional, struct, text, type ValueOf } from '../core/schema/schema.ts'
+import { Reader, bool, field, filePath, list, optional, struct, text, type ValueOf } from '../core/schema/schema.ts'
 import { isNull } from '../core/yaml/scalar.ts'
 import { parseYaml } from '../core/yaml/tree.ts'
 import { baseDirectoryOf } from './config-files.ts'
@@ -79,6 +79,7 @@ const grant = struct('access.Grant', {
 
 const accessConfig = struct('access.Config', {
   scope_label: field(scopeLabel),
+  cookie_secret_file: field(filePath()),
   proxy: field(optional(proxy)),
   oidc: field(optional(oidcConfig)),
   jwt: field(list(jwtConfig, '[]access.JWT', 'an issuer must not be empty')),
@@ -106,6 +107,7 @@ export function parseAccessConfig(source: string, path: string, replicaLabels: r
       userHeader: value.proxy.user_header.toLowerCase(),
       groupsHeader: value.proxy.groups_header.toLowerCase(),
     },
+    cookieSecretFile: value.cookie_secret_file || (value.oidc?.cookie_secret_file ?? ''),
     oidc: value.oidc,
     jwt: value.jwt,
     tokens: new Map(value.tokens.map((tokenEntry) => [tokenEntry.sha256.toLowerCase(), tokenEntry.name])),
@@ -135,6 +137,8 @@ function checkAcrossKeys(config: ValueOf<typeof accessConfig>, reader: Reader, r
   if (config.proxy !== null && !reader.hasKey(config.proxy, 'from')) {
     reader.problemIn(config.proxy, wholeSection, 'from is missing: the addresses of the proxy, such as [127.0.0.1]')
   }
+  if (config.cookie_secret_file !== '' && (config.oidc?.cookie_secret_file ?? '') !== '')
+    reader.problemIn(config, 'cookie_secret_file', 'cookie_secret_file is also set under oidc; keep one of them')
   for (const issuer of config.jwt) {
     if (!reader.hasKey(issuer, 'audiences'))
       reader.problemIn(issuer, wholeSection, 'audiences is missing: the values of aud that are meant for this server')

@@ -80,7 +80,7 @@ describe.skipIf(missing !== '')(`adding targets in the browser ${missing}`, { ti
     await volume.init(password, `--webhook=http://${pager.address}`, '--no-test', '--interval=1s', '--down-after=2s')
     await volume.start()
     browser = await startBrowser()
-    page = await browser.newPage({ httpCredentials: { username: 'admin', password } })
+    page = await browser.newPage({ extraHTTPHeaders: { Authorization: `Basic ${btoa(`admin:${password}`)}` } })
   }, 180_000)
 
   afterAll(async () => {

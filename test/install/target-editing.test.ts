@@ -61,7 +61,7 @@ describe.skipIf(isSkipped)('editing targets (skipped unless run by npm run test:
 
     const browser = await startBrowser()
     onTestFinished(() => browser.close())
-    const page = await browser.newPage({ httpCredentials: { username: 'admin', password: 'password' } })
+    const page = await browser.newPage({ extraHTTPHeaders: { Authorization: `Basic ${btoa('admin:password')}` } })
     await page.goto('http://192.0.2.6:9090/targets')
     await page.getByRole('button', { name: 'Add', exact: true }).click()
     await page.getByLabel('Host or URL').fill('cron://backup')

@@ -190,7 +190,7 @@ describe.skipIf(work === undefined)(
     it('leads from a notification to a silence through one port', async () => {
       const browser = await startBrowser()
       onTestFinished(() => browser.close())
-      const page = await browser.newPage({ httpCredentials: { username: 'admin', password } })
+      const page = await browser.newPage({ extraHTTPHeaders: { Authorization: `Basic ${btoa(`admin:${password}`)}` } })
       const origins = new Set()
       page.on('request', (request) => origins.add(new URL(request.url()).origin))
       for (const width of [320, 1440]) {

@@ -42,7 +42,7 @@ export function checkAccess(files: readonly string[], io: CheckIo): ExitCode {
       continue
     }
 
-    for (const path of [config.oidc?.client_secret_file, config.oidc?.cookie_secret_file]) {
+    for (const path of [config.oidc?.client_secret_file, config.cookieSecretFile]) {
       if (path && !io.exists(path))
         io.printError(`${file} WARNING: the server needs the file ${path}, which is not here`)
     }

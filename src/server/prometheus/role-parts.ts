@@ -1,5 +1,6 @@
 // Factories for the parts that roles.ts runs: queries, rules, notifier, scraping, discovery, remote read and remote
 // write. Each translates flags and ports into the dependencies of one part.
+import type { SharedState } from '../../../cluster/shared-state/state.ts'
 import { alertBytes } from '../../core/base/memory/memory-budget.ts'
 import { hiveSupports } from '../../../protocols/bus/older-members.ts'
 import type { Logger } from '../../core/base/logger.ts'
@@ -89,6 +90,8 @@ export type RolePorts = Readonly<{
   withPast?: ((local: Queryable) => Queryable) | undefined
   /** The label whose values are the tenants; default: there are none. */
   scopeLabel?: () => string
+  /** The sessions that users have ended, which a hive replicates. Absent without an access file. */
+  signOuts?: SharedState | undefined
   resolver: Resolver
   sockets: Sockets
   keys: Keys

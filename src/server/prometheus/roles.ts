@@ -146,7 +146,7 @@ export class Roles {
       logger: logger.child({ component: 'rule manager' }),
       dataDirectory: settings.dataDirectory,
       incidents: ports.incidents?.recorder,
-      companions: [this.blindSpots.store, this.cron],
+      companions: [this.blindSpots.store, this.cron, ...(ports.signOuts === undefined ? [] : [ports.signOuts])],
       needsUptime: () => !this.cron.jobs.isEmpty,
       hasReceivers: settings.flags['web.enable-remote-write-receiver'] || settings.flags['web.enable-otlp-receiver'],
       // `unseen` lists the jobs whose discovery has not reported yet, or keeps failing

@@ -12,10 +12,14 @@ import { parseAccessConfig } from '../../config/access-config.ts'
 import { webFiles } from '../../config/node/web-files.ts'
 import type { JwtConfig } from '../../config/provider-config.ts'
 import type { Clock } from '../../core/ports/clock.ts'
+import { directoryOf } from '../../core/ports/disk.ts'
+import { nodeDisk } from '../../core/ports/node/disk.ts'
 import { toHttpClientOptions } from '../../core/schema/http-client.ts'
 import { printProblem } from '../../core/schema/problem.ts'
+import { cookieKeys, ownSecretOf, type OwnSecret } from './cookie-keys.ts'
 import type { JwtIssuers } from './jwt-issuers.ts'
-import { openSingleSignOn, ownSecretOf, type OwnSecret } from './single-sign-on.ts'
+import { SignOutStore } from './sign-outs.ts'
+import { openSingleSignOn } from './single-sign-on.ts'
 
 /**
  * Requests check the file for changes at most this often, because a system call would be a large part of a small
@@ -33,6 +37,7 @@ export type AccessFileDependencies = Readonly<{
 }>
 
 export class AccessFile implements AccessSource {
+  readonly signOuts: SignOutStore
   readonly #path: string
   readonly #deps: AccessFileDependencies
   readonly #ownSecret: () => string
@@ -58,6 +63,9 @@ export class AccessFile implements AccessSource {
     this.#ownSecret = ownSecretOf(deps.ownSecret, (err) =>
       deps.logger.warn({ err }, 'Cannot store the key of cookies; a restart ends all sessions'),
     )
+    const secretPath = deps.ownSecret.path
+    const signOutsPath = secretPath === undefined ? null : `${directoryOf(secretPath)}/sign-outs`
+    this.signOuts = new SignOutStore({ ...deps, disk: nodeDisk(), path: signOutsPath })
     this.#options = this.#read()
   }
 
@@ -94,13 +102,19 @@ export class AccessFile implements AccessSource {
     return options
   }
 
-  #optionsOf({ oidc, jwt, ...otherSections }: ReturnType<typeof parseOrThrow>): AccessOptions {
-    const options = { ...otherSections, verifyJwt: jwt.length === 0 ? null : this.#verifierOf(jwt) }
-    if (oidc === null) return { ...options, singleSignOn: null }
-
-    for (const path of [oidc.client_secret_file, oidc.cookie_secret_file])
+  #optionsOf({ oidc, jwt, cookieSecretFile, ...otherSections }: ReturnType<typeof parseOrThrow>): AccessOptions {
+    for (const path of [oidc?.client_secret_file ?? '', cookieSecretFile])
       if (path !== '') this.#versions.set(path, versionOf(path))
-    return { ...options, singleSignOn: openSingleSignOn(oidc, this.#ownSecret, this.#deps.ownSecret.signing) }
+
+    const singleSignOn = oidc && openSingleSignOn(oidc)
+    const settings = singleSignOn?.settings ?? []
+    const keys = cookieKeys(cookieSecretFile, settings, this.#ownSecret, this.#deps.ownSecret.signing)
+    return {
+      ...otherSections,
+      singleSignOn,
+      cookies: { ...keys, signOuts: this.signOuts },
+      verifyJwt: jwt.length === 0 ? null : this.#verifierOf(jwt),
+    }
   }
 
   #verifierOf(configs: readonly JwtConfig[]): AccessOptions['verifyJwt'] {

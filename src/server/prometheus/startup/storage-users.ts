@@ -92,6 +92,7 @@ export function createRoles(context: StorageContext, history: ServerHistory | nu
     watcher: nodeWatcher(),
     environment: process.env,
     scopeLabel: context.scopeLabel,
+    signOuts: context.access?.signOuts,
     hostname: hostname(),
     metrics,
     logger,

@@ -172,7 +172,7 @@ function checkOrigins(app: FastifyInstance, policy: CrossOriginPolicy): void {
       for (const [name, value] of policy.headersFor(origin)) reply.raw.setHeader(name, value)
 
     const isChange = config.readsOnly !== true && isUnsafeMethod(method)
-    if (!isChange || policy.allowsChange(headers)) next()
+    if (!isChange || config.checksOrigin === true || policy.allowsChange(headers)) next()
     else send(reply, crossOriginRefusal)
   })
 }

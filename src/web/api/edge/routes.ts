@@ -135,6 +135,8 @@ export type Route = Readonly<{
   forTenants?: boolean
   /** The handler checks a credential of its own, so the route needs no password of the web configuration either. */
   hasOwnCredential?: boolean
+  /** The handler itself refuses requests from pages of other origins. */
+  checksOrigin?: boolean
   /** The label `handler` of the request metrics, as in Prometheus. Default: `path`. */
   label?: string
   handler: Handler

@@ -271,9 +271,20 @@ export class WebGuard {
     return Object.hasOwn(this.#users, user)
   }
 
+  /** Whether the web configuration had any user at the last `check`. */
+  get hasUsers(): boolean {
+    return Object.keys(this.#users).length > 0
+  }
+
+  /** The hash of a user's password as the file has it now; null for an unknown user. Throws if the file is invalid. */
+  passwordHashOf(user: string): string | null {
+    this.#users = this.#file?.current().users ?? {}
+    return this.hasUser(user) ? this.#users[user]! : null
+  }
+
   /** Whether a password is correct; returned synchronously if it is cached. Null if too many checks are waiting. */
   checkPassword(user: string, password: string): boolean | Promise<boolean | null> {
-    if (Object.keys(this.#users).length === 0) return false
+    if (!this.hasUsers) return false
     const userExists = this.hasUser(user)
     const hash = userExists ? this.#users[user]! : nobodyHash
     const cacheKey = this.#cacheKey(user, hash, password)

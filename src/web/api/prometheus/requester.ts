@@ -15,7 +15,7 @@ function callerOf({ caller, webUser, remoteAddress }: Request): Requester['calle
   // Without an access file, `caller` is null, and only the user of the web configuration is known
   const name = caller === null ? webUser() : caller.name
   if (name === '') return { kind: 'address', name: remoteAddress }
-  return { kind: caller?.credential === 'token' ? 'token' : 'user', name: boundedName(name) }
+  return { kind: caller?.provedBy === 'token' ? 'token' : 'user', name: boundedName(name) }
 }
 
 function dashboardOf({ header }: Request): Requester['dashboard'] {

@@ -15,6 +15,7 @@ import { EditorState, Prec } from '@codemirror/state'
 import { EditorView, keymap, placeholder } from '@codemirror/view'
 import { tags } from '@lezer/highlight'
 import { PromQLExtension } from '@prometheus-io/codemirror-promql'
+import { ownPageHeader } from '../../../../protocols/http/own-page.ts'
 import { promqlSupport } from './promql-language.ts'
 import { completion } from './completion.ts'
 
@@ -211,5 +212,7 @@ export function openEditor(
 function fetchSuggestions(input: RequestInfo, init?: RequestInit): Promise<Response> {
   const url = new URL(typeof input === 'string' ? input : input.url, document.baseURI)
   url.searchParams.set('partial_response', 'true')
-  return fetch(url, init)
+  const headers = new Headers(init?.headers)
+  headers.set(ownPageHeader, '1')
+  return fetch(url, { ...init, headers })
 }

@@ -1,4 +1,5 @@
 // Requests to the server of this page. Addresses are relative, so they work behind any prefix or proxy.
+import { ownPageHeader } from '../../../../protocols/http/own-page.ts'
 import { caller } from './caller.ts'
 import { syncClock } from './clock.ts'
 
@@ -82,7 +83,7 @@ export async function callApi<T>(
   try {
     response = await fetch(url, {
       signal: signal ?? null,
-      headers,
+      headers: { [ownPageHeader]: '1', ...headers },
       ...(isLong && { method: 'POST', body: form }),
     })
   } catch (thrown) {

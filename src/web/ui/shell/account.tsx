@@ -3,6 +3,7 @@ import { useState } from 'preact/hooks'
 import { sendChange } from '../server/changes.ts'
 import { caller } from '../server/caller.ts'
 import { discardDrafts } from '../browser/drafts.ts'
+import { useAddress } from '../navigation/address.ts'
 import { Button, LinkButton } from '../design/button.tsx'
 import { CircleUser, LogIn, LogOut } from 'lucide'
 import styles from './account.module.css'
@@ -11,12 +12,7 @@ export function Account() {
   const [hasFailed, setFailed] = useState(false)
   // The server has no access file, so there are no accounts
   if (caller === null) return null
-  if (caller.credential === 'anonymous')
-    return (
-      <LinkButton kind="plain" class={styles.account} icon={LogIn} label="Sign in" href="login">
-        <span>Sign in</span>
-      </LinkButton>
-    )
+  if (caller.credential === 'anonymous') return <SignIn />
   const signOut = (): void =>
     void sendChange('POST', 'logout').then(
       () => {
@@ -45,5 +41,22 @@ export function Account() {
         </Button>
       )}
     </>
+  )
+}
+
+/** The login returns to the page that is shown. */
+function SignIn() {
+  const { page, parameters } = useAddress()
+  const to = parameters.size === 0 ? `/${page}` : `/${page}?${parameters}`
+  return (
+    <LinkButton
+      kind="plain"
+      class={styles.account}
+      icon={LogIn}
+      label="Sign in"
+      href={`login?${new URLSearchParams({ to })}`}
+    >
+      <span>Sign in</span>
+    </LinkButton>
   )
 }

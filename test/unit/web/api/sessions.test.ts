@@ -22,6 +22,7 @@ function open({
       sessionMs: 1_000,
       cookieKey: () => Buffer.from(key),
       signingKeys: () => signingKeys.map((text) => Buffer.from(text)),
+      signOuts: new Set(),
     },
     [{ groups: ['shop'] }],
     externalUrl,
@@ -51,7 +52,7 @@ it('keeps a session while its signing key is accepted, and signs out under any k
   expect(open({ signingKeys: ['new'] }).userOf(sending(cookie))).toBeUndefined()
 
   const nameOf = (setCookie) => setCookie.split('=')[0]
-  expect(nameOf(swapped.end())).toBe(nameOf(cookie))
+  expect(nameOf(swapped.end(sending(cookie)))).toBe(nameOf(cookie))
 })
 
 it('does not take the cookie of a pending login for a session', async () => {

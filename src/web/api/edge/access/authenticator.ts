@@ -14,10 +14,13 @@ import { unmapped } from '../../../../core/model/net/address.ts'
 import { plainError, type ApiResponse } from '../envelope.ts'
 import type { EdgeClock } from '../routes.ts'
 import { basicCredentials, type WebGuard } from '../web-security.ts'
+import { isBackgroundRequest } from './browser-requests.ts'
 import { Caller } from './caller.ts'
 import type { Client, FailedLogins } from './failed-logins.ts'
 import type { AccessOptions } from './options.ts'
+import { PasswordSessions, type Login } from './password-sessions.ts'
 import { Sessions } from './sessions.ts'
+import { SignedCookies } from './signed-cookies.ts'
 import { forwardedAddress, TrustedProxy } from './trusted-proxy.ts'
 
 export type AuthenticatorDependencies = Readonly<{
@@ -34,6 +37,11 @@ const noUser = ''
 /** The length of the passwords that Promhive generates, such as that of the server's own login. */
 const unguessableLength = 32
 
+const basicChallenge = 'Basic realm="Promhive", charset="UTF-8"'
+/** Browsers open no dialog for this scheme. */
+export const bearerChallenge = 'Bearer realm="Promhive"'
+
+export type Credentials = Readonly<{ user: string; password: string }>
 /** A caller, or the response to wrong credentials. */
 export type Identified = Caller | ApiResponse
 
@@ -41,6 +49,7 @@ export class Authenticator {
   readonly options: AccessOptions
   /** Null without single sign-on. */
   readonly sessions: Sessions | null
+  readonly passwordSessions: PasswordSessions
   readonly #deps: AuthenticatorDependencies
   readonly #proxy: TrustedProxy | null
   readonly #anonymous: Caller
@@ -49,8 +58,11 @@ export class Authenticator {
   constructor(options: AccessOptions, deps: AuthenticatorDependencies) {
     this.options = options
     this.#deps = deps
-    this.sessions =
-      options.singleSignOn && new Sessions(options.singleSignOn, options.grants, deps.externalUrl, deps.clock)
+    const { singleSignOn, cookies, grants } = options
+    this.sessions = singleSignOn && new Sessions({ ...singleSignOn, ...cookies }, grants, deps.externalUrl, deps.clock)
+    this.passwordSessions = new PasswordSessions(new SignedCookies(cookies, deps.clock), (login) =>
+      this.#hashesOf(login),
+    )
     this.#proxy = options.proxy === null ? null : new TrustedProxy(options.proxy)
     this.#anonymous = new Caller(options, 'anonymous', { name: '', groups: [] })
     for (const [digest, name] of options.tokens)
@@ -63,11 +75,7 @@ export class Authenticator {
     if (user !== null) return new Caller(this.options, 'proxy', user)
 
     const { authorization = '' } = request.headers
-    if (authorization === '') {
-      // Null after signing out, and undefined without a session
-      const session = this.sessions?.userOf(request)
-      return session ? new Caller(this.options, 'session', session) : this.#anonymous
-    }
+    if (authorization === '') return this.sessionOf(request) ?? this.#anonymous
 
     // Tokens are too long to guess, so a valid one also works from an address that is blocked.
     const [, bearer] = /^bearer +(\S+) *$/i.exec(authorization) ?? []
@@ -75,11 +83,28 @@ export class Authenticator {
       return this.#callersByTokenHash.get(hash('sha256', bearer)) ?? this.#checkJwt(request, bearer)
 
     const basic = basicCredentials(authorization)
-    if (basic === null) return this.#reject(request, noUser)
-    // A token is also accepted as the password, with its name as the user.
-    // Browsers and some senders only support basic authentication.
-    const tokenCaller = this.#callersByTokenHash.get(hash('sha256', basic.password))
-    return tokenCaller?.name === basic.user ? tokenCaller : this.#checkPassword(request, basic.user, basic.password)
+    return basic === null ? this.#reject(request, noUser, authorization) : this.#checkLogin(request, basic)
+  }
+
+  /** The caller that the request's cookies name; null without a session. */
+  sessionOf(request: IncomingMessage): Caller | null {
+    const user = this.sessions?.userOf(request)
+    if (user) return new Caller(this.options, 'session', user)
+    const login = this.passwordSessions.loginOf(request)
+    return login && new Caller(this.options, 'session', { name: login.name, groups: [] }, login.kind)
+  }
+
+  /** Checks what was typed into the login form. Returns the cookie of a session, or the response that refuses it. */
+  async signIn(request: IncomingMessage, credentials: Credentials): Promise<string | ApiResponse> {
+    // Read first, so that a password that is replaced during its check gives no valid session
+    const passwordHash = this.#deps.web.passwordHashOf(credentials.user)
+    const caller = await this.#checkLogin(request, credentials)
+    if (!(caller instanceof Caller)) return caller
+
+    const { name } = caller
+    return caller.credential === 'token'
+      ? this.passwordSessions.begin(request, { kind: 'token', name }, hash('sha256', credentials.password))
+      : this.passwordSessions.begin(request, { kind: 'password', name }, passwordHash!)
   }
 
   /** The client, also behind the trusted proxy or one on this machine. */
@@ -94,15 +119,28 @@ export class Authenticator {
   }
 
   /** The response that asks for credentials. */
-  challenge(message: string): ApiResponse {
-    // With single sign-on, the scheme Basic would make a browser ask for a password when its session has expired.
-    const scheme = this.sessions === null ? 'Basic realm="Promhive", charset="UTF-8"' : 'Bearer realm="Promhive"'
-    return plainError(401, message, { 'WWW-Authenticate': scheme })
+  challenge(request: IncomingMessage, message: string): ApiResponse {
+    // The scheme Basic would make a browser open its own dialog for a password when its session has ended
+    const hasLoginPage = this.sessions !== null || (this.#deps.web.hasUsers && isBackgroundRequest(request))
+    return plainError(401, message, { 'WWW-Authenticate': hasLoginPage ? bearerChallenge : basicChallenge })
+  }
+
+  #hashesOf({ kind, name }: Login): string[] {
+    if (kind === 'token') return [...this.options.tokens.keys()].filter((key) => this.options.tokens.get(key) === name)
+    const passwordHash = this.#deps.web.passwordHashOf(name)
+    return passwordHash === null ? [] : [passwordHash]
+  }
+
+  #checkLogin(request: IncomingMessage, { user, password }: Credentials): Identified | Promise<Identified> {
+    // A token is also accepted as the password, with its name as the user.
+    // Browsers and some senders only support a user and a password.
+    const tokenCaller = this.#callersByTokenHash.get(hash('sha256', password))
+    return tokenCaller?.name === user ? tokenCaller : this.#checkPassword(request, user, password)
   }
 
   async #checkJwt(request: IncomingMessage, bearer: string): Promise<Identified> {
     const { verifyJwt } = this.options
-    if (verifyJwt === null) return this.#reject(request, noUser)
+    if (verifyJwt === null) return this.#reject(request, noUser, bearer)
 
     // Grafana forwards a user's access token, which may be opaque or meant for another service, and the ID token in a
     // header of its own.
@@ -118,7 +156,7 @@ export class Authenticator {
         reason = `the token is refused: ${thrown.message}`
       }
     }
-    return this.#reject(request, noUser, reason)
+    return this.#reject(request, noUser, bearer, reason)
   }
 
   #checkPassword(request: IncomingMessage, user: string, password: string): Identified | Promise<Identified> {
@@ -132,7 +170,7 @@ export class Authenticator {
     const applyVerdict = (isCorrect: boolean | null): Identified => {
       // Senders drop their samples after 401, but retry after 503.
       if (isCorrect === null) return plainError(503, 'cannot check the password now', { 'Retry-After': '5' })
-      if (!isCorrect) return this.#reject(request, user)
+      if (!isCorrect) return this.#reject(request, user, password)
       failures.noteAccepted(client, user)
       return new Caller(this.options, 'password', { name: user, groups: [] })
     }
@@ -141,20 +179,20 @@ export class Authenticator {
   }
 
   /** Counts a failed login, and returns the response to it. */
-  #reject(request: IncomingMessage, user: string, reason?: string): ApiResponse {
+  #reject(request: IncomingMessage, user: string, secret: string, reason?: string): ApiResponse {
     const { failures, logger, web } = this.#deps
     const client = this.clientOf(request)
     const blocked = this.#blockedResponse(client, user)
     if (blocked !== null) return blocked
 
-    const digest = hash('sha256', request.headers.authorization ?? '', 'base64')
+    const digest = hash('sha256', JSON.stringify([user, secret]), 'base64')
     // Credentials that this address has recently sent are not logged again
     const isNewFailure = failures.record(client, user, digest)
     if (isNewFailure) {
       // An unknown name may be a password or a token that was typed into the wrong field.
       logger.warn({ client: client.address, user: web.hasUser(user) ? user : undefined, err: reason }, 'Login failed')
     }
-    return this.challenge(reason ?? 'the token or the password is wrong')
+    return this.challenge(request, reason ?? 'the token or the password is wrong')
   }
 
   /** The response while this address has too many failed logins; otherwise null. */

@@ -7,16 +7,24 @@ export class Caller {
   readonly name: string
   /** How the caller was identified, such as by a token, a password or a session. */
   readonly credential: Credential
+  /** What has proved the name. It differs from `credential` in a session that began with a password or a token. */
+  readonly provedBy: Credential
   /** The label whose values are the tenants; '' if there are no tenants. */
   readonly scopeLabel: string
   readonly #identity: Identity
   /** The matching grants. `through` describes the entry of a grant that names the caller, such as `group ops`. */
   readonly #grants: readonly (Grant & Readonly<{ through: string }>)[]
 
-  constructor({ grants, scopeLabel }: AccessOptions, credential: Credential, identity: Identity) {
+  constructor(
+    { grants, scopeLabel }: AccessOptions,
+    credential: Credential,
+    identity: Identity,
+    provedBy = credential,
+  ) {
     this.#identity = identity
     this.name = identity.name
     this.credential = credential
+    this.provedBy = provedBy
     this.scopeLabel = scopeLabel
     const groups = groupNames(identity.groups)
     this.#grants = grants.flatMap((grant) => {
@@ -29,13 +37,13 @@ export class Caller {
 
   /** Describes the entry of the grant that names this caller, such as `group ops`; null if there is none. */
   #matchingEntry(grant: Grant, groups: ReadonlySet<string>): string | null {
-    const { credential, name } = this
-    if (credential === 'anonymous') return null
+    const { provedBy, name } = this
+    if (provedBy === 'anonymous') return null
     // Tokens and users have separate names, so that nobody gains a token's rights by choosing a user name.
-    if (credential === 'token') return grant.tokens.includes(name) ? `token ${name}` : null
+    if (provedBy === 'token') return grant.tokens.includes(name) ? `token ${name}` : null
 
     // Except for users with a password, the name comes from an identity provider or a proxy
-    const isNameFromProvider = credential !== 'password'
+    const isNameFromProvider = provedBy !== 'password'
     const user = grant.users.find((listed) => listed === name || (isNameFromProvider && isSameEmail(listed, name)))
     if (user !== undefined) return `user ${user}`
     const group = grant.groups.find((listed) => groups.has(listed))
@@ -45,7 +53,7 @@ export class Caller {
   /** For messages: `user "alice"`. */
   toString(): string {
     if (this.credential === 'anonymous') return 'an anonymous caller'
-    return `${this.credential === 'token' ? 'token' : 'user'} ${JSON.stringify(this.name)}`
+    return `${this.provedBy === 'token' ? 'token' : 'user'} ${JSON.stringify(this.name)}`
   }
 
   may(right: Right): boolean {

@@ -7,6 +7,7 @@ import { withoutCredentials } from '../../../../core/model/net/url.ts'
 import { type ApiResponse, plainError } from '../envelope.ts'
 import {
   prefixOf,
+  splitUrl,
   type ApiRequest,
   type EdgeClock,
   type Handler,
@@ -16,19 +17,18 @@ import {
 } from '../routes.ts'
 import type { WebGuard } from '../web-security.ts'
 import { AuditLog, type Author } from './audit-log.ts'
-import { Authenticator, type AuthenticatorDependencies, type Identified } from './authenticator.ts'
+import { Authenticator, type AuthenticatorDependencies, type Credentials, type Identified } from './authenticator.ts'
+import { opensPage } from './browser-requests.ts'
 import { Caller } from './caller.ts'
 import { FailedLogins } from './failed-logins.ts'
-import { loginPage, redirect } from './login-page.ts'
+import { messagePage, redirect } from './login-page.ts'
 import type { AccessSource, Identity } from './options.ts'
+import type { PasswordSessions } from './password-sessions.ts'
 import { isForSenders } from './rights.ts'
 import type { Sessions } from './sessions.ts'
 
 /** The name under which failed logins at the provider are counted. No user of basic authentication has a colon. */
 const providerUser = ':oidc'
-
-/** The paths of the APIs, below the route prefix. */
-const apiPath = /^\/(mimir\/)?(alertmanager\/)?api\//
 
 export type GuardDependencies = Readonly<{
   source: AccessSource
@@ -73,6 +73,11 @@ export class AccessGuard {
     return this.#authenticator.sessions
   }
 
+  /** Null if no user has a password, so that there is no login form. */
+  get passwordSessions(): PasswordSessions | null {
+    return this.#deps.web.hasUsers ? this.#authenticator.passwordSessions : null
+  }
+
   /**
    * Returns the caller, or the response that asks for credentials. A known caller's right is checked by `demandRight`.
    */
@@ -87,24 +92,48 @@ export class AccessGuard {
     // The caller is anonymous. A route with `none` is open to everybody. A route with `login` admits any known caller,
     // but an anonymous one only if it may read
     const isOpen = right === 'none' || caller.may(right === 'login' ? 'read' : right)
-    return isOpen ? caller : (this.#loginRedirect(request) ?? this.challenge())
+    return isOpen ? caller : (this.#loginRedirect(request) ?? this.challenge(request))
   }
 
   /**
-   * Leads a browser that opens a page to the single sign-on. Returns null for all other requests, because a script
-   * would see the redirect as a network error.
+   * Leads a browser that opens a page to the login. Returns null for all other requests, because a script would see the
+   * redirect as a network error.
    */
   #loginRedirect(request: IncomingMessage): ApiResponse | null {
-    const { sessions } = this
-    const returnPath = (request.url ?? '').slice(this.#prefix.length)
-    const acceptsHtml = request.headers.accept?.includes('text/html') === true
-    const isPage = request.method === 'GET' && acceptsHtml && !apiPath.test(returnPath)
-    if (sessions === null || !isPage) return null
+    const { url = '' } = request
+    // A few routes are also served outside of the prefix, for programs
+    if (!url.startsWith(`${this.#prefix}/`)) return null
+    const returnPath = url.slice(this.#prefix.length)
+    if (!opensPage(request, returnPath)) return null
 
-    const location = sessions.loginUrl(returnPath)
+    const { sessions, passwordSessions } = this
+    const formUrl = passwordSessions === null ? null : relativeLoginUrl(returnPath)
+    if (sessions === null) return formUrl === null ? null : redirect({ location: formUrl, cookies: [] })
+
+    const loginUrl = sessions.loginUrl(returnPath)
     // If the user has signed out on purpose, no new login begins without a click
     const hasSignedOut = sessions.userOf(request) === null
-    return hasSignedOut ? loginPage(200, 'You are signed out.', location) : redirect({ location, cookies: [] })
+    return hasSignedOut
+      ? messagePage(200, 'You are signed out.', { loginUrl, formUrl: formUrl && `${formUrl}&with=password` })
+      : redirect({ location: loginUrl, cookies: [] })
+  }
+
+  /** Checks what was typed into the login form. Returns the cookies to set, or the response that refuses the login. */
+  async signIn(request: IncomingMessage, credentials: Credentials): Promise<string[] | ApiResponse> {
+    const cookie = await this.#authenticator.signIn(request, credentials)
+    if (typeof cookie !== 'string') return cookie
+    const earlierCookies = this.signOut(request)
+    this.noteSession(request, { name: credentials.user }, 'signed in')
+    return [...earlierCookies, cookie]
+  }
+
+  /** Ends the request's sessions, and returns the cookies to set. */
+  signOut(request: IncomingMessage): string[] {
+    const { sessions, passwordSessions } = this.#authenticator
+    const caller = this.#authenticator.sessionOf(request)
+    if (caller === null) return []
+    this.noteSession(request, caller, 'signed out')
+    return [...passwordSessions.end(request), ...(sessions === null ? [] : [sessions.end(request)])]
   }
 
   /**
@@ -129,8 +158,8 @@ export class AccessGuard {
     this.#auditLog.noteSession({ user, credential: 'session', client }, outcome, warning)
   }
 
-  challenge(): ApiResponse {
-    return this.#authenticator.challenge('this server needs a login or a token')
+  challenge(request: IncomingMessage): ApiResponse {
+    return this.#authenticator.challenge(request, 'this server needs a login or a token')
   }
 
   /**
@@ -152,6 +181,15 @@ export class AccessGuard {
   authorOf({ caller, raw }: ApiRequest): Author {
     return { user: caller!.name, credential: caller!.credential, client: this.#authenticator.clientOf(raw).address }
   }
+}
+
+/**
+ * The URL of the login form, relative to the page at `path`. Unlike the external URL, it also holds through a tunnel,
+ * at each node of a hive, and behind a proxy that strips the prefix.
+ */
+function relativeLoginUrl(path: string): string {
+  const folders = splitUrl(path).path.split('/').slice(1, -1)
+  return `${'../'.repeat(folders.length)}login?to=${encodeURIComponent(path.toWellFormed())}`
 }
 
 /** Senders drop their samples after status 429, but retry after 503. */

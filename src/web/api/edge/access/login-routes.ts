@@ -3,16 +3,17 @@
 // The access file (--web.access.file) says how callers log in, and grants them rights. `guard.sessions` is null if it
 // configures no single sign-on.
 import { errorCodes, PromhiveError } from '../../../../core/base/errors.ts'
-import { pathOf } from '../../../../core/base/url-path.ts'
 import { noContent, success, type ApiResponse } from '../envelope.ts'
 import type { ApiRequest, Route, Surface } from '../routes.ts'
 import { Caller } from './caller.ts'
 import type { AccessGuard } from './guard.ts'
-import { loginPage, redirect } from './login-page.ts'
+import { emptyForm, returnToPage, submitForm } from './login-form.ts'
+import { messagePage, redirect } from './login-page.ts'
 import type { Sessions } from './sessions.ts'
 
-export function loginRoutes(guard: AccessGuard, { externalUrl }: Surface): Route[] {
+export function loginRoutes(guard: AccessGuard, surface: Surface): Route[] {
   const getRoute = { methods: ['GET'], needsReady: false }
+  const postRoute = { methods: ['POST'], needsReady: false }
   /**
    * Runs one step of the single sign-on. A failure is shown as a page, because a redirect to the provider could loop.
    */
@@ -26,25 +27,28 @@ export function loginRoutes(guard: AccessGuard, { externalUrl }: Surface): Route
     } catch (thrown) {
       if (!(thrown instanceof PromhiveError)) throw thrown
       guard.noteFailedLogin(request.raw, thrown)
-      return loginPage(errorCodes[thrown.code].status, `The login failed: ${thrown.message}`, sessions.loginUrl('/'))
+      const loginUrl = sessions.loginUrl('/')
+      const formUrl = guard.passwordSessions === null ? null : `${loginUrl}&with=password`
+      return messagePage(errorCodes[thrown.code].status, `The login failed: ${thrown.message}`, { loginUrl, formUrl })
     }
   }
 
   const login = async (request: ApiRequest): Promise<ApiResponse> => {
-    const { sessions } = guard
+    const { sessions, passwordSessions } = guard
+    const method = request.form.first('with')
+    if (passwordSessions !== null && method === 'password') return emptyForm(passwordSessions, request)
     if (sessions !== null) {
       const begin = async () => redirect(await sessions.begin(request.raw, request.form.first('to')))
       return runLoginStep(sessions, begin, request)
     }
 
-    // Without single sign-on, this route makes the browser ask for a password. If anonymous callers may read, no other
-    // page does that.
-    const caller = await guard.identify(request.raw, { right: 'login' })
+    const caller = await guard.identify(request.raw, { right: 'none' })
     // Anything but a caller is the response that refuses the request
     if (!(caller instanceof Caller)) return caller
-    return caller.credential === 'anonymous'
-      ? guard.challenge()
-      : redirect({ location: `${pathOf(externalUrl)}/`, cookies: [] })
+    if (caller.credential !== 'anonymous') return returnToPage(request)
+    // The challenge makes the browser ask for a password in its own dialog
+    const showsForm = passwordSessions !== null && method !== 'basic'
+    return showsForm ? emptyForm(passwordSessions, request) : guard.challenge(request.raw)
   }
 
   const callback = async (request: ApiRequest): Promise<ApiResponse> => {
@@ -59,12 +63,7 @@ export function loginRoutes(guard: AccessGuard, { externalUrl }: Surface): Route
     return runLoginStep(sessions, finish, request)
   }
 
-  const logout = ({ raw }: ApiRequest): ApiResponse => {
-    const user = guard.sessions?.userOf(raw)
-    if (guard.sessions === null || !user) return noContent
-    guard.noteSession(raw, { name: user.name }, 'signed out')
-    return { ...noContent, headers: { 'Set-Cookie': guard.sessions.end() } }
-  }
+  const logout = ({ raw }: ApiRequest): ApiResponse => ({ ...noContent, headers: { 'Set-Cookie': guard.signOut(raw) } })
 
   return [
     {
@@ -76,6 +75,14 @@ export function loginRoutes(guard: AccessGuard, { externalUrl }: Surface): Route
     },
     { ...getRoute, path: '/login', right: 'none', handler: login },
     { ...getRoute, path: '/login/callback', right: 'none', handler: callback },
-    { methods: ['POST'], needsReady: false, path: '/logout', right: 'none', handler: logout },
+    {
+      ...postRoute,
+      path: '/login',
+      right: 'none',
+      ownBody: true,
+      checksOrigin: true,
+      handler: (request) => submitForm(guard, surface, request),
+    },
+    { ...postRoute, path: '/logout', right: 'none', handler: logout },
   ]
 }

@@ -65,10 +65,22 @@ export type SingleSignOn = Readonly<{
   provider: IdentityProvider
   /** How long a user stays signed in. */
   sessionMs: number
-  /** The key that signs cookies. It is the same on all nodes of a hive. */
+}>
+
+/** The sessions that were ended before their cookies expire. */
+export interface SignOuts {
+  has(id: string): boolean
+  /** @param untilMs when the cookie expires. */
+  add(id: string, untilMs: number): void
+}
+
+/** What decides whether a cookie is valid. It is the same on all nodes of a hive. */
+export type CookieOptions = Readonly<{
+  /** The key from which the names of cookies derive. */
   cookieKey: () => Uint8Array
-  /** If set, the first of these signs cookies, and all are accepted. `cookieKey` then only names them. */
-  signingKeys?: () => readonly Uint8Array[]
+  /** The first of these signs cookies, and all are accepted. They can change while the names stay. */
+  signingKeys: () => readonly Uint8Array[]
+  signOuts: SignOuts
 }>
 
 export type AccessOptions = Readonly<{
@@ -76,6 +88,7 @@ export type AccessOptions = Readonly<{
   scopeLabel: string
   proxy: ProxyOptions | null
   singleSignOn: SingleSignOn | null
+  cookies: CookieOptions
   /** Null if no JWTs are accepted. Rejects with FORBIDDEN, or with UNAVAILABLE if the token cannot be checked now. */
   verifyJwt: ((token: string) => Promise<Identity>) | null
   /** Names of tokens by their SHA-256 hash, in lower-case hex. */

@@ -9,8 +9,9 @@ import type { IncomingMessage } from 'node:http'
 import { PromhiveError } from '../../../../core/base/errors.ts'
 import type { EdgeClock } from '../routes.ts'
 import { groupNames } from './caller.ts'
-import type { AccessOptions, Identity, LoginChecks, SingleSignOn } from './options.ts'
-import { cookieBytesMax, SignedCookies } from './signed-cookies.ts'
+import type { AccessOptions, CookieOptions, Identity, LoginChecks, SingleSignOn } from './options.ts'
+import { returnPathOf } from './return-path.ts'
+import { cookieBytesMax, expiredMs, SignedCookies } from './signed-cookies.ts'
 
 /** The time that a user has for the provider's pages. */
 const loginMs = 15 * 60_000
@@ -23,11 +24,6 @@ const returnCharsMax = 2_000
  * 4 KiB of headers.
  */
 const headerBytesMax = 3_400
-
-/** A path with its query: a slash, and then only visible ASCII. */
-const pathPattern = /^\/[!-~]*$/
-/** The lifetime with which a cookie is deleted. */
-const expiredMs = 0
 
 /** The content of a session cookie. If the groups' names are too long, `hashes` replaces them, separated by spaces. */
 type Session = Identity & Readonly<{ hashes?: string }>
@@ -45,7 +41,7 @@ export class Sessions {
   readonly #isSecure: boolean
 
   constructor(
-    options: SingleSignOn,
+    options: SingleSignOn & CookieOptions,
     grants: AccessOptions['grants'],
     externalUrl: string,
     clock: Pick<EdgeClock, 'nowMs'>,
@@ -53,7 +49,7 @@ export class Sessions {
     this.#options = options
     const grantedGroups = grants.flatMap(({ groups }) => groups)
     this.#grantedGroups = new Map(grantedGroups.map((group) => [hashOf(group), group]))
-    this.#cookies = new SignedCookies(options.cookieKey, clock, options.signingKeys)
+    this.#cookies = new SignedCookies(options, clock)
     this.#externalUrl = externalUrl
     this.#isSecure = externalUrl.startsWith('https:')
   }
@@ -81,9 +77,10 @@ export class Sessions {
   async begin(request: Pick<IncomingMessage, 'headers'>, to: string, scopes?: readonly string[]): Promise<LoginStep> {
     const hasSignedOut = this.userOf(request) === null
     const { url, checks } = await this.#options.provider.begin(this.#redirectUri, hasSignedOut, scopes)
-    // `to` is appended to the external URL, so a leading slash keeps the redirect on this server.
-    const isPath = pathPattern.test(to) && JSON.stringify(to).length <= returnCharsMax
-    const pending: PendingLogin = { ...checks, to: isPath ? to : '/' }
+    const pending: PendingLogin = {
+      ...checks,
+      to: JSON.stringify(to).length <= returnCharsMax ? returnPathOf(to) : '/',
+    }
     return {
       location: url,
       cookies: [this.#cookies.write(loginCookiePurpose(checks.state), pending, loginMs, this.#isSecure)],
@@ -126,10 +123,11 @@ export class Sessions {
   }
 
   /**
-   * The cookie that marks the user as signed out. If the session cookie were only deleted, the provider would sign the
-   * user in again without asking.
+   * Ends the request's session, and returns the cookie that marks the user as signed out. If the session cookie were
+   * only deleted, the provider would sign the user in again without asking.
    */
-  end(): string {
+  end(request: Pick<IncomingMessage, 'headers'>): string {
+    if (this.userOf(request)) this.#cookies.revoke(request, 'session')
     return this.#cookies.write('session', null, signedOutMs, this.#isSecure)
   }
 
