@@ -11,7 +11,7 @@ import { Reader, bool, field, filePath, list, optional, struct, text, type Value
 import { isNull } from '../core/yaml/scalar.ts'
 import { parseYaml } from '../core/yaml/tree.ts'
 import { baseDirectoryOf } from './config-files.ts'
-import { jwtConfig, oidcConfig } from './provider-config.ts'
+import { jwtConfig, oidcConfig, type JwtConfig } from './provider-config.ts'
 import { rootPath, wholeSection } from './places.ts'
 
 const name = text({ check: (value) => (value === '' ? 'a name must not be empty' : null) })
@@ -109,7 +109,7 @@ export function parseAccessConfig(source: string, path: string, replicaLabels: r
     },
     cookieSecretFile: value.cookie_secret_file || (value.oidc?.cookie_secret_file ?? ''),
     oidc: value.oidc,
-    jwt: value.jwt,
+    jwt: value.jwt.map((issuer) => ({ ...issuer, sharesNames: sharesNames(issuer, value, reader) })),
     tokens: new Map(value.tokens.map((tokenEntry) => [tokenEntry.sha256.toLowerCase(), tokenEntry.name])),
     grants: value.grants.map((grantEntry) => {
       const { may, scope, ...callers } = grantEntry
@@ -142,6 +142,12 @@ function checkAcrossKeys(config: ValueOf<typeof accessConfig>, reader: Reader, r
   for (const issuer of config.jwt) {
     if (!reader.hasKey(issuer, 'audiences'))
       reader.problemIn(issuer, wholeSection, 'audiences is missing: the values of aud that are meant for this server')
+    if (!sharesNames(issuer, config, reader) && hasOtherProvider(issuer, config))
+      reader.problemIn(
+        issuer,
+        wholeSection,
+        "prefix is missing, so this issuer could name the users and groups of another login; `prefix: ''` allows that",
+      )
   }
 
   const tokenNamesByHash = new Map<string, string>()
@@ -165,6 +171,17 @@ function checkAcrossKeys(config: ValueOf<typeof accessConfig>, reader: Reader, r
     if (grantEntry.may.includes('admin'))
       reader.problemIn(grantEntry, 'scope', 'the right "admin" concerns the whole server, and cannot have a scope')
   }
+}
+
+/** Whether the issuer may name everybody: its entry says so, or it is the provider of the single sign-on. */
+function sharesNames(issuer: JwtConfig, config: ValueOf<typeof accessConfig>, reader: Reader): boolean {
+  return issuer.prefix === '' && (reader.hasKey(issuer, 'prefix') || issuer.issuer === config.oidc?.issuer)
+}
+
+/** Whether the issuer and another source of names both lack a prefix. */
+function hasOtherProvider(issuer: JwtConfig, { oidc, proxy, jwt }: ValueOf<typeof accessConfig>): boolean {
+  if (issuer.prefix !== '') return false
+  return oidc !== null || proxy !== null || jwt.some((other) => other.prefix === '' && other.issuer !== issuer.issuer)
 }
 
 /** Parses `10.0.0.0/8`, `fd00::/8` or a single address. Null if the text is invalid. */

@@ -82,6 +82,8 @@ export const jwtConfig = struct(
 )
 /** An entry of `jwt`. Without audiences, it accepts no token. */
 export type JwtConfig = ValueOf<typeof jwtConfig>
+/** `sharesNames`: the issuer has no prefix on purpose, and may name the users and groups of other logins. */
+export type JwtIssuer = JwtConfig & Readonly<{ sharesNames: boolean }>
 
 function requireKeys<V>(value: V, keys: readonly (keyof V & string)[], report: Report): void {
   for (const key of keys) if (value[key] === '') report(wholeSection, `${key} is missing`)

@@ -10,7 +10,7 @@ import { singleMetric, type MetricFamily } from '../../core/base/metrics.ts'
 import { decodeText } from '../../core/base/text-file.ts'
 import { parseAccessConfig } from '../../config/access-config.ts'
 import { webFiles } from '../../config/node/web-files.ts'
-import type { JwtConfig } from '../../config/provider-config.ts'
+import type { JwtIssuer } from '../../config/provider-config.ts'
 import type { Clock } from '../../core/ports/clock.ts'
 import { directoryOf } from '../../core/ports/disk.ts'
 import { nodeDisk } from '../../core/ports/node/disk.ts'
@@ -117,10 +117,10 @@ export class AccessFile implements AccessSource {
     }
   }
 
-  #verifierOf(configs: readonly JwtConfig[]): AccessOptions['verifyJwt'] {
+  #verifierOf(configs: readonly JwtIssuer[]): AccessOptions['verifyJwt'] {
     // The configurations hide their secrets in JSON. The HTTP client options reveal them, so a new secret is noticed.
     const section = JSON.stringify([configs, configs.map(toHttpClientOptions)])
-    return async (token) => {
+    return async (token, hasPassword) => {
       if (this.#jwt?.section !== section) {
         const issuers = onFirstUse(async () => {
           const { JwtIssuers } = await import('./jwt-issuers.ts')
@@ -128,7 +128,7 @@ export class AccessFile implements AccessSource {
         })
         this.#jwt = { section, issuers }
       }
-      return (await this.#jwt.issuers()).verify(token)
+      return (await this.#jwt.issuers()).verify(token, hasPassword)
     }
   }
 

@@ -6,7 +6,7 @@ import { jwtVerify, type JWTVerifyGetKey } from 'jose/jwt/verify'
 import type { Identity } from '../api/edge/access/options.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
-import { providerUrlProblem, type JwtConfig } from '../../config/provider-config.ts'
+import { providerUrlProblem, type JwtConfig, type JwtIssuer } from '../../config/provider-config.ts'
 import type { Clock } from '../../core/ports/clock.ts'
 import { identityOf } from './claims.ts'
 import { providerFetch, reasonOf, type ProviderFetch } from './provider-fetch.ts'
@@ -22,16 +22,16 @@ const quotedCharsMax = 300
 export type IssuerDependencies = Readonly<{ clock: Pick<Clock, 'nowMs' | 'monotonicMs'>; logger: Logger }>
 
 export class JwtIssuers {
-  readonly #issuers: readonly Readonly<{ config: JwtConfig; keys: IssuerKeys }>[]
+  readonly #issuers: readonly Readonly<{ config: JwtIssuer; keys: IssuerKeys }>[]
   readonly #clock: IssuerDependencies['clock']
 
-  constructor(configs: readonly JwtConfig[], deps: IssuerDependencies) {
+  constructor(configs: readonly JwtIssuer[], deps: IssuerDependencies) {
     this.#issuers = configs.map((config) => ({ config, keys: new IssuerKeys(config, deps) }))
     this.#clock = deps.clock
   }
 
   /** Rejects with FORBIDDEN if the token is invalid, and with UNAVAILABLE if its key cannot be read now. */
-  async verify(token: string): Promise<Identity> {
+  async verify(token: string, hasPassword: (user: string) => boolean): Promise<Identity> {
     try {
       // The signature is not checked yet. These claims only select the issuer whose keys will check it
       const { iss, aud } = decodeJwt(token)
@@ -55,6 +55,7 @@ export class JwtIssuers {
       })
 
       const identity = identityOf([payload], config)
+      if (config.prefix === '' && !config.sharesNames) this.#demandOwnNames(identity, hasPassword)
       return {
         ...identity,
         name: config.prefix + identity.name,
@@ -65,6 +66,17 @@ export class JwtIssuers {
       const isExpired = thrown instanceof JOSEError && thrown.code === 'ERR_JWT_EXPIRED'
       throw new PromhiveError('FORBIDDEN', isExpired ? 'it has expired' : messageOf(thrown))
     }
+  }
+
+  /** Throws if an issuer without a prefix names a user with a password, or a user or group of another issuer. */
+  #demandOwnNames({ name, groups }: Identity, hasPassword: (user: string) => boolean): void {
+    const prefixes = this.#issuers.map(({ config }) => config.prefix.toLowerCase()).filter((prefix) => prefix !== '')
+    // Grants match addresses in any case, and groups also without a leading slash
+    const hasPrefix = (text: string): boolean =>
+      prefixes.some((prefix) => [prefix, `/${prefix}`].some((start) => text.toLowerCase().startsWith(start)))
+    const foreignName = hasPassword(name) ? name : [name, ...groups].find(hasPrefix)
+    if (foreignName !== undefined)
+      throw new Error(`${JSON.stringify(foreignName)} belongs to another login; give its issuer a prefix`)
   }
 }
 

@@ -2,6 +2,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import bcrypt from 'bcryptjs'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { silentLogger as logger } from '../../../src/core/base/logger.ts'
 import { parsePushgatewayFlags } from '../../../src/config/pushgateway-flags.ts'
@@ -18,21 +19,22 @@ const grants = [
   ...guids.map((guid) => ({ groups: [guid], may: ['silence'] })),
 ]
 
-async function start(habits, oidc = () => ({}), jwt = [{}]) {
+async function start(habits, oidc = () => ({}), jwt = [{}], users = {}) {
   const provider = await startMockProvider(habits)
   const { issuer } = provider
   const directory = mkdtempSync(join(tmpdir(), 'providers-'))
   const file = {
-    oidc: { issuer, client_id: client.id, client_secret_file: 'secret', ...oidc(issuer) },
+    ...(oidc && { oidc: { issuer, client_id: client.id, client_secret_file: 'secret', ...oidc(issuer) } }),
     jwt: jwt.map((one) => ({ issuer, audiences: [client.id], ...one })),
     grants,
   }
   writeFileSync(join(directory, 'secret'), client.secret)
   writeFileSync(join(directory, 'access.yml'), JSON.stringify(file))
+  writeFileSync(join(directory, 'web.yml'), JSON.stringify({ basic_auth_users: users }))
   const clock = { passedMs: 0, nowMs: () => Date.now(), monotonicMs: () => clock.passedMs }
   const access = new AccessFile(join(directory, 'access.yml'), { clock, logger, ownSecret: {} })
   const server = new PushgatewayServer(
-    parsePushgatewayFlags(['--web.listen-address=127.0.0.1:0'], '').flags,
+    parsePushgatewayFlags(['--web.listen-address=127.0.0.1:0', `--web.config.file=${directory}/web.yml`], '').flags,
     logger,
     () => {},
     { hostAccess: access },
@@ -206,6 +208,21 @@ describe('bearer JWTs', () => {
       'kubernetes.io': { namespace: 'shop' },
     })
     expect(matched(await bearing(token))).toBe('user k8s:system:serviceaccount:shop:agent,group k8s:shop')
+  })
+
+  it.each([
+    ['a user with a password', {}, { email }, false],
+    ['that user in another case', {}, { email: 'KIM@example.org' }, false],
+    ['a user of another issuer', {}, { email: 'k8s:system:serviceaccount:shop:agent' }, false],
+    ['a group of another issuer', {}, { email: 'lee@example.org', groups: ['/k8s:shop'] }, false],
+    ['a user of its own', {}, { email: 'lee@example.org', groups: ['shop'] }, true],
+    ['a user with a password, if the file says so', { prefix: '' }, { email }, true],
+  ])('decides whether an issuer without a prefix may name %s', async (_, entry, claims, isAccepted) => {
+    const issuers = [entry, { audiences: ['promhive'], prefix: 'k8s:' }]
+    const { provider, bearing } = await start({}, null, issuers, { [email]: bcrypt.hashSync('password', 4) })
+    expect(await bearing(provider.token(claims))).toEqual(
+      isAccepted ? expect.objectContaining({ name: claims.email }) : expect.stringMatching(/^401 .*another login/),
+    )
   })
 
   it('follows a rotation of keys, and keeps them while the issuer is down', async () => {

@@ -40,6 +40,28 @@ it.each([
   expect(problemsOf(text)).toContain(problem)
 })
 
+const oidc = { issuer: 'https://a', client_id: 'b', client_secret_file: 'c' }
+const proxy = { from: ['10.0.0.1'], user_header: 'X-User' }
+it.each([
+  ['alone', { jwt: [{}] }, false],
+  ['beside an issuer with a prefix', { jwt: [{}, { issuer: 'https://c', prefix: 'c:' }] }, false],
+  ['that is also the provider', { oidc, proxy, jwt: [{ issuer: 'https://a' }] }, false],
+  ['on purpose', { oidc, jwt: [{ prefix: '' }] }, false],
+  ['beside another provider', { oidc, jwt: [{}] }, true],
+  ['beside a proxy', { proxy, jwt: [{}] }, true],
+  ['beside another such issuer', { jwt: [{}, { issuer: 'https://c' }] }, true],
+])('an issuer without a prefix, %s', (_, { jwt, ...others }, isRefused) => {
+  const file = { ...others, jwt: jwt.map((one) => ({ issuer: 'https://b', audiences: [], ...one })), grants: [] }
+  expect(problemsOf(JSON.stringify(file))).toEqual(isRefused ? expect.stringContaining('prefix is missing') : '')
+})
+
+it('takes cookie_secret_file in one of two places', () => {
+  const parse = (file) => parseAccessConfig(JSON.stringify({ ...file, grants: [] }), '/a.yml').config?.cookieSecretFile
+  const key = { cookie_secret_file: '/key' }
+  const underOidc = { oidc: { ...oidc, ...key } }
+  expect([parse(key), parse(underOidc), parse({ ...key, ...underOidc })]).toEqual(['/key', '/key', undefined])
+})
+
 it('does not repeat a token that was pasted instead of its hash', () => {
   expect(problemsOf('grants: []\ntokens: [{ name: a, sha256: promhive_abc }]')).toBe(
     'a.yml:2:21: tokens[0].sha256: expected 64 hex digits, as `promhive tool token` prints them',

@@ -271,9 +271,13 @@ export class WebGuard {
     return Object.hasOwn(this.#users, user)
   }
 
-  /** Whether the web configuration had any user at the last `check`. */
+  /** The users that the web configuration had at the last `check`. */
+  get userNames(): string[] {
+    return Object.keys(this.#users)
+  }
+
   get hasUsers(): boolean {
-    return Object.keys(this.#users).length > 0
+    return this.userNames.length > 0
   }
 
   /** The hash of a user's password as the file has it now; null for an unknown user. Throws if the file is invalid. */

@@ -15,7 +15,7 @@ import { plainError, type ApiResponse } from '../envelope.ts'
 import type { EdgeClock } from '../routes.ts'
 import { basicCredentials, type WebGuard } from '../web-security.ts'
 import { isBackgroundRequest } from './browser-requests.ts'
-import { Caller } from './caller.ts'
+import { Caller, isSameEmail } from './caller.ts'
 import type { Client, FailedLogins } from './failed-logins.ts'
 import type { AccessOptions } from './options.ts'
 import { PasswordSessions, type Login } from './password-sessions.ts'
@@ -146,10 +146,12 @@ export class Authenticator {
     // header of its own.
     const idToken = String(request.headers['x-id-token'] ?? '')
     const tokens = [bearer, idToken].filter(looksLikeJwt)
+    const hasPassword = (name: string): boolean =>
+      this.#deps.web.userNames.some((user) => user === name || isSameEmail(user, name))
     let reason: string | undefined
     for (const token of tokens) {
       try {
-        return new Caller(this.options, 'jwt', await verifyJwt(token))
+        return new Caller(this.options, 'jwt', await verifyJwt(token, hasPassword))
       } catch (thrown) {
         if (!(thrown instanceof PromhiveError)) throw thrown
         if (thrown.code === 'UNAVAILABLE') return plainError(503, thrown.message, { 'Retry-After': '10' })

@@ -100,7 +100,7 @@ export const groupNames = (groups: readonly string[]): ReadonlySet<string> =>
  * Compares e-mail addresses regardless of case, because identity providers keep the case in which an address was typed.
  * Only ASCII is folded: `toLowerCase` would turn the Kelvin sign into a `k`.
  */
-function isSameEmail(a: string, b: string): boolean {
+export function isSameEmail(a: string, b: string): boolean {
   const folded = (text: string): string => text.replace(/[A-Z]/g, (letter) => letter.toLowerCase())
   return a.length === b.length && a.includes('@') && folded(a) === folded(b)
 }

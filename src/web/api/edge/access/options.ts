@@ -89,8 +89,11 @@ export type AccessOptions = Readonly<{
   proxy: ProxyOptions | null
   singleSignOn: SingleSignOn | null
   cookies: CookieOptions
-  /** Null if no JWTs are accepted. Rejects with FORBIDDEN, or with UNAVAILABLE if the token cannot be checked now. */
-  verifyJwt: ((token: string) => Promise<Identity>) | null
+  /**
+   * Null if no JWTs are accepted. Rejects with FORBIDDEN, or with UNAVAILABLE if the token cannot be checked now.
+   * `hasPassword` tells whether a name is that of a user of the web configuration.
+   */
+  verifyJwt: ((token: string, hasPassword: (user: string) => boolean) => Promise<Identity>) | null
   /** Names of tokens by their SHA-256 hash, in lower-case hex. */
   tokens: ReadonlyMap<string, string>
   grants: readonly Grant[]
