@@ -165,3 +165,17 @@ it('silent senders are listed for their tenants, dismissed, and restored', { tim
   expect((await request('shop', `/${till.id}/dismiss`, 'POST')).status).toBe(200)
   expect((await list('admin')).data).toEqual([])
 })
+
+it.each([
+  { flags: [], status: 403 },
+  { flags: ['--web.enable-silences'], status: 404 },
+  { flags: ['--web.enable-admin-api'], status: 404 },
+])('without an access file, a dismissal with $flags gets $status', { timeout: 120_000 }, async ({ flags, status }) => {
+  const home = new ServerHome({ config: '{}', flags: ['--storage.workers=1', ...flags] })
+  onTestFinished(() => home.remove())
+  const server = await home.start()
+  onTestFinished(() => server.stop('SIGKILL'))
+  expect((await fetch(`${server.url}/api/promhive/blind-spots/unknown/dismiss`, { method: 'POST' })).status).toBe(
+    status,
+  )
+})

@@ -79,6 +79,7 @@ describe.each(agentPrograms)('$name as the agent', ({ needs, command }) => {
     it.skipIf(missing)(`is listed only if it dies, ${route} ${missing}`, { timeout: 600_000 }, async () => {
       const home = new ServerHome({ config: '' })
       const server = await home.start(
+        '--web.enable-silences',
         '--web.enable-remote-write-receiver',
         `--query.lookback-delta=${lookbackSeconds}s`,
         `--blind-spots.expect-after=${expectAfterSeconds}s`,

@@ -10,7 +10,7 @@ export const embeddedAlertmanagerFlagTable = onlyIn('server', {
     'Configuration file of an Alertmanager within this server, which receives all its alerts. Empty: no Alertmanager.',
   ),
   'web.enable-silences': bool(
-    'Allow silences and tests of receivers in the embedded Alertmanager through this server, without the admin API.',
+    'Allow dismissing blind spots, and silences and tests of receivers in the embedded Alertmanager through this server, without the admin API.',
   ),
   'alertmanager.web.listen-address': texts(':9093', "Address of the embedded Alertmanager's API. May be repeated."),
   'alertmanager.web.external-url': text('', 'URL under which users reach the embedded Alertmanager.'),

@@ -147,7 +147,10 @@ const optionalParts: readonly Readonly<{ prefix: string; flag: keyof ServeFlags 
   { prefix: 'web.remote-write-receiver.replica-label', flag: 'web.enable-remote-write-receiver' },
   { prefix: 'web.access.except-separate-listeners', flag: 'web.access.file' },
   { prefix: 'pushgateway.', flag: 'pushgateway.web.listen-address' },
-  ...embeddedAlertmanagerFlagNames.map((prefix) => ({ prefix, flag: 'alertmanager.config.file' as const })),
+  // --web.enable-silences also allows dismissing blind spots, which needs no Alertmanager
+  ...embeddedAlertmanagerFlagNames
+    .filter((name) => name !== 'web.enable-silences')
+    .map((prefix) => ({ prefix, flag: 'alertmanager.config.file' as const })),
 ]
 
 /** @throws PromhiveError CONFIG_INVALID for flags of a part that does not run, because they would have no effect. */

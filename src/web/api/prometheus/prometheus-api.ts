@@ -265,7 +265,7 @@ export function prometheusRoutes(edge: Edge): ApiRoute[] {
     diagnosisRoute(edge),
     ...incidentRoutes(edge.backend, 'server'),
     removedTargetsRoute(edge.backend.targets),
-    ...blindSpotRoutes(edge.backend),
+    ...blindSpotRoutes(edge.backend, edge.options),
     cronRoute(edge.backend),
     ...orderRoutes(edge),
     ...addedTargetRoutes(edge),

@@ -11,6 +11,7 @@ const features = {
   'Adding targets in the browser': ['web.enable-target-editing', 'admin'],
   'Saving rules': ['web.enable-config-api', 'configure'],
   'Saving routes': ['web.enable-config-api', 'configure'],
+  'Dismissing blind spots': ['web.enable-silences', 'silence'],
   'Testing receivers': ['web.enable-silences', 'admin'],
 } as const
 

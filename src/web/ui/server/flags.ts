@@ -43,14 +43,14 @@ export const editsDashboards = (flags: Flags | null): boolean =>
   flags?.['web.enable-dashboard-editing'] === 'true' && may('edit')
 
 /**
- * Whether silences can be created in the Alertmanager inside the server. Without an access file, `caller` is null, and
- * flags decide instead of rights.
+ * Whether the user may end or mute alerts. Without an access file, `caller` is null, and flags decide instead of
+ * rights.
  */
-export function setsSilences(flags: Flags | null): boolean {
-  if (!showsAlertmanager(flags)) return false
-  if (caller !== null) return may('silence')
-  return flags?.['web.enable-silences'] === 'true' || takesOrders(flags)
-}
+export const maySilence = (flags: Flags | null): boolean =>
+  caller === null ? flags?.['web.enable-silences'] === 'true' || takesOrders(flags) : may('silence')
+
+/** Whether silences can be created in the Alertmanager inside the server. */
+export const setsSilences = (flags: Flags | null): boolean => showsAlertmanager(flags) && maySilence(flags)
 
 /** Whether the user can save routes and receivers of that Alertmanager. */
 export const editsRoutes = (flags: Flags | null): boolean =>

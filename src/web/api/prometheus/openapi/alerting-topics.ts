@@ -113,6 +113,7 @@ export const blindSpots: ApiTopic = {
       methods: ['POST'],
       path: '/api/promhive/blind-spots/:id/dismiss',
       right: 'silence',
+      needs: '--web.enable-silences',
       summary: 'Dismiss a blind spot',
       description: 'Says that its subject is gone on purpose. Responds with 404 if it is not listed.',
       parameters: [inPath('id', 'The `id` of a blind spot.')],

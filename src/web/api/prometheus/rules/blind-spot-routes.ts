@@ -8,6 +8,7 @@ import {
   type BlindSpotsResponse,
 } from '../../../../../protocols/http/blind-spots.ts'
 import type { WriteClient } from '../../../../../protocols/remote/write-client.ts'
+import { PromhiveError } from '../../../../core/base/errors.ts'
 import type { Scope } from '../../../../core/model/scope.ts'
 import { success } from '../../edge/envelope.ts'
 import type { Route } from '../../edge/routes.ts'
@@ -23,7 +24,10 @@ export interface BlindSpotsBackend {
   noteSource(client: WriteClient, targetIds: readonly string[], isAccepted: boolean): void
 }
 
-export function blindSpotRoutes({ blindSpots }: Readonly<{ blindSpots: BlindSpotsBackend }>): Route[] {
+export function blindSpotRoutes(
+  { blindSpots }: Readonly<{ blindSpots: BlindSpotsBackend }>,
+  options: Readonly<{ enableSilences: boolean; enableAdminApi: boolean }>,
+): Route[] {
   const routeDefaults = { forTenants: true, api: true, serverOnly: true } as const
   return [
     {
@@ -41,7 +45,15 @@ export function blindSpotRoutes({ blindSpots }: Readonly<{ blindSpots: BlindSpot
       methods: ['POST'],
       path: dismissalPath(':id'),
       right: 'silence',
-      handler: async ({ parameters, scope }) => success(await blindSpots.dismiss(parameters['id']!, scope)),
+      async handler({ parameters, scope, caller }) {
+        // A dismissal ends an alert, so it needs what a silence needs. The right of a caller has already been checked
+        if (caller === null && !options.enableSilences && !options.enableAdminApi)
+          throw new PromhiveError(
+            'FORBIDDEN',
+            'without an access file, start this server with --web.enable-silences to dismiss blind spots',
+          )
+        return success(await blindSpots.dismiss(parameters['id']!, scope))
+      },
     },
   ]
 }

@@ -20,9 +20,10 @@ import { State } from '../../design/state.tsx'
 import { isTrial } from '../../navigation/address.ts'
 import { useOrder } from '../../parts/order-button.tsx'
 import { Sure } from '../../parts/sure.tsx'
+import { SwitchedOff } from '../../parts/switched-off.tsx'
 import { WithoutRows } from '../../parts/without-rows.tsx'
 import { formOf } from '../../server/api.ts'
-import { may } from '../../server/caller.ts'
+import { maySilence, useFlags } from '../../server/flags.ts'
 import { useApiState } from '../../server/load.ts'
 import { agoText, countText, queryLink, seriesText, timeText, type LabelSet } from '../../text.ts'
 import styles from './overview-blind-spots.module.css'
@@ -71,6 +72,7 @@ export function useBlindSpots() {
 
 export function BlindSpots({ loaded, all, omitted, notes }: ReturnType<typeof useBlindSpots>) {
   const [rowsMax, setRowsMax] = useState(initialRowCount)
+  const mayDismiss = maySilence(useFlags())
   if (all.length === 0 && notes.length === 0) return <WithoutRows title="Blind spots" loaded={loaded} />
 
   const shown = everyKindFirst(all).slice(0, rowsMax)
@@ -78,7 +80,7 @@ export function BlindSpots({ loaded, all, omitted, notes }: ReturnType<typeof us
     <OverviewSection title="Blind spots" aside={<a href={manualLink('blind-spots')}>Manual</a>} of={[loaded]}>
       <List class={styles.list}>
         {shown.map((spot) => (
-          <Entry key={spot.id} spot={spot} onDismissed={loaded.again} />
+          <Entry key={spot.id} spot={spot} mayDismiss={mayDismiss} onDismissed={loaded.again} />
         ))}
         {omitted > 0 && shown.length === all.length && (
           <li class="quiet">{countText(omitted)} more are beyond the limit of this list.</li>
@@ -86,11 +88,16 @@ export function BlindSpots({ loaded, all, omitted, notes }: ReturnType<typeof us
         {notes.length > 0 && <Notes notes={notes} />}
       </List>
       <ShowMore count={Math.min(rowsPerClick, all.length - rowsMax)} show={() => setRowsMax(rowsMax + rowsPerClick)} />
+      {all.length > 0 && !mayDismiss && <SwitchedOff feature="Dismissing blind spots" />}
     </OverviewSection>
   )
 }
 
-function Entry({ spot, onDismissed }: Readonly<{ spot: BlindSpot; onDismissed: () => void }>) {
+function Entry({
+  spot,
+  mayDismiss,
+  onDismissed,
+}: Readonly<{ spot: BlindSpot; mayDismiss: boolean; onDismissed: () => void }>) {
   const { id, kind, labels, since, message } = spot
   const [isConfirming, setConfirming] = useState(false)
   // `send` posts the dismissal to the server. `problem` is its error, or ''
@@ -103,7 +110,7 @@ function Entry({ spot, onDismissed }: Readonly<{ spot: BlindSpot; onDismissed: (
           listed {agoText(since)}
         </time>
       </div>
-      {may('silence') && (
+      {mayDismiss && (
         <Button isSmall disabled={isUnderWay} onClick={() => setConfirming(true)}>
           Dismiss
         </Button>
