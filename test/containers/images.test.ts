@@ -57,7 +57,8 @@ describe.skipIf(skipped !== '')(`images ${skipped}`, { timeout: 120_000 }, () =>
       'promhive try http://localhost:9090 --web.listen-address=:9099 >/tmp/log 2>&1 & echo $! >/tmp/pid',
     )
     await until('it prints a report', () => server.output('grep "Next step" /tmp/log'), 60_000, 300)
-    const get = (path) => server.output(`wget -qO- http://localhost:9099/${path}`)
+    const [url] = /http:\/\/localhost:9099\/\w+/.exec(await server.output('grep Open /tmp/log'))
+    const get = (path) => server.output(`wget -qO- ${url}/${path}`)
     expect(JSON.parse(await get('api/promhive/trial')).data).toMatchObject({ progress: '', problems: [] })
     expect(await get('trial')).toContain('data-trial')
     expect(await get('api/promhive/trial/migration.md')).toContain('# Migration')

@@ -100,8 +100,9 @@ describe.skipIf(isSkipped)("Debian's packages (skipped unless run by npm run tes
     const { shell } = site
     const trial = /^promhive try .*/m.exec(manual)![0]
     await shell(`systemd-run --unit=trial ${trial} --web.listen-address=127.0.0.1:9099`)
+    const printedUrl = `journalctl -u trial | grep -om1 'http://127.0.0.1:9099/[0-9a-f]*'`
     await soon('the trial compares', async () =>
-      (await shell('curl -sf http://127.0.0.1:9099/api/promhive/trial')).includes('"equal"'),
+      (await shell(`curl -sf "$(${printedUrl})/api/promhive/trial"`)).includes('"equal"'),
     )
     await shell('systemctl stop trial')
 

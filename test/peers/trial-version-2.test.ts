@@ -134,10 +134,10 @@ describe.skipIf(skipped !== '')(`a trial beside Prometheus 2 ${skipped}`, { time
   })
 
   it('names each rule that would lose its series, with a remedy that works', async () => {
-    const address = `127.0.0.1:${await freePort()}`
-    const child = launch(`--web.listen-address=${address}`, '--skip-job=resetting')
+    const child = launch(`--web.listen-address=127.0.0.1:${await freePort()}`, '--skip-job=resetting')
+    const [, url] = await until('it prints its URL', () => /Open (\S+)\/trial/.exec(child.log), 90_000)
     const comparisons = async () => {
-      const report = await data(`http://${address}/api/promhive/trial`)
+      const report = await data(`${url}/api/promhive/trial`)
       return Object.fromEntries(
         report.comparisons.map((one) => [`${one.subject} ${one.name.replace(/^g › | › 127.*/, '')}`, one]),
       )
@@ -174,9 +174,9 @@ describe.skipIf(skipped !== '')(`a trial beside Prometheus 2 ${skipped}`, { time
       'rule Skipped': { verdict: 'unknown', detail: expect.stringContaining('--skip-job') },
     })
     await eventually(() => child.log).toContain('Remedy: To keep the old names')
-    await eventually(async () =>
-      (await data(`http://${address}/api/promhive/trial`)).shortRanges.map(({ name }) => name),
-    ).toEqual(['g › Edge', 'g › Failover', 'g › ShortScrape', 'g › ShortStep'])
+    await eventually(async () => (await data(`${url}/api/promhive/trial`)).shortRanges.map(({ name }) => name)).toEqual(
+      ['g › Edge', 'g › Failover', 'g › ShortScrape', 'g › ShortStep'],
+    )
 
     // Only Prometheus is reloaded, and the trial follows
     writeRules(rules('le=~"1(\\\\.0)?"'))

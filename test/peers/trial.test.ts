@@ -102,7 +102,7 @@ describe.skipIf(skipped !== '')(`a trial ${skipped}`, { timeout: 120_000 }, () =
   async function start(flags) {
     const started = launch(`http://me:hunter2@${peers.address}/prefix/`, flags)
     await expect.poll(() => started.child.log, { timeout: 90_000 }).toContain('Next step')
-    const url = /Open (http:\/\/127.0.0.1:\d+)\/trial/.exec(started.child.log)[1]
+    const url = /Open (http:\/\/127.0.0.1:\d+\/[\da-f]{32})\/trial/.exec(started.child.log)[1]
     return { ...started, url, report: () => data(`${url}/api/promhive/trial`) }
   }
   const verdictsOf = ({ comparisons }) =>
@@ -127,6 +127,12 @@ describe.skipIf(skipped !== '')(`a trial ${skipped}`, { timeout: 120_000 }, () =
     for (const path of ['label/job/values', 'labels', 'series?match[]=up', 'scrape_pools'])
       expect(await data(`${url}/api/v1/${path}`)).toEqual(await data(`${theirUrl}/api/v1/${path}`))
     expect(await (await fetch(`${url}/targets`)).text()).toContain('data-trial')
+
+    const { origin, pathname: secret } = new URL(url)
+    for (const path of ['/', '//', '/api/v1/labels', '/metrics', '/alertmanager/api/v2/alerts', secret.slice(0, -1)]) {
+      const response = await fetch(origin + path, { redirect: 'manual' })
+      expect([response.status, await response.text()]).toEqual([404, expect.stringContaining('open the whole address')])
+    }
     const { incidents } = await data(`${url}/api/promhive/incidents`)
     expect(incidents.find(({ labels }) => labels.alertname === 'Always').state).toBe('firing')
     expect((await data(`${url}/api/v1/rules?rule_name[]=Typo`)).groups[0].rules[0].emptySelectors).toHaveLength(1)

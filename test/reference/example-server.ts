@@ -7,7 +7,7 @@ import { stringify } from 'yaml'
 import { KubernetesApi } from '../support/kubernetes/api.ts'
 import { serveKubernetes } from '../support/kubernetes/http.ts'
 import { startNats } from '../support/nats/server.ts'
-import { freePort, Process } from '../support/processes.ts'
+import { freePort, Process, until } from '../support/processes.ts'
 import { node, program, ServerHome } from '../support/server.ts'
 
 export type ExampleServer = Readonly<{
@@ -15,7 +15,7 @@ export type ExampleServer = Readonly<{
   alertmanagerUrl: string
   /** Serves metrics on all paths. */
   exporterAddress: string
-  /** Resolves to the trial's URL, before it listens. */
+  /** Resolves to the trial's URL. */
   startTrial: () => Promise<string>
   /** Texts that are specific to this run, and what the manual shows instead. */
   aliases: Readonly<Record<string, string>>
@@ -123,7 +123,7 @@ export async function withExampleServer<T>(use: (server: ExampleServer) => Promi
         const address = `127.0.0.1:${await freePort()}`
         const trial = new Process(node, [program, 'try', server.url, `--web.listen-address=${address}`])
         cleanups.push(() => trial.stop('SIGTERM'))
-        return `http://${address}`
+        return until('the trial prints its URL', () => /Open (\S+)\/trial/.exec(trial.log)?.[1] ?? null, 60_000)
       },
     })
   } finally {

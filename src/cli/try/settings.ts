@@ -1,5 +1,6 @@
 // The settings of the server that `promhive try` runs beside a production Prometheus. They combine the user's harmless
 // flags (`given.applied`), what Prometheus reports of itself (`facts`), and the trial's own paths and addresses.
+import { randomBytes } from 'node:crypto'
 import { writeFileSync } from 'node:fs'
 import type { Remark } from '../../../protocols/http/trial.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
@@ -44,18 +45,24 @@ export async function trialSettings(
   }
   writeFileSync(`${directory}/prometheus.yml`, JSON.stringify({ global }))
 
+  // Other users of this machine can reach the trial's ports, but may lack the password of Prometheus
+  const secretPrefix = `/${randomBytes(16).toString('hex')}`
+  const alertmanagerAddress = isApplied('alertmanager.config.file') ? `127.0.0.1:${await freePort()}` : null
+
   const defaults = {
     'config.file': `${directory}/prometheus.yml`,
     'storage.tsdb.path': `${directory}/data`,
     'web.listen-address': `127.0.0.1:${await freePort()}`,
+    'web.route-prefix': secretPrefix,
     'query.lookback-delta': printDuration(facts.lookbackMs),
     'enable-feature': featuresOf(facts.flags).join(','),
     // Allow no other origin. Otherwise any web site could use the user's browser to read, through the trial, what the
     // password of Prometheus protects
     'web.cors.origin': '^$',
     'log.level': 'error',
-    ...(isApplied('alertmanager.config.file') && {
-      'alertmanager.web.listen-address': `127.0.0.1:${await freePort()}`,
+    ...(alertmanagerAddress !== null && {
+      'alertmanager.web.listen-address': alertmanagerAddress,
+      'alertmanager.web.external-url': `http://${alertmanagerAddress}${secretPrefix}`,
     }),
   }
   const defaultArguments = Object.entries(defaults)
@@ -78,7 +85,7 @@ export async function trialSettings(
   const switchedOffFlags = [...given.switchedOff, ...given.applied.filter(isPrometheusAddress)]
   const switchedOffNames = new Set(switchedOffFlags.map(({ name }) => `--${name}`))
   return {
-    settings: { ...settings, externalUrl: `${new URL(settings.externalUrl).protocol}//${address}` },
+    settings: { ...settings, externalUrl: `${new URL(settings.externalUrl).protocol}//${address}${secretPrefix}` },
     scrapes,
     switchedOff: Array.from(switchedOffNames, (name) => ({
       name,

@@ -322,7 +322,7 @@ export class AlertmanagerServer {
           { ...httpDeps, metrics, gather: () => metrics.gather() },
           closing,
         ),
-      { ...httpDeps, access },
+      { ...httpDeps, access, isPrefixSecret: Boolean(this.#trial) },
     )
   }
 

@@ -196,6 +196,7 @@ export class Server {
       connections: listenerMetrics(this.#shared.metrics),
       notifications: this.#shared.notifications,
       access: this.#deps.access,
+      isPrefixSecret: this.#deps.trial !== undefined,
       // With external NATS, other nodes use the web port. With managed NATS, they have a port of their own
       ...(this.#deps.member?.managed === null && {
         peers: this.#deps.member.storage.endpoint(this.#settings.routePrefix),

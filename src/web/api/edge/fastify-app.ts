@@ -17,15 +17,18 @@ import { routesPlugin, type RouteDependencies } from './routes-plugin.ts'
 import { prefixOf, type PeerEndpoint, type Route, type Surface } from './routes.ts'
 
 /** `peers` serves the other nodes of a hive. They authenticate by a secret, so the web configuration does not apply. */
-export type AppDependencies = RouteDependencies & Readonly<{ peers?: PeerEndpoint }>
+export type AppDependencies = RouteDependencies & Readonly<{ peers?: PeerEndpoint; isPrefixSecret?: boolean }>
+
+const outsideSecretPrefix = plainError(404, 'open the whole address that was printed at the start')
 
 /** The application does not listen itself: all listeners pass their requests to its `routing`. */
 export async function buildApp(surface: Surface, dependencies: AppDependencies): Promise<FastifyInstance> {
-  const { guard, peers } = dependencies
+  const { guard, peers, isPrefixSecret = false } = dependencies
   const apiPath = prefixOf(surface) + surface.apiPrefix
   // Calls `next` unless the web configuration rejects the request, or its path needs a redirect (`//`, `..`)
   const admit = (request: FastifyRequest, reply: FastifyReply, next: () => void): void => {
     const { raw, method, url } = request
+    if (isPrefixSecret && !url.startsWith(prefixOf(surface))) return send(reply, outsideSecretPrefix)
     const finish = (rejection: ApiResponse | null): void => {
       const response = rejection ?? uncleanPathResponse(method, url, surface)
       if (response === null) next()

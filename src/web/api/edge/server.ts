@@ -62,6 +62,8 @@ export type EdgeTools = Readonly<{
   peers?: PeerEndpoint
   /** --web.access.file. Without it, every caller that the web configuration admits may do everything. */
   access?: AccessSource | null
+  /** The route prefix serves as a password, so no other path is served or redirected to it. */
+  isPrefixSecret?: boolean
 }>
 
 export interface Api {
