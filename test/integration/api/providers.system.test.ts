@@ -68,6 +68,7 @@ async function start(habits, oidc = () => ({}), jwt = [{}], users = {}) {
     }
   }
   return {
+    url: `http://${server.addresses[0]}`,
     provider,
     clock,
     access,
@@ -163,6 +164,37 @@ describe('logins', () => {
     expect(provider.requests).toEqual(
       ['/.well-known/openid-configuration', '/token', '/userinfo'].map((path) => provider.issuer + path),
     )
+  })
+})
+
+describe('sessions', () => {
+  const post = (url, headers, body) => fetch(url, { method: 'POST', headers, body, redirect: 'manual' })
+  const cookieOf = (response) => ({ Cookie: response.headers.getSetCookie().at(-1).split(';')[0] })
+
+  it('refuses a copy of the cookie after signing out', async () => {
+    const { url } = await start({ id: { email } })
+    const begun = await fetch(`${url}/login`, { redirect: 'manual' })
+    const { state, nonce } = Object.fromEntries(new URL(begun.headers.get('location')).searchParams)
+    const callback = `${url}/login/callback?state=${state}&code=${nonce}`
+    const done = await fetch(callback, { headers: cookieOf(begun), redirect: 'manual' })
+    const headers = { Cookie: done.headers.getSetCookie()[0].split(';')[0] }
+    const status = async () => (await fetch(`${url}/api/promhive/caller`, { headers })).status
+
+    expect(await status()).toBe(200)
+    await post(`${url}/logout`, headers)
+    expect(await status()).toBe(401)
+  })
+
+  it('offers the form for passwords beside the provider', async () => {
+    const { url } = await start({}, undefined, [], { [email]: bcrypt.hashSync('password', 4) })
+    expect(await (await fetch(`${url}/login?with=password`)).text()).toContain('current-password')
+    const form = new URLSearchParams({ username: email, password: 'password' })
+    const headers = cookieOf(await post(`${url}/login?with=password`, {}, form))
+    expect((await (await fetch(`${url}/api/promhive/caller`, { headers })).json()).data.name).toBe(email)
+
+    const signedOut = cookieOf(await post(`${url}/logout`, headers))
+    const page = await fetch(`${url}/`, { headers: { ...signedOut, Accept: 'text/html' }, redirect: 'manual' })
+    expect(await page.text()).toContain('<a href="login?to=%2F&amp;with=password">Use a password instead</a>')
   })
 })
 
