@@ -31,3 +31,7 @@ export const sharedChangesFile = 'shared-changes.json'
 export const receivedChangesFile = 'cluster/received-changes.json'
 /** That command appends this to the path for its result. */
 export const resultSuffix = '.result'
+
+/** The files with the passwords of the users, and with their rights. */
+export const webFileName = 'web.yml'
+export const accessFileName = 'access.yml'

@@ -72,7 +72,7 @@ export const embeddedPushgatewayFlagTable = onlyIn('server', {
   ),
   'pushgateway.web.config.file': text(
     '',
-    '[EXPERIMENTAL] File that configures TLS and users of the embedded Pushgateway.',
+    '[EXPERIMENTAL] File that configures TLS and users of the embedded Pushgateway. Default: that of --web.config.file. Empty: none.',
   ),
   'pushgateway.web.cors.origin': text(
     '',

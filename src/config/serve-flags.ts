@@ -8,6 +8,7 @@ import { quote } from '../core/model/labels.ts'
 import { regexProblem } from '../core/model/regex.ts'
 import { redactUrl, withoutCredentials } from '../core/model/net/url.ts'
 import { embeddedAlertmanagerFlagTable } from './alertmanager/embedded-flags.ts'
+import { inheritedFlags } from './inherited-flags.ts'
 import { readFeatures, type FeatureName } from './features.ts'
 import { parseFlags, printFlag, type FlagSpec, type FlagValues } from './flag-parser.ts'
 import { printFlagHelp } from './help/flag-help.ts'
@@ -61,7 +62,7 @@ export const serveFlagTable = [
     'auto-gomemlimit.refresh-interval': duration('0s', 'Accepted, but has no effect: it concerns the Go runtime.'),
     ...webConfigFileFlag,
     'web.access.except-separate-listeners': bool(
-      "Do not apply --web.access.file at the address of an embedded Alertmanager or Pushgateway that does not use the server's --web.config.file.",
+      "Apply --web.config.file and --web.access.file at the address of an embedded Alertmanager or Pushgateway only if its own flag names the server's web configuration.",
     ),
     'web.read-timeout': duration('5m', 'Maximum time to read a request, and to keep an idle connection open.'),
     'web.max-connections': int('512', 'Maximum number of simultaneous connections over all listeners.'),
@@ -521,7 +522,8 @@ function checkFlagValues(flags: ServeFlags, given: ReadonlySet<ServeFlagName>): 
     )
     raised['storage.tsdb.block-reload-interval'] = reloadIntervalMsMin
   }
-  return { kind: 'flags', flags: Object.freeze({ ...flags, ...raised }), given, features, warnings }
+  const effectiveFlags = Object.freeze({ ...flags, ...inheritedFlags(flags, given), ...raised })
+  return { kind: 'flags', flags: effectiveFlags, given, features, warnings }
 }
 
 /**

@@ -1,18 +1,12 @@
-// The embedded Alertmanager and Pushgateway listen on their own addresses, each with its own web configuration. This
-// file tells whether they share the server's users, and whether the server's access file applies there.
+// The embedded Alertmanager and Pushgateway listen on their own addresses, and may have their own web configuration.
+// This file tells whether they share the server's users, and whether the server's access file applies there.
 import { realpathSync } from 'node:fs'
 import { resolve } from 'node:path'
+import type { EmbeddedPart } from '../config/inherited-flags.ts'
 import type { ServeFlags } from '../config/serve-flags.ts'
 import { unlessUnusable } from '../core/base/file-errors.ts'
 
-export type EmbeddedPart = 'alertmanager' | 'pushgateway'
-
-export function embeddedParts(flags: ServeFlags): EmbeddedPart[] {
-  const parts: EmbeddedPart[] = []
-  if (flags['alertmanager.config.file'] !== '') parts.push('alertmanager')
-  if (flags['pushgateway.web.listen-address'].some((address) => address !== '')) parts.push('pushgateway')
-  return parts
-}
+export const partNames = { alertmanager: 'Alertmanager', pushgateway: 'Pushgateway' } as const
 
 /**
  * Whether the part uses the same web configuration as the server, however its path is spelled.

@@ -12,10 +12,7 @@ import { node, program, root } from '../support/server.ts'
 
 const read = (...path: string[]): string => readFileSync(join(...path), 'utf8')
 const guide = read(root, 'docs/behind-nat.md')
-const [accessLines, agentConfig, agentEnv] = Array.from(
-  guide.matchAll(/^```(?:yaml|ini)\n([^`]*)```/gm),
-  ([, block]) => block,
-)
+const [agentConfig, agentEnv] = Array.from(guide.matchAll(/^```(?:yaml|ini)\n([^`]*)```/gm), ([, block]) => block)
 const waitMs = 120_000
 
 const promhive = (cwd: string, commandLine: string) =>
@@ -27,20 +24,18 @@ function start(directory: string, commandLine: string): Process {
   return started
 }
 
-/** Returns the token. */
+/** Returns the agent's password. */
 async function admitAgent(directory: string): Promise<string> {
-  const edit = (name: string, change: (text: string) => string): void =>
-    writeFileSync(join(directory, name), change(read(directory, name)))
-  const { stdout: token, stderr: advice } = await promhive(directory, 'tool token shop1')
+  const commands = /^```sh\n([^`]*)```/m.exec(guide)[1].replace('sudo promhive', '"$0" "$1"')
+  await promisify(execFile)('sh', ['-ec', commands, node, program], { cwd: directory })
   await promhive(directory, 'user add ann --role=viewer --password-file=password')
 
-  edit('access.yml', (text) => text.replace('grants:\n', accessLines.replace('…', /[0-9a-f]{64}/.exec(advice)[0])))
   appendFileSync(join(directory, 'promhive.flags'), `${/add `(--\S+)` to `ARGS`/.exec(guide)[1]}\n`)
-  return token
+  return read(directory, 'shop1.password')
 }
 
 it(
-  'an agent with a token delivers its samples, also those of an outage, and reads none',
+  'an agent with the role sender delivers its samples, also those of an outage, and reads none',
   { timeout: 4 * waitMs },
   async () => {
     const { path, remove } = temporaryDirectory()
@@ -60,7 +55,7 @@ it(
       serverHome,
       `init --yes --no-notifications --ports= --retention=90d --password-file=password ${addresses}`,
     )
-    const token = await admitAgent(serverHome)
+    const agentPassword = await admitAgent(serverHome)
 
     // The value counts the scrapes, so that a lost sample shows
     let scrapes = 0
@@ -70,7 +65,7 @@ it(
     exporter.listen(exporterPort, '127.0.0.1')
     onTestFinished(() => void exporter.close())
 
-    writeFileSync(join(agentHome, 'token'), token)
+    writeFileSync(join(agentHome, 'password'), agentPassword)
     writeFileSync(
       join(agentHome, 'prometheus.yml'),
       agentConfig
@@ -106,7 +101,7 @@ it(
     await fetch(`http://127.0.0.1:${agent}/api/v1/write`, { method: 'POST', body: compressed(encodeV1([weekendOld])) })
     await arrives('last_over_time(weekend[4d])')
 
-    expect((await request('labels', `Bearer ${token.trim()}`)).status).toBe(403)
+    expect((await request('labels', `Basic ${btoa(`shop1:${agentPassword.trim()}`)}`)).status).toBe(403)
     expect((await request('write', '', 'POST')).status).toBe(401)
   },
 )

@@ -205,11 +205,15 @@ describe.skipIf(missing !== '')(`access from a browser${missing === '' ? '' : ` 
     await page.getByText('Nothing has been pushed yet').waitFor()
   })
 
-  it('warns that a password of the server does not protect the embedded programs, and keeps their pages', async () => {
+  it('warns of embedded programs that are told to have no password, and keeps their pages', async () => {
     expect(server.log).not.toContain('has no password')
     await server.stop()
     home.write('web.yml', `basic_auth_users: { alice: ${bcrypt.hashSync('secret', 4)} }`)
-    server = await home.start(`--alertmanager.config.file=${join(home.path, 'am.yml')}`)
+    server = await home.start(
+      `--alertmanager.config.file=${join(home.path, 'am.yml')}`,
+      '--alertmanager.web.config.file=',
+      '--pushgateway.web.config.file=',
+    )
     await page.goto(`http://promhive.test:${new URL(server.url).port}/status`)
     for (const [name, flag] of [
       ['Alertmanager', '--alertmanager.web.config.file'],

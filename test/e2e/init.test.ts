@@ -122,6 +122,17 @@ it('writes nothing if a file exists, if the test notification fails, or if nobod
   expect([readdirSync(directory), existsSync(join(directory, 'elsewhere'))]).toEqual([['rules.yml'], false])
 })
 
+it('opens an Alertmanager without a password to other machines only if told', async () => {
+  const directory = join(newDirectory(), 'new')
+  const initialize = (...flags) =>
+    init(directory, ['--ports=', '--no-notifications', '--alertmanager.web.listen-address=:9093', ...flags])
+  expect(await initialize()).toEqual({ code: 1, output: expect.stringContaining('could silence all alerts') })
+  expect(await initialize('--no-password')).toEqual({
+    code: 0,
+    output: expect.stringContaining('  promhive start --web.enable-silences\n'),
+  })
+})
+
 it('writes a valid receiver for each kind of destination, and for none', () => {
   const flags = {
     email: 'a@example.org',

@@ -1,6 +1,6 @@
 // `promhive user` beside a server that `promhive init` has set up, and that keeps running.
 import { execFile } from 'node:child_process'
-import { appendFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { appendFileSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { flagsIn } from '../../src/cli/init/start-file.ts'
@@ -9,13 +9,13 @@ import { node, program } from '../support/server.ts'
 
 const timeout = 180_000
 
-async function runningServer({
-  hasPassword,
-  startsWithFile = true,
-}: {
-  hasPassword: boolean
+type Setup = Readonly<{
+  /** `password`: as `init` wrote it up to 0.11, without an access file. */
+  login: 'none' | 'password' | 'roles'
   startsWithFile?: boolean
-}) {
+}>
+
+async function runningServer({ login: initialLogin, startsWithFile = true }: Setup) {
   const { path, remove } = temporaryDirectory()
   onTestFinished(remove)
   const [server, alertmanager, pushgateway] = [await freePort(), await freePort(), await freePort()].map(
@@ -37,8 +37,16 @@ async function runningServer({
   for (const password of ['first', 'second']) writeFileSync(join(path, password), password)
   const addresses = `--web.listen-address=${server} --alertmanager.web.listen-address=${alertmanager}`
   await promhive(
-    `init --no-notifications --ports=${await freePort()} --interval=1s ${addresses}${hasPassword ? ' --password-file=first' : ''}`,
+    `init --no-notifications --ports=${await freePort()} --interval=1s ${addresses}${initialLogin === 'none' ? '' : ' --password-file=first'}`,
   )
+  if (initialLogin === 'password') {
+    const flags = readFileSync(join(path, 'promhive.flags'), 'utf8')
+    writeFileSync(
+      join(path, 'promhive.flags'),
+      flags.replace(/--web.access.file=.*/, '--alertmanager.web.config.file=web.yml'),
+    )
+    rmSync(join(path, 'access.yml'))
+  }
   appendFileSync(join(path, 'promhive.flags'), `--pushgateway.web.listen-address=${pushgateway}\n`)
 
   const command = startsWithFile ? ['start'] : ['serve', ...flagsIn(readFileSync(join(path, 'promhive.flags'), 'utf8'))]
@@ -60,7 +68,7 @@ async function runningServer({
 
 it('gives a server with one password a viewer, and revokes a password at once', { timeout }, async () => {
   const { server, alertmanager, pushgateway, promhive, request, status, started, ownScrapesWork } = await runningServer(
-    { hasPassword: true },
+    { login: 'password' },
   )
   expect(await promhive('user add ann --role=viewer --password-file=first')).toMatch(/^0: Restarting/)
   await started()
@@ -83,25 +91,77 @@ it('gives a server with one password a viewer, and revokes a password at once', 
   expect(await status(`${server}/api/v1/labels`, 'ann:second')).toBe(401)
 })
 
-it('protects a server without a password, but not against its senders', { timeout }, async () => {
-  const { server, alertmanager, pushgateway, promhive, status, started, ownScrapesWork } = await runningServer({
-    hasPassword: false,
-  })
-  expect(await promhive('user add ann --role=operator --password-file=first')).toMatch(
-    /^0: [^]*Nobody can log in as an administrator/,
+it('protects a server without a password, but not against its senders of samples', { timeout }, async () => {
+  const { server, alertmanager, pushgateway, promhive, request, status, started, ownScrapesWork } = await runningServer(
+    {
+      login: 'none',
+    },
   )
+  expect(await status(`${alertmanager}/api/v2/alerts`, '', '[{"labels":{"alertname":"FromElsewhere"}}]')).toBe(200)
+  await until('the incident', async () =>
+    (await (await request(`${server}/api/promhive/incidents`)).text()).includes('FromElsewhere'),
+  )
+  const add = 'user add ann --role=operator --password-file=first'
+  expect(await promhive(add)).toMatch(/^1: .*such as FromElsewhere\.\nNothing was changed/)
+  expect(await promhive(`${add} --no-anonymous-alerts`)).toMatch(/^0: [^]*Nobody can log in as an administrator/)
   await started()
 
   await ownScrapesWork('ann:first')
   expect(await status(`${server}/api/v1/labels`)).toBe(401)
   expect(await status(`${alertmanager}/api/v2/silences`, '', '{}')).toBe(401)
-  expect(await status(`${alertmanager}/api/v2/alerts`, '', '[]')).toBe(200)
+  expect(await status(`${alertmanager}/api/v2/alerts`, '', '[]')).toBe(401)
+  expect(await status(`${server}/alertmanager/api/v2/alerts`, '', '[]')).toBe(401)
   expect(await status(`${pushgateway}/metrics/job/backup`, '', 'done 1\n')).toBe(200)
-  expect(await promhive('status')).toMatch(/^0: /)
+  expect(await status(`${pushgateway}/metrics`)).toBe(401)
+  expect(await promhive('status')).toMatch(/^0: [^]*Alertmanager has refused alerts without a login/)
+})
+
+it('has one login for all ports after `init`, and adds a sender without a restart', { timeout }, async () => {
+  const { server, alertmanager, pushgateway, promhive, status, ownScrapesWork } = await runningServer({
+    login: 'roles',
+  })
+  await ownScrapesWork('admin:first')
+  const push = (login: string) => status(`${pushgateway}/metrics/job/backup`, login, 'done 1\n')
+  expect(await push('')).toBe(401)
+  expect(await promhive('status')).toContain('Pushgateway has refused pushes without a login')
+
+  expect(await promhive('user add cron --role=sender --password-file=second')).toMatch(/^0: Added cron as sender/)
+  expect(await push('cron:second')).toBe(200)
+  expect(await promhive('status')).not.toContain('has refused')
+  expect(await status(`${alertmanager}/api/v2/alerts`, 'cron:second', '[]')).toBe(403)
+  expect(await status(`${server}/api/v1/labels`, 'cron:second')).toBe(403)
+
+  const headers = { origin: 'http://other.example', authorization: `Basic ${btoa('admin:first')}` }
+  for (const base of [alertmanager, `${server}/alertmanager`])
+    for (const method of ['GET', 'OPTIONS']) {
+      const response = await fetch(`http://${base}/api/v2/alerts`, { method, headers })
+      expect(response.headers.get('access-control-allow-origin'), `${method} ${base}`).toBeNull()
+    }
+})
+
+it.each(['SIGINT', 'SIGKILL'] as const)('gets its first user in spite of %s', { timeout }, async (signal) => {
+  const { path, server, promhive, status, started } = await runningServer({ login: 'none' })
+  const add = 'user add ann --role=admin --password-file=first'
+  const command = new Process(node, [
+    program,
+    ...add.replace('=first', `=${path}/first`).split(' '),
+    `--directory=${path}`,
+  ])
+  const hasWritten = () => readFileSync(join(path, 'promhive.flags'), 'utf8').includes('--web.access.file')
+  await until('the new flags', hasWritten, 60_000, 5)
+  await command.stop(signal, 120_000)
+
+  if (signal === 'SIGKILL') {
+    expect(await promhive('user list')).toContain('not in force')
+    expect(await promhive(add)).toMatch(/^0: Restarting/)
+  }
+  await started()
+  expect(await status(`${server}/api/v1/labels`)).toBe(401)
+  expect(await status(`${server}/api/v1/labels`, 'ann:first')).toBe(200)
 })
 
 it('adds no viewer to a server that it cannot restart, where she would have all rights', { timeout }, async () => {
-  const { path, server, promhive, status } = await runningServer({ hasPassword: true, startsWithFile: false })
+  const { path, server, promhive, status } = await runningServer({ login: 'password', startsWithFile: false })
   expect(await promhive('user add ann --role=viewer --password-file=first')).toMatch(/^1: [^]*Stop the server/)
   expect(await status(`${server}/api/v1/labels`, 'ann:first')).toBe(401)
   expect(existsSync(join(path, 'access.yml'))).toBe(false)

@@ -22,6 +22,11 @@ describe.skipIf(!process.env['DEBIAN_ROOT'])(
       await first.shell(
         'promhive init --service --yes --no-notifications --interval=2s --password-file=/dev/stdin <<<password',
       )
+      // Up to 0.11, `init` wrote no access file
+      await first.shell(
+        'cd /etc/promhive; rm access.yml; sed -i "s|--web.access.file=[a-z/.]*|--alertmanager.web.config.file=/etc/promhive/web.yml|" promhive.env; systemctl restart promhive',
+      )
+      await eventually(() => status(first, 'admin:password')).toBe('200')
       const [secret] = /[\da-f]{64}/.exec(await first.shell('promhive cluster invite'))!
       await second.shell('promhive join first', secret)
 

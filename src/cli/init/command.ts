@@ -51,9 +51,10 @@ export function initCommand(io: ToolIo, setExitCode: (code: number) => void): Co
     .option('--dry-run', 'print the files, except for those with secrets; write and send nothing')
     .option('--password-file <file>', 'file with the password for the user admin')
     .addOption(
-      new Option('--no-password', 'for a service or container: admit everybody who can reach the server').conflicts(
-        'passwordFile',
-      ),
+      new Option(
+        '--no-password',
+        'admit everybody who can reach a service, a container or an Alertmanager beyond loopback',
+      ).conflicts('passwordFile'),
     )
     .option(
       '--retention <duration>',

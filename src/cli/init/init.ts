@@ -8,6 +8,7 @@ import { isLoopback } from '../../core/model/net/address.ts'
 import { shellWord } from '../../core/base/escapes.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import { parseAlertmanagerConfig } from '../../config/alertmanager/alertmanager-config.ts'
+import { defaultAlertmanagerPort } from '../../config/inherited-flags.ts'
 import { exitCodes, type ExitCode } from '../tool/check/io.ts'
 import { nodeExporterPort } from '../../server/targets/exporters.ts'
 import { toolPorts, type ToolIo } from '../tool/tool-io.ts'
@@ -54,7 +55,6 @@ export type InitFlags = DestinationFlags &
 type DiscoveryOptions = Readonly<{ expectsNodeExporter: boolean; advises: boolean }>
 
 const defaultServerPort = 9090
-const defaultAlertmanagerPort = 9093
 /** Where image/launcher.sh looks for a setup, below the volume. */
 const volumeSetupDirectory = 'config'
 
@@ -67,6 +67,8 @@ export async function initialize(givenDirectory: string | undefined, flags: Init
   const directory = flags.service ? serviceDirectory : (givenDirectory ?? defaultDirectory)
   refuseExisting(mainFiles.map((name) => join(directory, name)))
   if (flags.service && !flags.dryRun) checkServiceIsPossible()
+  // A service and a container ask for a password
+  if (!flags.service && volume === undefined) refuseOpenAlertmanager(flags)
 
   const serviceAdvice = flags.service || volume !== undefined ? ', and --password-file and --yes' : ''
   const flagsForScripts = `a flag such as --webhook=URL or --no-notifications${serviceAdvice}`
@@ -83,6 +85,8 @@ export async function initialize(givenDirectory: string | undefined, flags: Init
           : 'the password is not encrypted until web.yml sets up TLS'
       io.printError(`Warning: the server will listen on ${setup.address}, and ${risk}.`)
     }
+    if (hasOpenAlertmanager(setup))
+      io.printError(`Warning: everybody who reaches ${setup.alertmanagerAddress} can silence all alerts.`)
     if (setup.destinations.length === 0) io.print('Nobody is notified of alerts until you run `promhive notify add`.')
 
     if (flags.service) await setUpService(setup, exporterChange, flags, dialog, io)
@@ -91,6 +95,17 @@ export async function initialize(givenDirectory: string | undefined, flags: Init
   } finally {
     dialog.close()
   }
+}
+
+const hasOpenAlertmanager = ({ password, alertmanagerAddress }: Setup): boolean =>
+  password === null && !isLoopback(alertmanagerAddress)
+
+function refuseOpenAlertmanager({ 'alertmanager.web.listenAddress': address, ...flags }: InitFlags): void {
+  if (address === undefined || isLoopback(address) || flags.passwordFile !== undefined || !flags.password) return
+  throw new PromhiveError(
+    'BAD_REQUEST',
+    `Everybody who reaches ${address} could silence all alerts. Give --password-file, or --no-password to allow that.`,
+  )
 }
 
 function setUpDirectory(directory: string, setup: Setup, flags: InitFlags, io: ToolIo): void {
@@ -113,7 +128,7 @@ function setUpDirectory(directory: string, setup: Setup, flags: InitFlags, io: T
   const isCurrentDirectory = join(directory, '.') === '.'
   // `cd` would take a name that begins with a dash for an option
   if (!isCurrentDirectory) io.print(`  cd ${shellWord(directory.replace(/^-/, './-'))}`)
-  io.print('  promhive start')
+  io.print(`  promhive start${hasOpenAlertmanager(setup) ? ' --web.enable-silences' : ''}`)
   io.print(`\nThen open ${loginInstructions(setup)}`)
 }
 

@@ -3,12 +3,13 @@
 import { readText, type ConfigFiles } from '../../config/config-files.ts'
 import type { ConfigProblem } from '../../core/schema/problem.ts'
 import { findFlagValue } from '../../config/flag-parser.ts'
+import { inheritedFlags } from '../../config/inherited-flags.ts'
 import { parseYaml } from '../../core/yaml/tree.ts'
 import { isOfThisMachine, reachableAddress } from './addresses.ts'
 import { listensOnPort } from './port-owner.ts'
 import { serviceArguments } from './service-arguments.ts'
 import { migrationDropInFile, serviceDirectory } from './setup.ts'
-import { flagsIn, isOfOtherUser, startFile } from './start-file.ts'
+import { flagName, flagsIn, isOfOtherUser, startFile } from './start-file.ts'
 
 type Files = Pick<ConfigFiles, 'readFile'>
 
@@ -124,15 +125,38 @@ function describeListener(
   { flagPrefix, defaultAddress }: Part,
   files: Files,
 ): Readonly<{ url: string; address: string; hasWebConfig: boolean }> {
-  const flag = (name: string): string | undefined => findFlagValue(flags, flagPrefix + name)
+  const inherited = flagPrefix === '' ? {} : inheritedByAlertmanager(flags)
+  const flag = (name: string): string | undefined => findFlagValue(flags, flagPrefix + name) ?? inherited[name]
   const address = reachableAddress(flag('web.listen-address') ?? defaultAddress)
 
   const webFile = flag('web.config.file')
-  const webConfig = webFile === undefined ? null : tryReadText(webFile, files)
+  const webConfig = webFile ? tryReadText(webFile, files) : null
   const scheme = webConfig && hasTlsSection(webConfig) ? 'https' : 'http'
   const externalPath = URL.parse(flag('web.external-url') ?? '')?.pathname ?? ''
   const pathSegments = (flag('web.route-prefix') ?? externalPath).split('/').filter(Boolean)
   return { url: [`${scheme}://${address}`, ...pathSegments].join('/'), address, hasWebConfig: Boolean(webConfig) }
+}
+
+/** The values that the Alertmanager takes from the server, by the names of its flags. Other flags may be invalid. */
+function inheritedByAlertmanager(args: readonly string[]): Readonly<Record<string, string | undefined>> {
+  const given = new Set(args.flatMap((word) => flagName(word) ?? []))
+  const valueOf = (name: string): string => findFlagValue(args, name) ?? ''
+  const inherited = inheritedFlags(
+    {
+      'web.listen-address': [valueOf('web.listen-address')],
+      'web.config.file': valueOf('web.config.file'),
+      'web.access.file': valueOf('web.access.file'),
+      'web.access.except-separate-listeners': args.includes('--web.access.except-separate-listeners'),
+      'alertmanager.config.file': valueOf('alertmanager.config.file'),
+      'alertmanager.web.config.file': valueOf('alertmanager.web.config.file'),
+      'pushgateway.web.listen-address': [],
+    },
+    given,
+  )
+  return {
+    'web.listen-address': inherited['alertmanager.web.listen-address']?.[0],
+    'web.config.file': inherited['alertmanager.web.config.file'],
+  }
 }
 
 /** A file that does not parse may be in the middle of an edit, so any mention of the section counts. */

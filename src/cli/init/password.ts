@@ -3,6 +3,7 @@
 // and can be changed without breaking the scrapes.
 import { hashSync, truncates } from 'bcryptjs'
 import { randomBytes } from 'node:crypto'
+import { accessFileName, webFileName } from '../../config/init-layout.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { decodeText } from '../../core/base/text-file.ts'
 import { exitCodes, type ExitCode } from '../tool/check/io.ts'
@@ -13,11 +14,13 @@ import type { NewFile } from './new-files.ts'
 export const adminUser = 'admin'
 export const selfScrapeUser = 'promhive'
 export const selfScrapePasswordFile = 'promhive.password'
-export const webFileName = 'web.yml'
 export const clientFileName = 'client.yml'
 export const webFileHeader =
   '# Who may use the server. Changes apply at once. To add a user: promhive user add NAME --role=viewer\n'
 export const selfScrapeRemark = '# the server scrapes itself as this user'
+export const accessFileHeader =
+  '# What each user may do. Changes apply at once. To change a role: promhive user role NAME viewer|operator|sender|admin\n'
+export const selfScrapePurpose = "the server's scrapes of itself, and its commands"
 
 /** The value of `basic_auth`. @param passwordFile as YAML. */
 export const selfScrapeLogin = (passwordFile = selfScrapePasswordFile): string =>
@@ -63,14 +66,20 @@ export async function askForPassword(
   }
 }
 
+/** The same files as the first `promhive user add` writes. */
 export function passwordFiles(password: string): NewFile[] {
   const selfScrapePassword = randomPassword()
   const webConfig = `${webFileHeader}basic_auth_users:
   ${adminUser}: ${hashPassword(password)}
   ${selfScrapeUser}: ${hashPassword(selfScrapePassword)} ${selfScrapeRemark}
 `
+  const accessConfig = `${accessFileHeader}grants:
+  - { users: [${selfScrapeUser}], may: [admin] } # ${selfScrapePurpose}
+  - { users: [${adminUser}], may: [admin] }
+`
   return [
     { path: webFileName, purpose: 'users and the hashes of their passwords', text: webConfig, isSecret: true },
+    { path: accessFileName, purpose: 'what each user may do', text: accessConfig, isSecret: true },
     {
       path: selfScrapePasswordFile,
       purpose: 'a random password for self-scrapes',

@@ -2,7 +2,7 @@
 import { join } from 'node:path'
 import { isLoopback } from '../../core/model/net/address.ts'
 import { defaultBlackboxAddress } from '../../server/targets/jobs.ts'
-import { serviceDirectory, targetDirectories } from '../../config/init-layout.ts'
+import { accessFileName, serviceDirectory, targetDirectories, webFileName } from '../../config/init-layout.ts'
 import { pathPrefixOf, reachableAddress, browserUrlOf } from './addresses.ts'
 import { retryFlag } from './alertmanager-file.ts'
 import type { Destination } from './destinations.ts'
@@ -77,10 +77,8 @@ export function serveFlags(
     ['--alertmanager.silences.send-resolved', retryFlag],
   ]
 
-  if (hasPassword) {
-    const webFile = inDirectory('web.yml')
-    groups.push([`--web.config.file=${webFile}`, `--alertmanager.web.config.file=${webFile}`])
-  }
+  if (hasPassword)
+    groups.push([`--web.config.file=${inDirectory(webFileName)}`, `--web.access.file=${inDirectory(accessFileName)}`])
   // The health checks of a container have no password
   if (volume !== undefined) groups.push([`--storage.tsdb.path=${volume}`, '--web.open-probes'])
 

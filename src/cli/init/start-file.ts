@@ -9,6 +9,7 @@ export { startFile }
 export const loginFlags = [
   'web.config.file',
   'alertmanager.web.config.file',
+  'pushgateway.web.config.file',
   'web.access.file',
   'web.access.except-separate-listeners',
 ] as const

@@ -32,7 +32,7 @@ import { dataDirectory, flagsFile, targetPaths } from '../init/setup.ts'
 import { checkBroughtSamples } from './brought-samples.ts'
 import { joinedEnvironment, type JoinedEnvironment } from './joined-environment.ts'
 import type { MachineFiles } from './machine-files.ts'
-import { contentOf, fetchFiles, remainingProblems, type MemberFiles } from './member-files.ts'
+import { contentOf, fetchFiles, mayHaveSingleSignOn, remainingProblems, type MemberFiles } from './member-files.ts'
 import { nodeFiles, serviceUnit, type CommandDependencies, type NodeService } from './node-service.ts'
 import { planOutside, type OutsideOptions } from './outside-files.ts'
 import { followJoin } from './progress.ts'
@@ -201,7 +201,10 @@ async function checkMachine(
     ...tableOf(introduction).nodes.map(({ name }) => name),
     ...introduction.greeting.contacts.map(({ host }) => host),
   ]
-  const inherited = inheritedArgs(fetched.args, addressOf(nodeOptions, introduction).host, memberHosts)
+  const inherited = inheritedArgs(fetched.args, addressOf(nodeOptions, introduction).host, {
+    memberHosts,
+    hasSingleSignOn: mayHaveSingleSignOn(fetched),
+  })
   const args = [...inherited, ...nodeArgs(options), `--cluster.join=${printAddress(seed)}`]
   if (service.isMember(parseServiceFlags(args)))
     throw refusal(`${dataDirectory} has the data of a former node, so move it away`)

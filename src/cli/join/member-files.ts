@@ -11,6 +11,8 @@ import type {
 } from '../../../protocols/bus/member-messages.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import type { ConfigFiles } from '../../config/config-files.ts'
+import { parseAccessConfig } from '../../config/access-config.ts'
+import { decodeText } from '../../core/base/text-file.ts'
 import { serviceDirectory, targetDirectories } from '../../config/init-layout.ts'
 import { namedPaths } from '../../config/node/named-paths.ts'
 import type { Address } from '../../core/model/net/address.ts'
@@ -46,6 +48,14 @@ export type MemberFiles = Readonly<{
 
 export const contentOf = ({ base64 }: ServiceFile): Buffer => Buffer.from(base64, 'base64')
 export const isFlagsFile = ({ path }: ServiceFile): boolean => path === basename(flagsFile)
+
+/** True also if the member has not sent its access file. */
+export function mayHaveSingleSignOn({ args, files, outside }: MemberFiles): boolean {
+  const path = parseServiceFlags(args)['web.access.file']
+  if (path === '') return false
+  const file = [...files, ...(outside?.files ?? [])].find((sent) => resolve(serviceDirectory, sent.path) === path)
+  return file === undefined || parseAccessConfig(decodeText(contentOf(file)), path).config?.oidc !== null
+}
 
 export async function fetchFiles(
   client: MemberClient,

@@ -107,7 +107,10 @@ function missingLoginFlags(args: readonly string[], memberArgs: readonly string[
   const ownNames = new Set(args.map((arg) => flagName(arg)))
   const loginArgs = sharedArgs(memberArgs).filter((arg) => loginFlags.some((name) => name === flagName(arg)))
   const usesAccessFile = loginArgs.some((arg) => flagName(arg) === 'web.access.file')
-  return usesAccessFile ? loginArgs.filter((arg) => !ownNames.has(flagName(arg))) : []
+  const missingArgs = usesAccessFile ? loginArgs.filter((arg) => !ownNames.has(flagName(arg))) : []
+  // A server refuses the flags of a part that it does not run
+  const hasPushgateway = ownNames.has('pushgateway.web.listen-address')
+  return missingArgs.filter((arg) => hasPushgateway || !arg.startsWith('--pushgateway.'))
 }
 
 /** Flags and variables are named without their values, which may be secret. */

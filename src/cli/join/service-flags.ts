@@ -90,7 +90,14 @@ export function webPortsOf(flags: ServeFlags): number[] {
  * Adapts a member's flags for a new machine: `host` replaces the member's own host in listen addresses and URLs.
  * @param memberHosts the names and addresses of the hive's machines.
  */
-export function inheritedArgs(args: readonly string[], host: string, memberHosts: readonly string[] = []): string[] {
+export function inheritedArgs(
+  args: readonly string[],
+  host: string,
+  {
+    memberHosts = [],
+    hasSingleSignOn = false,
+  }: Readonly<{ memberHosts?: readonly string[]; hasSingleSignOn?: boolean }> = {},
+): string[] {
   const flags = parseServiceFlags(args)
 
   const adaptAddress = (address: string): string => {
@@ -104,9 +111,9 @@ export function inheritedArgs(args: readonly string[], host: string, memberHosts
     const { host: urlHost, port } = splitHostPort(address)
     // The host is a member's name, with or without a domain after it
     const namesMember = memberHosts.some((name) => `${urlHost}.`.startsWith(`${name}.`))
-    // The URL stays if it has another port, which must be a proxy's. It also stays with HTTPS or an access file,
-    // because certificates and single sign-on are tied to the old name
-    const isDirect = webPortsOf(flags).includes(Number(port)) && flags['web.access.file'] === ''
+    // The URL stays if it has another port, which must be a proxy's. It also stays with HTTPS or single sign-on,
+    // because certificates and redirect URIs are tied to the old name
+    const isDirect = webPortsOf(flags).includes(Number(port)) && !hasSingleSignOn
     return namesMember && isDirect ? `http://${adaptAddress(address)}${path}` : text
   }
 

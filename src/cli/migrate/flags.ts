@@ -3,6 +3,8 @@ import { resolve } from 'node:path'
 import { alertmanagerFlagTable } from '../../config/alertmanager/alertmanager-flags.ts'
 import { embeddedAlertmanagerFlagNames } from '../../config/alertmanager/embedded-flags.ts'
 import { parseFlags } from '../../config/flag-parser.ts'
+import { inheritedFlags } from '../../config/inherited-flags.ts'
+import { serveFlagTable } from '../../config/serve-flags.ts'
 import { refusal } from './plan.ts'
 import type { RunningService } from './running-services.ts'
 
@@ -170,6 +172,23 @@ export function translateAlertmanager(
   if ((hasPeers || hasFlag(flags, 'cluster.peer')) && !hasFlag(flags, 'cluster.listen-address'))
     args.push('--alertmanager.cluster.listen-address=0.0.0.0:9094')
   return { args, dropped }
+}
+
+/**
+ * Keeps the Alertmanager's address and logins as they are, where it would take the server's. Its senders would
+ * otherwise be refused.
+ */
+export function withOwnListener(args: readonly string[]): string[] {
+  const parsed = parseFlags(serveFlagTable, args)
+  // `check service` reports invalid flags
+  if (parsed.kind !== 'flags') return [...args]
+
+  const { flags, given } = parsed
+  const inherited = inheritedFlags(flags, given)
+  const changedNames = (['alertmanager.web.listen-address', 'alertmanager.web.config.file'] as const).filter(
+    (name) => name in inherited && String(inherited[name]) !== String(flags[name]),
+  )
+  return [...args, ...changedNames.map((name) => `--${name}=${String(flags[name])}`)]
 }
 
 /** Whether Alertmanager would behave the same without this flag. */

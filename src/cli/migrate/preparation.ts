@@ -20,6 +20,7 @@ import {
   routePrefixOf,
   translateAlertmanager,
   translatePrometheus,
+  withOwnListener,
   flagValue,
   type Flag,
   type Translation,
@@ -95,7 +96,7 @@ export async function prepare(
   const services = { prometheus: prometheus.service, alertmanager: alertmanager?.service }
   const before = await observe(context, services)
   if (alertmanager !== null) translations.push(await embeddedAlertmanagerFlags(context, alertmanager, before))
-  const args = translations.flatMap((translation) => translation.args)
+  const args = withOwnListener(translations.flatMap((translation) => translation.args))
   await checkVersion(context, prometheus, configFile, before)
 
   // Promhive runs as Prometheus' user with the groups of both services, so that it can read the secrets of both

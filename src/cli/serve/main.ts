@@ -8,6 +8,7 @@ import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import { errnoOf } from '../../core/base/file-errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import type { FeatureName } from '../../config/features.ts'
+import { embeddedParts, inheritedFlags } from '../../config/inherited-flags.ts'
 import { parseServeFlags, needlessFlags, unsupportedFlags } from '../../config/serve-flags.ts'
 import { nodeCompute } from '../../core/ports/node/compute.ts'
 import { nodeDisk } from '../../core/ports/node/disk.ts'
@@ -38,7 +39,7 @@ import { storageWorker } from '../../server/storage/storage-worker.ts'
 import { warnOfTemporaryStorage } from '../container-storage.ts'
 import { onShutdownSignal } from '../shutdown-signals.ts'
 import { workersOf } from './workers.ts'
-import { appliesAccessFile, embeddedParts } from '../../server/embedded-listeners.ts'
+import { appliesAccessFile } from '../../server/embedded-listeners.ts'
 import { droppedSetupProblem, planStart, restartProblem } from './start.ts'
 import { replaceProcess, StopRequests, type RestartCheck } from './stop-requests.ts'
 import { tuneHeap } from './heap.ts'
@@ -315,6 +316,9 @@ function refusedFlags(parsed: ParsedFlags): string[] {
 
 function logFlagNotices(parsed: ParsedFlags, logger: Logger): void {
   for (const warning of parsed.warnings) logger.warn({}, warning)
+  // Senders that do not reach such an address, or do not speak its TLS, leave no other trace on this server
+  for (const [flag, value] of Object.entries(inheritedFlags(parsed.flags, parsed.given)))
+    if (value !== '') logger.info({ flag, value: String(value) }, "This flag is not given, and follows the server's")
   for (const name of parsed.features)
     if (needlessFeatures.has(name)) logger.info({ feature: name }, 'This feature needs no switch here')
   for (const name of parsed.given) {
@@ -336,7 +340,7 @@ async function runServers(
     await server.listen()
     tuneHeap(memory)
     await server.start()
-    await pushgateway?.start()
+    await pushgateway?.start((write) => server.refusedSenders.note('pushgateway', write))
     onStarted()
     await stopTrigger
     await pushgateway?.stop()

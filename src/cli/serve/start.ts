@@ -6,8 +6,11 @@ import { dirname, join, resolve } from 'node:path'
 import { messageOf } from '../../core/base/errors.ts'
 import { unlessAbsent, unlessUnusable } from '../../core/base/file-errors.ts'
 import { decodeText } from '../../core/base/text-file.ts'
+import { isLoopback } from '../../core/model/net/address.ts'
+import { pathExists } from '../../core/ports/node/exists.ts'
 import { parseYaml } from '../../core/yaml/tree.ts'
 import { parseServeFlags, type ServeFlags } from '../../config/serve-flags.ts'
+import { appliesAccessFile } from '../../server/embedded-listeners.ts'
 import { isPrivate } from '../init/loopback.ts'
 import { olderSetupAdvice } from '../init/older-setup.ts'
 import {
@@ -68,20 +71,50 @@ export function planStart(commandLine: readonly string[], directory: string): St
   // If the flags are invalid, `serve` parses them again and reports the error
   if (parsed.kind !== 'flags') return { kind: 'serve', argv }
 
-  // `init` has enabled the `writingFlags` for an address that only this machine reaches. Refuse them if the server has
-  // since become reachable by others without a login, unless they are given on the command line
   const namesOnCommandLine = commandLine.map((word) => flagName(word))
-  const writingFlagsOfFile = writingFlags.filter((name) => parsed.flags[name] && !namesOnCommandLine.includes(name))
-  const isSafe = writingFlagsOfFile.length === 0 || isPrivate(parsed.flags) || needsLogin(parsed.flags)
-  if (isSafe) return { kind: 'serve', argv }
+  const exposure =
+    exposedServerProblem(parsed.flags, namesOnCommandLine) ??
+    exposedAlertmanagerProblem(parsed.flags, namesOnCommandLine, directory)
+  return exposure === null ? { kind: 'serve', argv } : { kind: 'problem', text: exposure }
+}
 
-  const flags = writingFlagsOfFile.map((name) => `--${name}`).join(' ')
-  return {
-    kind: 'problem',
-    text:
-      `Other machines could reach this server without a password, and ${startFile} lets visitors change it: ${flags}\n` +
-      'Remove these flags from the file, or add users with --web.config.file. To allow it, repeat them on the command line.',
-  }
+/**
+ * `init` has enabled the `writingFlags` for an address that only this machine reaches. They are refused if the server
+ * has since become reachable by others without a login, unless they are given on the command line.
+ */
+function exposedServerProblem(flags: ServeFlags, namesOnCommandLine: readonly (string | null)[]): string | null {
+  const writingFlagsOfFile = writingFlags.filter((name) => flags[name] && !namesOnCommandLine.includes(name))
+  const needsLogin = flags['web.access.file'] !== '' || hasUsers(flags['web.config.file'])
+  if (writingFlagsOfFile.length === 0 || isPrivate(flags) || needsLogin) return null
+
+  const words = writingFlagsOfFile.map((name) => `--${name}`).join(' ')
+  return (
+    `Other machines could reach this server without a password, and ${startFile} lets visitors change it: ${words}\n` +
+    'Remove these flags from the file, or run `promhive user add`. To allow it, repeat them on the command line.'
+  )
+}
+
+/** At the Alertmanager's own address, silences need no flag. */
+function exposedAlertmanagerProblem(
+  flags: ServeFlags,
+  namesOnCommandLine: readonly (string | null)[],
+  directory: string,
+): string | null {
+  const address = flags['alertmanager.web.listen-address'].find((candidate) => !isLoopback(candidate))
+  if (flags['alertmanager.config.file'] === '' || address === undefined) return null
+  if (appliesAccessFile('alertmanager', flags) || hasUsers(flags['alertmanager.web.config.file'])) return null
+
+  const isAllowed = flags['web.enable-silences'] && namesOnCommandLine.includes('web.enable-silences')
+  // A server that is in use with the addresses of its file must come back after a reboot or an upgrade, or it would
+  // lose samples and pages. It shows a warning instead
+  const isInUse =
+    pathExists(resolve(directory, flags['storage.tsdb.path'])) &&
+    !namesOnCommandLine.includes('alertmanager.web.listen-address')
+  if (isAllowed || isInUse) return null
+  return (
+    `Other machines could reach the Alertmanager at ${address} without a password, and silence all alerts.\n` +
+    'Give it an address on loopback, or run `promhive user add`. To allow it, add --web.enable-silences to the command line.'
+  )
 }
 
 /**
@@ -112,10 +145,11 @@ export function restartProblem(commandLine: readonly string[], directory: string
 
 const readIfPresent = (path: string): string | null => unlessAbsent(() => decodeText(readFileSync(path)))
 
-function needsLogin(flags: ServeFlags): boolean {
-  const webConfig = flags['web.config.file'] === '' ? null : readIfPresent(flags['web.config.file'])
-  const { root } = parseYaml(webConfig ?? '', flags['web.config.file'])
+/** @param path of a web configuration; '' for none. */
+function hasUsers(path: string): boolean {
+  // `serve` reports a file that it cannot read
+  const webConfig = path === '' ? null : unlessUnusable(() => readIfPresent(path))
+  const { root } = parseYaml(webConfig ?? '', path)
   const users = root.kind === 'map' ? root.pairs.find(({ key }) => key.text === 'basic_auth_users')?.value : undefined
-  const hasUsers = users?.kind === 'map' && users.pairs.length > 0
-  return flags['web.access.file'] !== '' || hasUsers
+  return users?.kind === 'map' && users.pairs.length > 0
 }

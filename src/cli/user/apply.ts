@@ -69,9 +69,13 @@ export function checkPlan(plan: Plan): void {
 
 const indented = (text: string): string => text.trimEnd().replace(/^/gm, '  ')
 
+/** Whether the server was started before its flags named the access file, as after a command that was killed. */
+export const ignoresAccessFile = (logins: Logins, server: RunningServer | null): boolean =>
+  logins.hasAccessFile && (server?.protection === 'none' || server?.protection === 'passwords')
+
 /** Whether the running server must get new flags before the plan is in force. */
-export function needsRestart({ logins, addedFlags }: Plan, { protection }: RunningServer): boolean {
-  return addedFlags.length > 0 || (logins.hasAccessFile && protection !== null && protection !== 'roles')
+function needsRestart({ logins, addedFlags }: Plan, server: RunningServer): boolean {
+  return addedFlags.length > 0 || ignoresAccessFile(logins, server)
 }
 
 /** Whether the running server would act on the edited web configuration before its restart. */
@@ -93,8 +97,24 @@ export function refuseUnsafe(plan: Plan, server: RunningServer | null): void {
 const stopAdvice = ({ isService }: Installation): string =>
   `Nothing was changed. Stop the server, run this command again, and start it${isService ? '' : ' with `promhive start`'}.`
 
-/** @param server null if it is stopped, or if the plan must not restart it. */
+const interruptions = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
+
+/**
+ * A signal does not end this, because the files would then name users that the running server does not know of. If it
+ * ends the check or the restart, which are other processes, the files are restored.
+ * @param server null if it is stopped, or if the plan must not restart it.
+ */
 export async function applyPlan(plan: Plan, server: RunningServer | null, io: ToolIo): Promise<Effect> {
+  const explain = (): void => io.printError('This command ends when its change is in force, or undone.')
+  for (const signal of interruptions) process.on(signal, explain)
+  try {
+    return await writeAndRestart(plan, server, io)
+  } finally {
+    for (const signal of interruptions) process.off(signal, explain)
+  }
+}
+
+async function writeAndRestart(plan: Plan, server: RunningServer | null, io: ToolIo): Promise<Effect> {
   const changes = changesOf(plan)
   // The next start must not fail, whether because of these changes or of an earlier mistake in another file
   const check = (): void => checkWholeServer(plan)

@@ -5,7 +5,7 @@ import { roleNames, type Role } from './roles.ts'
 import type { UserFlags } from './user.ts'
 
 const roleHelp =
-  'a viewer reads everything; an operator also silences and acknowledges alerts, and edits dashboards; an admin may do everything'
+  'a viewer reads everything; an operator also silences and acknowledges alerts, and edits dashboards; a sender only writes samples; an admin may do everything'
 
 export function userCommand(io: ToolIo): Command {
   const program = new Command('promhive user')
@@ -23,9 +23,11 @@ export function userCommand(io: ToolIo): Command {
   const passwordOption = (): Option => new Option('--password-file <file>', 'file with the password, instead of asking')
   const load = () => import('./user.ts')
 
-  verb('add <name>', 'Adds a user with a password. The first user with limited rights restarts the server once.')
+  verb('add <name>', 'Adds a user with a password. For the first user, the server restarts once.')
     .addOption(new Option('--role <role>', roleHelp).choices(roleNames).makeOptionMandatory())
     .addOption(passwordOption())
+    .option('--anonymous-alerts', 'for the first user: let programs without a login go on sending alerts')
+    .option('--no-anonymous-alerts', 'refuse their alerts, although the server has received some')
     .action(async (name: string, flags: UserFlags & { role: Role }) => (await load()).addUser(name, flags, io))
   verb('list', 'Lists the users and their roles. The server need not run.').action(async (flags: UserFlags) =>
     (await load()).listUsers(flags, io),

@@ -1,18 +1,18 @@
 // The steps that only the first users need, so that nothing stops working which should not:
 //
-//   no password ──▶ passwords, a login for the server itself, and an access file that lets senders stay anonymous
-//   passwords   ──▶ an access file in which the existing users keep all rights
+//   no password ──▶ the files that `init` writes with a password, and a grant for anonymous senders of samples
+//   passwords   ──▶ an access file in which the existing users keep all rights. Up to 0.11, `init` wrote none
 //
 // An embedded Alertmanager or Pushgateway that does not share the server's passwords stays as it is. Otherwise the
 // access file would lock out its senders, and a grant for them would open the server's own address too.
 import { join } from 'node:path'
-import { isLoopback } from '../../core/model/net/address.ts'
+import { embeddedParts, type EmbeddedPart } from '../../config/inherited-flags.ts'
+import { accessFileName, webFileName } from '../../config/init-layout.ts'
 import type { ServeFlags } from '../../config/serve-flags.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import type { FileChange } from '../../core/ports/node/replace-files.ts'
 import { readYamlData } from '../../core/yaml/text-edit.ts'
-import { embeddedParts, sharesWebConfig, type EmbeddedPart } from '../../server/embedded-listeners.ts'
-import { isPrivate } from '../init/loopback.ts'
+import { partNames, sharesWebConfig } from '../../server/embedded-listeners.ts'
 import {
   clientFileName,
   decodeSecret,
@@ -21,15 +21,17 @@ import {
   selfScrapeCredentials,
   selfScrapeLogin,
   selfScrapePasswordFile,
+  selfScrapePurpose,
   selfScrapeRemark,
   selfScrapeUser,
-  webFileName,
 } from '../init/password.ts'
+import { flagName } from '../init/start-file.ts'
 import { parseServiceFlags } from '../join/service-flags.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
+import { refuseLostAlerts } from './alert-senders.ts'
 import { Draft } from './draft.ts'
 import { flagValueFor, permissionsOf, readIfPresent, type Installation } from './installation.ts'
-import { accessFileName, type Logins } from './logins.ts'
+import type { Logins } from './logins.ts'
 import { findOwnScrapes, withOwnLogin } from './own-scrapes.ts'
 import type { Role } from './roles.ts'
 
@@ -43,12 +45,12 @@ export type Preparation = Readonly<{
 
 export const noPreparation: Preparation = { addedFlags: [], newFiles: [], drafts: [], notes: [] }
 
-const partNames = { alertmanager: 'Alertmanager', pushgateway: 'Pushgateway' } as const
+/** The user who is about to get a role. `anonymousAlerts` is undefined unless the command line has decided. */
+type Request = Readonly<{ name: string; role: Role; anonymousAlerts?: boolean | undefined }>
 
-/** Edits `logins` too. @param name the user who is about to get the role. */
+/** Edits `logins` too. */
 export async function prepareFor(
-  name: string,
-  role: Role,
+  { name, role, anonymousAlerts }: Request,
   logins: Logins,
   installation: Installation,
   io: ToolIo,
@@ -57,10 +59,15 @@ export async function prepareFor(
   const createsAccessFile = !logins.hasAccessFile && (isOpen || role !== 'admin')
   // A user of single sign-on needs no web configuration
   const createsWebFile = !logins.hasWebFile && logins.web.isEdited
+  if (!isOpen && anonymousAlerts === true)
+    throw new PromhiveError(
+      'BAD_REQUEST',
+      '--anonymous-alerts is only for the first user. Grant the right write to everyone in the access file instead',
+    )
   if (createsAccessFile) refuseUnused(logins.access, 'web.access.file', installation)
   if (createsWebFile) refuseUnused(logins.web, 'web.config.file', installation)
 
-  const addedFlags = createsWebFile ? webFlags(installation) : []
+  const addedFlags = createsWebFile ? [`--web.config.file=${flagValueFor(installation, webFileName)}`] : []
   const notes: string[] = []
   const flags = parseServiceFlags([...installation.args, ...addedFlags])
   if (createsAccessFile) {
@@ -68,14 +75,21 @@ export async function prepareFor(
     const separateParts = embeddedParts(flags).filter(
       (part) => !sharesWebConfig(part, flags, installation.workingDirectory),
     )
-    if (separateParts.length > 0) addedFlags.push('--web.access.except-separate-listeners')
+    if (separateParts.length > 0)
+      for (const flag of separatingFlags(separateParts, flags, installation)) addedFlags.push(flag)
     for (const part of separateParts) notes.push(separateNote(part, flags))
 
     const otherUsers = logins.users.filter((user) => user !== name)
     for (const user of otherUsers) logins.setRole(user, 'admin', user === selfScrapeUser ? ownRemark : '')
     const people = otherUsers.filter((user) => user !== selfScrapeUser)
     if (people.length > 0) notes.push(`These users keep all rights: ${people.join(', ')}.`)
-    if (isOpen) notes.push(allowSenders(logins, flags))
+
+    if (isOpen) {
+      const sharingParts = embeddedParts(flags).filter((part) => !separateParts.includes(part))
+      if (anonymousAlerts === undefined && sharingParts.includes('alertmanager'))
+        await refuseLostAlerts(installation, logins.servesTls)
+      for (const note of allowSenders(logins, flags, sharingParts, anonymousAlerts === true)) notes.push(note)
+    }
   }
 
   // An interrupted first command may have written the grant, but not yet the password
@@ -86,7 +100,7 @@ export async function prepareFor(
   return { ...ownLogin, addedFlags, notes: [...notes, ...ownLogin.notes] }
 }
 
-const ownRemark = "# the server's scrapes of itself, and its commands"
+const ownRemark = `# ${selfScrapePurpose}`
 
 /** A file that the server has never read may say anything, so it is not put into force unasked. */
 function refuseUnused({ path, before }: Draft, flag: string, { flagsFile }: Installation): void {
@@ -97,13 +111,13 @@ function refuseUnused({ path, before }: Draft, flag: string, { flagsFile }: Inst
   )
 }
 
-/** The Alertmanager gets the passwords too, because everybody could otherwise set silences there. */
-function webFlags(installation: Installation): string[] {
-  const { flags } = installation
-  const value = flagValueFor(installation, webFileName)
-  const protectsAlertmanager =
-    embeddedParts(flags).includes('alertmanager') && flags['alertmanager.web.config.file'] === ''
-  return [`--web.config.file=${value}`, ...(protectsAlertmanager ? [`--alertmanager.web.config.file=${value}`] : [])]
+/** With the first of these flags, a part has the server's users only if a flag of its own says so. */
+function separatingFlags(separateParts: readonly EmbeddedPart[], flags: ServeFlags, { args }: Installation): string[] {
+  const inheritedNames = embeddedParts(flags)
+    .filter((part) => !separateParts.includes(part))
+    .map((part) => `${part}.web.config.file` as const)
+    .filter((name) => !args.some((arg) => flagName(arg) === name))
+  return ['--web.access.except-separate-listeners', ...inheritedNames.map((name) => `--${name}=${flags[name]}`)]
 }
 
 function separateNote(part: EmbeddedPart, flags: ServeFlags): string {
@@ -112,18 +126,37 @@ function separateNote(part: EmbeddedPart, flags: ServeFlags): string {
   return `Roles do not apply at the address of the ${partNames[part]}, so that its senders keep working: ${rule}.`
 }
 
-/** Keeps writes without a password possible, and returns a note about it. */
-function allowSenders(logins: Logins, flags: ServeFlags): string {
+/**
+ * Keeps samples without a login possible if the server takes any, because senders drop what is refused. Returns notes.
+ * @param sharingParts the embedded parts that get the server's users.
+ */
+function allowSenders(
+  logins: Logins,
+  flags: ServeFlags,
+  sharingParts: readonly EmbeddedPart[],
+  allowsAlerts: boolean,
+): string[] {
   const readers = 'Programs that read, such as Grafana, now need a user too.'
-  const receivesSamples = flags['web.enable-remote-write-receiver'] || flags['web.enable-otlp-receiver']
-  // The right also allows sending alerts through the server's address, which must not reach further than before
-  const alertsWereAsOpen =
-    isPrivate(flags) || flags['web.enable-admin-api'] || !flags['alertmanager.web.listen-address'].every(isLoopback)
-  if (!receivesSamples && !alertsWereAsOpen)
-    return `${readers} Those that send alerts to the Alertmanager need a token with the right write.`
+  const untilDeleted = `until you delete the grant for everyone in ${logins.access.path}.`
+  if (allowsAlerts) {
+    logins.addGrant('{ everyone: true, may: [write] } # senders of samples and alerts that have no login')
+    return [readers, `Samples and alerts can still be sent without a login, ${untilDeleted}`]
+  }
 
-  logins.addGrant('{ everyone: true, may: [write] } # senders of samples and alerts that have no login')
-  return `${readers} Samples and alerts can still be sent without one, until you delete the grant for everyone in ${logins.access.path}.`
+  const notes = [readers]
+  if (sharingParts.includes('alertmanager')) notes.push('Those that send alerts need a token with the right write.')
+  const receivesSamples =
+    flags['web.enable-remote-write-receiver'] ||
+    flags['web.enable-otlp-receiver'] ||
+    sharingParts.includes('pushgateway')
+  if (!receivesSamples) return notes
+
+  logins.addGrant('{ everyone: true, may: [ingest] } # senders of samples that have no login')
+  return [
+    ...notes,
+    `Samples can still be sent without a login, ${untilDeleted}`,
+    'Before that, give each sender a user with --role=sender.',
+  ]
 }
 
 /** The user as which the server scrapes itself, and as which commands on this machine reach it. */

@@ -2,20 +2,16 @@
 // Either may be absent. Without an access file, every user may do everything.
 import { join } from 'node:path'
 import { parseAccessConfig } from '../../config/access-config.ts'
+import { accessFileName, webFileName } from '../../config/init-layout.ts'
 import { parseWebConfig } from '../../config/web-config.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { explainProblem, type ConfigProblem } from '../../core/schema/problem.ts'
 import { printYaml } from '../../core/yaml/text-edit.ts'
 import type { Grant } from '../../web/api/edge/access/options.ts'
-import { selfScrapeUser, webFileHeader, webFileName } from '../init/password.ts'
+import { accessFileHeader, selfScrapeUser, webFileHeader } from '../init/password.ts'
 import { Draft } from './draft.ts'
 import { pathOf, permissionsOf, type Installation } from './installation.ts'
 import { describeGrants, rightsOfRole, roleOf, type Role } from './roles.ts'
-
-export const accessFileName = 'access.yml'
-const accessFileHeader = `# What each user may do. Changes apply at once. To change a role: promhive user role NAME viewer|operator|admin
-grants: []
-`
 
 type AccessConfig = NonNullable<ReturnType<typeof parseAccessConfig>['config']>
 
@@ -42,7 +38,7 @@ export class Logins {
       return draft
     }
     this.web = open(flags['web.config.file'], webFileName, webFileHeader)
-    this.access = open(flags['web.access.file'], accessFileName, accessFileHeader)
+    this.access = open(flags['web.access.file'], accessFileName, `${accessFileHeader}grants: []\n`)
     this.hasWebFile = flags['web.config.file'] !== ''
     this.hasAccessFile = flags['web.access.file'] !== ''
 

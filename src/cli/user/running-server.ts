@@ -6,6 +6,7 @@ import { relative } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import { defaultHttpClientOptions, defaultTlsOptions } from '../../core/model/http-options.ts'
+import type { HttpResponse } from '../../core/ports/http.ts'
 import { nodeHost } from '../../core/ports/node/host.ts'
 import { isLocked } from '../../core/ports/node/lock.ts'
 import { isRunning } from '../../core/ports/systemd.ts'
@@ -29,6 +30,7 @@ export type RunningServer = Readonly<{
 }>
 
 const probeTimeoutMs = 5_000
+const bodyBytesMax = 32 << 20
 /** A stop writes snapshots. The unit allows it two minutes. */
 const stopTimeoutMs = 130_000
 const startTimeoutMs = 60_000
@@ -69,30 +71,35 @@ export async function findRunningServer(installation: Installation, servesTls: b
   return { protection, restart }
 }
 
-/** Sends no credentials, so the certificate need not be checked. */
-async function probeProtection({ flags }: Installation, servesTls: boolean): Promise<Protection | null> {
+async function probeProtection(installation: Installation, servesTls: boolean): Promise<Protection | null> {
+  const response = await getWithoutLogin('/api/promhive/caller', installation, servesTls)
+  if (response === null) return null
+
+  // Only a server with an access file has this route, and names a realm when it refuses a request
+  const { status, headers } = response
+  if (status === 200 || headers['www-authenticate']?.includes('realm="Promhive"')) return 'roles'
+  if (status === 401) return 'passwords'
+  return status === 404 ? 'none' : null
+}
+
+/** Sends no credentials, so the certificate need not be checked. Null if the server does not respond. */
+export async function getWithoutLogin(
+  path: string,
+  { flags }: Installation,
+  servesTls: boolean,
+): Promise<HttpResponse | null> {
   const address = reachableAddress(flags['web.listen-address'][0] ?? '')
   if (!isOfThisMachine(address)) return null
 
   const prefix = flags['web.route-prefix'] || (URL.parse(flags['web.external-url'])?.pathname ?? '')
-  const path = [...prefix.split('/').filter(Boolean), 'api/promhive/caller'].join('/')
-  const url = `${servesTls ? 'https' : 'http'}://${address}/${path}`
+  const base = [`${servesTls ? 'https' : 'http'}://${address}`, ...prefix.split('/').filter(Boolean)].join('/')
   const client = toolPorts.http.client({
     ...defaultHttpClientOptions,
     followRedirects: false,
     tls: { ...defaultTlsOptions, insecureSkipVerify: true },
   })
   try {
-    // Only a server with an access file has this route, and names a realm when it refuses a request
-    const { status, headers } = await client.request({
-      method: 'GET',
-      url,
-      timeoutMs: probeTimeoutMs,
-      bodyBytesMax: 1 << 20,
-    })
-    if (status === 200 || headers['www-authenticate']?.includes('realm="Promhive"')) return 'roles'
-    if (status === 401) return 'passwords'
-    return status === 404 ? 'none' : null
+    return await client.request({ method: 'GET', url: base + path, timeoutMs: probeTimeoutMs, bodyBytesMax })
   } catch {
     return null
   } finally {

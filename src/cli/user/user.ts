@@ -3,12 +3,19 @@ import { PromhiveError } from '../../core/base/errors.ts'
 import { serviceSecretFile } from '../../config/init-layout.ts'
 import { isInHive } from '../../server/prometheus/settings.ts'
 import { terminalDialog } from '../init/dialog.ts'
-import { askForPassword, checkedPassword, decodeSecret, hashPassword, selfScrapeUser } from '../init/password.ts'
+import {
+  askForPassword,
+  checkedPassword,
+  decodeSecret,
+  hashPassword,
+  selfScrapePurpose,
+  selfScrapeUser,
+} from '../init/password.ts'
 import { isReadableByAll, recordUser } from '../share/record.ts'
 import { oneLine } from '../tool/terminal-text.ts'
 import { sleep, type ToolIo } from '../tool/tool-io.ts'
 import { checkEveryMs as accessFileDelayMs } from '../../web/login/access-file.ts'
-import { applyPlan, changesOf, checkPlan, refuseUnsafe, type Effect, type Plan } from './apply.ts'
+import { applyPlan, changesOf, checkPlan, ignoresAccessFile, refuseUnsafe, type Effect, type Plan } from './apply.ts'
 import { addressesWithPasswords, noPreparation, prepareFor } from './first-roles.ts'
 import { findInstallation, type Installation } from './installation.ts'
 import { Logins } from './logins.ts'
@@ -16,7 +23,7 @@ import { findOwnScrapes } from './own-scrapes.ts'
 import { describeGrants, type Role } from './roles.ts'
 import { findRunningServer } from './running-server.ts'
 
-export type UserFlags = Readonly<{ directory?: string; passwordFile?: string }>
+export type UserFlags = Readonly<{ directory?: string; passwordFile?: string; anonymousAlerts?: boolean }>
 
 /** A colon would end the name in basic authentication. */
 const namePattern = /^[\p{L}\p{N}][\p{L}\p{N}_.@+-]{0,99}$/u
@@ -29,14 +36,17 @@ function open({ directory }: UserFlags, io: ToolIo): Pick<Plan, 'installation' |
 }
 
 export async function addUser(name: string, flags: UserFlags & Readonly<{ role: Role }>, io: ToolIo): Promise<void> {
-  const { role } = flags
   const { installation, logins } = open(flags, io)
+  const { role } = flags
   if (!namePattern.test(name))
     throw refusal(
       `cannot name a user ${JSON.stringify(name)}: use up to 100 letters, digits and the characters _ . @ + -`,
     )
   refuseOwnUser(name, 'add')
-  if (logins.users.includes(name))
+  // If the first command was killed before its restart, the server is still open, and repeating the command finishes it
+  const isUnfinished =
+    logins.hasAccessFile && (await findRunningServer(installation, logins.servesTls))?.protection === 'none'
+  if (logins.users.includes(name) && !isUnfinished)
     throw refusal(`cannot add ${name}: this user exists. To change it: promhive user password, or promhive user role`)
 
   const formerRights = logins.grantsOf(name).length > 0 ? logins.describeRights(name) : role
@@ -45,7 +55,8 @@ export async function addUser(name: string, flags: UserFlags & Readonly<{ role: 
   const lacksAdmin = role !== 'admin' && !logins.hasAdminBesides(name)
 
   const password = await setPassword(name, logins, flags, io)
-  const preparation = await prepareFor(name, role, logins, installation, io)
+  const anonymousAlerts = isUnfinished ? undefined : flags.anonymousAlerts
+  const preparation = await prepareFor({ name, role, anonymousAlerts }, logins, installation, io)
   if (logins.hasAccessFile || logins.access.isEdited || role !== 'admin') logins.setRole(name, role)
 
   const record = recordUser(installation, { kind: 'add', name, role, ...password })
@@ -66,10 +77,13 @@ export async function changeRole(name: string, role: Role, flags: UserFlags, io:
   refuseOwnUser(name, 'change')
   // Somebody who logs in by single sign-on or a proxy has no password here, and so may be new
   if (!logins.hasIdentityProvider() || !namePattern.test(name)) refuseUnknown(name, logins.names(), 'change')
-  if (logins.describeRights(name) === role) return io.print(`${oneLine(name)} is already ${role}.`)
+  if (logins.describeRights(name) === role) {
+    io.print(`${oneLine(name)} is already ${role}.`)
+    return warnOfPendingRestart({ installation, logins }, io)
+  }
   if (role !== 'admin') refuseLastAdmin(name, 'change', logins)
 
-  const preparation = await prepareFor(name, role, logins, installation, io)
+  const preparation = await prepareFor({ name, role }, logins, installation, io)
   logins.setRole(name, role)
   const record = recordUser(installation, { kind: 'role', name, role })
   await carryOut({ ...preparation, installation, logins, record }, `${name} is now ${role}.`, { mayRestart: true }, io)
@@ -111,7 +125,7 @@ export async function removeUser(name: string, flags: UserFlags, io: ToolIo): Pr
   )
 }
 
-export function listUsers(flags: UserFlags, io: ToolIo): void {
+export async function listUsers(flags: UserFlags, io: ToolIo): Promise<void> {
   const { installation, logins } = open(flags, io)
   if (!logins.hasAccessFile && logins.users.length === 0) {
     io.print(
@@ -121,7 +135,7 @@ export function listUsers(flags: UserFlags, io: ToolIo): void {
   }
 
   const remarkOf = (name: string): string => {
-    if (name === selfScrapeUser) return "the server's scrapes of itself, and its commands"
+    if (name === selfScrapeUser) return selfScrapePurpose
     return logins.users.includes(name) ? '' : 'has no password here'
   }
   const rows = logins
@@ -136,6 +150,17 @@ export function listUsers(flags: UserFlags, io: ToolIo): void {
   const roleWidth = widthOf(1)
   for (const [name, role, remark] of table)
     io.print(`${name.padEnd(nameWidth)}  ${role.padEnd(roleWidth)}  ${remark}`.trimEnd())
+  await warnOfPendingRestart({ installation, logins }, io)
+}
+
+async function warnOfPendingRestart(
+  { installation, logins }: Pick<Plan, 'installation' | 'logins'>,
+  io: ToolIo,
+): Promise<void> {
+  if (!ignoresAccessFile(logins, await findRunningServer(installation, logins.servesTls))) return
+  io.printError(
+    `Warning: these users and roles are not in force. Restart the server with the flags in ${installation.flagsFile.path}.`,
+  )
 }
 
 const commandOf = ({ isService }: Installation): string => `${isService ? 'sudo ' : ''}promhive user`
@@ -217,6 +242,7 @@ async function carryOut(
 
   const lines = [outcome, `Wrote ${paths.join(', ')}.`, ...notes, ...effectLines(effect, plan)]
   for (const line of lines) io.print(oneLine(line))
+  if (!mayRestart) await warnOfPendingRestart(plan, io)
 
   // New flags need a restart of each node, and these must not coincide
   if (record === null || addedFlags.length > 0) {

@@ -12,7 +12,10 @@ export const embeddedAlertmanagerFlagTable = onlyIn('server', {
   'web.enable-silences': bool(
     'Allow dismissing blind spots, and silences and tests of receivers in the embedded Alertmanager through this server, without the admin API.',
   ),
-  'alertmanager.web.listen-address': texts(':9093', "Address of the embedded Alertmanager's API. May be repeated."),
+  'alertmanager.web.listen-address': texts(
+    ':9093',
+    "Address of the embedded Alertmanager's API. May be repeated. By default, it has the hosts of --web.listen-address.",
+  ),
   'alertmanager.web.external-url': text('', 'URL under which users reach the embedded Alertmanager.'),
   'alertmanager.web.route-prefix': text(
     '',
@@ -24,7 +27,7 @@ export const embeddedAlertmanagerFlagTable = onlyIn('server', {
   ),
   'alertmanager.web.config.file': text(
     '',
-    "[EXPERIMENTAL] File that configures TLS and users of the embedded Alertmanager's API.",
+    "[EXPERIMENTAL] File that configures TLS and users of the embedded Alertmanager's API. Default: that of --web.config.file. Empty: none.",
   ),
   'alertmanager.allowed-destination': texts(
     { placeholder: '<origin>' },

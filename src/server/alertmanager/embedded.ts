@@ -29,7 +29,7 @@ import type { AlertmanagerTrial } from './outside.ts'
 type ServerSettings = Pick<Settings, 'flags' | 'features' | 'dataDirectory'>
 
 export type EmbeddedAlertmanager = Readonly<{
-  start: (host: Pick<Host, 'notices' | 'store' | 'hive' | 'incidents' | 'incidentRoutes'>) => Promise<void>
+  start: (host: Pick<Host, 'notices' | 'store' | 'hive' | 'incidents' | 'incidentRoutes' | 'onWrite'>) => Promise<void>
   /** The interface through which the server's own rules deliver alerts. Null before the start. */
   own: () => OwnAlertmanager | null
   /**

@@ -13,7 +13,7 @@ import { alertmanagerSurface } from '../../web/api/alertmanager/alertmanager-api
 import type { AlertmanagerBackend } from '../../web/api/alertmanager/backend.ts'
 import { hostHandlers } from '../../web/api/alertmanager/host-handlers.ts'
 import type { Handler, Route } from '../../web/api/edge/routes.ts'
-import { startEdge, type Api } from '../../web/api/edge/server.ts'
+import { startEdge, type Api, type FinishedWrite } from '../../web/api/edge/server.ts'
 import type { Destinations } from '../../alerting/alertmanager/receivers/destinations.ts'
 import { alertmanagerVersion } from '../../alerting/alertmanager/version.ts'
 import { utf8Bytes } from '../../core/base/bytes.ts'
@@ -101,6 +101,8 @@ export type Host = Readonly<{
   appliesAccessFile: boolean
   /** Whether only its address on loopback protects the Alertmanager (../loopback-only.ts). */
   isProtectedByLoopback: boolean
+  /** Gets the outcome of writes at the Alertmanager's own address. */
+  onWrite?: (write: FinishedWrite) => void
   /** Null if the server is alone. */
   hive: GossipHive | null
   incidents: IncidentRecorder
@@ -325,7 +327,7 @@ export class AlertmanagerServer {
           { ...httpDeps, metrics, gather: () => metrics.gather() },
           closing,
         ),
-      { ...httpDeps, access, isPrefixSecret: Boolean(this.#trial) },
+      { ...httpDeps, access, isPrefixSecret: Boolean(this.#trial), onWrite: host?.onWrite },
     )
   }
 

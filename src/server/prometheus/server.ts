@@ -46,6 +46,7 @@ import { profilesBackend } from './profiles.ts'
 import type { Roles } from './roles.ts'
 import type { DashboardMaps } from '../../config/operator/dashboard-maps.ts'
 import { hasSeparateAlertmanagerUsers, type Settings } from './settings.ts'
+import { RefusedSenders } from '../refused-senders.ts'
 import { unprotectedPartsCheck } from './unprotected-parts.ts'
 import type { OtlpReceiver } from '../../ingest/receiver/otlp.ts'
 import type { requestEveryone } from '../../replication/peers/request-everyone.ts'
@@ -102,6 +103,8 @@ export class Server {
   readonly #loopWatch: LoopWatch
   readonly #tasks: PeriodicTasks
   readonly #configuration: ConfigurationInUse
+  /** Those of the embedded Alertmanager and Pushgateway. */
+  readonly refusedSenders: RefusedSenders
   #state: 'starting' | 'ready' | 'stopping' = 'starting'
   #opened: Opened | null = null
   /** Set before `#opened`, so that `stop` releases this server's claim in the bucket even after a failed start. */
@@ -129,6 +132,10 @@ export class Server {
     const { clock, metrics } = this.#shared
     this.#loopWatch = new LoopWatch(logger)
     this.#tasks = new PeriodicTasks(clock, logger)
+    this.refusedSenders = new RefusedSenders({
+      notices: this.#shared.notifications,
+      monotonicMs: () => clock.monotonicMs(),
+    })
     this.#configuration = new ConfigurationInUse({
       loaded: deps.loaded,
       read: (before) => deps.trial?.read(before) ?? loadConfigurationSteps(settings, before, deps.configFiles),
@@ -219,6 +226,7 @@ export class Server {
       notices: this.#shared.notifications,
       store: this.#shared.documents.store('alertmanager'),
       hive: gossip,
+      onWrite: (write) => this.refusedSenders.note('alertmanager', write),
     })
 
     const storage = await opening.storage
@@ -274,6 +282,7 @@ export class Server {
         if (this.#shared.teamRules.isOutdated) await this.#configuration.refresh()
       })
 
+    this.#tasks.every(checkProtectionEveryMs, async () => this.refusedSenders.forgetOld())
     const checkProtection = unprotectedPartsCheck(flags, this.#shared.notifications, this.#logger)
     if (checkProtection !== null) {
       checkProtection()

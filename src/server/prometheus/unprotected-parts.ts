@@ -1,6 +1,6 @@
-// The server and its embedded Alertmanager and Pushgateway each have their own port and web configuration. This file
-// compares their access control: it warns if only the server is protected, and checks whether a client of one port may
-// see the data of another.
+// The server and its embedded Alertmanager and Pushgateway have their own ports, and may have different web
+// configurations. This file compares their access control: it warns if only the server is protected, and checks whether
+// a client of one port may see the data of another.
 import { isDeepStrictEqual } from 'node:util'
 import { manualTopics } from '../../../protocols/http/manual-topics.ts'
 import type { EdgeClock } from '../../web/api/edge/routes.ts'
@@ -8,14 +8,13 @@ import type { WebOptions } from '../../web/api/edge/web-options.ts'
 import { WebConfigFile, WebGuard } from '../../web/api/edge/web-security.ts'
 import type { Notifications } from '../../web/api/prometheus/notifications.ts'
 import type { Logger } from '../../core/base/logger.ts'
+import { isLoopback } from '../../core/model/net/address.ts'
+import { embeddedParts, type EmbeddedPart } from '../../config/inherited-flags.ts'
 import type { ServeFlags } from '../../config/serve-flags.ts'
 import { webFiles } from '../../config/node/web-files.ts'
-import { appliesAccessFile, embeddedParts } from '../embedded-listeners.ts'
+import { appliesAccessFile, partNames } from '../embedded-listeners.ts'
 
-const parts = {
-  alertmanager: { name: 'Alertmanager', flag: 'alertmanager.web.config.file', risk: 'silence all alerts' },
-  pushgateway: { name: 'Pushgateway', flag: 'pushgateway.web.config.file', risk: 'push and delete metrics' },
-} as const
+const risks = { alertmanager: 'silence all alerts', pushgateway: 'push and delete metrics' } as const
 const noDetails: readonly string[] = []
 
 /**
@@ -27,26 +26,14 @@ export function unprotectedPartsCheck(
   notifications: Notifications,
   logger: Logger,
 ): (() => void) | null {
-  // In all of these flags, '' means that there is no file
-  const path = flags['web.config.file']
-  const candidates = embeddedParts(flags)
+  const checks = embeddedParts(flags)
     .filter((part) => !appliesAccessFile(part, flags))
-    .map((part) => parts[part])
-    .filter(({ flag }) => flags[flag] !== path)
-  if (path === '' || candidates.length === 0) return null
-
-  const serverFile = new WebConfigFile(path, webFiles)
-  const checks = candidates.map(({ name, flag, risk }) => ({
-    file: flags[flag] === '' ? null : new WebConfigFile(flags[flag], webFiles),
-    warning:
-      `The embedded ${name} has no password: anyone who can reach its address can ${risk}. --web.config.file does not apply to it. ` +
-      `Protect it with --${flag}=${path}`,
-  }))
+    .flatMap((part) => protectionCheck(part, flags) ?? [])
+  if (checks.length === 0) return null
 
   return () => {
-    for (const { file, warning } of checks) {
-      const isOnlyServerProtected = restrictsAccess(serverFile) && (file === null || !restrictsAccess(file))
-      if (!isOnlyServerProtected) {
+    for (const { isOnlyServerProtected, warning } of checks) {
+      if (!isOnlyServerProtected()) {
         notifications.remove(warning)
         continue
       }
@@ -57,6 +44,41 @@ export function unprotectedPartsCheck(
       notifications.add(warning, noDetails, manualTopics.users)
     }
   }
+}
+
+type ProtectionCheck = Readonly<{ isOnlyServerProtected: () => boolean; warning: string }>
+
+/** Null if the part is always as protected as the server. */
+function protectionCheck(part: EmbeddedPart, flags: ServeFlags): ProtectionCheck | null {
+  // In both flags, '' means that there is no file
+  const serverPath = flags['web.config.file']
+  const partPath = flags[`${part}.web.config.file`]
+  const risk = `The embedded ${partNames[part]} has no password: anyone who can reach its address can ${risks[part]}.`
+
+  if (serverPath !== '' && serverPath !== partPath) {
+    const isServerRestricted = restrictionCheck(serverPath)
+    const isPartRestricted = restrictionCheck(partPath)
+    return {
+      isOnlyServerProtected: () => isServerRestricted() && !isPartRestricted(),
+      warning: `${risk} Give its clients a login, and then protect it with --${part}.web.config.file=${serverPath}`,
+    }
+  }
+
+  // A Pushgateway on the network is usual, because its purpose is to take pushes from other machines
+  const isOnlyServerOnLoopback =
+    flags['web.listen-address'].every(isLoopback) && !flags[`${part}.web.listen-address`].every(isLoopback)
+  if (part === 'pushgateway' || !isOnlyServerOnLoopback) return null
+  const isPartRestricted = restrictionCheck(partPath)
+  return {
+    isOnlyServerProtected: () => !isPartRestricted(),
+    warning: `${risk} Add a user, or move --alertmanager.web.listen-address to loopback, where the server is`,
+  }
+}
+
+function restrictionCheck(path: string): () => boolean {
+  if (path === '') return () => false
+  const file = new WebConfigFile(path, webFiles)
+  return () => restrictsAccess(file)
 }
 
 /**

@@ -6,7 +6,7 @@ import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import { MetricsRegistry, singleMetric, type MetricKind } from '../../core/base/metrics.ts'
 import type { Route, Surface } from '../../web/api/edge/routes.ts'
-import { startEdge, type Api } from '../../web/api/edge/server.ts'
+import { startEdge, type Api, type FinishedWrite } from '../../web/api/edge/server.ts'
 import { pushgatewaySurface, type PushgatewayBackend } from '../../web/api/pushgateway/pushgateway-api.ts'
 import { pushgatewayFlagTexts, type PushgatewayFlags } from '../../config/pushgateway-flags.ts'
 import type { Timer } from '../../core/ports/clock.ts'
@@ -118,7 +118,7 @@ export class PushgatewayServer {
    * Throws if the persistence file cannot be read, CONFIG_INVALID for flags, UNAVAILABLE if it cannot listen at an
    * address.
    */
-  async start(): Promise<void> {
+  async start(onWrite?: (write: FinishedWrite) => void): Promise<void> {
     const flags = this.#flags
     const externalUrl = externalUrlOf(flags)
     const prefix = flags['web.route-prefix'] === '' ? parseHttpUrl(externalUrl)!.pathname : flags['web.route-prefix']
@@ -168,7 +168,7 @@ export class PushgatewayServer {
         ...requestLimits(this.#memory.limitBytes),
       },
       createSurface,
-      { ...edgeTools, access },
+      { ...edgeTools, access, onWrite },
     )
 
     for (const { name, kind } of await this.#metrics.gather())

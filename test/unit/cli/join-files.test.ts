@@ -3,7 +3,7 @@ import { chmodSync, mkdirSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { serviceArguments } from '../../../src/cli/init/service-arguments.ts'
-import { fetchFiles } from '../../../src/cli/join/member-files.ts'
+import { fetchFiles, mayHaveSingleSignOn } from '../../../src/cli/join/member-files.ts'
 import { parseServiceFlags, inheritedArgs, withArguments } from '../../../src/cli/join/service-flags.ts'
 import { namedPaths } from '../../../src/config/node/named-paths.ts'
 import { readServiceFiles } from '../../../src/server/hive/managed/service-files.ts'
@@ -97,7 +97,20 @@ remote_write: [{ tls_config: { ca_file: "\${env:CA}", cert_file: /own.pem, key_f
     { url: 'http://first:8080' },
     { url: 'https://first:9090' },
   ])('link to the new machine only in place of a member: $url', ({ url, expected = url }) => {
-    const words = inheritedArgs([`--web.external-url=${url}`], '10.0.0.2', ['first', '10.0.0.1'])
+    const words = inheritedArgs([`--web.external-url=${url}`], '10.0.0.2', { memberHosts: ['first', '10.0.0.1'] })
+    expect(words).toContain(`--web.external-url=${expected}`)
+  })
+
+  it.each([
+    { access: 'grants: []', expected: 'http://10.0.0.2:9090' },
+    {
+      access: 'grants: []\noidc: { issuer: "https://login.example.org", client_id: a }',
+      expected: 'http://first:9090',
+    },
+  ])('link to a member only for single sign-on: $access', ({ access, expected }) => {
+    const args = ['--web.external-url=http://first:9090', '--web.access.file=/etc/promhive/access.yml']
+    const hasSingleSignOn = mayHaveSingleSignOn({ args, files: [{ path: 'access.yml', base64: btoa(access) }] })
+    const words = inheritedArgs(args, '10.0.0.2', { memberHosts: ['first'], hasSingleSignOn })
     expect(words).toContain(`--web.external-url=${expected}`)
   })
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { defaultUrl } from '../../../src/cli/init/local-service.ts'
+import { defaultUrl, localUrl } from '../../../src/cli/init/local-service.ts'
 import { serviceArguments } from '../../../src/cli/init/service-arguments.ts'
 import { migrationDropInFile } from '../../../src/cli/init/setup.ts'
 import { withServerDefaults } from '../../../src/cli/tool/api-client.ts'
@@ -40,6 +40,14 @@ it.each([
   ['http://127.0.0.1:9090/a=b', service('--no-such-flag --web.route-prefix /a=b')],
   ['http://127.0.0.1:9091', service('--web.listen-address=:9091 --web.listen-address=:9092')],
 ])('finds the server at %s', (url, files) => expect(defaultUrl(files)).toBe(url))
+
+it.each([
+  ['https://10.0.0.1:9093', ''],
+  ['http://127.0.0.1:9095', '--alertmanager.web.config.file= --alertmanager.web.listen-address=:9095'],
+])('finds the Alertmanager at %s', (url, flags) => {
+  const args = `--web.listen-address=10.0.0.1:9090 --alertmanager.config.file=a ${flags}`
+  expect(localUrl('alertmanager', service(args, { 'web.yml': 'tls_server_config: {}' }))).toBe(url)
+})
 
 it('gives the password only to the service, and only if no other login is given', () => {
   const fileFor = (url, more = {}, files = login) =>

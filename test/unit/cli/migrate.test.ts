@@ -5,7 +5,13 @@ import { serviceArguments } from '../../../src/cli/init/service-arguments.ts'
 import { sendsAlertsTo } from '../../../src/cli/migrate/alert-destination.ts'
 import { mergeEntries } from '../../../src/cli/migrate/alertmanager-state.ts'
 import { differencesOf } from '../../../src/cli/migrate/differences.ts'
-import { readFlags, translateAlertmanager, translatePrometheus, type Flag } from '../../../src/cli/migrate/flags.ts'
+import {
+  readFlags,
+  translateAlertmanager,
+  translatePrometheus,
+  withOwnListener,
+  type Flag,
+} from '../../../src/cli/migrate/flags.ts'
 import { observe } from '../../../src/cli/migrate/observation.ts'
 import type { Observation } from '../../../src/cli/migrate/plan.ts'
 import {
@@ -73,6 +79,16 @@ describe('flags', () => {
 
   it.each(['--cluster.tls-config=a', '--unknown'])("refuses Alertmanager's %s", (given) => {
     expect(() => translateAlertmanager(flagsOf(given), { hasPeers: false })).toThrow('--keep-alertmanager')
+  })
+
+  it.each([
+    { given: '--web.listen-address=0.0.0.0:9090', added: [] },
+    { given: '--web.listen-address=127.0.0.1:9090', added: ['--alertmanager.web.listen-address=:9093'] },
+    { given: '--web.config.file=/web.yml', added: ['--alertmanager.web.config.file='] },
+  ])("keeps the Alertmanager's senders beside a Prometheus with $given", ({ given, added }) => {
+    const args = ['--alertmanager.config.file=/am.yml', given]
+    expect(withOwnListener(args)).toEqual([...args, ...added])
+    expect(withOwnListener([given])).toEqual([given])
   })
 
   it('writes flags that the tools read back', () => {

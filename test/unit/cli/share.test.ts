@@ -211,7 +211,7 @@ describe('users', () => {
     ['a user who was added by hand', ['admin', 'bob'], [add], 'is not overwritten'],
     ['the removal of the last password', ['bob'], [remove], 'admit everybody'],
     ["the server's own user", ['admin', 'promhive'], [{ ...remove, name: 'promhive' }], 'own user'],
-    ['an unknown role', ['admin'], [{ ...add, role: 'sender' }], 'later release'],
+    ['an unknown role', ['admin'], [{ ...add, role: 'auditor' }], 'later release'],
   ])('do not get %s', async (_, names, commands, problem) => {
     const node = nodeWith(...names)
     expect(await node.take(after(...commands))).toContain(problem)

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { defaultUrl } from '../../../src/cli/init/local-service.ts'
 import { serveFlags } from '../../../src/cli/init/setup.ts'
-import { startFile, startFileText } from '../../../src/cli/init/start-file.ts'
+import { startFile, startFileText, withOverrides } from '../../../src/cli/init/start-file.ts'
 import { planStart } from '../../../src/cli/serve/start.ts'
 import { temporaryDirectory } from '../../support/processes.ts'
 
@@ -49,13 +49,31 @@ it.each([
 })
 
 it('listens on all addresses only if the web configuration has users', () => {
-  const { path } = initialized('secret')
+  const { path, flags } = initialized('secret')
+  // An access file would demand a login by itself
+  writeFileSync(join(path, startFile), startFileText(flags.filter((flag) => !flag.startsWith('--web.access.file'))))
   for (const text of ['tls_server_config: {}', 'basic_auth_users: {}', 'basic_auth_users:\n  # admin: hash']) {
     writeFileSync(join(path, 'web.yml'), text)
     expect(planStart(['--web.listen-address=:9090'], path).kind, text).toBe('problem')
   }
   writeFileSync(join(path, 'web.yml'), 'basic_auth_users:\n  admin: hash')
   expect(planStart(['--web.listen-address=:9090'], path).kind).toBe('serve')
+})
+
+it('lets other machines reach an Alertmanager without a password only if told, or if the server is in use', () => {
+  const { path, flags } = initialized()
+  const onAllAddresses = '--alertmanager.web.listen-address=:9093'
+  const problem = { kind: 'problem', text: expect.stringContaining('Alertmanager at :9093 without a password') }
+  expect(planStart([onAllAddresses], path)).toEqual(problem)
+  expect(planStart([onAllAddresses], initialized('secret').path).kind).toBe('serve')
+
+  writeFileSync(join(path, startFile), startFileText(withOverrides(flags, [onAllAddresses])))
+  expect(planStart([], path)).toEqual(problem)
+  expect(planStart(['--web.enable-silences'], path).kind).toBe('serve')
+
+  mkdirSync(join(path, 'data'))
+  expect(planStart([], path).kind).toBe('serve')
+  expect(planStart([onAllAddresses], path)).toEqual(problem)
 })
 
 it.skipIf(process.getuid?.() !== 0)("refuses another user's file", () => {

@@ -3,6 +3,7 @@ import { compareSync, hashSync } from 'bcryptjs'
 import { chmodSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
+import { passwordFiles } from '../../../src/cli/init/password.ts'
 import { toolIo } from '../../../src/cli/tool/tool-io.ts'
 import { userCommand } from '../../../src/cli/user/command.ts'
 import { temporaryDirectory } from '../../support/processes.ts'
@@ -102,6 +103,46 @@ describe('promhive user', { timeout: 120_000 }, () => {
     const { snapshot, user } = directoryWith({ 'promhive.flags': passwordFlags, 'web.yml': withRoles('')['web.yml'] })
     expect(await user('add bob --role=admin')).toMatch(/^Added bob as admin.\nWrote \S+web.yml.$/)
     expect(snapshot()).not.toHaveProperty(['access.yml'])
+  })
+
+  it('writes the same files for the first user as `init` does with a password', async () => {
+    const { read, user } = directoryWith({ 'promhive.flags': openFlags })
+    await user('add admin --role=admin')
+    const withoutSecrets = (text: string): string => text.replace(/\$2\S+|^[\w-]{32}$/gm, '')
+    for (const { path, text } of passwordFiles('new'))
+      expect(withoutSecrets(read(path)), path).toBe(withoutSecrets(text))
+  })
+
+  it.each([
+    { flag: '--web.enable-remote-write-receiver', everyone: 'sender' },
+    { flag: '--web.enable-otlp-receiver', everyone: 'sender' },
+    { flag: '--pushgateway.web.listen-address=127.0.0.1:2', everyone: 'sender' },
+    { flag: '--web.enable-admin-api', everyone: undefined },
+  ])('with $flag, the first user leaves everyone the role $everyone', async ({ flag, everyone }) => {
+    const { user } = directoryWith({ 'promhive.flags': openFlags + flag })
+    await user('add ann --role=admin')
+    expect(/\(everyone\) +(\w+)/.exec(await user('list'))?.[1]).toBe(everyone)
+  })
+
+  it('needs a decision about alerts if other machines reach the Alertmanager of a stopped server', async () => {
+    const { user, expectRefusal } = directoryWith({
+      'promhive.flags': openFlags + lines('--alertmanager.config.file=am.yml', '--alertmanager.web.listen-address=:2'),
+      'am.yml': 'route: { receiver: r }\nreceivers: [{ name: r }]',
+    })
+    await expectRefusal('add ann --role=admin', '--no-anonymous-alerts')
+    await user('add ann --role=admin --anonymous-alerts')
+    expect(await user('list')).toMatch(/\(everyone\) +write/)
+  })
+
+  it("keeps the server's users at the Alertmanager if the Pushgateway has others", async () => {
+    const gateway = lines('--pushgateway.web.listen-address=127.0.0.1:2', '--pushgateway.web.config.file=')
+    const { read, user } = directoryWith({
+      'promhive.flags': `${openFlags}${gateway}--alertmanager.config.file=am.yml\n`,
+      'am.yml': 'route: { receiver: r }\nreceivers: [{ name: r }]',
+    })
+    await user('add ann --role=admin')
+    expect(read('promhive.flags')).toContain('except-separate-listeners\n--alertmanager.web.config.file=web.yml\n')
+    expect(read('access.yml')).not.toContain('everyone')
   })
 
   it('takes the flags of an earlier release from the comment in prometheus.yml', async () => {

@@ -3,7 +3,7 @@
 //   socket ─▶ listener (http | https | http2) ─▶ Fastify (fastify-app.ts) ─▶ handler ─▶ backend
 //
 // All listeners share the Fastify application and the connection limit.
-import type { IncomingMessage, Server as HttpServer } from 'node:http'
+import type { IncomingMessage, Server as HttpServer, ServerResponse } from 'node:http'
 import type { Http2SecureServer } from 'node:http2'
 import type { Server as HttpsServer } from 'node:https'
 import { isIP } from 'node:net'
@@ -12,7 +12,7 @@ import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
 import type { Logger } from '../../../core/base/logger.ts'
 import type { Tracer } from '../../../core/base/span.ts'
 import { noteWork } from '../../../core/base/thread/work.ts'
-import { isWildcard, parseAddress, printAddress, splitHostPort } from '../../../core/model/net/address.ts'
+import { isWildcard, parseAddress, printAddress, splitHostPort, unmapped } from '../../../core/model/net/address.ts'
 import { trustAnyOf } from '../../../core/model/tls-as-in-go.ts'
 import { listenTcp } from '../../../core/ports/node/net/listen.ts'
 import type { AccessSource } from './access/options.ts'
@@ -21,6 +21,7 @@ import { ResponseMemory } from './response-memory.ts'
 import { allowHalfClose } from './half-close.ts'
 import { handleRejectedRequests } from './rejected-requests.ts'
 import { Connections, type ListenerCounts } from './connections.ts'
+import { isUnsafeMethod } from './cross-origin.ts'
 import { http2Limits, Http2Sessions, http2WithoutTls, type OnRequest } from './http-two.ts'
 import type { EdgeClock, PeerEndpoint, Surface } from './routes.ts'
 import type { RouteDependencies } from './routes-plugin.ts'
@@ -64,7 +65,12 @@ export type EdgeTools = Readonly<{
   access?: AccessSource | null
   /** The route prefix serves as a password, so no other path is served or redirected to it. */
   isPrefixSecret?: boolean
+  /** Called after the response to each request whose method can change something. */
+  onWrite?: ((write: FinishedWrite) => void) | undefined
 }>
+
+/** `client` is the address of the connection. `hasLogin`: the request had credentials, right or wrong. */
+export type FinishedWrite = Readonly<{ client: string; path: string; status: number; hasLogin: boolean }>
 
 export interface Api {
   /** `host:port` of every listener, in the order of the options, with the selected ports. */
@@ -126,6 +132,7 @@ export async function startEdge(
     // Attributes the main thread's time from here on to this request
     noteWork('request', request.url)
     connections.track(request, response)
+    if (tools.onWrite !== undefined && isUnsafeMethod(request.method)) reportWrite(request, response, tools.onWrite)
     app.routing(request, response)
   }
   const offerToHttp2 =
@@ -167,6 +174,17 @@ export async function startEdge(
     await app.close()
     throw thrown
   }
+}
+
+function reportWrite(
+  { socket, url = '', headers }: IncomingMessage,
+  response: ServerResponse,
+  onWrite: (write: FinishedWrite) => void,
+): void {
+  const client = unmapped(socket.remoteAddress ?? '')
+  const path = url.split('?')[0]!
+  const hasLogin = headers.authorization !== undefined
+  response.once('finish', () => onWrite({ client, path, status: response.statusCode, hasLogin }))
 }
 
 /**

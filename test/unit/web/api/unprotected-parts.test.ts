@@ -35,7 +35,18 @@ it.each<[string, string[], string[]]>([
   ['no web configuration', both, []],
   ['no users', [...both, `--web.config.file=${open}`], []],
   ['nothing embedded', [`--web.config.file=${users}`], []],
-  ['users only at the server', [...both, `--web.config.file=${users}`], ['Alertmanager', 'Pushgateway']],
+  ["the server's users", [...both, `--web.config.file=${users}`], []],
+  [
+    'users only at the server',
+    [...both, `--web.config.file=${users}`, '--alertmanager.web.config.file=', '--pushgateway.web.config.file='],
+    ['Alertmanager', 'Pushgateway'],
+  ],
+  ['a server on loopback', [...both, '--web.listen-address=127.0.0.1:9090'], []],
+  [
+    'only the server on loopback',
+    [...both, '--web.listen-address=127.0.0.1:9090', '--alertmanager.web.listen-address=:9093'],
+    ['Alertmanager'],
+  ],
   [
     'the same file',
     [...both, `--web.config.file=${users}`, `--alertmanager.web.config.file=${users}`],
@@ -56,7 +67,11 @@ it.each<[string, string[], string[]]>([
 })
 
 it('follows changes of the file', () => {
-  const warned = warnedAbout(both[0]!, `--web.config.file=${file('changing.yml', '{}')}`)
+  const warned = warnedAbout(
+    both[0]!,
+    '--alertmanager.web.config.file=',
+    `--web.config.file=${file('changing.yml', '{}')}`,
+  )
   expect(warned()).toEqual([])
   file('changing.yml', withUsers)
   expect([warned(), warned()]).toEqual([['Alertmanager'], ['Alertmanager']])
