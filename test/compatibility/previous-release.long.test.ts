@@ -73,6 +73,8 @@ describe.skipIf(clientsMissing)(`real clients ${clientsMissing}`, { timeout: 600
       ...(guarded === undefined
         ? []
         : [`--${guarded === 'server' ? '' : `${guarded}.`}web.config.file=${home.path}/web.yml`]),
+      // The parts would otherwise take the server's password
+      ...(guarded === 'server' ? Object.keys(embedded).map((part) => `--${part}.web.config.file=`) : []),
     )
     const addresses = Object.entries({ server: node.server.address, ...embedded })
     const urls = Object.fromEntries(
