@@ -101,6 +101,8 @@ export const firstFormats = {
   unstoredSamples: 10,
   /** A series limit may admit only some buckets of a classic histogram. */
   wholeHistograms: 10,
+  /** Nodes do not demand the password of --cluster.password-file from each other. */
+  passwords: 10,
 } as const
 export type Capability = keyof typeof firstFormats
 

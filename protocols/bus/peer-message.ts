@@ -24,6 +24,8 @@ import type { ForwardedWrite } from './sender-claims.ts'
 /** Relative to the node's route prefix. */
 export const peerPath = '/promhive/peer'
 export const peerSecretHeader = 'x-promhive-secret'
+/** Proves the passwords of --cluster.password-file. Releases up to 0.11 ignore it. */
+export const peerPasswordsHeader = 'x-promhive-passwords'
 
 /** Which shards a node must read, and what its replicas must ensure before they respond. */
 export type ReadOptions = Readonly<{

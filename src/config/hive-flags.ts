@@ -1,7 +1,7 @@
 // Flags of `promhive serve` for members of a hive. A member needs either --cluster.secret-file or --cluster.nats.
 // A flag is declared as `kind(default or options, help)`; the first argument is optional, and `initial` is the default.
 // `onlyIn('server', …)` refuses the flags with --agent.
-import { bool, choice, duration, int, onlyIn, size, text } from './flag-table.ts'
+import { bool, choice, duration, int, onlyIn, size, text, texts } from './flag-table.ts'
 
 export const hiveFlagTable = onlyIn('server', {
   'cluster.secret-file': text(
@@ -76,6 +76,10 @@ export const hiveFlagTable = onlyIn('server', {
   'cluster.nats-password-file': text(
     { initial: '', placeholder: '<file>' },
     'File with the password of the user in --cluster.nats, as in nats://user@host:4222. It is read for each connection.',
+  ),
+  'cluster.password-file': texts(
+    { placeholder: '<file>' },
+    'With --cluster.nats: file with a password that nodes demand from each other, and that signs sessions. May be repeated; nodes need one in common. An empty value also admits nodes without a password.',
   ),
   'cluster.nats-ca': text(
     { initial: '', placeholder: '<file>' },

@@ -24,7 +24,7 @@ export function serverAccess(
   // If the access file names no secret for login cookies, the hive's secret is used, or else one stored at `path`
   const ownSecret = {
     shared: () => hiveNode()?.hive.membership.table.secret ?? null,
-    signing: () => hiveNode()?.managed?.sessionSecrets() ?? null,
+    signing: () => hiveNode()?.sessionSecrets() ?? null,
     path: `${dataDirectory}/promhive/cookie-secret`,
   }
   return openAccess(flags['web.access.file'], { clock: nodeClock(), logger, replicaLabels, ownSecret })

@@ -10,6 +10,7 @@ import {
   decodeFailure,
   decodePeerMessage,
   encodePeerMessage,
+  peerPasswordsHeader,
   peerPath,
   peerSecretHeader,
   type PeerRequest,
@@ -46,6 +47,7 @@ export class Peers {
   readonly #membership: Membership
   readonly #http: Http
   readonly #clock: Clock
+  readonly #passwordsHeader: string
   /**
    * One client for each certificate of another node. The table lists these certificates, so nodes need no certificate
    * authority.
@@ -53,8 +55,9 @@ export class Peers {
   readonly #clients = new Map<string | undefined, HttpClient>()
   readonly #links = new Map<NodeId, PeerLink>()
 
-  constructor(http: Http, membership: Membership, clock: Clock) {
+  constructor(http: Http, membership: Membership, clock: Clock, passwordsHeader = '') {
     this.#http = http
+    this.#passwordsHeader = passwordsHeader
     this.#clock = clock
     this.#membership = membership
   }
@@ -148,7 +151,11 @@ export class Peers {
     return this.#client(peer).request({
       method: 'POST',
       url: peer.address + peerPath,
-      headers: { [peerSecretHeader]: this.#membership.table.secret, 'content-type': 'application/octet-stream' },
+      headers: {
+        [peerSecretHeader]: this.#membership.table.secret,
+        ...(this.#passwordsHeader !== '' && { [peerPasswordsHeader]: this.#passwordsHeader }),
+        'content-type': 'application/octet-stream',
+      },
       body: encodePeerMessage(request),
       timeoutMs,
       bodyBytesMax: responseBytesMax,

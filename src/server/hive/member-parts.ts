@@ -50,6 +50,7 @@ import { repeatLostDeletions } from '../../replication/replicas/lost-deletions.t
 import { originOf } from '../../storage/data-directory/origin.ts'
 import { findOthers } from '../../replication/peers/find-others.ts'
 import { unsettledLogs } from '../../replication/status/log-reports.ts'
+import type { NodePasswords } from './node-passwords.ts'
 
 export type MemberStorageDependencies = Readonly<{
   bus: Bus
@@ -65,6 +66,8 @@ export type MemberStorageDependencies = Readonly<{
   http: Http
   logger: Logger
   dataDirectory: string
+  /** Missing in simulations, whose requests do not pass through HTTP. */
+  passwords?: NodePasswords
   /** Whether this node asks for more shards when the hive has outgrown them. */
   autoSplit?: boolean
   /** Whether this node shares its requests of remote write with the other nodes. */

@@ -125,7 +125,7 @@ export class MemberStorage implements HivePart {
       this.#slowServers.note(shard, durationMs),
     )
     this.#acks = new RecordAcks(deps.bus, membership, deps.clock, this.#logStatus)
-    this.#peers = new Peers(deps.http, membership, deps.clock)
+    this.#peers = new Peers(deps.http, membership, deps.clock, deps.passwords?.header)
     this.#rejoin = new Rejoin({ ...deps, requestUptime: (node) => this.#peers.requestUptime(node) })
     this.forwarder =
       deps.forwardsWrites === true
@@ -493,7 +493,7 @@ export class MemberStorage implements HivePart {
   ): Readonly<{ path: string; serve: (request: IncomingMessage, response: ServerResponse) => void }> {
     return {
       path: routePrefix.replace(/\/$/, '') + peerPath,
-      serve: (request, response) => void servePeer(this, this.#deps.membership.table.secret, request, response),
+      serve: (request, response) => void servePeer(this, this.#deps, request, response),
     }
   }
 

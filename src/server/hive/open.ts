@@ -25,6 +25,7 @@ import { prepareExistingData } from './existing-data.ts'
 import { checkHiveFlags, joinHive, type Hive } from './join.ts'
 import type { ManagedNode } from './managed/managed-node.ts'
 import { MemberStorage } from './member-storage.ts'
+import { readNodePasswords } from './node-passwords.ts'
 import { podZone } from './pod-zone.ts'
 import { isScaledAway } from './scale-down.ts'
 import type { SetupWarnings } from '../../replication/setup/setup-warnings.ts'
@@ -34,6 +35,8 @@ export type HiveNode = Readonly<{
   storage: MemberStorage
   /** Set if the hive runs its own NATS servers; null with external ones (--cluster.nats). */
   managed: ManagedNode | null
+  /** The secrets that sign the cookies of sessions: the first signs, and all are accepted. */
+  sessionSecrets: () => string[]
   /** Creates the hive's part of the API. `request` asks all nodes, and `setupWarnings` gives null until they exist. */
   backend: (request: BackendDependencies['request'], setupWarnings: () => SetupWarnings | null) => ClusterBackend
   /** The deletions in the bucket that match samples with which this node has just joined. */
@@ -56,6 +59,7 @@ export async function openHiveNode(
   const webConfigPath = flags['web.config.file']
   const web = webConfigPath === '' ? null : new WebConfigFile(webConfigPath, webFiles)
   checkHiveFlags(flags)
+  const passwords = readNodePasswords(flags['cluster.password-file'], (path) => webFiles.read(path))
 
   // To bring its samples into another hive, a node writes them all as blocks. If the last run ended just after that,
   // `startOver` resets the data directory to these blocks. Otherwise it does nothing
@@ -101,6 +105,7 @@ export async function openHiveNode(
     ...hive,
     http: managed?.http ?? http,
     dataDirectory,
+    passwords,
     autoSplit: flags['cluster.auto-split'],
     forwardsWrites: flags['web.enable-remote-write-receiver'] && flags['cluster.forward-writes'],
     forwardsDeltas: settings.features.has('otlp-deltatocumulative') && flags['cluster.forward-writes'],
@@ -125,7 +130,17 @@ export async function openHiveNode(
   const { clocks, table } = hive.membership
   const otherNodeCount = currentNodes(table).length - 1
   const clockChecked = clocks.whenCompared(otherNodeCount)
-  return { hive, storage, managed, backend, missedDeletions: existingData.missedDeletions(), clockChecked, leave }
+  const sessionSecrets = (): string[] => managed?.sessionSecrets() ?? passwords.sessionSecrets(hive.membership.table)
+  return {
+    hive,
+    storage,
+    managed,
+    sessionSecrets,
+    backend,
+    missedDeletions: existingData.missedDeletions(),
+    clockChecked,
+    leave,
+  }
 }
 
 function apiBackendFactory(

@@ -1,11 +1,11 @@
 // The HTTP route for requests between the nodes of a hive. The logins of --web.config.file do not apply to it, so it
-// checks the hive's secret instead.
-import { timingSafeEqual } from 'node:crypto'
+// checks the hive's secret and the nodes' passwords instead.
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import {
   decodePeerRequest,
   encodeFailure,
   encodePeerMessage,
+  peerPasswordsHeader,
   peerSecretHeader,
   type PeerRequest,
 } from '../../../protocols/bus/peer-message.ts'
@@ -14,6 +14,7 @@ import { utf8Bytes } from '../../core/base/bytes.ts'
 import { Cancel, type Cancellation } from '../../core/base/cancel.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import type { MemberStorageDependencies } from './member-parts.ts'
+import { isSameSecret } from './node-passwords.ts'
 import { RequestMemory } from '../../web/api/edge/request-memory.ts'
 
 const requestBytesMax = 64 << 20
@@ -21,27 +22,24 @@ const requestBytesMax = 64 << 20
 type Reply = Readonly<{ status: number; body: Uint8Array }>
 type Responder = Readonly<{ respond(secret: string, body: Uint8Array, clientGone: Cancellation): Promise<Reply> }>
 
-/** The response to a wrong secret; null if it is correct. */
-function secretRefusal(secret: string, hiveSecret: string): Reply | null {
-  const given = utf8Bytes(secret)
-  const wanted = utf8Bytes(hiveSecret)
-  const isCorrect = given.length === wanted.length && timingSafeEqual(given, wanted)
-  if (isCorrect) return null
-  return { status: 403, body: utf8Bytes('only nodes of the hive may use this path: the secret is missing or wrong') }
+const refusal: Reply = {
+  status: 403,
+  body: utf8Bytes('only nodes of the hive may use this path: the secret is missing or wrong'),
 }
 
 /** The HTTP side: checks the secret before it reads the body, and cancels the work if the client disconnects. */
 export async function servePeer(
   node: Responder,
-  hiveSecret: string,
+  { membership: { table }, passwords }: Pick<MemberStorageDependencies, 'membership' | 'passwords'>,
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
   const clientGone = new Cancel()
   response.once('close', () => clientGone.cancel())
   const secret = String(request.headers[peerSecretHeader] ?? '')
+  const hasPassword = passwords?.admits(String(request.headers[peerPasswordsHeader] ?? ''), table) ?? true
 
-  let reply = secretRefusal(secret, hiveSecret)
+  let reply = hasPassword && isSameSecret(secret, table.secret) ? null : refusal
   if (reply === null) {
     const body = await readBody({ raw: request, memory: new RequestMemory() }, requestBytesMax).catch(() => null)
     if (body === null) {
@@ -69,8 +67,7 @@ export async function respondToPeer(
   handle: (request: PeerRequest) => Promise<unknown> | object | undefined,
 ): Promise<Reply> {
   try {
-    const refusal = secretRefusal(secret, membership.table.secret)
-    if (refusal !== null) return refusal
+    if (!isSameSecret(secret, membership.table.secret)) return refusal
 
     // A fenced process may no longer act as a member, for example because a newer one has replaced it
     const { fence } = membership

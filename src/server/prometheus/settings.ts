@@ -78,7 +78,7 @@ export const actedOnFlags: ReadonlySet<ServeFlagName> = new Set<ServeFlagName>([
   'cluster.nats', 'cluster.hive', 'cluster.name', 'cluster.zone', 'cluster.address', 'cluster.stateful-set',
   'cluster.replicas', 'cluster.shards', 'cluster.auto-split', 'cluster.init', 'cluster.join', 'cluster.secret-file',
   'cluster.listen-address', 'cluster.self-monitoring', 'cluster.forward-writes', 'cluster.replace-after',
-  'cluster.minority', 'cluster.nats-password-file',
+  'cluster.minority', 'cluster.password-file', 'cluster.nats-password-file',
   'cluster.nats-credentials', 'cluster.nats-ca', 'cluster.nats-cert', 'cluster.nats-key', 'cluster.nats-replicas',
   'cluster.nats-log-size', 'objstore.config-file', 'objstore.config', 'history.cache-size', 'history.compact',
   'history.delete-other-servers', 'history.rules-read-other-servers', 'delete-delay',
@@ -186,6 +186,7 @@ const managedNatsFlags = [
   'cluster.self-monitoring',
 ] as const
 const externalNatsFlags = [
+  'cluster.password-file',
   'cluster.nats-credentials',
   'cluster.nats-password-file',
   'cluster.nats-ca',

@@ -11,7 +11,8 @@ it.each([
   ['', 64 << 20, 403],
 ])('responds to the secret %j after 2 of %i bytes with %i', async (secret, bytes, status) => {
   const echo = { respond: async (_secret, body) => ({ status: 200, body }) }
-  const server = createServer((incoming, response) => void servePeer(echo, 'right', incoming, response))
+  const deps = { membership: { table: { secret: 'right' } } }
+  const server = createServer((incoming, response) => void servePeer(echo, deps, incoming, response))
   onTestFinished(() => server[Symbol.asyncDispose]())
   await once(server.listen(0, '127.0.0.1'), 'listening')
   const headers = { [peerSecretHeader]: secret, 'content-length': bytes }
