@@ -94,6 +94,9 @@ export function natsCredentials(secrets: Secrets, generationId: string, hosts: r
   return issueCredentials(secrets, `nats ${generationId}`, natsMemberKey(secrets[0], generationId), names)
 }
 
+/** For the peers of `promhive alertmanager`. The authority is their own, so they cannot pose as nodes of a hive. */
+export const gossipCredentials = (secrets: Secrets): Credentials => issueCredentials(secrets, 'gossip', newKey(), [])
+
 /** All nodes that use a secret have the same key for NATS, by which a server can tell their connections from others. */
 export const natsMemberKey = (secret: string, generationId: string): KeyObject =>
   deriveKey(secret, `nats member ${generationId}`)

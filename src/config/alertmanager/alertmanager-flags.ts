@@ -120,6 +120,10 @@ export const alertmanagerFlagTable = flagTable({
   'cluster.reconnect-interval': goDuration('10s', 'How often to try to reconnect to lost peers.'),
   'cluster.reconnect-timeout': goDuration('6h0m0s', 'How long to try to reconnect to a lost peer.'),
   'cluster.tls-config': text('', '[EXPERIMENTAL] File that configures TLS between peers.'),
+  'cluster.secret-file': text(
+    { initial: '', placeholder: '<file>' },
+    'File with 64 random hexadecimal digits, the same on all peers. They derive certificates from it, and admit no other peer. Instead of --cluster.tls-config, if all peers are Promhive.',
+  ),
   'cluster.allow-insecure-public-advertise-address-discovery': bool(
     '[EXPERIMENTAL] Allow a public address to be detected and advertised.',
   ),
@@ -210,6 +214,8 @@ export function parseAlertmanagerFlags(
     (name) => name.startsWith('kubernetes.configs.') && !given.has('kubernetes.configs'),
   )
   if (orphanFlag !== undefined) return fail(`cannot use --${orphanFlag} without --kubernetes.configs`)
+  if (flags['cluster.secret-file'] !== '' && flags['cluster.tls-config'] !== '')
+    return fail('cannot use --cluster.secret-file with --cluster.tls-config')
   const corsProblem = regexProblem(flags['web.cors.origin'], { anchored: true })
   if (corsProblem !== null) return fail(`error parsing --web.cors.origin: ${corsProblem}`)
 

@@ -60,7 +60,7 @@ export type AlertmanagerPorts = Readonly<{
   receivers: Omit<ReceiverOpening, 'clock' | 'logger' | 'externalUrl'>
   /** Further parts that the event recorder needs. */
   events: Pick<RecorderDependencies, 'openFile' | 'openKafka' | 'print' | 'instance'>
-  /** Certificates of --cluster.tls-config; null: connections between peers are not encrypted. */
+  /** Certificates of the peers; null: connections between peers are not encrypted. */
   clusterTls: GossipOptions['tls']
   /** Given if the Alertmanager is part of a server. `hive` is null if that server is alone. */
   embedded?: Readonly<{ hive: GossipHive | null; incidents?: IncidentRecorder | undefined }> | undefined

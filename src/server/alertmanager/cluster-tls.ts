@@ -1,5 +1,5 @@
-// Reads the file of --cluster.tls-config, for connections between peers. Certificates are read again for each
-// connection.
+// TLS for the connections between peers: by the file of --cluster.tls-config, whose certificates are read again for
+// each connection, or with certificates that derive from --cluster.secret-file.
 import type { GossipOptions } from '../../../cluster/gossip/options.ts'
 import { clientAuthOf, clientProblem, secureContext } from '../../web/api/edge/web-security.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
@@ -9,8 +9,25 @@ import { printProblem } from '../../core/schema/problem.ts'
 import type { TlsServing } from '../../core/ports/sockets.ts'
 import { webFiles } from '../../config/node/web-files.ts'
 
-/** @throws PromhiveError CONFIG_INVALID with the problems of the file */
-export function readClusterTls(path: string): NonNullable<GossipOptions['tls']> {
+type ClusterTls = NonNullable<GossipOptions['tls']>
+
+/** Null if the connections are plain. Rejects with CONFIG_INVALID if a file cannot be used. */
+export async function openClusterTls(configFile: string, secretFile: string): Promise<ClusterTls | null> {
+  if (secretFile !== '') return deriveFromSecret(secretFile)
+  return configFile === '' ? null : readConfig(configFile)
+}
+
+async function deriveFromSecret(path: string): Promise<ClusterTls> {
+  const { readSecrets } = await import('../../../cluster/nats/managed/secret.ts')
+  const { clientTls, gossipCredentials } = await import('../../../cluster/nats/managed/certificates.ts')
+  const credentials = gossipCredentials(readSecrets(path))
+  return {
+    server: () => ({ ...credentials, requestCert: true, rejectUnauthorized: true, minVersion: 'TLSv1.3' }),
+    client: clientTls(credentials),
+  }
+}
+
+function readConfig(path: string): ClusterTls {
   const text = decodeText(webFiles.read(path))
   const { tls, problems } = parseClusterTls(text, path, { readFile: (file) => webFiles.read(file) })
   if (tls === null)

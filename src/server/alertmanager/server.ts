@@ -53,7 +53,7 @@ import type { Alertmanager } from '../../../actors/alertmanager/alertmanager.ts'
 import { openAlertmanager, type OpenAlertmanager } from './assemble.ts'
 import { alertmanagerBackend } from './backend.ts'
 import { ReadRecorder, type AppliedFiles } from './applied-files.ts'
-import { readClusterTls } from './cluster-tls.ts'
+import { openClusterTls } from './cluster-tls.ts'
 import { configOrThrow, fingerprintOf, loadTemplates } from './config-file.ts'
 import type * as KubernetesModule from './kubernetes-configs.ts'
 import { reportLastStall } from '../last-stall.ts'
@@ -245,7 +245,7 @@ export class AlertmanagerServer {
         print: (text) => process.stdout.write(text),
         instance: hostname(),
       },
-      clusterTls: flags['cluster.tls-config'] === '' ? null : readClusterTls(flags['cluster.tls-config']),
+      clusterTls: await openClusterTls(flags['cluster.tls-config'], flags['cluster.secret-file']),
     })
     const { alertmanager, runtime } = this.#running
     this.#noteAppliedFiles()

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
 import { nodeSockets } from '../../../src/core/ports/node/sockets.ts'
-import { readClusterTls } from '../../../src/server/alertmanager/cluster-tls.ts'
+import { openClusterTls } from '../../../src/server/alertmanager/cluster-tls.ts'
 import {
   caCertificate,
   clientCertificate,
@@ -63,7 +63,7 @@ it.each([
     path,
     `tls_server_config: { cert_file: server, key_file: serverKey, ${asked} }\ntls_client_config: { ca_file: ca${own} }`,
   )
-  const { server, client } = readClusterTls(path)
+  const { server, client } = await openClusterTls(path, '')
   const sockets = nodeSockets()
   let isTaken = false
   const listener = await sockets.listen(
