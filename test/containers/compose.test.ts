@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { buildMsMax, root, skipped } from '../support/containers/engine.ts'
+import { admitsAnonymous } from '../support/nats/anonymous.js'
 import { until } from '../support/processes.ts'
 
 const nodes = ['promhive', 'promhive-2', 'promhive-3']
@@ -34,7 +35,7 @@ function newProject() {
 
 describe.skipIf(skipped !== '')(`docker-compose.yml ${skipped}`, () => {
   it(
-    'is healthy, links to published addresses, and keeps its samples over `down` and `up`',
+    'is healthy, locks NATS, links to published addresses, and keeps its samples over `down` and `up`',
     { timeout: buildMsMax },
     async () => {
       const compose = newProject()
@@ -58,6 +59,14 @@ describe.skipIf(skipped !== '')(`docker-compose.yml ${skipped}`, () => {
       await compose('build', ...nodes, ...alertmanagers)
       await up()
       expect((await api('promhive-2', 'status/flags'))['web.external-url']).toBe('http://localhost:9090')
+      const natsPorts = [1, 2, 3].flatMap((i) => [`nats-${i}:4222`, `nats-${i}:6222`])
+      const probe = `Promise.all(${JSON.stringify(natsPorts)}.map(${admitsAnonymous})).then(JSON.stringify).then(console.log)`
+      expect(JSON.parse(await compose('exec', '-T', 'alertmanager', 'node', '--eval', probe))).toEqual(
+        natsPorts.map(() => false),
+      )
+      const peers = async () => (await get('alertmanager', 'http://localhost:9093/api/v2/status')).cluster.peers
+      await expect.poll(peers, { timeout: 60_000, interval: 2_000 }).toHaveLength(alertmanagers.length)
+
       // A scrape that began before this time has ended
       const beforeMs = Date.now() - 5_000
       const samples = await query('promhive', '{job="node"}[1h]', beforeMs)

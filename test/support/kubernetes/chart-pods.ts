@@ -11,10 +11,10 @@ import { serveKubernetes } from './http.ts'
 import { freePort, Process, temporaryDirectory, until } from '../processes.ts'
 import { node, program } from '../server.ts'
 
-const nats = process.env['NATS_SERVER'] ?? 'nats-server'
+export const natsProgram = process.env['NATS_SERVER'] ?? 'nats-server'
 /** Debian's nats-server is older than the chart's image, and does not know sync_interval. */
-const forInstalledNats = (config) =>
-  /v2\.9\./.test(execFileSync(nats, ['--version'], { encoding: 'utf8' }))
+export const forInstalledNats = (config) =>
+  /v2\.9\./.test(execFileSync(natsProgram, ['--version'], { encoding: 'utf8' }))
     ? config.replace(/sync_interval.*/, '')
     : config
 
@@ -40,7 +40,7 @@ export async function startPods(firstObjects, api = new KubernetesApi()) {
   }
 
   const start = (pod) => {
-    const { name, command = [nats], args, volumeMounts } = pod.container
+    const { name, command = [natsProgram], args, volumeMounts } = pod.container
     const home = join(directory.path, pod.name)
     const mounted = new RegExp(
       `(?<=[=\\s"'])(?:${volumeMounts.map(({ mountPath }) => RegExp.escape(mountPath)).join('|')})(?![\\w.-])`,

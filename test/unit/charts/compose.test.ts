@@ -1,6 +1,6 @@
 // docker-compose.yml
 import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { expect, it } from 'vitest'
 import { parse } from 'yaml'
 
@@ -23,6 +23,16 @@ it('links in notifications lead to a published port', () => {
     const target = servers.find(({ ports }) => ports[0].startsWith(`127.0.0.1:${port}:`))
     expect(target?.command[0]).toBe(command[0])
   }
+})
+
+it('every service with a secret gets it after it is generated, and Grafana uses its own', () => {
+  const secretVolumes = services.secrets.volumes.map((mount) => mount.split(':')[0])
+  const waits = (name) => name === 'secrets' || Object.keys(services[name].depends_on ?? {}).some(waits)
+  for (const [name, { volumes = [] }] of Object.entries(services))
+    if (volumes.some((mount) => secretVolumes.includes(mount.split(':')[0]))) expect(waits(name), name).toBe(true)
+
+  const { environment, volumes } = services.grafana
+  expect(volumes).toContain(`grafana-login:${dirname(environment.GF_SECURITY_ADMIN_PASSWORD__FILE)}:ro`)
 })
 
 it('no two services build the same image tag', () => {
