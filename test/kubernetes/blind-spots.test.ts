@@ -75,6 +75,14 @@ describe.skipIf(skipped)(`blind spots ${skipped}`, { timeout: 45 * minuteMs }, (
     await expect.poll(everListed, { timeout: 20 * minuteMs, interval: 15_000 }).toEqual([emptyJob])
   })
 
+  it('reach the Alertmanager without a rule', async () => {
+    const alerted = async () =>
+      (await installation.get('services/promhive-alertmanager:9093', '/api/v2/alerts'))
+        .map(({ labels }) => labels)
+        .filter(({ alertname }) => alertname === 'BlindSpot')
+    await expect.poll(alerted, { ...patiently, timeout: 10 * minuteMs }).toMatchObject([emptyJob])
+  })
+
   // A rule is listed within 40 minutes
   if (process.env['LONG'])
     it('include no rule later', async () => {
