@@ -11,8 +11,6 @@ render() {
   "${HELM:-helm}" template promhive charts/promhive --namespace monitoring "$@" >"$to/$name.yaml"
 }
 render promhive --set grafana.dashboards.enabled=false
-hive=grafana.dashboards.enabled=false,hive.enabled=true,server.replicaCount=3,alertmanager.replicaCount=2
-render hive-with-login --set $hive,hive.nats.login.mode=required,hive.nats.login.existingSecret=promhive-nats-password
-# Existing hives are upgraded with this one, so it cannot demand a login
-render hive --set $hive
+render hive-with-login --set grafana.dashboards.enabled=false,hive.enabled=true,server.replicaCount=3,alertmanager.replicaCount=2 \
+  --set hive.nats.login.existingSecret=promhive-nats-password
 "${HELM:-helm}" template redis-exporter examples/redis-exporter >"${2:-examples/redis-exporter}/kubernetes.yml"

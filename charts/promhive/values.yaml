@@ -35,12 +35,11 @@ monitors:
   # Namespaces of these resources and of dashboards. Promhive may read Secrets and ConfigMaps only there. Empty: all.
   namespaces: []
   # Namespaces, besides that of the release, whose resources may name files of the pod, such as bearerTokenFile; ['*']: all. Their owners can read the
-  # pod's token. null: none, but all in an installation that began with chart 0.1.0.
-  fileNamespaces: null
+  # pod's token.
+  fileNamespaces: []
   # If the access file has tenants: namespaces, besides that of the release, whose PrometheusRules read and write all tenants; ['*']: all. Others
-  # reach only the tenant that is named like their namespace. null: none, but all in an installation that began before chart 0.3.0, and with
-  # tools that only render the chart, such as Argo CD. Set [] there.
-  unrestrictedRuleNamespaces: null
+  # reach only the tenant that is named like their namespace.
+  unrestrictedRuleNamespaces: []
   # namespace/name of a Prometheus resource whose selectors and limits apply instead.
   prometheus: ''
   # Lets Promhive read the Secrets and ConfigMaps that resources refer to. Otherwise, resources that refer to any are rejected.
@@ -61,7 +60,7 @@ server:
   # URL under which users reach the server.
   baseURL: ''
   # More flags of `promhive serve`: `web.enable-admin-api`, or `name: value` under extraArgs. They replace flags of the chart with the same name.
-  extraFlags: [web.enable-lifecycle]
+  extraFlags: []
   extraArgs: {}
   env: []
   # HTTPS if web.config.file under extraArgs is a file with TLS settings.
@@ -300,22 +299,23 @@ hive:
   name: promhive
   # Number of nodes with a copy of each sample.
   copies: 2
-  # Whether the copies go to different zones, which should then have equally many nodes. Default: true for a new hive,
-  # and unchanged by an upgrade. Tools that only render the chart, such as Argo CD, cannot tell these apart and get false.
+  # Whether the copies go to different zones, which should then have equally many nodes. Default: true.
   zoneAware: null
   nats:
     # Addresses of existing servers, separated by commas. Empty: the chart starts some.
     urls: ''
     # Secret with a key `credentials`: a seed or a .creds file.
     credentialsSecret: ''
-    # The user promhive, with a password, for the clients and routes of the chart's servers. See docs/kubernetes.md#the-login-of-nats.
+    # For the clients and routes of the chart's servers. See docs/kubernetes.md#the-login-of-nats.
     login:
-      # disabled; optional: nodes and servers send the password, but nobody checks it; or required. An existing hive must pass through optional.
-      # Default: required for a new hive, and unchanged by an upgrade. Tools that only render the chart, such as Argo CD, cannot tell these apart and get disabled.
+      # required, the default; optional: nodes and servers send the password, but nobody checks it; or disabled. A hive without a login must pass through optional.
       mode: null
+      user: promhive
       # Secret with a key `password`. Empty: Helm generates one, which tools that only render the chart cannot do.
       # With `urls`, the password of the user that these name, as in nats://user@host:4222.
       existingSecret: ''
+      # Accepted too, while the password is being replaced: { user: promhive-2, existingSecret: promhive-nats-2 }
+      second: null
     replicaCount: 3
     # With a login, the image needs a shell, as the tags with `alpine` have.
     image: { repository: nats, tag: 2.15.4-alpine }
@@ -369,7 +369,7 @@ alertmanager:
     # Namespaces to look in. Empty: all.
     namespaces: []
     # As monitors.fileNamespaces, for fields such as botTokenFile.
-    fileNamespaces: null
+    fileNamespaces: []
     # Applies their routes to alerts of all namespaces, not only of their own.
     anyNamespace: false
   # More flags of `promhive alertmanager`, `name: value`.
@@ -420,9 +420,9 @@ access:
   # and send alerts. Grafana's data sources then send the token in Grafana's environment variable PROMHIVE_TOKEN. Empty: everybody may do everything.
   existingSecret: ''
 
-# Only pods of this release can reach each other; all others can only reach the web servers.
+# Only pods of this release can reach each other; all others can only reach the web servers, and the `ports` of their sidecars.
 networkPolicy:
-  enabled: false
+  enabled: true
   # Sources that may reach the web servers, as in a NetworkPolicy: [{ namespaceSelector: { matchLabels: { kubernetes.io/metadata.name: ingress } } }]. Empty: all.
   from: []
 

@@ -1,4 +1,117 @@
 ---
+# Source: promhive/templates/networkpolicy.yaml
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: promhive-server
+  namespace: monitoring
+  labels: 
+    app.kubernetes.io/name: promhive
+    app.kubernetes.io/instance: promhive
+    app.kubernetes.io/component: server
+    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: promhive-0.11.0
+spec:
+  policyTypes: [Ingress]
+  podSelector:
+    matchLabels: 
+      app.kubernetes.io/name: promhive
+      app.kubernetes.io/instance: promhive
+      app.kubernetes.io/component: server
+  ingress:
+    - from:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: promhive
+              app.kubernetes.io/instance: promhive
+    - ports:
+        - { port: http }
+---
+# Source: promhive/templates/networkpolicy.yaml
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: promhive-alertmanager
+  namespace: monitoring
+  labels: 
+    app.kubernetes.io/name: promhive
+    app.kubernetes.io/instance: promhive
+    app.kubernetes.io/component: alertmanager
+    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: promhive-0.11.0
+spec:
+  policyTypes: [Ingress]
+  podSelector:
+    matchLabels: 
+      app.kubernetes.io/name: promhive
+      app.kubernetes.io/instance: promhive
+      app.kubernetes.io/component: alertmanager
+  ingress:
+    - from:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: promhive
+              app.kubernetes.io/instance: promhive
+    - ports:
+        - { port: http }
+---
+# Source: promhive/templates/networkpolicy.yaml
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: promhive-kube-state-metrics
+  namespace: monitoring
+  labels: 
+    app.kubernetes.io/name: promhive
+    app.kubernetes.io/instance: promhive
+    app.kubernetes.io/component: kube-state-metrics
+    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: promhive-0.11.0
+spec:
+  policyTypes: [Ingress]
+  podSelector:
+    matchLabels: 
+      app.kubernetes.io/name: promhive
+      app.kubernetes.io/instance: promhive
+      app.kubernetes.io/component: kube-state-metrics
+  ingress:
+    - from:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: promhive
+              app.kubernetes.io/instance: promhive
+---
+# Source: promhive/templates/networkpolicy.yaml
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: promhive-nats
+  namespace: monitoring
+  labels: 
+    app.kubernetes.io/name: promhive
+    app.kubernetes.io/instance: promhive
+    app.kubernetes.io/component: nats
+    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: promhive-0.11.0
+spec:
+  policyTypes: [Ingress]
+  podSelector:
+    matchLabels: 
+      app.kubernetes.io/name: promhive
+      app.kubernetes.io/instance: promhive
+      app.kubernetes.io/component: nats
+  ingress:
+    - from:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: promhive
+              app.kubernetes.io/instance: promhive
+
+---
 # Source: promhive/templates/poddisruptionbudget.yaml
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -169,9 +282,6 @@ metadata:
     app.kubernetes.io/version: "0.11.0"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: promhive-0.11.0
-  annotations:
-    promhive.io/resource-files: restricted
-    promhive.io/resource-rules: restricted
 data:
   prometheus.yml: |
     alerting:
@@ -445,10 +555,10 @@ metadata:
     app.kubernetes.io/version: "0.11.0"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: promhive-0.11.0
-  # Upgrades keep what is recorded here
+  # An upgrade checks that its pods can work with these
   annotations:
     promhive.io/login: required
-    promhive.io/login-secret: "promhive-nats-password"
+    promhive.io/logins: "[{\"secret\":\"promhive-nats-password\",\"user\":\"promhive\",\"volume\":\"nats-login\"}]"
 data:
   nats.conf: |
     listen: "0.0.0.0:4222"
@@ -475,6 +585,9 @@ data:
       routes: $NATS_ROUTES
       authorization: $NATS_AUTHORIZATION
     }
+  second-login.conf: |
+    include login.conf
+    authorization: { users: $NATS_USERS, timeout: 15 }
 ---
 # Source: promhive/templates/rules.yaml
 apiVersion: v1
@@ -4292,16 +4405,20 @@ spec:
             - sh
             - -ec
             - |
-              bytes=$(od -An -v -tx1 /etc/nats-login/password | tr -d '\n' | sed -E 's/^( ef bb bf)?( 09| 0a| 0d| 20)*//; s/( 09| 0a| 0d| 20)*$//')
-              [ -n "$bytes" ] || { echo 'The password in the Secret for NATS is empty' >&2; exit 1; }
-              if printf '%s\n' "$bytes" | grep -Eq '^ 24 32| [^2-7]| 7f'; then
-                echo 'The password in the Secret for NATS must be one line of ASCII characters, not saved as UTF-16, and must not begin with $2' >&2
-                exit 1
-              fi
-              encoded=$(printf %s "$bytes" | tr ' ' %)
-              export NATS_ROUTES="[\"nats://promhive:${encoded}@promhive-nats-0.promhive-nats:6222\",\"nats://promhive:${encoded}@promhive-nats-1.promhive-nats:6222\",\"nats://promhive:${encoded}@promhive-nats-2.promhive-nats:6222\"]"
-              escaped=$(printf %s "$bytes" | sed 's/ /\\x/g')
-              export NATS_AUTHORIZATION="{ user: promhive, password: \"$escaped\", timeout: 15 }"
+              add_login() {
+                bytes=$(od -An -v -tx1 "$2" | tr -d '\n' | sed -E 's/^( ef bb bf)?( 09| 0a| 0d| 20)*//; s/( 09| 0a| 0d| 20)*$//')
+                [ -n "$bytes" ] || { echo 'The password in the Secret for NATS is empty' >&2; exit 1; }
+                if printf '%s\n' "$bytes" | grep -Eq '^ 24 32| [^2-7]| 7f'; then
+                  echo 'The password in the Secret for NATS must be one line of ASCII characters, not saved as UTF-16, and must not begin with $2' >&2
+                  exit 1
+                fi
+                for route in nats://promhive-nats-0.promhive-nats:6222 nats://promhive-nats-1.promhive-nats:6222 nats://promhive-nats-2.promhive-nats:6222; do routes="$routes \"nats://$1:$(printf %s "$bytes" | tr ' ' %)@${route#*//}\","; done
+                login="user: \"$1\", password: \"$(printf %s "$bytes" | sed 's/ /\\x/g')\""
+                users="$users { $login },"
+              }
+              add_login promhive /etc/nats-login/password
+              export NATS_ROUTES="[$routes]"
+              export NATS_AUTHORIZATION="{ $login, timeout: 15 }" NATS_USERS="[$users]"
               exec nats-server "$@"
             - nats-server
           args: [--config=/etc/nats/login.conf]
@@ -4341,11 +4458,11 @@ spec:
           volumeMounts:
             - { name: data, mountPath: /data }
             - { name: config, mountPath: /etc/nats }
-            - { name: login, mountPath: /etc/nats-login, readOnly: true }
+            - { name: nats-login, mountPath: /etc/nats-login, readOnly: true }
       volumes:
         - name: config
           configMap: { name: promhive-nats }
-        - name: login
+        - name: nats-login
           secret: { secretName: "promhive-nats-password", items: [{ key: password, path: password }] }
   volumeClaimTemplates:
     - metadata:
@@ -4451,11 +4568,15 @@ spec:
             - --cluster.stateful-set=promhive
             - --cluster.nats-log-size=268435456B
             - --cluster.nats-password-file=/etc/nats-login/password
+            - --cluster.password-file=/etc/nats-login/password
             - --web.open-probes
-            - --web.enable-lifecycle
           env:
             - name: POD_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
+            - name: PROMHIVE_POD_ZONE
+              valueFrom: { fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" } }
+            - name: PROMHIVE_KUBERNETES_NODE
+              valueFrom: { fieldRef: { fieldPath: spec.nodeName } }
           ports:
             - { name: http, containerPort: 9090 }
           # recovering a large head takes a while, and the server says that it lives meanwhile

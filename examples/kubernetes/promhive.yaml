@@ -1,4 +1,90 @@
 ---
+# Source: promhive/templates/networkpolicy.yaml
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: promhive-server
+  namespace: monitoring
+  labels: 
+    app.kubernetes.io/name: promhive
+    app.kubernetes.io/instance: promhive
+    app.kubernetes.io/component: server
+    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: promhive-0.11.0
+spec:
+  policyTypes: [Ingress]
+  podSelector:
+    matchLabels: 
+      app.kubernetes.io/name: promhive
+      app.kubernetes.io/instance: promhive
+      app.kubernetes.io/component: server
+  ingress:
+    - from:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: promhive
+              app.kubernetes.io/instance: promhive
+    - ports:
+        - { port: http }
+---
+# Source: promhive/templates/networkpolicy.yaml
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: promhive-alertmanager
+  namespace: monitoring
+  labels: 
+    app.kubernetes.io/name: promhive
+    app.kubernetes.io/instance: promhive
+    app.kubernetes.io/component: alertmanager
+    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: promhive-0.11.0
+spec:
+  policyTypes: [Ingress]
+  podSelector:
+    matchLabels: 
+      app.kubernetes.io/name: promhive
+      app.kubernetes.io/instance: promhive
+      app.kubernetes.io/component: alertmanager
+  ingress:
+    - from:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: promhive
+              app.kubernetes.io/instance: promhive
+    - ports:
+        - { port: http }
+---
+# Source: promhive/templates/networkpolicy.yaml
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: promhive-kube-state-metrics
+  namespace: monitoring
+  labels: 
+    app.kubernetes.io/name: promhive
+    app.kubernetes.io/instance: promhive
+    app.kubernetes.io/component: kube-state-metrics
+    app.kubernetes.io/version: "0.11.0"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: promhive-0.11.0
+spec:
+  policyTypes: [Ingress]
+  podSelector:
+    matchLabels: 
+      app.kubernetes.io/name: promhive
+      app.kubernetes.io/instance: promhive
+      app.kubernetes.io/component: kube-state-metrics
+  ingress:
+    - from:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: promhive
+              app.kubernetes.io/instance: promhive
+
+---
 # Source: promhive/templates/alertmanager.yaml
 apiVersion: v1
 kind: ServiceAccount
@@ -105,9 +191,6 @@ metadata:
     app.kubernetes.io/version: "0.11.0"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: promhive-0.11.0
-  annotations:
-    promhive.io/resource-files: restricted
-    promhive.io/resource-rules: restricted
 data:
   prometheus.yml: |
     alerting:
@@ -4126,7 +4209,6 @@ spec:
             - --kubernetes.monitors.unrestricted-rule-namespaces=monitoring
             - --kubernetes.dashboards=grafana_dashboard
             - --web.open-probes
-            - --web.enable-lifecycle
           env:
             - name: POD_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }

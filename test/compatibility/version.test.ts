@@ -40,7 +40,6 @@ it('the lock file, the chart, the image, the changelog and the docs have the ver
     'docs/kubernetes.md',
     'docs/install.md',
     'examples/kubernetes/promhive.yaml',
-    'examples/kubernetes/hive.yaml',
     'examples/kubernetes/hive-with-login.yaml',
   ]
   for (const page of pages)

@@ -1,4 +1,4 @@
-// The login of the chart's NATS: which mode an installation gets, which changes Helm refuses, and real servers with the
+// The login of the chart's NATS: what an installation gets, which changes Helm refuses, and real servers with the
 // rendered files in every state of a rollout.
 import { join } from 'node:path'
 import { jetstream, jetstreamManager } from '@nats-io/jetstream'
@@ -16,19 +16,33 @@ afterAll(() => directory.remove())
 
 const hive = (login = {}, more = {}) =>
   mergeValues({ ...small, hive: { enabled: true, nats: { login } }, server: { replicaCount: 3 } }, more)
+const second = { user: 'promhive-2', existingSecret: 'next' }
 const object = (kind, name, rest) => ({ apiVersion: 'v1', kind, metadata: { name }, ...rest })
 
 describe.skipIf(helmMissing)('without a cluster', () => {
-  it('the chart leaves a hive open, and generates no password', () => {
-    const objects = render(hive())
-    expect(argsOf(objects, 'promhive-nats')).toEqual(['--config=/etc/nats/nats.conf'])
-    expect(named(objects, 'ConfigMap', 'promhive-nats').data['nats.conf']).not.toContain('authorization')
+  it('a hive with a Secret demands the login, and its nodes demand the password', () => {
+    const objects = render(hive({ existingSecret: 'mine' }))
+    expect(objects).toEqual(render(hive({ mode: 'required', existingSecret: 'mine' })))
+    expect(argsOf(objects, 'promhive-nats')).toEqual(['--config=/etc/nats/login.conf'])
     expect(named(objects, 'Secret', 'promhive-nats-login')).toBeUndefined()
+  })
+
+  it.each([
+    ['disabled', { mode: 'disabled' }, []],
+    ['optional', { mode: 'optional' }, ['/etc/nats-login/password', '']],
+    ['required', {}, ['/etc/nats-login/password']],
+    ['being replaced', { second }, ['/etc/nats-login/password', '/etc/nats-second-login/password']],
+  ])('the passwords of nodes while the login is %s', (_, login, files) => {
+    const args = argsOf(render(hive({ existingSecret: 'mine', ...login })), 'promhive')
+    expect(args.filter((arg) => arg.startsWith('--cluster.password-file='))).toEqual(
+      files.map((file) => `--cluster.password-file=${file}`),
+    )
   })
 
   it('a container that restarts during a rollout finds the files of its own mode', () => {
     const files = (login) => named(render(hive(login)), 'ConfigMap', 'promhive-nats').data
-    for (const mode of ['optional', 'required']) expect(files({ mode, existingSecret: 'mine' })).toEqual(files())
+    for (const login of [{ mode: 'optional' }, { mode: 'required' }, { second }])
+      expect(files({ ...login, existingSecret: 'mine' })).toEqual(files({ mode: 'disabled' }))
   })
 
   it('nodes get the password of external servers', () => {
@@ -40,10 +54,12 @@ describe.skipIf(helmMissing)('without a cluster', () => {
   const external = (urls) => ({ hive: { nats: { urls } } })
   it.each([
     ['set hive.nats.login.existingSecret', hive({ mode: 'required' })],
-    ['needs hive.nats.login.mode', hive({ existingSecret: 'mine' })],
+    ['set hive.nats.login.existingSecret', hive()],
+    ['needs another user', hive({ ...locked, second: { ...second, user: 'promhive' } })],
     ['needs an image', hive(locked, { image: { tag: '0.10.0' } })],
     ['cannot be combined', hive(locked, { hive: { nats: { credentialsSecret: 'seed' } } })],
     ["the chart's own NATS", hive(locked, external('nats://ann@127.0.0.1'))],
+    ["the chart's own NATS", hive({ second }, external('nats://ann@127.0.0.1'))],
     ['needs a user', hive({ existingSecret: 'mine' }, external('nats://127.0.0.1'))],
     ['needs a user', hive({ existingSecret: 'mine' }, external('nats://ann:secret@127.0.0.1'))],
   ])('the chart refuses values with "%s"', (message, values) => expect(() => render(values)).toThrow(message))
@@ -58,6 +74,18 @@ describe.skipIf(helmMissing)('with a cluster', { timeout: 120_000 }, () => {
   }
   const optional = [nats('optional', generated), secret(generated, 'a')]
   const required = [nats('required', generated), secret(generated, 'a')]
+  /** The ConfigMap of a hive that sends the first login, and also accepts the second. */
+  function natsWith(...logins) {
+    const recorded = logins.map(({ user, existingSecret }) => ({ user, secret: existingSecret }))
+    const annotations = { 'promhive.io/login': 'required', 'promhive.io/logins': JSON.stringify(recorded) }
+    return [
+      object('ConfigMap', '', { metadata: { name: 'promhive-nats', annotations } }),
+      secret(generated, 'a'),
+      secret('next', 'b'),
+    ]
+  }
+  const first = { user: 'promhive', existingSecret: generated }
+  const swapped = { ...second, second: first }
   function statefulSet(name, secretName, updateRevision = 'old') {
     const spec = { template: { spec: { volumes: [{ name: 'data' }, { secret: { secretName } }] } } }
     const status = { currentRevision: 'old', updateRevision }
@@ -69,20 +97,26 @@ describe.skipIf(helmMissing)('with a cluster', { timeout: 120_000 }, () => {
   const include = (template, values, objects) =>
     includeWithCluster(template, values, join(directory.path, 'chart'), undefined, undefined, objects)
 
-  it.each([
-    ['a new hive', [], hive(), 'required'],
-    ['a new hive with an older image', [], hive({}, { image: { tag: '0.10.0' } }), 'disabled'],
-    ['a hive of an older chart', [nats()], hive(), 'disabled'],
-    ['a hive between the two steps', optional, hive(), 'optional'],
-    ['a locked hive', required, hive(), 'required'],
-  ])('the default for %s', async (_, objects, values, mode) => {
-    expect(await include('promhive.natsLogin', values, objects)).toBe(mode)
-  })
-
   const lock = { mode: 'required' }
   const mine = { existingSecret: 'mine' }
   it.each([
+    ['a new hive', [], {}, /^$/],
+    ['an upgrade of a locked hive', required, {}, /^$/],
+    ['an upgrade of an open hive', [nats('disabled')], {}, /send no password/],
+    ['the first step of an open hive', [nats('disabled')], { mode: 'optional' }, /^$/],
     ['locking in one step', [nats()], lock, /send no password/],
+    ['a second login', natsWith(first), { second }, /^$/],
+    ['swapping the logins', natsWith(first, second), swapped, /^$/],
+    ['swapping without the first step', natsWith(first), swapped, /their password/],
+    [
+      'swapping after a failed first step',
+      [...natsWith(first, second), statefulSet('promhive', generated)],
+      swapped,
+      /not have the Secret next/,
+    ],
+    ['removing the old login', natsWith(second, first), second, /^$/],
+    ['removing the old login without the swap', natsWith(first, second), second, /their password/],
+    ['another user while locked', required, { user: 'ann' }, /their password/],
     ['locking during the first step', [...optional, rollingOut], lock, /wait for .*statefulset\/promhive-nats/],
     ['locking while pods return to the first step', [...optional, rollingBack], lock, /wait for/],
     ['locking after the first step', [...optional, statefulSet('promhive', generated)], lock, /^$/],
@@ -109,8 +143,8 @@ describe.skipIf(helmMissing || natsMissing)('real servers', () => {
     object('Secret', 'second', { stringData: { password: `\ufeff${passwords.second}\r\n` } }),
     object('Secret', 'empty', { stringData: { password: '\n' } }),
   ]
-  const natsObjects = (mode, existingSecret = '') => [
-    ...render(hive({ mode, existingSecret })).filter(({ metadata }) => metadata.name === 'promhive-nats'),
+  const natsObjects = (mode, existingSecret = '', more = {}) => [
+    ...render(hive({ mode, existingSecret, ...more })).filter(({ metadata }) => metadata.name === 'promhive-nats'),
     ...secrets,
   ]
 
@@ -140,7 +174,7 @@ describe.skipIf(helmMissing || natsMissing)('real servers', () => {
     let recordCount = 0
 
     async function withClient(server, pass, use) {
-      const login = pass && { user: 'promhive', pass }
+      const login = pass && { user: pass === passwords.second ? 'promhive-2' : 'promhive', pass }
       const connection = await connect({ servers: server.addresses.get('client'), reconnect: false, ...login })
       return use(connection).finally(() => connection.close())
     }
@@ -168,11 +202,12 @@ describe.skipIf(helmMissing || natsMissing)('real servers', () => {
       }
     }
     /** @param clientPasswords what the nodes may send during this rollout. */
-    async function rollOut(objects, clientPasswords) {
+    async function rollOut(objects, clientPasswords, { isLocked = false } = {}) {
       for (const server of servers.toReversed()) {
         logs.push(server.process.log)
         await replace(server, objects)
         for (const password of clientPasswords) await expectOneCluster(password)
+        if (isLocked) expect(await admitted()).not.toContain(true)
       }
     }
     const ports = servers.flatMap(({ addresses }) => [addresses.get('client'), addresses.get('cluster')])
@@ -183,13 +218,15 @@ describe.skipIf(helmMissing || natsMissing)('real servers', () => {
     await rollOut(natsObjects('required', 'first'), [passwords.first])
     expect(await admitted()).not.toContain(true)
 
-    await rollOut(natsObjects('optional', 'first'), [passwords.first])
-    await rollOut(natsObjects('optional', 'second'), [passwords.first, passwords.second])
-    await rollOut(natsObjects('required', 'second'), [passwords.second])
-    expect(await admitted()).not.toContain(true)
+    const old = { user: 'promhive', existingSecret: 'first' }
+    const next = { user: 'promhive-2', existingSecret: 'second' }
+    const locked = { isLocked: true }
+    await rollOut(natsObjects('required', 'first', { second: next }), [passwords.first], locked)
+    await rollOut(natsObjects('required', 'second', { ...next, second: old }), Object.values(passwords), locked)
+    await rollOut(natsObjects('required', 'second', next), [passwords.second], locked)
     await expect(withClient(servers[0], passwords.first, async () => {})).rejects.toThrow('Authorization Violation')
 
     const log = [...logs, ...servers.map((server) => server.process.log)].join()
-    expect(log).not.toMatch(/\$x|%24%78|promhive:(?!xxxxx)\S+@/)
+    expect(log).not.toMatch(/\$x|%24%78|promhive(-2)?:(?!xxxxx)\S+@/)
   })
 })

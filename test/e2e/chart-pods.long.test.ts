@@ -22,7 +22,7 @@ const choices = {
   shape: {
     alone: {},
     hive: hive(2, 1, { replicaCount: 1, login }),
-    'three NATS': hive(3, 2, {}),
+    'three NATS': hive(3, 2, { login }),
     'existing NATS': hive(2, 1, {}),
   },
   path: {

@@ -1,9 +1,9 @@
-// What the chart renders for the values of released charts, and for those about permissions, NATS and flags.
-import { cpSync, readdirSync, readFileSync } from 'node:fs'
+// What the chart renders by default, and for the values about permissions, NATS and flags.
+import { execFileSync } from 'node:child_process'
+import { cpSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
-import { parse } from 'yaml'
-import { isMap, mergeValues } from '../../src/config/chart/helm-values.ts'
+import { mergeValues } from '../../src/config/chart/helm-values.ts'
 import { parseServeFlags } from '../../src/config/serve-flags.ts'
 import {
   argsOf,
@@ -16,79 +16,64 @@ import {
   small,
 } from '../support/kubernetes/helm.ts'
 import { temporaryDirectory } from '../support/processes.ts'
+import { releases } from '../support/releases.ts'
+import { root } from '../support/server.ts'
 
 const directory = temporaryDirectory()
 afterAll(() => directory.remove())
-const hive = { hive: { enabled: true }, server: { replicaCount: 3 }, alertmanager: { replicaCount: 2 } }
+const hive = {
+  hive: { enabled: true, nats: { login: { existingSecret: 'nats' } } },
+  server: { replicaCount: 3 },
+  alertmanager: { replicaCount: 2 },
+}
 const renderSmall = (values, options) => render(mergeValues(small, values), options)
 const flagsOf = (objects) => parseServeFlags(argsOf(objects, 'promhive').slice(1), { program: '', version: '' }).flags
 
-/** The values.yaml of each released chart, without comments. Add that of every new release. */
-const released = join(import.meta.dirname, 'released-values')
-/** `helm upgrade --reuse-values` renders the new templates with the values.yaml of the installed chart. */
-function reusing(file) {
-  const chart = join(directory.path, file)
-  cpSync(chartDirectory, chart, {
-    recursive: true,
-    filter: (path) => !path.endsWith('.json') || path.endsWith('schema.json'),
-  })
-  cpSync(join(released, file), join(chart, 'values.yaml'))
-  return { chart, flags: ['--is-upgrade'] }
-}
-
-describe.skipIf(helmMissing)('--reuse-values', () => {
-  const on = { enabled: true }
-  const everything = mergeValues(hive, {
-    defaultRules: { create: true },
-    grafana: { dashboards: on, datasource: on },
-    'prometheus-node-exporter': on,
-    'kube-state-metrics': on,
-    kubeScheduler: on,
-    networkPolicy: on,
-    serviceMonitor: on,
-    alertmanager: { configs: on, ingress: on },
+describe.skipIf(helmMissing)('values', () => {
+  // `helm upgrade --reuse-values` renders the new templates with the values.yaml of the installed chart
+  it.each([releases[1], releases.at(-1)])('that are the defaults of the chart %s are refused', (commit) => {
+    const chart = join(directory.path, commit)
+    cpSync(chartDirectory, chart, { recursive: true })
+    writeFileSync(
+      join(chart, 'values.yaml'),
+      execFileSync('git', ['show', `${commit}:charts/promhive/values.yaml`], { cwd: root }),
+    )
+    expect(() => render({}, { chart, flags: ['--is-upgrade'] })).toThrow('upgrade with --reset-then-reuse-values')
   })
 
-  it.each(readdirSync(released))('of %s renders the same workloads as the current values', (file) => {
-    // Without what the old values set differently
-    const comparable = (objects) =>
-      JSON.stringify(objects.filter(({ kind }) => kind !== 'ConfigMap' && kind !== 'Secret')).replace(
-        /"(checksum\/config|terminationGracePeriodSeconds)":[^,}]+|"image":"nats:[^"]+"/g,
-        '',
-      )
-    const values = mergeValues(everything, {
-      defaultRules: { create: false },
-      grafana: { dashboards: { enabled: false } },
-    })
-    expect(comparable(render(values, reusing(file)))).toBe(comparable(render(values, { flags: ['--is-upgrade'] })))
-    expect(named(render(everything, reusing(file)), 'ConfigMap', 'promhive-rules')).toBeDefined()
-  })
-
-  it('of the first chart starts nothing new', () => {
-    const objects = render({}, reusing('494b5ae.yaml'))
-    expect(objects.filter(({ spec }) => spec?.template).map(({ metadata }) => metadata.name)).toEqual([
-      'promhive-alertmanager',
-      'promhive',
-    ])
-    expect(objects.filter(({ kind }) => kind === 'ClusterRole')).toHaveLength(1)
-  })
-
-  it('does not restore a default that the user has removed', () => {
+  it('do not restore a default that the user has removed', () => {
     const objects = renderSmall({ 'kube-state-metrics': { nodeSelector: null } })
     expect(named(objects, 'Deployment', 'promhive-kube-state-metrics').spec.template.spec.nodeSelector).toBeUndefined()
   })
+
+  it('give the same closed objects in an installation and an upgrade', () => {
+    const values = mergeValues(hive, { access: { existingSecret: 'access' } })
+    const objects = renderSmall(values)
+    expect(renderSmall(values, { flags: ['--is-upgrade'] })).toEqual(objects)
+    expect(flagsOf(objects)).toMatchObject({ 'web.enable-lifecycle': false })
+    expect(argsOf(objects, 'promhive')).toContain('--kubernetes.monitors.unrestricted-rule-namespaces=monitoring')
+    expect(openPorts(objects)).toEqual({ server: ['http'], alertmanager: ['http'], 'kube-state-metrics': [], nats: [] })
+  })
+
+  it("open a sidecar's ports like the web port", () => {
+    const sidecarContainers = {
+      proxy: { image: 'proxy:1', ports: [{ containerPort: 4180 }] },
+      logs: { image: 'logs:1' },
+    }
+    expect(openPorts(renderSmall({ server: { sidecarContainers } })).server).toEqual(['http', 4180])
+  })
 })
 
-it('the fallback values equal the defaults, except that they switch parts off', () => {
-  const read = (file) => parse(readFileSync(join(chartDirectory, file), 'utf8'), { merge: true })
-  const withoutSwitches = (values) =>
-    Object.fromEntries(
-      Object.entries(values).flatMap(([key, value]) =>
-        value === false ? [] : [[key, isMap(value) ? withoutSwitches(value) : value]],
-      ),
-    )
-  expect(read('values.yaml')).toMatchObject(withoutSwitches(read('fallback-values.yaml')))
-})
+/** For each component with a NetworkPolicy, the ports that pods outside the release reach. */
+const openPorts = (objects) =>
+  Object.fromEntries(
+    objects
+      .filter(({ kind }) => kind === 'NetworkPolicy')
+      .map(({ spec }) => [
+        spec.podSelector.matchLabels['app.kubernetes.io/component'],
+        spec.ingress.filter(({ from }) => from === undefined).flatMap(({ ports }) => ports.map(({ port }) => port)),
+      ]),
+  )
 
 describe.skipIf(helmMissing)('permissions', () => {
   /** The namespaces in which an account may list a resource; `*` for all. */
@@ -123,30 +108,15 @@ describe.skipIf(helmMissing)('permissions', () => {
       expect(granted(everywhere, account, 'secrets')).toEqual(['*'])
   })
 
-  it('restricts the rules of tenants by default only if a cluster confirms that the installation is new', async () => {
-    const isRestricted = (values) =>
-      argsOf(renderSmall(values), 'promhive').some((arg) => arg.includes('-rule-namespaces='))
-    const access = { existingSecret: 'access' }
-    expect(isRestricted({ access })).toBe(false)
-    expect(isRestricted({ access, monitors: { unrestrictedRuleNamespaces: [] } })).toBe(true)
-    expect(
-      await includeWithCluster('promhive.unrestrictedRuleNamespaces', { access }, join(directory.path, 'new')),
-    ).toBe('monitoring')
-  })
-
   it.each([
-    ['a new installation', [], null, 'monitoring'],
-    ['a new installation with a list', [], ['shop'], 'monitoring,shop'],
-    ['an older installation', ['--is-upgrade'], null, undefined],
-    ['an older installation with an empty list', ['--is-upgrade'], [], 'monitoring'],
-  ])('for files and rules in %s', (_, flags, fileNamespaces, expected) => {
-    const objects = renderSmall(
-      {
-        monitors: { fileNamespaces, unrestrictedRuleNamespaces: fileNamespaces },
-        alertmanager: { configs: { fileNamespaces } },
-      },
-      { flags },
-    )
+    [null, 'monitoring'],
+    [[], 'monitoring'],
+    [['shop'], 'monitoring,shop'],
+  ])('for files and rules with the namespaces %j', (fileNamespaces, expected) => {
+    const objects = renderSmall({
+      monitors: { fileNamespaces, unrestrictedRuleNamespaces: fileNamespaces },
+      alertmanager: { configs: { fileNamespaces } },
+    })
     for (const name of ['promhive', 'promhive-alertmanager'])
       expect(argsOf(objects, name).find((arg) => arg.includes('.file-namespaces='))?.split('=')[1]).toBe(expected) // prettier-ignore
     expect(
@@ -154,9 +124,6 @@ describe.skipIf(helmMissing)('permissions', () => {
         .find((arg) => arg.includes('-rule-namespaces='))
         ?.split('=')[1],
     ).toBe(expected)
-    // Later upgrades recognize a new installation by this
-    for (const kind of ['files', 'rules'])
-      expect(named(objects, 'ConfigMap', 'promhive').metadata.annotations?.[`promhive.io/resource-${kind}`]).toBe(flags.length === 0 ? 'restricted' : undefined) // prettier-ignore
   })
 })
 
@@ -198,7 +165,7 @@ describe.skipIf(helmMissing)('NATS', () => {
     },
     {
       name: 'on external servers',
-      values: { hive: { nats: { urls: 'nats://127.0.0.1:1' } } },
+      values: { hive: { nats: { urls: 'nats://ann@127.0.0.1:1' } } },
       maxFile: NaN,
       logSize: 0,
     },
@@ -216,7 +183,7 @@ describe.skipIf(helmMissing)("the user's flags", () => {
     const extraArgs = {
       'cluster.nats-log-size': '1GB',
       'storage.tsdb.retention.time': '1d',
-      'web.enable-lifecycle': false,
+      'web.open-probes': false,
       'query.max-samples': 5e7,
     }
     expect(flagsOf(renderSmall(mergeValues(hive, { server: { extraArgs } })))).toMatchObject({
@@ -240,14 +207,12 @@ describe.skipIf(helmMissing)("the user's flags", () => {
 })
 
 describe.skipIf(helmMissing)('zones', { timeout: 120_000 }, () => {
-  const upgrade = { flags: ['--is-upgrade'] }
   it.each([
-    ['rendering without a cluster, which may be an upgrade', null, {}, false],
-    ['rendering that asks for them', true, {}, true],
-    ['an upgrade', null, upgrade, false],
-    ['an upgrade that asks for them', true, upgrade, true],
-  ])('%s', (_, zoneAware, options, isPassed) => {
-    const objects = renderSmall(mergeValues(hive, { hive: { zoneAware } }), options)
+    [null, true],
+    [true, true],
+    [false, false],
+  ])('with zoneAware: %s', (zoneAware, isPassed) => {
+    const objects = renderSmall(mergeValues(hive, { hive: { zoneAware } }))
     const names = podOf(objects, 'promhive').containers[0].env.map(({ name }) => name)
     expect(names).toEqual(['POD_NAME', ...(isPassed ? ['PROMHIVE_POD_ZONE', 'PROMHIVE_KUBERNETES_NODE'] : [])])
     for (const name of ['promhive', 'promhive-nats']) {
@@ -258,23 +223,16 @@ describe.skipIf(helmMissing)('zones', { timeout: 120_000 }, () => {
     }
   })
 
+  const withoutZones = { args: ['--cluster.nats=n'] }
   it.each([
-    [null, 'true'],
-    [false, ''],
-  ])('an installation with zoneAware: %s', async (zoneAware, expected) => {
+    ['a hive without zones', withoutZones, null, /set hive.zoneAware/],
+    ['a hive without zones that asks for them', withoutZones, true, /^$/],
+    ['a hive with zones', { ...withoutZones, env: [{ name: 'PROMHIVE_POD_ZONE' }] }, null, /^$/],
+  ])('check an upgrade of %s', async (name, container, zoneAware, message) => {
+    const installed = { replicas: 3, template: { spec: { containers: [container] } } }
     const values = mergeValues(hive, { hive: { zoneAware } })
-    expect(await includeWithCluster('promhive.isZoneAware', values, join(directory.path, `zones-${zoneAware}`))).toBe(
-      expected,
-    )
-  })
-
-  it.each([
-    ['a single node', { args: ['serve'] }, 'true'],
-    ['a hive without zones', { args: ['--cluster.nats=n'] }, ''],
-    ['a hive with zones', { args: ['--cluster.nats=n'], env: [{ name: 'PROMHIVE_POD_ZONE' }] }, 'true'],
-  ])('an upgrade of %s', async (name, container, expected) => {
-    const installed = { template: { spec: { containers: [container] } } }
-    expect(await includeWithCluster('promhive.isZoneAware', hive, join(directory.path, name), installed)).toBe(expected)
+    const result = includeWithCluster('promhive.checkHiveChange', values, join(directory.path, name), installed)
+    expect(await result.catch(String)).toMatch(message)
   })
 })
 
@@ -294,16 +252,16 @@ describe.skipIf(helmMissing)('upgrades', () => {
     expect(readinessProbe.httpGet.path).toBe(isCurrent ? '/-/available' : '/-/ready')
   })
 
-  const single = ['serve']
-  const node = ['--cluster.nats=n']
+  const single = { args: ['serve'] }
+  const node = { args: ['--cluster.nats=n'], env: [{ name: 'PROMHIVE_POD_ZONE' }] }
   it.each([
     ['one server to three nodes', single, 'new', hive, /must run as a hive before/],
     ['one server to one node', single, 'new', { hive: { enabled: true } }, /^$/],
     ['one node to three, before its pod is updated', node, 'old', hive, /must run as a hive before/],
     ['one node to three', node, 'new', hive, /^$/],
     ['one node to a single server', node, 'new', {}, /cannot start alone/],
-  ])('check the change from %s', async (_, args, currentRevision, values, message) => {
-    const installed = { replicas: 1, template: { spec: { containers: [{ args }] } } }
+  ])('check the change from %s', async (_, container, currentRevision, values, message) => {
+    const installed = { replicas: 1, template: { spec: { containers: [container] } } }
     const status = { currentRevision, updateRevision: 'new' }
     const chart = join(directory.path, 'hive-change')
     const result = includeWithCluster('promhive.checkHiveChange', values, chart, installed, status)

@@ -73,7 +73,10 @@ const find = (objects: readonly KubernetesObject[], kind: string, name: string):
   objects.find((one) => one.kind === kind && one.metadata.name === name)!
 const containerOf = (objects: readonly KubernetesObject[], name: string): Container =>
   find(objects, 'StatefulSet', name).spec.template.spec.containers[0]!
-const hive = ['--set', 'hive.enabled=true,server.replicaCount=3,alertmanager.replicaCount=2']
+const hive = [
+  '--set',
+  'hive.enabled=true,server.replicaCount=3,alertmanager.replicaCount=2,hive.nats.login.existingSecret=nats',
+]
 
 /** What a schema of the API does not know: names that must fit together. */
 function check(objects: readonly KubernetesObject[]): void {
@@ -125,7 +128,7 @@ describe.skipIf(missingPrograms(helm))('the Helm chart', () => {
       [
         ...hive,
         '--set', 'server.ingress.enabled=true,server.ingress.hosts={a.example.org},serviceMonitor.enabled=true,server.baseURL=https://a.example.org/p/',
-        '--set', 'monitors.selector=a=b,hive.nats.credentialsSecret=nats,server.retentionSize=5GB,server.extraArgs.log\\.level=debug,server.extraArgs.web\\.enable-admin-api=true',
+        '--set', 'monitors.selector=a=b,hive.nats.login.mode=disabled,hive.nats.credentialsSecret=nats,server.retentionSize=5GB,server.extraArgs.log\\.level=debug,server.extraArgs.web\\.enable-admin-api=true',
         '--set', 'ruleFiles.mine.groups[0].name=g,alertmanager.templates.mail=text,server.podLabels.a=b,server.persistentVolume.enabled=false',
       ],
     ],
@@ -259,7 +262,10 @@ describe.skipIf(missingPrograms(helm))('the Helm chart', () => {
 
   it.each([
     ['server.replicaCount=2', 'need hive.enabled'],
-    ['hive.enabled=true,server.replicaCount=2,server.persistentVolume.existingClaim=a', 'one pod alone'],
+    [
+      'hive.enabled=true,hive.nats.login.existingSecret=nats,server.replicaCount=2,server.persistentVolume.existingClaim=a',
+      'one pod alone',
+    ],
     ['alertmanager.config.receivers[0].name=team', 'names the receiver "default"'],
     ['alertmanager.config.route.routes[0].receiver=typo', 'names the receiver "typo"'],
     ['server.retention=long', '/server/retention'],
@@ -269,7 +275,7 @@ describe.skipIf(missingPrograms(helm))('the Helm chart', () => {
   it('manifests in examples/ are current: charts/render.sh makes them anew', () => {
     execFileSync(join(root, 'charts/render.sh'), [directory, directory], { env: { ...process.env, HELM: helm } })
     const committed = join(root, 'examples/kubernetes')
-    expect(readdirSync(committed).toSorted()).toEqual(['hive-with-login.yaml', 'hive.yaml', 'promhive.yaml'])
+    expect(readdirSync(committed).toSorted()).toEqual(['hive-with-login.yaml', 'promhive.yaml'])
     // the objects count: versions of Helm differ in white space
     const sorted = (folder: string, file: string) =>
       objectsOf(readFileSync(join(folder, file), 'utf8')).toSorted((a, b) =>
@@ -284,7 +290,7 @@ describe('manifests in examples/kubernetes', () => {
   const read = (file: string): KubernetesObject[] =>
     objectsOf(readFileSync(join(root, 'examples/kubernetes', file), 'utf8'))
   it('fit together', () => {
-    for (const file of ['promhive.yaml', 'hive.yaml', 'hive-with-login.yaml']) {
+    for (const file of ['promhive.yaml', 'hive-with-login.yaml']) {
       check(read(file))
       const secret = find(read(file), 'Secret', 'promhive-alertmanager')
       const path = join(directory, 'alertmanager.yml')
@@ -303,7 +309,9 @@ describe('manifests in examples/kubernetes', () => {
 
   it.each(['10.0.0.1', 'fd00::1'])('let an Alertmanager advertise the address %s of its pod', (ip) => {
     const flag = '--cluster.advertise-address='
-    const given = containerOf(read('hive.yaml'), 'promhive-alertmanager').args.find((arg) => arg.startsWith(flag))!
+    const given = containerOf(read('hive-with-login.yaml'), 'promhive-alertmanager').args.find((arg) =>
+      arg.startsWith(flag),
+    )!
     expect(parseAddress(given.slice(flag.length).replace('$(POD_IP)', ip))).toEqual({ host: ip, port: 9094 })
   })
 
@@ -357,17 +365,19 @@ describe('manifests in examples/kubernetes', () => {
   })
 
   it.skipIf(natsMissing)('a node of the hive starts as rendered, and waits for NATS', async () => {
-    const objects = read('hive.yaml')
+    const objects = read('hive-with-login.yaml')
     const api = new KubernetesApi()
     const [served, nats] = await Promise.all([serveKubernetes(api), startNats()])
     const home = new ServerHome({
       config: find(objects, 'ConfigMap', 'promhive').data!['prometheus.yml']!,
-      files: { kubeconfig: served.kubeconfig },
+      files: { kubeconfig: served.kubeconfig, password: 'secret' },
     })
     const local: Readonly<Record<string, string>> = {
       '--config.file': join(home.path, 'prometheus.yml'),
       '--storage.tsdb.path': home.dataDirectory,
-      '--cluster.nats': nats.url,
+      '--cluster.nats': nats.url.replace('//', '//promhive@'),
+      '--cluster.nats-password-file': join(home.path, 'password'),
+      '--cluster.password-file': join(home.path, 'password'),
       '--cluster.address': 'http://127.0.0.1:1',
     }
     const args = containerOf(objects, 'promhive')

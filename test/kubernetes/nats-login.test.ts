@@ -10,9 +10,8 @@ import {
   workloadValues,
 } from '../support/kubernetes/workload-checks.ts'
 import { admitsAnonymous } from '../support/nats/anonymous.js'
+import { releases } from '../support/releases.ts'
 
-/** Release 0.10.0, whose chart is the last without a login. */
-const releaseWithoutLogin = 'a0e1eb91'
 const pods = ['promhive-0', 'promhive-1', 'promhive-2']
 const natsPods = ['promhive-nats-0', 'promhive-nats-1', 'promhive-nats-2']
 const natsPorts = natsPods.flatMap((pod) => [4222, 6222].map((port) => `${pod}.promhive-nats:${port}`))
@@ -50,25 +49,21 @@ describe.skipIf(skipped || !previousImage)(`a hive without a login ${skipped}`, 
     return output
   }
 
-  beforeAll(
-    () => deployWithWorkload(installation, () => installation.deployEarlier(releaseWithoutLogin, values)),
-    stepMs,
-  )
+  const open = mergeValues(values, { hive: { nats: { login: { mode: 'disabled' } } } })
+  beforeAll(() => deployWithWorkload(installation, () => installation.deployEarlier(releases.at(-1), open)), stepMs)
   afterAll(() => installation.remove(), stepMs)
 
-  it('stays open in an upgrade, with warnings', async () => {
-    expect(await step(() => installation.deploy(values))).toContain(`WARNING: ${warning}`)
+  it('is upgraded and locked in two steps', async () => {
+    await expect(installation.deploy(values)).rejects.toThrow('mode=optional')
+    const optional = mergeValues(values, { hive: { nats: { login: { mode: 'optional' } } } })
+    expect(await step(() => installation.deploy(optional))).toContain(`WARNING: ${warning}`)
     await expectLogin(installation, { isRequired: false })
-  })
 
-  it('is locked in two steps', async () => {
-    await expect(installation.set('hive.nats.login.mode=required')).rejects.toThrow('mode=optional')
-    await step(() => installation.set('hive.nats.login.mode=optional'))
     expect(await step(() => installation.set('hive.nats.login.mode=required'))).not.toContain(warning)
     await expectLogin(installation, { isRequired: true })
   })
 
-  it('gets another password in three steps', async () => {
+  it('gets another password in three steps, and stays locked', { timeout: 2 * stepMs }, async () => {
     const stringData = { password: '1e3/+$(a) "b"@%\n' }
     await installation.kubectl('create -f -', {
       apiVersion: 'v1',
@@ -76,13 +71,14 @@ describe.skipIf(skipped || !previousImage)(`a hive without a login ${skipped}`, 
       metadata: { name: 'new' },
       stringData,
     })
-    await expect(installation.set('hive.nats.login.existingSecret=new')).rejects.toThrow('mode=optional')
+    await expect(installation.set('hive.nats.login.existingSecret=new')).rejects.toThrow('Replace the password')
 
-    // The previous revision has the mode `optional`, so this also shows that a rollback works
-    await step(() => installation.helm(['rollback', 'promhive', '--wait', '--timeout=10m']))
-    await step(() => installation.set('hive.nats.login.existingSecret=new'))
-    await step(() => installation.set('hive.nats.login.mode=required'))
-    await expectLogin(installation, { isRequired: true })
+    const old = { user: 'promhive', existingSecret: 'promhive-nats-login' }
+    const next = { user: 'promhive-2', existingSecret: 'new' }
+    for (const login of [{ second: next }, { ...next, second: old }, next]) {
+      await step(() => installation.deploy(mergeValues(values, { hive: { nats: { login } } })))
+      await expectLogin(installation, { isRequired: true })
+    }
   })
 
   it('has no false alerts afterwards', () => expectNoFalseAlerts(installation))
@@ -126,12 +122,17 @@ describe.skipIf(skipped)(`a new hive ${skipped}`, { timeout: stepMs }, () => {
 
   it('is repaired after its Secret has been deleted', async () => {
     await installation.kubectl('delete secret promhive-nats-login')
-    await expect(installation.deploy(hive)).rejects.toThrow('mode=optional')
+    await expect(installation.deploy(hive)).rejects.toThrow('Replace the password')
 
-    const secret = { apiVersion: 'v1', kind: 'Secret', metadata: { name: 'new' }, stringData: { password: 'new' } }
+    const password = await installation.kubectl('exec promhive-0 -- cat /etc/nats-login/password')
+    const secret = {
+      apiVersion: 'v1',
+      kind: 'Secret',
+      metadata: { name: 'promhive-nats-login' },
+      stringData: { password },
+    }
     await installation.kubectl('create -f -', secret)
-    await installation.set('hive.nats.login.mode=optional,hive.nats.login.existingSecret=new')
-    await installation.set('hive.nats.login.mode=required')
+    await installation.set('hive.nats.login.existingSecret=promhive-nats-login')
     await expectLogin(installation, { isRequired: true })
     await expect.poll(() => installation.query('up'), patiently).not.toEqual([])
   })

@@ -19,12 +19,14 @@ it("the PromQL grammar has the version of CodeMirror's PromQL mode", () => {
   expect(paths.filter((path) => path.endsWith('/lezer-promql'))).toEqual(['node_modules/@prometheus-io/lezer-promql'])
 })
 
-it.each(['Dockerfile', 'docker-compose.yml', 'examples/kubernetes/hive.yaml', 'test/support/containers/hive.ts'])(
-  '%s takes the image of the tested NATS',
-  (path) => {
-    expect(read(path).match(/\bnats:\d[\w.-]*-alpine/g)).toEqual([`nats:${natsVersion}-alpine`])
-  },
-)
+it.each([
+  'Dockerfile',
+  'docker-compose.yml',
+  'examples/kubernetes/hive-with-login.yaml',
+  'test/support/containers/hive.ts',
+])('%s takes the image of the tested NATS', (path) => {
+  expect(read(path).match(/\bnats:\d[\w.-]*-alpine/g)).toEqual([`nats:${natsVersion}-alpine`])
+})
 
 it("GitHub's workflow runs the tests on the oldest Node", () => {
   expect(read('.github/workflows/ci.yml')).toContain(`version: ['${oldestNode}', latest]`)

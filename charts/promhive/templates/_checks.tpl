@@ -15,6 +15,10 @@ the hive, and answer queries and evaluate rules without its history.
 {{- if and $grows (or (not $wasHive) $isRollingOut) -}}
 {{- fail (printf "%s-0 has the samples, so it must run as a hive before other pods start: upgrade with `--set hive.enabled=true,server.replicaCount=1 --wait` first, and then raise server.replicaCount" $name) -}}
 {{- end -}}
+{{- $getsZones := and .Values.hive.enabled (kindIs "invalid" .Values.hive.zoneAware) (not (contains "PROMHIVE_POD_ZONE" (toJson $installed.spec))) -}}
+{{- if and $wasHive $getsZones -}}
+{{- fail (printf "%s has ignored zones, and a node that is alone in its zone would get a copy of every shard: set hive.zoneAware to true if its pods are spread evenly over the zones, or to false" $name) -}}
+{{- end -}}
 {{- if and $wasHive (not $isHive) -}}
 {{- fail (printf "%s is a hive, whose nodes cannot start alone: keep hive.enabled=true, which also works with server.replicaCount=1. If its volume has the data of a single server, delete the StatefulSet first" $name) -}}
 {{- end -}}

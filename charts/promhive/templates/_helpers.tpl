@@ -102,7 +102,7 @@ true
 {{ .Values.hive.nats.urls }}
 {{- else -}}
 {{- $name := printf "%s-nats" (include "promhive.fullname" .) -}}
-{{- $user := ternary "" "promhive@" (empty (include "promhive.natsLoginSecret" .)) -}}
+{{- $user := ternary "" (print .Values.hive.nats.login.user "@") (eq (include "promhive.natsLogin" .) "disabled") -}}
 {{- $urls := list -}}
 {{- range $i := until (int .Values.hive.nats.replicaCount) -}}
 {{- $urls = append $urls (printf "nats://%s%s-%d.%s:4222" $user $name $i $name) -}}
@@ -242,24 +242,6 @@ topologySpreadConstraints:
 - name: data
   persistentVolumeClaim: { claimName: {{ .volume.existingClaim }} }
 {{- end }}
-{{- end -}}
-
-{{/*
-Not empty if the nodes of a hive get their zones. An upgrade does not turn this on for an existing hive: volumes tie its pods to their zones,
-and a node that is alone in one of two zones would get a copy of every shard.
-*/}}
-{{- define "promhive.isZoneAware" -}}
-{{- if kindIs "bool" .Values.hive.zoneAware -}}
-{{- ternary "true" "" .Values.hive.zoneAware -}}
-{{- else if not .Release.IsUpgrade -}}
-{{- include "promhive.hasCluster" . -}}
-{{- else -}}
-{{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "promhive.fullname" .) -}}
-{{- $spec := toJson $installed.spec -}}
-{{- if and $installed (or (contains "PROMHIVE_POD_ZONE" $spec) (not (contains "--cluster.nats=" $spec))) -}}
-true
-{{- end -}}
-{{- end -}}
 {{- end -}}
 
 {{/* On different machines, where that can be: (dict "root" $ "component" "server") */}}

@@ -1,45 +1,10 @@
 {{/*
-Not empty for an installation from before resources lost their access to files. Later ones mark their ConfigMap, because their upgrades must stay restricted.
+Namespaces whose resources may name files, or whose rules reach all tenants, separated by commas: (list $ "namespace/prometheus" $listed). The owner of the
+Prometheus resource can name files in its scrape classes anyway.
 */}}
-{{- define "promhive.hasOpenFiles" -}}
-{{- if .Release.IsUpgrade -}}
-{{- $installed := lookup "v1" "ConfigMap" .Release.Namespace (include "promhive.fullname" .) -}}
-{{- if ne (dig "metadata" "annotations" "promhive.io/resource-files" "" $installed) "restricted" -}}
-true
-{{- end -}}
-{{- end -}}
-{{- end -}}
-
-{{/* Namespaces whose resources may name files, separated by commas; empty: not restricted. (dict "root" $ "values" .Values.monitors) */}}
-{{- define "promhive.fileNamespaces" -}}
-{{- if or (kindIs "slice" .values.fileNamespaces) (not (include "promhive.hasOpenFiles" .root)) -}}
-{{- /* The owner of the Prometheus resource can name files in its scrape classes anyway */ -}}
-{{- $ofPrometheus := first (splitList "/" (default "" .values.prometheus)) -}}
-{{- concat (list .root.Release.Namespace $ofPrometheus) (default list .values.fileNamespaces) | compact | uniq | join "," -}}
-{{- end -}}
-{{- end -}}
-
-{{/* Not empty for an installation that may be from before PrometheusRules were restricted to their tenants. Later ones mark their ConfigMap. */}}
-{{- define "promhive.hasOpenRules" -}}
-{{- if .Release.IsUpgrade -}}
-{{- $installed := lookup "v1" "ConfigMap" .Release.Namespace (include "promhive.fullname" .) -}}
-{{- if ne (dig "metadata" "annotations" "promhive.io/resource-rules" "" $installed) "restricted" -}}
-true
-{{- end -}}
-{{- else if or (.Values.access).existingSecret (contains "web.access.file" (toJson .Values.server)) -}}
-{{- if not (include "promhive.hasCluster" .) -}}
-true
-{{- end -}}
-{{- end -}}
-{{- end -}}
-
-{{/* Namespaces whose PrometheusRules reach all tenants, separated by commas; empty: not restricted. */}}
-{{- define "promhive.unrestrictedRuleNamespaces" -}}
-{{- $listed := .Values.monitors.unrestrictedRuleNamespaces -}}
-{{- if or (kindIs "slice" $listed) (not (include "promhive.hasOpenRules" .)) -}}
-{{- $ofPrometheus := first (splitList "/" (default "" .Values.monitors.prometheus)) -}}
-{{- concat (list .Release.Namespace $ofPrometheus) (default list $listed) | compact | uniq | join "," -}}
-{{- end -}}
+{{- define "promhive.trustedNamespaces" -}}
+{{- $ofPrometheus := first (splitList "/" (default "" (index . 1))) -}}
+{{- concat (list (first .).Release.Namespace $ofPrometheus) (default list (last .)) | compact | uniq | join "," -}}
 {{- end -}}
 
 {{/* Not empty if the cluster lacks this namespace, so that a Role in it would fail the installation: (dict "root" $ "namespace" "shop") */}}

@@ -1,33 +1,16 @@
 {{/*
-Completes and checks the values; every template begins with this. Values from the first chart (`helm upgrade --reuse-values`) lack whole sections, and get
-fallback-values.yaml. Other values do not, because a key that the user has removed with null must stay removed. Templates must therefore work without any
-value that was added later.
+Checks the values; every template begins with this. `helm upgrade --reuse-values` brings the defaults of the installed chart, which may be less safe than
+these. They are recognized by the absence of the newest value.
 */}}
 {{- define "promhive.values" -}}
-{{- $isOld := not (hasKey .Values.alertmanager "configs") -}}
-{{- range list "defaultRules" "grafana" "prometheus-node-exporter" "kube-state-metrics" "kubeControllerManager" "kubeScheduler" "networkPolicy" -}}
-{{- $isOld = or $isOld (not (hasKey $.Values .)) -}}
-{{- end -}}
-{{- if $isOld -}}
-{{- include "promhive.fill" (list .Values (fromYaml (.Files.Get "fallback-values.yaml"))) -}}
+{{- if not (((.Values.hive).nats).login).user -}}
+{{- fail "hive.nats.login.user is missing, so these are the defaults of an older chart: upgrade with --reset-then-reuse-values or your values file, instead of --reuse-values" -}}
 {{- end -}}
 {{- if and (gt (int .Values.server.replicaCount) 1) (not .Values.hive.enabled) -}}
 {{- fail "server.replicaCount is more than 1: several nodes need hive.enabled" -}}
 {{- end -}}
 {{- if and .Values.monitors.prometheus (or .Values.monitors.selector .Values.monitors.namespaceSelector) -}}
 {{- fail "monitors.prometheus names a resource that has selectors: leave monitors.selector and monitors.namespaceSelector empty" -}}
-{{- end -}}
-{{- end -}}
-
-{{/* Adds missing keys to a map: (list $map $defaults). `merge` would also replace false and empty values. */}}
-{{- define "promhive.fill" -}}
-{{- $map := first . -}}
-{{- range $key, $value := last . -}}
-{{- if not (hasKey $map $key) -}}
-{{- $_ := set $map $key $value -}}
-{{- else if and (kindIs "map" $value) (kindIs "map" (get $map $key)) -}}
-{{- include "promhive.fill" (list (get $map $key) $value) -}}
-{{- end -}}
 {{- end -}}
 {{- end -}}
 

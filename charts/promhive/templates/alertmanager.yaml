@@ -39,7 +39,7 @@
 {{- end }}
 {{- if $follows }}
 {{- $flags = append $flags "kubernetes.configs" }}
-{{- $files := include "promhive.fileNamespaces" (dict "root" $ "values" .configs) }}
+{{- $files := include "promhive.trustedNamespaces" (list $ "" .configs.fileNamespaces) }}
 {{- range $flag, $value := dict "selector" .configs.selector "namespaces" (join "," .configs.namespaces) "file-namespaces" $files }}
 {{- if $value }}
 {{- $flags = append $flags (printf "kubernetes.configs.%s=%s" $flag $value) }}

@@ -117,13 +117,6 @@ metadata:
   name: {{ $name }}
   namespace: {{ .Release.Namespace }}
   labels: {{ include "promhive.labels" (dict "root" . "component" "server") | nindent 4 }}
-  {{- if not (include "promhive.hasOpenFiles" .) }}
-  annotations:
-    promhive.io/resource-files: restricted
-    {{- if not (include "promhive.hasOpenRules" .) }}
-    promhive.io/resource-rules: restricted
-    {{- end }}
-  {{- end }}
 data:
   prometheus.yml: |
     {{- toYaml $config | nindent 4 }}

@@ -1,6 +1,7 @@
 {{- include "promhive.values" . -}}
-{{- $name := include "promhive.natsLoginSecret" . }}
-{{- if and $name (not (.Values.hive.nats.login).existingSecret) }}
+{{- $logins := fromJsonArray (include "promhive.natsLogins" .) }}
+{{- if and $logins (not .Values.hive.nats.login.existingSecret) }}
+{{- $name := (first $logins).secret }}
 apiVersion: v1
 kind: Secret
 metadata:

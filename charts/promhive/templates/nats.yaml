@@ -3,7 +3,7 @@
 {{- $name := printf "%s-nats" (include "promhive.fullname" .) }}
 {{- $part := dict "root" . "component" "nats" }}
 {{- $login := include "promhive.natsLogin" . }}
-{{- $secret := include "promhive.natsLoginSecret" . }}
+{{- $logins := fromJsonArray (include "promhive.natsLogins" .) }}
 {{- with .Values.hive.nats }}
 {{- $routes := list }}
 {{- range $i := until (int .replicaCount) }}
@@ -18,12 +18,12 @@ metadata:
   name: {{ $name }}
   namespace: {{ $.Release.Namespace }}
   labels: {{ include "promhive.labels" $part | nindent 4 }}
-  # Upgrades keep what is recorded here
+  # An upgrade checks that its pods can work with these
   annotations:
     promhive.io/login: {{ $login }}
-    promhive.io/login-secret: {{ quote $secret }}
+    promhive.io/logins: {{ toJson $logins | quote }}
 data:
-  {{- /* A container that restarts before its pod is replaced reads the new files. So neither depends on the mode */}}
+  {{- /* A container that restarts before its pod is replaced reads the new files. So none depends on the login */}}
   nats.conf: |
     listen: "0.0.0.0:4222"
     http: "0.0.0.0:8222"
@@ -53,6 +53,9 @@ data:
       authorization: $NATS_AUTHORIZATION
     }
     {{- end }}
+  second-login.conf: |
+    include login.conf
+    authorization: { users: $NATS_USERS, timeout: 15 }
 ---
 apiVersion: v1
 kind: Service
@@ -98,15 +101,15 @@ spec:
       containers:
         - name: nats
           image: {{ .image.repository }}:{{ .image.tag }}
-          {{- if $secret }}
+          {{- if $logins }}
           command:
             - sh
             - -ec
             - |
-              {{- include "promhive.natsStartScript" (dict "mode" $login "routes" $routes) | nindent 14 }}
+              {{- include "promhive.natsStartScript" (dict "mode" $login "logins" $logins "routes" $routes) | nindent 14 }}
             - nats-server
           {{- end }}
-          args: [--config=/etc/nats/{{ if $secret }}login{{ else }}nats{{ end }}.conf]
+          args: [--config=/etc/nats/{{ if not $logins }}nats{{ else if and .login.second (eq $login "required") }}second-login{{ else }}login{{ end }}.conf]
           securityContext: {{ include "promhive.containerSecurity" . | nindent 12 }}
           env:
             - name: POD_NAME
@@ -132,15 +135,14 @@ spec:
           volumeMounts:
             - { name: data, mountPath: /data }
             - { name: config, mountPath: /etc/nats }
-            {{- if $secret }}
-            - { name: login, mountPath: /etc/nats-login, readOnly: true }
+            {{- range $logins }}
+            - { name: {{ .volume }}, mountPath: /etc/{{ .volume }}, readOnly: true }
             {{- end }}
       volumes:
         - name: config
           configMap: { name: {{ $name }} }
-        {{- if $secret }}
-        - name: login
-          {{- include "promhive.natsLoginVolume" $secret | nindent 10 }}
+        {{- range $logins }}
+        {{- include "promhive.natsLoginVolume" . | nindent 8 }}
         {{- end }}
         {{- if not .persistentVolume.enabled }}
         - name: data

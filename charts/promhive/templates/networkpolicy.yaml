@@ -1,11 +1,11 @@
 {{- include "promhive.values" . -}}
-{{- /* Who may reach the pods: the parts of this release each other, and networkPolicy.from the web servers. */ -}}
+{{- /* Who may reach the pods: the parts of this release each other, and networkPolicy.from the web servers and their sidecars. */ -}}
 {{- if .Values.networkPolicy.enabled }}
 {{- $name := include "promhive.fullname" . }}
 {{- $from := .Values.networkPolicy.from }}
-{{- $web := list (dict "component" "server" "port" "http") }}
+{{- $web := list (dict "component" "server" "web" .Values.server) }}
 {{- if .Values.alertmanager.enabled }}
-{{- $web = append $web (dict "component" "alertmanager" "port" "http") }}
+{{- $web = append $web (dict "component" "alertmanager" "web" .Values.alertmanager) }}
 {{- end }}
 {{- $parts := $web }}
 {{- if (index .Values "kube-state-metrics").enabled }}
@@ -32,8 +32,14 @@ spec:
             matchLabels:
               app.kubernetes.io/name: {{ include "promhive.name" $ }}
               app.kubernetes.io/instance: {{ $.Release.Name }}
-    {{- if $part.port }}
-    - ports: [{ port: {{ $part.port }} }]
+    {{- with $part.web }}
+    - ports:
+        - { port: http }
+        {{- range .sidecarContainers }}
+        {{- range .ports }}
+        - { port: {{ .containerPort }}, protocol: {{ default "TCP" .protocol }} }
+        {{- end }}
+        {{- end }}
       {{- with $from }}
       from: {{ toYaml . | nindent 8 }}
       {{- end }}

@@ -1,7 +1,7 @@
 {{- include "promhive.values" . -}}
 {{- include "promhive.checkHiveChange" . -}}
 {{- include "promhive.checkNatsLogin" . -}}
-{{- $natsLogin := include "promhive.natsLoginSecret" . }}
+{{- $logins := fromJsonArray (include "promhive.natsLogins" .) }}
 {{- $name := include "promhive.fullname" . }}
 {{- $part := dict "root" . "component" "server" }}
 {{- with .Values.server }}
@@ -27,8 +27,9 @@
 {{- with $.Values.monitors }}
 {{- if .enabled }}
 {{- $flags = append $flags "kubernetes.monitors" }}
-{{- $files := include "promhive.fileNamespaces" (dict "root" $ "values" .) }}
-{{- range $flag, $value := dict "selector" .selector "namespace-selector" .namespaceSelector "namespaces" (join "," .namespaces) "prometheus" .prometheus "file-namespaces" $files "unrestricted-rule-namespaces" (include "promhive.unrestrictedRuleNamespaces" $) }}
+{{- $files := include "promhive.trustedNamespaces" (list $ .prometheus .fileNamespaces) }}
+{{- $rules := include "promhive.trustedNamespaces" (list $ .prometheus .unrestrictedRuleNamespaces) }}
+{{- range $flag, $value := dict "selector" .selector "namespace-selector" .namespaceSelector "namespaces" (join "," .namespaces) "prometheus" .prometheus "file-namespaces" $files "unrestricted-rule-namespaces" $rules }}
 {{- if $value }}
 {{- $flags = append $flags (printf "kubernetes.monitors.%s=%s" $flag $value) }}
 {{- end }}
@@ -52,8 +53,18 @@
 {{- if $.Values.hive.nats.credentialsSecret }}
 {{- $flags = append $flags "cluster.nats-credentials=/etc/nats/credentials" }}
 {{- end }}
-{{- if $natsLogin }}
+{{- if $logins }}
 {{- $flags = append $flags "cluster.nats-password-file=/etc/nats-login/password" }}
+{{- end }}
+{{- /* The password of external servers may change in its Secret, so running nodes could have different ones */}}
+{{- $mode := include "promhive.natsLogin" $ }}
+{{- if and $mode (include "promhive.imageIsAtLeast" (list $ "0.12")) }}
+{{- range $logins }}
+{{- $flags = append $flags (printf "cluster.password-file=/etc/%s/password" .volume) }}
+{{- end }}
+{{- if eq $mode "optional" }}
+{{- $flags = append $flags "cluster.password-file=" }}
+{{- end }}
 {{- end }}
 {{- end }}
 {{- /* the kubelet knows no password */}}
@@ -92,7 +103,7 @@ spec:
           env:
             - name: POD_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
-            {{- if and $.Values.hive.enabled (include "promhive.isZoneAware" $) }}
+            {{- if and $.Values.hive.enabled (ne (toString $.Values.hive.zoneAware) "false") }}
             - name: PROMHIVE_POD_ZONE
               valueFrom: { fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" } }
             - name: PROMHIVE_KUBERNETES_NODE
@@ -131,8 +142,8 @@ spec:
             {{- if and $.Values.hive.enabled $.Values.hive.nats.credentialsSecret }}
             - { name: nats, mountPath: /etc/nats, readOnly: true }
             {{- end }}
-            {{- if $natsLogin }}
-            - { name: nats-login, mountPath: /etc/nats-login, readOnly: true }
+            {{- range $logins }}
+            - { name: {{ .volume }}, mountPath: /etc/{{ .volume }}, readOnly: true }
             {{- end }}
             {{- include "promhive.extraVolumeMounts" . | trim | nindent 12 }}
         {{- include "promhive.sidecars" . | trim | nindent 8 }}
@@ -156,9 +167,8 @@ spec:
         - name: nats
           secret: { secretName: {{ $.Values.hive.nats.credentialsSecret }} }
         {{- end }}
-        {{- if $natsLogin }}
-        - name: nats-login
-          {{- include "promhive.natsLoginVolume" $natsLogin | nindent 10 }}
+        {{- range $logins }}
+        {{- include "promhive.natsLoginVolume" . | nindent 8 }}
         {{- end }}
         {{- include "promhive.dataVolume" (dict "root" $ "set" $name "volume" .persistentVolume "replicas" .replicaCount) | trim | nindent 8 }}
         {{- include "promhive.extraVolumes" . | trim | nindent 8 }}

@@ -49,12 +49,12 @@ const asFlag =
     leaveOut(checked.problem)
     return []
   }
-/** For flags without a value. The list replaces the chart's default, so it repeats `web.enable-lifecycle`. */
+/** For flags without a value. */
 const asSwitchFlag =
   (name: string) =>
   (value: unknown): Assignment[] => {
     const isOn = /^(?:true|yes|on|y)$/i.test(String(value))
-    return isOn ? [assign('server.extraFlags', ['web.enable-lifecycle', name])] : []
+    return isOn ? [assign('server.extraFlags', [name])] : []
   }
 /** For `additionalArgs`, a list of flags with their values. */
 const asFlags =

@@ -20,7 +20,7 @@ const claim = {
 it.each([
   [{ prometheus: { prometheusSpec: { retention: '30d', storageSpec: claim } } }, { server: { retention: '30d', persistentVolume: { storageClass: 'ssd', size: '50Gi' } } }],
   [{ prometheus: { prometheusSpec: { replicas: 2 } } }, { hive: { enabled: true }, server: { replicaCount: 3 } }],
-  [{ prometheus: { prometheusSpec: { enableAdminAPI: true, enableRemoteWriteReceiver: true } } }, { server: { extraFlags: ['web.enable-lifecycle', 'web.enable-admin-api', 'web.enable-remote-write-receiver'] } }],
+  [{ prometheus: { prometheusSpec: { enableAdminAPI: true, enableRemoteWriteReceiver: true } } }, { server: { extraFlags: ['web.enable-admin-api', 'web.enable-remote-write-receiver'] } }],
   [{ prometheus: { prometheusSpec: { query: { timeout: '1m' }, additionalArgs: [{ name: 'web.page-title', value: 'x' }, { name: 'web.enable-admin-api' }] } } }, { server: { extraArgs: { 'query.timeout': '1m', 'web.page-title': 'x', 'web.enable-admin-api': true } } }],
   [{ prometheus: { prometheusSpec: { containers: [{ name: 'a', image: 'b' }] }, ingress: { enabled: true, paths: ['/p'] } } }, { server: { sidecarContainers: { a: { image: 'b' } }, ingress: { enabled: true, path: '/p' } } }],
   [{ alertmanager: { alertmanagerSpec: { secrets: ['slack'] } } }, { alertmanager: { extraSecretMounts: [{ name: 'secret-slack', secretName: 'slack', mountPath: '/etc/alertmanager/secrets/slack', readOnly: true }] } }],
