@@ -18,6 +18,9 @@ export const targetDirectories = {
   checks: 'targets/checks',
 } as const
 
+/** The file with the secrets of a check has this in place of the `.yml` of the check's own file. */
+export const secretSuffix = '.secret'
+
 /** A node writes its name to this file in each target directory, once it shares the directory with its hive. */
 export const sharedMarker = '.shared'
 /** A file beside `sharedMarker` with the node's former names, one on each line. Older target files still use them. */

@@ -18,8 +18,10 @@ import type { ToolIo } from '../tool/tool-io.ts'
 import { hiveAdvice, reloadServer } from './activation.ts'
 import { targetContext } from './context.ts'
 import { findInstallation, type Installation } from './installation.ts'
+import { readLogin, type LoginFlags } from './login.ts'
 
-export type AddFlags = Omit<TargetRequest, 'target' | 'everyMs' | 'graceMs'> &
+export type AddFlags = Omit<TargetRequest, 'target' | 'everyMs' | 'graceMs' | 'headers' | 'keepsLoginOf'> &
+  LoginFlags &
   Readonly<{
     directory?: string
     /** In milliseconds. */
@@ -32,12 +34,13 @@ export type AddFlags = Omit<TargetRequest, 'target' | 'everyMs' | 'graceMs'> &
   }>
 
 export async function add(target: string, flags: AddFlags, io: ToolIo): Promise<void> {
-  const { directory, force, replace, every, grace, ...options } = flags
+  const { directory, force, replace, every, grace, user, passwordFile, headersFile, ...options } = flags
   const installation = findInstallation(directory, io)
   const context = targetContext(installation, io, 'write')
   const durations = { ...(every !== undefined && { everyMs: every }), ...(grace !== undefined && { graceMs: grace }) }
+  const headers = await readLogin({ user, passwordFile, headersFile }, io)
 
-  const trial = await tryTarget({ target, ...options, ...durations }, context)
+  const trial = await tryTarget({ target, ...options, ...durations, ...(headers !== null && { headers }) }, context)
   if (trial.check !== null && installation.flags.includes('--agent'))
     throw new PromhiveError(
       'BAD_REQUEST',

@@ -41,6 +41,13 @@ export function addCommand(io: ToolIo): Command {
       'HTTP statuses that a web site must respond with, separated by commas, default any of 2xx',
     )
     .option('--insecure', 'accept any certificate of a web site or of tls://')
+    .option('--user <name>', 'user for the basic authentication of a web site, whose password is asked for')
+    .option('--password-file <path>', 'file with the password of --user, which is read once')
+    .option(
+      '--headers-file <path>',
+      'file with a line `Name: value` for each header to send to a web site, which is read once',
+    )
+    .option('--job-credentials', 'send the credentials and headers of the job in prometheus.yml to this host too')
     .option('--every <duration>', 'how often a cron job runs, such as 1d', readCronDuration)
     .option(
       '--grace <duration>',

@@ -70,20 +70,24 @@ function inTransientUnit({ environment }: ProgramCall): string[] {
  * are empty, and `promhive init` has the server started by runuser.
  */
 function withUnitIdentity(): string[] {
-  const user = unitProperty('User') || serviceUser
-  const group = unitProperty('Group') || run(['id', '-g', user]).trim()
+  const user = unitUser()
   const unitGroups = unitProperty('SupplementaryGroups').split(' ').filter(Boolean)
   const groupIds = [run(['id', '-G', user]).trim().split(' '), unitGroups.map(groupIdOf)].flat()
   const hasRawSockets = unitProperty('AmbientCapabilities').includes('cap_net_raw')
   return [
     'setpriv',
     `--reuid=${user}`,
-    `--regid=${group}`,
+    `--regid=${serviceGroupId()}`,
     `--groups=${groupIds.join(',')}`,
     ...(unitProperty('NoNewPrivileges') === 'yes' ? ['--no-new-privs'] : []),
     ...(hasRawSockets ? ['--inh-caps=+net_raw', '--ambient-caps=+net_raw'] : []),
   ]
 }
+
+const unitUser = (): string => unitProperty('User') || serviceUser
+
+export const serviceGroupId = (): number =>
+  Number(groupIdOf(unitProperty('Group') || run(['id', '-g', unitUser()]).trim()))
 
 /** A line of the group database is name:password:id:members. */
 const groupIdOf = (group: string): string =>

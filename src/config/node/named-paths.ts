@@ -9,6 +9,7 @@ import { expandEnvironment, type Environment } from '../../core/yaml/environment
 import { isNull } from '../../core/yaml/scalar.ts'
 import { parseYaml, type YamlNode } from '../../core/yaml/tree.ts'
 import type { ConfigFiles } from '../config-files.ts'
+import { secretSuffix, targetDirectories } from '../init-layout.ts'
 import type { ServeFlags } from '../serve-flags.ts'
 
 const yamlFlags = [
@@ -54,6 +55,9 @@ export function namedPaths(flags: ServeFlags, source: ConfigFiles, env: Environm
       if (kind === null) continue
       const path = resolve(dirname(file), setting.text)
       pathsByKind[kind].push(path)
+      // Only the labels in these files name the secrets of checks
+      if (path.endsWith(`/${targetDirectories.checks}/*.yml`))
+        pathsByKind.globs.push(`${dirname(path)}/*${secretSuffix}`)
       if (setting.key === 'scrape_config_files') for (const included of source.glob(path)) yamlFiles.add(included)
     }
   }

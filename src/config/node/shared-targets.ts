@@ -1,19 +1,20 @@
 // Keeps the files of `promhive add` equal on all nodes. For each file, the version with the latest modification time
 // wins. A removal is recorded by renaming the file, and never inferred from its absence: a node with an empty directory
 // must not end all monitoring.
-// These files list targets for file discovery. In a TargetFile, a `base64` of null stands for a removed file.
+// These files list targets for file discovery, or have the secrets of a check. In a TargetFile, a `base64` of null
+// stands for a removed file.
 import { hash } from 'node:crypto'
 import { lstatSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, utimesSync, writeFileSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import type { TargetFile } from '../../../protocols/bus/member-messages.ts'
 import { unlessAbsent, unlessUnusable } from '../../core/base/file-errors.ts'
-import { formerNamesMarker, removedSuffix, sharedMarker, targetDirectories } from '../init-layout.ts'
+import { formerNamesMarker, removedSuffix, secretSuffix, sharedMarker, targetDirectories } from '../init-layout.ts'
 import { pathExists } from '../../core/ports/node/exists.ts'
 
 const fileBytesMax = 2 ** 20
 
-/** A .yml file that is not hidden. */
-const isTargetName = (name: string): boolean => /^[^.].*\.yml$/.test(name)
+const isSharedName = (name: string): boolean =>
+  !name.startsWith('.') && (name.endsWith('.yml') || name.endsWith(secretSuffix))
 
 const isCheck = ({ path }: TargetFile): boolean => dirname(path) === targetDirectories.checks
 
@@ -78,7 +79,7 @@ export class SharedTargets {
     this.scan()
     const directories = this.#existingDirectories
     const newer = remoteFiles
-      .filter(({ path }) => directories.includes(dirname(path)) && isTargetName(basename(path)))
+      .filter(({ path }) => directories.includes(dirname(path)) && isSharedName(basename(path)))
       .filter((file) => {
         const localFile = this.#files.get(file.path)
         return file.base64 !== localFile?.base64 && isNewer(file, localFile)
@@ -108,7 +109,7 @@ export class SharedTargets {
     const isRemoved = storedPath.endsWith(removedSuffix)
     const path = isRemoved ? storedPath.slice(0, -removedSuffix.length) : storedPath
     const stat = lstatSync(join(this.#root, storedPath))
-    if (!isTargetName(basename(path)) || !stat.isFile() || stat.size > fileBytesMax) return null
+    if (!isSharedName(basename(path)) || !stat.isFile() || stat.size > fileBytesMax) return null
 
     const modifiedMs = Math.round(stat.mtimeMs)
     return { path, modifiedMs, base64: isRemoved ? null : readFileSync(join(this.#root, path), 'base64') }
@@ -125,7 +126,9 @@ function updateMarker(path: string, text: string): void {
 function writeAtomically(path: string, bytes: Uint8Array, modifiedMs = Date.now()): void {
   const draft = join(dirname(path), `.draft-${process.pid}`)
   try {
-    writeFileSync(draft, bytes, { flush: true })
+    // A draft that a crash has left would keep its mode
+    rmSync(draft, { force: true })
+    writeFileSync(draft, bytes, { flush: true, mode: path.endsWith(secretSuffix) ? 0o600 : 0o666 })
     utimesSync(draft, modifiedMs / 1000, modifiedMs / 1000)
     renameSync(draft, path)
   } finally {

@@ -88,6 +88,27 @@ export type OAuth2Options = Readonly<{
 
 export const defaultHttpClientOptions: HttpClientOptions = { followRedirects: true, enableHttp2: true }
 
+/** The names of the settings that put credentials into requests. Any header may be one. */
+export function credentialSettings({
+  basicAuth,
+  authorization,
+  oauth2,
+  httpHeaders = {},
+}: HttpClientOptions): string[] {
+  return [
+    ...(basicAuth === undefined ? [] : ['basic_auth']),
+    ...(authorization === undefined ? [] : ['authorization']),
+    ...(oauth2 === undefined ? [] : ['oauth2']),
+    ...(Object.keys(httpHeaders).length === 0 ? [] : ['http_headers']),
+  ]
+}
+
+/** The options without the settings that `credentialSettings` names. */
+export function withoutCredentialSettings(options: HttpClientOptions): HttpClientOptions {
+  const { basicAuth: _basicAuth, authorization: _authorization, oauth2: _oauth2, httpHeaders: _, ...others } = options
+  return others
+}
+
 /**
  * Uses the proxy that the environment names. Metadata services of clouds are excluded, because through a proxy they
  * would describe the proxy's machine.

@@ -137,6 +137,11 @@ export function isDomainOrSubdomain(name: string, parent: string): boolean {
   return !isIpv6 && name.endsWith(`.${parent}`)
 }
 
+/** Whether a URL has the origin of another, or its host with HTTPS in place of HTTP, both on their default ports. */
+function isOriginOrUpgrade(url: URL, first: URL): boolean {
+  return url.origin === first.origin || (url.protocol === 'https:' && url.port === '' && url.host === first.host)
+}
+
 const sensitiveHeaders: ReadonlySet<string> = new Set([
   'authorization',
   'www-authenticate',
@@ -166,7 +171,9 @@ export function requestHeaders(
   const isBodyDropped = hop.body === undefined && request.body !== undefined
   let hasUserAgent = false
   let hasAcceptEncoding = false
-  for (const name in request.headers) {
+  const isConfined = request.confinesHeaders === true
+  const sendsOwnHeaders = !isConfined || isOriginOrUpgrade(hop.url, new URL(request.url))
+  for (const name in sendsOwnHeaders ? request.headers : undefined) {
     const lowerName = name.toLowerCase()
     if (hop.foreign && sensitiveHeaders.has(lowerName)) continue
     if (isBodyDropped && lowerName.startsWith('content-')) continue
@@ -174,7 +181,7 @@ export function requestHeaders(
     else if (lowerName === 'user-agent') hasUserAgent = true
     else if (lowerName === 'accept-encoding') hasAcceptEncoding = true
     else if (lowerName === 'host') headers.host = true
-    list.push(name, byteText(request.headers[name]!))
+    list.push(name, byteText(request.headers![name]!))
   }
   if (!hasUserAgent) list.push('user-agent', userAgent)
   if (!hasAcceptEncoding && request.compression !== false) list.push('accept-encoding', 'gzip')
@@ -183,6 +190,7 @@ export function requestHeaders(
     if (hop.foreign && sensitiveHeaders.has(name.toLowerCase())) continue
     const { values, secrets: secretValues, files } = options.httpHeaders[name]!
     for (const value of values) list.push(name, byteText(value))
+    if (isConfined && hop.foreign) continue
     for (const value of secretValues) list.push(name, byteText(value))
     for (const path of files) list.push(name, secrets.secret(noInlineSecret, path, 'headers file'))
   }

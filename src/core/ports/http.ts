@@ -49,6 +49,11 @@ export type HttpRequest = Readonly<{
   /** Whether only the request's arrival matters. A redirect may then drop its content, unless it leads to a login. */
   isHeartbeat?: boolean
   /**
+   * Stricter than Go after a redirect: `headers` go only to the origin of `url`, or to its upgrade to HTTPS, and the
+   * secrets and files of `http_headers` only where a password would go.
+   */
+  confinesHeaders?: boolean
+  /**
    * Memory for the body. `response.body` is then a view of it, which is valid until the buffer is used again or freed.
    * Must not be used before the response is there.
    * A `BodyStream` stores nothing, and gets the bytes as they arrive; do not request compression with it.

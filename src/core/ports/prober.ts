@@ -21,6 +21,8 @@ export type ClientSettings = Readonly<{ options: HttpClientOptions; isInsecure: 
 export type PageRequest = ClientSettings &
   Readonly<{
     url: string
+    /** If there are any, they replace the credentials and headers of `options`. No other origin gets them. */
+    headers?: Readonly<Record<string, string>>
     followsRedirects: boolean
     /** The rest of a longer body is not read, which is no failure. It applies before and after decompression. */
     bodyBytesMax: number

@@ -22,6 +22,7 @@ export const optionLabels = {
   keyword: '__promhive_check_keyword__',
   status: '__promhive_check_status__',
   insecure: '__promhive_check_insecure__',
+  secretFile: '__promhive_check_secret_file__',
   every: '__promhive_check_every__',
   grace: '__promhive_check_grace__',
   tokenHash: '__promhive_check_token_sha256__',
@@ -31,7 +32,7 @@ export type CheckOption = keyof typeof optionLabels
 export type CheckOptions = Readonly<{ [Option in CheckOption]?: string | undefined }>
 
 export const optionsByKind: Readonly<Record<CheckKind, readonly CheckOption[]>> = {
-  http: ['keyword', 'status', 'insecure'],
+  http: ['keyword', 'status', 'insecure', 'secretFile'],
   tcp: [],
   tls: ['insecure'],
   ping: [],
@@ -47,6 +48,8 @@ export type HttpCheck = Readonly<{
   statuses: readonly number[]
   /** Whether any certificate is accepted. */
   isInsecure: boolean
+  /** The name of the file with its secrets (secrets.ts); '' for none. */
+  secretFile: string
 }>
 export type TcpCheck = Readonly<{ kind: 'tcp'; address: string; host: string; port: number }>
 export type TlsCheck = Readonly<{ kind: 'tls'; address: string; host: string; port: number; isInsecure: boolean }>
@@ -130,6 +133,7 @@ export function optionsOfCheck(check: Check): CheckOptions {
   return {
     ...(check.kind === 'http' && check.keyword !== '' && { keyword: check.keyword }),
     ...(check.kind === 'http' && check.statuses.length > 0 && { status: check.statuses.join(',') }),
+    ...(check.kind === 'http' && check.secretFile !== '' && { secretFile: check.secretFile }),
     ...('isInsecure' in check && check.isInsecure && { insecure: 'true' }),
   }
 }
@@ -151,7 +155,10 @@ function parseHttpCheck(address: string, options: CheckOptions, isInsecure: bool
     return failure('the address has a user or a password, which pages and notifications would show')
   url.hash = ''
 
-  const { keyword = '', status = '' } = options
+  const { keyword = '', status = '', secretFile = '' } = options
+  // Labels can come from discovery, and must not lead to any other file
+  if (!/^(?:[\w-]+\.secret)?$/.test(secretFile))
+    return failure(`the label ${optionLabels.secretFile} must be the name of a .secret file, without a directory`)
   if (keyword.length > checkLimits.keywordLengthMax)
     return failure(`the keyword is longer than ${checkLimits.keywordLengthMax} characters`)
   if (!keyword.isWellFormed()) return failure('the keyword is not valid text')
@@ -161,7 +168,8 @@ function parseHttpCheck(address: string, options: CheckOptions, isInsecure: bool
     return failure(`${quote(status)} is no HTTP status from 200 to 599, and no list of them such as 200,401`)
 
   const normalAddress = url.href === `${url.origin}/` ? url.origin : url.href
-  return success({ kind: 'http', address: normalAddress, keyword, statuses: statusTexts.map(Number), isInsecure })
+  const statuses = statusTexts.map(Number)
+  return success({ kind: 'http', address: normalAddress, keyword, statuses, isInsecure, secretFile })
 }
 
 function parsePingCheck(hostText: string): Result<Check> {

@@ -9,6 +9,7 @@ import type { CheckPorts } from './ports.ts'
 import {
   describeCertificate,
   down,
+  notRun,
   probeMetrics,
   up,
   verdictOfFailure,
@@ -16,6 +17,7 @@ import {
   type CheckResult,
   type Verdict,
 } from './result.ts'
+import { readSecrets, withoutQuotations } from './secrets.ts'
 
 /** A longer page, such as a download or a stream, is judged by its beginning. */
 export const pageBytesMax = 10 << 20
@@ -23,14 +25,17 @@ const textMissing = 'text missing'
 
 export async function checkPage(
   check: HttpCheck,
-  { prober, clock }: CheckPorts,
+  { prober, clock, readSecretFile }: CheckPorts,
   options: HttpClientOptions,
   limits: ProbeLimits,
 ): Promise<CheckResult> {
+  const { value: secrets, problem } = readSecrets(check, readSecretFile)
+  if (problem !== null) return { ...notRun('invalid settings', problem), metrics: [] }
+
   const search = check.keyword === '' ? null : new KeywordSearch(check.keyword)
   const probe = await prober.get(
     {
-      url: check.address,
+      ...secrets,
       options,
       isInsecure: check.isInsecure,
       // A redirect that is expected is the result
@@ -50,13 +55,14 @@ export async function checkPage(
   return { ...verdict, metrics }
 }
 
-function judge({ statuses, keyword }: HttpCheck, probe: PageProbe, search: KeywordSearch | null): Verdict {
+function judge({ statuses, keyword, secretFile }: HttpCheck, probe: PageProbe, search: KeywordSearch | null): Verdict {
   const { status = 0, bodyBytes = 0 } = probe.response ?? {}
   const isExpected = statuses.length === 0 ? status >= 200 && status < 300 : statuses.includes(status)
 
   // The status of an error page says more than the failure of its body
   const failure = verdictOfFailure(probe)
-  if (failure !== null && (isExpected || status < 400)) return failure
+  if (failure !== null && (isExpected || status < 400))
+    return secretFile === '' ? failure : { ...failure, detail: withoutQuotations(failure.detail) }
   if (!isExpected) return down(`status ${status}`, `expected ${statuses.join(' or ') || '200 to 299'}`)
 
   const seen = `HTTP status ${status}`

@@ -51,6 +51,7 @@ import { ScrapeManager } from '../../../actors/scrape-pool/manager.ts'
 import type { OwnAlertmanager } from '../../../actors/alertmanager/own-alertmanager.ts'
 import type { CronStore } from '../cron-store.ts'
 import type { Incidents } from '../incidents/incidents.ts'
+import { secretFilePath } from '../targets/file-name.ts'
 import { buildInfo } from './build-info.ts'
 import type { Loaded } from './configuration.ts'
 import { allMetrics } from './control-backend.ts'
@@ -316,6 +317,7 @@ export function createScrapes(
   const scrapeLogger = logger.child({ component: 'scrape manager' })
   const { scrapeHttp, programs } = targetPorts(ports)
   const gatewayPorts = flags['pushgateway.web.listen-address'].map(listenPort)
+  const readSecretFile = (name: string): Uint8Array => ports.disk.read(secretFilePath(settings.configFile, name))
 
   return new ScrapeManager({
     clock,
@@ -354,7 +356,9 @@ export function createScrapes(
     runCheck:
       prober &&
       ((check, checkSettings) =>
-        check.kind === 'cron' ? cron.judge(check) : runCheck(check, { prober, programs, clock }, checkSettings)),
+        check.kind === 'cron'
+          ? cron.judge(check)
+          : runCheck(check, { prober, programs, clock, readSecretFile }, checkSettings)),
     openFailureLog: failureLogs(ports.openLineFile, scrapeLogger),
     discoveryReloadIntervalMs: flags['scrape.discovery-reload-interval'],
   })

@@ -75,8 +75,8 @@ export class TargetEditor implements TargetEditing {
     return { targets, readOnlyReason: readOnlyReason(this.#context.configFile) }
   }
 
-  async try(settings: TargetSettings, signal: AbortSignal): Promise<TargetTrial> {
-    const { kind, problem, targets, warnings } = await this.#runTrial(settings, signal)
+  async try(settings: TargetSettings, oldId: string | null, signal: AbortSignal): Promise<TargetTrial> {
+    const { kind, problem, targets, warnings } = await this.#runTrial(settings, oldId, signal)
     return {
       kind,
       problem,
@@ -90,12 +90,12 @@ export class TargetEditor implements TargetEditing {
   }
 
   async add(request: SaveRequest, signal: AbortSignal): Promise<SavedTargets> {
-    const trial = await this.#passTrial(request, signal)
+    const trial = await this.#passTrial(request, null, signal)
     return this.#report(trial, await this.#writes.run(() => saveTarget(trial, this.#context)))
   }
 
   async change(old: TargetReference, request: ChangeRequest, signal: AbortSignal): Promise<SavedTargets> {
-    const trial = await this.#passTrial(request, signal)
+    const trial = await this.#passTrial(request, old.id, signal)
     return this.#writes.run(async () => {
       await this.#find(old)
       return this.#report(trial, [
@@ -113,24 +113,26 @@ export class TargetEditor implements TargetEditing {
     })
   }
 
-  async #runTrial(settings: TargetSettings, signal: AbortSignal): Promise<Trial> {
-    const request = requestOf(settings)
+  /** @param oldId the target that is being changed. It keeps its login, which no client can see or send. */
+  async #runTrial(settings: TargetSettings, oldId: string | null, signal: AbortSignal): Promise<Trial> {
+    const request = { ...requestOf(settings), ...(oldId !== null && { keepsLoginOf: oldId }) }
     const release = await this.#trials.take(signal)
     const trial = await tryTarget(request, this.#context, signal).finally(release)
     if (trial.setupChanges.length === 0) return trial
 
     const files = [...new Set(trial.setupChanges.map(({ file }) => file))].join(' and ')
+    const argument = trial.address.includes('?') ? 'URL' : shellWord(trial.address)
     throw new PromhiveError(
       'BAD_REQUEST',
       `cannot add ${trial.address} here yet: ${files} must be changed first, which the server does not do itself. ` +
-        `Add this target with the command, which shows and makes the change: promhive add ${shellWord(trial.address)}`,
+        `Add this target with the command, which shows and makes the change: promhive add ${argument}`,
     )
   }
 
   /** Returns a trial whose targets may be saved. A client's own trial would prove nothing, so this makes a new one. */
-  async #passTrial({ settings, isForced }: SaveRequest, signal: AbortSignal): Promise<Trial> {
+  async #passTrial({ settings, isForced }: SaveRequest, oldId: string | null, signal: AbortSignal): Promise<Trial> {
     this.#demandWriteAccess()
-    const trial = await this.#runTrial(settings, signal)
+    const trial = await this.#runTrial(settings, oldId, signal)
     // A cancelled trial looks like a target that is down
     if (signal.aborted) throw new PromhiveError('QUERY_CANCELED', `cannot save ${trial.address}: the client has gone`)
     if (trial.problem !== null && !isForced)

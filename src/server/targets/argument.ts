@@ -6,7 +6,7 @@
 //   tcp://, tls://, ping://, cron://              the other kinds of checks
 import { isIPv6 } from 'node:net'
 import { PromhiveError } from '../../core/base/errors.ts'
-import { isLoopbackUrl } from '../../core/model/net/url.ts'
+import { isLoopbackUrl, withoutQuery } from '../../core/model/net/url.ts'
 import { kindOfAddress, parseCheck } from '../../ingest/checks/definition.ts'
 import { portOf } from './exporters.ts'
 
@@ -42,14 +42,14 @@ function parseHttpArgument(text: string, isPage: boolean): HttpArgument {
   if (url !== null && (url.username !== '' || url.password !== ''))
     throw new PromhiveError(
       'BAD_REQUEST',
-      'cannot use a target with a user or a password: pages and notifications would show them',
+      'cannot use a target with a user or a password: pages and notifications would show them. For a web site, `promhive add` has --user',
     )
   // A path, query or fragment is allowed only together with a scheme
   const lacksNeededScheme = !hasScheme && /[/?#]/.test(text)
   if (url === null || !plainHttpUrl.test(url.href) || lacksNeededScheme)
     throw new PromhiveError(
       'BAD_REQUEST',
-      `cannot use ${JSON.stringify(text)}: give HOST, HOST:PORT, or a URL that begins with http://, https://, tcp://, tls://, ping:// or cron://`,
+      `cannot use ${JSON.stringify(text.replace(/\?.+/s, '?…'))}: give HOST, HOST:PORT, or a URL that begins with http://, https://, tcp://, tls://, ping:// or cron://`,
     )
 
   url.hash = ''
@@ -57,7 +57,7 @@ function parseHttpArgument(text: string, isPage: boolean): HttpArgument {
   if (isMetrics && url.search !== '')
     throw new PromhiveError(
       'BAD_REQUEST',
-      `cannot use ${text}: an exporter with parameters needs a job in prometheus.yml`,
+      `cannot use ${withoutQuery(text)}: an exporter with parameters needs a job in prometheus.yml`,
     )
   if (hasScheme && !isMetrics) return { kind: 'site', url }
 

@@ -26,9 +26,12 @@ export function* loadServerConfig({ configFile, source }: FilesContext): Steps<P
 export const invalidConfig = (problems: readonly ConfigProblem[]): PromhiveError =>
   new PromhiveError('CONFIG_INVALID', problems.map((problem) => explainProblem(problem)).join('\n'))
 
-export function jobReading({ file, scrapeJobs }: PrometheusConfig, folder: Folder): ScrapeJob | null {
+export const jobReading = (config: PrometheusConfig, folder: Folder): ScrapeJob | null =>
+  jobsReading(config, folder)[0] ?? null
+
+export function jobsReading({ file, scrapeJobs }: PrometheusConfig, folder: Folder): ScrapeJob[] {
   const pattern = join(dirname(file), targetDirectories[folder], '*.yml')
   const readsFolder = ({ discovery }: ScrapeJob): boolean =>
     discovery.some((section) => section.kind === 'file' && section.files.includes(pattern))
-  return scrapeJobs.find(readsFolder) ?? null
+  return scrapeJobs.filter(readsFolder)
 }

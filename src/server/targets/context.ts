@@ -14,13 +14,15 @@ export type FilesContext = Readonly<{
   source: ConfigSource
   /** The name of a node with external NATS servers. Other nodes write their name beside the files that they share. */
   externalNodeName: string | null
+  /** The group that must be able to read a secret which root writes. Default: the owner of the folder reads it. */
+  serverGroupId?: () => number
   /** With this, a file of targets that is invalid or unreadable is skipped. Without it, such a file is an error. */
   onSkippedFile?: (problem: string) => void
   ports: Readonly<{ clock: SliceClock }>
 }>
 
 export type TargetContext = FilesContext &
-  Readonly<{ ports: Readonly<{ http: Http; random: Random; checks: CheckPorts }> }>
+  Readonly<{ ports: Readonly<{ http: Http; random: Random; checks: Omit<CheckPorts, 'readSecretFile'> }> }>
 
 /** Lets a server do its other work in between. */
 export async function inSlices<T>(steps: Steps<T>, { ports }: FilesContext): Promise<T> {

@@ -17,7 +17,11 @@ export function findDuplicate(
   const { address, labels } = target
   const check = checkOfLabels(labelsFromObject({ ...labels, __address__: address }))?.value ?? null
   const atAddress = findAtAddress(target, listed, files)
-  const same = atAddress.find((other) => isDeepStrictEqual(optionsOf(other.check), optionsOf(check)))
+  const same = atAddress.find(
+    (other) =>
+      isDeepStrictEqual(optionsOf(other.check), optionsOf(check)) &&
+      isDeepStrictEqual(files.secretsOf(other), target.secrets ?? null),
+  )
   if (same !== undefined) return same
 
   // A cron job reports under its address, so it cannot have a second check

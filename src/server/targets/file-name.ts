@@ -1,5 +1,7 @@
-// The name of the file of an added target.
+// The names of the files of an added target.
 import { hash } from 'node:crypto'
+import { dirname, join } from 'node:path'
+import { secretSuffix, targetDirectories } from '../../config/init-layout.ts'
 
 /** The lengths of the two parts of a target file's name. */
 const readableNameLengthMax = 80
@@ -11,3 +13,10 @@ export function fileNameFor(instance: string): string {
   const readableName = words.join('-').slice(0, readableNameLengthMax)
   return `${readableName}-${hash('sha256', instance).slice(0, hashLength)}.yml`
 }
+
+/** The file with the secrets of the check in this file. */
+export const secretFileOf = (targetFile: string): string => targetFile.replace(/(?:\.yml)?$/, secretSuffix)
+
+/** @param name as in the label of a check. */
+export const secretFilePath = (configFile: string, name: string): string =>
+  join(dirname(configFile), targetDirectories.checks, name)

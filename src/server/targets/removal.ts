@@ -1,6 +1,7 @@
 // Removes added targets, which a user selects by address or name, and a program by id.
 import { PromhiveError } from '../../core/base/errors.ts'
 import { addressOf, isName, isOnLoopback, parseArgument, type Argument } from './argument.ts'
+import { withHiddenQuery } from './check-secrets.ts'
 import type { FilesContext } from './context.ts'
 import { describeTarget, findById, type ListedTarget } from './listing.ts'
 import { TargetFiles, type FileTarget } from './target-files.ts'
@@ -12,10 +13,19 @@ export async function removeTarget(selection: Selection, context: FilesContext):
   const files = await TargetFiles.open(context)
   const listed = await files.list()
   const selected =
-    'id' in selection ? [findById(selection.id, listed, files)] : findByText(selection.target, listed, files)
+    'id' in selection
+      ? [findById(selection.id, listed, files)]
+      : findByText(await asListed(selection.target, listed), listed, files)
 
   for (const { file } of selected) files.remove(file)
   return selected.map((target) => describeTarget(target, files.idOf(target.file)))
+}
+
+/** The text, or the address with a hidden query that `promhive add` has made of it. */
+async function asListed(text: string, listed: readonly FileTarget[]): Promise<string> {
+  if (!/^\s*https?:\/\/.*\?/i.test(text)) return text
+  const given = addressOf(parseArgument(text, { isPage: true }))
+  return listed.some(({ address }) => address === text || address === given) ? text : withHiddenQuery(given)
 }
 
 /**

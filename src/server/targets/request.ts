@@ -1,6 +1,7 @@
 // What a user gives to add a target, in a command or in the browser.
 import { PromhiveError } from '../../core/base/errors.ts'
 import { printDuration } from '../../core/model/duration.ts'
+import { withoutQuery } from '../../core/model/net/url.ts'
 import { optionsOfCheck, parseCheck, type Check } from '../../ingest/checks/definition.ts'
 import { addressOf, isName, parseArgument, unsetTokenHash, type Argument } from './argument.ts'
 import { sitesJob } from './jobs.ts'
@@ -22,6 +23,12 @@ export type TargetRequest = Readonly<{
   status?: string
   /** Accepts any certificate. */
   insecure?: boolean
+  /** The login or the headers of a site's check, by their names in lower case. */
+  headers?: Readonly<Record<string, string>>
+  /** The id of a check whose `headers` apply if none are given. */
+  keepsLoginOf?: string
+  /** Lets a new host get the credentials of the job. */
+  jobCredentials?: boolean
   /** How often a cron job runs, and how late it may be. */
   everyMs?: number
   graceMs?: number
@@ -50,6 +57,8 @@ export function parseRequest(request: TargetRequest): ParsedRequest {
   const [givenOption] = Object.entries(options).flatMap(([option, value]) => (value === undefined ? [] : [option]))
   const argument = parseArgument(request.target, { isPage: keyword !== undefined || status !== undefined })
   const address = addressOf(argument)
+  if (request.headers !== undefined && argument.kind !== 'site')
+    throw refusal(`cannot add ${address}: only the check of a web site can have a login or headers of its own`)
 
   // The rules that `promhive init` writes tell sites from other targets by the job label
   if (job !== undefined && (argument.kind === 'site' || job === sitesJob))
@@ -64,7 +73,7 @@ export function parseRequest(request: TargetRequest): ParsedRequest {
 
   const tokenHash = argument.kind === 'cron' ? unsetTokenHash : undefined
   const { value: check, problem } = parseCheck(address, { ...options, tokenHash })
-  if (problem !== null) throw refusal(`cannot check ${address}: ${problem}`)
+  if (problem !== null) throw refusal(`cannot check ${withoutQuery(address)}: ${problem}`)
   return { argument, check }
 }
 

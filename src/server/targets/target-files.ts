@@ -6,11 +6,13 @@ import {
   closeSync,
   constants,
   fchmodSync,
+  fchownSync,
   linkSync,
   openSync,
   readFileSync,
   renameSync,
   rmSync,
+  statSync,
   writeFileSync,
 } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
@@ -24,15 +26,22 @@ import type { Steps } from '../../core/base/steps.ts'
 import { isLegacyLabelName, labelValue, withLabel, type Labels } from '../../core/model/labels.ts'
 import type { TargetGroup } from '../../core/model/target-group.ts'
 import { pathExists } from '../../core/ports/node/exists.ts'
+import type { Permissions } from '../../core/ports/node/replace-files.ts'
 import { checkOfLabels, type Check } from '../../ingest/checks/definition.ts'
+import { printSecrets, readSecrets, type CheckSecrets } from '../../ingest/checks/secrets.ts'
 import { parseTargetGroups } from '../../ingest/discovery/target-file.ts'
 import { loadServerConfig, type Folder } from './configuration.ts'
 import { inSlices, type FilesContext } from './context.ts'
 import { makeDirectories } from './directories.ts'
-import { fileNameFor } from './file-name.ts'
+import { fileNameFor, secretFileOf, secretFilePath } from './file-name.ts'
 import { deleteOldTombstones } from './tombstones.ts'
 
-export type NewTarget = Readonly<{ address: string; labels: Readonly<{ instance: string } & Record<string, string>> }>
+export type NewTarget = Readonly<{
+  address: string
+  labels: Readonly<{ instance: string } & Record<string, string>>
+  /** Those of a check whose labels name a file for them. */
+  secrets?: CheckSecrets
+}>
 /** `job` and `metricsPath` are '' unless the target has its own. */
 export type FileTarget = Readonly<{
   address: string
@@ -110,6 +119,23 @@ export class TargetFiles {
     return Object.values(targetDirectories).some((path) => file.startsWith(join(this.#directory, path, '/')))
   }
 
+  isIn(folder: Folder, { file }: FileTarget): boolean {
+    return dirname(file) === join(this.#directory, targetDirectories[folder])
+  }
+
+  /** Null if the target has none, or if they cannot be used. */
+  secretsOf({ check }: FileTarget): CheckSecrets | null {
+    if (check?.kind !== 'http' || check.secretFile === '') return null
+    return readSecrets(check, (name) => this.#context.source.readFile(secretFilePath(this.config.file, name))).value
+  }
+
+  /** Whether the target may be a check that sends its own headers in place of its job's credentials. */
+  hasOwnLogin(target: FileTarget): boolean {
+    if (target.check?.kind !== 'http' || target.check.secretFile === '') return false
+    const secrets = this.secretsOf(target)
+    return secrets === null || Object.keys(secrets.headers).length > 0
+  }
+
   /** The path of a file below the directory of the configuration. */
   idOf(file: string): string {
     return relative(this.#directory, file)
@@ -129,11 +155,28 @@ export class TargetFiles {
       )
 
     this.makeFolder(folder)
+    // The secrets come first, so that the check never runs without them
+    if (target.secrets !== undefined) this.#writeSecrets(secretFileOf(path), target.secrets)
     writeAtomically(path, targetFileText(target), { overwrites: path === replacedFile })
+    if (target.secrets === undefined) this.#removeSecrets(path)
     // Delete the tombstone of an earlier `remove`
     rmSync(path + removedSuffix, { force: true })
     if (replacedFile !== null && replacedFile !== path) this.remove(replacedFile)
     return path
+  }
+
+  #writeSecrets(path: string, secrets: CheckSecrets): void {
+    writeAtomically(path, printSecrets(secrets), { overwrites: true, permissions: this.#onlyForServer(dirname(path)) })
+    rmSync(path + removedSuffix, { force: true })
+  }
+
+  /** The permissions of a file that no other user may read. The server may have another user than root's command. */
+  #onlyForServer(folder: string): Permissions {
+    if (process.getuid?.() !== 0) return { mode: 0o600 }
+    const { serverGroupId } = this.#context
+    if (serverGroupId !== undefined) return { mode: 0o640, uid: 0, gid: serverGroupId() }
+    const { uid, gid } = statSync(folder)
+    return { mode: 0o600, uid, gid }
   }
 
   /** A new folder gets the access of that for machines, to which a service may write. Returns the new directories. */
@@ -147,6 +190,15 @@ export class TargetFiles {
 
   remove(path: string): void {
     if (this.#sharingNode === null) deleteOldTombstones(dirname(path), Date.now())
+    this.#removeFile(path)
+    this.#removeSecrets(path)
+  }
+
+  #removeSecrets(targetFile: string): void {
+    if (pathExists(secretFileOf(targetFile))) this.#removeFile(secretFileOf(targetFile))
+  }
+
+  #removeFile(path: string): void {
     // In a hive, the other nodes would bring back a missing file. The modification time of a tombstone tells them that
     // the removal is newer than their copy.
     writeAtomically(path + removedSuffix, '', { overwrites: true })
@@ -202,8 +254,13 @@ function quoted(text: string): string {
   return JSON.stringify(text).replace(/[\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff]/g, escape)
 }
 
+type WriteOptions = Readonly<{ overwrites: boolean; permissions?: Permissions }>
+
+/** The service must be able to read a target's file, whatever root's umask is. */
+const readableByAll: Permissions = { mode: 0o644 }
+
 /** The server never reads half of the file. The file is a new one, so it does not matter who owns the old one. */
-function writeAtomically(path: string, text: string, options: Readonly<{ overwrites: boolean }>): void {
+function writeAtomically(path: string, text: string, options: WriteOptions): void {
   try {
     writeThroughDraft(path, text, options)
   } catch (thrown) {
@@ -211,14 +268,19 @@ function writeAtomically(path: string, text: string, options: Readonly<{ overwri
   }
 }
 
-function writeThroughDraft(path: string, text: string, { overwrites }: Readonly<{ overwrites: boolean }>): void {
+function writeThroughDraft(
+  path: string,
+  text: string,
+  { overwrites, permissions = readableByAll }: WriteOptions,
+): void {
+  const { mode, uid, gid } = permissions
   const draft = `${path}.${randomUUID()}`
   // 'wx' follows no symbolic link. That protects root, because the service may write to this directory
-  const file = openSync(draft, 'wx')
+  const file = openSync(draft, 'wx', 0o600)
   try {
     writeFileSync(file, text, { flush: true })
-    // The service must be able to read it, whatever root's umask is
-    fchmodSync(file, 0o644)
+    if (uid !== undefined && gid !== undefined) fchownSync(file, uid, gid)
+    fchmodSync(file, mode)
     if (overwrites) renameSync(draft, path)
     else linkSync(draft, path)
   } finally {

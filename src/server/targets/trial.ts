@@ -8,17 +8,20 @@ import { PromhiveError } from '../../core/base/errors.ts'
 import { printDuration } from '../../core/model/duration.ts'
 import { labelsOfCheck, type Check } from '../../ingest/checks/definition.ts'
 import { runCheck } from '../../ingest/checks/run.ts'
+import { printSecrets, type CheckSecrets } from '../../ingest/checks/secrets.ts'
 import { addressOf, isOnLoopback, type HttpArgument } from './argument.ts'
 import { checkSite } from './blackbox-probe.ts'
+import { separateSecrets } from './check-secrets.ts'
 import { planSetup } from './check-setup.ts'
 import { jobReading, type Folder } from './configuration.ts'
 import { inSlices, type TargetContext } from './context.ts'
 import { tryExporters, warningsOfExporter } from './exporter-trial.ts'
 import type { Findings, TriedTarget } from './findings.ts'
+import { refuseForeignCredentials } from './job-credentials.ts'
 import { asListItem, machinesJobYaml, sitesJob } from './jobs.ts'
 import type { SetupChange } from './planned-edits.ts'
 import { hasOptions, parseRequest, type TargetKind, type TargetRequest } from './request.ts'
-import { TargetFiles } from './target-files.ts'
+import { TargetFiles, type NewTarget } from './target-files.ts'
 
 type PlacedFindings = Findings &
   Readonly<{
@@ -29,13 +32,34 @@ type PlacedFindings = Findings &
     setupChanges: readonly SetupChange[]
   }>
 
+/** A request, and what follows from it and the files. */
+type Attempt = Readonly<{
+  request: TargetRequest
+  files: TargetFiles
+  secrets: CheckSecrets | null
+  /** Throws if the target would get credentials that are meant for others. */
+  guardCredentials: (target: NewTarget, folder: Folder) => void
+}>
+
+/** `address` has no secrets. */
 export type Trial = PlacedFindings & Readonly<{ request: TargetRequest; kind: TargetKind; address: string }>
 
 /** Saves nothing. Throws if the request is invalid, but not if the target is down. */
 export async function tryTarget(request: TargetRequest, context: TargetContext, signal?: AbortSignal): Promise<Trial> {
-  const { argument, check } = parseRequest(request)
-  const address = addressOf(argument)
+  const { argument, check: givenCheck } = parseRequest(request)
   const files = await TargetFiles.open(context)
+  const listed = await files.list()
+  const separated = givenCheck?.kind === 'http' ? await separateSecrets(givenCheck, request, listed, files) : null
+  const check = separated?.check ?? givenCheck
+  const address = separated?.check.address ?? addressOf(argument)
+
+  const secrets = separated?.secrets ?? null
+  const hasOwnLogin = secrets !== null && Object.keys(secrets.headers).length > 0
+  const guardCredentials = (target: NewTarget, folder: Folder): void => {
+    if (!hasOwnLogin && request.jobCredentials !== true) refuseForeignCredentials(target, folder, listed, files)
+  }
+  const attempt = { request, files, secrets, guardCredentials }
+
   // In a hive, a target on loopback means this node's machine, on which it is tried
   const nodeName = isOnLoopback(argument) ? files.nodeName : null
 
@@ -43,18 +67,20 @@ export async function tryTarget(request: TargetRequest, context: TargetContext, 
     if (check === null) {
       // Without a name, an exporter on loopback is named after the node
       const namedRequest = nodeName === null ? request : { name: nodeName, ...request }
-      return tryMachine(argument as HttpArgument, namedRequest, files, context)
+      return tryMachine(argument as HttpArgument, { ...attempt, request: namedRequest }, context)
     }
     // A blackbox exporter keeps getting the sites that its module can probe
-    const blackboxJob = check.kind === 'http' && !hasOptions(check) ? jobReading(files.config, 'sites') : null
+    const isPlainSite = check.kind === 'http' && !hasOptions(check) && secrets === null
+    const blackboxJob = isPlainSite ? jobReading(files.config, 'sites') : null
     if (blackboxJob !== null) return tryProbe(address, request, blackboxJob, context)
-    return tryCheck(check, request, files, context, signal)
+    return tryCheck(check, attempt, context, signal)
   }
   const findings = await tryByKind()
 
   const mayBeExporter = argument.kind === 'site' && request.keyword === undefined
   const warnings = [
     ...findings.warnings,
+    ...(separated?.warnings ?? []),
     ...(mayBeExporter ? await warningsOfExporter(argument.url, context.ports.http) : []),
   ]
   const targets = nodeName === null ? findings.targets : findings.targets.map((target) => onNode(target, nodeName))
@@ -67,8 +93,7 @@ function onNode(target: TriedTarget, nodeName: string): TriedTarget {
 
 async function tryMachine(
   argument: HttpArgument,
-  request: TargetRequest,
-  { config }: TargetFiles,
+  { request, files: { config }, guardCredentials }: Attempt,
   { ports }: TargetContext,
 ): Promise<PlacedFindings> {
   if (jobReading(config, 'machines') === null)
@@ -76,7 +101,11 @@ async function tryMachine(
       'CONFIG_INVALID',
       `No job in ${config.file} reads the files of added exporters. Its scrape_configs need:\n\n${asListItem(machinesJobYaml)}`,
     )
-  return { ...(await tryExporters(argument, request, ports.http)), folder: 'machines', check: null, setupChanges: [] }
+
+  // These requests have no credentials
+  const findings = await tryExporters(argument, request, ports.http)
+  for (const target of findings.targets) guardCredentials(target, 'machines')
+  return { ...findings, folder: 'machines', check: null, setupChanges: [] }
 }
 
 async function tryProbe(
@@ -99,17 +128,17 @@ async function tryProbe(
 
 async function tryCheck(
   check: Check,
-  request: TargetRequest,
-  { config }: TargetFiles,
+  { request, files: { config }, secrets, guardCredentials }: Attempt,
   context: TargetContext,
   signal: AbortSignal | undefined,
 ): Promise<PlacedFindings> {
   const job = check.kind === 'http' ? sitesJob : request.job
   const labels = { ...labelsOfCheck(check), ...(job !== undefined && { job }), instance: request.name ?? check.address }
-  const target = { address: check.address, labels }
+  const target = { address: check.address, labels, ...(secrets !== null && { secrets }) }
+  guardCredentials(target, 'checks')
   const plan = await inSlices(planSetup(check.kind, target, config, context), context)
 
-  const { failure, detail } = await runOnce(check, plan.job, context, signal)
+  const { failure, detail } = await runOnce(check, secrets, plan.job, context, signal)
   const problem = [failure, plan.problem].filter((text) => text !== null).join('\nAlso, ') || null
   return {
     problem,
@@ -124,6 +153,7 @@ async function tryCheck(
 /** Runs the check with the settings of its job. `failure` is null if it passes. */
 async function runOnce(
   check: Check,
+  secrets: CheckSecrets | null,
   { options }: ScrapeJob,
   { ports }: TargetContext,
   signal: AbortSignal | undefined,
@@ -134,7 +164,9 @@ async function runOnce(
       detail: `every ${printDuration(check.everyMs)}, at most ${printDuration(check.graceMs)} late`,
     }
 
-  const { state, cause, detail } = await runCheck(check, ports.checks, {
+  // The file of secrets is not written yet
+  const checkPorts = { ...ports.checks, readSecretFile: () => Buffer.from(printSecrets(secrets!)) }
+  const { state, cause, detail } = await runCheck(check, checkPorts, {
     http: options.http,
     timeoutMs: options.timeoutMs,
     ...(signal && { signal }),

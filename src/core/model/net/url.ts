@@ -118,6 +118,9 @@ export function withoutCredentials(text: string, replacement = ''): string {
   return url === null ? text : url.before + replacement + url.after
 }
 
+/** Removes the query, which may have a token, and the fragment. */
+export const withoutQuery = (text: string): string => text.replace(/[?#].*/s, '')
+
 /** Whether an absolute URL leads to the machine that requests it. */
 export function isLoopbackUrl(text: string): boolean {
   // A scheme, an optional user, a host that is local or empty, an optional port, and the end of the authority

@@ -1,7 +1,7 @@
 // Probes servers with the code of the HTTP client, so that credentials, proxies and certificates work as for scrapes.
 // Unlike a scrape, a probe reuses no connection: an open one says nothing about DNS, the listener or the certificate.
 import type { Socket } from 'node:net'
-import { defaultTlsOptions, type HttpClientOptions } from '../../model/http-options.ts'
+import { defaultTlsOptions, withoutCredentialSettings, type HttpClientOptions } from '../../model/http-options.ts'
 import type { ClientSettings, ProbeLimits, Prober } from '../prober.ts'
 import { Deadline } from './http/exchange.ts'
 import { nodeHttp } from './http/http.ts'
@@ -54,7 +54,10 @@ export function nodeProber({ environment, lookup = machineLookup }: NodeProberOp
       }),
 
     async get(request, { timeoutMs, signal }) {
-      const options = optionsOf(request)
+      // A copy, because a client would reuse what it has prepared for the same object
+      const headers = { ...request.headers }
+      const hasOwnHeaders = Object.keys(headers).length > 0
+      const options = hasOwnHeaders ? anonymousOptions(optionsOf(request)) : optionsOf(request)
       const followsRedirects = request.followsRedirects && options.followRedirects
       const trace = new ProbeTrace(lookup)
       const visit = new PageVisit({ ...request, followsRedirects }, trace)
@@ -62,7 +65,7 @@ export function nodeProber({ environment, lookup = machineLookup }: NodeProberOp
         const client = followsRedirects ? redirectingClient(options) : plainClient(options)
         // As the blackbox exporter does, it asks for no compression
         const page = { method: 'GET', url: request.url, compression: false, bodyBytesMax: 0 } as const
-        await client.request({ ...page, timeoutMs, signal, transport: visit })
+        await client.request({ ...page, headers, confinesHeaders: true, timeoutMs, signal, transport: visit })
       })
       return { ...probe, redirects: visit.redirects, response: visit.response }
     },
@@ -89,6 +92,8 @@ const insecureOptions = cached((options) => ({
   ...options,
   tls: { ...(options.tls ?? defaultTlsOptions), insecureSkipVerify: true },
 }))
+
+const anonymousOptions = cached(withoutCredentialSettings)
 
 function optionsOf({ options, isInsecure }: ClientSettings): HttpClientOptions {
   return isInsecure ? insecureOptions(options) : options

@@ -34,7 +34,8 @@ export class PageVisit implements Transport {
 
   headersFor(url: URL): string[] {
     const cookie = this.#cookies.headerFor(url)
-    return ['accept', '*/*', 'connection', 'close', ...(cookie === '' ? [] : ['cookie', cookie])]
+    const accept = this.#request.headers?.['accept'] === undefined ? ['accept', '*/*'] : []
+    return [...accept, 'connection', 'close', ...(cookie === '' ? [] : ['cookie', cookie])]
   }
 
   async send(url: URL, route: Route, wire: WireRequest, deadline: Deadline): Promise<RawResponse> {

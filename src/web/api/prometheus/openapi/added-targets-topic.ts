@@ -32,6 +32,7 @@ export const addedTargets: ApiTopic = {
       path: `${common.path}/try`,
       summary: 'Try a target',
       description: 'Contacts the target from the server that responds, and saves nothing.',
+      parameters: [optional('id', 'The target that these settings would change, whose login is then used.')],
       body,
       response: data(typeNamed('TargetTrial')),
     },

@@ -10,7 +10,7 @@ import {
 import { messageOf, PromhiveError } from '../../../../core/base/errors.ts'
 import { parsingCosts } from '../../../../core/base/memory/text-cost.ts'
 import { fail, flag, object, text, withDefault } from '../../../../core/base/shape.ts'
-import { redactUrl } from '../../../../core/model/net/url.ts'
+import { redactUrl, withoutQuery } from '../../../../core/model/net/url.ts'
 import { success } from '../../edge/envelope.ts'
 import { badRequest, type Form } from '../../edge/form.ts'
 import type { ApiRequest, Route } from '../../edge/routes.ts'
@@ -33,7 +33,8 @@ export type ChangeRequest = SaveRequest & Readonly<{ renewsToken: boolean }>
 
 export interface TargetEditing {
   list(): Promise<AddedTargets>
-  try(settings: TargetSettings, signal: AbortSignal): Promise<TargetTrial>
+  /** @param oldId the target that the settings would change; null for a new one. */
+  try(settings: TargetSettings, oldId: string | null, signal: AbortSignal): Promise<TargetTrial>
   add(request: SaveRequest, signal: AbortSignal): Promise<SavedTargets>
   change(old: TargetReference, request: ChangeRequest, signal: AbortSignal): Promise<SavedTargets>
   remove(old: TargetReference): Promise<AddedTarget>
@@ -65,7 +66,7 @@ export function addedTargetRoutes({ backend: { targetEditing } }: Edge): Route[]
   return [
     route('GET', addedTargetsPath, (editing) => editing.list()),
     route('POST', `${addedTargetsPath}/try`, async (editing, request) =>
-      editing.try(await readSettings(request), request.signal),
+      editing.try(await readSettings(request), request.form.first('id') || null, request.signal),
     ),
     route('POST', addedTargetsPath, async (editing, request) =>
       editing.add(await readSaveRequest(request), request.signal),
@@ -76,11 +77,13 @@ export function addedTargetRoutes({ backend: { targetEditing } }: Edge): Route[]
     }),
     route('DELETE', addedTargetsPath, async (editing, { form, audited }) => {
       const removed = await editing.remove(referenceIn(form))
-      audited['target'] = redactUrl(removed.settings.target)
+      audited['target'] = withoutSecrets(removed.settings.target)
       return removed
     }),
   ]
 }
+
+const withoutSecrets = (target: string): string => withoutQuery(redactUrl(target))
 
 const referenceIn = (form: Form): TargetReference => ({
   id: requiredParameter(form, 'id'),
@@ -101,7 +104,7 @@ async function readSaveRequest(request: ApiRequest): Promise<SaveRequest> {
 async function readSettings(request: ApiRequest): Promise<TargetSettings> {
   const settings = parseSettings(await documentText(request, bodyBytesMax, 'target', parsingCosts.alerts))
   const { target, ...options } = settings
-  request.audited['target'] = redactUrl(target)
+  request.audited['target'] = withoutSecrets(target)
   if (Object.keys(options).length > 0) request.audited['options'] = JSON.stringify(options)
   return settings
 }

@@ -69,7 +69,7 @@ export function TargetDialog({ old, changed, close }: TargetDialogProps) {
   }
   const tryNow = async (): Promise<void> => {
     setTried(null)
-    setTried({ input, trial: await tryTarget(settings) })
+    setTried({ input, trial: await tryTarget(settings, old) })
   }
   const save = async (passed: TargetTrial): Promise<void> => {
     const saving = old === null ? addTarget(settings, passed) : changeTarget(old, settings, passed, { renewsToken })

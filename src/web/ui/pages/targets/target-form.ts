@@ -48,8 +48,9 @@ async function send<T>(method: 'POST' | 'PUT' | 'DELETE', path: string, paramete
   return (await sendChange<Envelope<T>>(method, `${path}?${formOf(parameters).toString()}`, body)).data
 }
 
-export const tryTarget = (settings: TargetSettings) =>
-  send<TargetTrial>('POST', `${addedTargetsPath}/try`, {}, settings)
+/** @param old the target that is being changed, whose login the server then uses. */
+export const tryTarget = (settings: TargetSettings, old: AddedTarget | null) =>
+  send<TargetTrial>('POST', `${addedTargetsPath}/try`, old === null ? {} : { id: old.id }, settings)
 
 /** A target that has failed its trial is saved even if it is still down. */
 const forceAfter = ({ problem }: TargetTrial): string => String(problem !== null)
