@@ -113,7 +113,9 @@ describe.skipIf(natsMissing !== '')(`managed NATS ${natsMissing}`, { timeout: 90
       'NATS also runs on b',
     )
 
-    expect(await hive.tool('c', 'drain', '--dead', 'a', 'b')).toEqual({
+    const drained = await hive.tool('c', 'drain', '--dead', 'a', 'b')
+    expect(drained.log).toContain("the hive's secret is still on a, b.")
+    expect(drained).toEqual({
       code: 0,
       log: expect.stringMatching(/make sure that a, b are switched off.*NATS runs on c\n/s),
     })

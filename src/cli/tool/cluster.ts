@@ -22,7 +22,13 @@ import { backUp, totalBytesOf } from './backup.ts'
 import { exitCodes, type ExitCode } from './check/io.ts'
 import { assignmentReport } from './cluster/assignment-report.ts'
 import { readClusterStatus } from './cluster/cluster-status.ts'
-import { aliveWarning, drainWarnings, needsAssignment, needsConfirmation } from './cluster/drain-warnings.ts'
+import {
+  aliveWarning,
+  drainWarnings,
+  needsAssignment,
+  needsConfirmation,
+  secretWarning,
+} from './cluster/drain-warnings.ts'
 import { isDrainComplete } from './drain-progress.ts'
 import { okToStop } from './cluster/ok-to-stop.ts'
 import { giveToOwner, restoreBackup, retentionNotice, targetOwnersNotice } from './restore-backup.ts'
@@ -251,7 +257,7 @@ class Hive {
       const node = findNode(status.nodes, name)
       if (node === undefined || node.state === 'member') status = await this.#sendOrder('drain', [['node', name]])
     }
-    return this.#followProgress(status, (latest) => !wait || isDrainComplete(latest, names))
+    return this.#followDrain(status, names, wait)
   }
 
   async #confirmDrain(names: readonly string[]): Promise<boolean> {
@@ -278,7 +284,14 @@ class Hive {
     this.#io.print(
       `Gave up ${names.join(', ')}. Samples that no other node has, such as spooled ones, are lost with these machines.`,
     )
-    return this.#followProgress(status, (latest) => !wait || isDrainComplete(latest, names))
+    return this.#followDrain(status, names, wait)
+  }
+
+  async #followDrain(status: ClusterStatus, names: readonly string[], wait: boolean): Promise<ExitCode> {
+    const exitCode = await this.#followProgress(status, (latest) => !wait || isDrainComplete(latest, names))
+    // With external NATS, its login admits a node
+    if (status.managedNats !== undefined) this.#io.printError(`Warning: ${secretWarning(names)}`)
+    return exitCode
   }
 
   /** Returns the status that the warnings are based on. */

@@ -9,6 +9,7 @@ import type {
   LocalTargetStatus,
 } from '../../../../protocols/http/cluster-responses.ts'
 import { currentNodes, findNode } from '../../../../protocols/http/node-states.ts'
+import { serviceSecretFile } from '../../../config/init-layout.ts'
 import { jobsOfEveryNode } from '../../../config/own-machine.ts'
 import { describeLoss, lossesWithout, targetsWithoutMachine } from '../../../replication/status/node-losses.ts'
 import { untestedReceiverWarnings } from '../../../replication/status/receiver-losses.ts'
@@ -56,6 +57,17 @@ function drainedNodes(status: ClusterStatus, names: readonly string[]): ClusterN
   const nodes = currentNodes(status).filter((node) => requestedNodes.includes(node))
   const hasRemainingMember = status.nodes.some((node) => node.state === 'member' && !nodes.includes(node))
   return hasRemainingMember ? nodes : []
+}
+
+/** A drain cannot end a membership: whoever has the secret can join again. */
+export function secretWarning(names: readonly string[]): string {
+  return [
+    `the hive's secret is still on ${names.join(', ')}. Whoever has it can read all samples and the configuration.`,
+    'Unless that disk stays safe, replace the secret once the drain is complete. Make one with `openssl rand -hex 32`,',
+    'and add it as a second line on each remaining node:',
+    `  sudoedit ${serviceSecretFile} && sudo systemctl reload promhive`,
+    '`promhive cluster status` then names the next steps.',
+  ].join('\n')
 }
 
 /** Describes the cost of `--dead` if the nodes are only partitioned, which the hive cannot tell from their death. */
