@@ -48,7 +48,6 @@ import type { AlertGroup } from '../../src/alerting/alertmanager/routing/alert-g
 import type { Route } from '../../src/alerting/alertmanager/routing/route.ts'
 import {
   effectiveRouting,
-  mixingRoutes,
   noTenancy,
   type ConfigOwner,
   type Tenancy,
@@ -389,11 +388,6 @@ export class Alertmanager {
         'repeat_interval exceeds --data.retention: notifications repeat after the retention already',
       )
     }
-
-    const { label } = this.#tenancy
-    const [mixingRoute] = mixingRoutes(tree, label)
-    if (mixingRoute !== undefined)
-      logger.warn({ route: mixingRoute.key, label }, 'Tenants share notifications: group_by lacks their label')
   }
 
   /** All alerts in the store, plus resolved alerts that the store has removed but a group has yet to notify. */

@@ -55,6 +55,7 @@ export type ScrapeManagerSetup = Readonly<{
   offsetSeed: bigint
   userAgent: string
   runCheck?: ScrapeDependencies['runCheck']
+  tenantLabel?: ScrapeDependencies['tenantLabel']
   /** A random 32-bit number, kept secret so that targets cannot provoke hash collisions. */
   hashSeed: number
   /** Opens the file of `scrape_failure_log_file`. Called again at each reload, so that rotated files are closed. */
@@ -114,6 +115,7 @@ export class ScrapeManager {
       memory,
       userAgent: setup.userAgent,
       runCheck: setup.runCheck,
+      tenantLabel: setup.tenantLabel,
     }
     this.#slotDeps = {
       timers: new SlotTimers(setup.clock),

@@ -26,11 +26,11 @@ export const kubernetesFlagTable = onlyIn('server', {
   ),
   'kubernetes.monitors.file-namespaces': words(
     { initial: '', placeholder: '<names>' },
-    'Namespaces whose resources may name files of this server, such as bearerTokenFile, separated by commas; * for all. Default: all, with a warning.',
+    'Namespaces whose resources may name files of this server, such as bearerTokenFile, separated by commas; * for all. Default: with --web.access.file, those of this pod and of its Prometheus resource; otherwise all, with a warning.',
   ),
   'kubernetes.monitors.unrestricted-rule-namespaces': words(
     { initial: '', placeholder: '<names>' },
-    'Namespaces whose PrometheusRules may read and write all tenants of --web.access.file, separated by commas; * for all. Others reach only the tenant that is named like their namespace. Default: all, with a warning.',
+    'Namespaces whose PrometheusRules may read and write all tenants of --web.access.file, separated by commas; * for all. Others reach only the tenant that is named like their namespace. Default: those of this pod and of its Prometheus resource.',
   ),
   'kubernetes.monitors.kubeconfig-file': text(
     { initial: '', placeholder: '<path>' },

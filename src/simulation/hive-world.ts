@@ -668,7 +668,7 @@ export class HiveWorld {
       logger: this.#logger(name, machine),
       metrics: new MetricsRegistry(),
       embedded,
-      ...(hasTenants && { tenancy: () => ({ label: team.label, separatesGroups: true }) }),
+      ...(hasTenants && { tenancy: () => ({ label: team.label }) }),
       receivers: {
         destinations: new Destinations([team.destination]),
         http: machine.http(this.network.http(name)),

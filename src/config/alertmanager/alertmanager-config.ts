@@ -149,11 +149,22 @@ export function parseAlertmanagerConfig(
   return readTree(parseYaml(source, path), { source, path, mode, check })
 }
 
+/** Like `parseAlertmanagerConfig`, for a text with receivers whose authors may not have the credentials in `global`. */
+export function parseMergedConfig(
+  source: string,
+  path: string,
+  mode: MatcherReading['mode'],
+  untrustedReceivers: ReadonlySet<string>,
+): AlertmanagerLoadResult {
+  return readTree(parseYaml(source, path), { source, path, mode, untrustedReceivers })
+}
+
 type TreeOptions = Readonly<{
   source: string
   path: string
   mode: MatcherReading['mode']
   check?: FurtherCheck | undefined
+  untrustedReceivers?: ReadonlySet<string>
   /** Warnings about variables in the text that were not replaced. */
   unexpandedWarnings?: readonly string[]
 }>
@@ -161,7 +172,7 @@ type TreeOptions = Readonly<{
 /** Reads the sections, and checks the references between them. `reader` collects the problems. */
 function readTree(
   tree: YamlTree,
-  { source, path, mode, check, unexpandedWarnings = [] }: TreeOptions,
+  { source, path, mode, check, untrustedReceivers, unexpandedWarnings = [] }: TreeOptions,
 ): AlertmanagerLoadResult {
   if (tree.problems.length > 0) return { config: null, problems: tree.problems }
   const reader = new Reader(tree, { file: path, directory: baseDirectoryOf(path) })
@@ -187,7 +198,9 @@ function readTree(
     }
     receiverNames.add(receiver.name)
   }
-  const receivers = value.receivers.map((receiver) => inheritReceiver(receiver, global, reader))
+  const receivers = value.receivers.map((receiver) =>
+    inheritReceiver(receiver, global, reader, { isTrusted: untrustedReceivers?.has(receiver.name) !== true }),
+  )
 
   const timeIntervals = new Map<string, readonly TimeInterval[]>()
   for (const [sectionName, intervals] of [

@@ -144,7 +144,7 @@ export const alertmanagerFlagTable = flagTable({
   ),
   'kubernetes.configs.file-namespaces': words(
     { initial: '', placeholder: '<names>' },
-    'Namespaces whose AlertmanagerConfigs may name files of this server, such as botTokenFile, separated by commas; * for all. Default: all, with a warning.',
+    'Namespaces whose AlertmanagerConfigs may name files of this server, such as botTokenFile, and send the credentials in global to any server, separated by commas; * for all. Default: with --web.access.file, that of this pod; otherwise all, with a warning.',
   ),
   'kubernetes.configs.kubeconfig-file': text(
     { initial: '', placeholder: '<path>' },

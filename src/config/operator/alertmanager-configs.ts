@@ -16,7 +16,7 @@ import {
 import { apiServerAccess, namespacePath, namespacesToWatch } from './api-server.ts'
 import { AssetWatches, NotReadYet } from './assets.ts'
 import { reportRejected, type EventPorts } from './events.ts'
-import { checkFileAccess, type FileAccess } from './file-access.ts'
+import { checkFileAccess, isUntrusted, type FileAccess } from './file-access.ts'
 import { resourcePaths } from './kinds.ts'
 
 export type AlertmanagerConfigOptions = Readonly<{
@@ -51,6 +51,12 @@ type Entry = {
 }
 type RawConfig = RawObject & Readonly<{ metadata?: Readonly<{ generation?: number }>; spec?: AlertmanagerConfigSpec }>
 
+/** Returns the problems of the sections, or null. */
+type SectionsCheck = (
+  sections: readonly AlertmanagerSections[],
+  untrustedReceivers: ReadonlySet<string>,
+) => string | null
+
 const kind = 'AlertmanagerConfig'
 /** The delay after a change, so that a burst of changes is handled at once. */
 const settleMs = 200
@@ -59,7 +65,7 @@ export class AlertmanagerConfigs {
   readonly #options: AlertmanagerConfigOptions
   readonly #ports: AlertmanagerConfigPorts
   /** Checks sections together with the configuration file. Returns the problem, or null. */
-  readonly #checkSections: (sections: readonly AlertmanagerSections[]) => string | null
+  readonly #checkSections: SectionsCheck
   readonly #onChange: () => void
   readonly #access: Access
   readonly #eventPorts: EventPorts
@@ -77,7 +83,7 @@ export class AlertmanagerConfigs {
   constructor(
     options: AlertmanagerConfigOptions,
     ports: AlertmanagerConfigPorts,
-    check: (sections: readonly AlertmanagerSections[]) => string | null,
+    check: SectionsCheck,
     onChange: () => void,
   ) {
     this.#options = options
@@ -148,6 +154,18 @@ export class AlertmanagerConfigs {
     return this.#sortedEntries().flatMap(({ sections }) => sections ?? [])
   }
 
+  /** The receivers among these sections that inherit the credentials in `global` only for its own servers. */
+  untrustedReceivers(): ReadonlySet<string> {
+    return new Set(
+      this.#sortedEntries().flatMap(({ resource, sections }) => this.#untrustedIn(resource.namespace, sections)),
+    )
+  }
+
+  #untrustedIn(namespace: string, sections: AlertmanagerSections | null): string[] {
+    if (sections === null || !isUntrusted(namespace, this.#options.fileAccess)) return []
+    return sections.receivers.map((receiver) => receiver['name'] as string)
+  }
+
   /** Checks all resources again, because the configuration file has changed. */
   refresh(): void {
     for (const entry of this.#sortedEntries()) this.#convert(entry)
@@ -206,7 +224,7 @@ export class AlertmanagerConfigs {
       // The reader adds the id of each Secret and ConfigMap that it is asked for to `assets`
       const assetReader = this.#assets.readerFor(namespace, assets)
       const sections = alertmanagerSections(resource, this.#options.isEnforced, assetReader)
-      problem = this.#checkSections([sections])
+      problem = this.#checkSections([sections], new Set(this.#untrustedIn(namespace, sections)))
       entry.sections = problem === null ? sections : null
     } catch (thrown) {
       const isWaiting = thrown instanceof NotReadYet

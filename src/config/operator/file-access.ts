@@ -4,8 +4,8 @@ import { PromhiveError } from '../../core/base/errors.ts'
 import { snakeCase } from './resource.ts'
 
 export type FileAccess = Readonly<{
-  /** Namespaces whose resources may name files; `*` = all. Empty = all, with a warning for each such resource. */
-  namespaces: readonly string[]
+  /** Namespaces whose resources may name files; `*` = all. Null = all, with a warning for each such resource. */
+  namespaces: readonly string[] | null
   /** The flag that sets `namespaces`, for messages. */
   flag: string
 }>
@@ -26,6 +26,11 @@ const userMaps = new Set([
   'nodeMeta',
 ])
 
+/** Whether the authors in a namespace must not get at the server's credentials, in files or in its configuration. */
+export function isUntrusted(namespace: string, { namespaces }: FileAccess): boolean {
+  return namespaces !== null && !namespaces.includes('*') && !namespaces.includes(namespace)
+}
+
 /**
  * Returns a warning if the resource names files and no namespaces are configured, otherwise null.
  * @throws PromhiveError CONFIG_INVALID if it names files and may not.
@@ -34,10 +39,10 @@ export function checkFileAccess(
   { namespace, spec }: Readonly<{ namespace: string; spec: unknown }>,
   access: FileAccess,
 ): string | null {
-  if (access.namespaces.includes('*') || access.namespaces.includes(namespace)) return null
+  if (access.namespaces !== null && !isUntrusted(namespace, access)) return null
   const fields = fileFields(spec).join(', ')
   if (fields === '') return null
-  if (access.namespaces.length === 0)
+  if (access.namespaces === null)
     return `${fields}: its author can read any file of this pod; restrict this with --${access.flag}`
   throw new PromhiveError(
     'CONFIG_INVALID',

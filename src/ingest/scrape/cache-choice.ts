@@ -1,6 +1,7 @@
 // Which SeriesCache reads a target's responses, and when it has to be replaced.
 // A cache remembers a target's series between scrapes. `layout` compares each line with the previous response. `keyed`
 // looks each series up by a fingerprint, and so do `protobuf` and `openmetrics2`.
+import { labelValue } from '../../core/model/labels.ts'
 import type { ExpositionFormat } from '../../../protocols/exposition/formats.ts'
 import { schemaOfFactor } from './histogram-limits.ts'
 import { DescribedSeries } from './described-series.ts'
@@ -27,6 +28,17 @@ export function cacheKindFor(format: ExpositionFormat, target: Target, features:
     features.synthesizesStarts ||
     (format === 'openmetrics' && readsStartTimes(features))
   return needsKeyedCache ? 'keyed' : 'layout'
+}
+
+/**
+ * The label of tenants if the target has a tenant, and could claim another by `honor_labels`; otherwise ''.
+ * In Kubernetes, `namespace` only says where a target runs. The kubelet and kube-state-metrics report on all
+ * namespaces.
+ */
+export function enforcedLabelOf({ labels, discovered }: Target, options: ScrapeOptions, tenantLabel: string): string {
+  if (!options.honorLabels || tenantLabel === '' || labelValue(labels, tenantLabel) === '') return ''
+  const isLocation = tenantLabel === 'namespace' && labelValue(discovered, '__meta_kubernetes_namespace') !== ''
+  return isLocation ? '' : tenantLabel
 }
 
 /** Serializes all settings that the cache depends on. The cache can be reused as long as this text stays the same. */
@@ -58,6 +70,7 @@ export function newCache(
   kind: CacheKind,
   target: Target,
   job: JobDependencies,
+  enforcedLabel: string,
   { appender, features, metrics }: ScrapeDependencies,
 ): SeriesCache {
   const { options, sampleRelabeling } = job
@@ -66,7 +79,13 @@ export function newCache(
     metrics.seriesTooLarge.inc()
     job.logger.warn({ target: target.url, err: reason }, 'Series refused')
   }
-  const labels = new SampleLabels(target.labels, options, sampleRelabeling, onLabelLimit, onTooLarge)
+  const labels = new SampleLabels(
+    target.labels,
+    { ...options, enforcedLabel },
+    sampleRelabeling,
+    onLabelLimit,
+    onTooLarge,
+  )
 
   const rules = {
     honorTimestamps: options.honorTimestamps,

@@ -35,6 +35,8 @@ export type ScrapeDependencies = Readonly<{
   userAgent: string
   /** Default: the scrapes of checks fail. */
   runCheck?: RunCheck | undefined
+  /** The label whose values are the tenants. Default: there are none. */
+  tenantLabel?: (() => string) | undefined
 }>
 
 /** What all targets of a job share. */

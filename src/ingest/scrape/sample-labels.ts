@@ -8,6 +8,7 @@ import {
   isLegacyLabelName,
   isLegacyMetricName,
   isUtf8Name,
+  labelValue,
   metricName,
   printLabels,
   quote,
@@ -23,7 +24,11 @@ import { StoredNames } from './stored-names.ts'
 export type LabelRules = Pick<
   ScrapeOptions,
   'honorLabels' | 'labelLimit' | 'labelNameLengthLimit' | 'labelValueLengthLimit' | 'metricNameValidationScheme'
->
+> &
+  Readonly<{
+    /** A label of the target that wins even with `honorLabels`. Default: none. */
+    enforcedLabel?: string
+  }>
 
 /** Error messages show at most this many characters of a name or value. */
 const shownLengthMax = 50
@@ -93,8 +98,16 @@ export class SampleLabels {
   /** Merges the labels of the target into the exposed ones. */
   withTargetLabels(exposed: Labels): Labels {
     return this.#rules.honorLabels
-      ? mergeHonoring(exposed, this.#targetLabels)
+      ? this.#withEnforcedLabel(mergeHonoring(exposed, this.#targetLabels))
       : mergeOverriding(exposed, this.#targetLabels)
+  }
+
+  /** Another exposed value of that label moves to `exported_<name>`, so that the series stay distinct. */
+  #withEnforcedLabel(merged: Labels): Labels {
+    const { enforcedLabel = '' } = this.#rules
+    if (enforcedLabel === '') return merged
+    const value = labelValue(this.#targetLabels, enforcedLabel)
+    return labelValue(merged, enforcedLabel) === value ? merged : mergeOverriding(merged, [enforcedLabel, value])
   }
 
   /**

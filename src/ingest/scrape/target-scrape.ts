@@ -22,7 +22,7 @@ import { formatOf, type ExpositionFormat } from '../../../protocols/exposition/f
 import type { Verdict } from '../checks/result.ts'
 import { appendSteps, sumResults } from './append-steps.ts'
 import type { ScrapeBuffers } from './buffers.ts'
-import { cacheKindFor, cacheRulesText, newCache, type CacheKind } from './cache-choice.ts'
+import { cacheKindFor, cacheRulesText, enforcedLabelOf, newCache, type CacheKind } from './cache-choice.ts'
 import { responseOfCheck, runTargetCheck } from './check-scrape.ts'
 import { ReportSeries } from './report-series.ts'
 import { requestHeaders } from './request-headers.ts'
@@ -81,6 +81,8 @@ export class TargetScrape {
   #cacheKind: CacheKind = 'layout'
   /** The settings that `#cache` was made for, as text. */
   #cacheRules: string
+  /** The label that the cache lets no sample override; '' for none. */
+  #enforcedLabel = ''
   /** The series of these caches end with the next scrape, unless its response has them too. */
   #replacedCaches: SeriesCache[] = []
   readonly #identities: SeriesIdentities
@@ -489,7 +491,8 @@ export class TargetScrape {
       if (this.#limits.isFlooding) this.#deps.appender.admit?.()
       const format = this.#formatOf(response.headers['content-type'] ?? '')
       const kind = cacheKindFor(format, this.#target, this.#deps.features)
-      if (kind !== this.#cacheKind) this.#replaceCache(kind)
+      // The access file names the label of tenants, and may change at any time
+      if (kind !== this.#cacheKind || this.#currentEnforcedLabel() !== this.#enforcedLabel) this.#replaceCache(kind)
       yield* this.#cache.ingest(response.body, format, buffers, clock.nowMs(), counts, watch.keyedSeriesMax)
       this.#limits.recordCounts(counts)
       return fetchError
@@ -604,7 +607,13 @@ export class TargetScrape {
   }
 
   #newCache(kind: CacheKind): SeriesCache {
-    return newCache(kind, this.#target, this.#job, { ...this.#deps, appender: this.#identities.appender })
+    this.#enforcedLabel = this.#currentEnforcedLabel()
+    const deps = { ...this.#deps, appender: this.#identities.appender }
+    return newCache(kind, this.#target, this.#job, this.#enforcedLabel, deps)
+  }
+
+  #currentEnforcedLabel(): string {
+    return enforcedLabelOf(this.#target, this.#job.options, this.#deps.tenantLabel?.() ?? '')
   }
 }
 

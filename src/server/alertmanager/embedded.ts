@@ -80,12 +80,10 @@ export function embeddedAlertmanager(
   const server = new AlertmanagerServer(settings, logger, access, trial)
 
   return {
-    // If tenants can save routes, shared routes also group alerts by the tenant label (`separatesGroups`)
     start: (host) =>
       server.start({
         ...host,
         destinations,
-        separatesGroups: flags['web.enable-config-api'],
         appliesAccessFile: appliesAccessFile('alertmanager', flags),
         isProtectedByLoopback: isProtectedByLoopback(flags, 'alertmanager.'),
       }),

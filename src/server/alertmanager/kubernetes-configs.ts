@@ -3,7 +3,7 @@
 import { hostname } from 'node:os'
 import type { Logger } from '../../core/base/logger.ts'
 import type { MetricsRegistry } from '../../core/base/metrics.ts'
-import { parseAlertmanagerConfig } from '../../config/alertmanager/alertmanager-config.ts'
+import { parseMergedConfig } from '../../config/alertmanager/alertmanager-config.ts'
 import type { AlertmanagerFlags } from '../../config/alertmanager/alertmanager-flags.ts'
 import { SharedWatches } from '../../ingest/discovery/kubernetes/shared.ts'
 import { AlertmanagerConfigs } from '../../config/operator/alertmanager-configs.ts'
@@ -14,6 +14,7 @@ import { nodeDisk } from '../../core/ports/node/disk.ts'
 import { nodePrograms } from '../../core/ports/node/programs.ts'
 import { printFlow, printJson } from '../../core/yaml/flow.ts'
 import { parseYaml, type YamlNode } from '../../core/yaml/tree.ts'
+import { defaultTrustedNamespaces, fileNamespaces } from '../trusted-namespaces.ts'
 import type { AlertmanagerSettings } from './settings.ts'
 
 export type ConfigPorts = Readonly<{ clock: Clock; http: Http; metrics: MetricsRegistry; logger: Logger }>
@@ -27,13 +28,13 @@ const noPath = ''
  * @throws PromhiveError CONFIG_INVALID if there is no way to reach the API server.
  */
 export function followConfigs(
-  { flags, options }: AlertmanagerSettings,
+  { flags, options, hasAccessFile }: AlertmanagerSettings & Readonly<{ hasAccessFile: boolean }>,
   readFileText: () => string,
   { clock, http, metrics, logger }: ConfigPorts,
   onChange: () => void,
 ): AlertmanagerConfigs {
   return new AlertmanagerConfigs(
-    configOptions(flags),
+    configOptions(flags, { hasAccessFile }),
     {
       clock,
       disk: nodeDisk(),
@@ -44,7 +45,7 @@ export function followConfigs(
       registry: metrics,
       hostname: hostname(),
     },
-    (sections) => findProblems(sections, readFileText(), options.matcherMode),
+    (sections, untrusted) => findProblems(sections, untrusted, readFileText(), options.matcherMode),
     onChange,
   )
 }
@@ -55,6 +56,7 @@ export function followConfigs(
  */
 function findProblems(
   sections: readonly AlertmanagerSections[],
+  untrustedReceivers: ReadonlySet<string>,
   fileText: string,
   matcherMode: AlertmanagerSettings['options']['matcherMode'],
 ): string | null {
@@ -62,19 +64,22 @@ function findProblems(
   const globalText = global === undefined ? 'null' : printFlow(global)
   const minimalConfig = `{global: ${globalText}, route: {receiver: default}, receivers: [{name: default}]}`
 
-  const { problems } = parseAlertmanagerConfig(withSections(minimalConfig, sections), noPath, matcherMode)
+  const { problems } = parseMergedConfig(withSections(minimalConfig, sections), noPath, matcherMode, untrustedReceivers)
   if (problems.length === 0) return null
   return problems.map(({ path, message }) => (path === '' ? message : `${path}: ${message}`)).join('; ')
 }
 
-const configOptions = (flags: AlertmanagerFlags) => ({
+const configOptions = (flags: AlertmanagerFlags, { hasAccessFile }: Readonly<{ hasAccessFile: boolean }>) => ({
   kubeconfigFile: flags['kubernetes.configs.kubeconfig-file'],
   namespaces: flags['kubernetes.configs.namespaces'].filter((name) => name !== ''),
   selector: flags['kubernetes.configs.selector'],
   // Whether routes match only the alerts of their resource's namespace
   isEnforced: !flags['kubernetes.configs.any-namespace'],
   fileAccess: {
-    namespaces: flags['kubernetes.configs.file-namespaces'].filter((name) => name !== ''),
+    namespaces: fileNamespaces(flags['kubernetes.configs.file-namespaces'], {
+      hasAccessFile,
+      trusted: defaultTrustedNamespaces(nodeDisk()),
+    }),
     flag: 'kubernetes.configs.file-namespaces',
   },
 })

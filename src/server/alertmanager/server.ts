@@ -24,7 +24,7 @@ import { MetricsRegistry } from '../../core/base/metrics.ts'
 import { localZone, reloadZones } from '../../core/base/time-zone.ts'
 import {
   loadAlertmanagerConfig,
-  parseAlertmanagerConfig,
+  parseMergedConfig,
   type AlertmanagerConfig,
 } from '../../config/alertmanager/alertmanager-config.ts'
 import type { DocumentStore } from '../../config/saved/store.ts'
@@ -95,8 +95,6 @@ export type Host = Readonly<{
   /** The saved configurations, and where their receivers may connect. */
   store: DocumentStore
   destinations: Destinations
-  /** Whether routes that all tenants share also group alerts by the tenant label. */
-  separatesGroups: boolean
   /** Whether the server's access file also applies at the Alertmanager's own address. */
   appliesAccessFile: boolean
   /** Whether only its address on loopback protects the Alertmanager (../loopback-only.ts). */
@@ -217,7 +215,9 @@ export class AlertmanagerServer {
     if (access !== null && hasOpenGossip(flags))
       logger.warn({ address: flags['cluster.listen-address'] }, openGossipWarning)
 
-    const config = flags['kubernetes.configs'] ? await this.#followConfigs() : this.#fileConfig
+    const config = flags['kubernetes.configs']
+      ? await this.#followConfigs({ hasAccessFile: access !== null })
+      : this.#fileConfig
     const { disk, sockets, mail, openKafka, openLineFile } = this.#ports
     this.#running = await openAlertmanager(this.#settings, config, {
       clock,
@@ -228,7 +228,7 @@ export class AlertmanagerServer {
       metrics,
       notices: this.#notices,
       embedded: host && { hive: host.hive, incidents: host.incidents },
-      tenancy: () => ({ label: access?.current().scopeLabel ?? '', separatesGroups: host?.separatesGroups ?? false }),
+      tenancy: () => ({ label: access?.current().scopeLabel ?? '' }),
       receivers: {
         ...(host && { destinations: host.destinations }),
         http: tracedHttp(this.#ports.http, this.#tracing),
@@ -332,11 +332,11 @@ export class AlertmanagerServer {
   }
 
   /** Starts to watch AlertmanagerConfigs, and reloads when they change. Returns the configuration to start with. */
-  async #followConfigs(): Promise<AlertmanagerConfig> {
+  async #followConfigs({ hasAccessFile }: Readonly<{ hasAccessFile: boolean }>): Promise<AlertmanagerConfig> {
     this.#kubernetesModule = await import('./kubernetes-configs.ts')
     const ports = { clock: this.#clock, http: this.#ports.http, metrics: this.#metrics, logger: this.#logger }
     this.#kubernetesConfigs = this.#kubernetesModule.followConfigs(
-      this.#settings,
+      { ...this.#settings, hasAccessFile },
       () => this.#fileConfig.text,
       ports,
       () => {
@@ -460,7 +460,8 @@ export class AlertmanagerServer {
     const text = this.#kubernetesModule.withSections(file.text, this.#kubernetesConfigs.sections())
     if (text === file.text) return file
 
-    const merged = configOrThrow(path, parseAlertmanagerConfig(text, path, this.#settings.options.matcherMode))
+    const untrusted = this.#kubernetesConfigs.untrustedReceivers()
+    const merged = configOrThrow(path, parseMergedConfig(text, path, this.#settings.options.matcherMode, untrusted))
     return { ...merged, warnings: [...file.variables.warnings, ...merged.warnings] }
   }
 

@@ -2,12 +2,12 @@
 import { X509Certificate } from 'node:crypto'
 import { parse } from 'yaml'
 import { PromhiveError } from '../../core/base/errors.ts'
-import { decodeText } from '../../core/base/text-file.ts'
 import { configFeatures } from '../../config/features.ts'
 import type { TlsOptions } from '../../core/model/http-options.ts'
 import type { Section } from '../../config/operator/resource.ts'
 import { parseSelector } from '../../config/operator/selector-text.ts'
 import { Monitors, type MonitorOptions, type MonitorPorts, type MonitorWork } from '../../config/operator/watch.ts'
+import { defaultTrustedNamespaces, fileNamespaces, ownNamespace } from '../trusted-namespaces.ts'
 import type { Loaded } from './configuration.ts'
 import { ruleChecks } from './rule-checks.ts'
 import type { Settings } from './settings.ts'
@@ -42,7 +42,7 @@ export function followMonitors(
   }
   const workload = ownWorkload(ports)
   const monitors = new Monitors(
-    monitorOptions(settings),
+    monitorOptions(settings, ports),
     globalSectionOf(loaded),
     options,
     { ...ports, workload },
@@ -57,12 +57,9 @@ export function followMonitors(
   }
 }
 
-const namespaceFile = '/var/run/secrets/kubernetes.io/serviceaccount/namespace'
-
 /** The namespace and name of this pod's StatefulSet. The name is the pod's name without its number. */
 function ownWorkload({ disk, hostname }: Pick<MonitorPorts, 'disk' | 'hostname'>): MonitorPorts['workload'] {
-  const namespace = disk.exists(namespaceFile) ? decodeText(disk.read(namespaceFile)).trim() : ''
-  return { namespace: namespace || 'default', name: hostname.replace(/-\d+$/, '') || 'promhive' }
+  return { namespace: ownNamespace(disk) || 'default', name: hostname.replace(/-\d+$/, '') || 'promhive' }
 }
 
 /**
@@ -87,7 +84,7 @@ function isCertificate(pem: string): boolean {
   }
 }
 
-function monitorOptions({ flags }: Settings): MonitorOptions {
+function monitorOptions({ flags }: Settings, { disk }: Pick<MonitorPorts, 'disk'>): MonitorOptions {
   // The namespace and name of a Prometheus resource, whose selectors then apply; '' if the flag is not given
   const prometheus = flags['kubernetes.monitors.prometheus']
   const parseSelectorFlag = (name: 'kubernetes.monitors.selector' | 'kubernetes.monitors.namespace-selector') => {
@@ -119,7 +116,10 @@ function monitorOptions({ flags }: Settings): MonitorOptions {
     selector: parseSelectorFlag('kubernetes.monitors.selector'),
     prometheus,
     fileAccess: {
-      namespaces: flags['kubernetes.monitors.file-namespaces'].filter((name) => name !== ''),
+      namespaces: fileNamespaces(flags['kubernetes.monitors.file-namespaces'], {
+        hasAccessFile: flags['web.access.file'] !== '',
+        trusted: defaultTrustedNamespaces(disk, prometheus),
+      }),
       flag: 'kubernetes.monitors.file-namespaces',
     },
   }

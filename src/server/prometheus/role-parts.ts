@@ -359,6 +359,7 @@ export function createScrapes(
         check.kind === 'cron'
           ? cron.judge(check)
           : runCheck(check, { prober, programs, clock, readSecretFile }, checkSettings)),
+    tenantLabel: ports.scopeLabel,
     openFailureLog: failureLogs(ports.openLineFile, scrapeLogger),
     discoveryReloadIntervalMs: flags['scrape.discovery-reload-interval'],
   })

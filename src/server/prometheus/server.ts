@@ -47,6 +47,7 @@ import type { Roles } from './roles.ts'
 import type { DashboardMaps } from '../../config/operator/dashboard-maps.ts'
 import { hasSeparateAlertmanagerUsers, type Settings } from './settings.ts'
 import { RefusedSenders } from '../refused-senders.ts'
+import { orphanedRoutesCheck } from '../alertmanager/orphaned-routes.ts'
 import { unprotectedPartsCheck } from './unprotected-parts.ts'
 import type { OtlpReceiver } from '../../ingest/receiver/otlp.ts'
 import type { requestEveryone } from '../../replication/peers/request-everyone.ts'
@@ -277,10 +278,16 @@ export class Server {
     this.#tasks.every(checkMigrationEveryMs, async () => remind())
 
     // The rules of tenants depend on the scope label, which can change with the access file
-    if (this.#deps.access !== null)
+    const { access } = this.#deps
+    if (access !== null) {
+      const { teamRules, documents, notifications: notices } = this.#shared
       this.#tasks.every(checkScopeLabelEveryMs, async () => {
-        if (this.#shared.teamRules.isOutdated) await this.#configuration.refresh()
+        if (teamRules.isOutdated) await this.#configuration.refresh()
       })
+      const grants = () => access.current().grants
+      const checkRoutes = orphanedRoutesCheck({ documents, grants, notices, logger: this.#logger })
+      this.#tasks.every(checkProtectionEveryMs, async () => checkRoutes())
+    }
 
     this.#tasks.every(checkProtectionEveryMs, async () => this.refusedSenders.forgetOld())
     const checkProtection = unprotectedPartsCheck(flags, this.#shared.notifications, this.#logger)

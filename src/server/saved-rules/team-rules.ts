@@ -22,16 +22,17 @@ export type TeamRuleDependencies = Readonly<{
   scopeLabel: () => string
   /**
    * The namespaces of --kubernetes.monitors.unrestricted-rule-namespaces, where '*' stands for all. If the list is
-   * empty, no namespace is restricted, with a warning.
+   * empty, `trustedByDefault` applies, with a warning for each other namespace.
    */
   unrestricted: readonly string[]
+  trustedByDefault: readonly string[]
   notices: Pick<Notifications, 'add' | 'remove'>
   logger: Logger
 }>
 
-const unrestrictedNotice = 'A setting for PrometheusRules is missing.'
-const unrestrictedWarning =
-  'The PrometheusRules of a namespace can read and write all tenants: set --kubernetes.monitors.unrestricted-rule-namespaces'
+const restrictedNotice = 'PrometheusRules are restricted to the tenant of their namespace.'
+const restrictedWarning =
+  'The PrometheusRules of a namespace reach only its tenant: list those that watch the whole cluster in --kubernetes.monitors.unrestricted-rule-namespaces'
 
 export class TeamRules {
   readonly saved: SavedGroups
@@ -60,7 +61,7 @@ export class TeamRules {
     if (label !== this.#scopeLabel) {
       this.#restricted = new WeakMap()
       this.#warnedNamespaces.clear()
-      this.#deps.notices.remove(unrestrictedNotice)
+      this.#deps.notices.remove(restrictedNotice)
     }
     this.#scopeLabel = label
 
@@ -110,17 +111,17 @@ export class TeamRules {
 
   /** Gives a group of a PrometheusRule its namespace as tenant, unless that namespace is unrestricted. */
   #restrict(group: RuleGroup): RuleGroup {
-    const { unrestricted } = this.#deps
+    const { unrestricted, trustedByDefault } = this.#deps
     const { namespace, owner = [] } = group
     if (namespace === undefined || this.#scopeLabel === '') return group
 
     const isFlagMissing = unrestricted.length === 0
-    if (isFlagMissing) {
-      const hasTenant = labelValue(owner, this.#scopeLabel) !== ''
-      if (!hasTenant) this.#warnOnce(namespace)
-      return group
-    }
-    if (unrestricted.includes('*') || unrestricted.includes(namespace)) return group
+    const trusted = isFlagMissing ? trustedByDefault : unrestricted
+    if (trusted.includes('*') || trusted.includes(namespace)) return group
+
+    // Nobody has chosen this restriction, and it may keep alerts for the whole cluster from firing
+    const hadTenant = labelValue(owner, this.#scopeLabel) !== ''
+    if (isFlagMissing && !hadTenant) this.#warnOnce(namespace)
 
     if (!this.#restricted.has(group))
       this.#restricted.set(group, {
@@ -135,10 +136,10 @@ export class TeamRules {
   #warnOnce(namespace: string): void {
     if (this.#warnedNamespaces.has(namespace)) return
     this.#warnedNamespaces.add(namespace)
-    this.#deps.logger.warn({ namespace }, unrestrictedWarning)
+    this.#deps.logger.warn({ namespace }, restrictedWarning)
     this.#deps.notices.add(
-      unrestrictedNotice,
-      [unrestrictedWarning, 'In the chart, this is monitors.unrestrictedRuleNamespaces'],
+      restrictedNotice,
+      [restrictedWarning, `Restricted: ${[...this.#warnedNamespaces].join(', ')}`],
       manualTopics.rulesOfNamespaces,
     )
   }

@@ -46,7 +46,7 @@ function busy(clock) {
   }
   return new Proxy(clock, { get: (_, name) => own[name] ?? clock[name].bind(clock) })
 }
-const fileAccess = { namespaces: [], flag: 'kubernetes.monitors.file-namespaces' }
+const fileAccess = { namespaces: null, flag: 'kubernetes.monitors.file-namespaces' }
 
 async function world(
   fill: (api: KubernetesApi) => void,
@@ -368,7 +368,7 @@ it.each(namingFiles)('only listed namespaces may name files: %s %j', async (kind
   expect(restricted.states()).toEqual({ monitoring: 'used', shop: refusal })
   expect(Object.keys(restricted.jobs()).filter((name) => name.includes('shop'))).toEqual([])
   for (const [namespaces, warnings] of [
-    [[], 2],
+    [null, 2],
     [['*'], 0],
   ]) {
     const { states, bench } = await world(fill, { fileAccess: { ...fileAccess, namespaces } })

@@ -73,7 +73,7 @@ function start(options = {}, deps = {}) {
       runtime: testRuntime(clock),
       silences: openSilences(clock),
       log: openNotifications(clock),
-      tenancy: () => ({ label: rig.label, separatesGroups: false }),
+      tenancy: () => ({ label: rig.label }),
       openReceivers: (_, used) => ({
         receivers: new Map(Array.from(used, (name) => [name, [receiverOf(name)]])),
         routeLabels: (_group, alerts) => ['count', String(alerts.length)],
@@ -232,7 +232,15 @@ it("a saved configuration gets its tenant's alerts, or all if it has no tenant, 
   manager.post([posted('A'), posted('A', { team: 'b' })])
   for (const owner of ['b', 'unknown']) manager.remove(owner)
   await clock.advance(2_000)
-  expect(calls.toSorted(compareText)).toEqual(['a: 1', 'b closed', 'file closed', 'file: 2', 'shared: 2'])
+  expect(calls.toSorted(compareText)).toEqual([
+    'a: 1',
+    'b closed',
+    'file closed',
+    'file: 1',
+    'file: 1',
+    'shared: 1',
+    'shared: 1',
+  ])
   expect([...manager.saved.keys()]).toEqual(['', 'a'])
   expect([[], ['team', 'a']].map((labels) => manager.routesOf(labels).map(({ receiver }) => receiver))).toEqual([
     ['file', 'shared'],
@@ -241,9 +249,10 @@ it("a saved configuration gets its tenant's alerts, or all if it has no tenant, 
 })
 
 it.each(['post', 'postInSlices'])('%s follows a new label of tenants', async (method) => {
-  const { manager, lines } = Object.assign(start({ alertsPerNameMax: 1 }), { label: 'team' })
+  const { manager } = Object.assign(start({ alertsPerNameMax: 1 }), { label: 'team' })
   await manager[method]([posted('A'), posted('A', { team: 'b' })])
-  expect([manager.store.size, lines]).toMatchObject([2, [{ level: 'warn', label: 'team' }]])
+  expect(manager.store.size).toBe(2)
+  expect(manager.routesOf([])[0].groupBy).toContain('team')
 })
 
 it.each([

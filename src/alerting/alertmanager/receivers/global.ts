@@ -44,7 +44,7 @@ export const receiverGlobalFields = {
 export type ReceiverGlobals = FieldsValue<typeof receiverGlobalFields>
 
 /** Secrets in `global:` that can be given inline or as `<name>_file`, but not both. */
-const secretNames = [
+export const globalSecretNames = [
   'slack_app_token',
   'slack_api_url',
   'opsgenie_api_key',
@@ -60,7 +60,7 @@ const secretNames = [
 
 /** Checks combinations of these keys, for the `check` of `global`. */
 export function checkReceiverGlobals(value: ReceiverGlobals, report: Report): void {
-  for (const name of secretNames) atMostOne(value, report, name, `${name}_file`)
+  for (const name of globalSecretNames) atMostOne(value, report, name, `${name}_file`)
   const hasToken = isGiven(value.slack_app_token) || value.slack_app_token_file !== ''
   const hasUrl = isGiven(value.slack_api_url) || value.slack_api_url_file !== ''
   // Both may be set if slack_api_url equals slack_app_url, as in configurations from before app tokens

@@ -3,6 +3,7 @@
 import { alwaysPrinted, field, list, map, struct, text } from '../../../core/schema/schema.ts'
 import type { Field, Reader, Report, ValueOf } from '../../../core/schema/schema.ts'
 import { quote } from '../../../core/model/labels.ts'
+import { globalForUntrusted } from './global-credentials.ts'
 import type { ReceiverGlobals } from './global.ts'
 import { type AnyEntry, type integrations, namedIntegrations } from './integrations.ts'
 
@@ -45,7 +46,12 @@ export const receiverConfig = struct(
 export type ReceiverOptions = ValueOf<typeof receiverConfig>
 
 /** Adds options from `global`. Reports required options that are still missing. */
-export function inheritReceiver(receiver: ReceiverOptions, global: ReceiverGlobals, reader: Reader): ReceiverOptions {
+export function inheritReceiver(
+  receiver: ReceiverOptions,
+  wholeGlobal: ReceiverGlobals,
+  reader: Reader,
+  { isTrusted }: Readonly<{ isTrusted: boolean }>,
+): ReceiverOptions {
   const completed: Record<string, unknown> = { ...receiver }
   for (const [name, { inherit }] of namedIntegrations) {
     const key = `${name}_configs` as keyof Lists
@@ -56,6 +62,7 @@ export function inheritReceiver(receiver: ReceiverOptions, global: ReceiverGloba
         // An entry that could not be read already has its problem reported
         if (reader.isBroken(entry)) return entry
         const report: Report = (where, message) => reader.problemIn(entry, where, message)
+        const global = isTrusted ? wholeGlobal : globalForUntrusted(name, entry, wholeGlobal)
         const inheritedHttp = entry.http_config === null ? { http_config: global.http_config } : {}
         // `moved` gives the copy the original's position in the file, for later error messages
         return reader.moved(entry, Object.freeze({ ...entry, ...inheritedHttp, ...inherit?.(entry, global, report) }))

@@ -10,10 +10,8 @@ import { Route, type RouteOptions } from './route.ts'
 export type Tenancy = Readonly<{
   /** The label whose values are the tenants; '' if there are none. */
   label: string
-  /** Whether shared routes also group by that label. */
-  separatesGroups: boolean
 }>
-export const noTenancy: Tenancy = { label: '', separatesGroups: false }
+export const noTenancy: Tenancy = { label: '' }
 
 /**
  * Whose configuration it is: a tenant's, '' for one that was saved without a tenant, or null for the configuration
@@ -29,7 +27,7 @@ export const isSavedRoute = ({ key }: Route): boolean => key.startsWith(savedPre
 export function effectiveRouting(
   { route, inhibitRules }: Readonly<{ route: RouteOptions; inhibitRules: readonly InhibitRuleOptions[] }>,
   owner: ConfigOwner,
-  { label, separatesGroups }: Tenancy,
+  { label }: Tenancy,
 ): Readonly<{ tree: Route; inhibitRules: readonly InhibitRuleOptions[] }> {
   const hasTenants = label !== ''
   const isOwnedByTenant = owner !== null && owner !== ''
@@ -37,7 +35,7 @@ export function effectiveRouting(
   const ownerMatchers = isOwnedByTenant ? [compileAlertMatcher(equals(label, owner))] : []
   const root = { ...route, matchers: ownerMatchers, keyPrefix: owner === null ? '' : savedPrefix }
   return {
-    tree: new Route(hasTenants && separatesGroups ? groupedByTenant(root, label, aboveRoot) : root),
+    tree: new Route(hasTenants ? groupedByTenant(root, label, aboveRoot) : root),
     inhibitRules: inhibitRules.map((rule) => {
       const sourceMatchers = rule.sourceMatchers.concat(ownerMatchers)
       const targetMatchers = rule.targetMatchers.concat(ownerMatchers)
@@ -47,13 +45,6 @@ export function effectiveRouting(
       return { ...rule, sourceMatchers, targetMatchers, ...(appliesPerTenant && { tenantLabel: label }) }
     }),
   }
-}
-
-/** The routes whose groups can have alerts of several tenants. */
-export function mixingRoutes(route: Route, label: string): Route[] {
-  if (label === '' || namesTenant(route.matchers, label)) return []
-  const below = route.routes.flatMap((child) => mixingRoutes(child, label))
-  return route.groupBy === 'all' || route.groupBy.has(label) ? below : [route, ...below]
 }
 
 /** What a route inherits. `hasOneTenant`: the matchers of an ancestor require one particular tenant. */

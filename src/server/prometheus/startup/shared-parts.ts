@@ -25,6 +25,7 @@ import type { Tracing } from '../../tracing/tracing.ts'
 import { openTracing } from '../../open-tracing.ts'
 import { Incidents } from '../../incidents/incidents.ts'
 import { SavedGroups } from '../../saved-rules/saved-groups.ts'
+import { defaultTrustedNamespaces } from '../../trusted-namespaces.ts'
 import { TeamRules } from '../../saved-rules/team-rules.ts'
 import { ruleChecks } from '../rule-checks.ts'
 import type { FallbackFiles } from '../../fallback-files.ts'
@@ -115,6 +116,9 @@ export function createSharedParts(settings: Settings, logger: Logger, deps: Serv
     saved: new SavedGroups(documents.store('rules'), ruleChecks(settings.promql), clock, logger),
     scopeLabel,
     unrestricted: settings.flags['kubernetes.monitors.unrestricted-rule-namespaces'].filter((name) => name !== ''),
+    trustedByDefault: settings.flags['kubernetes.monitors']
+      ? defaultTrustedNamespaces(disk, settings.flags['kubernetes.monitors.prometheus'])
+      : [],
     notices: notifications,
     logger,
   })

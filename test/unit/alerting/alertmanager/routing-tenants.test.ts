@@ -5,7 +5,7 @@ import { compileAlertMatcher } from '../../../../src/alerting/alertmanager/match
 import { Inhibitor } from '../../../../src/alerting/alertmanager/muting/inhibition.ts'
 import { ruleIndex } from '../../../../src/alerting/alertmanager/muting/rule-index.ts'
 import { restrictedMark, routingOutline } from '../../../../src/alerting/alertmanager/routing/outline.ts'
-import { effectiveRouting, isSavedRoute, mixingRoutes } from '../../../../src/alerting/alertmanager/routing/tenancy.ts'
+import { effectiveRouting, isSavedRoute } from '../../../../src/alerting/alertmanager/routing/tenancy.ts'
 import { tenantsKey } from '../../../../src/alerting/alertmanager/silence-tenants.ts'
 import { parseAlertmanagerConfig } from '../../../../src/config/alertmanager/alertmanager-config.ts'
 
@@ -23,40 +23,32 @@ it.each([
     name: 'shared routes also group by tenant',
     owner: null,
     label: 'team',
-    separatesGroups: true,
     groupings: 'job,team job job job,team all',
-    mixing: 0,
   },
   {
-    name: 'routes mix tenants unless separated',
+    name: 'so do saved routes without a tenant',
     owner: '',
     label: 'team',
-    separatesGroups: false,
-    groupings: 'job job job job all',
-    mixing: 2,
+    groupings: 'job,team job job job,team all',
   },
   {
     name: "a tenant's routes need no separation",
     owner: 'a',
     label: 'team',
-    separatesGroups: true,
     groupings: 'job job job job all',
-    mixing: 0,
   },
   {
     name: 'nothing changes without tenants',
     owner: null,
     label: '',
-    separatesGroups: true,
     groupings: 'job job job job all',
-    mixing: 0,
   },
-])('$name', ({ owner, label, separatesGroups, groupings, mixing }) => {
-  const { tree } = effectiveRouting(config, owner, { label, separatesGroups })
+])('$name', ({ owner, label, groupings }) => {
+  const { tree } = effectiveRouting(config, owner, { label })
   expect(Array.from(tree.all(), ({ groupBy }) => (groupBy === 'all' ? groupBy : [...groupBy].join())).join(' ')).toBe(
     groupings,
   )
-  expect([mixingRoutes(tree, label).length, isSavedRoute(tree)]).toEqual([mixing, owner !== null])
+  expect(isSavedRoute(tree)).toBe(owner !== null)
 })
 
 it.each([

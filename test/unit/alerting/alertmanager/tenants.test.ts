@@ -31,7 +31,7 @@ const inhibiting = (...source) => ({
   inhibit_rules: [{ source_matchers: ['alertname=Down', ...source], target_matchers: ['alertname=Slow'] }],
 })
 
-async function open({ file = receiving({}), flags = [], separatesGroups = true } = {}) {
+async function open({ file = receiving({}), flags = [] } = {}) {
   const clock = simulatedClock(1_800_000_000_000)
   const random = simulatedRandom(1)
   const network = simulatedNetwork(clock, random)
@@ -52,7 +52,7 @@ async function open({ file = receiving({}), flags = [], separatesGroups = true }
     name: '',
     version: '',
   })
-  const tenancy = { label: 'team', separatesGroups }
+  const tenancy = { label: 'team' }
   const mail = { send: async (_, server) => (mails.push(server), { refused: [], deferred: [] }) }
   const receivers = { http: network.http('am'), mail, files: disk, environment: {}, localZone: utc, destinations }
   const ports = {
@@ -119,13 +119,11 @@ describe('the configuration file', () => {
     expect((await fire(source, 'shop/Slow', 'bank/Slow', '/Slow')).join().match(/\w*\/Slow/g) ?? []).toEqual(notified)
   })
 
-  it.each([
-    [true, ['{}/{team="own"}:{}', '{}:{team="bank"}', '{}:{team="shop"}']],
-    [false, ['{}/{team="own"}:{}', '{}:{}']],
-  ])('separates the groups of shared routes: %s', async (separatesGroups, keys) => {
+  it('separates the groups of shared routes', async () => {
+    const keys = ['{}/{team="own"}:{}', '{}:{team="bank"}', '{}:{team="shop"}']
     const file = receiving(hook('http://hooks.test'))
     file.route.routes = [{ matchers: ['team=own'] }]
-    const { fire, requests } = await open({ file, separatesGroups })
+    const { fire, requests } = await open({ file })
     await fire('shop/A', 'bank/A', 'own/A')
     expect(requests.map(({ groupKey }) => String(groupKey)).sort()).toEqual(keys)
   })
@@ -178,19 +176,20 @@ describe('saved configurations', () => {
     const global = { http_config: { authorization: { credentials: 'secret' } } }
     const { save, fire, requests } = await open({
       file: receiving(hook('http://internal.test'), { global }),
-      separatesGroups: false,
     })
     await save('shop', receiving(hook('http://hooks.test/shop')))
     await save('bank', receiving(hook('http://hooks.test/bank'), inhibiting()))
     await save('', receiving(hook('http://hooks.test/all')))
-    const all = '/Slow,bank/Down,shop/Slow'
+    const groups = ['/Slow', 'bank/Down', 'shop/Slow']
     expect(await fire('shop/Slow', 'bank/Slow', 'bank/Down', '/Slow')).toEqual([
-      `hooks.test/all ${all}`,
+      ...groups.map((group) => `hooks.test/all ${group}`),
       'hooks.test/bank bank/Down',
       'hooks.test/shop shop/Slow',
-      `internal.test/ ${all}`,
+      ...groups.map((group) => `internal.test/ ${group}`),
     ])
-    expect(requests.filter(({ headers }) => headers.authorization).map(({ to }) => to)).toEqual(['internal.test/'])
+    expect(requests.filter(({ headers }) => headers.authorization).map(({ to }) => to)).toEqual(
+      groups.map(() => 'internal.test/'),
+    )
   })
 
   it('take over firing alerts, repeat them only to a new URL, and end with their deletion or the label', async () => {

@@ -30,6 +30,7 @@ const resource = { kind: 'PrometheusRule', namespace: 'shop', name: 'p', spec: {
 async function complete({
   label = 'team',
   unrestricted = ['monitoring'],
+  trustedByDefault = ['promhive'],
   prometheus = {},
   documents = [],
   resources = [resource],
@@ -43,6 +44,7 @@ async function complete({
     notices,
     scopeLabel: () => label,
     unrestricted,
+    trustedByDefault,
     logger: { error() {}, warn: (fields) => warnings.push(fields) },
   })
   const loaded = {
@@ -65,7 +67,18 @@ it.each([
     warned: 0,
   },
   { name: 'has no owner if all are unrestricted', settings: { unrestricted: ['*'] }, owner: undefined, warned: 0 },
-  { name: 'causes a warning if none is listed', settings: { unrestricted: [] }, owner: undefined, warned: 1 },
+  {
+    name: 'is restricted, with a warning, if none is listed',
+    settings: { unrestricted: [] },
+    owner: ['team', 'shop'],
+    warned: 1,
+  },
+  {
+    name: "has no owner in the server's namespace",
+    settings: { unrestricted: [], trustedByDefault: ['shop'] },
+    owner: undefined,
+    warned: 0,
+  },
   { name: 'has no owner without tenants', settings: { label: '' }, owner: undefined, warned: 0 },
   {
     name: 'follows an enforced tenant label',

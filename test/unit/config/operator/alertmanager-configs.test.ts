@@ -44,6 +44,7 @@ it('are handed over with their secrets; a wrong one is left out and told of', as
   configs.start()
   await bench.clock.advance(2_000)
   await configs.first
+  expect([...configs.untrustedReceivers()]).toEqual(configs.sections().map(({ receivers }) => receivers[0].name))
   const urls = () =>
     configs.sections().map(({ receivers }) => [receivers[0].name, receivers[0].slack_configs[0].api_url])
   expect(urls()).toEqual([['shop/good/r', 'http://one']])

@@ -15,7 +15,7 @@ import { defaultScrapeFeatures, defaultScrapeOptions, relabelRule } from '../../
 import { MemoryAppender } from '../../../support/memory-appender.ts'
 import { VirtualClock } from '../../../support/virtual-clock.ts'
 
-function rigOf(options = {}, features = {}) {
+function rigOf(options = {}, features = {}, { labels = [], tenantLabel = () => '' } = {}) {
   const appender = new MemoryAppender()
   let body = ''
   let slotMs = 0
@@ -34,13 +34,18 @@ function rigOf(options = {}, features = {}) {
     bodies: new BodyMemory(),
     features: { ...defaultScrapeFeatures, ...features },
     userAgent: '',
+    tenantLabel,
   }
-  const { target } = populateTarget(jobOf().options, compileRelabel([]), ['__address__', 'h'], [])
+  const { target } = populateTarget(jobOf().options, compileRelabel([]), ['__address__', 'h'], labels)
   const state = new TargetScrape(deps, jobOf(), target)
   return {
     appender,
     state,
     reload: (changes) => state.reconfigure(jobOf(changes), target),
+    store(text) {
+      body = text
+      return state.scrape((slotMs += 1000))
+    },
     /** Returns the samples of the response and all markers, without labels. */
     async scrape(text) {
       body = text
@@ -53,6 +58,44 @@ function rigOf(options = {}, features = {}) {
     },
   }
 }
+
+describe('with honor_labels', () => {
+  const seriesOf = async (rig, text) => {
+    rig.appender.batches.splice(0)
+    await rig.store(text)
+    const stored = rig.appender.batches.flat().filter(({ series }) => series.startsWith('a{'))
+    return stored.map(({ series, value }) => `${series.replaceAll(' ', '')} ${value}`).sort()
+  }
+  const claims = 'a{team="bank",instance=""} 1\na{team="shop",instance=""} 2\na{team=""} 3\n'
+
+  it.each([{}, { typeAndUnitLabels: true }])("the target's tenant wins, with %j", async (features) => {
+    const rig = rigOf({ honorLabels: true }, features, { labels: ['team', 'shop'], tenantLabel: () => 'team' })
+    expect(await seriesOf(rig, claims)).toEqual([
+      'a{exported_team="bank",job="j",team="shop"} 1',
+      'a{instance="h",job="j",team="shop"} 3',
+      'a{job="j",team="shop"} 2',
+    ])
+  })
+
+  it.each([
+    ['a target without a tenant', 'team', []],
+    ['the namespace of a target in Kubernetes', 'namespace', ['__meta_kubernetes_namespace', 'x', 'namespace', 'x']],
+  ])('nothing is enforced for %s', async (_, label, labels) => {
+    const rig = rigOf({ honorLabels: true }, {}, { labels, tenantLabel: () => label })
+    expect(await seriesOf(rig, `a{${label}="bank"} 1\n`)).toEqual([`a{instance="h",job="j",${label}="bank"} 1`])
+  })
+
+  it('a new label of tenants applies from the next scrape', async () => {
+    let label = ''
+    const rig = rigOf({ honorLabels: true }, {}, { labels: ['team', 'shop'], tenantLabel: () => label })
+    await seriesOf(rig, 'a{team="bank"} 1\n')
+    label = 'team'
+    expect(await seriesOf(rig, 'a{team="bank"} 1\n')).toEqual([
+      'a{exported_team="bank",instance="h",job="j",team="shop"} 1',
+      'a{instance="h",job="j",team="bank"} stale',
+    ])
+  })
+})
 
 const dropId = { metricRelabelRules: [relabelRule({ action: 'labeldrop', regex: 'id' })] }
 
