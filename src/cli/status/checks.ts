@@ -16,7 +16,14 @@ type RuleGroups = Readonly<{ groups: readonly Readonly<{ rules: readonly Readonl
 const targetOf = ({ metric }: Sample): string => JSON.stringify([metric['job'], metric['instance']])
 const nameOf = ({ metric }: Sample): string => metric['instance'] ?? ''
 
-export async function checkSections(get: Get, serverUrl: string): Promise<Section[]> {
+const unknownText = 'unknown while new samples are not stored. See the alerts.'
+export const allUnknown: Section = { title: `Sites and checks: ${unknownText}`, lines: [] }
+
+/**
+ * @param faultSinceMs since when a disk has refused samples; null if none does. Older results are outdated, but other
+ * nodes of a hive may store new ones.
+ */
+export async function checkSections(get: Get, serverUrl: string, faultSinceMs: number | null): Promise<Section[]> {
   // The status is needed most while samples cannot be read. `get` prints the warnings
   const query = async (text: string): Promise<readonly Sample[]> =>
     (await get<{ result: readonly Sample[] }>('/api/v1/query', { query: text, partial_response: 'true' })).result
@@ -25,9 +32,12 @@ export async function checkSections(get: Get, serverUrl: string): Promise<Sectio
 
   // After a move to a node that cannot run a check, the last result of the former node is still found
   const cannotRun = `${checkMetrics.error} == 1`
-  const probes = await query(`${successMetric} unless on (job, instance) ${cannotRun}`)
-  const notRun = await query(cannotRun)
-  if (probes.length + notRun.length === 0) return []
+  const outdated = faultSinceMs === null ? [] : await query(withoutResultSince(faultSinceMs / 1000))
+  const outdatedTargets = new Set(outdated.map(targetOf))
+  const isCurrent = (sample: Sample): boolean => !outdatedTargets.has(targetOf(sample))
+  const probes = (await query(`${successMetric} unless on (job, instance) ${cannotRun}`)).filter(isCurrent)
+  const notRun = (await query(cannotRun)).filter(isCurrent)
+  if (probes.length + notRun.length === 0) return faultSinceMs === null ? [] : [allUnknown]
   const kinds = await labelByTarget(checkMetrics.info, 'kind')
   const causes = await labelByTarget(`topk by (job, instance) (1, timestamp(${checkMetrics.cause}))`, 'cause')
 
@@ -55,8 +65,19 @@ export async function checkSections(get: Get, serverUrl: string): Promise<Sectio
   return [
     ...summarize('Sites', sites),
     ...summarize('Checks', checks),
+    ...(outdated.length === 0
+      ? []
+      : [{ title: `${outdated.length} more: ${unknownText}`, lines: outdated.map(nameOf) }]),
     ...(await probesWithoutAlert(otherProbes, get, serverUrl)),
   ]
+}
+
+/** A query for the targets that had a result at this time, and have none after it. */
+function withoutResultSince(seconds: number): string {
+  const metrics = [successMetric, checkMetrics.error]
+  const before = metrics.map((metric) => `${metric} @ ${seconds}`).join(' or ')
+  const after = metrics.map((metric) => `timestamp(${metric}) > ${seconds}`).join(' or ')
+  return `group by (job, instance) (${before}) unless on (job, instance) (${after})`
 }
 
 /** Up to release 0.10, `promhive init` wrote an alert only for probes by HTTP. */

@@ -5,18 +5,20 @@ import {
   blindSpotsPath,
   everyKindFirst,
   keepsSamplesUnstored,
+  type BlindSpot,
   type BlindSpotsResponse,
 } from '../../../protocols/http/blind-spots.ts'
 import { incidentsPath, type IncidentList, type ListedIncident } from '../../../protocols/http/incidents.ts'
 import type { RulesData, RuntimeInfoData } from '../../../protocols/http/prometheus-responses.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
+import { largest } from '../../core/base/extremes.ts'
 import { decodeJsonText } from '../../core/base/text-file.ts'
 import { pausedTargetAnnotation } from '../../core/model/alerts/paused-target.ts'
 import { redactUrl } from '../../core/model/net/url.ts'
 import { ApiClient } from '../tool/api-client.ts'
 import { oneLine } from '../tool/terminal-text.ts'
 import { toolPorts, type ToolIo } from '../tool/tool-io.ts'
-import { checkSections } from './checks.ts'
+import { allUnknown, checkSections, type Get, type Section } from './checks.ts'
 
 export type StatusFlags = Readonly<{ url: string; 'http.config.file': string }>
 
@@ -46,12 +48,12 @@ export async function printStatus(flags: StatusFlags, io: ToolIo): Promise<void>
   const url = redactUrl(flags.url)
   try {
     const { activeTargets } = await get<{ activeTargets: readonly Target[] }>('/api/v1/targets', { state: 'active' })
-    const checks = await checkSections(get, url)
     const firing = await get<IncidentList>(incidentsPath, { state: 'firing', limit: String(shownLinesMax) })
     // Only its `total` is used: the number of firing alerts whose notification has failed
     const undelivered = await get<IncidentList>(incidentsPath, { state: 'firing', undelivered: 'true', limit: '1' })
     const notices = (await get<readonly Notice[] | null>('/api/v1/notifications')) ?? []
     const blindSpots = await fetchBlindSpots(client)
+    const checks = await currentChecks(get, url, blindSpots?.data ?? [])
 
     const activeNotices = notices.filter(({ active }) => active).map(({ text }) => text)
     printSection(`The server at ${url} is running.`, activeNotices)
@@ -71,9 +73,7 @@ export async function printStatus(flags: StatusFlags, io: ToolIo): Promise<void>
     const unscrapedNote = unscrapedCount === 0 ? '' : `, ${unscrapedCount} not scraped yet`
     printSection(`Targets: ${up.length} of ${activeTargets.length} up${unscrapedNote}`, down.map(targetLine))
 
-    const areChecksOutdated = blindSpots?.data.some(({ labels }) => keepsSamplesUnstored(labels['cause'])) === true
-    if (areChecksOutdated) io.print('Sites and checks: unknown while new samples are not stored. See the alerts.')
-    else for (const { title, lines } of checks) printSection(title, lines)
+    for (const { title, lines } of checks) printSection(title, lines)
 
     const undeliveredNote = undelivered.total === 0 ? '' : `, ${undelivered.total} not delivered`
     const incidents = await withCurrentAnnotations(firing.incidents, client)
@@ -89,6 +89,13 @@ export async function printStatus(flags: StatusFlags, io: ToolIo): Promise<void>
   } finally {
     await client.close()
   }
+}
+
+async function currentChecks(get: Get, url: string, blindSpots: readonly BlindSpot[]): Promise<Section[]> {
+  const faults = blindSpots.filter(({ labels }) => keepsSamplesUnstored(labels['cause']))
+  // After the clock was set back, old results look like new ones
+  if (faults.some(({ kind }) => kind === 'wrong-clock')) return [allUnknown]
+  return checkSections(get, url, faults.length === 0 ? null : largest(faults.map(({ since }) => Date.parse(since))))
 }
 
 /** An incident has the annotations of the time when it fired, but a summary often quotes a value that has changed. */

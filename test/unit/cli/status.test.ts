@@ -13,9 +13,11 @@ async function statusLines(ownResponses) {
     '/api/promhive/blind-spots': { data: [], omitted: 0 },
     ...ownResponses,
   }
-  const server = await Exporter.start((request, response) =>
-    response.end(JSON.stringify({ status: 'success', ...responses[request.url.split('?')[0]] })),
-  )
+  const server = await Exporter.start((request, response) => {
+    const { pathname, searchParams } = new URL(request.url, 'http://server')
+    const body = responses[pathname]
+    response.end(JSON.stringify({ status: 'success', ...(typeof body === 'function' ? body(searchParams) : body) }))
+  })
   onTestFinished(() => server.stop())
 
   const lines = []
@@ -55,11 +57,36 @@ it('shows every kind of blind spot, although one job has hundreds', async () => 
   ])
 })
 
-it('leads with a full disk, and does not show the last stored state of sites as the present one', async () => {
-  const data = [{ id: '1', kind: 'failing-disk', labels: { cause: 'disk-full' }, message: 'The disk is full.' }]
-  const lines = await statusLines({
+/** The sites `a` and `b` were up when the fault began. The `outdated` ones have no later result. */
+function duringFault(kind: string, cause: string, outdated: string[]) {
+  const data = [{ id: '1', kind, labels: { cause }, since: '1970-01-01T00:01:40Z', message: 'It fails.' }]
+  const instancesFor = (query: string): string[] => {
+    if (query.includes('timestamp(probe_success) > 100')) return outdated
+    return query.startsWith('probe_success unless on') ? ['a', 'b'] : []
+  }
+  return statusLines({
     '/api/promhive/blind-spots': { data, omitted: 0 },
+    '/api/v1/query': (parameters) => ({
+      data: {
+        result: instancesFor(parameters.get('query')).map((instance) => ({ metric: { instance }, value: [0, '1'] })),
+      },
+    }),
   })
-  expect(lines.slice(1, 3)).toEqual(['Blind spots: 1', '  1 The disk is full.'])
-  expect(lines).toContainEqual(expect.stringMatching(/^Sites and checks: unknown/))
+}
+
+it.each([
+  { kind: 'failing-disk', cause: 'disk-full', outdated: ['a', 'b'] },
+  { kind: 'wrong-clock', cause: 'clock', outdated: [] },
+])('leads with $cause, and does not show the last stored state of sites as the present one', async (row) => {
+  const lines = await duringFault(row.kind, row.cause, row.outdated)
+  expect(lines.slice(1, 3)).toEqual(['Blind spots: 1', '  1 It fails.'])
+  expect(lines.filter((line) => line.startsWith('Sites'))).toEqual([
+    expect.stringMatching(/^Sites and checks: unknown/),
+  ])
+})
+
+it('shows the sites whose results other nodes still store', async () => {
+  expect(await duringFault('failing-disk', 'disk-full', [])).toContain('Sites: 2 of 2 up')
+  const lines = await duringFault('failing-disk', 'disk-full', ['b'])
+  expect(lines.join('\n')).toMatch(/Sites: 1 of 1 up\n1 more: unknown.*\n {2}b\n/)
 })
