@@ -106,15 +106,16 @@ export function withUnstored(inner: Queryable, sources: UnstoredSources): Querya
       })
 
       // A series that is missing as a whole begins no alert, whereas its outdated samples could
-      const withoutOverdue = async (leaf: Leaf, i: number): Promise<Leaf> => {
-        const inMemory = selectedFor(i).flatMap(({ series }) => series)
-        const exclusion = await refusedSenders.exclusionFor(leaf, inMemory, inner, read)
-        if (exclusion === null) return leaf
+      const inMemory = (i: number) => selectedFor(i).flatMap(({ series }) => series)
+      const exclusions = mayHaveBacklog ? await refusedSenders.exclusionsFor(stage.leaves, inMemory, inner, read) : []
+      if (exclusions.some((matchers) => matchers.length > 0)) {
         own.noteLack()
         read.note({ lacks: [refusedSendersLack] })
-        return { ...leaf, matchers: [...leaf.matchers, exclusion] }
       }
-      const leaves = mayHaveBacklog ? await Promise.all(stage.leaves.map(withoutOverdue)) : stage.leaves
+      const leaves = stage.leaves.map((leaf, i) => ({
+        ...leaf,
+        matchers: [...leaf.matchers, ...(exclusions[i] ?? [])],
+      }))
 
       const remote = plans.map((plan) => plan.remote)
       const localFromMs = plans.map((plan) => plan.localFromMs)

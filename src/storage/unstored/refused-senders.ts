@@ -36,6 +36,9 @@ type Fault = {
   readonly ownSeries: Set<string>
 }
 
+/** The series of a leaf. Those that are `waiting` have no sample since the refusals, but are not overdue yet. */
+type LeafSeries = Readonly<{ current: Labels[]; waiting: Labels[]; overdue: Labels[] }>
+
 /** After a fault, senders get this share of its length to deliver their backlog, within these bounds. */
 const backlogShareOfFault = 1 / 4
 const backlogMsMin = 3 * minuteMs
@@ -68,38 +71,64 @@ export class RefusedSenders {
   }
 
   /**
-   * A matcher that leaves out the leaf's series whose senders are behind; null if there are none.
-   * @param inMemory the series that memory has for the leaf.
+   * For each leaf, the matchers that leave out the series whose senders are behind. An instance leaves all leaves at
+   * once. Otherwise `a unless b` would have a result while only `b` is overdue, because its range is shorter.
+   * @param inMemory the series that memory has for a leaf.
    */
-  async exclusionFor(
+  async exclusionsFor(
+    leaves: readonly Leaf[],
+    inMemory: (leafIndex: number) => readonly UnstoredSeries[],
+    storage: Pick<Queryable, 'latest'>,
+    read: Read,
+  ): Promise<Matcher[][]> {
+    const byLeaf = await Promise.all(leaves.map((leaf, i) => this.#classify(leaf, inMemory(i), storage, read)))
+    const behind = new Set(byLeaf.flatMap(({ overdue }) => overdue.map(instanceOf)))
+    const isBehind = (labels: Labels): boolean => behind.has(instanceOf(labels))
+
+    // This also covers series that only an offset or a long range reaches. An agent's `localhost:9100` may be the
+    // name of a scraped target too, and must then be left out by another label
+    const withCurrentSeries = new Set(byLeaf.flatMap(({ current }) => current.map(instanceOf)))
+    const instances = behind.difference(withCurrentSeries).difference(new Set(['']))
+    const ofInstances = instances.size === 0 ? [] : [noneOf('instance', instances)]
+
+    return byLeaf.map(({ current, waiting, overdue }) => {
+      const unwanted = [...overdue, ...waiting.filter(isBehind)]
+      const wanted = [...current, ...waiting.filter((labels) => !isBehind(labels))]
+      return unwanted.length === 0 ? ofInstances : [...ofInstances, matcherAgainst(unwanted, wanted)]
+    })
+  }
+
+  async #classify(
     leaf: Leaf,
     inMemory: readonly UnstoredSeries[],
     storage: Pick<Queryable, 'latest'>,
     read: Read,
-  ): Promise<Matcher | null> {
+  ): Promise<LeafSeries> {
     const { lookbackMs } = this.#deps
     const fault = this.#fault
-    if (fault === null || leaf.endMs < fault.startMs) return null
+    const series: LeafSeries = { current: inMemory.map(({ labels }) => labels), waiting: [], overdue: [] }
+    if (fault === null || leaf.endMs < fault.startMs) return series
 
     const range = { startMs: fault.startMs - lookbackMs, endMs: leaf.endMs }
     const stored = await storage.latest({ matchers: selectorsOfLeaf(leaf), ...range, limit: 0 }, read)
     const windowMs = Math.min(leaf.endMs - leaf.startMs, lookbackMs)
-    const overdueBeforeMs = Math.min(fault.refusedUntilMs, leaf.endMs - windowMs * overdueShareOfWindow)
+    const overdueBeforeMs = leaf.endMs - windowMs * overdueShareOfWindow
 
-    const keysInMemory = new Set(inMemory.map(({ labels }) => labelsKey(labels)))
-    const overdue: Labels[] = []
-    const others = inMemory.map(({ labels }) => labels)
+    const keysInMemory = new Set(series.current.map((labels) => labelsKey(labels)))
     for (const { labels: allLabels, times } of stored) {
       for (const [i, labels] of allLabels.entries()) {
         const key = labelsKey(labels)
         if (keysInMemory.has(key)) fault.ownSeries.add(key)
-        else if (times[i]! >= overdueBeforeMs) others.push(labels)
-        else if (!fault.ownSeries.has(key)) overdue.push(labels)
+        else if (times[i]! >= fault.refusedUntilMs) series.current.push(labels)
+        else if (times[i]! >= overdueBeforeMs) series[fault.ownSeries.has(key) ? 'current' : 'waiting'].push(labels)
+        else if (!fault.ownSeries.has(key)) series.overdue.push(labels)
       }
     }
-    return overdue.length === 0 ? null : matcherAgainst(overdue, others)
+    return series
   }
 }
+
+const instanceOf = (labels: Labels): string => labelValue(labels, 'instance')
 
 function backlogDueMs({ startMs, endMs }: Fault): number {
   return endMs + Math.min(Math.max(backlogMsMin, (endMs - startMs) * backlogShareOfFault), backlogMsMax)
@@ -118,6 +147,10 @@ function matcherAgainst(unwanted: readonly Labels[], wanted: readonly Labels[]):
     return { name, values, lost: wanted.filter((labels) => values.has(labelValue(labels, name))).length }
   })
   const { name, values } = choices.sort((a, b) => a.lost - b.lost || a.values.size - b.values.size)[0]!
+  return noneOf(name, values)
+}
+
+function noneOf(name: string, values: ReadonlySet<string>): Matcher {
   const literals = [...values].map((value) => value.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&'))
   return { name, kind: '!~', value: literals.join('|') }
 }
