@@ -80,6 +80,7 @@ export type RuleManagerDependencies = Readonly<{
   /** Returns the warm-up at a time, if any: the period after a downtime in which queries lack recent samples. */
   warmUpAt?: RuleEnvironment['warmUpAt']
   stopsHeartbeat?: RuleEnvironment['stopsHeartbeat']
+  reportsLackOfSamples?: RuleEnvironment['reportsLackOfSamples']
   /** The lookback of queries. */
   lookbackMs?: number
   /** Given if the process has an Alertmanager. */
@@ -180,6 +181,7 @@ export class RuleManager {
       store,
       warmUpAt: deps.warmUpAt,
       stopsHeartbeat: deps.stopsHeartbeat,
+      reportsLackOfSamples: deps.reportsLackOfSamples,
       lookbackMs: deps.lookbackMs,
       ownAlertmanager,
       nameOf: (group) => sharedName(group, this.#endingCounts),

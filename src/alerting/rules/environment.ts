@@ -100,6 +100,8 @@ export type RuleEnvironment = Readonly<{
   lookbackMs?: number | undefined
   /** Whether an outage might notify nobody, so that heartbeats must not fire. Default: never. */
   stopsHeartbeat?: (() => boolean) | undefined
+  /** Whether the server reports that its rules lack new samples, as on a full disk. Default: never. */
+  reportsLackOfSamples?: (() => boolean) | undefined
   /** Absent without an embedded Alertmanager. */
   ownAlertmanager?: StoredAlerts | undefined
   /** Names a group in the same way on all nodes. Default: by its file and name. */

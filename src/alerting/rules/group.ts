@@ -313,7 +313,9 @@ export class GroupState {
     rule.hasFailed = true
     rule.isBroken = code !== 'UNAVAILABLE'
     this.canCatchUp ||= !rule.isBroken
-    this.#environment.metrics.evaluationFailures.labels(this.key).inc()
+    // Alerts on this counter would page once more for each group
+    const isReported = !rule.isBroken && this.#environment.reportsLackOfSamples?.() === true
+    if (!isReported) this.#environment.metrics.evaluationFailures.labels(this.key).inc()
     const logFields = { name: rule.options.name, time: slotMs / 1000, err: rule.lastError }
     if (code !== 'QUERY_CANCELED') this.#logger.warn(logFields, 'Evaluating rule failed')
   }

@@ -275,6 +275,7 @@ export function createRules(
       isWaived: (group, rule, metric) => blindSpots.isWaived(deadRule(group, rule, { metric })),
     },
     stopsHeartbeat,
+    reportsLackOfSamples: () => unstored.samples.lacksSamples,
     appender: unstored.samples.forRules(storage.appender),
     alertBytes: alertBytes(memory),
     tenantLabel: ports.scopeLabel,
