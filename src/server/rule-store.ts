@@ -20,7 +20,7 @@ import { untilSecond, type Clock, type Timer } from '../core/ports/clock.ts'
 import type { Disk } from '../core/ports/disk.ts'
 import type { RuleRecorder, RuleStore } from '../alerting/rules/environment.ts'
 import { RuleRecords } from '../alerting/rules/records.ts'
-import { Uptime, uptimeEveryMs, type Downtime } from '../alerting/rules/uptime.ts'
+import { crashMarginMs, Uptime, uptimeEveryMs, type Downtime } from '../alerting/rules/uptime.ts'
 import type { ScrapeFate } from '../storage/unstored/unstored-samples.ts'
 
 export type RuleStoreDependencies = Readonly<{
@@ -52,8 +52,6 @@ const syncMsMax = 1_000
 const discoveryMsMax = 30_000
 /** After a scrape could not be stored, the node counts as not working until one is stored, but at most this long. */
 const refusedMsMax = 300_000
-/** A server that crashes may have run for this much longer than its file says. */
-const crashMarginMs = 2 * uptimeEveryMs
 const sweepEveryMs = 3_600_000
 /** How long `#shareUptime` has the uptime broadcast. */
 const shareUptimeForMs = 3 * uptimeEveryMs

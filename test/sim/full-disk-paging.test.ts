@@ -20,6 +20,13 @@ async function raised(site: Site, server = site.names[0]): Promise<string[]> {
     .flatMap(({ name, samples }) => samples.filter(({ value }) => value === 1).map(({ labels }) => labels[1] ?? name))
 }
 
+async function ruleFailures(site: Site): Promise<number> {
+  const families = await Promise.all(site.names.map((name) => site.world.server(name).metrics.gather()))
+  const counters = families.flat().filter(({ name }) => name === 'prometheus_rule_evaluation_failures_total')
+  expect(counters).not.toEqual([])
+  return counters.flatMap(({ samples }) => samples).reduce((sum, { value }) => sum + value, 0)
+}
+
 /** Each outage has another path to its alert. `Gone` and `Stalled` must stay quiet while the hosts are as they are. */
 async function watching(isHive: boolean) {
   const state = { broken: 0, hasSeries: false, errors: 0, isErring: false, requests: 0 }
@@ -92,6 +99,9 @@ async function watchingAgent(isHive: boolean) {
     { alert: 'Down', expr: 'up == 0 unless on (instance) maintenance', for: '30s' },
     { alert: 'Slow', expr: 'rate(requests[2m]) < 0.5', for: '90s' },
     { alert: 'WebGone', expr: 'absent(up{instance="web"})', for: '1m' },
+    // The samples of a refused sender leave the two sides at different times
+    { alert: 'NoRequests', expr: 'up{instance="web"} unless on (instance) last_over_time(requests[2m])', for: '30s' },
+    { alert: 'Left', expr: 'up{job="agent"} offset 3m unless up' },
     { alert: 'LocalGone', expr: 'absent(local)', for: '1m' },
   )
   const site = started({ isHive, hosts, rules })
@@ -148,6 +158,7 @@ describe.each([
     const { site, host, agent } = await watchingAgent(isHive)
     fill(site)
     expect(await site.pagesWithin(420)).toEqual([])
+    expect(await ruleFailures(site)).toBe(0)
     host.step = 0
     expect(await site.pagesWithin(210)).toEqual(['Slow h0 firing'])
     host.isUp = false
@@ -215,6 +226,48 @@ describe('a lone server', () => {
     makeRoom(site)
     expect([...(await site.pagesWithin(360)), ...(await restart(site, 5)), ...(await site.pagesWithin(20))]).toEqual([])
     expect(await site.query('{__name__=~"broken|errors:rate"}')).toHaveLength(2)
+  })
+
+  it.each(['an orderly stop', 'a crash'])('remembers through %s what changed on a full disk', async (event) => {
+    const host = { returns: 1, ends: 1, lasts: 0, waits: 0 }
+    const hosts = { h0: () => Object.entries(host).map((entry) => entry.join(' ')).join('\n') } // prettier-ignore
+    const rules = inOneGroup(
+      { alert: 'Returns', expr: 'returns == 1' },
+      { alert: 'Ends', expr: 'ends == 1' },
+      { alert: 'Lasts', expr: 'lasts == 1', for: '10m' },
+      { alert: 'Waits', expr: 'waits == 1', for: '20m' },
+    )
+    const site = started({ isHive: false, hosts, rules })
+    expect((await site.pagesWithin(120)).sort()).toEqual(['Ends h0 firing', 'Returns h0 firing'])
+    fill(site)
+    Object.assign(host, { returns: 0, ends: 0, lasts: 1, waits: 1 })
+    expect((await site.pagesWithin(720)).sort()).toEqual(['Ends h0 resolved', 'Lasts h0 firing', 'Returns h0 resolved'])
+
+    if (event === 'a crash') site.kill()
+    else await site.stop()
+    host.returns = 1
+    site.start()
+    expect(await site.pagesWithin(420)).toEqual(['Returns h0 firing'])
+    expect(await site.pagesWithin(210)).toEqual(['Waits h0 firing'])
+  })
+
+  // After one of these downtimes, the rule is evaluated before the first scrape
+  it.each([3, 8, 13])('does not page again for the last stored samples after a crash of %i s', async (downSeconds) => {
+    const host = { broken: 1 }
+    const hosts = { h0: () => `broken ${host.broken}` }
+    const site = started({ isHive: false, hosts, rules: inOneGroup(brokenRule) })
+    expect(await site.pagesWithin(120)).toEqual(['Broken h0 firing'])
+    fill(site)
+    await site.pagesWithin(30)
+    host.broken = 0
+    expect(await site.pagesWithin(60)).toEqual(['Broken h0 resolved'])
+
+    site.kill()
+    await site.pagesWithin(downSeconds)
+    site.start()
+    expect(await site.pagesWithin(45)).toEqual([])
+    host.broken = 1
+    expect(await site.pagesWithin(60)).toEqual(['Broken h0 firing'])
   })
 
   it.each([

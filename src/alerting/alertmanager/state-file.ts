@@ -7,12 +7,13 @@
 //   append ─▶ waits ─▶ one write and one sync for all that wait ─▶ `apply` of each, in order ─▶ …
 //   compact ──────────▶ all current entries go into a new file, which is synced and replaces the old one
 //
-// Alerting does not depend on the disk. After a failed write, changes are applied in memory only,
-// and a rewrite is retried until one succeeds.
+// Alerting does not depend on the disk. While it is full, changes go to a spare file (spare-file.ts). If that fails
+// too, or after any other error, they are applied in memory only. A rewrite is retried until one succeeds.
 import { splitDelimited, type Delimited } from '../../../protocols/alertmanager/delimited.ts'
 import { byteBatches } from '../../core/base/memory/byte-batches.ts'
 import { messageOf } from '../../core/base/errors.ts'
 import type { Timer } from '../../core/ports/clock.ts'
+import { lacksRoom } from '../../core/ports/disk-reserve.ts'
 import {
   directoryOf,
   makeDurableDirectory,
@@ -21,6 +22,7 @@ import {
   type Disk,
   type DiskFile,
 } from '../../core/ports/disk.ts'
+import { SpareFile } from './spare-file.ts'
 import type { StateOptions } from './state-options.ts'
 
 /** The file is rewritten when it has grown to this many times its size after the last rewrite. */
@@ -38,6 +40,7 @@ export class StateFile {
   readonly #dependencies: Dependencies
   readonly #disk: Disk
   readonly #path: string
+  readonly #spare: SpareFile
   readonly #loadMessage: (message: Delimited) => void
   readonly #encodeAll: () => Iterable<Uint8Array>
   /** Null until the file has been both read and opened for writing. A file that was never read must not be replaced. */
@@ -50,8 +53,8 @@ export class StateFile {
   #compactions: { done: (bytes: number) => void; fail: (thrown: unknown) => void }[] = []
   /** The loop that performs the queued appends and compactions, one at a time; null while there are none. */
   #running: Promise<void> | null = null
-  /** Whether the file may lack changes, so that only a rewrite makes it complete again. */
-  #isFailing = false
+  /** Where changes are saved. Only a rewrite leads back to `file`. */
+  #savesTo: 'file' | 'spare' | 'memory' = 'file'
   #retry: Timer | null = null
   #isClosed = false
 
@@ -70,10 +73,13 @@ export class StateFile {
     this.#dependencies = dependencies
     this.#disk = dependencies.disk
     this.#path = dependencies.path
+    this.#spare = new SpareFile(this.#disk, this.#path)
     this.#loadMessage = loadMessage
     this.#encodeAll = encodeAll
     try {
       this.#open()
+      if (this.#savesTo === 'file') this.#resetSpare(0)
+      else this.#retryLater()
     } catch (thrown) {
       this.#loadReadOnly()
       this.#fail(thrown)
@@ -92,7 +98,7 @@ export class StateFile {
     const file = disk.open(path, 'append')
     try {
       if (!existed) disk.syncDirectory(directoryOf(path))
-      const { validBytes, rest, problem } = this.#load()
+      const { validBytes, rest, problem, hasSpared } = this.#load()
       if (rest.length > 0) {
         // Even what looks like an unfinished message is saved: it may be a damaged length with whole messages after it
         const copy = this.#setAside(rest)
@@ -106,6 +112,7 @@ export class StateFile {
       }
       this.#end = validBytes
       this.#compactedBytes = validBytes
+      if (hasSpared && this.#savesTo === 'file') this.#savesTo = 'spare'
     } catch (thrown) {
       file.close()
       throw thrown
@@ -146,9 +153,12 @@ export class StateFile {
   /**
    * Reads messages up to the first invalid one.
    * `problem` is null if `rest` is empty or looks like an unfinished message, which is all that a crash can leave.
+   * `hasSpared` says that the spare file had changes.
    */
-  #load(): Readonly<{ validBytes: number; rest: Uint8Array; problem: string | null }> {
-    const bytes = this.#disk.read(this.#path)
+  #load(): Readonly<{ validBytes: number; rest: Uint8Array; problem: string | null; hasSpared: boolean }> {
+    const ownBytes = this.#disk.read(this.#path)
+    const withSpared = this.#spare.load(ownBytes)
+    const bytes = withSpared ?? ownBytes
     let validBytes = 0
     let problem: string | null = null
     splitDelimited(bytes, (message) => {
@@ -160,7 +170,9 @@ export class StateFile {
         problem = messageOf(thrown)
       }
     })
-    return { validBytes, rest: bytes.subarray(validBytes), problem }
+    const rest = bytes.subarray(validBytes)
+    const hasSpared = withSpared !== null
+    return { validBytes: hasSpared ? ownBytes.length : validBytes, rest, problem, hasSpared }
   }
 
   /**
@@ -218,20 +230,44 @@ export class StateFile {
   }
 
   async #write(batch: readonly PendingAppend[]): Promise<void> {
-    if (!this.#isFailing) {
-      const parts = batch.map(({ bytes }) => bytes)
-      try {
-        await this.#file!.writeSynced(parts, this.#end)
-        this.#end += sizeOf(parts)
-      } catch (thrown) {
-        this.#fail(thrown)
-        this.#removeTornWrite()
-      }
+    const parts = batch.map(({ bytes }) => bytes)
+    try {
+      if (this.#savesTo === 'file') await this.#appendToFile(parts)
+      if (this.#savesTo === 'spare') await this.#spare.append(parts, this.#encodeAll)
+    } catch (thrown) {
+      this.#fail(thrown)
     }
-    for (const { done } of batch) done(!this.#isFailing)
+    for (const { done } of batch) done(this.#savesTo !== 'memory')
 
     const hasGrownTooMuch = this.#end > Math.max(this.#compactedBytes, smallBytes) * growthMax
-    if (!this.#isFailing && hasGrownTooMuch) this.compact().catch(() => {})
+    if (this.#savesTo === 'file' && hasGrownTooMuch) this.compact().catch(() => {})
+  }
+
+  /** If the disk is full, it writes nothing, and switches to the spare file. */
+  async #appendToFile(parts: readonly Uint8Array[]): Promise<void> {
+    const file = this.#file!
+    try {
+      await file.writeSynced(parts, this.#end)
+      this.#end += sizeOf(parts)
+    } catch (thrown) {
+      this.#removeTornWrite()
+      if (!lacksRoom(thrown)) throw thrown
+
+      // The spare file is valid only with exactly this content
+      await file.sync()
+      this.#spare.begin(this.#disk.read(this.#path))
+      this.#savesTo = 'spare'
+      this.#dependencies.logger.warn({ file: this.#path }, 'The disk is full: changes are saved in the spare file')
+      this.#retryLater()
+    }
+  }
+
+  #resetSpare(stateSizeBytes: number): void {
+    try {
+      this.#spare.reset(stateSizeBytes)
+    } catch (thrown) {
+      this.#dependencies.logger.warn({ file: this.#path, err: messageOf(thrown) }, 'Cannot prepare the spare file')
+    }
   }
 
   /** Truncates a partly written message, because Prometheus' Alertmanager would not start with one in the file. */
@@ -264,6 +300,7 @@ export class StateFile {
     try {
       // a crash may bring the old file back until the new name is synced, so recovery waits for this sync
       disk.syncDirectory(directoryOf(path))
+      this.#resetSpare(end)
       this.#recover()
     } catch (thrown) {
       this.#fail(thrown)
@@ -276,8 +313,8 @@ export class StateFile {
 
   /** Reports that the file cannot be written, and starts the retries. Does not throw. */
   #fail(thrown: unknown): void {
-    if (this.#isFailing) return
-    this.#isFailing = true
+    if (this.#savesTo === 'memory') return
+    this.#savesTo = 'memory'
     const { logger, onProblem } = this.#dependencies
     logger.error(
       { file: this.#path, err: messageOf(thrown) },
@@ -288,14 +325,14 @@ export class StateFile {
   }
 
   #retryLater(): void {
-    if (this.#isClosed || !this.#isFailing) return
+    if (this.#isClosed || this.#savesTo === 'file') return
     this.#retry?.cancel()
     this.#retry = this.#dependencies.clock.after(retryMs, () => void this.compact().catch(() => this.#retryLater()))
   }
 
   #recover(): void {
-    if (!this.#isFailing) return
-    this.#isFailing = false
+    if (this.#savesTo === 'file') return
+    this.#savesTo = 'file'
     this.#retry?.cancel()
     this.#dependencies.logger.info({ file: this.#path }, 'State file can be written again: all changes are saved')
     this.#dependencies.onProblem?.(null)

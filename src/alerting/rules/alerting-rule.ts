@@ -81,6 +81,11 @@ export type AlertEvaluation = TextEvaluation &
      * at that time.
      */
     mayBeOutdated?: boolean
+    /**
+     * The end of those samples. An alert that was resolved later has seen newer ones, which were only in memory, so
+     * the result does not begin it again.
+     */
+    outdatedSinceMs?: number | undefined
     /** The most by which this evaluation postpones unknown alerts. Default: the whole time since the last one. */
     intervalMs?: number
     /** If the result may lack an alert because its target is paused, the end of that pause; otherwise null. */
@@ -165,6 +170,7 @@ export class AlertingRule {
     const hasAlerts = found.size > 0 || this.active.size > 0
     if (!hasAlerts && omissions.dropped === 0) return
 
+    this.#removeOutdated(found, evaluation)
     this.#refreshAlerts(found, evaluation)
 
     // Advance each alert: it is present, unknown or absent. `count` has the alerts that count against the limit.
@@ -192,6 +198,12 @@ export class AlertingRule {
         alert: this.options.name,
       })
     }
+  }
+
+  #removeOutdated(found: Map<string, Alert>, { outdatedSinceMs }: AlertEvaluation): void {
+    if (outdatedSinceMs === undefined) return
+    for (const [key, { state, resolvedAtMs }] of this.active)
+      if (state === 'inactive' && resolvedAtMs! > outdatedSinceMs) found.delete(key)
   }
 
   /** Refreshes the alerts that are in the result, and adds the new ones. */

@@ -7,6 +7,7 @@ import type { AlertEvaluation } from './alerting-rule.ts'
 import type { RuleEnvironment } from './environment.ts'
 import { lastWrittenMs } from './last-slot.ts'
 import type { Rule } from './rule-state.ts'
+import { crashMarginMs } from './uptime.ts'
 import { catchUpMs, warmUpMarginMs, warmUpMsMax, type WarmUp } from './warm-up.ts'
 
 type Group = Readonly<{ rules: readonly Rule[]; intervalMs: number; queryOffsetMs: () => number }>
@@ -31,17 +32,19 @@ export class GroupWarmUp {
    * Alerts that began before `keepsBeforeMs` must not end yet. That time is the end of the downtime, or just after the
    * slot in which the rule last lacked samples; undefined if neither is recent.
    */
-  effectOn(rule: Rule, slotMs: number): Pick<AlertEvaluation, 'keepsBeforeMs' | 'mayBeOutdated'> {
+  effectOn(rule: Rule, slotMs: number): Pick<AlertEvaluation, 'keepsBeforeMs' | 'mayBeOutdated' | 'outdatedSinceMs'> {
     const warmUp = this.at(slotMs)
     const offsetMs = this.#group.queryOffsetMs()
     const resumedMs = (warmUp?.downtime.endMs ?? -Infinity) + offsetMs
     const isRecovering = slotMs <= this.#recoveredMs(rule)
     const afterGapMs = isRecovering ? rule.lackedMs + 1 : -Infinity
     const beforeMs = Math.max(resumedMs, afterGapMs)
+    const isOutdated = warmUp !== null && !rule.isHeartbeat && this.#mayBeOutdated(warmUp, slotMs - offsetMs)
 
     return {
       keepsBeforeMs: beforeMs === -Infinity ? undefined : beforeMs,
-      mayBeOutdated: warmUp !== null && !rule.isHeartbeat && this.#mayBeOutdated(warmUp, slotMs - offsetMs),
+      mayBeOutdated: isOutdated && this.#environment.ownAlertmanager !== undefined,
+      outdatedSinceMs: isOutdated ? warmUp.downtime.startMs + crashMarginMs + offsetMs : undefined,
     }
   }
 
@@ -59,11 +62,11 @@ export class GroupWarmUp {
    * of such a page, results count as outdated for at most two evaluations.
    */
   #mayBeOutdated({ downtime: { startMs, endMs }, untilMs }: WarmUp, timeMs: number): boolean {
-    const { lookbackMs = 0, ownAlertmanager } = this.#environment
+    const { lookbackMs = 0 } = this.#environment
     const oldSamplesExpireMs = startMs + lookbackMs
     const afterTwoEvaluationsMs = endMs + 2 * this.#group.intervalMs
     const outdatedUntilMs = Math.min(oldSamplesExpireMs, afterTwoEvaluationsMs, untilMs - warmUpMarginMs)
-    return ownAlertmanager !== undefined && timeMs < outdatedUntilMs
+    return timeMs < outdatedUntilMs
   }
 
   /** When the group's alerts can end again, at the earliest; 0 if they can now. */

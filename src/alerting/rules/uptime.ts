@@ -14,6 +14,8 @@ type Clock = Readonly<{ nowMs(): number; monotonicMs(): number }>
 
 /** How often a working node stores its periods, and sends them to nodes that need them. */
 export const uptimeEveryMs = 5_000
+/** A server that crashes may have run for this much longer than its file says. */
+export const crashMarginMs = 2 * uptimeEveryMs
 /** A longer time without a sign of work ends a period. */
 const pauseMsMax = uptimeEveryMs + 2_000
 const periodsMax = 16

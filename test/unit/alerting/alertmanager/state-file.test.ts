@@ -16,7 +16,10 @@ const down = labelsFromObject({ alertname: 'Down' })
 const ids = (silences) => silences.map(({ id }) => id).sort()
 
 const faults: Record<string, (disk: SimulatedDisk) => void> = {
-  full: (disk) => disk.setFree(20),
+  'full, without a spare file,': (disk) => {
+    disk.remove('/data/silences.spare')
+    disk.setFree(20)
+  },
   'read-only': (disk) => (disk.failing = (verb) => (verb === 'read' ? null : 'read-only file system')),
   unreadable: (disk) => (disk.failing = () => 'input/output error'),
 }
@@ -56,6 +59,20 @@ it.each(Object.keys(faults).flatMap((fault) => [[fault, 'before'], [fault, 'afte
   },
 ) // prettier-ignore
 
+it('silences that are made and ended on a full disk outlast a crash', async () => {
+  const clock = simulatedClock(1e12)
+  const disk = simulatedDisk(seededRng(1))
+  const silences = openSilences(clock, { disk })
+  const old = await silences.set(draft(clock))
+  disk.setFree(0)
+  const added = await silences.set(draft(clock))
+  await clock.advance(1_000)
+  await silences.expire(old)
+  await clock.advance(1_000)
+  disk.crash()
+  expect(ids(openSilences(clock, { disk }).matching(down))).toEqual([added])
+})
+
 it('a data directory that cannot be created is created later', async () => {
   const clock = simulatedClock(1e12)
   const disk = simulatedDisk(seededRng(1))
@@ -76,7 +93,7 @@ it('a failed rewrite leaves no file behind', async () => {
   await silences.set(draft(clock))
   disk.setFree(20)
   await silences.close()
-  expect(disk.list('/data')).toEqual(['silences'])
+  expect(disk.list('/data')).toEqual(['silences', 'silences.spare'])
 })
 
 it('a start removes an unfinished message from the end of the file', async () => {

@@ -128,7 +128,7 @@ it('counts failed writes, and queries with their durations', async () => {
   })
   await log.record(notification('g'), hourMs)
   expect(metric('maintenance_errors_total')).toBe(0)
-  disk.setFree(0)
+  disk.failing = () => 'input/output error'
   await log.record(notification('g'), hourMs)
   entry()
   const seconds = metric('query_duration_seconds', { suffix: '_sum' })

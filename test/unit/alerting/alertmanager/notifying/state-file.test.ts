@@ -21,6 +21,12 @@ function diskWith(...bytes) {
   return disk
 }
 
+function withoutRoomForSpare() {
+  const disk = newDisk()
+  disk.setFree(1_000)
+  return disk
+}
+
 /** Entries are numbers, and 0 is invalid. */
 function stateOn(disk) {
   const state = {
@@ -115,7 +121,7 @@ describe('writes', () => {
   ])('a file is $name', async ({ before, after, isRewritten }) => {
     const disk = newDisk()
     // Only the sizes matter
-    disk.open = () => ({ writeSynced: async () => {}, sync: async () => {}, close: () => {} })
+    disk.open = () => ({ size: () => Infinity, writeSynced: async () => {}, sync: async () => {}, close: () => {} })
     Object.assign(disk, { read: () => new Uint8Array(), rename: () => {} })
     let rewrites = 0
     const file = new StateFile({ disk, path }, null, () => (rewrites++, [{ length: before }]))
@@ -128,7 +134,7 @@ describe('writes', () => {
 
 describe('a disk that fails', () => {
   it('gets no part of a message, and no later one, until a rewrite has succeeded', async () => {
-    const disk = newDisk()
+    const disk = withoutRoomForSpare()
     const { add, clock, problems } = stateOn(disk)
     await add(1)
     disk.setFree(1)
@@ -156,7 +162,7 @@ describe('a disk that fails', () => {
     const { file, add, openFiles } = stateOn(disk)
     disk.failing = failing('sync', `${path}.new`)
     await expect(file.compact()).rejects.toThrow('input/output error')
-    expect([await add(1), openFiles.size, disk.list('/data')]).toEqual([true, 1, ['state']])
+    expect([await add(1), openFiles.size, disk.list('/data')]).toEqual([true, 1, ['state', 'state.spare']])
   })
 
   it('gets its directory back if that was removed', async () => {
@@ -169,13 +175,84 @@ describe('a disk that fails', () => {
   })
 
   it.each(['before', 'after'])('is not retried after a close that comes %s the failure', async (when) => {
-    const disk = newDisk()
+    const disk = withoutRoomForSpare()
     const { file, add, clock } = stateOn(disk)
     disk.setFree(0)
     const added = add(1)
     if (when === 'after') await added
     await file.close()
     expect([await added, clock.pending]).toEqual([false, 0])
+  })
+})
+
+describe('a full disk', () => {
+  /** Its entry is in the first byte, like that of `bytesOf`. Two of them fill most of a half of the spare file. */
+  const large = (entry) => encodeDelimited(new Uint8Array(100 << 10).fill(entry))
+
+  async function filled() {
+    const disk = newDisk()
+    const state = stateOn(disk)
+    await state.add(1)
+    disk.setFree(0)
+    const addLarge = (entry) => state.file.append(large(entry), () => state.entries.add(entry))
+    return { disk, ...state, addLarge }
+  }
+
+  it('keeps changes through crashes, and moves them to the file once there is room', async () => {
+    const { disk, add, problems } = await filled()
+    expect([await add(2), afterCrashes(disk), problems]).toEqual([true, ['12'], []])
+
+    disk.crash()
+    const second = stateOn(disk)
+    expect([await second.add(3), afterCrashes(disk), [...disk.read(path)]]).toEqual([true, ['123'], [1, 1]])
+    disk.setFree(1_000)
+    await second.clock.advance(5_000)
+    expect([[...disk.read(path)], second.clock.pending]).toEqual([[1, 1, 1, 2, 1, 3], 0])
+  })
+
+  it('takes more changes than fit into the spare file, and loses no confirmed one in a crash at any step', async () => {
+    const { disk, addLarge, entries } = await filled()
+    const found = new Set()
+    disk.onOperation = () => afterCrashes(disk).forEach((state) => found.add(state))
+    for (let entry = 2; entry <= 8; entry++) {
+      const before = [...entries].join('')
+      found.clear()
+      expect(await addLarge(entry)).toBe(true)
+      expect([before, `${before}${entry}`]).toEqual(expect.arrayContaining([...found]))
+      expect(afterCrashes(disk)).toEqual([`${before}${entry}`])
+    }
+  })
+
+  it('does not bring back an entry that was removed before the whole state was saved', async () => {
+    const { disk, addLarge, entries } = await filled()
+    entries.delete(1)
+    for (const entry of [2, 3, 4]) await addLarge(entry)
+    expect(afterCrashes(disk)).toEqual(['234'])
+  })
+
+  it('does not repeat the changes of an earlier time when it was full', async () => {
+    const { disk, add, entries, file } = await filled()
+    for (const entry of [2, 3]) await add(entry)
+    for (const entry of [2, 3]) entries.delete(entry)
+    disk.setFree(1_000)
+    await file.compact()
+    disk.setFree(0)
+    expect([await add(4), afterCrashes(disk)]).toEqual([true, ['14']])
+  })
+
+  it('ignores the spare file once another program has changed the state', async () => {
+    const { disk, add } = await filled()
+    await add(2)
+    disk.setFree(1_000)
+    disk.write(path, bytesOf(3))
+    expect([...stateOn(disk).entries]).toEqual([3])
+  })
+
+  it('says so if a change does not fit, and keeps the earlier ones', async () => {
+    const { disk, add, file, problems } = await filled()
+    await add(2)
+    const isDurable = await file.append(encodeDelimited(new Uint8Array(mebibyte).fill(3)))
+    expect([isDurable, problems, afterCrashes(disk)]).toEqual([false, [true], ['12']])
   })
 })
 
@@ -194,7 +271,7 @@ describe('a start', () => {
   it('sets nothing aside from a whole file, and appends to it', async () => {
     const disk = diskWith(1, 1)
     await stateOn(disk).add(2)
-    expect([disk.list('/data'), [...disk.read(path)]]).toEqual([['state'], [1, 1, 1, 2]]) // prettier-ignore
+    expect([disk.list('/data'), [...disk.read(path)]]).toEqual([['state', 'state.spare'], [1, 1, 1, 2]]) // prettier-ignore
   })
 
   it.each([

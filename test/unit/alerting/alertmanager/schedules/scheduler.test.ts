@@ -174,13 +174,13 @@ it('has room for a large schedule that is replaced often', async () => {
   )
 })
 
-it('warns that a change is not saved while the disk is full', async () => {
+it('warns that a change is not saved while the disk fails', async () => {
   const disk = simulatedDisk(seededRng(1))
   const own = await openSchedulingPeer(clock, { disk })
   const { id, warnings } = await own.schedules.add(scheduleDraft())
   expect(warnings).toEqual([])
 
-  disk.setFree(0)
+  disk.failing = () => 'input/output error'
   const notSaved = { warnings: [expect.stringContaining('not saved')] }
   expect(await own.schedules.skip(id, { kind: 'next' })).toMatchObject(notSaved)
   expect(await own.schedules.end(id)).toMatchObject(notSaved)
