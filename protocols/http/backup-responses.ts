@@ -8,6 +8,7 @@ export const stateFolders: readonly string[] = [
   'incidents',
   'origin',
   'pushgateway',
+  'retention',
   'rule-state',
   'saved',
   'target-owners',
@@ -16,6 +17,8 @@ export const stateFolders: readonly string[] = [
 export const olderStateFolders: readonly string[] = ['alertmanager', 'dashboards', 'origin', 'saved']
 /** The external labels and deletions of the storage that was backed up (src/storage/shards/shared/origin-file.ts). */
 export const originFile = 'origin/server.json'
+/** The retention of the server that was backed up (src/storage/retention/restored-retention.ts). */
+export const retentionFile = 'retention/stated.json'
 /** What monitoring has stopped seeing, such as a sender or a job (protocols/bus/blind-spot-records.ts). */
 export const blindSpotsFile = 'rule-state/blind-spots'
 /** The last report of each cron job (protocols/bus/cron-records.ts). */

@@ -16,6 +16,7 @@ export const manualTopics = {
   retentionApply: 'retention#3-give-the-rules-to-the-server',
   retentionDelay: 'retention#4-wait-for-the-delay',
   retentionArrivals: 'import#imports-and-retention-rules',
+  retentionAfterRestore: 'backups#retention-after-a-restore',
   retentionHeld: 'retention#samples-stay-although-their-time-has-passed',
   unusedMetrics: 'retention#unused-metrics',
   denseBlocks: 'retention#dense-blocks',

@@ -81,6 +81,8 @@ Monitor your machines:
   dismiss       say that what a blind spot misses is gone on purpose
   user          add, list, change and remove the people who may log in
   check         check the files of the configuration
+  backup        save the configuration and all data
+  restore       set up a machine from a backup
 
 Replace Prometheus:
   try           see Promhive on the data of your Prometheus, and compare the two; changes nothing
@@ -112,6 +114,7 @@ async function run() {
   if (['init', 'add', 'remove', 'list', 'notify', 'status', 'dismiss', 'check'].includes(command))
     return (await load('tool')).setup(command, args)
   if (command === 'user') return (await load('tool')).user(args)
+  if (command === 'backup' || command === 'restore') return (await load('tool')).backup(command, args)
   if (command === 'join') return (await load('tool')).join(args)
   if (command === 'migrate') return (await load('tool')).migrate(args)
   if (command === 'completion') return (await load('tool')).completion(args, load)

@@ -8,6 +8,8 @@ export const serviceSecretFile = `${serviceDirectory}/cluster.secret`
  * data by accident.
  */
 export const startFile = 'promhive.flags'
+/** Where the server of an installation serves `promhive backup`. */
+export const backupSocketOf = (dataDirectory: string): string => `${dataDirectory}/promhive/owner/backup.sock`
 /** A subdirectory of `serviceDirectory` that is never copied to other machines. */
 export const localDirectory = 'local'
 

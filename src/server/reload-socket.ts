@@ -38,7 +38,12 @@ export async function listenForRequests(
     socket.unref()
     void handle().then((result) => socket.end(JSON.stringify(result), () => socket.destroy()))
   })
+  await listenPrivately(server, path, onError)
+  return server
+}
 
+/** Listens on a socket that only this user may open. That does not keep the process alive. */
+export async function listenPrivately(server: Server, path: string, onError: (error: Error) => void): Promise<void> {
   try {
     // An earlier process may have left its socket behind
     const existingFile = lstatSync(path, { throwIfNoEntry: false })
@@ -49,7 +54,6 @@ export async function listenForRequests(
     await once(server, 'listening')
     chmodSync(path, 0o600)
     server.on('error', onError)
-    return server
   } catch (thrown) {
     server.close()
     throw thrown

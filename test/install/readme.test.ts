@@ -151,7 +151,7 @@ describe.skipIf(process.env['DEBIAN_MACHINES'] === undefined).each(setups)(
       await follow('sudo promhive migrate --finish --yes')
       const times = await site.upTimes()
 
-      await follow(backUp.replace(/promhive (cluster|tool) .*?(?=;|$)/gm, `$& ${login}`))
+      await follow(backUp)
       for (const machine of others) await follow(stop, '', machine)
       await follow(restore.replaceAll('/var/lib/promhive', data))
       await site.outage('one server')

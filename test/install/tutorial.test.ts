@@ -296,7 +296,7 @@ describe.skipIf(work === undefined)(
       await expectData(old)
       expect(await files()).toBe(filesBefore)
       expect((await api(old, 'status/flags'))['config.fallback-path']).toBe('/var/cache/promhive')
-      await expect(shell('promhive cluster backup backup')).rejects.toThrow('--web.enable-admin-api')
+      await shell('promhive backup backup-without-admin-api')
       await nextStep(upgrades, old)
       expect([...secondDay, ...upgrades]).toEqual([])
       await untilCount(old, 'mine', 1)

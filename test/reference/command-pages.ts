@@ -1,6 +1,7 @@
 // The index of all commands, and the pages of those that have subcommands.
 import { Help, type Command } from 'commander'
 import { addCommand, listCommand, removeCommand } from '../../src/cli/add/command.ts'
+import { backupCommand, restoreCommand } from '../../src/cli/backup/command.ts'
 import { userCommand } from '../../src/cli/user/command.ts'
 import { checkCommand, dismissCommand, statusCommand } from '../../src/cli/status/command.ts'
 import { commandLine as amtoolCommands } from '../../src/cli/amtool/main.ts'
@@ -41,6 +42,8 @@ export function toolEntries(): Readonly<{ single: readonly Entry[]; families: re
     status: statusCommand(io),
     dismiss: dismissCommand(io),
     check: checkCommand(io, () => {}),
+    backup: backupCommand(io, ended),
+    restore: restoreCommand(io, ended),
     join: joinCommand(io),
     sim: simCommand(),
     chaos: chaosCommand(),

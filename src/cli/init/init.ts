@@ -167,6 +167,7 @@ async function setUpService(
     io.print(`On another machine, forward the port first: ssh -L ${port}:${setup.address} ${hostname()}`)
   }
   io.print('To monitor another machine, a web site, a port or a cron job: sudo promhive add --help')
+  io.print('The service makes no backups by itself. To take one: sudo promhive backup DIRECTORY')
 }
 
 const loginInstructions = ({ externalUrl, password }: Setup): string =>

@@ -36,7 +36,7 @@ export function startFileText(flags: readonly string[]): string {
 
 ${flags.join('\n')}
 
-# To allow backups, and the deletion of samples:
+# To allow the deletion of samples:
 # --web.enable-admin-api
 `
 }

@@ -184,5 +184,5 @@ function printInvitation(flags: ServeFlags, secrets: Secrets, io: CommandDepende
       '\nThe hive has no Alertmanager of its own. Make sure that `alerting` names one that outlives this machine.',
     )
   if (!flags['web.enable-admin-api'])
-    io.printError(`\nFor backups, and to drain a node, you will need --web.enable-admin-api in ${flagsFile}.`)
+    io.printError(`\nTo drain a node, you will need --web.enable-admin-api in ${flagsFile}.`)
 }

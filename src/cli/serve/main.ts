@@ -3,12 +3,14 @@
 //
 // For a quick start, modules are imported step by step, while the storage workers start and recover on other threads.
 import module from 'node:module'
+import { dirname } from 'node:path'
 import type { Worker } from 'node:worker_threads'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import { errnoOf } from '../../core/base/file-errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import type { FeatureName } from '../../config/features.ts'
 import { embeddedParts, inheritedFlags } from '../../config/inherited-flags.ts'
+import { serviceDirectory } from '../../config/init-layout.ts'
 import { parseServeFlags, needlessFlags, unsupportedFlags } from '../../config/serve-flags.ts'
 import { nodeCompute } from '../../core/ports/node/compute.ts'
 import { nodeDisk } from '../../core/ports/node/disk.ts'
@@ -210,6 +212,7 @@ export async function serve(
   await import('../../server/prometheus/roles.ts')
   await nextTurn()
   const { Server } = await import('../../server/prometheus/server.ts')
+  const { listenForBackups } = await import('../../server/backup-socket.ts')
   const { nodeProfiler } = await import('../../core/ports/node/profiler.ts')
 
   const profiler = nodeProfiler(compute, logger.child({ component: 'web' }))
@@ -256,6 +259,9 @@ export async function serve(
     const socket = settings.flags['config.reload-socket']
     if (socket !== '') void listenForReloads(socket, reload, logger)
     if (checkRestart !== undefined) void stopRequests.listenForRestarts(settings.dataDirectory, checkRestart, logger)
+    // The service has a reload socket, unless it runs without systemd. Other servers get no socket among their data
+    const isInstallation = isStart || socket !== '' || dirname(settings.configFile) === serviceDirectory
+    if (isInstallation && !settings.isAgent) void listenForBackups(settings.dataDirectory, server.admin, logger)
   }
 
   // A node also stops when it is fenced: a newer process of the same node has superseded it, or its hive has been

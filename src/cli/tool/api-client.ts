@@ -20,6 +20,8 @@ export type ApiServer = Readonly<{
   /** --http.config.file, '' = none. */
   httpConfigFile: string
   headers: Readonly<Record<string, string>>
+  /** The server is reached through this socket, instead of the URL's host. */
+  unixSocket?: string
 }>
 /** A server as the command line names it. Its URL may lack the scheme, and its headers are optional. */
 type GivenServer = Pick<ApiServer, 'url' | 'httpConfigFile'> & Partial<ApiServer>
@@ -32,6 +34,7 @@ export class ApiClient {
   readonly #baseUrl: string
   readonly #client: HttpClient
   readonly #headers: Readonly<Record<string, string>>
+  readonly #route: Pick<ApiServer, 'unixSocket'>
 
   /** The URL may have credentials. Throws PromhiveError CONFIG_INVALID. */
   constructor(server: ApiServer, http: Http, io: Pick<CheckIo, 'readFile'>) {
@@ -39,6 +42,7 @@ export class ApiClient {
     this.#baseUrl = base
     this.#client = http.client(options)
     this.#headers = server.headers
+    this.#route = server.unixSocket === undefined ? {} : { unixSocket: server.unixSocket }
   }
 
   /** @throws PromhiveError with the message that promtool prints behind `query error: `. */
@@ -52,7 +56,7 @@ export class ApiClient {
       Array.from(parameters, ([name, value]): [string, string] => [name, value]),
     ).toString()
     const url = `${this.#baseUrl}${path}`
-    const common = { headers: this.#headers, timeoutMs, bodyBytesMax: 0 }
+    const common = { ...this.#route, headers: this.#headers, timeoutMs, bodyBytesMax: 0 }
     const sendGet = (): Promise<HttpResponse> =>
       this.#client.request({ ...common, method: 'GET', url: form === '' ? url : `${url}?${form}` })
     if (method === 'GET') return decodeResponse(await sendGet())
@@ -67,6 +71,7 @@ export class ApiClient {
   /** Like `request`, for an action that responds without content. */
   async post(path: string, parameters: readonly [string, string][]): Promise<void> {
     const response = await this.#client.request({
+      ...this.#route,
       method: 'POST',
       url: `${this.#baseUrl}${path}`,
       headers: { ...this.#headers, 'Content-Type': 'application/x-www-form-urlencoded' },
@@ -82,6 +87,7 @@ export class ApiClient {
   async download(path: string, parameters: Readonly<Record<string, string>>): Promise<Uint8Array> {
     const url = `${this.#baseUrl}${path}?${new URLSearchParams(parameters).toString()}`
     const response = await this.#client.request({
+      ...this.#route,
       method: 'GET',
       url,
       headers: this.#headers,

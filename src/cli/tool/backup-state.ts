@@ -5,6 +5,7 @@ import {
   incidentsFile,
   originFile,
   pushedGroupsFile,
+  retentionFile,
   targetOwnersFile,
 } from '../../../protocols/http/backup-responses.ts'
 import { silentLogger } from '../../core/base/logger.ts'
@@ -32,8 +33,10 @@ export function mergeState(disk: Disk, nodeDirectories: readonly string[], desti
   for (const file of [...entryFiles, incidentsFile]) mergeFile(file, (contents) => Buffer.concat(contents))
   mergeFile(pushedGroupsFile, mergePushedGroups)
 
-  // This file says to which node each target on loopback belongs. The first node's copy is taken
+  // This file says to which node each target on loopback belongs. Of it and of the retention, the first node's copy is
+  // taken
   mergeFile(targetOwnersFile, ([first]) => first!)
+  mergeFile(retentionFile, ([first]) => first!)
 
   // The origin file identifies the storage that was backed up. All nodes have the same one, so the first is taken
   const [origin] = existingCopies(originFile)

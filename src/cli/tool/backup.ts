@@ -4,13 +4,12 @@ import type { Backup, BackupFile } from '../../../protocols/http/backup-response
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import { finishSteps } from '../../core/base/steps.ts'
 import { markBackup } from '../../storage/data-directory/backup-mark.ts'
-import { hasDenseBlocks, markDense } from '../../storage/data-directory/dense-mark.ts'
-import { protectSecrets } from '../../config/saved/kinds.ts'
 import { checkRoom } from '../../core/ports/disk-reserve.ts'
 import { makeDurableDirectory, type Disk } from '../../core/ports/disk.ts'
 import { verifyBlock } from '../../storage/tsdb/block/verify.ts'
 import type { ApiClient } from './api-client.ts'
 import { mergeState } from './backup-state.ts'
+import { fillDirectory } from '../backup/fill-directory.ts'
 import { sleep, type ProgressBar } from './tool-io.ts'
 import { verify } from './verify.ts'
 import { damagedFileOf } from '../../storage/tsdb/block/corrupt.ts'
@@ -24,10 +23,16 @@ const retryMs = 1_000
 /** `node` is the node from which the block is downloaded; '' for the one at --url. */
 export type Block = Readonly<{ name: string; node: string; files: readonly BackupFile[] }>
 type Download = Readonly<{ node: string; files: readonly BackupFile[]; directory: string }>
-export type BackupDependencies = Readonly<{ client: ApiClient; disk: Disk; progress: ProgressBar }>
+export type BackupDependencies = Readonly<{
+  client: ApiClient
+  disk: Disk
+  progress: ProgressBar
+  /** Writes further files of the backup to this directory. */
+  addFiles?: (directory: string) => void
+}>
 
 /** The blocks that were written, the nodes that were left out, and what the backup may lack. */
-type BackupResult = Readonly<{ blocks: Block[] }> & Required<Pick<Backup, 'skipped' | 'gaps'>>
+export type BackupResult = Readonly<{ blocks: Block[] }> & Required<Pick<Backup, 'skipped' | 'gaps'>>
 
 /** A block's directory, followed by at least one name that is neither hidden nor `..`. */
 const blockFilePath = /^\w+(\/\w[\w.-]*)+$/
@@ -46,7 +51,7 @@ export async function backUp(destination: string, deps: BackupDependencies): Pro
 
 function backUpOnce(destination: string, deps: BackupDependencies): Promise<BackupResult> {
   const { client, disk } = deps
-  return fillDirectory(disk, destination, 'write a backup', async (directory) => {
+  return writeBackup(destination, deps, async (directory) => {
     // Each node writes a snapshot, its part of the backup. With `allow_gaps`, that goes ahead even if some samples are
     // unavailable
     const parameters = Object.entries({ allow_gaps: 'true' })
@@ -77,8 +82,6 @@ function backUpOnce(destination: string, deps: BackupDependencies): Promise<Back
       const stateDirectories = states.map((state) => state.directory)
       mergeState(disk, stateDirectories, directory)
       disk.remove(`${directory}/nodes`)
-      markBackup(disk, directory)
-      disk.makePrivate?.(directory)
       return { blocks, skipped: backup.skipped ?? [], gaps: backup.gaps }
     } finally {
       // If this fails, the nodes remove their parts after a while
@@ -87,39 +90,25 @@ function backUpOnce(destination: string, deps: BackupDependencies): Promise<Back
   })
 }
 
-/**
- * Lets `write` fill an empty directory. After an error it is empty, so that it cannot be taken for a complete one.
- * @param action the verb for the error message.
- */
-export async function fillDirectory<T>(
-  disk: Disk,
+/** Lets `write` fill an empty directory, and makes that a backup which only its owner can read. */
+export function writeBackup<T>(
   destination: string,
-  action: string,
+  { disk, addFiles }: Pick<BackupDependencies, 'disk' | 'addFiles'>,
   write: (to: string) => Promise<T>,
 ): Promise<T> {
   const directory = resolve(destination)
-  // Files are written to a subdirectory, and moved up at the end. The destination itself cannot be replaced by a
-  // rename, because it may be a mount point, which also has `lost+found`
-  const incomplete = `${directory}/incomplete`
-  if (disk.list(directory).some((name) => name !== 'lost+found' && name !== 'incomplete'))
-    throw new PromhiveError('BAD_REQUEST', `cannot ${action} to ${destination}: it is not empty`)
-
-  disk.remove(incomplete)
-  makeDurableDirectory(disk, incomplete)
-  disk.makePrivate?.(incomplete)
-
-  try {
-    const result = await write(incomplete)
-    // Prometheus cannot read dense blocks, which have Promhive's own format, so such a directory gets a mark
-    if (hasDenseBlocks(disk, incomplete)) markDense(disk, incomplete)
-    // Makes the saved documents with secrets private
-    protectSecrets(disk, incomplete)
-    for (const name of disk.list(incomplete)) disk.rename(`${incomplete}/${name}`, `${directory}/${name}`)
-    return result
-  } finally {
-    disk.remove(incomplete)
-    disk.syncDirectory(directory)
+  if (!disk.exists(directory)) {
+    makeDurableDirectory(disk, directory)
+    disk.makePrivate?.(directory)
   }
+
+  return fillDirectory(disk, destination, 'write a backup', async (incomplete) => {
+    addFiles?.(incomplete)
+    const result = await write(incomplete)
+    markBackup(disk, incomplete)
+    disk.makePrivate?.(incomplete)
+    return result
+  })
 }
 
 /** Throws if the copy of a block is damaged. */

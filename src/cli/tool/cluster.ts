@@ -18,7 +18,8 @@ import { appendAll } from '../../core/base/append-all.ts'
 import { largest } from '../../core/base/extremes.ts'
 import { denseNotice, hasDenseBlocks } from '../../storage/data-directory/dense-mark.ts'
 import { ApiClient } from './api-client.ts'
-import { backUp, totalBytesOf } from './backup.ts'
+import { reportBackup } from '../backup/report.ts'
+import { backUp } from './backup.ts'
 import { exitCodes, type ExitCode } from './check/io.ts'
 import { assignmentReport } from './cluster/assignment-report.ts'
 import { readClusterStatus } from './cluster/cluster-status.ts'
@@ -147,8 +148,12 @@ export function clusterCommands(io: ToolIo, setExitCode: (code: number) => void)
 
   verb(
     'backup <directory>',
-    'Downloads all samples, silences, the notification log and saved dashboards into a directory.',
-    (hive, [directory]) => hive.backUp(directory!),
+    'Downloads all samples, silences and saved documents into a directory. Without --url, the owner of a running installation gets the result of `promhive backup`.',
+    async (hive, [directory]) => {
+      if (program.getOptionValueSource('url') !== 'default') return hive.backUp(directory!)
+      const { backUpIfRunning } = await import('../backup/back-up.ts')
+      return (await backUpIfRunning(directory!, io)) ?? hive.backUp(directory!)
+    },
   )
   program
     .command('restore-backup <backup> <data-directory>')
@@ -160,8 +165,8 @@ export function clusterCommands(io: ToolIo, setExitCode: (code: number) => void)
         disk: toolPorts.disk,
         progress: progressBar(io),
         nowMs: toolPorts.clock.nowMs(),
+        beforeMove: (folder) => giveToOwner(directory, folder),
       })
-      giveToOwner(directory)
       const command = directoryArguments(io) === null ? 'serve' : 'start'
       io.print(`Restored ${blocks} blocks. To use them: promhive ${command} --storage.tsdb.path=${directory}`)
       for (const line of retentionNotice(toolPorts.disk, directory, toolPorts.clock.nowMs())) io.print(line)
@@ -323,24 +328,8 @@ class Hive {
 
   /** Fails if the backup lacks samples, but keeps what it has. */
   async backUp(directory: string): Promise<ExitCode> {
-    const { blocks, skipped, gaps } = await backUp(directory, {
-      client: this.#client,
-      disk: toolPorts.disk,
-      progress: progressBar(this.#io),
-    })
-    const remark = gaps?.isComplete === false ? '' : ', whose shards others have'
-    for (const { node, why } of skipped) this.#io.print(`Left out ${node || 'the node at --url'}${remark}: ${why}`)
-    const size = megabytes(totalBytesOf(blocks.flatMap(({ files }) => files)))
-    this.#io.print(
-      `Wrote ${blocks.length} blocks, ${size}. To use them: promhive cluster restore-backup ${directory} DATA_DIRECTORY`,
-    )
-    if (hasDenseBlocks(toolPorts.disk, directory)) this.#io.print(denseNotice('DATA_DIRECTORY'))
-
-    // `gaps` is set only if queries had warnings of missing samples at the time of the backup
-    if (gaps === undefined) return exitCodes.success
-    const verdict = gaps.isComplete ? 'The backup has all samples of the running nodes' : 'The backup is incomplete'
-    this.#io.print(`${verdict}. Queries warn: ${gaps.warnings.join('; ')}`)
-    return gaps.isComplete ? exitCodes.success : exitCodes.failure
+    const deps = { client: this.#client, disk: toolPorts.disk, progress: progressBar(this.#io) }
+    return reportBackup(directory, await backUp(directory, deps), this.#io)
   }
 
   /** Fails unless all nodes are intact in the end. */

@@ -44,6 +44,11 @@ export async function user(argv: readonly string[]): Promise<number> {
   return run((await import('../user/command.ts')).userCommand, argv)
 }
 
+/** Runs a command line of `promhive backup` or `promhive restore`. */
+export async function backup(name: 'backup' | 'restore', argv: readonly string[]): Promise<number> {
+  return run((await import('../backup/command.ts'))[`${name}Command`], argv)
+}
+
 /** Runs a command line of `promhive join`. */
 export function join(argv: readonly string[]): Promise<number> {
   return run(joinCommand, argv)
@@ -65,6 +70,7 @@ export async function completion(
   ])
   const { addCommand, listCommand, removeCommand } = await import('../add/command.ts')
   const { checkCommand, dismissCommand, statusCommand } = await import('../status/command.ts')
+  const { backupCommand, restoreCommand } = await import('../backup/command.ts')
   const { notifyCommand } = await import('../notify/command.ts')
   const { migrateCommand } = await import('../migrate/command.ts')
   const { userCommand } = await import('../user/command.ts')
@@ -79,6 +85,8 @@ export async function completion(
         status: statusCommand(io),
         dismiss: dismissCommand(io),
         check: checkCommand(io, setExitCode),
+        backup: backupCommand(io, setExitCode),
+        restore: restoreCommand(io, setExitCode),
         user: userCommand(io),
         join: joinCommand(io),
         migrate: migrateCommand(),

@@ -11,12 +11,15 @@ import { largest, smallest } from '../../core/base/extremes.ts'
 import { dayMs, hourMs } from '../../core/base/time/units.ts'
 import { makeDurableDirectory, type Disk } from '../../core/ports/disk.ts'
 import { filesBelow } from '../../core/ports/files-below.ts'
+import { hasBackupMark, incompleteFolder } from '../../storage/data-directory/backup-mark.ts'
 import { isUsedByServer } from '../../storage/data-directory/dense-mark.ts'
 import { recordRestoredBlocks } from '../../storage/data-directory/restored-blocks.ts'
 import { readableMetas } from '../../storage/offline/export/block-sources.ts'
+import { recordNeededRetention } from '../../storage/retention/restored-retention.ts'
 import { blockNames } from '../../storage/tsdb/block/directory.ts'
 import { readMeta } from '../../storage/tsdb/block/meta.ts'
-import { checkBlock, fillDirectory, type BackupDependencies } from './backup.ts'
+import { fillDirectory, type FillOptions } from '../backup/fill-directory.ts'
+import { checkBlock, type BackupDependencies } from './backup.ts'
 
 const pieceBytes = 4 << 20
 const rootUid = 0
@@ -29,7 +32,7 @@ const recentMs = hourMs
 export async function restoreBackup(
   backup: string,
   destination: string,
-  deps: Omit<BackupDependencies, 'client'> & Readonly<{ nowMs: number }>,
+  deps: Omit<BackupDependencies, 'client'> & FillOptions & Readonly<{ nowMs: number }>,
 ): Promise<number> {
   const { disk, progress } = deps
   const source = resolve(backup)
@@ -37,14 +40,13 @@ export async function restoreBackup(
     throw new PromhiveError('BAD_REQUEST', `cannot restore ${backup}: ${why}`)
   }
   if (`${resolve(destination)}/`.startsWith(`${source}/`)) refuse('the data directory must be outside of it')
-  // A backup is written to this folder, and moved up at the end
-  if (disk.exists(`${source}/incomplete`)) refuse('the backup was interrupted')
+  if (disk.exists(`${source}/${incompleteFolder}`)) refuse('the backup was interrupted')
   if (isUsedByServer(disk, source) || disk.exists(`${source}/wal`))
     refuse('a server has used it, so its blocks may lack samples')
 
   const blocks = blockNames(disk, source)
   const paths = [...blocks, ...stateFolders].flatMap((name) => filesBelow(disk, `${source}/${name}`))
-  if (paths.length === 0) refuse('there is no backup in this directory')
+  if (paths.length === 0 && !hasBackupMark(disk, source)) refuse('there is no backup in this directory')
 
   const totalBytes = paths.reduce((sum, path) => sum + disk.stat(path).sizeBytes, 0)
   let doneBytes = 0
@@ -53,19 +55,23 @@ export async function restoreBackup(
     progress(doneBytes, totalBytes)
   }
 
-  await fillDirectory(disk, destination, 'restore a backup', async (directory) => {
+  const write = async (directory: string): Promise<void> => {
     for (const path of paths) await copyFile(disk, path, directory + path.slice(source.length), onCopied)
     for (const name of blocks) checkBlock(disk, `${directory}/${name}`)
     // Lists the restored blocks, so that the next server can apply the deletions that were made after the backup
     recordRestoredBlocks(disk, directory)
 
+    const metas = blocks.map((name) => readMeta(disk, `${directory}/${name}`))
+    recordNeededRetention(disk, directory, metas)
+
     // The alerting state of an old backup is outdated: make repeated notifications due, and end acknowledgements
-    const newestSampleMs = largest(blocks.map((name) => readMeta(disk, `${directory}/${name}`).maxTime))
+    const newestSampleMs = largest(metas.map(({ maxTime }) => maxTime))
     if (blocks.length > 0 && deps.nowMs - newestSampleMs > recentMs) {
       makeRepeatsDue(disk, `${directory}/alertmanager/nflog`)
       endAcknowledgements(disk, `${directory}/alertmanager/silences`, deps.nowMs)
     }
-  })
+  }
+  await fillDirectory(disk, destination, 'restore a backup', write, deps)
   return blocks.length
 }
 
@@ -86,26 +92,27 @@ export function targetOwnersNotice(disk: Disk, directory: string): string | null
   return `In a new hive, targets on loopback keep their nodes (${names}), and are down until these have joined under the same names`
 }
 
-/** A backup does not say which server will start on it, so this can only name the age of its samples. */
+/** It is unknown which server will start on the directory, so this can only name the age of its samples. */
 export function retentionNotice(disk: Disk, directory: string, nowMs: number): string[] {
   const oldestMs = smallest(readableMetas(disk, directory).map(({ minTime }) => minTime))
   const days = Math.floor((nowMs - oldestMs) / dayMs)
   if (days < 1) return []
   return [
-    `The oldest samples are ${days} ${days === 1 ? 'day' : 'days'} old. A shorter retention removes them at the start. ` +
-      'Retention rules first wait for their delay, in which `promhive tool retention preview` lists what will go.',
+    `The oldest samples are ${days} ${days === 1 ? 'day' : 'days'} old. A retention time that is too short for ` +
+      'the backup removes them after 48 hours, and retention rules after their delay. A size limit does not wait.',
   ]
 }
 
 /**
  * Gives restored files to the owner of their directory, because a service cannot use what `sudo` has written as root.
+ * @param folder the part of the directory with these files.
  */
-export function giveToOwner(directory: string): void {
+export function giveToOwner(directory: string, folder: string): void {
   const { uid, gid } = statSync(directory)
   if (process.getuid?.() !== rootUid || uid === rootUid) return
 
   // Contents come before their directory, in which the new owner could otherwise replace them by links
-  for (const entry of readdirSync(directory, { recursive: true, withFileTypes: true }).reverse()) {
+  for (const entry of readdirSync(folder, { recursive: true, withFileTypes: true }).reverse()) {
     const path = `${entry.parentPath}/${entry.name}`
     if (lstatSync(path).uid === rootUid) lchownSync(path, uid, gid)
   }

@@ -26,20 +26,29 @@ const yamlFlags = [
 ] as const
 const directoryFlags = ['web.console.templates', 'web.console.libraries', 'web.user-assets', 'web.dashboards'] as const
 
+/** The flags that name files which the server reads. */
+export const pathFlags: readonly string[] = [...yamlFlags, ...directoryFlags]
+
 /** Matches the names of maps whose keys the user chooses. Such maps are skipped: a label `log_file` names no file. */
 const freeFormKey = /(^|_)(labels|annotations|params|details|fields|match|match_re|payload|users)$|^headers$/
 
 /** A text in a YAML file, with its key and the key of the section around it. */
 type Setting = Readonly<{ parent: string; key: string; text: string }>
 
-export function namedPaths(flags: ServeFlags, source: ConfigFiles, env: Environment): NamedPaths {
+/** @param workingDirectory where relative paths in flags begin. Without it, they are skipped. */
+export function namedPaths(
+  flags: ServeFlags,
+  source: ConfigFiles,
+  env: Environment,
+  workingDirectory?: string,
+): NamedPaths {
   const pathsByKind: Record<keyof NamedPaths, string[]> = { files: [], certificates: [], globs: [], logs: [] }
-  // Relative paths in flags are skipped, because for a service they lead into its data directory
+  // For a service, relative paths lead into its data directory
   const absolutePathsIn = (names: readonly (keyof ServeFlags)[]): string[] =>
     names
       .flatMap((name) => [flags[name]].flat().map(String))
-      .filter(isAbsolute)
-      .map((path) => resolve(path))
+      .filter((path) => isAbsolute(path) || (path !== '' && workingDirectory !== undefined))
+      .map((path) => resolve(workingDirectory ?? '/', path))
 
   // The loop also visits the scrape_config_files that it adds to this set
   const yamlFiles = new Set(absolutePathsIn(yamlFlags))

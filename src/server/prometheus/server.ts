@@ -163,6 +163,11 @@ export class Server {
     return this.#api?.addresses ?? []
   }
 
+  /** Throws until `start` has opened the storage. */
+  get admin(): Admin {
+    return requireOpened(this.#opened).admin
+  }
+
   /** Starts to listen. Until `start` has completed, requests get the response that the server is starting. */
   async listen(): Promise<void> {
     const logger = this.#logger
@@ -352,6 +357,8 @@ export class Server {
     // `diskWait` describes the work that waits for free disk space
     if (storage.diskWait === null) notifications.remove(notices.diskWait)
     else notifications.add(notices.diskWait, [storage.diskWait], manualTopics.diskReserve)
+    if (storage.restoreWait === null) notifications.remove(notices.restoreWait)
+    else notifications.add(notices.restoreWait, [storage.restoreWait], manualTopics.retentionAfterRestore)
   }
 
   /** Creates the parts that use the storage. */

@@ -1,6 +1,6 @@
 // Adds what a node stores besides samples to its part of a backup: the state of its rules and Alertmanager, incidents,
-// pushed groups, saved documents, and the machines of local targets. The files get the paths that they have in a data
-// directory by default.
+// pushed groups, saved documents, its retention, and the machines of local targets. The files get the paths that they
+// have in a data directory by default.
 // A local target, such as localhost:9100, can be scraped only from its own machine. Incidents are the alerts' history.
 import { filesBelow } from '../../core/ports/files-below.ts'
 import { writeTargetOwners } from '../../../actors/membership/work/target-owners.ts'
@@ -10,12 +10,14 @@ import {
   entryFiles,
   incidentsFile,
   pushedGroupsFile,
+  retentionFile,
   stateFolders,
   targetOwnersFile,
 } from '../../../protocols/http/backup-responses.ts'
 import type { Steps } from '../../core/base/steps.ts'
 import { checkRoom } from '../../core/ports/disk-reserve.ts'
 import { directoryOf, type Disk } from '../../core/ports/disk.ts'
+import { retentionToBackUp } from '../../storage/retention/restored-retention.ts'
 import { documentKinds } from '../../config/saved/kinds.ts'
 
 export type StateSources = Readonly<{
@@ -66,6 +68,8 @@ export function copyState(sources: StateSources, to: string, folders = stateFold
   }
 
   if (pushedGroups !== undefined) writeIfIncluded(pushedGroupsFile, pushedGroups)
+  const retention = retentionToBackUp(disk, dataDirectory)
+  if (disk.exists(retention)) writeIfIncluded(retentionFile, disk.read(retention))
   if (hiveTable !== undefined && folders.includes(directoryOf(targetOwnersFile)))
     writeTargetOwners(disk, `${to}/${targetOwnersFile}`, hiveTable())
 

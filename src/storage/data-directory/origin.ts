@@ -8,6 +8,7 @@
 //
 // In the stored identity, `renewedMs` is the last renewal of the claim, and `startedMs` the first start since then;
 // both are 0 if there was none. In an origin, `takenMs` is the time up to which the copy shares the samples.
+import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
 import type { StorageOrigin } from '../../../protocols/bus/peer-message.ts'
 import { silentLogger, type Logger } from '../../core/base/logger.ts'
 import type { Clock } from '../../core/ports/clock.ts'
@@ -35,9 +36,17 @@ const historyDirectory = (dataDirectory: string): string => `${dataDirectory}/pr
  * The origin for a copy of this storage; null if there is nothing to pass on. To be called before the copy's blocks are
  * written, so that all listed deletions are applied in those blocks.
  */
-export async function originOf(
-  { disk, dataDirectory, clock }: Files & Readonly<{ clock: Pick<Clock, 'nowMs'> }>,
+export function originOf(
+  deps: Files & Readonly<{ clock: Pick<Clock, 'nowMs'> }>,
   holders: Pick<SeriesHolders, 'requestAll'>,
+): Promise<StorageOrigin | null> {
+  return originWithLedger(deps, () => readLedgers(holders))
+}
+
+/** Like `originOf`, also for a storage that is not open. */
+export async function originWithLedger(
+  { disk, dataDirectory, clock }: Files & Readonly<{ clock: Pick<Clock, 'nowMs'> }>,
+  readLedger: () => Promise<readonly BatchDeletion[]>,
 ): Promise<StorageOrigin | null> {
   const previousOrigin = readOrigin(disk, dataDirectory, silentLogger)
   const { labels, id, tokens, renewedMs, startedMs } = readIdentity({ disk, dataDirectory })
@@ -51,7 +60,7 @@ export async function originOf(
   const takenMs = mayBeCopy ? sharedUntilMs : Math.ceil(clock.nowMs())
 
   // Each deletion is passed on once, with the labels of the server that made it (`owner`), if those are known
-  const requests = [...(previousOrigin?.deletions ?? []), ...requestsOf(await readLedgers(holders))]
+  const requests = [...(previousOrigin?.deletions ?? []), ...requestsOf(await readLedger())]
   const requestsById = new Map(requests.map((request) => [request.id, request]))
   const buckets = usedBuckets({ disk, dataDirectory })
   const deletions = Array.from(

@@ -15,6 +15,9 @@ const format: StateFormat<Readonly<{ keys: readonly string[] }>> = { shape: obje
 const originPath = (directory: string): string => `${directory}/${originFile}`
 const listPath = (directory: string): string => `${directoryOf(originPath(directory))}/restored-blocks.json`
 
+/** @param directory a data directory before its first start. */
+export const hasRestoredBlocks = (disk: Disk, directory: string): boolean => disk.exists(listPath(directory))
+
 /**
  * Records all blocks in a directory. A backup without an origin gets no list, because nothing tells which deletions it
  * lacks.
@@ -22,7 +25,7 @@ const listPath = (directory: string): string => `${directoryOf(originPath(direct
 export function recordRestoredBlocks(disk: Disk, directory: string): void {
   if (!disk.exists(originPath(directory))) return
   // A backup that has a list is itself a restored directory, to which blocks may have been added
-  if (disk.exists(listPath(directory))) return
+  if (hasRestoredBlocks(disk, directory)) return
 
   const keys = blockNames(disk, directory).map((name) => importKey(readMeta(disk, `${directory}/${name}`)))
   writeState(disk, listPath(directory), format, { keys })

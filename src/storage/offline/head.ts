@@ -62,6 +62,13 @@ const chunkRangeMsDefault = 2 * hourMs
 const noMemoryLimit = Infinity
 const noExemplars = 0
 
+/** The deletions in the manifests of all shards. After a crash, the latest ones may be only in the log. */
+export function readStoredLedgers(disk: Disk, path: string): Manifest['ledger'] {
+  // `OwnHead` reports damaged manifests
+  const ignoreDamage = (): void => {}
+  return listShardIds(disk, path).flatMap((id) => loadManifest(disk, shardDirectory(path, id), ignoreDamage).ledger)
+}
+
 /** Promhive's head, as opposed to one that Prometheus has left in the same directory. */
 export class OwnHead {
   readonly #disk: Disk

@@ -22,6 +22,7 @@ import { recordExpiry } from './expiry-record.ts'
 import type { ShardId } from '../../core/model/ids.ts'
 import { LeavingBlocks, noticeMsMin } from './leaving-blocks.ts'
 import { agentRoom, LogRetention, type LogRoom, type OwnLog } from './log-retention.ts'
+import { RestoredRetention } from './restored-retention.ts'
 import type { RuleRetention } from './rules/rule-retention.ts'
 import { uploadRoomBytes } from './upload-room.ts'
 import { repairOperations } from '../shards/shared/repair-operations.ts'
@@ -113,6 +114,7 @@ export class Maintenance {
   readonly #endedHeads: EndedHeads
   readonly #clockJumps: Readonly<Record<keyof typeof trustAfterMs, ClockJump>>
   readonly #logRetention: LogRetention | undefined
+  readonly #restoredRetention: RestoredRetention
   /** The end of the last samples that the size limit has removed before their time, and that limit. */
   #lastEarlyRemoval: Readonly<{ untilMs: number; maxBytes: number }> | null = null
   #isRetentionPaused = false
@@ -135,6 +137,7 @@ export class Maintenance {
     this.#leavingBlocks = new LeavingBlocks(deps.clock)
     this.#endedHeads = new EndedHeads(deps)
     this.#logRetention = deps.log && new LogRetention({ ...deps, log: deps.log })
+    this.#restoredRetention = new RestoredRetention({ ...deps, dataDirectory: deps.options.dataDirectory })
     this.#clockJumps = {
       retention: new ClockJump(deps.clock, trustAfterMs.retention),
       uploads: new ClockJump(deps.clock, trustAfterMs.uploads),
@@ -178,6 +181,11 @@ export class Maintenance {
   /** Whether the present size limit has removed samples that the retention time would still keep. */
   get isShortened(): boolean {
     return this.#lastEarlyRemoval !== null
+  }
+
+  /** Why retention by time waits after a restore; null if it does not. */
+  get restoreWait(): string | null {
+    return this.#restoredRetention.notice
   }
 
   get #isClockDoubted(): boolean {
@@ -292,9 +300,12 @@ export class Maintenance {
     if (hasJumped && !this.#isRetentionPaused)
       logger.warn({}, 'the clock has jumped ahead: retention by time pauses until the clock is set back, or for a day')
     this.#isRetentionPaused = hasJumped
+    // With a bucket, the retention removes only blocks that have been uploaded
+    const waitsAfterRestore = this.#restoredRetention.check(this.shipping === null ? retentionMs : 0)
+    const expiresByTime = retentionMs > 0 && !hasJumped && !this.#isClockDoubted && !waitsAfterRestore
     const limits = {
       // 0 means no limit
-      retentionMs: hasJumped || this.#isClockDoubted ? 0 : retentionMs,
+      retentionMs: expiresByTime ? retentionMs : 0,
       nowMs,
       maxBytes,
       headBytes,
@@ -330,7 +341,6 @@ export class Maintenance {
     const removed = new Set(expiring.map(({ ulid }) => ulid))
     const removedBlocks = blocks.filter(({ meta }) => removed.has(meta.ulid))
 
-    const expiresByTime = retentionMs > 0 && !hasJumped && !this.#isClockDoubted
     const byTimeMs = expiresByTime ? Math.min(nowMs, newestEndMs(blocks)) - retentionMs : -Infinity
     const expiredBeforeMs = Math.max(byTimeMs, plan.roomFromMs, newestEndMs(removedBlocks))
     // Recorded losses end when their time has expired. With a bucket, samples beyond the retention are still needed, so

@@ -1,5 +1,5 @@
 // ‹data›/promhive/retention.json: the retention with which a server last ran. Only commands read it, so that they can
-// say beforehand what the server will remove of the samples that they add to its directory.
+// say beforehand what the server will remove of the samples that they add to its directory. A backup has a copy.
 import { messageOf } from '../../core/base/errors.ts'
 import { unlessUnusable } from '../../core/base/file-errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
@@ -41,11 +41,19 @@ export function retentionOf(storage: StorageOptions, { rules, delayMs } = noRete
   return { timeMs: storage.retentionTimeMs, hasSizeLimit, rules, delayMs }
 }
 
-const pathIn = (dataDirectory: string): string => `${dataDirectory}/promhive/retention.json`
+export const statedRetentionPath = (dataDirectory: string): string => `${dataDirectory}/promhive/retention.json`
 
 /** Null if no server has run in the directory, or if the file cannot be read. */
 export function readStatedRetention(disk: Disk, dataDirectory: string): StatedRetention | null {
-  return unlessUnusable(() => readState(disk, pathIn(dataDirectory), format).value)
+  return readRetentionFile(disk, statedRetentionPath(dataDirectory))
+}
+
+export function readRetentionFile(disk: Disk, path: string): StatedRetention | null {
+  return unlessUnusable(() => readState(disk, path, format).value)
+}
+
+export function writeRetentionFile(disk: Disk, path: string, retention: StatedRetention): void {
+  writeState(disk, path, format, retention)
 }
 
 /** Never throws, because a server must also start on a full disk. */
@@ -55,7 +63,7 @@ export function stateRetention(disk: Disk, dataDirectory: string, retention: Sta
   const record = { timeMs, hasSizeLimit, rules, delayMs }
   try {
     if (JSON.stringify(readStatedRetention(disk, dataDirectory)) !== JSON.stringify(record))
-      writeState(disk, pathIn(dataDirectory), format, record)
+      writeRetentionFile(disk, statedRetentionPath(dataDirectory), record)
   } catch (thrown) {
     logger.warn({ err: messageOf(thrown) }, 'cannot record the retention: commands that add samples may not warn of it')
   }

@@ -1,7 +1,8 @@
 // The download and the restore of a backup, on a disk that loses what was not synced.
 import { expect, it } from 'vitest'
 import { seededRng } from '../../../src/core/base/rng.ts'
-import { backUp, fillDirectory } from '../../../src/cli/tool/backup.ts'
+import { fillDirectory } from '../../../src/cli/backup/fill-directory.ts'
+import { backUp } from '../../../src/cli/tool/backup.ts'
 import { restoreBackup } from '../../../src/cli/tool/restore-backup.ts'
 import { simulatedDisk } from '../../../src/core/ports/simulated/disk.ts'
 import { afterPowerCut, watchOpenFiles } from '../../support/storage/disk-checks.ts'

@@ -40,6 +40,8 @@ export type RuleDelayDependencies = Readonly<{
   logger: Logger
   dataDirectory: string
   hive: string
+  /** The record's file, if it is not that of the retention rules. */
+  path?: string
 }>
 
 /** If the rules are changed more often than this within one delay, nothing is removed until the delay ends. */
@@ -65,7 +67,7 @@ export class RuleDelay {
 
   constructor(deps: RuleDelayDependencies) {
     this.#deps = deps
-    this.#path = delayRecordPath(deps.dataDirectory)
+    this.#path = deps.path ?? delayRecordPath(deps.dataDirectory)
     this.#record = this.#read() ?? { hive: deps.hive, current: [], earlier: [], waitedMs: 0 }
   }
 

@@ -1,9 +1,10 @@
 // /api/promhive/backups: lets a client download the snapshots of all nodes of a hive through one of them.
 // /api/promhive/verification: makes all nodes check their files.
 import { PromhiveError } from '../../../core/base/errors.ts'
-import { success } from '../edge/envelope.ts'
+import { success, type ApiResponse } from '../edge/envelope.ts'
 import type { Form } from '../edge/form.ts'
 import type { Handler, Route } from '../edge/routes.ts'
+import type { AdminBackend } from './admin-routes.ts'
 import type { Edge } from './backend.ts'
 import { invalidParameter } from './parameters.ts'
 import { requiredParameter } from './target-routes.ts'
@@ -13,6 +14,59 @@ function isParameterTrue(form: Form, name: string): boolean {
   if (!['', 'true', 'false'].includes(value)) throw invalidParameter(name, 'it must be true or false')
   return value === 'true'
 }
+
+type Operation = Readonly<{
+  method: string
+  /** Below /api/promhive/. */
+  path: string
+  run: (admin: AdminBackend, form: Form) => Promise<ApiResponse>
+}>
+
+/** Also served on a socket for the owner of an installation (src/server/backup-socket.ts). */
+export const backupOperations: readonly Operation[] = [
+  {
+    method: 'POST',
+    path: 'backups/start',
+    // With `allow_gaps`, an incomplete backup is no error
+    run: async (admin, form) => success(await admin.startBackup(isParameterTrue(form, 'allow_gaps'))),
+  },
+  {
+    method: 'GET',
+    path: 'backups/file',
+    async run(admin, form) {
+      const position = form.first('position') || '0'
+      // Up to 15 digits are a safe integer
+      if (!/^\d{1,15}$/.test(position)) throw invalidParameter('position', 'it must be a number of bytes')
+      // Without `node`, the file is on this node.
+      const piece = await admin.readBackup(
+        requiredParameter(form, 'name'),
+        form.first('node'),
+        requiredParameter(form, 'path'),
+        Number(position),
+      )
+      return { status: 200, contentType: 'application/octet-stream', body: [piece] }
+    },
+  },
+  {
+    method: 'POST',
+    path: 'backups/end',
+    async run(admin, form) {
+      await admin.endBackup(requiredParameter(form, 'name'))
+      return success(null)
+    },
+  },
+  // A backup that meets a damaged block has the server repair it
+  { method: 'GET', path: 'verification', run: async (admin) => success(await admin.verify('status')) },
+  {
+    method: 'POST',
+    path: 'verification',
+    async run(admin, form) {
+      // `accept_losses` gives up the samples that cannot be repaired
+      const action = isParameterTrue(form, 'accept_losses') ? 'acceptLosses' : 'start'
+      return success(await admin.verify(action))
+    },
+  },
+]
 
 export function backupRoutes({ backend, options }: Edge): Route[] {
   const route = (method: string, path: string, handler: Handler): Route => ({
@@ -31,33 +85,5 @@ export function backupRoutes({ backend, options }: Edge): Route[] {
       )
     },
   })
-  return [
-    // With `allow_gaps`, an incomplete backup is no error
-    route('POST', 'backups/start', async ({ form }) =>
-      success(await backend.admin.startBackup(isParameterTrue(form, 'allow_gaps'))),
-    ),
-    route('GET', 'backups/file', async ({ form }) => {
-      const position = form.first('position') || '0'
-      // Up to 15 digits are a safe integer
-      if (!/^\d{1,15}$/.test(position)) throw invalidParameter('position', 'it must be a number of bytes')
-      // Without `node`, the file is on this node.
-      const piece = await backend.admin.readBackup(
-        requiredParameter(form, 'name'),
-        form.first('node'),
-        requiredParameter(form, 'path'),
-        Number(position),
-      )
-      return { status: 200, contentType: 'application/octet-stream', body: [piece] }
-    }),
-    route('POST', 'backups/end', async ({ form }) => {
-      await backend.admin.endBackup(requiredParameter(form, 'name'))
-      return success(null)
-    }),
-    route('GET', 'verification', async () => success(await backend.admin.verify('status'))),
-    route('POST', 'verification', async ({ form }) => {
-      // `accept_losses` gives up the samples that cannot be repaired
-      const action = isParameterTrue(form, 'accept_losses') ? 'acceptLosses' : 'start'
-      return success(await backend.admin.verify(action))
-    }),
-  ]
+  return backupOperations.map(({ method, path, run }) => route(method, path, ({ form }) => run(backend.admin, form)))
 }
