@@ -59,7 +59,7 @@ import type { MaintenanceOptions } from '../storage/bucket/maintenance.ts'
 import { readLedgers, requestsOf } from '../storage/shards/shared/ledger.ts'
 import { readOrigin } from '../storage/shards/shared/origin-file.ts'
 import { KeptSamples, matchingSamples, type KeptSamplesDependencies } from '../storage/bucket/service/kept-samples.ts'
-import { restoredKeys } from '../storage/data-directory/restored-blocks.ts'
+import { mergedRestoredKeys, restoredKeys } from '../storage/data-directory/restored-blocks.ts'
 import { repairOperations } from '../storage/shards/shared/repair-operations.ts'
 import type { Deletion } from '../../protocols/bus/history-messages.ts'
 import { unknownOriginOf, usedBuckets } from '../storage/data-directory/origin.ts'
@@ -339,9 +339,10 @@ async function startParts(
 
   // Deletions. Missed ones are repeated in blocks that came from a backup; a node of a hive did that before it joined
   const restoredBlockKeys = member === null ? restoredKeys(disk, `${dataDirectory}/promhive`, logger) : []
+  const currentKeys = (): string[] => [...restoredBlockKeys, ...mergedRestoredKeys(disk, dataDirectory, logger)]
   const deleting = new Deleting({
     ...commonDeps,
-    ...localDeletions(storage, restoredBlockKeys, clock),
+    ...localDeletions(storage, restoredBlockKeys.length === 0 ? null : currentKeys, clock),
     renewEveryMs,
     unknownOrigin,
     kept: undeletedLocally,
@@ -476,19 +477,19 @@ function bucketLosses({ ownBlocks, trouble }: HistoryStatus, { coverage }: Histo
 
 /**
  * The operations on the local storage that deletions need.
- * @param keys the keys of the restored blocks.
+ * @param restoredBlockKeys is null unless the storage was restored.
  */
 function localDeletions(
   storage: Storage,
-  keys: readonly string[],
+  restoredBlockKeys: (() => readonly string[]) | null,
   clock: Clock,
 ): Pick<DeletingDependencies, 'ledger' | 'append' | 'deleteInRestored' | 'matchingSamples'> {
   return {
     ledger: () => readLedgers(storage.holders),
     deleteInRestored:
-      keys.length === 0
-        ? null
-        : (deletions) => storage.workers.requestAll(repairOperations.deleteInBlocks, { keys, deletions }),
+      restoredBlockKeys &&
+      ((deletions) =>
+        storage.workers.requestAll(repairOperations.deleteInBlocks, { keys: restoredBlockKeys(), deletions })),
     matchingSamples: (deletions) => matchingSamples(storage.holders, deletions),
     async append(deletion) {
       const { pending } = await storage.appender.appendDeletion(deletion)

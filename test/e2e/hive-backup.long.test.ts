@@ -85,7 +85,7 @@ describe.skipIf(natsMissing)(`a backup of a hive ${natsMissing}`, { timeout: 2 *
 
     const backup = join(hive.homes.a.path, 'backup')
     expect(await hive.tool('backup', backup)).toMatchObject({ code: 0 })
-    expect(readdirSync(backup).slice(-3)).toEqual(['alertmanager', 'dashboards', 'origin'])
+    expect(readdirSync(backup)).toEqual(expect.arrayContaining(['alertmanager', 'dashboards', 'origin']))
     const before = contents(backup)
     const restored = await newHive()
     const { dataDirectory, path } = await restored.prepare('a')

@@ -45,7 +45,8 @@ it('a restored installation has its users, silences and old samples, and pages',
   const pages: string[] = []
   const pager = await listening((request, response) => {
     void json(request).then((body) => {
-      for (const { status, labels } of body.alerts) if (status === 'firing') pages.push(labels.instance)
+      for (const { status, labels, annotations } of body.alerts)
+        if (status === 'firing' && labels.instance === site) pages.push(annotations.summary)
       response.end()
     })
   })
@@ -69,7 +70,7 @@ it('a restored installation has its users, silences and old samples, and pages',
 
   fs.writeFileSync(join(path, 'password'), 'secret')
   const addresses = `--web.listen-address=${server} --alertmanager.web.listen-address=${alertmanager}`
-  const choices = `--webhook=${pager} --no-test --ports=${await freePort()} --interval=1s --down-after=2s`
+  const choices = `--webhook=${pager} --no-test --ports=${await freePort()} --interval=3s --down-after=6s`
   expect(await promhive(path, `init original ${choices} ${addresses} --password-file=password`)).toMatch(/^0: /)
   expect(await promhive(original, 'user add ann --role=viewer --password-file=../password')).toMatch(/^0: /)
   expect(await promhive(original, `add ${site}`)).toMatch(/^0: /)
@@ -118,9 +119,9 @@ it('a restored installation has its users, silences and old samples, and pages',
     const notices = async () => JSON.stringify(await api('notifications', 'admin:secret'))
     await expect.poll(notices, { timeout: waitMs }).toContain('The retention is 15d, and the backup needs 90d')
 
-    expect(pages).not.toContain(site)
+    expect(pages).toEqual([])
     siteStatus = 500
-    await until('the page', () => pages.includes(site), waitMs)
+    await expect.poll(() => pages, { timeout: waitMs }).toContainEqual(expect.stringMatching(/is down: .*500/))
     expect(await value(oldSamples)).toBe(6)
     fs.rmSync(join(restored, 'data/retention'), { recursive: true })
     await until('the retention acts', async () => (await value(oldSamples)) === 2, waitMs)

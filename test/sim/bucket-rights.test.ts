@@ -4,6 +4,10 @@ import { silentLogger } from '../../src/core/base/logger.ts'
 import { releaseLabels } from '../../src/cli/tool/bucket-release.ts'
 import { originOf } from '../../src/storage/data-directory/origin.ts'
 import { missedDeletions } from '../../src/server/hive/missed-deletions.ts'
+import { seededRng } from '../../src/core/base/rng.ts'
+import { filesBelow } from '../../src/core/ports/files-below.ts'
+import { simulatedDisk } from '../../src/core/ports/simulated/disk.ts'
+import { writeBlock } from '../support/tsdb/blocks.ts'
 import { HiveBucket } from '../support/hive/bucket.ts'
 import { hour } from '../support/buckets/history.ts'
 import { newStore, Scraped, together } from '../support/buckets/scraped.ts'
@@ -213,6 +217,32 @@ it('a repeated deletion spares what a restored backup has got while the bucket w
   await server.scrape(0.5)
   expect([await server.localCount('b'), await server.count('b')]).toEqual([3, [3]])
   expect(server.system.log.join()).toContain('send delete_series again')
+})
+
+it('repeats a deletion in restored blocks that were merged while the bucket was down', async () => {
+  const server = await start()
+  await server.scrape(1)
+  // They overlap, so they are merged at once
+  const disk = simulatedDisk(seededRng(1))
+  const blocks = [1, 2].map((offsetMs) => {
+    const samples = server.times.slice(0, 2).map((timeMs) => [timeMs + offsetMs, 1])
+    return writeBlock(disk, '/data', [{ labels: { __name__: 'b' }, samples }], { offsetMs })
+  })
+  const files = filesBelow(disk, '/data').map((path) => [path, disk.read(path)])
+  const backup = [...(await server.system.snapshot()), ...files]
+  await server.delete('b')
+  await server.system.stop()
+  server.store.isAway = true
+  await server.system.restore(backup)
+  await server.system.world.clock.advance(hour)
+  expect(blocks.filter(({ ulid }) => server.node.disk.exists(`/data/${ulid}`))).toEqual([])
+  expect(await server.localCount('b')).toBeGreaterThan(4)
+
+  await server.system.stop()
+  server.store.isAway = false
+  await server.system.start()
+  await server.system.world.clock.advance(hour / 4)
+  expect(await server.localCount('b')).toBe(0)
 })
 
 it('a backup that joins a hive repeats only the deletions since it was made, also after a change of labels', async () => {

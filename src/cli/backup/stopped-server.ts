@@ -29,7 +29,7 @@ export async function copyStoppedData(data: StoppedData, to: string): Promise<Ba
   if (!disk.exists(dataDirectory)) return { blocks: [], skipped: [], gaps: undefined }
 
   // A start creates the lock file, and a stop removes it
-  const modifiedMs = (): number => Math.max(...['', '/promhive'].map((name) => modifiedMsOf(dataDirectory + name)))
+  const modifiedMs = (): number => Math.max(modifiedMsOf(dataDirectory), modifiedMsOf(`${dataDirectory}/promhive`))
   const modifiedBeforeMs = modifiedMs()
   const warnings = await copySamples(dataDirectory, to)
   await copyOtherFiles(data, to)

@@ -259,9 +259,7 @@ export async function serve(
     const socket = settings.flags['config.reload-socket']
     if (socket !== '') void listenForReloads(socket, reload, logger)
     if (checkRestart !== undefined) void stopRequests.listenForRestarts(settings.dataDirectory, checkRestart, logger)
-    // The service has a reload socket, unless it runs without systemd. Other servers get no socket among their data
-    const isInstallation = isStart || socket !== '' || dirname(settings.configFile) === serviceDirectory
-    if (isInstallation && !settings.isAgent) void listenForBackups(settings.dataDirectory, server.admin, logger)
+    if (isInstallation(settings, isStart)) void listenForBackups(settings.dataDirectory, server.admin, logger)
   }
 
   // A node also stops when it is fenced: a newer process of the same node has superseded it, or its hive has been
@@ -276,6 +274,13 @@ export async function serve(
   if (fence !== undefined) return endFenced(hiveNode!, fence === 'displaced', logger)
   if (stopRequests.isRestart) replaceProcess()
   return exitCodes.success
+}
+
+/** Whether `promhive backup` can find this server. Other servers get no socket among their data. */
+function isInstallation({ flags, configFile, isAgent }: Settings, isStart: boolean): boolean {
+  // The service has a reload socket, unless it runs without systemd
+  const isService = flags['config.reload-socket'] !== '' || dirname(configFile) === serviceDirectory
+  return !isAgent && (isStart || isService)
 }
 
 /** Loads its code only on first use, which most servers never reach. */

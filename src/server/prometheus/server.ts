@@ -357,8 +357,9 @@ export class Server {
     // `diskWait` describes the work that waits for free disk space
     if (storage.diskWait === null) notifications.remove(notices.diskWait)
     else notifications.add(notices.diskWait, [storage.diskWait], manualTopics.diskReserve)
-    if (storage.restoreWait === null) notifications.remove(notices.restoreWait)
-    else notifications.add(notices.restoreWait, [storage.restoreWait], manualTopics.retentionAfterRestore)
+    const restoreWait = storage.restoreWait()
+    if (restoreWait === null) notifications.remove(notices.restoreWait)
+    else notifications.add(notices.restoreWait, [restoreWait], manualTopics.retentionAfterRestore)
   }
 
   /** Creates the parts that use the storage. */

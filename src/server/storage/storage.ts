@@ -129,7 +129,7 @@ export interface Storage {
   /** Why a merge of blocks waited for disk space at the last `maintain`; null if none did. */
   readonly diskWait: string | null
   /** Why retention by time waited after a restore at the last `maintain`; null if it did not. */
-  readonly restoreWait: string | null
+  restoreWait(): string | null
   /** The progress of the conversion to dense blocks. It knows no blocks before the first `maintain`. */
   readonly conversion: ConversionStatus
   /** Measures what groups of series take on this node's disk. */
@@ -321,9 +321,7 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
       get diskWait() {
         return maintenance.diskWait
       },
-      get restoreWait() {
-        return maintenance.restoreWait
-      },
+      restoreWait: () => maintenance.restoreWait,
       get conversion() {
         return conversion.status()
       },

@@ -28,11 +28,10 @@ export const hasBackupMark = (disk: Pick<Disk, 'exists'>, directory: string): bo
 /** Throws CONFIG_INVALID if the directory is a backup, or an unfinished restore. */
 export function refuseBackup(disk: Disk, directory: string): void {
   const refusal = (why: string): Error => new PromhiveError('CONFIG_INVALID', `cannot start on ${directory}: ${why}`)
-  const isNew = !isUsedByServer(disk, directory)
-  if (isNew && disk.exists(`${directory}/${incompleteFolder}`))
+  if (disk.exists(`${directory}/${incompleteFolder}`) && !isUsedByServer(disk, directory))
     throw refusal('a restore or a backup to it has not finished. Repeat that command')
 
-  if (hasBackupMark(disk, directory) || (isNew && isUnmarkedBackup(disk, directory)))
+  if (hasBackupMark(disk, directory) || isUnmarkedBackup(disk, directory))
     throw refusal(
       'it is a backup, and a server would delete its older samples. ' +
         `Start on a restored copy: promhive cluster restore-backup ${directory} DATA_DIRECTORY`,
@@ -45,6 +44,7 @@ export function refuseBackup(disk: Disk, directory: string): void {
  */
 function isUnmarkedBackup(disk: Disk, directory: string): boolean {
   if (!disk.exists(`${directory}/${originFile}`) || hasRestoredBlocks(disk, directory)) return false
+  if (isUsedByServer(disk, directory)) return false
   const origin = readOriginIn(disk, directory, silentLogger)
   const hasOnlyId = origin?.labels.length === 0 && origin.deletions.length === 0
   return hasOnlyId || disk.exists(`${directory}/rule-state`)

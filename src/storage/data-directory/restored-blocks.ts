@@ -3,14 +3,21 @@
 // (src/storage/shards/shared/origin-file.ts), and moves into promhive/ with that file.
 import { originFile } from '../../../protocols/http/backup-responses.ts'
 import type { Logger } from '../../core/base/logger.ts'
-import { list, object, text } from '../../core/base/shape.ts'
+import { list, object, text, withDefault } from '../../core/base/shape.ts'
 import { directoryOf, type Disk } from '../../core/ports/disk.ts'
 import { readState, writeState, type StateFormat } from '../../core/ports/state-file.ts'
-import { importKey } from '../shards/worker/block-owners.ts'
+import { readableMetas, sourcesOf } from '../offline/export/block-sources.ts'
+import { importKey, isForeign } from '../shards/worker/block-owners.ts'
 import { blockNames } from '../tsdb/block/directory.ts'
 import { readMeta } from '../tsdb/block/meta.ts'
 
-const format: StateFormat<Readonly<{ keys: readonly string[] }>> = { shape: object({ keys: list(text) }) }
+/** `sources` are the blocks from which the restored ones were made. Releases up to 0.11 record none. */
+type RestoredBlocks = Readonly<{ keys: readonly string[]; sources: readonly string[] }>
+
+const format: StateFormat<RestoredBlocks> = {
+  shape: object({ keys: list(text), sources: withDefault(list(text), []) }),
+}
+const noBlocks: RestoredBlocks = { keys: [], sources: [] }
 
 const originPath = (directory: string): string => `${directory}/${originFile}`
 const listPath = (directory: string): string => `${directoryOf(originPath(directory))}/restored-blocks.json`
@@ -27,8 +34,8 @@ export function recordRestoredBlocks(disk: Disk, directory: string): void {
   // A backup that has a list is itself a restored directory, to which blocks may have been added
   if (hasRestoredBlocks(disk, directory)) return
 
-  const keys = blockNames(disk, directory).map((name) => importKey(readMeta(disk, `${directory}/${name}`)))
-  writeState(disk, listPath(directory), format, { keys })
+  const metas = blockNames(disk, directory).map((name) => readMeta(disk, `${directory}/${name}`))
+  writeState(disk, listPath(directory), format, { keys: metas.map(importKey), sources: metas.flatMap(sourcesOf) })
 }
 
 /**
@@ -37,10 +44,25 @@ export function recordRestoredBlocks(disk: Disk, directory: string): void {
  * @param directory the data directory before its first start, and its promhive/ afterwards.
  */
 export function restoredKeys(disk: Disk, directory: string, logger: Logger): readonly string[] {
+  return readList(disk, directory, logger).keys
+}
+
+/**
+ * The keys of the blocks that a single server has merged from restored ones alone, as it may do before it first reaches
+ * its bucket. It never merges foreign blocks with those of its shards.
+ */
+export function mergedRestoredKeys(disk: Disk, dataDirectory: string, logger: Logger): readonly string[] {
+  const restoredSources = new Set(readList(disk, `${dataDirectory}/promhive`, logger).sources)
+  return readableMetas(disk, dataDirectory)
+    .filter((meta) => isForeign(meta) && sourcesOf(meta).every((source) => restoredSources.has(source)))
+    .map(importKey)
+}
+
+function readList(disk: Disk, directory: string, logger: Logger): RestoredBlocks {
   const path = listPath(directory)
   const { value: stored, problem } = readState(disk, path, format)
-  if (problem === null) return stored?.keys ?? []
+  if (problem === null) return stored ?? noBlocks
 
   logger.warn({ path, err: problem }, 'the file is damaged: deletions since the backup are not repeated')
-  return []
+  return noBlocks
 }
