@@ -27,8 +27,15 @@ x-node: &node
     - --config.auto-reload
     - --storage.tsdb.path=/data
     - --web.external-url=http://localhost:9090
-    # No page of another origin may read the samples
+    # For dismissing blind spots
+    - --web.enable-silences
+    # No web site may read the samples, neither from its own origin nor by pointing its name at this machine
     - --web.cors.origin=^$$
+    - --web.host-name=hive
+    - --web.host-name=promhive
+    - --web.host-name=promhive-1
+    - --web.host-name=promhive-2
+    - --web.host-name=promhive-3
     - --cluster.nats=nats://promhive@nats-1:4222,nats://promhive@nats-2:4222,nats://promhive@nats-3:4222
     - --cluster.nats-password-file=/etc/nats-login/password
     - --cluster.password-file=/etc/nats-login/password
@@ -100,6 +107,7 @@ services:
       - --config.file=/etc/promhive/alertmanager.yml
       - --storage.path=/data
       - --web.external-url=http://localhost:9093
+      - --web.host-name=alertmanager
       - --cluster.peer=alertmanager-2:9094
       - --cluster.secret-file=/etc/gossip/secret
     ports: ['127.0.0.1:9093:9093']
@@ -111,6 +119,7 @@ services:
       - --config.file=/etc/promhive/alertmanager.yml
       - --storage.path=/data
       - --web.external-url=http://localhost:9094
+      - --web.host-name=alertmanager-2
       - --cluster.peer=alertmanager:9094
       - --cluster.secret-file=/etc/gossip/secret
     ports: ['127.0.0.1:9094:9093']

@@ -4204,6 +4204,7 @@ spec:
             - --storage.tsdb.path=/data
             - --storage.tsdb.retention.time=15d
             - --config.fallback-path=/data/last-valid-config
+            - --web.enable-silences
             - --kubernetes.monitors
             - --kubernetes.monitors.file-namespaces=monitoring
             - --kubernetes.monitors.unrestricted-rule-namespaces=monitoring

@@ -17,7 +17,13 @@ import { historyFlagTable } from './history-flags.ts'
 import { hiveFlagTable } from './hive-flags.ts'
 import { kubernetesFlagTable } from './kubernetes-flags.ts'
 import { embeddedPushgatewayFlagTable } from './pushgateway-flags.ts'
-import { expandEnvFlag, stallTimeoutFlag, webConfigFileFlag, webRoutePrefixFlag } from './shared-flags.ts'
+import {
+  expandEnvFlag,
+  stallTimeoutFlag,
+  webConfigFileFlag,
+  webHostNameFlag,
+  webRoutePrefixFlag,
+} from './shared-flags.ts'
 import {
   bool,
   choice,
@@ -61,6 +67,7 @@ export const serveFlagTable = [
     ),
     'auto-gomemlimit.refresh-interval': duration('0s', 'Accepted, but has no effect: it concerns the Go runtime.'),
     ...webConfigFileFlag,
+    ...webHostNameFlag,
     'web.access.except-separate-listeners': bool(
       "Apply --web.config.file and --web.access.file at the address of an embedded Alertmanager or Pushgateway only if its own flag names the server's web configuration.",
     ),

@@ -1,6 +1,6 @@
 // Flags that several commands share. A flag is declared as `kind(default or options, help)`; the first argument is
 // optional, and `initial` is the default.
-import { bool, choice, duration, text } from './flag-table.ts'
+import { bool, choice, duration, text, texts } from './flag-table.ts'
 
 export const expandEnvFlag = {
   'config.expand-env': bool(
@@ -18,6 +18,12 @@ export const webConfigFileFlag = {
   'web.access.file': text(
     '',
     'File that grants rights to users, groups and tokens. Empty: all users may do everything.',
+  ),
+}
+export const webHostNameFlag = {
+  'web.host-name': texts(
+    { placeholder: '<name>' },
+    'Refuse all host names except this one, that of --web.external-url, IP addresses and localhost, so that no web site can reach the server under a name of its own. May be repeated.',
   ),
 }
 export const webSystemdSocketFlag = {

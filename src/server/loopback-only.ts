@@ -3,10 +3,18 @@
 import type { ServeFlags } from '../config/serve-flags.ts'
 import { isLoopback } from '../core/model/net/address.ts'
 
-/** @param prefix that of the flags of the listener in question: the server's, or the embedded Alertmanager's. */
-export function isProtectedByLoopback(flags: ServeFlags, prefix: '' | 'alertmanager.' = ''): boolean {
+/** The prefix of a listener's flags: those of the server, or of an embedded part. */
+type Prefix = '' | 'alertmanager.' | 'pushgateway.'
+
+export function isProtectedByLoopback(flags: ServeFlags, prefix: Prefix = ''): boolean {
   // Prometheus has neither flag, so a server with its flags keeps its defaults
   const allowsChanges = flags['web.enable-silences'] || flags['web.enable-target-editing']
   const hasLogin = flags[`${prefix}web.config.file`] !== '' || flags['web.access.file'] !== ''
   return allowsChanges && !hasLogin && flags[`${prefix}web.listen-address`].every(isLoopback)
+}
+
+/** The `ownNames` of a listener's routes. */
+export function ownNamesOf(flags: ServeFlags, prefix: Prefix = ''): readonly string[] | undefined {
+  const names = flags['web.host-name']
+  return names.length > 0 || isProtectedByLoopback(flags, prefix) ? names : undefined
 }

@@ -20,6 +20,9 @@
 {{- $access := include "promhive.accessSecret" $ }}
 {{- if $access }}
 {{- $flags = append $flags "web.access.file=/etc/access/access.yml" }}
+{{- else if include "promhive.imageIsAtLeast" (list $ "0.12") }}
+{{- /* For dismissing blind spots. Without an access file, everybody can already set a silence in the Alertmanager. */}}
+{{- $flags = append $flags "web.enable-silences" }}
 {{- end }}
 {{- with .baseURL }}
 {{- $flags = append $flags (print "web.external-url=" .) }}

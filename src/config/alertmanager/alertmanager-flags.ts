@@ -10,6 +10,7 @@ import {
   stallTimeoutFlag,
   loggingFlags,
   webConfigFileFlag,
+  webHostNameFlag,
   webRoutePrefixFlag,
   webSystemdSocketFlag,
 } from '../shared-flags.ts'
@@ -50,6 +51,7 @@ export const alertmanagerFlagTable = flagTable({
   'web.listen-address': texts(':9093', 'Address for UI, API and metrics. May be repeated.'),
   ...webSystemdSocketFlag,
   ...webConfigFileFlag,
+  ...webHostNameFlag,
   'web.external-url': text(
     { placeholder: '<URL>' },
     'URL under which users reach this Alertmanager, e.g. through a reverse proxy. Links in notifications use it, and its path prefixes all endpoints.',

@@ -21,7 +21,7 @@ export const serveHelp: CommandHelp = {
     { title: 'Web server', prefixes: ['web.'], guide: 'network.md' },
     {
       title: 'Access',
-      prefixes: ['web.config.', 'web.access.', 'web.cors.', 'web.open-probes', 'web.enable-'],
+      prefixes: ['web.config.', 'web.access.', 'web.cors.', 'web.host-name', 'web.open-probes', 'web.enable-'],
       guide: 'access.md',
     },
     {

@@ -17,7 +17,7 @@ import { printFlag } from '../../config/flag-parser.ts'
 import { memoryLimit } from '../../core/ports/node/memory-limit.ts'
 import type { AccessFile } from '../../web/login/access-file.ts'
 import { appliesAccessFile } from '../embedded-listeners.ts'
-import { isProtectedByLoopback } from '../loopback-only.ts'
+import { ownNamesOf } from '../loopback-only.ts'
 import { budgetOf, type Settings } from '../prometheus/settings.ts'
 import type { Alertmanager } from '../../../actors/alertmanager/alertmanager.ts'
 import type { OwnAlertmanager } from '../../../actors/alertmanager/own-alertmanager.ts'
@@ -85,7 +85,7 @@ export function embeddedAlertmanager(
         ...host,
         destinations,
         appliesAccessFile: appliesAccessFile('alertmanager', flags),
-        isProtectedByLoopback: isProtectedByLoopback(flags, 'alertmanager.'),
+        ownNames: ownNamesOf(flags, 'alertmanager.'),
       }),
     own: () => server.own,
     handler: (key) => server.handler(key),

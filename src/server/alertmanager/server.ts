@@ -97,8 +97,8 @@ export type Host = Readonly<{
   destinations: Destinations
   /** Whether the server's access file also applies at the Alertmanager's own address. */
   appliesAccessFile: boolean
-  /** Whether only its address on loopback protects the Alertmanager (../loopback-only.ts). */
-  isProtectedByLoopback: boolean
+  /** If set, other host names are refused (../loopback-only.ts). */
+  ownNames: readonly string[] | undefined
   /** Gets the outcome of writes at the Alertmanager's own address. */
   onWrite?: (write: FinishedWrite) => void
   /** Null if the server is alone. */
@@ -314,7 +314,7 @@ export class AlertmanagerServer {
             externalUrl: options.externalUrl,
             routePrefix,
             corsOrigin: flags['web.cors.origin'],
-            servesOnlyOwnNames: host?.isProtectedByLoopback === true,
+            ownNames: flags['web.host-name'].length > 0 ? flags['web.host-name'] : host?.ownNames,
             getRequestsMax,
             requestTimeoutMs: flags['web.timeout'],
             rpc: rpcLimits(flags, getRequestsMax),

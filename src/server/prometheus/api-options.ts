@@ -3,7 +3,7 @@ import type { ApiOptions } from '../../web/api/prometheus/options.ts'
 import type { Random } from '../../core/ports/random.ts'
 import { webFiles } from '../../config/node/web-files.ts'
 import type { Settings } from './settings.ts'
-import { isProtectedByLoopback } from '../loopback-only.ts'
+import { isProtectedByLoopback, ownNamesOf } from '../loopback-only.ts'
 import { requestLimits } from '../request-limits.ts'
 
 /** The paths that need no login with --web.open-probes. */
@@ -28,7 +28,7 @@ export function apiOptions(
     responseBytesMax: Math.min(gibibyte, memory.limitBytes / 4),
     ...requestLimits(memory.limitBytes),
     corsOrigin: isProtectedByLoopback(flags) && !given.has('web.cors.origin') ? '' : flags['web.cors.origin'],
-    servesOnlyOwnNames: isProtectedByLoopback(flags),
+    ownNames: ownNamesOf(flags),
     enableLifecycle: flags['web.enable-lifecycle'],
     enableConfigApi: flags['web.enable-config-api'],
     enableAdminApi: flags['web.enable-admin-api'],

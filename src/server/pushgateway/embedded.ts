@@ -12,6 +12,7 @@ import { DrainRecord } from '../../ingest/pushgateway/drains.ts'
 import type { AccessFile } from '../../web/login/access-file.ts'
 import type { HiveNode } from '../hive/open.ts'
 import { budgetOf } from '../prometheus/settings.ts'
+import { ownNamesOf } from '../loopback-only.ts'
 import { PushgatewayServer } from './server.ts'
 import { viewRequest } from '../../replication/peers/questions.ts'
 
@@ -28,7 +29,8 @@ export function embeddedPushgateway(
   const gatewayFlags = translateFlags(flags, dataDirectory)
   const { limitBytes } = budgetOf(flags)
   const memory = { limitBytes, pushesBytes: clientBytes(limitBytes, 'embeddedPushes') }
-  if (member === null) return new PushgatewayServer(gatewayFlags, logger, ignoreQuit, { hostAccess: access, memory })
+  const options = { hostAccess: access, memory, ownNames: ownNamesOf(flags, 'pushgateway.') }
+  if (member === null) return new PushgatewayServer(gatewayFlags, logger, ignoreQuit, options)
 
   const { membership } = member.hive
   const request = member.storage.requestPeer
@@ -51,9 +53,8 @@ export function embeddedPushgateway(
     logger,
   })
   const server = new PushgatewayServer(gatewayFlags, logger, ignoreQuit, {
-    hostAccess: access,
+    ...options,
     hive: { peers: { membership, request, learnTable }, record },
-    memory,
   })
   member.storage.serve({ pushgateway: (received) => server.replication!.respond(received) })
   return server

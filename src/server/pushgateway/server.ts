@@ -44,6 +44,8 @@ type PushgatewayOptions = Readonly<{
   /** Null outside a hive. `record` stores which nodes were drained, that is, taken out of the hive. */
   hive?: Pick<ReplicationDependencies, 'peers' | 'record'> | null
   memory?: PushgatewayMemory
+  /** If set, other host names are refused (../loopback-only.ts). */
+  ownNames?: readonly string[] | undefined
 }>
 
 export class PushgatewayServer {
@@ -53,6 +55,7 @@ export class PushgatewayServer {
   readonly #logger: Logger
   readonly #onQuit: () => void
   readonly #memory: PushgatewayMemory
+  readonly #ownNames: readonly string[] | undefined
   #access: AccessFile | null
   readonly #clock = nodeClock()
   readonly #startMs = this.#clock.nowMs()
@@ -70,9 +73,10 @@ export class PushgatewayServer {
     flags: PushgatewayFlags,
     logger: Logger,
     onQuit: () => void,
-    { hostAccess = null, hive = null, memory = unlimited }: PushgatewayOptions = {},
+    { hostAccess = null, hive = null, memory = unlimited, ownNames }: PushgatewayOptions = {},
   ) {
     this.#memory = memory
+    this.#ownNames = ownNames
     this.#access = hostAccess
     this.#flags = flags
     this.#logger = logger
@@ -145,6 +149,7 @@ export class PushgatewayServer {
         routePrefix: `/${prefix.replace(outerSlashes, '')}`,
         telemetryPath: flags['web.telemetry-path'],
         corsOrigin: flags['web.cors.origin'],
+        ownNames: this.#ownNames,
         enableAdminApi: flags['web.enable-admin-api'],
         enableLifecycle: flags['web.enable-lifecycle'],
         utf8Names: flags['push.enable-utf8-names'],

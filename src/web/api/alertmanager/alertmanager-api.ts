@@ -30,7 +30,7 @@ export type AlertmanagerApiOptions = Readonly<{
   routePrefix: string
   /** Origins whose pages may use the API: RE2, matched against the whole Origin header; '' for none. */
   corsOrigin: string
-  servesOnlyOwnNames?: boolean
+  ownNames?: readonly string[] | undefined
   /** The maximum number of concurrent GET requests; further ones get status 503. */
   getRequestsMax: number
   /** 0: no limit. */
@@ -127,7 +127,7 @@ export function alertmanagerSurface(
     routePrefix: options.routePrefix,
     externalUrl: options.externalUrl,
     corsOrigin: options.corsOrigin,
-    servesOnlyOwnNames: options.servesOnlyOwnNames === true,
+    ownNames: options.ownNames,
     // Pages of allowed origins may also make changes, even if the pattern is `.*`
     corsWrites: true,
     apiPrefix,

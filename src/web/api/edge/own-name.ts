@@ -6,7 +6,9 @@
 import type { IncomingHttpHeaders } from 'node:http'
 import { PromhiveError } from '../../../core/base/errors.ts'
 import { isUnsafeMethod } from './cross-origin.ts'
-import type { ApiRequest } from './routes.ts'
+import type { ApiRequest, Surface } from './routes.ts'
+
+type Names = Pick<Surface, 'externalUrl' | 'ownNames'>
 
 /**
  * Hosts, as `URL` prints them, that nobody else can point at this server: IP addresses, and names that cannot
@@ -15,32 +17,32 @@ import type { ApiRequest } from './routes.ts'
 const fixedHost = /^(\d+\.\d+\.\d+\.\d+|\[.*\]|(.+\.)?localhost|.+\.internal)$/
 
 /** Throws FORBIDDEN if a request without a secret names the server by a name that may be somebody else's. */
-export function demandOwnName(request: Pick<ApiRequest, 'raw' | 'caller' | 'webUser'>, externalUrl: string): void {
+export function demandOwnName(request: Pick<ApiRequest, 'raw' | 'caller' | 'webUser'>, names: Names): void {
   // A reverse proxy may replace the Host header with the server's address, so the page's origin counts as well
   const { origin } = request.raw.headers
   if (!hasSecret(request))
-    demandOwn([...(origin === undefined ? [] : [origin]), ...hostUrls(request.raw.headers)], externalUrl)
+    demandOwn([...(origin === undefined ? [] : [origin]), ...hostUrls(request.raw.headers)], names)
 }
 
 /** The same for the Host header alone, where cross-origin.ts decides which origins are served. */
-export function demandOwnHost({ raw: { method, headers } }: Pick<ApiRequest, 'raw'>, externalUrl: string): void {
+export function demandOwnHost({ raw: { method, headers } }: Pick<ApiRequest, 'raw'>, names: Names): void {
   // Browsers send Origin with these methods. So this is a program, such as a sender that would drop its samples
   const isProgram = isUnsafeMethod(method) && headers.origin === undefined
-  if (!isProgram) demandOwn(hostUrls(headers), externalUrl)
+  if (!isProgram) demandOwn(hostUrls(headers), names)
 }
 
-function demandOwn(urls: readonly string[], externalUrl: string): void {
-  const externalHost = URL.parse(externalUrl)?.hostname
+function demandOwn(urls: readonly string[], { externalUrl, ownNames = [] }: Names): void {
+  const ownHosts = [externalUrl, ...ownNames.map((name) => `http://${name}`)].map((url) => URL.parse(url)?.hostname)
   const isOwn = (url: string): boolean => {
     const host = URL.parse(url)?.hostname
-    return host !== undefined && (fixedHost.test(host) || host === externalHost)
+    return host !== undefined && (fixedHost.test(host) || ownHosts.includes(host))
   }
   const foreignUrl = urls.find((url) => !isOwn(url))
   if (foreignUrl !== undefined)
     throw new PromhiveError(
       'FORBIDDEN',
       `cannot accept this request for ${JSON.stringify(foreignUrl)}: without a password, another web site could have sent it. ` +
-        'Open the server by its IP address, as localhost, or by the name in --web.external-url',
+        'Open the server by its IP address, as localhost, or by the name in --web.external-url or --web.host-name',
     )
 }
 

@@ -208,9 +208,9 @@ function authorizer(surface: Surface, { access, logger }: RouteDependencies): Au
   const auditLog = new AuditLog(logger)
   const callHandler: Authorize = (route, request) => {
     if (request.caller !== null) demandRight(request.caller, route)
-    if (route.connectsAnywhere === true) demandOwnName(request, surface.externalUrl)
+    if (route.connectsAnywhere === true) demandOwnName(request, surface)
     const isOpen = route.right === 'none' || route.hasOwnCredential === true
-    if (surface.servesOnlyOwnNames === true && !isOpen) demandOwnHost(request, surface.externalUrl)
+    if (surface.ownNames !== undefined && !isOpen) demandOwnHost(request, surface)
     request.scope = scopes.resolve(request, route)
     const handled = route.handler(request)
     return route.reloadsAccess === true && access !== null ? access.reloadAfter(handled) : handled

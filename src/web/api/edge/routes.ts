@@ -39,8 +39,8 @@ export type Surface = Readonly<{
    * CORS headers.
    */
   corsWrites?: boolean
-  /** Whether requests under a name that may be somebody else's are refused (own-name.ts). */
-  servesOnlyOwnNames?: boolean
+  /** If set, requests are refused under a name that may be somebody else's and is not listed here (own-name.ts). */
+  ownNames?: readonly string[] | undefined
   /** The beginning of the API's paths: `/api/v1/`. */
   apiPrefix: string
   /** Where Alertmanager's API v2 is served, whose router ignores a trailing slash and does not answer OPTIONS. */

@@ -12,7 +12,7 @@ export type ApiOptions = EdgeOptions &
     routePrefix: string
     /** RE2 pattern, matched against the whole Origin header; `.*` allows all origins with the header value `*`. */
     corsOrigin: string
-    servesOnlyOwnNames?: boolean
+    ownNames?: readonly string[] | undefined
     enableLifecycle: boolean
     enableAdminApi: boolean
     /** Whether the embedded Alertmanager's silences can be changed at this server's address. */

@@ -173,7 +173,7 @@ function prometheusSurface(edge: Edge): Surface {
     routePrefix: options.routePrefix,
     externalUrl: options.externalUrl,
     corsOrigin: options.corsOrigin,
-    servesOnlyOwnNames: options.servesOnlyOwnNames === true,
+    ownNames: options.ownNames,
     apiV2Prefix: '/alertmanager/api/v2/',
     apiPrefix,
     errorResponse,

@@ -32,6 +32,8 @@ export type PushgatewayOptions = Readonly<{
    * API, none may write.
    */
   corsOrigin: string
+  /** If set, other host names are refused, and only the origins of `corsOrigin` may read. */
+  ownNames?: readonly string[] | undefined
   enableAdminApi: boolean
   enableLifecycle: boolean
   /** Whether metrics and labels may have names outside the legacy alphabet. */
@@ -173,7 +175,8 @@ export function pushgatewaySurface(
   return {
     routePrefix: options.routePrefix,
     externalUrl: options.externalUrl,
-    corsOrigin: corsWrites ? options.corsOrigin : '.*',
+    corsOrigin: corsWrites || options.ownNames !== undefined ? options.corsOrigin : '.*',
+    ownNames: options.ownNames,
     corsWrites,
     apiPrefix: '/api/v1/',
     errorResponse(thrown) {
