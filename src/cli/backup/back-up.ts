@@ -129,6 +129,13 @@ async function checkIsStopped({ installation, dataDirectory }: Source): Promise<
       `no server uses it, but a program listens at ${address}. ` +
         'If that is this server with another data directory, give --storage.tsdb.path',
     )
+
+  // Such a backup would pass for a good one, and take its place in a rotation
+  if (disk.list(dataDirectory).every((name) => name === 'lost+found'))
+    throw refusal(
+      'it is missing or empty. Mount its volume, or give the right --storage.tsdb.path. ' +
+        'If the server has never run, start it first',
+    )
 }
 
 async function accepts(endpoint: NetConnectOpts): Promise<boolean> {

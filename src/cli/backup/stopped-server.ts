@@ -25,9 +25,6 @@ export type StoppedData = Readonly<{ dataDirectory: string; alertmanagerDirector
 
 export async function copyStoppedData(data: StoppedData, to: string): Promise<BackupResult> {
   const { dataDirectory } = data
-  // The server has never run
-  if (!disk.exists(dataDirectory)) return { blocks: [], skipped: [], gaps: undefined }
-
   // A start creates the lock file, and a stop removes it
   const modifiedMs = (): number => Math.max(modifiedMsOf(dataDirectory), modifiedMsOf(`${dataDirectory}/promhive`))
   const modifiedBeforeMs = modifiedMs()

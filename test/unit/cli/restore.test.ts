@@ -20,6 +20,7 @@ function installation(files: Record<string, string> = {}, flags: readonly string
     fs.writeFileSync(join(root, name), text.replaceAll('ROOT', root))
   }
   const all = { 'old/promhive.flags': [address, ...flags].join('\n'), 'old/prometheus.yml': '{}', ...files }
+  write('old/data/queries.active', '')
   for (const [name, text] of Object.entries(all)) write(name, text)
 
   const output: string[] = []
@@ -42,9 +43,11 @@ it('restores unknown files, modes and links, and leads paths into the new direct
       'old/.rules/a.yml': 'groups: []',
       'old/secrets/token': 'ROOT/old/',
       'old/boards/a.json': '{}',
+      'volume/queries.active': '',
     },
     ['--web.dashboards=ROOT/old/boards', '--storage.tsdb.path=ROOT/volume', '--alertmanager.storage.path=ROOT/am'],
   )
+  fs.rmSync(`${root}/old/data`, { recursive: true })
   fs.chmodSync(`${root}/old/secrets/token`, 0o400)
   fs.symlinkSync('secrets/token', `${root}/old/link`)
   expect([await backUp(), await restore()]).toEqual([0, 0])
@@ -100,6 +103,13 @@ it.each([
   expect([read(name), fs.existsSync(`${root}/new/promhive.flags`)]).toEqual(['other', false])
 })
 
+it.each(['mistyped', 'unmounted'])('writes no backup if the data directory is %s', async (name) => {
+  const { root, backUp } = installation({}, [`--storage.tsdb.path=ROOT/${name}`])
+  fs.mkdirSync(`${root}/unmounted`)
+  await expect(backUp()).rejects.toThrow('it is missing or empty')
+  expect(fs.existsSync(`${root}/backup`)).toBe(false)
+})
+
 it('completes a restore that was interrupted after its files', async () => {
   const { root, write, backUp, restore } = installation()
   await backUp()
@@ -117,7 +127,7 @@ it('backs up no stopped node, and restores a node as a single service', async ()
   fs.chmodSync(`${root}/old/web.yml`, 0o600)
   write('old/data/promhive/member.json', '{}')
   await expect(backUp()).rejects.toThrow('Run this command on a running node')
-  fs.rmSync(`${root}/old/data`, { recursive: true })
+  fs.rmSync(`${root}/old/data/promhive`, { recursive: true })
   await backUp()
 
   const manifest = readManifest(toolPorts.disk, `${root}/backup`)!
