@@ -2,7 +2,7 @@
 // socket (src/server/backup-socket.ts). The data of a stopped one is read from the disk.
 import { once } from 'node:events'
 import { connect, type NetConnectOpts } from 'node:net'
-import { relative, resolve } from 'node:path'
+import { relative } from 'node:path'
 import { backupSocketOf } from '../../config/init-layout.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { isDenied } from '../../core/base/file-errors.ts'
@@ -16,6 +16,7 @@ import type { ExitCode } from '../tool/check/io.ts'
 import { progressBar, toolPorts, type ToolIo } from '../tool/tool-io.ts'
 import { findInstallation, pathOf, type Installation } from '../user/installation.ts'
 import { isWithin } from './manifest.ts'
+import { realPathOf } from './places.ts'
 import { reportBackup } from './report.ts'
 import { saveFiles } from './save-files.ts'
 import { copyStoppedData } from './stopped-server.ts'
@@ -67,7 +68,8 @@ function findSource(flags: BackupFlags, io: ToolIo): Source {
 async function save(destination: string, source: Source, saveData: SaveData, io: ToolIo): Promise<ExitCode> {
   const { installation, dataDirectory } = source
   // In the image, the data directory is the volume, which also has the installation
-  if (isWithin(resolve(destination), dataDirectory) && !isWithin(installation.directory, dataDirectory))
+  const isInData = (path: string): boolean => isWithin(realPathOf(path), realPathOf(dataDirectory))
+  if (isInData(destination) && !isInData(installation.directory))
     throw new PromhiveError('BAD_REQUEST', `cannot write a backup to ${destination}: it is in the data directory`)
 
   let omissions: readonly string[] = []

@@ -18,6 +18,7 @@ import { exitCodes, type ExitCode } from '../tool/check/io.ts'
 import { giveToOwner, restoreBackup } from '../tool/restore-backup.ts'
 import { progressBar, toolPorts, type ToolIo } from '../tool/tool-io.ts'
 import { isWithin, readManifest, type Manifest } from './manifest.ts'
+import { realPathOf, refuseWritingInBackup } from './places.ts'
 import { refuseConflicts, writeFiles } from './restore-files.ts'
 import { planRestore, type Place, type RestorePlan } from './restore-plan.ts'
 
@@ -77,7 +78,8 @@ function choosePlace(backup: string, manifest: Manifest, { directory, isService 
 
   const path = isService ? serviceDirectory : resolve(directory ?? '.')
   if (!isService && path === serviceDirectory) throw refusal(`for ${serviceDirectory}, give --service instead`)
-  if (isWithin(path, resolve(backup))) throw refusal('the installation must be outside of it')
+  if (isWithin(realPathOf(path), realPathOf(backup))) throw refusal('the installation must be outside of it')
+  refuseWritingInBackup(disk, path)
   return { directory: path, isService }
 }
 

@@ -1,5 +1,5 @@
 // `promhive cluster backup`: downloads the snapshots of all nodes into one data directory.
-import { resolve } from 'node:path'
+import { dirname, resolve } from 'node:path'
 import type { Backup, BackupFile } from '../../../protocols/http/backup-responses.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import { finishSteps } from '../../core/base/steps.ts'
@@ -10,6 +10,7 @@ import { verifyBlock } from '../../storage/tsdb/block/verify.ts'
 import type { ApiClient } from './api-client.ts'
 import { mergeState } from './backup-state.ts'
 import { fillDirectory } from '../backup/fill-directory.ts'
+import { refuseWritingInBackup } from '../backup/places.ts'
 import { sleep, type ProgressBar } from './tool-io.ts'
 import { verify } from './verify.ts'
 import { damagedFileOf } from '../../storage/tsdb/block/corrupt.ts'
@@ -91,12 +92,14 @@ function backUpOnce(destination: string, deps: BackupDependencies): Promise<Back
 }
 
 /** Lets `write` fill an empty directory, and makes that a backup which only its owner can read. */
-export function writeBackup<T>(
+export async function writeBackup<T>(
   destination: string,
   { disk, addFiles }: Pick<BackupDependencies, 'disk' | 'addFiles'>,
   write: (to: string) => Promise<T>,
 ): Promise<T> {
   const directory = resolve(destination)
+  // A second backup to the same directory is refused below, because that is not empty
+  refuseWritingInBackup(disk, dirname(directory))
   if (!disk.exists(directory)) {
     makeDurableDirectory(disk, directory)
     disk.makePrivate?.(directory)

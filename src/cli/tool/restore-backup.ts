@@ -19,6 +19,8 @@ import { recordNeededRetention } from '../../storage/retention/restored-retentio
 import { blockNames } from '../../storage/tsdb/block/directory.ts'
 import { readMeta } from '../../storage/tsdb/block/meta.ts'
 import { fillDirectory, type FillOptions } from '../backup/fill-directory.ts'
+import { isWithin } from '../backup/manifest.ts'
+import { realPathOf, refuseWritingInBackup } from '../backup/places.ts'
 import { checkBlock, type BackupDependencies } from './backup.ts'
 
 const pieceBytes = 4 << 20
@@ -39,7 +41,8 @@ export async function restoreBackup(
   const refuse = (why: string): never => {
     throw new PromhiveError('BAD_REQUEST', `cannot restore ${backup}: ${why}`)
   }
-  if (`${resolve(destination)}/`.startsWith(`${source}/`)) refuse('the data directory must be outside of it')
+  if (isWithin(realPathOf(destination), realPathOf(source))) refuse('the data directory must be outside of it')
+  refuseWritingInBackup(disk, dirname(resolve(destination)))
   if (disk.exists(`${source}/${incompleteFolder}`)) refuse('the backup was interrupted')
   if (isUsedByServer(disk, source) || disk.exists(`${source}/wal`))
     refuse('a server has used it, so its blocks may lack samples')

@@ -3,14 +3,17 @@
 import { originFile } from '../../../protocols/http/backup-responses.ts'
 import { utf8Bytes } from '../../core/base/bytes.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
+import { unlessUnusable } from '../../core/base/file-errors.ts'
 import { silentLogger } from '../../core/base/logger.ts'
+import { decodeText } from '../../core/base/text-file.ts'
 import { replaceFile, type Disk } from '../../core/ports/disk.ts'
 import { readOriginIn } from '../shards/shared/origin-file.ts'
 import { isUsedByServer } from './dense-mark.ts'
 import { hasRestoredBlocks } from './restored-blocks.ts'
 
 const markFile = 'BACKUP.txt'
-const markText = `This is a backup of Promhive. No server starts on it, because that would change it.
+const markStart = 'This is a backup of Promhive.'
+const markText = `${markStart} No server starts on it, because that would change it.
 To restore an installation, if there is a folder "installation": promhive restore THIS_DIRECTORY
 To restore only the data: promhive cluster restore-backup THIS_DIRECTORY DATA_DIRECTORY
 `
@@ -24,6 +27,11 @@ export function markBackup(disk: Disk, directory: string): void {
 
 export const hasBackupMark = (disk: Pick<Disk, 'exists'>, directory: string): boolean =>
   disk.exists(`${directory}/${markFile}`)
+
+/** For a directory that may be anybody's, and so have another file with the name of the mark. */
+export function hasVerifiedMark(disk: Disk, directory: string): boolean {
+  return unlessUnusable(() => decodeText(disk.read(`${directory}/${markFile}`)).startsWith(markStart)) ?? false
+}
 
 /** Throws CONFIG_INVALID if the directory is a backup, or an unfinished restore. */
 export function refuseBackup(disk: Disk, directory: string): void {

@@ -28,6 +28,7 @@ function installation(files: Record<string, string> = {}, flags: readonly string
   const io = { ...toolIo(), print, printError: print }
   return {
     root,
+    io,
     write,
     output,
     read: (name: string) => fs.readFileSync(join(root, name), 'utf8').replaceAll(root, 'ROOT'),
@@ -108,6 +109,24 @@ it.each(['mistyped', 'unmounted'])('writes no backup if the data directory is %s
   fs.mkdirSync(`${root}/unmounted`)
   await expect(backUp()).rejects.toThrow('it is missing or empty')
   expect(fs.existsSync(`${root}/backup`)).toBe(false)
+})
+
+it('writes nothing into a backup or into the data, also through a link', async () => {
+  const { root, io, backUp } = installation({ 'BACKUP.txt': 'The notes of an operator' })
+  const backUpTo = (name: string) => backUpInstallation(`${root}/${name}`, { directory: `${root}/old` }, io)
+  const restore = (from: string, to: string) =>
+    restoreInstallation(`${root}/${from}`, { directory: `${root}/${to}`, isService: false }, io)
+  expect([await backUp(), await backUpTo('other')]).toEqual([0, 0])
+  fs.symlinkSync('backup', `${root}/latest`)
+  fs.symlinkSync('old/data', `${root}/volume`)
+  const before = fs.readdirSync(root, { recursive: true })
+
+  await expect(restore('backup', 'latest')).rejects.toThrow('must be outside of it')
+  await expect(restore('latest', 'backup/new')).rejects.toThrow('must be outside of it')
+  await expect(restore('other', 'backup')).rejects.toThrow('backup is a backup')
+  await expect(backUpTo('latest/second')).rejects.toThrow('backup is a backup')
+  await expect(backUpTo('volume/second')).rejects.toThrow('it is in the data directory')
+  expect(fs.readdirSync(root, { recursive: true })).toEqual(before)
 })
 
 it('completes a restore that was interrupted after its files', async () => {
