@@ -1,10 +1,11 @@
 // Decides which files a restore writes. They are those of the backup, except for what depends on the place:
-// - Paths into the old directory lead into the new one, in flags and in YAML files.
+// - Paths into the old directory lead into the new one, in flags and in YAML files. Links out of it keep
+//   their targets.
 // - The data goes to the place that the new installation can write, with that of the Alertmanager and Pushgateway.
 // - A node becomes a single server, because the backup has the data of the whole hive.
 import { hash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
-import { basename, isAbsolute, join, relative, resolve } from 'node:path'
+import { basename, dirname, isAbsolute, join, relative, resolve } from 'node:path'
 import {
   formerNamesMarker,
   serviceSecretFile,
@@ -117,6 +118,12 @@ function readContent(backup: string, { path, kind, content }: Entry): Buffer {
 }
 
 function relocatedContent({ kind, path }: Entry, content: Buffer, manifest: Manifest, place: Place): Buffer {
+  // A relative link out of the directory would lead nowhere from another place
+  if (kind === 'link' && place.directory !== manifest.directory) {
+    const target = resolve(manifest.directory, dirname(path), String(content))
+    if (!isWithin(target, manifest.directory)) return Buffer.from(target)
+  }
+
   const mayHavePaths = kind === 'link' || /\.ya?ml$/.test(path)
   if (!mayHavePaths) return content
 

@@ -49,11 +49,11 @@ export function saveFiles(installation: Installation, dataDirectory: string, bac
   makeDurableDirectory(disk, filesDirectory(backup))
   const entries = found.flatMap((one) => saveEntry(one, installation, backup) ?? [])
 
-  // A path may lead out of the directory through a link
+  // A link may lead a path out of the directory. One that leads into it is not saved, so that path is missing too
   const realDirectory = fs.realpathSync(directory)
   const savedPaths = new Set(entries.map(({ path }) => join(realDirectory, path)))
   const outside = usedPaths
-    .filter((path) => !savedPaths.has(fs.realpathSync(path)))
+    .filter((path) => !isWithin(path, directory) || !savedPaths.has(fs.realpathSync(path)))
     .map((path) => (isWithin(path, directory) ? fs.realpathSync(path) : path))
   const flagsText = flagsFile.bytes === null ? startFileText(args) : decodeText(flagsFile.bytes)
   const flagsMode = flagsFile.bytes === null ? 0o644 : modeOf(fs.statSync(flagsFile.path), directory)

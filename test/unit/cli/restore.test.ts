@@ -129,6 +129,28 @@ it('writes nothing into a backup or into the data, also through a link', async (
   expect(fs.readdirSync(root, { recursive: true })).toEqual(before)
 })
 
+it('keeps the target of a relative link out of the directory', async () => {
+  const { root, read, backUp, restore } = installation({
+    'old/prometheus.yml': 'rule_files: [rules/*.yml]',
+    'repository/a.yml': 'groups: []',
+    'deeper/new/notes': '',
+  })
+  fs.symlinkSync('../repository', `${root}/old/rules`)
+  fs.symlinkSync('deeper/new', `${root}/new`)
+  expect([await backUp(), await restore(), read('new/rules/a.yml')]).toEqual([0, 0, 'groups: []'])
+})
+
+it('fails a restore whose rules are named through a link to the old directory', async () => {
+  const { root, output, backUp, restore } = installation({
+    'old/prometheus.yml': 'rule_files: [ROOT/alias/rules/*.yml]',
+    'old/rules/a.yml': 'groups: []',
+  })
+  fs.symlinkSync('old', `${root}/alias`)
+  await backUp()
+  fs.rmSync(`${root}/alias`)
+  expect([await restore(), output.at(-2)]).toEqual([1, expect.stringContaining('ROOT/alias/rules/a.yml')])
+})
+
 it('completes a restore that was interrupted after its files', async () => {
   const { root, write, backUp, restore } = installation()
   await backUp()
