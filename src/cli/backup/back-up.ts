@@ -117,8 +117,8 @@ async function checkIsStopped({ installation, dataDirectory }: Source): Promise<
   const refusal = (why: string): Error => new PromhiveError('UNAVAILABLE', `cannot back up ${dataDirectory}: ${why}`)
   if (isLocked(`${dataDirectory}/lock`))
     throw refusal(
-      'its server does not answer. If it is starting, try again. If it has not been restarted since an upgrade, ' +
-        'restart it, or use `promhive cluster backup`',
+      'its server does not answer. If it is starting, try again. If the path is long, run this command in its ' +
+        'directory. If it has not been restarted since an upgrade, restart it, or use `promhive cluster backup`',
     )
   if (disk.exists(memberFileOf(dataDirectory)))
     throw refusal('a stopped node may have only a part of the samples. Run this command on a running node')

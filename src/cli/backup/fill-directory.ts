@@ -1,8 +1,8 @@
 // Writes a backup, or a restored data directory, so that a part of it is never taken for the whole.
 //
-// Files are written to the folder `incomplete`, and moved up at the end. The destination itself cannot be replaced by a
-// rename, because it may be a mount point. While that folder exists, neither a server nor a restore accepts the
-// directory, and the command can be repeated.
+// Files are written to the folder `promhive-incomplete`, and moved up at the end. The destination itself cannot be
+// replaced by a rename, because it may be a mount point. While that folder exists, neither a server nor a restore
+// accepts the directory, and the command can be repeated.
 import { resolve } from 'node:path'
 import { protectSecrets } from '../../config/saved/kinds.ts'
 import { PromhiveError } from '../../core/base/errors.ts'

@@ -11,7 +11,7 @@ import { largest, smallest } from '../../core/base/extremes.ts'
 import { dayMs, hourMs } from '../../core/base/time/units.ts'
 import { makeDurableDirectory, type Disk } from '../../core/ports/disk.ts'
 import { filesBelow } from '../../core/ports/files-below.ts'
-import { hasBackupMark, incompleteFolder } from '../../storage/data-directory/backup-mark.ts'
+import { hasBackupMark, incompleteFolder, olderIncompleteFolder } from '../../storage/data-directory/backup-mark.ts'
 import { isUsedByServer } from '../../storage/data-directory/dense-mark.ts'
 import { recordRestoredBlocks } from '../../storage/data-directory/restored-blocks.ts'
 import { readableMetas } from '../../storage/offline/export/block-sources.ts'
@@ -43,7 +43,8 @@ export async function restoreBackup(
   }
   if (isWithin(realPathOf(destination), realPathOf(source))) refuse('the data directory must be outside of it')
   refuseWritingInBackup(disk, dirname(resolve(destination)))
-  if (disk.exists(`${source}/${incompleteFolder}`)) refuse('the backup was interrupted')
+  if ([incompleteFolder, olderIncompleteFolder].some((name) => disk.exists(`${source}/${name}`)))
+    refuse('the backup was interrupted')
   if (isUsedByServer(disk, source) || disk.exists(`${source}/wal`))
     refuse('a server has used it, so its blocks may lack samples')
 

@@ -18,8 +18,10 @@ To restore an installation, if there is a folder "installation": promhive restor
 To restore only the data: promhive cluster restore-backup THIS_DIRECTORY DATA_DIRECTORY
 `
 
-/** A backup or a restore is written to this folder, and moved up at the end. */
-export const incompleteFolder = 'incomplete'
+/** A backup or a restore is written to this folder, and moved up at the end. A repeated command empties it. */
+export const incompleteFolder = 'promhive-incomplete'
+/** Its name up to release 0.11, which a user's own folder may have too. */
+export const olderIncompleteFolder = 'incomplete'
 
 export function markBackup(disk: Disk, directory: string): void {
   replaceFile(disk, `${directory}/${markFile}`, utf8Bytes(markText))

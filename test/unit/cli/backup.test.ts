@@ -70,11 +70,18 @@ it('repeats a download that has failed', async () => {
 
 it('fills a new volume, also after an interruption, but no directory with other files', async () => {
   const { disk } = setUp()
-  for (const path of ['lost+found', 'incomplete/old']) disk.makeDirectory(`/volume/${path}`)
+  for (const path of ['lost+found', 'promhive-incomplete/old']) disk.makeDirectory(`/volume/${path}`)
   const fill = () => fillDirectory(disk, '/volume', 'write', async (to) => disk.write(`${to}/new`, Uint8Array.of(1)))
   await fill()
-  expect(['new', 'old', 'incomplete'].map((name) => disk.exists(`/volume/${name}`))).toEqual([true, false, false])
+  expect(['new', 'old', 'promhive-incomplete'].map((name) => disk.exists(`/volume/${name}`))).toEqual([true, false, false])
   await expect(fill()).rejects.toThrow('cannot write to /volume: it is not empty')
+})
+
+it("keeps a user's folder with the name incomplete", async () => {
+  const { disk } = setUp()
+  disk.makeDirectory('/downloads/incomplete/film')
+  await expect(fillDirectory(disk, '/downloads', 'write', async () => {})).rejects.toThrow('it is not empty')
+  expect(disk.exists('/downloads/incomplete/film')).toBe(true)
 })
 
 it.each([

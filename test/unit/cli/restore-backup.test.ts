@@ -21,6 +21,7 @@ function start() {
 
 it.each([
   ['was interrupted', (disk) => disk.makeDirectory('/backup/incomplete')],
+  ['was interrupted', (disk) => disk.makeDirectory('/backup/promhive-incomplete')],
   ['a server has used it', (disk) => disk.makeDirectory('/backup/promhive')],
   ['a server has used it', (disk) => disk.makeDirectory('/backup/wal')],
   ['there is no backup', (disk, ulid) => disk.remove(`/backup/${ulid}`)],

@@ -155,7 +155,7 @@ it('completes a restore that was interrupted after its files', async () => {
   const { root, write, backUp, restore } = installation()
   await backUp()
   await restore()
-  write('new/data/incomplete/part', '')
+  write('new/data/promhive-incomplete/part', '')
   expect([await restore(), fs.readdirSync(`${root}/new/data`)]).toEqual([0, []])
 })
 
