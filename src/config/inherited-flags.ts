@@ -1,6 +1,6 @@
 // A server has one set of users for all its ports. So its embedded Alertmanager and Pushgateway take its web
 // configuration, and the Alertmanager also its hosts, unless their own flags say otherwise.
-import { isWildcard, printAddress, splitHostPort } from '../core/model/net/address.ts'
+import { isLoopback, isWildcard, printAddress, splitHostPort } from '../core/model/net/address.ts'
 
 export type EmbeddedPart = 'alertmanager' | 'pushgateway'
 
@@ -55,10 +55,19 @@ function listsSharingParts(flags: ListenerFlags, given: ReadonlySet<string>): bo
   return given.has('alertmanager.web.config.file') && flags['alertmanager.web.config.file'] === flags['web.config.file']
 }
 
-/** The Alertmanager's usual port on each host of the server. */
+/**
+ * The Alertmanager's usual port on each host of the server. Loopback is added, because `alerting`, scrape jobs and
+ * local scripts usually name `localhost:9093`.
+ */
 function alertmanagerAddressesBeside(serverAddresses: readonly string[]): string[] {
   const hosts = new Set(serverAddresses.map((address) => splitHostPort(address).host))
   // `fd:3` is a socket that is already open, and names no host
   if (hosts.has('fd') || hosts.values().some(isWildcard)) return [`:${defaultAlertmanagerPort}`]
+
+  // A name may resolve to loopback, and the second listener would then fail
+  const mayHaveLoopback = serverAddresses.some(isLoopback) || !hosts.values().every(isIpAddress)
+  if (!mayHaveLoopback) hosts.add('127.0.0.1')
   return Array.from(hosts, (host) => printAddress({ host, port: defaultAlertmanagerPort }))
 }
+
+const isIpAddress = (host: string): boolean => host.includes(':') || /^[\d.]+$/.test(host)

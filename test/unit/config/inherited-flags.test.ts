@@ -26,6 +26,9 @@ it.each([
 it.each([
   ['', [':9093']],
   ['--web.listen-address=localhost:1', ['localhost:9093']],
+  ['--web.listen-address=10.0.0.1:1', ['10.0.0.1:9093', '127.0.0.1:9093']],
+  ['--web.listen-address=[2001:db8::1]:1', ['[2001:db8::1]:9093', '127.0.0.1:9093']],
+  ['--web.listen-address=monitor:1', ['monitor:9093']],
   ['--web.listen-address=[::1]:1 --web.listen-address=10.0.0.1:1', ['[::1]:9093', '10.0.0.1:9093']],
   ['--web.listen-address=127.0.0.1:1 --web.listen-address=127.0.0.1:2', ['127.0.0.1:9093']],
   ['--web.listen-address=127.0.0.1:1 --web.listen-address=[::]:2', [':9093']],
