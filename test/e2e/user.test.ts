@@ -63,7 +63,8 @@ async function runningServer({ login: initialLogin, startsWithFile = true }: Set
       return (await response.json()).data.result.length > 0
     })
   }
-  return { path, server, alertmanager, pushgateway, promhive, request, status, started, ownScrapesWork }
+  const stop = () => process.stop()
+  return { path, server, alertmanager, pushgateway, promhive, request, status, started, stop, ownScrapesWork }
 }
 
 it('gives a server with one password a viewer, and revokes a password at once', { timeout }, async () => {
@@ -114,6 +115,16 @@ it('protects a server without a password, but not against its senders of samples
   expect(await status(`${pushgateway}/metrics/job/backup`, '', 'done 1\n')).toBe(200)
   expect(await status(`${pushgateway}/metrics`)).toBe(401)
   expect(await promhive('status')).toMatch(/^0: [^]*Alertmanager has refused alerts without a login/)
+})
+
+it('names the alerts of other programs also if the server is stopped', { timeout }, async () => {
+  const { server, alertmanager, promhive, request, status, stop } = await runningServer({ login: 'none' })
+  await status(`${alertmanager}/api/v2/alerts`, '', '[{"labels":{"alertname":"FromElsewhere"}}]')
+  await until('the incident', async () =>
+    (await (await request(`${server}/api/promhive/incidents`)).text()).includes('FromElsewhere'),
+  )
+  await stop()
+  expect(await promhive('user add ann --role=admin --password-file=first')).toMatch(/^1: .*such as FromElsewhere\./)
 })
 
 it('has one login for all ports after `init`, and adds a sender without a restart', { timeout }, async () => {

@@ -1,11 +1,14 @@
 // The first user makes the Alertmanager refuse alerts without a login, which would cost the pages of other programs.
 // The record of incidents tells whether there are such programs.
+import { decodeFrame, framesIn } from '../../../protocols/bus/incident-records.ts'
+import { incidentsFile } from '../../../protocols/http/backup-responses.ts'
 import { incidentsPath, type IncidentList } from '../../../protocols/http/incidents.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { decodeJsonText } from '../../core/base/text-file.ts'
+import { labelValue } from '../../core/model/labels.ts'
 import { isLoopback } from '../../core/model/net/address.ts'
 import { oneLine } from '../tool/terminal-text.ts'
-import type { Installation } from './installation.ts'
+import { pathOf, readIfPresent, type Installation } from './installation.ts'
 import { getWithoutLogin } from './running-server.ts'
 
 const incidentsPerPage = 1_000
@@ -14,7 +17,7 @@ const shownNamesMax = 5
 
 /** Throws if other programs have sent alerts, or if that is unknown and other machines can reach the Alertmanager. */
 export async function refuseLostAlerts(installation: Installation, servesTls: boolean): Promise<void> {
-  const names = await postedAlertNames(installation, servesTls)
+  const names = (await postedAlertNames(installation, servesTls)) ?? storedAlertNames(installation)
   const isOnLoopback = installation.flags['alertmanager.web.listen-address'].every(isLoopback)
   if (names === null ? isOnLoopback : names.length === 0) return
 
@@ -43,4 +46,16 @@ async function postedAlertNames(installation: Installation, servesTls: boolean):
     parameters.set('after', next)
   }
   return null
+}
+
+/** The same from the data directory, as for a stopped server. Null if it shows no alert of another program. */
+function storedAlertNames(installation: Installation): string[] | null {
+  const bytes = readIfPresent(pathOf(installation, `${installation.flags['storage.tsdb.path']}/${incidentsFile}`))
+  const names = new Set<string>()
+  for (const { frame } of framesIn(bytes ?? new Uint8Array())) {
+    const message = decodeFrame(frame)
+    if (message.kind === 'incident' && message.record.source === 'posted')
+      names.add(labelValue(message.record.labels, 'alertname'))
+  }
+  return names.size > 0 ? [...names] : null
 }
