@@ -32,7 +32,7 @@ import { refuseLostAlerts } from './alert-senders.ts'
 import { Draft } from './draft.ts'
 import { flagValueFor, permissionsOf, readIfPresent, type Installation } from './installation.ts'
 import type { Logins } from './logins.ts'
-import { findOwnScrapes, withOwnLogin } from './own-scrapes.ts'
+import { findOwnScrapes, refuseFailingChecks, withOwnLogin } from './own-scrapes.ts'
 import type { Role } from './roles.ts'
 
 /** What a command changes besides the web configuration and the access file. `notes` are printed afterwards. */
@@ -97,7 +97,7 @@ export async function prepareFor(
   if (!isOpen && !lacksOwnPassword) return { ...noPreparation, addedFlags, notes }
 
   const ownLogin = await addOwnLogin(logins, flags, installation, io)
-  return { ...ownLogin, addedFlags, notes: [...notes, ...ownLogin.notes] }
+  return { ...ownLogin, addedFlags, notes }
 }
 
 const ownRemark = `# ${selfScrapePurpose}`
@@ -165,7 +165,7 @@ async function addOwnLogin(
   flags: ServeFlags,
   installation: Installation,
   io: ToolIo,
-): Promise<Omit<Preparation, 'addedFlags'>> {
+): Promise<Pick<Preparation, 'newFiles' | 'drafts'>> {
   const passwordPath = join(installation.directory, selfScrapePasswordFile)
   const storedPassword = readIfPresent(passwordPath)
   const password = storedPassword === null ? randomPassword() : decodeSecret(storedPassword)
@@ -184,10 +184,8 @@ async function addOwnLogin(
     client.edit({ kind: 'set', path: ['basic_auth'], yaml: selfScrapeLogin() }, `add:\n  ${selfScrapeCredentials}`)
 
   const scrapes = await findOwnScrapes(installation, addressesWithPasswords(flags, installation), io)
-  const notes = scrapes.probes
-    .filter((url) => !/\/-\/(healthy|ready)$/.test(url))
-    .map((url) => `The check of ${url} now gets status 401. Check /-/healthy instead, which needs no login.`)
-  return { newFiles, drafts: [client, withOwnLogin(scrapes, installation)], notes }
+  refuseFailingChecks(scrapes)
+  return { newFiles, drafts: [client, withOwnLogin(scrapes, installation)] }
 }
 
 /** The addresses at which the users of the server's web configuration log in. */

@@ -42,9 +42,11 @@ export async function findOwnScrapes(
   const ownPorts = new Set(addresses.map((address) => splitHostPort(address).port))
   const isOwn = (address: string): boolean => ownPorts.has(splitHostPort(address).port) && isOfThisMachine(address)
   const jobs = (config?.scrapeJobs ?? []).flatMap((job) => ownJobOf(job, targets, isOwn) ?? [])
+  const externalUrl = flags['web.external-url'].replace(/\/$/, '')
   const probes = targets
     .map(({ address }) => address)
-    .filter((address) => /^https?:/.test(address) && isOwn(URL.parse(address)?.host ?? ''))
+    .filter((address) => /^https?:/.test(address))
+    .filter((url) => isOwn(URL.parse(url)?.host ?? '') || `${url}/`.startsWith(`${externalUrl}/`))
   return { configFile, jobs, probes }
 }
 
@@ -61,6 +63,18 @@ function ownJobOf(
 
   const reachesOthers = ownTargets.length < targets.length || discovery.some(({ kind }) => kind !== 'static')
   return { name: options.jobName, user: options.http.basicAuth?.username ?? null, reachesOthers }
+}
+
+/** Throws if a check of the server's own pages would get status 401, and so page although nothing is down. */
+export function refuseFailingChecks({ probes }: OwnScrapes): void {
+  const failing = probes.filter((url) => !/\/-\/(healthy|ready)$/.test(url))
+  if (failing.length === 0) return
+  throw new PromhiveError(
+    'BAD_REQUEST',
+    `These checks of this server would get status 401, and alert: ${failing.join(', ')}.\n` +
+      'Nothing was changed. Remove them with `promhive remove`, and run this command again. ' +
+      'A check of /-/healthy needs no login.',
+  )
 }
 
 /** Gives the jobs the login of the server's own user. Throws, with the line to add, if one cannot get it. */

@@ -134,6 +134,18 @@ describe('promhive user', { timeout: 120_000 }, () => {
     expect(await user('list')).toMatch(/\(everyone\) +write/)
   })
 
+  it.each(['http://localhost:1', 'https://example.org/prom'])('lets no check of %s begin to fail', async (url) => {
+    const checking = (...targets: string[]) =>
+      directoryWith({
+        'promhive.flags': `${openFlags}--web.external-url=https://example.org/prom/\n`,
+        'prometheus.yml': 'scrape_configs: [{ job_name: checks, file_sd_configs: [{ files: [checks.yml] }] }]',
+        'checks.yml': JSON.stringify([{ targets }]),
+      })
+    await checking(url).expectRefusal('add ann --role=admin', `status 401, and alert: ${url}.`)
+    const { user } = checking(`${url}/-/healthy`, 'https://example.org', 'https://example.org/promotion')
+    expect(await user('add ann --role=admin')).toContain('Added ann')
+  })
+
   it("keeps the server's users at the Alertmanager if the Pushgateway has others", async () => {
     const gateway = lines('--pushgateway.web.listen-address=127.0.0.1:2', '--pushgateway.web.config.file=')
     const { read, user } = directoryWith({
