@@ -27,3 +27,20 @@ it('fails a reload while the access file is invalid, and applies a valid file at
   grant('read')
   expect([(await reload()).status, (await reload()).status]).toEqual([200, 401])
 })
+
+it('lets an unknown sender retry while the server starts, because its user may yet arrive', async () => {
+  const directory = mkdtempSync(`${tmpdir()}/promhive-`)
+  onTestFinished(() => rmSync(directory, { recursive: true }))
+  const path = `${directory}/access.yml`
+  writeFileSync(path, 'grants: []\n')
+  const access = new AccessFile(path, { clock: { monotonicMs: () => 0 }, logger: silentLogger, ownSecret: {} })
+  const { api, backend, url } = await startRig({}, undefined, { access })
+  onTestFinished(() => api.close(0))
+  const headers = { Authorization: 'Bearer unknown' }
+  const write = async () => (await fetch(`${url}/api/v1/write`, { method: 'POST', headers })).status
+
+  expect(await write()).toBe(401)
+  vi.spyOn(backend.life, 'state').mockReturnValue('starting')
+  expect(await write()).toBe(503)
+  expect((await fetch(`${url}/api/v1/labels`, { headers })).status).toBe(401)
+})

@@ -20,7 +20,7 @@ import { Caller } from './access/caller.ts'
 import type { AccessGuard } from './access/guard.ts'
 import { RequestScopes } from './access/request-scope.ts'
 import { closeWhenRevoked } from './access/revocation.ts'
-import { demandRight, isAudited } from './access/rights.ts'
+import { demandRight, isAudited, isForSenders } from './access/rights.ts'
 import { loginRoutes } from './access/login-routes.ts'
 import { CrossOriginPolicy, crossOriginRefusal, isUnsafeMethod } from './cross-origin.ts'
 import { failure, type ApiResponse } from './envelope.ts'
@@ -89,7 +89,7 @@ export async function routesPlugin(app: FastifyInstance, { surface, dependencies
   observeRequests(app, dependencies)
   checkOrigins(app, new CrossOriginPolicy(surface))
   app.decorateRequest('caller', null)
-  if (access !== null) identifyCallers(app, access)
+  if (access !== null) identifyCallers(app, access, surface)
   app.addHook('onRequest', (request, reply, next) => {
     // Refuses routes that cannot be served now, for example while the server starts
     const response = surface.unavailable?.(request.routeOptions.config) ?? null
@@ -184,10 +184,14 @@ function varyHeader(isApi: boolean | undefined, isCompressed: boolean | undefine
 }
 
 /** Rejects requests with missing or wrong credentials before their bodies are read. */
-function identifyCallers(app: FastifyInstance, access: AccessGuard): void {
+function identifyCallers(app: FastifyInstance, access: AccessGuard, surface: Surface): void {
   app.addHook('onRequest', (request, reply, next) => {
     const route = request.routeOptions.config as Route
     if (route.right === 'none') return next()
+    // A node that is starting may not know a new sender yet. Senders drop their samples after 401, but retry after 503
+    const unavailable = isForSenders(route.right) ? surface.unavailable?.(route) : null
+    if (unavailable) return send(reply, unavailable)
+
     const finish = (identified: Caller | ApiResponse): void => {
       if (!(identified instanceof Caller)) return send(reply, identified)
       request.caller = identified
