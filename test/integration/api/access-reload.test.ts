@@ -44,3 +44,22 @@ it('lets an unknown sender retry while the server starts, because its user may y
   expect(await write()).toBe(503)
   expect((await fetch(`${url}/api/v1/labels`, { headers })).status).toBe(401)
 })
+
+it.each([
+  ['grants: [{ everyone: true, may: [ingest] }]', true],
+  ['grants: [{ everyone: true, may: [ingest] }]\nscope_label: team', false],
+  ['grants: [{ everyone: true, may: [read] }]', false],
+])('with %j, a sender with the login of a proxy is admitted: %s', async (text, isAdmitted) => {
+  const directory = mkdtempSync(`${tmpdir()}/promhive-`)
+  onTestFinished(() => rmSync(directory, { recursive: true }))
+  const path = `${directory}/access.yml`
+  writeFileSync(path, text)
+  const access = new AccessFile(path, { clock: { monotonicMs: () => 0 }, logger: silentLogger, ownSecret: {} })
+  const { api, url } = await startRig({}, undefined, { access })
+  onTestFinished(() => api.close(0))
+  const headers = { Authorization: `Basic ${btoa('proxy:password')}` }
+  const write = async (more) => (await fetch(`${url}/api/v1/write`, { method: 'POST', ...more })).status
+
+  expect(await write({ headers })).toBe(isAdmitted ? await write({}) : 401)
+  expect((await fetch(`${url}/api/v1/labels`, { headers })).status).toBe(401)
+})

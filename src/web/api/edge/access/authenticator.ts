@@ -50,9 +50,9 @@ export class Authenticator {
   /** Null without single sign-on. */
   readonly sessions: Sessions | null
   readonly passwordSessions: PasswordSessions
+  readonly anonymous: Caller
   readonly #deps: AuthenticatorDependencies
   readonly #proxy: TrustedProxy | null
-  readonly #anonymous: Caller
   readonly #callersByTokenHash = new Map<string, Caller>()
 
   constructor(options: AccessOptions, deps: AuthenticatorDependencies) {
@@ -64,7 +64,7 @@ export class Authenticator {
       this.#hashesOf(login),
     )
     this.#proxy = options.proxy === null ? null : new TrustedProxy(options.proxy)
-    this.#anonymous = new Caller(options, 'anonymous', { name: '', groups: [] })
+    this.anonymous = new Caller(options, 'anonymous', { name: '', groups: [] })
     for (const [digest, name] of options.tokens)
       this.#callersByTokenHash.set(digest, new Caller(options, 'token', { name, groups: [] }))
   }
@@ -75,7 +75,7 @@ export class Authenticator {
     if (user !== null) return new Caller(this.options, 'proxy', user)
 
     const { authorization = '' } = request.headers
-    if (authorization === '') return this.sessionOf(request) ?? this.#anonymous
+    if (authorization === '') return this.sessionOf(request) ?? this.anonymous
 
     // Tokens are too long to guess, so a valid one also works from an address that is blocked.
     const [, bearer] = /^bearer +(\S+) *$/i.exec(authorization) ?? []

@@ -1,6 +1,7 @@
 // Applies --web.access.file to requests: identifies their callers, and logs their logins.
 import { hash } from 'node:crypto'
 import type { IncomingMessage } from 'node:http'
+import type { Right } from '../../../../../protocols/http/caller.ts'
 import type { PromhiveError } from '../../../../core/base/errors.ts'
 import type { Logger } from '../../../../core/base/logger.ts'
 import { withoutCredentials } from '../../../../core/model/net/url.ts'
@@ -85,7 +86,9 @@ export class AccessGuard {
     const caller = this.#authenticator.identify(request)
     if (!(caller instanceof Caller)) {
       if (!isForSenders(right)) return caller
-      return caller instanceof Promise ? caller.then(retriable) : retriable(caller)
+      const refuse = (identified: Identified): Identified =>
+        identified instanceof Caller ? identified : this.#refuseSender(identified, right)
+      return caller instanceof Promise ? caller.then(refuse) : refuse(caller)
     }
     if (caller.credential !== 'anonymous') return caller
 
@@ -93,6 +96,14 @@ export class AccessGuard {
     // but an anonymous one only if it may read
     const isOpen = right === 'none' || caller.may(right === 'login' ? 'read' : right)
     return isOpen ? caller : (this.#loginRedirect(request) ?? this.challenge(request))
+  }
+
+  /** Senders drop their samples after status 401 or 429, but retry after 503. */
+  #refuseSender(refusal: ApiResponse, right: Right): Identified {
+    // What needs no login is also taken with a wrong one, such as that of a proxy. But it would lose its tenant
+    const { anonymous } = this.#authenticator
+    if (anonymous.may(right) && anonymous.scopeLabel === '') return anonymous
+    return refusal.status === 429 ? { ...refusal, status: 503 } : refusal
   }
 
   /**
@@ -190,9 +201,4 @@ export class AccessGuard {
 function relativeLoginUrl(path: string): string {
   const folders = splitUrl(path).path.split('/').slice(1, -1)
   return `${'../'.repeat(folders.length)}login?to=${encodeURIComponent(path.toWellFormed())}`
-}
-
-/** Senders drop their samples after status 429, but retry after 503. */
-function retriable(identified: Identified): Identified {
-  return identified instanceof Caller || identified.status !== 429 ? identified : { ...identified, status: 503 }
 }

@@ -12,7 +12,8 @@ export function demandRight(caller: Caller, { right }: Route): void {
 }
 
 /** Whether a route with this right takes samples, pushes or alerts. */
-export const isForSenders = (right: Route['right']): boolean => right === 'ingest' || right === 'write'
+export const isForSenders = (right: Route['right']): right is 'ingest' | 'write' =>
+  right === 'ingest' || right === 'write'
 
 /**
  * Whether a request belongs in the audit log: all changes do, except samples, pushes and alerts, which arrive too
