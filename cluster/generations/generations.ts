@@ -209,15 +209,18 @@ export class Generations {
     return this.#chores.run('save the addresses of the hive', () => this.#roster.save(disk, dataDirectory))
   }
 
+  /** Takes what commands have changed on the nodes that have greeted this one. */
+  pollChanges(): Promise<void> {
+    return this.#deps.files.pollChanges(this.#roster.otherContacts, (node) => this.#greetings.latestFrom(node))
+  }
+
   /** Resolves when this node has the targets. */
   #shareFiles(): Promise<void> {
     const { files, clock } = this.#deps
     this.#sharingDueMs = clock.monotonicMs() + shareEveryMs
     const others = this.#roster.otherContacts
     const greetingOf = (node: NodeId) => this.#greetings.latestFrom(node)
-    void this.#chores.run('take what a command has changed on another node', () =>
-      files.pollChanges(others, greetingOf),
-    )
+    void this.#chores.run('take what a command has changed on another node', () => this.pollChanges())
     return this.#chores.run('share the targets of `promhive add`', () => files.poll(others, greetingOf))
   }
 

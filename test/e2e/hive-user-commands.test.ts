@@ -28,6 +28,8 @@ it.skipIf(natsMissing !== '')(`all nodes get the users ${natsMissing}`, { timeou
   expect(await hive.run('a', `user password bob ${hive.passwordFlag}`)).toMatch(/^0: [^]*no other node has confirmed/)
   await hive.run('a', `user add eve --role=viewer ${hive.passwordFlag}`)
   await hive.start('a')
+  // Before it is ready
+  expect(await read('a', 'bob')).toBe(401)
   await eventually(async () => hive.read('a', 'shared-changes.json') === hive.read('b', 'shared-changes.json')).toBe(
     true,
   )

@@ -255,6 +255,7 @@ export class Server {
     if (flags['kubernetes.monitors']) await this.#followMonitors(roles.discoveryPorts)
     this.#serveSubjects()
     if (this.#deps.member !== null) await this.#watchSetup(this.#deps.member, roles)
+    await this.#deps.member?.managed?.catchUpWithChanges()
 
     this.#state = 'ready'
     this.#api!.startForwarding()

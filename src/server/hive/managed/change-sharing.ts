@@ -64,6 +64,8 @@ const retryAfterMs = 30_000
 export class ChangeSharing {
   /** Null until the server can reload. */
   actions: ChangeActions | null = null
+  /** Until the server has started, it queues reloads, so none may be awaited. */
+  hasStarted = false
   /** Of the changes that this node has applied; '' if there are none. */
   digest = ''
   readonly #deps: Dependencies
@@ -104,7 +106,7 @@ export class ChangeSharing {
 
   async #takeFromCommand(changes: SharedChanges): Promise<readonly string[]> {
     if (this.#directory === null) return ['its files are not those of `promhive init` or `join`']
-    if (this.actions === null) throw new PromhiveError('UNAVAILABLE', 'it is starting')
+    if (!this.hasStarted) throw new PromhiveError('UNAVAILABLE', 'it is starting')
     const problems = await this.#take(changes)
     if (problems.length > 0) return problems
     return hasOvertaken(this.#readLocal(), changes) ? ['it has the change of another command instead'] : []
@@ -169,7 +171,7 @@ export class ChangeSharing {
   /** Also covers a command on this machine. Until all nodes have reloaded, a new rule may lack its route. */
   async #reloadChangedFiles(): Promise<string[]> {
     const version = filesVersion(this.#readLocal())
-    if (version === this.#loadedVersion) return []
+    if (!this.hasStarted || version === this.#loadedVersion) return []
     this.#loadedVersion = version
     const { errors } = await this.actions!.reload()
     return errors.length === 0 ? [] : ['it has the files, but its reload has failed, and `promhive check` says why']

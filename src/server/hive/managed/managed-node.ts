@@ -273,6 +273,14 @@ export class ManagedNode {
     this.#parts.sharing.changes.actions = actions
   }
 
+  /** Takes the changes of users that this node has missed, so that it refuses no new sender once it is ready. */
+  async catchUpWithChanges(): Promise<void> {
+    const { generations, sharing } = this.#parts
+    // The next poll reports a refusal
+    await Promise.allSettled([generations.pollChanges()])
+    sharing.changes.hasStarted = true
+  }
+
   /** Begins to tell joining machines the status of the hive, and the addresses that they must be able to reach. */
   ready(sources: EndpointSources): void {
     const { secrets, port } = this.#parts
