@@ -13,6 +13,7 @@
 // Each checksum continues that of the state file. So the frames become invalid as soon as that file changes, also if
 // another program changes it.
 import { crc32c } from '../../core/base/crc32c.ts'
+import { lackingBytes } from '../../core/ports/disk-reserve.ts'
 import { directoryOf, type Disk, type DiskFile } from '../../core/ports/disk.ts'
 
 export const spareSuffix = '.spare'
@@ -72,10 +73,15 @@ export class SpareFile {
         file.syncNow()
         this.#isDirty = false
       }
-      if (sizeBytes < wantedBytes) enlarge(file, sizeBytes, wantedBytes)
+      if (sizeBytes < wantedBytes && this.#hasRoomFor(wantedBytes - sizeBytes)) enlarge(file, sizeBytes, wantedBytes)
     } finally {
       file.close()
     }
+  }
+
+  /** On a nearly full disk, new samples need the room. */
+  #hasRoomFor(bytes: number): boolean {
+    return lackingBytes(this.#disk, directoryOf(this.#path), { kind: 'addition', bytes }) === 0
   }
 
   /** Makes `append` continue a state file with this durable content. */

@@ -248,6 +248,13 @@ describe('a full disk', () => {
     expect([...stateOn(disk).entries]).toEqual([3])
   })
 
+  it('does not come sooner because of the spare file', async () => {
+    const disk = newDisk()
+    disk.setFree(mebibyte)
+    await stateOn(disk).add(1)
+    expect(disk.read(`${path}.spare`)).toHaveLength(0)
+  })
+
   it('says so if a change does not fit, and keeps the earlier ones', async () => {
     const { disk, add, file, problems } = await filled()
     await add(2)
