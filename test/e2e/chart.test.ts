@@ -235,6 +235,22 @@ describe.skipIf(missingPrograms(helm))('the Helm chart', () => {
     expect(template('--set', 'defaultRules.create=false').some(({ metadata }) => metadata.name === 'promhive-rules')).toBe(false)
   }) // prettier-ignore
 
+  it('gives BlindSpot the additional labels of the default alerts, before relabeling of the user', () => {
+    const own = 'extraConfig.alerting.alert_relabel_configs[0]'
+    const values = `defaultRules.additionalRuleLabels.team=$infra,${own}.source_labels={team},${own}.target_label=owner`
+    const text = find(template('--set', values), 'ConfigMap', 'promhive').data!['prometheus.yml']!
+    const { config } = parseConfig(text, 'p.yml', {
+      readFile: () => new Uint8Array(),
+      glob: () => [],
+      env: () => undefined,
+    })
+    const relabeling = compileRelabel(config!.alerting.alertRelabelConfigs)
+    const sent = (name: string) =>
+      Object.fromEntries(labelPairs(relabeling.steps(labelsFrom([['alertname', name]])).at(-1)!.labels))
+    expect(sent('BlindSpot')).toEqual({ alertname: 'BlindSpot', team: '$infra', owner: '$infra' })
+    expect(sent('Other')).toEqual({ alertname: 'Other' })
+  })
+
   it.each([['server', 'promhive'], ['alertmanager', 'promhive-alertmanager']])('settings of pods reach those of the %s', (part, name) => {
     const values = {
       nodeSelector: { disk: 'ssd' },

@@ -108,6 +108,16 @@ dashboards, so they get another name and keep their label `job`.
 {{- $_ := set $config "storage" (dict "tsdb" (dict "out_of_order_time_window" "3d")) }}
 {{- end }}
 {{- $config = mergeOverwrite $config .Values.extraConfig }}
+{{- /* The server sends BlindSpot without a rule, and routes need the same labels on it as on the default alerts */}}
+{{- $relabeling := list }}
+{{- range $label, $value := .Values.defaultRules.additionalRuleLabels }}
+{{- if not (contains "{{" (toString $value)) }}
+{{- $relabeling = append $relabeling (dict "source_labels" (list "alertname") "regex" "BlindSpot" "target_label" $label "replacement" (replace "$" "$$" (toString $value))) }}
+{{- end }}
+{{- end }}
+{{- if and $relabeling $config.alerting }}
+{{- $_ := set $config.alerting "alert_relabel_configs" (concat $relabeling (default list (.Values.extraConfig.alerting).alert_relabel_configs)) }}
+{{- end }}
 {{- with concat $rules (default list .Values.extraConfig.rule_files) }}
 {{- $_ := set $config "rule_files" . }}
 {{- end }}
