@@ -318,13 +318,16 @@ describe('a lone server', () => {
     expect(await site.pagesWithin(330)).toEqual(['Down db resolved', 'WebGone web firing'])
   })
 
-  it('keeps the alerts of a refused sender after a crash on a full disk', async () => {
+  it('keeps the alerts of a refused sender after each crash on a full disk', async () => {
     const { site } = await watchingAgent(false)
     fill(site)
     await site.pagesWithin(720)
-    site.kill()
-    site.start()
-    expect(await site.pagesWithin(420)).toEqual([])
+    for (let crash = 1; crash <= 3; crash++) {
+      site.kill()
+      await site.pagesWithin(10)
+      site.start()
+      expect(await site.pagesWithin(420), `crash ${crash}`).toEqual([])
+    }
   })
 
   it.each(['nothing else', 'a sender', 'a crash', 'a late crash'])(

@@ -6,6 +6,7 @@ import type { Logger } from '../../core/base/logger.ts'
 import { singleMetric, type MetricFamily, type MetricsRegistry } from '../../core/base/metrics.ts'
 import { minuteMs } from '../../core/base/time/units.ts'
 import type { Clock } from '../../core/ports/clock.ts'
+import type { Downtime } from '../../alerting/rules/uptime.ts'
 import { warmUpMarginMs, warmUpMsMax } from '../../alerting/rules/warm-up.ts'
 import type { Queryable } from '../../storage/query/queryable.ts'
 import { operations } from '../../storage/shards/shared/operations.ts'
@@ -76,12 +77,7 @@ export function createUnstored(context: UnstoredContext, store: () => Store): Un
       if (!areFailing.includes(true)) return 'none'
       return areFailing.includes(false) ? 'some' : 'all'
     },
-    faultStartMs: () => {
-      // After a start on a full disk, nothing has been stored since the downtime began
-      const { startMs = -Infinity, endMs = -Infinity } = store().uptime.downtimes().at(-1) ?? {}
-      const followsDowntime = startMs > -Infinity && clock.nowMs() < endMs + warmUpMsMax
-      return followsDowntime ? startMs : clock.nowMs()
-    },
+    faultStartMs: () => faultStartMs(store().uptime.downtimes(), clock.nowMs()),
     hasSendersSince,
   })
 
@@ -111,6 +107,20 @@ export function createUnstored(context: UnstoredContext, store: () => Store): Un
     nowMs: () => clock.nowMs(),
   }
   return { samples, forRules: (inner) => withUnstored(inner, sources), metrics: currentMetrics }
+}
+
+/**
+ * After a start on a full disk, nothing has been stored since the downtime began. Each such start records a moment of
+ * uptime before its first scrape is refused, so downtimes that follow each other closely count as one.
+ */
+function faultStartMs(downtimes: readonly Downtime[], nowMs: number): number {
+  let sinceMs = nowMs
+  for (const { startMs, endMs } of downtimes.toReversed()) {
+    const followsDowntime = startMs > -Infinity && sinceMs < endMs + warmUpMsMax
+    if (!followsDowntime) break
+    sinceMs = startMs
+  }
+  return sinceMs
 }
 
 /** For each other node of the hive that runs, whether it reports a full disk. */
