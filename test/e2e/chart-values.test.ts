@@ -62,6 +62,14 @@ describe.skipIf(helmMissing)('values', () => {
     }
     expect(openPorts(renderSmall({ server: { sidecarContainers } })).server).toEqual(['http', 4180])
   })
+
+  it('count an init container that keeps running as a sidecar', () => {
+    const extraInitContainers = [
+      { name: 'proxy', image: 'proxy:1', restartPolicy: 'Always', ports: [{ containerPort: 4180 }] },
+      { name: 'setup', image: 'setup:1', ports: [{ containerPort: 8080 }] },
+    ]
+    expect(openPorts(renderSmall({ server: { extraInitContainers } })).server).toEqual(['http', 4180])
+  })
 })
 
 /** For each component with a NetworkPolicy, the ports that pods outside the release reach. */

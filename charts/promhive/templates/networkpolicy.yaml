@@ -35,7 +35,16 @@ spec:
     {{- with $part.web }}
     - ports:
         - { port: http }
+        {{- $sidecars := list }}
         {{- range .sidecarContainers }}
+        {{- $sidecars = append $sidecars . }}
+        {{- end }}
+        {{- range .extraInitContainers }}
+        {{- if eq (toString .restartPolicy) "Always" }}
+        {{- $sidecars = append $sidecars . }}
+        {{- end }}
+        {{- end }}
+        {{- range $sidecars }}
         {{- range .ports }}
         - { port: {{ .containerPort }}, protocol: {{ default "TCP" .protocol }} }
         {{- end }}
