@@ -63,6 +63,12 @@ describe.skipIf(helmMissing)('values', () => {
     expect(openPorts(renderSmall({ server: { sidecarContainers } })).server).toEqual(['http', 4180])
   })
 
+  it('turn off the alert BlindSpot, like one of a rule', () => {
+    const argsWith = (disabled) => argsOf(renderSmall({ defaultRules: { disabled } }), 'promhive')
+    expect(argsWith({ BlindSpot: true })).toContain('--no-blind-spots.notify')
+    expect(argsWith({})).not.toContain('--no-blind-spots.notify')
+  })
+
   it('count an init container that keeps running as a sidecar', () => {
     const extraInitContainers = [
       { name: 'proxy', image: 'proxy:1', restartPolicy: 'Always', ports: [{ containerPort: 4180 }] },

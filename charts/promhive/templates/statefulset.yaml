@@ -24,6 +24,9 @@
 {{- /* For dismissing blind spots. Without an access file, everybody can already set a silence in the Alertmanager. */}}
 {{- $flags = append $flags "web.enable-silences" }}
 {{- end }}
+{{- if and $.Values.defaultRules.disabled.BlindSpot (include "promhive.imageIsAtLeast" (list $ "0.12")) }}
+{{- $flags = append $flags "no-blind-spots.notify" }}
+{{- end }}
 {{- with .baseURL }}
 {{- $flags = append $flags (print "web.external-url=" .) }}
 {{- end }}
