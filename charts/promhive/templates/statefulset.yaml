@@ -24,7 +24,7 @@
 {{- /* For dismissing blind spots. Without an access file, everybody can already set a silence in the Alertmanager. */}}
 {{- $flags = append $flags "web.enable-silences" }}
 {{- end }}
-{{- if and $.Values.defaultRules.disabled.BlindSpot (include "promhive.imageIsAtLeast" (list $ "0.12")) }}
+{{- if and ($.Values.defaultRules.disabled).BlindSpot (include "promhive.imageIsAtLeast" (list $ "0.12")) }}
 {{- $flags = append $flags "no-blind-spots.notify" }}
 {{- end }}
 {{- with .baseURL }}
