@@ -19,6 +19,8 @@ export const crashMarginMs = 2 * uptimeEveryMs
 /** A longer time without a sign of work ends a period. */
 const pauseMsMax = uptimeEveryMs + 2_000
 const periodsMax = 16
+/** A start on a full disk records uptime until its first scrape is refused, which takes no longer than this. */
+const briefMsMax = 70_000
 /** Periods that begin further in the future do not count as repeated: their samples are probably deleted by then. */
 const aheadMsMax = 86_400_000
 
@@ -140,14 +142,23 @@ export class Uptime {
 
   #add(added: readonly Period[]): void {
     const periods = union(this.#periods, added)
-    // Forgets the oldest downtimes by joining the periods around them
-    while (periods.length > periodsMax) {
-      const [firstStartMs] = periods.shift()!
-      const [, secondEndMs] = periods.shift()!
-      periods.unshift([firstStartMs, secondEndMs])
-    }
+    while (periods.length > periodsMax) periods.splice(0, 2, inPlaceOfOldestTwo(periods))
     this.#periods = periods
   }
+}
+
+/**
+ * Forgets the oldest downtime by joining the periods around it. But if only brief periods have followed the first one,
+ * its end may be when samples were last stored, so the second period is forgotten instead.
+ */
+function inPlaceOfOldestTwo(periods: readonly Period[]): Period {
+  const isBrief = ([startMs, endMs]: Period): boolean => endMs - startMs <= briefMsMax
+  const first = periods[0]!
+  if (!isBrief(first) && periods.slice(1, -1).every(isBrief)) return first
+
+  const [startMs] = first
+  const [, endMs] = periods[1]!
+  return [startMs, endMs]
 }
 
 function clippedAt(periods: readonly Period[], timeMs: number): Period[] {

@@ -150,6 +150,12 @@ it('keeps 16 periods, by forgetting the oldest downtimes', () => {
   expect(startedAt(0, periods).uptime.repeated).toEqual(periods.slice(2))
 })
 
+it('keeps the end of the last long period through any number of brief ones, as on a full disk', () => {
+  const long = [0, 600_000]
+  const brief = Array.from({ length: 40 }, (_, i) => [1_000_000 * (i + 1), 1_000_000 * (i + 1) + 15_000])
+  expect(periodsOf(startedAt(dayMs, [long, ...brief]).uptime)).toEqual([long, ...brief.slice(-15)])
+})
+
 it.each([
   {
     name: 'shortens the first downtime',
