@@ -5,7 +5,7 @@
 // are left out too.
 import { hash } from 'node:crypto'
 import * as fs from 'node:fs'
-import { dirname, join, relative } from 'node:path'
+import { dirname, join, relative, resolve } from 'node:path'
 import { namedPaths, pathsToRead } from '../../config/node/named-paths.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { isDenied, unlessAbsent, unlessUnusable } from '../../core/base/file-errors.ts'
@@ -111,7 +111,7 @@ function saveEntry({ path, stat }: Found, { directory, isService }: Installation
   const relativePath = relative(directory, path)
   const copy = join(filesDirectory(backup), relativePath)
   const common = { path: relativePath, mode: modeOf(stat, directory), isOfService: isService && stat.uid !== 0 }
-  if (stat.isSymbolicLink()) return { ...common, kind: 'link', content: fs.readlinkSync(path) }
+  if (stat.isSymbolicLink()) return { ...common, kind: 'link', content: targetOf(path, directory) }
   if (stat.isDirectory()) {
     makeDurableDirectory(disk, copy)
     return { ...common, kind: 'directory', content: '' }
@@ -121,6 +121,14 @@ function saveEntry({ path, stat }: Found, { directory, isService }: Installation
   if (bytes === null) return null
   replaceFile(disk, copy, bytes, `${filesDirectory(backup)}.tmp`)
   return { ...common, kind: 'file', content: hash('sha256', bytes) }
+}
+
+/** A restore takes `..` from the directory's name. If that name has a link, `..` really leads elsewhere. */
+function targetOf(link: string, directory: string): string {
+  const target = fs.readlinkSync(link)
+  const namedTarget = resolve(dirname(link), target)
+  const realTarget = resolve(fs.realpathSync(dirname(link)), target)
+  return isWithin(namedTarget, directory) || namedTarget === realTarget ? target : realTarget
 }
 
 /** A restore may write to a directory that all can enter, so the entries inherit the protection of this one. */

@@ -140,6 +140,17 @@ it('keeps the target of a relative link out of the directory', async () => {
   expect([await backUp(), await restore(), read('new/rules/a.yml')]).toEqual([0, 0, 'groups: []'])
 })
 
+it('keeps that target if the directory itself is named by a link', async () => {
+  const { root, read, backUp, restore } = installation({
+    'old/prometheus.yml': 'rule_files: [rules/*.yml]',
+    'volume/repository/a.yml': 'groups: []',
+  })
+  fs.renameSync(`${root}/old`, `${root}/volume/real`)
+  fs.symlinkSync('volume/real', `${root}/old`)
+  fs.symlinkSync('../repository', `${root}/old/rules`)
+  expect([await backUp(), await restore(), read('new/rules/a.yml')]).toEqual([0, 0, 'groups: []'])
+})
+
 it('fails a restore whose rules are named through a link to the old directory', async () => {
   const { root, output, backUp, restore } = installation({
     'old/prometheus.yml': 'rule_files: [ROOT/alias/rules/*.yml]',
