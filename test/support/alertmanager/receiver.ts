@@ -26,7 +26,7 @@ export function receiversOf(
   const tree = parseYaml(JSON.stringify({ global, receiver: { name: 'team.a', ...receiver } }), 'alertmanager.yml')
   const reader = new Reader(tree, { file: 'alertmanager.yml' })
   const value = file.read(tree.root, reader, '')!
-  const options = inheritReceiver(value.receiver, value.global, reader)
+  const options = inheritReceiver(value.receiver, value.global, reader, { isTrusted: true })
   if (reader.problems.length > 0)
     throw new Error(reader.problems.map(({ path, message }) => `${path}: ${message}`).join('\n'))
   const opened = openTemplates([], parts.clock)

@@ -16,7 +16,7 @@ function read(global: string, receiver: string): { made: ReceiverOptions; proble
   const tree = parseYaml(`global: ${global}\nreceiver: ${receiver}`, 'am.yml')
   const reader = new Reader(tree, { file: 'am.yml', directory: '/etc/am' })
   const value = file.read(tree.root, reader, '')
-  const made = inheritReceiver(value!.receiver, value!.global, reader)
+  const made = inheritReceiver(value!.receiver, value!.global, reader, { isTrusted: true })
   return { made, problems: reader.problems.map((one) => `${one.path}: ${one.message}`) }
 }
 
