@@ -66,6 +66,14 @@ export class InitHive {
     return join(this.#root.path, name, file)
   }
 
+  portsOf(name: string): Ports {
+    return this.#ports.get(name)!
+  }
+
+  pidOf(name: string): number {
+    return this.#processes.get(name)!.pid
+  }
+
   read(name: string, file: string): string {
     return readFileSync(this.path(name, file), 'utf8')
   }
