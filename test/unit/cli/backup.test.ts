@@ -73,7 +73,11 @@ it('fills a new volume, also after an interruption, but no directory with other 
   for (const path of ['lost+found', 'promhive-incomplete/old']) disk.makeDirectory(`/volume/${path}`)
   const fill = () => fillDirectory(disk, '/volume', 'write', async (to) => disk.write(`${to}/new`, Uint8Array.of(1)))
   await fill()
-  expect(['new', 'old', 'promhive-incomplete'].map((name) => disk.exists(`/volume/${name}`))).toEqual([true, false, false])
+  expect(['new', 'old', 'promhive-incomplete'].map((name) => disk.exists(`/volume/${name}`))).toEqual([
+    true,
+    false,
+    false,
+  ])
   await expect(fill()).rejects.toThrow('cannot write to /volume: it is not empty')
 })
 
