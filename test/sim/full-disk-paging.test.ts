@@ -59,11 +59,11 @@ async function watching(isHive: boolean) {
 }
 
 /** An agent that sends its targets' `up` and a counter in order, and repeats a request until it is accepted. */
-function startAgent(site: Site) {
+function startAgent(site: Site, dbInstance = 'db') {
   const { clock } = site.world
   const agent = { isPaused: false, isDbUp: false }
   const series = [
-    ['__name__', 'up', 'instance', 'db', 'job', 'agent'],
+    ['__name__', 'up', 'instance', dbInstance, 'job', 'agent'],
     ['__name__', 'up', 'instance', 'web', 'job', 'agent'],
     ['__name__', 'requests', 'instance', 'web', 'job', 'agent'],
   ]
@@ -162,13 +162,30 @@ describe.each([
     host.step = 0
     expect(await site.pagesWithin(210)).toEqual(['Slow h0 firing'])
     host.isUp = false
-    expect(await site.pagesWithin(360)).toEqual(['Down h0 firing', 'LocalGone firing'])
+    // A host that is down has no rate
+    expect(await site.pagesWithin(360)).toEqual(['Down h0 firing', 'LocalGone firing', 'Slow h0 resolved'])
 
     agent.isPaused = true
     makeRoom(site)
     expect(await site.pagesWithin(90)).toEqual([])
     Object.assign(agent, { isPaused: false, isDbUp: true })
-    expect(await site.pagesWithin(300)).toEqual(['Down db resolved', 'Slow h0 resolved'])
+    expect(await site.pagesWithin(300)).toEqual(['Down db resolved'])
+  })
+
+  it('ends the pending and firing alerts of scrapes while a sender is refused', async () => {
+    const { site, host } = await watchingAgent(isHive)
+    fill(site)
+    expect(await site.pagesWithin(150)).toEqual([])
+    for (let dip = 1; dip <= 3; dip++) {
+      host.step = 0
+      const pages = await site.pagesWithin(75)
+      host.step = 15
+      expect([...pages, ...(await site.pagesWithin(135))], `dip ${dip}`).toEqual([])
+    }
+    host.isUp = false
+    expect(await site.pagesWithin(75)).toContain('Down h0 firing')
+    host.isUp = true
+    expect(await site.pagesWithin(notifiedWithin)).toContain('Down h0 resolved')
   })
 
   it('pages while the disk is full every other moment', async () => {
@@ -209,6 +226,21 @@ describe.each([
     expect(await raised(site)).toEqual([])
     await setOutage(true)
   })
+})
+
+it('resolves the alerts of scrapes, but not of a refused sender, in a hive with one full node', async () => {
+  const { site, host } = await watchingAgent(true)
+  // A node refuses samples only if NATS does too
+  fill(site)
+  for (const name of ['b', 'c']) site.world.disk(name).setFree(2 ** 40)
+  expect(await site.pagesWithin(360)).toEqual([])
+  expect(await raised(site, 'a')).toContain('disk-full')
+  expect(await raised(site, 'b')).not.toContain('disk-full')
+  host.isUp = false
+  expect(await site.pagesWithin(75)).toContain('Down h0 firing')
+  host.isUp = true
+  const pages = await site.pagesWithin(90)
+  expect(pages.filter((page) => page.startsWith('Down'))).toEqual(['Down h0 resolved'])
 })
 
 describe('a lone server', () => {
@@ -328,6 +360,26 @@ describe('a lone server', () => {
       site.start()
       expect(await site.pagesWithin(420), `crash ${crash}`).toEqual([])
     }
+  })
+
+  it('keeps the alerts of a refused sender that have the instance of a scraped target, or none', async () => {
+    const rules = inOneGroup(
+      { alert: 'Down', expr: 'up == 0' },
+      { alert: 'Summed', expr: 'min by (instance) (up) == 0' },
+      { alert: 'Any', expr: 'min(up) == 0' },
+      { alert: 'Labelled', expr: 'up == 0', labels: { instance: 'h1:80' } },
+      { alert: 'Renamed', expr: 'label_replace(up == 0, "instance", "h1:80", "", "")' },
+    )
+    const site = started({ isHive: false, hosts: { h0: () => 'local 1', h1: () => 'local 1' }, rules })
+    await site.pagesWithin(20)
+    startAgent(site, 'h0:80')
+    const firing = ['Any', 'Down h0', 'Labelled h1', 'Renamed h1', 'Summed h0'].map((alert) => `${alert} firing`)
+    expect((await site.pagesWithin(120)).sort()).toEqual(firing)
+    fill(site)
+    expect(await site.pagesWithin(480)).toEqual([])
+    site.kill()
+    site.start()
+    expect(await site.pagesWithin(480)).toEqual([])
   })
 
   it.each(['nothing else', 'a sender', 'a crash', 'a late crash'])(

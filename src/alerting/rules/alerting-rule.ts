@@ -74,6 +74,8 @@ export type AlertEvaluation = TextEvaluation &
      * result begins and confirms no alerts.
      */
     isSureWhereSeen: boolean
+    /** An absent alert with one of these values of `instance` ends, although the result is partial. */
+    completeInstances?: ReadonlySet<string> | undefined
     /** During a warm-up: alerts that began before this time cannot end. */
     keepsBeforeMs?: number | undefined
     /**
@@ -173,13 +175,17 @@ export class AlertingRule {
     this.#removeOutdated(found, evaluation)
     this.#refreshAlerts(found, evaluation)
 
+    const isUnknownIfAbsent = (alert: Alert): boolean =>
+      (isPartial || isWarmingUp(alert, evaluation)) &&
+      evaluation.completeInstances?.has(labelValue(alert.labels, 'instance')) !== true
+
     // Advance each alert: it is present, unknown or absent. `count` has the alerts that count against the limit.
     let count = omissions.dropped
     for (const [key, alert] of this.active) {
       if (found.has(key)) {
         if (alert.keepFiringSinceMs !== null) this.changes++
         alert.keepFiringSinceMs = null
-      } else if (alert.state !== 'inactive' && (isPartial || isWarmingUp(alert, evaluation))) {
+      } else if (alert.state !== 'inactive' && isUnknownIfAbsent(alert)) {
         this.#postpone(alert, elapsedMs, timeMs)
         continue
       } else if (this.#applyTargetPause(alert, evaluation)) {

@@ -23,6 +23,9 @@ import { OlderAlertSearch } from './older-alert-search.ts'
 /** How long a range delays a resolution after a pause, at most. */
 const pausedRangeMsMax = hourMs
 
+/** After a lack of other samples than those of senders, alerts wait for this many slots (see group-warm-up.ts). */
+const recoverySlots = 2
+
 const emptyResult: QueryVector = { labels: [], values: new Float64Array(0), warnings: [] }
 /** A result that leaves all alerts unknown. Even an empty list of `lacks` marks a result as incomplete. */
 export const noResult: QueryVector = { ...emptyResult, lacks: [] }
@@ -58,6 +61,8 @@ export class GroupAlerts {
   readonly #environment: RuleEnvironment
   /** Whether all shards responded in the last slot in which a heartbeat was evaluated. */
   #shardProbe: Readonly<{ slotMs: number; canRead: boolean }> | null = null
+  /** For how many slots in a row each rule has lacked only the samples of refused senders. */
+  readonly #slotsLackingSenders = new Map<Rule, number>()
 
   /** @param mayHaveRun whether an earlier program may have evaluated the group. */
   constructor(group: AlertingGroup, mayHaveRun: boolean, environment: RuleEnvironment) {
@@ -101,7 +106,12 @@ export class GroupAlerts {
       if (downMs > 0) alerting.skipDowntime(downMs, slotMs, { ...settings, intervalMs })
       const lacksOnlySenders = vector.lacks?.every((lack) => lack === refusedSendersLack) === true
       const isSureWhereSeen = rule.isSureWhereSeen || (lacksOnlySenders && rule.staysWithinInstances)
-      const evaluation = { ...this.#alertEvaluation(rule, slotMs), isSureWhereSeen }
+      const completeInstances = this.#trustedInstances(
+        rule,
+        lacksOnlySenders ? vector.completeInstances : undefined,
+        slotMs,
+      )
+      const evaluation = { ...this.#alertEvaluation(rule, slotMs), isSureWhereSeen, completeInstances }
       await alerting.evaluate(this.#isStoppedHeartbeat(rule) ? emptyResult : vector, evaluation)
     }
 
@@ -114,6 +124,21 @@ export class GroupAlerts {
     if (unsent.length > 0) this.save(rule, slotMs)
     this.#send(rule, unsent)
     return alerting.samples()
+  }
+
+  /**
+   * The instances whose alerts may end although senders are refused. To be called once for each slot.
+   * @param complete undefined unless the rule lacks the samples of senders, and no others.
+   */
+  #trustedInstances(
+    rule: Rule,
+    complete: QueryVector['completeInstances'],
+    slotMs: number,
+  ): QueryVector['completeInstances'] {
+    const slots = complete === undefined ? 0 : (this.#slotsLackingSenders.get(rule) ?? 0) + 1
+    this.#slotsLackingSenders.set(rule, slots)
+    const isRecovering = slots <= recoverySlots || this.#group.warmUp.at(slotMs) !== null
+    return rule.staysWithinInstances && !rule.mayRenameInstances && !isRecovering ? complete : undefined
   }
 
   /** Other rules that always fire, such as a reminder or one that inhibits alerts, must not end. */

@@ -348,7 +348,8 @@ export class GroupState {
     let { lacks } = vector
     if (input !== null) lacks ??= [`the rule that records ${input.metric} cannot read or store samples`]
     if (lacks !== undefined) rule.lackedMs = Math.max(rule.lackedMs, slotMs)
-    const samples = await this.#alerts.update(rule, vector, slotMs)
+    const alertsVector = input === null ? vector : { ...vector, completeInstances: undefined }
+    const samples = await this.#alerts.update(rule, alertsVector, slotMs)
     return samples === null ? undefined : { samples, lacks, input }
   }
 

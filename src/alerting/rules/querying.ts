@@ -18,6 +18,8 @@ export type QueryVector = Readonly<{
    * result is complete.
    */
   lacks?: readonly string[]
+  /** While senders are refused: the values of `instance` that are known to lack none of their samples. */
+  completeInstances?: ReadonlySet<string> | undefined
   /** An estimate of the query's work, in series. Unlike its duration, it does not depend on the load or the network. */
   cost?: number
   /** Whether the query would have succeeded in a batch (`BatchFunction`). */

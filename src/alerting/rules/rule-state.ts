@@ -2,7 +2,7 @@
 // updates it in each slot, which is the scheduled time of an evaluation.
 import { alertLimits } from '../../core/base/limits.ts'
 import type { Steps } from '../../core/base/steps.ts'
-import { labelsKey } from '../../core/model/labels.ts'
+import { labelPairs, labelsKey } from '../../core/model/labels.ts'
 import type { AlertStatus, RuleHealth, RuleStatus } from '../../../protocols/bus/status.ts'
 import { mergePairs } from '../../core/model/label-changes.ts'
 import type { Metadata } from '../../core/model/metadata.ts'
@@ -14,7 +14,7 @@ import { largest } from '../../core/base/extremes.ts'
 import { needOf, selectorNeeds } from './selectors/needs.ts'
 import { isHeartbeat, readExpression } from './expression.ts'
 import type { RecordingRuleOptions, RuleFlags, RuleGroup, RulePairs } from './options.ts'
-import { isSureWhereSeen, staysWithinInstances } from './partial-data.ts'
+import { isSureWhereSeen, mayRenameInstances, staysWithinInstances } from './partial-data.ts'
 import { derivesMetadata, keepsSeries, type MetadataRule } from './recorded-metadata.ts'
 import { WrittenSeriesSet } from './written-series.ts'
 
@@ -31,6 +31,8 @@ export type Rule = {
   readonly isSureWhereSeen: boolean
   /** The same for a result that lacks only whole targets. */
   readonly staysWithinInstances: boolean
+  /** Whether an alert may have another `instance` than its series. */
+  readonly mayRenameInstances: boolean
   /** Whether it is an alerting rule such as `vector(1)`, whose alert shows that alerting works (expression.ts). */
   readonly isHeartbeat: boolean
   /** How far an alerting rule's ranges and offsets reach into the past. */
@@ -74,6 +76,8 @@ export type Rule = {
 
 const noSeries: ReadonlySet<number> = new Set()
 
+const setsInstance = (labels: RulePairs): boolean => [...labelPairs(labels)].some(([name]) => name === 'instance')
+
 /** Creates the rules of a group. The syntax trees of their expressions are not kept. */
 export function* openRules(
   options: RuleGroup,
@@ -102,6 +106,7 @@ export function* openRules(
       query: text === rule.expr ? rule.expr : text,
       isSureWhereSeen: alerting !== null && isSureWhereSeen(expr),
       staysWithinInstances: alerting !== null && staysWithinInstances(expr),
+      mayRenameInstances: alerting !== null && (mayRenameInstances(expr) || setsInstance(labels)),
       isHeartbeat: alerting !== null && isHeartbeat(expr),
       reachMs: alerting === null ? 0 : largest([0, ...selectorNeeds(needOf(expr)).map(({ reachMs }) => reachMs)]),
       namesakes,

@@ -595,7 +595,7 @@ export class QueryService {
 
       id = null
       const answer = this.#withStream(stage.answer, coordinator, signal)
-      const { lacks, warnings, infos } = read
+      const { lacks, warnings, infos, completeInstances } = read
       // Add the sources' warnings and infos, if there are some. `vectors` marks a batch, and `values` a rule's result
       if (canBatch || 'vectors' in answer) return answer as T
       return {
@@ -604,6 +604,7 @@ export class QueryService {
         warnings: [...answer.warnings, ...warnings],
         ...('infos' in answer && { infos: [...answer.infos, ...infos] }),
         ...(lacks.length > 0 && { lacks }),
+        ...('values' in answer && completeInstances !== null && { completeInstances }),
       } as T
     } finally {
       // The queries of a failed batch are counted when they run alone

@@ -112,6 +112,8 @@ export class Read {
   #isKnownIncomplete = false
   readonly #warnings = new Set<string>()
   readonly #infos = new Set<string>()
+  /** By the label `instance`: whether all its series could be read. Null unless senders were refused. */
+  #instances: Map<string, boolean> | null = null
 
   constructor(signal: Cancellation, span: Span | null = null) {
     this.signal = signal
@@ -129,6 +131,19 @@ export class Read {
   noteGaps(gaps: Gaps): void {
     for (const text of gaps.warnings()) this.#lacks.add(text)
     if (gaps.isKnownIncomplete) this.#isKnownIncomplete = true
+  }
+
+  /** Adds the instances of one stage. One that is doubtful in any stage is not complete. */
+  noteInstances(current: Iterable<string>, doubtful: Iterable<string>): void {
+    this.#instances ??= new Map()
+    for (const instance of current) this.#instances.getOrInsert(instance, instance !== '')
+    for (const instance of doubtful) this.#instances.set(instance, false)
+  }
+
+  /** The instances that are known to lack no samples of refused senders; null unless senders were refused. */
+  get completeInstances(): ReadonlySet<string> | null {
+    const instances = this.#instances
+    return instances && new Set(instances.keys().filter((instance) => instances.get(instance) === true))
   }
 
   /** The warnings about gaps: samples that could not be read. */

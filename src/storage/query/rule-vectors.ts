@@ -31,6 +31,7 @@ export function vectorOf({
   histograms,
   warnings,
   lacks,
+  completeInstances,
   samples,
   canBatch = true,
 }: VectorResponse): QueryVector & Readonly<{ cost: number }> {
@@ -42,5 +43,6 @@ export function vectorOf({
     cost: costOf(samples),
     ...(histograms && { histograms }),
     ...(lacks && { lacks }),
+    ...(completeInstances && { completeInstances }),
   }
 }

@@ -7,6 +7,7 @@ import type { UnstoredSeries } from '../../../protocols/bus/unstored-samples.ts'
 import { hourMs, minuteMs } from '../../core/base/time/units.ts'
 import { labelPairs, labelsKey, labelValue, type Labels } from '../../core/model/labels.ts'
 import type { Matcher } from '../../core/model/matcher.ts'
+import { Scope } from '../../core/model/scope.ts'
 import type { Queryable, Read } from '../query/queryable.ts'
 import { selectorsOfLeaf } from '../query/unsynced-queryable.ts'
 import type { LeavesRequest } from '../shards/shared/query-protocol.ts'
@@ -36,8 +37,11 @@ type Fault = {
   readonly ownSeries: Set<string>
 }
 
-/** The series of a leaf. Those that are `waiting` have no sample since the refusals, but are not overdue yet. */
-type LeafSeries = Readonly<{ current: Labels[]; waiting: Labels[]; overdue: Labels[] }>
+/**
+ * The series of a leaf. Those that are `waiting` have no sample since the refusals, but are not overdue yet. `stalled`
+ * are those `current` ones that have no recent sample, perhaps because their sender has moved to a full node.
+ */
+type LeafSeries = Readonly<{ current: Labels[]; stalled: Labels[]; waiting: Labels[]; overdue: Labels[] }>
 
 /** After a fault, senders get this share of its length to deliver their backlog, within these bounds. */
 const backlogShareOfFault = 1 / 4
@@ -73,12 +77,13 @@ export class RefusedSenders {
   /**
    * For each leaf, the matchers that leave out the series whose senders are behind. An instance leaves all leaves at
    * once. Otherwise `a unless b` would have a result while only `b` is overdue, because its range is shorter.
+   * Notes in `read` which instances have all their series.
    * @param inMemory the series that memory has for a leaf.
    */
   async exclusionsFor(
     leaves: readonly Leaf[],
     inMemory: (leafIndex: number) => readonly UnstoredSeries[],
-    storage: Pick<Queryable, 'latest'>,
+    storage: Pick<Queryable, 'latest' | 'series'>,
     read: Read,
   ): Promise<Matcher[][]> {
     const byLeaf = await Promise.all(leaves.map((leaf, i) => this.#classify(leaf, inMemory(i), storage, read)))
@@ -91,11 +96,36 @@ export class RefusedSenders {
     const instances = behind.difference(withCurrentSeries).difference(new Set(['']))
     const ofInstances = instances.size === 0 ? [] : [noneOf('instance', instances)]
 
-    return byLeaf.map(({ current, waiting, overdue }) => {
+    const exclusions = byLeaf.map(({ current, waiting, overdue }) => {
       const unwanted = [...overdue, ...waiting.filter(isBehind)]
       const wanted = [...current, ...waiting.filter((labels) => !isBehind(labels))]
       return unwanted.length === 0 ? ofInstances : [...ofInstances, matcherAgainst(unwanted, wanted)]
     })
+
+    const doubtful = await Promise.all(
+      leaves.map((leaf, i) => this.#doubtfulSeries(leaf, byLeaf[i]!, exclusions[i]!, storage, read)),
+    )
+    read.noteInstances(withCurrentSeries, doubtful.flat().map(instanceOf))
+    return exclusions
+  }
+
+  /** The series of a leaf that may lack samples, or that its exclusions leave out. */
+  async #doubtfulSeries(
+    leaf: Leaf,
+    { current, stalled, waiting, overdue }: LeafSeries,
+    exclusions: readonly Matcher[],
+    storage: Pick<Queryable, 'series'>,
+    read: Read,
+  ): Promise<Labels[]> {
+    const { startMs, endMs } = leaf
+    if (this.#fault !== null && endMs < this.#fault.startMs) return []
+
+    // A long range also reaches series whose last sample is from long before the fault. They may be a sender's too
+    const stored = await storage.series({ matchers: selectorsOfLeaf(leaf), startMs, endMs, limit: 0 }, read)
+    const currentKeys = new Set(current.map((labels) => labelsKey(labels)))
+    const unknown = stored.filter((labels) => !currentKeys.has(labelsKey(labels)))
+    const kept = new Scope(exclusions)
+    return [...stalled, ...waiting, ...overdue, ...unknown, ...current.filter((labels) => !kept.includes(labels))]
   }
 
   async #classify(
@@ -106,7 +136,7 @@ export class RefusedSenders {
   ): Promise<LeafSeries> {
     const { lookbackMs } = this.#deps
     const fault = this.#fault
-    const series: LeafSeries = { current: inMemory.map(({ labels }) => labels), waiting: [], overdue: [] }
+    const series: LeafSeries = { current: inMemory.map(({ labels }) => labels), stalled: [], waiting: [], overdue: [] }
     if (fault === null || leaf.endMs < fault.startMs) return series
 
     const range = { startMs: fault.startMs - lookbackMs, endMs: leaf.endMs }
@@ -119,8 +149,10 @@ export class RefusedSenders {
       for (const [i, labels] of allLabels.entries()) {
         const key = labelsKey(labels)
         if (keysInMemory.has(key)) fault.ownSeries.add(key)
-        else if (times[i]! >= fault.refusedUntilMs) series.current.push(labels)
-        else if (times[i]! >= overdueBeforeMs) series[fault.ownSeries.has(key) ? 'current' : 'waiting'].push(labels)
+        else if (times[i]! >= fault.refusedUntilMs) {
+          series.current.push(labels)
+          if (times[i]! < overdueBeforeMs) series.stalled.push(labels)
+        } else if (times[i]! >= overdueBeforeMs) series[fault.ownSeries.has(key) ? 'current' : 'waiting'].push(labels)
         else if (!fault.ownSeries.has(key)) series.overdue.push(labels)
       }
     }

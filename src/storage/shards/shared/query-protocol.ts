@@ -134,6 +134,8 @@ export type VectorResponse = Timings &
     warnings: readonly string[]
     /** Whether the query may run in a `batch`. False if a source had a warning, or the bucket was read. */
     canBatch?: boolean
+    /** See `Read.completeInstances`. */
+    completeInstances?: ReadonlySet<string>
   }>
 export type BatchResponse = Readonly<{ vectors: readonly VectorResponse[] }>
 export type FinalResponse = QueryResponse | VectorResponse | BatchResponse | CostResponse | PlanResponse

@@ -2,7 +2,11 @@
 // there.
 import { expect, it } from 'vitest'
 import { AlertingRule } from '../../../../src/alerting/rules/alerting-rule.ts'
-import { isSureWhereSeen, staysWithinInstances } from '../../../../src/alerting/rules/partial-data.ts'
+import {
+  isSureWhereSeen,
+  mayRenameInstances,
+  staysWithinInstances,
+} from '../../../../src/alerting/rules/partial-data.ts'
 import { readExpression } from '../../../../src/alerting/rules/expression.ts'
 
 const features = {
@@ -166,4 +170,14 @@ it.each([
   ['a or vector(0)', false],
 ])('%s stays within instances: %s', (text, expected) => {
   expect(staysWithinInstances(readExpression(text, features).expr)).toBe(expected)
+})
+
+it.each([
+  ['sum by (instance) (a) < 1', false],
+  ['label_replace(a, "host", "$1", "instance", "(.*):.*")', false],
+  ['label_replace(a, "instance", "$1", "instance", "(.*):.*") > 0', true],
+  ['label_join(a, "instance", ":", "host", "port")', true],
+  ['count_values by (instance) ("instance", a)', true],
+])('%s may rename instances: %s', (text, expected) => {
+  expect(mayRenameInstances(readExpression(text, features).expr)).toBe(expected)
 })
