@@ -107,8 +107,8 @@ async function* routeFaults(port: number, route: Route, section: string, logins:
     const isAllowed = rolesOfSection[section]!.includes(role)
     // It would end the server
     if (isAllowed && route.path === '/-/quit' && route.method !== 'GET') continue
-    // Without users that have a password, this route makes the browser ask for a token
-    if (role === 'stranger' && route.path === '/login') continue
+    // There, 401 asks for a token, or refuses the empty form
+    if (route.path === '/login') continue
     const answer = await call(port, route, headers)
     if (isRefused(answer) === isAllowed) yield `status ${answer.status} for ${role}`
   }
