@@ -103,7 +103,7 @@ describe.skipIf(missing)(`a server with a password, below a path ${missing}`, { 
   it('gets a site only if the blackbox exporter accepts it', async () => {
     const port = await freePort()
     const site = createServer({ key: serverKey, cert: serverCertificate }, (request, response) =>
-      response.writeHead(request.url === '/?a=1&b=2' ? 200 : 503).end(),
+      response.writeHead(request.url === '/a&b' ? 200 : 503).end(),
     )
     site.listen(port, '127.0.0.1')
     onTestFinished(() => site.close().closeAllConnections())
@@ -124,9 +124,15 @@ describe.skipIf(missing)(`a server with a password, below a path ${missing}`, { 
     const adding = (target) => expect.poll(() => promhive(`add ${target}`), { timeout: 60_000 })
     await adding(origin).toMatch(/^1: .*HTTP status 503/)
     await adding(`https://${own.address}`).toMatch(/^1: .*HTTP response to HTTPS client/)
-    await adding(`${origin}/?a=1&b=2#top`).toMatch(/^0: Added .*HTTP status 200, certificate valid until 2126/)
-    await untilCount(`probe_success{job="sites", instance="${origin}/?a=1&b=2"} == 1`, 1)
-    expect(await promhive(`remove ${origin}/?a=1&b=2`)).toMatch(/^0: Removed/)
+    await adding(`${origin}/a&b#top`).toMatch(/^0: Added .*HTTP status 200, certificate valid until 2126/)
+    await untilCount(`probe_success{job="sites", instance="${origin}/a&b"} == 1`, 1)
+    expect(await promhive(`remove ${origin}/a&b`)).toMatch(/^0: Removed/)
+
+    // The address of a probe is visible to every viewer, so a URL with a query gets a check of the server's own
+    expect(await promhive(`add ${origin}/?token=secret --force`)).toMatch(
+      /^0: [^]*\?hidden-[^]* in .*targets\/checks\//,
+    )
+    expect(await promhive(`remove ${origin}/?token=secret`)).toMatch(/^0: Removed/)
   })
 
   it('warns of an exporter given as a site, and keeps sites apart that were appended by hand', async () => {
