@@ -190,9 +190,14 @@ describe.skipIf(work === undefined)(
     it('leads from a notification to a silence through one port', async () => {
       const browser = await startBrowser()
       onTestFinished(() => browser.close())
-      const page = await browser.newPage({ extraHTTPHeaders: { Authorization: `Basic ${btoa(`admin:${password}`)}` } })
+      const page = await browser.newPage()
       const origins = new Set()
       page.on('request', (request) => origins.add(new URL(request.url()).origin))
+      await page.goto(url)
+      await page.getByLabel('User').fill('admin')
+      await page.getByLabel('Password').fill(password)
+      await page.getByRole('button', { name: 'Sign in' }).click()
+      await page.getByRole('navigation').first().waitFor()
       for (const width of [320, 1440]) {
         await page.setViewportSize({ width, height: 1200 })
         await page.goto(url)
@@ -215,7 +220,6 @@ describe.skipIf(work === undefined)(
         .getByRole('button', { name: /^Silence/ })
         .first()
         .click()
-      await page.getByLabel('Your name').fill('Kim')
       await page.getByLabel('Comment').fill('planned')
       await page.getByRole('button', { name: /^Silence for/ }).click()
       await soon('the silence is set', async () => (await silences(monitor)).length === 1)
