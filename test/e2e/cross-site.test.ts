@@ -205,7 +205,7 @@ describe.skipIf(missing !== '')(`access from a browser${missing === '' ? '' : ` 
     await page.getByText('Nothing has been pushed yet').waitFor()
   })
 
-  it('warns of embedded programs that are told to have no password, and keeps their pages', async () => {
+  it('warns of embedded programs that are configured without a password, and keeps their pages', async () => {
     expect(server.log).not.toContain('has no password')
     await server.stop()
     home.write('web.yml', `basic_auth_users: { alice: ${bcrypt.hashSync('secret', 4)} }`)

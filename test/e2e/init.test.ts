@@ -122,7 +122,7 @@ it('writes nothing if a file exists, if the test notification fails, or if nobod
   expect([readdirSync(directory), existsSync(join(directory, 'elsewhere'))]).toEqual([['rules.yml'], false])
 })
 
-it('opens an Alertmanager without a password to other machines only if told', async () => {
+it('opens an Alertmanager without a password to other machines only with a flag', async () => {
   const directory = join(newDirectory(), 'new')
   const initialize = (...flags) =>
     init(directory, ['--ports=', '--no-notifications', '--alertmanager.web.listen-address=:9093', ...flags])

@@ -33,8 +33,8 @@ export function mergeState(disk: Disk, nodeDirectories: readonly string[], desti
   for (const file of [...entryFiles, incidentsFile]) mergeFile(file, (contents) => Buffer.concat(contents))
   mergeFile(pushedGroupsFile, mergePushedGroups)
 
-  // This file says to which node each target on loopback belongs. Of it and of the retention, the first node's copy is
-  // taken
+  // This file says to which node each target on loopback belongs. The backup takes it, and the retention, from
+  // only one node
   mergeFile(targetOwnersFile, ([first]) => first!)
   mergeFile(retentionFile, ([first]) => first!)
 

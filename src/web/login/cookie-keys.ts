@@ -49,7 +49,7 @@ export function cookieKeys(
  * Returns a function that gives the hive's secret, or else a random one from the file. The file is read or created on
  * first use, when the program has locked its directory. If the write fails for lack of a resource such as disk space,
  * each later use tries again.
- * @param onUnstored is told why the first attempt to write the file has failed.
+ * @param onUnstored is called with the reason if the first attempt to write the file fails.
  */
 export function ownSecretOf({ shared, path }: OwnSecret, onUnstored: (why: string) => void): () => string {
   let secret: string | null = null

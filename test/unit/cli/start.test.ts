@@ -60,7 +60,7 @@ it('listens on all addresses only if the web configuration has users', () => {
   expect(planStart(['--web.listen-address=:9090'], path).kind).toBe('serve')
 })
 
-it('lets other machines reach an Alertmanager without a password only if told, or if the server is in use', () => {
+it('lets other machines reach an Alertmanager without a password only with a flag, or if the server has data', () => {
   const { path, flags } = initialized()
   const onAllAddresses = '--alertmanager.web.listen-address=:9093'
   const problem = { kind: 'problem', text: expect.stringContaining('Alertmanager at :9093 without a password') }
