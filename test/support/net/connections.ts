@@ -92,7 +92,8 @@ export function writeCertificates(directory: string): void {
   const names = '-addext subjectAltName=DNS:localhost,DNS:*.lan,IP:127.0.0.1,IP:::1'
   const signed = '-CA ca.crt -CAkey ca.key -addext authorityKeyIdentifier=none -addext subjectKeyIdentifier=none'
   make('former', 'ca', authority)
-  make('ca', 'ca', authority)
+  // It outlasts what it signs, whichever second each is made in
+  make('ca', 'ca', `${authority} -days 60`)
   make('web', 'web', `${signed} ${names}`)
   make('identified', 'web', `-CA ca.crt -CAkey ca.key -addext authorityKeyIdentifier=keyid ${names}`)
   make('namesake', 'ca', `${signed} ${names}`)
