@@ -15,7 +15,9 @@ import { freePort, installed, missingPrograms, temporaryDirectory } from '../sup
 import { node, program, root } from '../support/server.ts'
 
 function init(directory, flags, input = '') {
-  const addresses = ['--web.listen-address=:19090', '--alertmanager.web.listen-address=127.0.0.1:19093']
+  const isGiven = (usual) => flags.some((flag) => flag.split('=')[0] === usual.split('=')[0])
+  const usualAddresses = ['--web.listen-address=:19090', '--alertmanager.web.listen-address=127.0.0.1:19093']
+  const addresses = usualAddresses.filter((flag) => !isGiven(flag))
   return new Promise((resolve) => {
     const done = (error, stdout, stderr) => resolve({ code: error?.code ?? 0, output: stdout + stderr })
     execFile(node, [program, 'init', directory, ...addresses, ...flags], done).stdin.end(input)

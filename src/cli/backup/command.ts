@@ -1,10 +1,11 @@
 // The command lines of `promhive backup` and `promhive restore`. Exit codes: 0 success, 1 failure.
 import { Command } from 'commander'
+import { onlyOnce } from '../tool/only-once.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
 import type { BackupFlags } from './back-up.ts'
 
 export function backupCommand(io: ToolIo, setExitCode: (code: number) => void): Command {
-  return new Command('promhive backup')
+  const command = new Command('promhive backup')
     .description(
       'Saves the configuration and all data of the server in this directory, or else of the service. ' +
         'The server may run or be stopped. On a node, it saves the data of the whole hive.',
@@ -18,6 +19,7 @@ export function backupCommand(io: ToolIo, setExitCode: (code: number) => void): 
       const { backUpInstallation } = await import('./back-up.ts')
       setExitCode(await backUpInstallation(destination, flags, io))
     })
+  return onlyOnce(command)
 }
 
 export function restoreCommand(io: ToolIo, setExitCode: (code: number) => void): Command {

@@ -11,6 +11,7 @@ import { printReport } from './report.ts'
 import { runScenario, type Result, type Scenario } from '../../simulation/chaos/scenario.ts'
 import { scenarios } from '../../simulation/chaos/scenarios.ts'
 import { readableDefaults } from '../tool/readable-defaults.ts'
+import { onlyOnce } from '../tool/only-once.ts'
 
 type Options = Readonly<{
   list?: true
@@ -42,7 +43,7 @@ const collect =
   (text: string, earlier: readonly T[]): T[] => [...earlier, read(text)]
 
 export function commandLine(): Command {
-  return new Command('promhive chaos')
+  const command = new Command('promhive chaos')
     .description(
       'Starts test hives on this machine, injects faults, and reports the results. All files are in a temporary directory, and all programs listen on loopback; other programs are not affected.',
     )
@@ -68,6 +69,7 @@ export function commandLine(): Command {
     .exitOverride()
     .configureHelp(readableDefaults)
     .showHelpAfterError('Try --help.')
+  return onlyOnce(command, { repeatable: ['--node', '--pid'] })
 }
 
 function parse(argv: readonly string[]): { names: readonly string[]; options: Options } {

@@ -1,5 +1,6 @@
 // The command line of `promhive init`. Exit codes: 0 success, 1 nothing was written, or the service does not start.
 import { Command, Option } from 'commander'
+import { onlyOnce } from '../tool/only-once.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
 import { defaultDownAfterMs } from '../../server/targets/alerts.ts'
 import { destinationKinds, notificationServices } from './destinations.ts'
@@ -68,7 +69,7 @@ export function initCommand(io: ToolIo, setExitCode: (code: number) => void): Co
     )
     .optionsGroup('Notifications:')
 
-  return withDestinationFlags(program)
+  withDestinationFlags(program)
     .addOption(new Option('--no-notifications', 'notify nobody, and do not ask').conflicts(destinationKinds))
     .option('--heartbeat <url>', 'send a request every minute to a service that notifies you when these stop')
     .option('--no-test', 'send no test notification')
@@ -111,4 +112,5 @@ export function initCommand(io: ToolIo, setExitCode: (code: number) => void): Co
       const { initialize } = await import('./init.ts')
       setExitCode(await initialize(directory, flags, io))
     })
+  return onlyOnce(program, { advice: 'Afterwards, `promhive notify add` adds more channels of notifications.' })
 }

@@ -1,6 +1,7 @@
 // The command lines of `promhive join`, `promhive cluster invite` and `promhive cluster pull`. Exit codes: 0 success, 1
 // failure.
 import { Command, Option } from 'commander'
+import { onlyOnce } from '../tool/only-once.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
 import type { InviteFlags } from './invite.ts'
 import type { JoinFlags } from './join.ts'
@@ -33,7 +34,7 @@ async function runOnThisMachine(
 }
 
 export function joinCommand(io: ToolIo): Command {
-  return withNodeChoices(new Command('promhive join'))
+  const command = withNodeChoices(new Command('promhive join'))
     .description(
       'As root: checks this machine, copies the configuration from a member of a hive, and starts a service that joins the hive. ' +
         'It asks for the secret that `promhive cluster invite` prints.',
@@ -55,6 +56,7 @@ export function joinCommand(io: ToolIo): Command {
         join(member, flags, deps),
       )
     })
+  return onlyOnce(command, { repeatable: ['--copy-into'] })
 }
 
 /** Adds `invite` and `pull` to `promhive cluster`. Both act on this machine's systemd service. */

@@ -2,11 +2,12 @@
 // run.
 import { Command, Option } from 'commander'
 import type { MigrateFlags } from './plan.ts'
+import { onlyOnce } from '../tool/only-once.ts'
 
 export function migrateCommand(): Command {
   // A flag that applies only to the move itself, and not to --back or --finish
   const forMove = (flags: string, help: string): Option => new Option(flags, help).conflicts(['back', 'finish'])
-  return new Command('promhive migrate')
+  const command = new Command('promhive migrate')
     .description(
       'Replaces the running systemd services of Prometheus and Alertmanager by Promhive, with their flags, samples and silences. ' +
         'Their data stays unchanged, and they run again if Promhive does not start or shows differences. ' +
@@ -46,4 +47,5 @@ export function migrateCommand(): Command {
       const { migrate } = await import('./migrate.ts')
       await migrate(processContext(), flags)
     })
+  return onlyOnce(command)
 }

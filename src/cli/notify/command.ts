@@ -1,7 +1,7 @@
 // The command line of `promhive notify`. The exit code is 1 if it refuses a change, or if a test or a reload fails.
 import { Command, Option } from 'commander'
-import { PromhiveError } from '../../core/base/errors.ts'
 import { withDestinationFlags } from '../init/command.ts'
+import { onlyOnce } from '../tool/only-once.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
 import type { AddFlags } from './add.ts'
 import type { ChannelFlags } from './notify.ts'
@@ -74,18 +74,5 @@ export function notifyCommand(io: ToolIo, setExitCode: (code: number) => void): 
       setExitCode(await (await import('./notify.ts')).remove(name, flags, io)),
     )
 
-  const options = program.commands.flatMap((command) => command.options)
-  for (const option of options.filter(({ required }) => required)) option.argParser(onlyOnce(option))
-  return program
+  return onlyOnce(program, { advice: 'Repeat the command for other values.' })
 }
-
-/**
- * Commander would keep only the last value, so that the first address or machine is left out unnoticed. Its own error
- * for a value would print that, although it may be secret.
- */
-const onlyOnce =
-  ({ long }: Option) =>
-  (value: string, previous: string | undefined): string => {
-    if (previous === undefined) return value
-    throw new PromhiveError('BAD_REQUEST', `Give ${long} once, and repeat the command for other values.`)
-  }

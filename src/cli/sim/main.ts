@@ -9,6 +9,7 @@ import { liveHive, shrink, type HiveLife } from '../../simulation/hive-life.ts'
 import { liveManagedHive } from '../../simulation/managed/managed-life.ts'
 import { natsAwayPlan, planOf, sizesOf, type HivePlan } from '../../simulation/plan.ts'
 import { parseScripts, printScript } from '../../simulation/script.ts'
+import { onlyOnce } from '../tool/only-once.ts'
 
 /** Events are shown from this long before a broken guarantee until this long after it. */
 const shownSeconds = 15
@@ -52,7 +53,7 @@ function readScriptFile(path: string): Options['script'] {
 }
 
 export function commandLine(): Command {
-  return new Command('promhive sim')
+  const command = new Command('promhive sim')
     .description(
       'Simulates hives of three nodes and two Alertmanagers in virtual time. They run the code of the server; the seed determines the faults. Nothing outside this process is affected.',
     )
@@ -85,6 +86,7 @@ export function commandLine(): Command {
     .allowExcessArguments(false)
     .exitOverride()
     .showHelpAfterError('Try --help.')
+  return onlyOnce(command)
 }
 
 function parse(argv: readonly string[]): Options {

@@ -5,6 +5,7 @@ import { PromhiveError } from '../../core/base/errors.ts'
 import { defaultUrl, directoryArguments } from '../init/local-service.ts'
 import { olderSetupAdvice } from '../init/older-setup.ts'
 import { flagsProblem, startFile } from '../init/start-file.ts'
+import { onlyOnce } from '../tool/only-once.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
 import type { DismissFlags } from './dismiss.ts'
 import type { StatusFlags } from './status.ts'
@@ -13,7 +14,7 @@ import type { StatusFlags } from './status.ts'
 const noLoginFile = ''
 
 export function statusCommand(io: ToolIo): Command {
-  return new Command('promhive status')
+  const command = new Command('promhive status')
     .description('Shows which targets of a running server are down, which alerts fire, and what else is wrong.')
     .exitOverride()
     .showHelpAfterError('Try --help.')
@@ -23,10 +24,11 @@ export function statusCommand(io: ToolIo): Command {
       const { printStatus } = await import('./status.ts')
       await printStatus(flags, io)
     })
+  return onlyOnce(command)
 }
 
 export function dismissCommand(io: ToolIo): Command {
-  return new Command('promhive dismiss')
+  const command = new Command('promhive dismiss')
     .description('Says that what a blind spot misses is gone on purpose. If it returns, it is expected again.')
     .exitOverride()
     .showHelpAfterError('Try --help.')
@@ -38,6 +40,7 @@ export function dismissCommand(io: ToolIo): Command {
       const { dismiss } = await import('./dismiss.ts')
       await dismiss(ids, flags, io)
     })
+  return onlyOnce(command)
 }
 
 export function checkCommand(io: ToolIo, setExitCode: (code: number) => void): Command {

@@ -33,6 +33,7 @@ import {
 import { isDrainComplete } from './drain-progress.ts'
 import { okToStop } from './cluster/ok-to-stop.ts'
 import { giveToOwner, restoreBackup, retentionNotice, targetOwnersNotice } from './restore-backup.ts'
+import { onlyOnce } from './only-once.ts'
 import { isInteractive, progressBar, sleep, toolPorts, type ToolIo } from './tool-io.ts'
 import { printVerification, verify } from './verify.ts'
 import { addServiceVerbs } from '../join/commands.ts'
@@ -192,7 +193,7 @@ export function clusterCommands(io: ToolIo, setExitCode: (code: number) => void)
     'Pauses the evaluation of a rule group. Its alerts stay as they are.',
     (hive, [group, file = ''], { for: duration = '' }) => hive.pauseGroup(group!, file, duration),
   ).option(...pauseFor)
-  return program
+  return onlyOnce(program, { repeatable: ['--copy-into'] })
 }
 
 /** The parameters that select targets. The job is sent twice: servers before release 0.5.0 know only `scrapePool`. */

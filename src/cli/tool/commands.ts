@@ -29,6 +29,7 @@ import { discoveryPorts, sleep, toolPorts, type ToolIo } from './tool-io.ts'
 import { tsdbCommands } from './tsdb/commands.ts'
 import { defaultUrl } from '../init/local-service.ts'
 import { environmentOf, expandEnvOption, type ExpandEnvFlag } from './expand-env-option.ts'
+import { onlyOnce } from './only-once.ts'
 import { readableDefaults } from './readable-defaults.ts'
 
 const knownFeatures: ReadonlySet<string> = new Set([
@@ -100,8 +101,17 @@ export function toolCommands(io: ToolIo, setExitCode: (code: number) => void): C
     program,
     io,
   )
+
+  for (const command of ownVerbsOf(program))
+    onlyOnce(command, { repeatable: ['--header', '--match', '--id', '--label', '--from', '--to'] })
   return program
 }
+
+/** The verbs and groups that take values, and that promtool does not have. */
+const ownNames = ['backtest', 'bucket', 'changes', 'costs', 'dashboards', 'reload', 'repair-resets', 'retention', 'url']
+
+const ownVerbsOf = (parent: Command): Command[] =>
+  parent.commands.flatMap((command) => (ownNames.includes(command.name()) ? [command] : ownVerbsOf(command)))
 
 /** Commands without a group that help to set up and run a server. */
 function setupCommands(program: Command, verb: Verb, io: ToolIo): void {

@@ -1,5 +1,6 @@
 // The command lines of `promhive user`. Exit codes: 0 success, 1 failure.
 import { Argument, Command, Option } from 'commander'
+import { onlyOnce } from '../tool/only-once.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
 import { roleNames, type Role } from './roles.ts'
 import type { UserFlags } from './user.ts'
@@ -41,5 +42,5 @@ export function userCommand(io: ToolIo): Command {
   verb('remove <name>', 'Removes the password and the rights of a user, at once.').action(
     async (name: string, flags: UserFlags) => (await load()).removeUser(name, flags, io),
   )
-  return program
+  return onlyOnce(program)
 }
