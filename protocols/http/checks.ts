@@ -12,6 +12,8 @@ export const checkMetrics = {
   error: 'promhive_check_error',
   /** 1, with the label `cause`. It exists only while the check fails or cannot run. */
   cause: 'promhive_check_cause',
+  /** The whole lifetime of the certificate whose expiry `probe_ssl_last_chain_expiry_timestamp_seconds` has. */
+  certificateLifetime: 'promhive_check_certificate_lifetime_seconds',
   /** When a cron job will count as late. */
   deadline: 'promhive_check_deadline_timestamp_seconds',
   /** How much of that deadline a cron job has gained because the server was down; usually 0. */

@@ -49,7 +49,14 @@ export type Handshake = Readonly<{
   version: string
   /** When each certificate that the server has sent expires, beginning with its own. */
   expiriesMs: readonly number[]
+  /**
+   * The certificate that expires first in the verified chain, which includes the trusted root. If any certificate is
+   * accepted, it is the server's own. Null if the server has sent none.
+   */
+  firstToExpire: Validity | null
 }>
+
+export type Validity = Readonly<{ startMs: number; endMs: number }>
 
 export type PageProbe = Probe & Readonly<{ redirects: number; response: PageResponse | null }>
 

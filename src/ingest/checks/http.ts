@@ -25,7 +25,7 @@ const textMissing = 'text missing'
 
 export async function checkPage(
   check: HttpCheck,
-  { prober, clock, readSecretFile }: CheckPorts,
+  { prober, readSecretFile }: CheckPorts,
   options: HttpClientOptions,
   limits: ProbeLimits,
 ): Promise<CheckResult> {
@@ -47,8 +47,10 @@ export async function checkPage(
   )
 
   const verdict = judge(check, probe, search)
+  // The expiry of only the first servers on the way would pass for a renewal of the last one's certificate
+  const hasMissedServer = probe.redirects > 0 && probe.response === null
   const metrics: CheckMetric[] = [
-    ...probeMetrics(probe, clock.nowMs()),
+    ...probeMetrics(hasMissedServer ? { ...probe, handshakes: [] } : probe),
     ...pageMetrics(probe),
     ['probe_failed_due_to_regex', verdict.cause === textMissing ? 1 : 0],
   ]

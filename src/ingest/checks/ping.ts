@@ -24,7 +24,7 @@ export async function checkPing(check: PingCheck, ports: CheckPorts, limits: Pro
   return {
     ...verdict,
     metrics: [
-      ...probeMetrics(lookup, ports.clock.nowMs()),
+      ...probeMetrics(lookup),
       ['probe_icmp_duration_seconds', resolveMs / 1000, ['phase', 'resolve']],
       ['probe_icmp_duration_seconds', roundTripMs / 1000, ['phase', 'rtt']],
     ],

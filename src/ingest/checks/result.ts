@@ -2,7 +2,7 @@
 import { checkMetrics, type CheckKind } from '../../../protocols/http/checks.ts'
 import { appendAll } from '../../core/base/append-all.ts'
 import { smallest } from '../../core/base/extremes.ts'
-import { localCauses, type Handshake, type Probe } from '../../core/ports/prober.ts'
+import { localCauses, type Probe, type Validity } from '../../core/ports/prober.ts'
 
 export type CheckResult = Readonly<{
   /** `error`: this server could not run the check, which says nothing about what it checks. */
@@ -38,7 +38,8 @@ export const checkMetricHelp = {
   probe_http_last_modified_timestamp_seconds: 'The Last-Modified of the last response.',
   probe_failed_due_to_regex: 'Whether the check has failed because the keyword is missing.',
   probe_ssl_earliest_cert_expiry: 'When the first of the certificates that were sent expires.',
-  probe_ssl_last_chain_expiry_timestamp_seconds: 'The same, without authorities that have already expired.',
+  probe_ssl_last_chain_expiry_timestamp_seconds: 'When the first certificate of the verified chain expires.',
+  [checkMetrics.certificateLifetime]: 'The whole lifetime of the certificate that expires first in the verified chain.',
   probe_tls_version_info: 'The version of TLS of the last connection.',
   probe_icmp_duration_seconds: 'How long the lookup and the round trip of a ping took.',
   [checkMetrics.info]: 'The kind of the check.',
@@ -67,34 +68,35 @@ export function verdictOfFailure({ failure }: Probe): Verdict | null {
 }
 
 /** The metrics that all probes have. */
-export function probeMetrics({ phasesMs, ip, handshakes }: Probe, nowMs: number): CheckMetric[] {
+export function probeMetrics(probe: Probe): CheckMetric[] {
+  const { phasesMs, ip, handshakes } = probe
   const ipVersion = ip.includes(':') ? 6 : 4
   const metrics: CheckMetric[] = [
     ['probe_dns_lookup_time_seconds', phasesMs.resolve / 1000],
     ['probe_ip_protocol', ip === '' ? 0 : ipVersion],
   ]
-  const earliestMs = earliestExpiryMs(handshakes)
-  if (earliestMs === null) return metrics
+  const certificate = firstToExpire(probe)
+  if (certificate === null) return metrics
 
-  // Servers often still send an expired authority, which clients do not need
-  const neededMs = handshakes.flatMap(({ expiriesMs }) => expiriesMs.filter((ms, i) => i === 0 || ms > nowMs))
   return [
     ...metrics,
-    ['probe_ssl_earliest_cert_expiry', earliestMs / 1000],
-    ['probe_ssl_last_chain_expiry_timestamp_seconds', smallest(neededMs) / 1000],
+    ['probe_ssl_earliest_cert_expiry', smallest(handshakes.flatMap(({ expiriesMs }) => expiriesMs)) / 1000],
+    ['probe_ssl_last_chain_expiry_timestamp_seconds', certificate.endMs / 1000],
+    [checkMetrics.certificateLifetime, (certificate.endMs - certificate.startMs) / 1000],
     ['probe_tls_version_info', 1, ['version', handshakes.at(-1)!.version]],
   ]
 }
 
 /** For the end of a `detail`; '' without TLS. */
-export function describeCertificate({ handshakes }: Probe): string {
-  const expiryMs = earliestExpiryMs(handshakes)
-  return expiryMs === null ? '' : `, certificate valid until ${new Date(expiryMs).toISOString().slice(0, 10)}`
+export function describeCertificate(probe: Probe): string {
+  const expiryMs = firstToExpire(probe)?.endMs
+  return expiryMs === undefined ? '' : `, certificate valid until ${new Date(expiryMs).toISOString().slice(0, 10)}`
 }
 
-function earliestExpiryMs(handshakes: readonly Handshake[]): number | null {
-  const earliestMs = smallest(handshakes.flatMap(({ expiriesMs }) => expiriesMs))
-  return Number.isFinite(earliestMs) ? earliestMs : null
+/** Visitors need the certificate of each server on the way of the redirects. */
+function firstToExpire({ handshakes }: Probe): Validity | null {
+  const candidates = handshakes.flatMap((handshake) => handshake.firstToExpire ?? [])
+  return candidates.toSorted((a, b) => a.endMs - b.endMs)[0] ?? null
 }
 
 /** @param kind null if even that is invalid. */

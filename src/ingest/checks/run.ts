@@ -27,12 +27,12 @@ function runByKind(check: NetworkCheck, ports: CheckPorts, settings: CheckSettin
 
 async function checkPort(
   check: TcpCheck | TlsCheck,
-  { prober, clock }: CheckPorts,
+  { prober }: CheckPorts,
   options: HttpClientOptions,
   limits: ProbeLimits,
 ): Promise<CheckResult> {
   const tls = check.kind === 'tls' ? { options, isInsecure: check.isInsecure } : null
   const probe = await prober.connect({ host: check.host, port: check.port }, tls, limits)
   const verdict = verdictOfFailure(probe) ?? up(`accepts connections${describeCertificate(probe)}`)
-  return { ...verdict, metrics: probeMetrics(probe, clock.nowMs()) }
+  return { ...verdict, metrics: probeMetrics(probe) }
 }

@@ -50,7 +50,7 @@ export function nodeProber({ environment, lookup = machineLookup }: NodeProberOp
           throw thrown
         })
         // No protocol is offered, because servers of mail or databases refuse those of HTTP
-        trace.noteReady(tls === null ? socket : await deadline.within(handshake(socket, tls, [target.host])))
+        trace.noteReady(tls === null ? socket : await deadline.within(handshake(socket, tls, [target.host])), tls)
       }),
 
     async get(request, { timeoutMs, signal }) {

@@ -9,7 +9,9 @@ const chosenSites = '{instance=~"$instance"}'
 /** 1 or 0 for each site. */
 const success = `probe_success${chosenSites}`
 /** Uses the last day's value, because a failed probe reports no certificate, although its expiry may be the cause. */
-const certificateExpiry = `last_over_time(probe_ssl_earliest_cert_expiry${chosenSites}[1d])`
+const lastSeen = (metric: string): string => `last_over_time(${metric}${chosenSites}[1d])`
+/** A blackbox exporter that accepts any certificate has no verified chain, and reports a negative time for it. */
+const certificateExpiry = `(${lastSeen('probe_ssl_last_chain_expiry_timestamp_seconds')} > 0 or ${lastSeen('probe_ssl_earliest_cert_expiry')})`
 const secondsLeft = `${certificateExpiry} - time() and ${success}`
 const responseTime = `probe_duration_seconds${chosenSites} and ${success} == 1`
 /** A quarter of the grid's 24 columns. */

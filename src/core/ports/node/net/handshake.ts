@@ -18,6 +18,8 @@ import { EofError } from './errors.ts'
 export type TlsConnect = Readonly<{
   secureContext: SecureContext
   rejectUnauthorized: boolean
+  /** The certificates that the context trusts, as PEM; undefined for those of Node. */
+  authorities?: readonly string[] | undefined
   /** Replaces the host's name. */
   servername?: string
   /** The SHA-256 fingerprint of a certificate that is accepted without an authority. */

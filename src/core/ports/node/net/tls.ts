@@ -127,7 +127,10 @@ export class TlsSource {
 
   #build(): TlsConnect {
     const options = this.#options
-    if (options === undefined) return { secureContext: this.#roots.context(), rejectUnauthorized: true }
+    if (options === undefined) {
+      const authorities = authoritiesOf(this.#roots.options())
+      return { secureContext: this.#roots.context(), rejectUnauthorized: true, authorities }
+    }
     const { caFile, certFile, keyFile, minVersion, maxVersion, insecureSkipVerify } = options
 
     // Each is the inline text, or else the content of the file; '' if neither is set
@@ -165,11 +168,15 @@ export class TlsSource {
     return {
       secureContext,
       rejectUnauthorized: !insecureSkipVerify,
+      authorities: authoritiesOf(context),
       ...(options.knownCertificate !== undefined && { trustedFingerprint: options.knownCertificate }),
       ...(options.serverName !== '' && { servername: options.serverName }),
     }
   }
 }
+
+/** This file always gives `ca` as a list of PEM texts. */
+const authoritiesOf = ({ ca }: SecureContextOptions) => ca as readonly string[] | undefined
 
 function createContext(options: SecureContextOptions, errorPrefix: string): SecureContext {
   try {

@@ -46,7 +46,7 @@ export class PageVisit implements Transport {
 
     const pool = new ConnectionPool(trace.dial)
     pool.onConnected = (socket) => {
-      trace.noteReady(socket, { hasTls: url.protocol === 'https:' })
+      trace.noteReady(socket, route.layers?.tls ?? null)
       trace.begin('processing')
     }
 

@@ -1,13 +1,14 @@
 // Follows the connections of one probe: measures their phases, notes their certificates, and closes them at the end.
-import type { X509Certificate } from 'node:crypto'
 import type { Socket } from 'node:net'
-import { TLSSocket } from 'node:tls'
+import type { TLSSocket } from 'node:tls'
 import type { Handshake, Probe, ProbePhase } from '../../prober.ts'
 import type { Dial } from '../http/counts.ts'
 import { dial } from '../net/dial.ts'
 import { failureReason } from '../net/errors.ts'
+import type { TlsConnect } from '../net/handshake.ts'
 import type { HostLookup } from '../net/lookup.ts'
 import { causeOf } from './causes.ts'
+import { handshakeOf } from './certificates.ts'
 
 export class ProbeTrace {
   readonly #lookup: HostLookup
@@ -64,9 +65,9 @@ export class ProbeTrace {
   }
 
   /** To be called when a connection has passed its proxy and its TLS handshake, if it has these. */
-  noteReady(socket: Socket, { hasTls = socket instanceof TLSSocket } = {}): void {
+  noteReady(socket: Socket, tls: TlsConnect | null): void {
     this.#sockets.push(socket)
-    if (hasTls) this.#handshakes.push(handshakeOf(socket as TLSSocket))
+    if (tls !== null) this.#handshakes.push(handshakeOf(socket as TLSSocket, tls))
     // Without TLS, the time since the connection was established is that of a proxy's tunnel, or next to none
     else this.#phase = 'connect'
     this.begin(null)
@@ -75,15 +76,4 @@ export class ProbeTrace {
   closeConnections(): void {
     for (const socket of this.#sockets.splice(0).reverse()) socket.destroy()
   }
-}
-
-function handshakeOf(socket: TLSSocket): Handshake {
-  const expiriesMs: number[] = []
-  let certificate: X509Certificate | undefined = socket.getPeerX509Certificate()
-  for (; certificate !== undefined; certificate = certificate.issuerCertificate)
-    expiriesMs.push(certificate.validToDate.getTime())
-
-  // OpenSSL writes `TLSv1.3`, and `TLSv1` for 1.0
-  const [major, minor = '0'] = (socket.getProtocol() ?? '').replace('TLSv', '').split('.')
-  return { version: `TLS ${major}.${minor}`, expiriesMs }
 }
