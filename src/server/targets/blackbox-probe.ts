@@ -54,7 +54,9 @@ function summarizeProbe(text: string): SiteCheck {
     return Number(value ?? 0)
   }
   const status = valueOf('probe_http_status_code')
-  const expirySeconds = valueOf('probe_ssl_earliest_cert_expiry')
+  // A module that accepts any certificate has no verified chain, and reports a negative time for it
+  const chainSeconds = valueOf('probe_ssl_last_chain_expiry_timestamp_seconds')
+  const expirySeconds = chainSeconds > 0 ? chainSeconds : valueOf('probe_ssl_earliest_cert_expiry')
   const certificate = expirySeconds === 0 ? '' : `, certificate valid until ${printDay(expirySeconds)}`
   if (valueOf('probe_success') === 1) return { isUp: true, detail: `HTTP status ${status}${certificate}` }
 
