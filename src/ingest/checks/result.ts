@@ -13,6 +13,10 @@ export type CheckResult = Readonly<{
   detail: string
   /** The measurements, without the metrics that follow from `state` and `cause`. */
   metrics: readonly CheckMetric[]
+  /** The response time, if it is not the duration of the whole check. */
+  responseMs?: number
+  /** Why a check that is up may not show an outage, for the person who adds it. */
+  warning?: string
 }>
 export type Verdict = Omit<CheckResult, 'metrics'>
 
@@ -25,7 +29,7 @@ export type CheckMetric = readonly [
 /** The names that begin with `probe_` are those of the blackbox exporter, for which dashboards and rules exist. */
 export const checkMetricHelp = {
   probe_success: 'Whether the check has succeeded.',
-  probe_duration_seconds: 'How long the check took.',
+  probe_duration_seconds: 'How long the check took; for a successful ping, its round trip.',
   probe_dns_lookup_time_seconds: 'How long the lookup of names took.',
   probe_ip_protocol: 'The version of IP that was used: 4 or 6, or 0 if no address was reached.',
   probe_http_status_code: 'The status of the last response, or 0 if there was none.',

@@ -15,7 +15,7 @@ export type CheckSettings = ProbeLimits & Readonly<{ http?: HttpClientOptions }>
 export async function runCheck(check: NetworkCheck, ports: CheckPorts, settings: CheckSettings): Promise<CheckResult> {
   const startMs = ports.clock.monotonicMs()
   const result = await runByKind(check, ports, settings)
-  const seconds = (ports.clock.monotonicMs() - startMs) / 1000
+  const seconds = (result.responseMs ?? ports.clock.monotonicMs() - startMs) / 1000
   return { ...result, metrics: [['probe_duration_seconds', seconds], ...result.metrics] }
 }
 

@@ -23,6 +23,7 @@ it.each([
   [1, start + lost, '', 'down', 'no reply'],
   [1, `${start}1 packets transmitted, 0 packets received, 100% packet loss\n`, '', 'down', 'no reply'],
   [1, `${start}From 10.9.0.1 icmp_seq=1 Destination Host Unreachable\n${lost}`, '', 'down', 'unreachable'],
+  [1, `${start}From 10.9.0.1 icmp_seq=1 Time to live exceeded\n${lost}`, '', 'down', 'unreachable'],
   [2, '', 'ping: connect: Network is unreachable\n', 'down', 'unreachable'],
   [2, '', 'ping: socktype: SOCK_RAW\nping: socket: Operation not permitted\n', 'error', 'no permission to ping'],
   [1, start, 'ping: permission denied (are you root?)\n', 'error', 'no permission to ping'],
@@ -33,6 +34,24 @@ it.each([
   const run = vi.fn(async () => ({ exitCode, output, errors }))
   expect(await pingWith({ run })).toMatchObject({ state, cause })
   expect(run.mock.calls).toMatchObject([[{ command: 'ping', args: ['-n', '-c', '1', '-W', '9', '127.0.0.1'] }]])
+})
+
+const redirected = {
+  exitCode: 1,
+  output: `${start}From 10.9.0.1 icmp_seq=1 Redirect Host(New nexthop: 10.9.0.2)\n1 packets transmitted, 0 received, +1 errors\n`,
+  errors: '',
+}
+const replied = { exitCode: 0, output: `${start}64 bytes from 127.0.0.1: icmp_seq=1 ttl=64 time=250 ms\n`, errors: '' }
+
+it.each([0, 1, 2])('reports the round trip as the response time, after %i runs with only redirects', async (runs) => {
+  const results = [...Array(runs).fill(redirected), replied]
+  const { state, metrics } = await pingWith({ run: async () => results.shift() })
+  expect(state).toBe('up')
+  expect(metrics).toContainEqual(['probe_duration_seconds', 0.25])
+})
+
+it('does not take redirects for a reply', async () => {
+  expect(await pingWith({ run: async () => redirected })).toMatchObject({ state: 'down', cause: 'no reply' })
 })
 
 it('reports a missing program, and no dead host', async () => {
