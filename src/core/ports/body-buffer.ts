@@ -130,6 +130,8 @@ export class BodyBuffer {
   onHead: ((head: ResponseHead) => void) | null = null
   /** If true, a compressed body is stored as it was sent, so that the buffer's owner can decompress it in pieces. */
   readonly takesCompressed: boolean = false
+  /** If true, an invalid header line is skipped as in browsers, unless it says where the body ends. */
+  readonly skipsInvalidHeaders: boolean = false
 
   constructor(memory: BodyMemory | null = null) {
     this.#memory = memory

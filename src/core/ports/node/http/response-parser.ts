@@ -48,6 +48,7 @@ const SPACE = 32
  * which is harmless because no caller looks one up.
  */
 const headerPattern = /^([!#$%&'*+\-.^_`|~0-9A-Za-z ]+):([\t\x20-\x7e\x80-\xff]*)$/
+const framingHeader = /^\s*(?:content-length|transfer-encoding)\s*:/i
 const notAscii = /[\x80-\xff]/
 
 export class ResponseReader {
@@ -240,7 +241,7 @@ export class ResponseReader {
     const firstCharacter = line.charCodeAt(0)
     if (firstCharacter === SPACE || firstCharacter === TAB) {
       // A folded header, which continues the previous line
-      if (this.#lastHeader === null) throw malformedHeader(line)
+      if (this.#lastHeader === null) return this.#skipInvalidHeader(line)
       const repeated = this.#repeated.at(-1)
       if (repeated?.key === this.#lastHeader) repeated.text = joinFolded(repeated.text, line)
       else this.headers[this.#lastHeader] = joinFolded(this.headers[this.#lastHeader]!, line)
@@ -249,11 +250,18 @@ export class ResponseReader {
 
     this.#headerCount++
     if (this.#headerCount > headersMax) throw new Error('net/http: server response headers exceeded the limit')
-    const { key, text } = headerCache.get(line) ?? readHeader(line)
+    const header = headerCache.get(line) ?? readHeader(line)
+    if (header === null) return this.#skipInvalidHeader(line)
+    const { key, text } = header
     this.#lastHeader = key
     if (this.headers[key] === undefined) this.headers[key] = text
     else if (this.#repeated === emptyList) this.#repeated = [{ key, text }]
     else this.#repeated.push({ key, text })
+  }
+
+  #skipInvalidHeader(line: string): void {
+    if (!this.#plain.skipsInvalidHeaders || framingHeader.test(line)) throw malformedHeader(line)
+    this.#lastHeader = null
   }
 
   /** Decides from the status and headers how the body is read. */
@@ -357,9 +365,10 @@ const cachedLineBytesMax = 256
 /** Headers that are not cached, because they differ between responses. */
 const uncachedHeaders: ReadonlySet<string> = new Set(['content-length', 'date'])
 
-function readHeader(line: string): Header {
+/** Null if the line is invalid. */
+function readHeader(line: string): Header | null {
   const match = headerPattern.exec(line)
-  if (match === null) throw malformedHeader(line)
+  if (match === null) return null
   const [, name, value] = match
   const header = { key: name!.toLowerCase(), text: headerText(value!) }
   if (line.length <= cachedLineBytesMax && !uncachedHeaders.has(header.key)) {

@@ -16,6 +16,7 @@ const decompressors = new Map<string, (firstByte: number) => Transform>([
 
 export class PageBody extends BodyBuffer {
   override readonly takesCompressed = true
+  override readonly skipsInvalidHeaders = true
   override accepts = (): boolean => !this.hasStopped
   /** After decompression. */
   readBytes = 0
