@@ -9,7 +9,10 @@ import type { Address } from '../model/net/address.ts'
 export interface Prober {
   /** Finds the addresses of a host. `ip` in the result is one of IPv4, if there is one. */
   lookUp(host: string, limits: ProbeLimits): Promise<Probe>
-  /** Opens a TCP connection, and closes it again. With `tls`, it completes the handshake in between. */
+  /**
+   * Opens a TCP connection, and closes it again. With `tls`, it completes the handshake in between. Without, it sends
+   * nothing, except to MySQL and MariaDB, which would otherwise block this machine.
+   */
   connect(address: Address, tls: ClientSettings | null, limits: ProbeLimits): Promise<Probe>
   get(request: PageRequest, limits: ProbeLimits): Promise<PageProbe>
 }
@@ -62,6 +65,8 @@ export type PageProbe = Probe & Readonly<{ redirects: number; response: PageResp
 
 /** The last response that has begun. */
 export type PageResponse = Readonly<{
+  /** After a redirect, its query may have secrets. */
+  url: string
   status: number
   httpVersion: number
   isSecure: boolean
@@ -85,6 +90,9 @@ export type ProbeCause =
   | 'connection closed'
   | 'connection failed'
   | 'proxy failed'
+  | 'too many connections'
+  | 'blocked by the database'
+  | 'refused by the database'
   | 'certificate expired'
   | 'certificate not yet valid'
   | 'certificate for another name'

@@ -21,6 +21,7 @@ import { readSecrets, withoutQuotations } from './secrets.ts'
 
 /** A longer page, such as a download or a stream, is judged by its beginning. */
 export const pageBytesMax = 10 << 20
+const pathLengthMax = 200
 const textMissing = 'text missing'
 
 export async function checkPage(
@@ -57,7 +58,8 @@ export async function checkPage(
   return { ...verdict, metrics }
 }
 
-function judge({ statuses, keyword, secretFile }: HttpCheck, probe: PageProbe, search: KeywordSearch | null): Verdict {
+function judge(check: HttpCheck, probe: PageProbe, search: KeywordSearch | null): Verdict {
+  const { statuses, keyword, secretFile } = check
   const { status = 0, bodyBytes = 0 } = probe.response ?? {}
   const isExpected = statuses.length === 0 ? status >= 200 && status < 300 : statuses.includes(status)
 
@@ -67,12 +69,34 @@ function judge({ statuses, keyword, secretFile }: HttpCheck, probe: PageProbe, s
     return secretFile === '' ? failure : { ...failure, detail: withoutQuotations(failure.detail) }
   if (!isExpected) return down(`status ${status}`, `expected ${statuses.join(' or ') || '200 to 299'}`)
 
-  const seen = `HTTP status ${status}`
-  if (search === null) return up(seen + describeCertificate(probe))
+  const otherPage = otherPageOf(check, probe)
+  const redirect = otherPage === null ? '' : ` after a redirect to ${otherPage}`
+  const seen = `HTTP status ${status}${redirect}`
+  if (search === null)
+    return {
+      ...up(seen + describeCertificate(probe)),
+      ...(otherPage !== null && { warning: redirectWarning(otherPage) }),
+    }
   if (search.end()) return up(`${seen}, keyword found${describeCertificate(probe)}`)
   const searched = bodyBytes > pageBytesMax ? `the first ${pageBytesMax >> 20} MiB` : `the ${bodyBytes} bytes`
-  return down(textMissing, `${quote(keyword)} is not in ${searched} of the page`)
+  return down(textMissing, `${quote(keyword)} is not in ${searched} of the page${redirect}`)
 }
+
+/** Where redirects have led, without what may be secret; null if that is only another spelling of the address. */
+function otherPageOf({ address, secretFile }: HttpCheck, { response }: PageProbe): string | null {
+  if (response === null) return null
+  const last = new URL(response.url)
+  const pageOf = ({ host, pathname }: URL): string => host.replace(/^www\./, '') + pathname.replace(/\/$/, '')
+  if (pageOf(last) === pageOf(new URL(address))) return null
+
+  // A site can repeat a secret of the check in the path, and some put a session after a semicolon
+  const path = secretFile === '' ? last.pathname.split(';', 1)[0]!.slice(0, pathLengthMax) : '/…'
+  return last.origin + path
+}
+
+const redirectWarning = (page: string): string =>
+  `The check ends at ${page}. If that is a login page, the check stays up while the site behind it is down. ` +
+  'Then check a path that needs no login, such as /health, and give a keyword that the login page does not have.'
 
 function pageMetrics({ response, redirects, phasesMs }: PageProbe): CheckMetric[] {
   const contentLength = Number(response === null ? 0 : (response.headers['content-length'] ?? -1))

@@ -1,6 +1,7 @@
 // Probes servers with the code of the HTTP client, so that credentials, proxies and certificates work as for scrapes.
 // Unlike a scrape, a probe reuses no connection: an open one says nothing about DNS, the listener or the certificate.
 import type { Socket } from 'node:net'
+import { setTimeout as delay } from 'node:timers/promises'
 import { defaultTlsOptions, withoutCredentialSettings, type HttpClientOptions } from '../../model/http-options.ts'
 import type { ClientSettings, ProbeLimits, Prober } from '../prober.ts'
 import { Deadline } from './http/exchange.ts'
@@ -9,7 +10,9 @@ import { CredentialFiles } from './net/files.ts'
 import { handshake } from './net/handshake.ts'
 import { addressesOf, machineLookup, type HostLookup } from './net/lookup.ts'
 import { rootsOf, TlsSource } from './net/tls.ts'
+import type { DatabaseRefusal } from './probe/mysql.ts'
 import { PageVisit } from './probe/page-visit.ts'
+import { PortGreetings } from './probe/port-greetings.ts'
 import { ProbeTrace } from './probe/trace.ts'
 
 export type NodeProberOptions = Readonly<{
@@ -29,6 +32,7 @@ export function nodeProber({ environment, lookup = machineLookup }: NodeProberOp
   const redirectingClient = cached((options) => http.client(options))
   const plainClient = cached((options) => http.client({ ...options, followRedirects: false }))
   const tlsSource = cached(({ tls }) => new TlsSource(tls, files, rootsOf(environment)))
+  const greetings = new PortGreetings()
 
   return {
     lookUp: (host, limits) =>
@@ -47,10 +51,16 @@ export function nodeProber({ environment, lookup = machineLookup }: NodeProberOp
         )
         const socket = await deadline.within(dialed.promise).catch((thrown: unknown) => {
           cancel()
+          greetings.forget(target)
           throw thrown
         })
         // No protocol is offered, because servers of mail or databases refuse those of HTTP
         trace.noteReady(tls === null ? socket : await deadline.within(handshake(socket, tls, [target.host])), tls)
+        if (tls !== null) return
+
+        trace.releaseConnections()
+        const refusal = greetings.finish(target, socket)
+        if (refusal !== null) await throwIfRefused(refusal, deadline)
       }),
 
     async get(request, { timeoutMs, signal }) {
@@ -70,6 +80,15 @@ export function nodeProber({ environment, lookup = machineLookup }: NodeProberOp
       return { ...probe, redirects: visit.redirects, response: visit.response }
     },
   }
+}
+
+/** How long a probe waits for a database's greeting. A slower server counts as up, because it accepts connections. */
+const greetingWaitMs = 1_000
+
+async function throwIfRefused(pending: Promise<DatabaseRefusal | null>, deadline: Deadline): Promise<void> {
+  const waited = delay(greetingWaitMs, null, { ref: false })
+  const refusal = await deadline.within(Promise.race([pending, waited])).catch(() => null)
+  if (refusal !== null) throw refusal
 }
 
 function traced(

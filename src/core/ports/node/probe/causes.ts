@@ -3,6 +3,7 @@ import { TooManyRedirects } from '../../http-request.ts'
 import type { ProbeCause, ProbePhase } from '../../prober.ts'
 import { isTunnelError } from '../http/connect.ts'
 import { DialTimeout, EofError, ProxyConnectError } from '../net/errors.ts'
+import { DatabaseRefusal, errorNumbers } from './mysql.ts'
 
 /** The codes are those of Node, OpenSSL and PromhiveError. */
 const causesByCode: Readonly<Record<string, ProbeCause>> = {
@@ -24,6 +25,11 @@ const causesByCode: Readonly<Record<string, ProbeCause>> = {
   CERT_HAS_EXPIRED: 'certificate expired',
   CERT_NOT_YET_VALID: 'certificate not yet valid',
   ERR_TLS_CERT_ALTNAME_INVALID: 'certificate for another name',
+}
+
+const causesByDatabaseError: Readonly<Record<number, ProbeCause>> = {
+  [errorNumbers.tooManyConnections]: 'too many connections',
+  [errorNumbers.hostBlocked]: 'blocked by the database',
 }
 
 /** For an error that says nothing more. */
@@ -54,6 +60,7 @@ export function causeOf(thrown: unknown, phase: ProbePhase | null): ProbeCause {
 function specificCause(error: NodeJS.ErrnoException): ProbeCause | undefined {
   if (error instanceof ProxyConnectError || isTunnelError(error)) return 'proxy failed'
   if (error instanceof TooManyRedirects) return 'too many redirects'
+  if (error instanceof DatabaseRefusal) return causesByDatabaseError[error.errorNumber] ?? 'refused by the database'
   if (error instanceof DialTimeout) return 'timed out'
   if (error instanceof EofError || error.message === 'unexpected EOF') return 'connection closed'
 

@@ -29,7 +29,8 @@ export class PageVisit implements Transport {
     if (this.#latest === null) return null
     const { url, head, body } = this.#latest
     const { status, httpVersion, headers } = head
-    return { status, httpVersion, headers, isSecure: url.protocol === 'https:', bodyBytes: body.readBytes }
+    const isSecure = url.protocol === 'https:'
+    return { url: url.href, status, httpVersion, headers, isSecure, bodyBytes: body.readBytes }
   }
 
   headersFor(url: URL): string[] {

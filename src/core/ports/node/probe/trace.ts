@@ -73,6 +73,11 @@ export class ProbeTrace {
     this.begin(null)
   }
 
+  /** The caller will close them. */
+  releaseConnections(): void {
+    this.#sockets.length = 0
+  }
+
   closeConnections(): void {
     for (const socket of this.#sockets.splice(0).reverse()) socket.destroy()
   }
