@@ -138,12 +138,12 @@ async function tryCheck(
   guardCredentials(target, 'checks')
   const plan = await inSlices(planSetup(check.kind, target, config, context), context)
 
-  const { failure, detail } = await runOnce(check, secrets, plan.job, context, signal)
+  const { failure, detail, warning } = await runOnce(check, secrets, plan.job, context, signal)
   const problem = [failure, plan.problem].filter((text) => text !== null).join('\nAlso, ') || null
   return {
     problem,
     targets: [{ ...target, detail }],
-    warnings: plan.warnings,
+    warnings: warning === undefined ? plan.warnings : [warning, ...plan.warnings],
     folder: 'checks',
     check,
     setupChanges: plan.changes,
@@ -157,7 +157,7 @@ async function runOnce(
   { options }: ScrapeJob,
   { ports }: TargetContext,
   signal: AbortSignal | undefined,
-): Promise<Readonly<{ failure: string | null; detail: string }>> {
+): Promise<Readonly<{ failure: string | null; detail: string; warning?: string | undefined }>> {
   if (check.kind === 'cron')
     return {
       failure: null,
@@ -166,12 +166,12 @@ async function runOnce(
 
   // The file of secrets is not written yet
   const checkPorts = { ...ports.checks, readSecretFile: () => Buffer.from(printSecrets(secrets!)) }
-  const { state, cause, detail } = await runCheck(check, checkPorts, {
+  const { state, cause, detail, warning } = await runCheck(check, checkPorts, {
     http: options.http,
     timeoutMs: options.timeoutMs,
     ...(signal && { signal }),
   })
-  if (state === 'up') return { failure: null, detail }
+  if (state === 'up') return { failure: null, detail, warning }
   const reason = detail.includes(cause) ? detail : `${cause}: ${detail}`
   if (state === 'down') return { failure: reason, detail: `down: ${cause}` }
   return { failure: `the server cannot run this check: ${reason}`, detail: `not checked: ${cause}` }
