@@ -47,7 +47,8 @@ export async function testReceiver(
   if (test.configFile === '') return testByServer(name, words, test, session)
   // `hasServer: false` avoids the warning that the file overrides the server's URL
   const config = await readConfiguration(test.configFile, { ...session, hasServer: false })
-  return sendTest(config, name, words, test, session, deps)
+  const results = await sendTest(config, name, words, test, session, deps)
+  return results.every(({ error }) => error === null)
 }
 
 async function testByServer(
@@ -92,7 +93,7 @@ export async function sendTest(
   test: Omit<ReceiverTest, 'configFile'>,
   session: TestSession,
   deps: Omit<ReceiverDependencies, 'templates' | 'logger'>,
-): Promise<boolean> {
+): Promise<TestResult[]> {
   const opened = loadTemplates(config.templates, session.io, deps.clock)
   if (opened.kind === 'failed') throw new PromhiveError('CONFIG_INVALID', `${opened.path}: ${opened.message}`)
   const options = receiverNamed(config.receivers, name)
@@ -108,16 +109,15 @@ export async function sendTest(
 
   const chosen = integrationsToTest(name, integrations, test.integration || null)
   const notification = testNotification(name, alertOf(words, test, session), test.externalUrl, session.nowMs())
-  const results = await Promise.all(
+  return Promise.all(
     chosen.map(async (receiver) => {
       const result = await sendWithin(receiver, notification, test.timeoutMs, deps.clock)
-      const error = testProblem(result)
       await receiver.close()
-      printResult({ integration: `${receiver.integration}[${receiver.index}]`, error }, session)
-      return error === null
+      const testResult = { integration: `${receiver.integration}[${receiver.index}]`, error: testProblem(result) }
+      printResult(testResult, session)
+      return testResult
     }),
   )
-  return results.every(Boolean)
 }
 
 function printResult({ integration, error }: TestResult, { io }: TestSession): void {

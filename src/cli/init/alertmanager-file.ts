@@ -52,19 +52,28 @@ receiver: ${receiver}
 group_interval: 10s
 repeat_interval: 55s # rounded up to a multiple of group_interval`
 
-export const heartbeatEntry = (url: string): string => `url: ${printJson(url)}\nsend_resolved: false`
+export type Heartbeat = Readonly<{ url: string; proxyUrl: string | null }>
+
+export function heartbeatEntry({ url, proxyUrl }: Heartbeat): string {
+  const proxy = proxyUrl === null ? {} : { http_config: { proxy_url: proxyUrl } }
+  return settingLines({ url, send_resolved: false, ...proxy }).join('\n')
+}
 
 const listItem = (indent: string, yaml: string): string => `${indent}- ${yaml.replaceAll('\n', `\n${indent}  `)}`
 
 const heartbeatRoutes = `routes:
 ${listItem('    ', heartbeatRoute(heartbeatAlertName, heartbeatReceiverName))}`
 
-const heartbeatReceiver = (url: string): string => `  - name: ${heartbeatReceiverName}
+const heartbeatReceiver = (heartbeat: Heartbeat): string => `  - name: ${heartbeatReceiverName}
     webhook_configs:
-${listItem('      ', heartbeatEntry(url))}
+${listItem('      ', heartbeatEntry(heartbeat))}
 `
 
-export function alertmanagerFile(destinations: readonly Destination[], heartbeatUrl: string | null = null): string {
+export function alertmanagerFile(
+  destinations: readonly Destination[],
+  heartbeatUrl: string | null = null,
+  heartbeatProxyUrl: string | null = null,
+): string {
   const integrationLines = Array.from(
     Map.groupBy(destinations, ({ integration }) => integration),
     ([integration, entries]) => [`    ${integration}_configs:`, ...entries.flatMap(entryLines)],
@@ -75,7 +84,7 @@ export function alertmanagerFile(destinations: readonly Destination[], heartbeat
 
   const hasHeartbeat = heartbeatUrl !== null
   const routes = hasHeartbeat ? heartbeatRoutes : '# routes:'
-  const firstReceiver = hasHeartbeat ? heartbeatReceiver(heartbeatUrl) : ''
+  const firstReceiver = hasHeartbeat ? heartbeatReceiver({ url: heartbeatUrl, proxyUrl: heartbeatProxyUrl }) : ''
 
   return `# Who is notified of alerts, in the format of Alertmanager. This file may contain secrets.
 # The server notices changes within 30 seconds. These commands edit this file, and keep your own changes:

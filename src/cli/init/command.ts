@@ -26,6 +26,10 @@ export function withDestinationFlags(command: Command): Command {
     .option('--smtp.user <name>', 'user of the mail server')
     .option('--smtp.password-file <file>', 'file with the password of that user')
     .option('--smtp.from <address>', 'sender, default the user or the recipient')
+    .option('--smtp.no-tls', 'send without encryption, to a relay in your network that needs no login')
+    .option('--smtp.ca-file <file>', 'trust this certificate of the mail server, or this authority')
+    .option('--smtp.tls-name <name>', "name in the mail server's certificate, default its host")
+    .option('--smtp.insecure', 'accept any certificate of the mail server')
   for (const { flag, valueName, description } of notificationServices)
     command.option(`--${flag} <${valueName}>`, description)
   return command
@@ -35,6 +39,12 @@ export function withDestinationFlags(command: Command): Command {
     .option('--ntfy <url>', 'URL of a topic of ntfy, such as https://ntfy.sh/TOPIC')
     .option('--ntfy.token-file <file>', 'file with an access token for that topic')
 }
+
+/** Adds the flags that `ProxyFlags` describes. @param what is reached through the proxy. */
+export const withProxyFlags = (command: Command, what: string): Command =>
+  command
+    .option('--proxy <url>', `proxy for ${what}, or \`env\` for the one that HTTPS_PROXY or HTTP_PROXY names now`)
+    .option('--proxy.password-file <file>', "file with the password of the user in the proxy's URL, which is read once")
 
 export function initCommand(io: ToolIo, setExitCode: (code: number) => void): Command {
   const program = new Command('promhive init')
@@ -69,7 +79,7 @@ export function initCommand(io: ToolIo, setExitCode: (code: number) => void): Co
     )
     .optionsGroup('Notifications:')
 
-  withDestinationFlags(program)
+  withProxyFlags(withDestinationFlags(program), 'the heartbeat and all channels except mail')
     .addOption(new Option('--no-notifications', 'notify nobody, and do not ask').conflicts(destinationKinds))
     .option('--heartbeat <url>', 'send a request every minute to a service that notifies you when these stop')
     .option('--no-test', 'send no test notification')

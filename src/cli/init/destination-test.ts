@@ -1,12 +1,27 @@
 // Tests destinations before they are written, so that a mistyped address or password is corrected at once.
+import type { TestResult } from '../../../protocols/http/deliveries.ts'
 import type { AlertmanagerConfig } from '../../config/alertmanager/alertmanager-config.ts'
 import { messageOf } from '../../core/base/errors.ts'
+import { isLoopbackUrl } from '../../core/model/net/url.ts'
 import { nodeMail } from '../../core/ports/node/mail.ts'
 import type { ConfigProblem } from '../../core/schema/problem.ts'
+import type { HttpClientValue } from '../../core/schema/http-client.ts'
 import { sendTest } from '../amtool/receiver-test.ts'
+import { receiverNamed } from '../amtool/routes.ts'
 import { toolPorts, type ToolIo } from '../tool/tool-io.ts'
-import { askForDestinations, InvalidDestination, type Destination, type DestinationOptions } from './destinations.ts'
+import type { Heartbeat } from './alertmanager-file.ts'
+import { askForProxy } from './connection-questions.ts'
+import {
+  askForDestinations,
+  InvalidDestination,
+  questionsOf,
+  urlOf,
+  type Destination,
+  type DestinationOptions,
+} from './destinations.ts'
 import type { Dialog } from './dialog.ts'
+import { mailAdvice } from './mail-server.ts'
+import { InvalidProxy, proxyAdvice, type ProxyChoice } from './proxy.ts'
 
 const testTimeoutMs = 20_000
 
@@ -25,7 +40,7 @@ type Test = Readonly<{
 }>
 
 /** Prints the result for each integration. Resolves to whether all have accepted the notification. */
-export function sendTestTo(
+export async function sendTestTo(
   config: AlertmanagerConfig,
   { receiver, integration, externalUrl, environment }: Test,
   io: ToolIo,
@@ -35,13 +50,36 @@ export function sendTestTo(
   const test = { integration, resolved: false, externalUrl, annotation: [], timeoutMs: testTimeoutMs }
   const session = { io, mode: 'fallback', nowMs: () => clock.nowMs() } as const
   const alertLabels: string[] = []
-  return sendTest(config, receiver, alertLabels, test, session, {
+  const results = await sendTest(config, receiver, alertLabels, test, session, {
     clock,
     http,
     mail: nodeMail(),
     files: disk,
     environment,
   })
+
+  const advice = results.flatMap((result) => adviceFor(result, receiverNamed(config.receivers, receiver)) ?? [])
+  for (const line of new Set(advice)) io.print(line)
+  return results.every(({ error }) => error === null)
+}
+
+/** The flags that may make a failed test pass; null if none will. */
+function adviceFor({ integration: name, error }: TestResult, receiver: Destination['options']): string | null {
+  if (error === null) return null
+  const [integration = '', index] = name.split(/[[\]]/)
+  if (integration === 'email') return mailAdvice(error)
+
+  const options = (receiver[`${integration}_configs`] as readonly Destination['options'][])[Number(index)]!
+  const http = options['http_config'] as HttpClientValue | null
+  const hasProxy = http !== null && (http.proxy_url !== '' || http.proxy_from_environment)
+  const url = urlOf({ integration, options })
+  return url === null || hasProxy ? null : proxyAdvice(url, error, process.env)
+}
+
+/** Prints a mistake in an answer, so that the dialog can ask again. Throws any other error. */
+function printMistake(thrown: unknown, io: ToolIo): void {
+  if (!(thrown instanceof InvalidDestination || thrown instanceof InvalidProxy)) throw thrown
+  io.printError(messageOf(thrown))
 }
 
 export async function askUntilSent(
@@ -57,8 +95,32 @@ export async function askUntilSent(
       const destinations = await askForDestinations(dialog, answers, options)
       if (await testDestinations(destinations)) return destinations
     } catch (thrown) {
-      if (!(thrown instanceof InvalidDestination)) throw thrown
-      io.printError(messageOf(thrown))
+      printMistake(thrown, io)
+    }
+  }
+}
+
+/** @param givenProxy without one, the user is asked after a failed test. */
+export async function askForHeartbeat(
+  testHeartbeat: (heartbeat: Heartbeat) => Promise<boolean>,
+  givenProxy: ProxyChoice | null,
+  dialog: Dialog,
+  io: ToolIo,
+): Promise<Heartbeat | null> {
+  io.print(
+    '\nThis server cannot report its own failure. It can send a heartbeat every minute to a service that notifies you when it stops.',
+  )
+  const questions = questionsOf(dialog, new Map())
+  for (let hasFailed = false; ; hasFailed = true) {
+    const url = await dialog.ask('URL for the heartbeat', 'none')
+    if (url === 'none') return null
+    try {
+      const mayNeedProxy = hasFailed && URL.canParse(url) && !isLoopbackUrl(url)
+      const proxy = givenProxy ?? (mayNeedProxy ? await askForProxy(url, questions) : null)
+      const heartbeat = { url, proxyUrl: proxy?.(url) ?? null }
+      if (await testHeartbeat(heartbeat)) return heartbeat
+    } catch (thrown) {
+      printMistake(thrown, io)
     }
   }
 }

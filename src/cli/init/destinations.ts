@@ -1,10 +1,15 @@
 // Where notifications go: read from the flags of `promhive init` and `promhive notify add`, or asked for.
 import { resolve } from 'node:path'
-import { PromhiveError } from '../../core/base/errors.ts'
-import { printAddress, splitHostPort } from '../../core/model/net/address.ts'
+import { messageOf, PromhiveError } from '../../core/base/errors.ts'
+import { Secret } from '../../core/base/secret.ts'
+import { splitHostPort } from '../../core/model/net/address.ts'
+import { isLoopbackUrl } from '../../core/model/net/url.ts'
 import { resolvePlain } from '../../core/yaml/scalar.ts'
+import { askForMailSecurity, askForProxy, type Questions } from './connection-questions.ts'
 import type { Dialog } from './dialog.ts'
+import { isOnThisMachine, passwordInClear, securitySettings, smarthostOf, type MailSecurity } from './mail-server.ts'
 import { ntfyPayload } from './message-templates.ts'
+import type { ProxyChoice } from './proxy.ts'
 
 /** An entry of a receiver, such as one of `slack_configs`. */
 export type Destination = Readonly<{ integration: string; options: Readonly<Record<string, unknown>> }>
@@ -52,9 +57,12 @@ export const notificationServices = [
 ] as const
 
 type ServiceFlag = (typeof notificationServices)[number]['flag']
-type MailFlag = 'email' | 'smtp.server' | 'smtp.user' | 'smtp.passwordFile' | 'smtp.from'
+type MailFlag =
+  'email' | 'smtp.server' | 'smtp.user' | 'smtp.passwordFile' | 'smtp.from' | 'smtp.caFile' | 'smtp.tlsName'
 type PhoneFlag = 'telegram' | 'telegram.chat' | 'telegram.apiUrl' | 'ntfy' | 'ntfy.tokenFile'
-export type DestinationFlags = Readonly<Partial<Record<ServiceFlag | MailFlag | PhoneFlag, string>>>
+export type DestinationFlags = Readonly<
+  Partial<Record<ServiceFlag | MailFlag | PhoneFlag, string> & Record<'smtp.noTls' | 'smtp.insecure', true>>
+>
 
 /** The flags that each name a destination. They are also the choices of the dialog. */
 export const destinationKinds = ['email', ...notificationServices.map(({ flag }) => flag), 'telegram', 'ntfy']
@@ -67,6 +75,8 @@ export type DestinationOptions = Readonly<{
   readSecret?: ((path: string) => string) | undefined
   /** Whether the configuration already has a mail server. An address then needs none. */
   hasMailServer?: boolean
+  /** The choice of --proxy. */
+  proxy?: ProxyChoice | null
 }>
 
 /** A mistake in the flags or in the answers. A dialog then asks again. */
@@ -77,26 +87,32 @@ export class InvalidDestination extends PromhiveError {
 }
 
 /** `user` is '' if the server needs no login. If `from` is '', the sender is the user or the first recipient. */
-type Mail = Readonly<{ to: string; server: string; user: string; from: string }>
+type Mail = Readonly<{ to: string; server: string; user: string; from: string; security: MailSecurity }>
 
 const defaultMailServer = 'localhost:25'
-const submissionPort = 587
 
 /** The user if that is an e-mail address, or else the first recipient. */
 const defaultSender = (user: string, to: string): string => (user.includes('@') ? user : to.split(',')[0]!.trim())
 
 /** @param passwordOptions either `auth_password` or `auth_password_file`. They are not used without a user. */
-function mailDestination({ to, server, user, from }: Mail, passwordOptions: Destination['options'] = {}): Destination {
-  const { host, port } = splitHostPort(server)
-  const smarthost = printAddress({ host, port: port || submissionPort })
-  // A mail server on this machine rarely has a valid certificate, and the connection does not leave the machine
-  const isLocal = /^(localhost|127\.0\.0\.1|\[::1\]):/.test(smarthost)
+function mailDestination(
+  { to, server, user, from, security }: Mail,
+  passwordOptions: Destination['options'],
+  destinationOptions: DestinationOptions,
+): Destination {
+  const smarthost = smarthostOf(server)
+  if (security.noTls === true && user !== '' && !isOnThisMachine(smarthost))
+    throw new InvalidDestination(passwordInClear)
+  const fileOption = (key: string, path: string) => secretOption(key, path, destinationOptions)
+  const { value: tlsOptions, problem } = securitySettings(smarthost, security, fileOption)
+  if (problem !== null) throw new InvalidDestination(problem)
+
   const options = {
     to,
     from: from || defaultSender(user, to),
     smarthost,
     ...(user !== '' && { auth_username: user, ...passwordOptions }),
-    ...(isLocal && { require_tls: false }),
+    ...tlsOptions,
   }
   return { integration: 'email', options }
 }
@@ -139,12 +155,42 @@ export function destinationsOf(flags: DestinationFlags, options: DestinationOpti
     return value === undefined ? [] : [{ integration, options: { [key]: value.trim() } }]
   })
   const destinations = [mailOf(flags, options), ...serviceDestinations, telegramOf(flags), ntfyOf(flags, options)]
-  return destinations.filter((destination) => destination !== null)
+  return destinations.filter((destination) => destination !== null).map((one) => throughProxy(one, options.proxy))
+}
+
+/** For the services whose entries need no URL. */
+const defaultUrls: Readonly<Record<string, string>> = {
+  pagerduty: 'https://events.pagerduty.com',
+  telegram: 'https://api.telegram.org',
+}
+
+/** Where an entry sends its requests; null for mail, and if that is unknown. */
+export function urlOf({ integration, options }: Destination): string | null {
+  const urls = ['url', 'api_url', 'webhook_url']
+    .map((key) => options[key])
+    .map((url) => (url instanceof Secret ? url.reveal() : url))
+  return urls.find((url): url is string => typeof url === 'string' && url !== '') ?? defaultUrls[integration] ?? null
+}
+
+function throughProxy(destination: Destination, proxy: ProxyChoice | null = null): Destination {
+  const url = urlOf(destination)
+  const proxyUrl = url === null || proxy === null ? null : proxy(url)
+  if (proxyUrl === null) return destination
+  const { integration, options } = destination
+  return {
+    integration,
+    options: { ...options, http_config: { ...(options['http_config'] as object), proxy_url: proxyUrl } },
+  }
 }
 
 /** The option `key` with the secret, or the option that names its file. */
-const secretOption = (key: string, path: string, { readSecret }: DestinationOptions): Destination['options'] =>
-  readSecret === undefined ? { [`${key}_file`]: resolve(path) } : { [key]: readSecret(path) }
+function secretOption(key: string, path: string, { readSecret }: DestinationOptions): Destination['options'] {
+  try {
+    return readSecret === undefined ? { [`${key}_file`]: resolve(path) } : { [key]: readSecret(path) }
+  } catch (thrown) {
+    throw new InvalidDestination(messageOf(thrown))
+  }
+}
 
 function mailOf(flags: DestinationFlags, options: DestinationOptions): Destination | null {
   const {
@@ -154,8 +200,15 @@ function mailOf(flags: DestinationFlags, options: DestinationOptions): Destinati
     'smtp.passwordFile': passwordFile,
     'smtp.from': from,
   } = flags
+  const security = {
+    noTls: flags['smtp.noTls'],
+    insecure: flags['smtp.insecure'],
+    caFile: flags['smtp.caFile'],
+    name: flags['smtp.tlsName'],
+  }
+  const hasSecurityFlag = Object.values(security).some((value) => value !== undefined)
   if (to === undefined) {
-    const hasSmtpFlag = [server, user, passwordFile, from].some((value) => value !== undefined)
+    const hasSmtpFlag = hasSecurityFlag || [server, user, passwordFile, from].some((value) => value !== undefined)
     if (hasSmtpFlag) throw new InvalidDestination('the flags --smtp.* require --email')
     return null
   }
@@ -164,10 +217,12 @@ function mailOf(flags: DestinationFlags, options: DestinationOptions): Destinati
 
   if (server === undefined && options.hasMailServer === true) {
     if (user !== undefined) throw new InvalidDestination('--smtp.user requires --smtp.server')
+    if (hasSecurityFlag) throw new InvalidDestination('the flags for TLS require --smtp.server')
     return { integration: 'email', options: { to, ...(from !== undefined && { from }) } }
   }
-  const mail = { to, server: server ?? defaultMailServer, user: user ?? '', from: from ?? '' }
-  return mailDestination(mail, passwordFile === undefined ? {} : secretOption('auth_password', passwordFile, options))
+  const mail = { to, server: server ?? defaultMailServer, user: user ?? '', from: from ?? '', security }
+  const password = passwordFile === undefined ? {} : secretOption('auth_password', passwordFile, options)
+  return mailDestination(mail, password, options)
 }
 
 function telegramOf(flags: DestinationFlags): Destination | null {
@@ -189,11 +244,7 @@ function ntfyOf({ ntfy, 'ntfy.tokenFile': file }: DestinationFlags, options: Des
 const asBefore = 'as before'
 
 /** @param answers the answers of earlier attempts, by question. They are offered as defaults, and updated here. */
-export async function askForDestinations(
-  dialog: Dialog,
-  answers: Map<string, string>,
-  { hasMailServer = false }: DestinationOptions = {},
-): Promise<Destination[]> {
+export function questionsOf(dialog: Dialog, answers: Map<string, string>): Questions {
   const ask = async (question: string, defaultAnswer?: string): Promise<string> => {
     const answer = await dialog.ask(question, answers.get(question) ?? defaultAnswer)
     // An accepted default is not kept, because it may follow from an answer that is corrected later
@@ -202,9 +253,10 @@ export async function askForDestinations(
     return answer
   }
   // For a long secret that is pasted: the user sees it, but it is not printed again
-  const askForKey = async (question: string): Promise<string> => {
-    const answer = await dialog.ask(question, answers.has(question) ? asBefore : undefined)
-    if (answer !== asBefore) answers.set(question, answer)
+  const askForKey = async (question: string, defaultAnswer?: string): Promise<string> => {
+    const answer = await dialog.ask(question, answers.has(question) ? asBefore : defaultAnswer)
+    if (answer === defaultAnswer) answers.delete(question)
+    else if (answer !== asBefore) answers.set(question, answer)
     return answers.get(question) ?? answer
   }
   const askForPassword = async (question: string): Promise<string> => {
@@ -212,6 +264,17 @@ export async function askForDestinations(
     if (answer !== '') answers.set(question, answer)
     return answers.get(question) ?? ''
   }
+  return { ask, askForKey, askForPassword }
+}
+
+/** @param answers as for `questionsOf`. */
+export async function askForDestinations(
+  dialog: Dialog,
+  answers: Map<string, string>,
+  options: DestinationOptions = {},
+): Promise<Destination[]> {
+  const questions = questionsOf(dialog, answers)
+  const hasFailed = answers.size > 0
 
   const choices = [...destinationKinds, 'nowhere']
   let choice: string
@@ -221,31 +284,46 @@ export async function askForDestinations(
   } while (!choices.includes(choice))
   answers.set('Where', choice)
   if (choice === 'nowhere') return []
+  if (choice === 'email') return [await askForMail(questions, { ...options, hasFailed })]
 
+  const destination = await askForService(choice, questions)
+  const url = urlOf(destination)!
+  const mayNeedProxy = hasFailed && URL.canParse(url) && !isLoopbackUrl(url)
+  return [throughProxy(destination, options.proxy ?? (mayNeedProxy ? await askForProxy(url, questions) : null))]
+}
+
+async function askForService(choice: string, { ask, askForKey, askForPassword }: Questions): Promise<Destination> {
   const service = notificationServices.find(({ flag }) => flag === choice)
   if (service !== undefined) {
     const value = await askForKey(capitalize(service.description))
-    return [{ integration: service.integration, options: { [service.key]: value } }]
+    return { integration: service.integration, options: { [service.key]: value } }
   }
   if (choice === 'telegram') {
     const token = await askForKey('Token of the bot, from @BotFather')
-    return [telegramDestination(token, await ask('Numeric id of the chat'))]
+    return telegramDestination(token, await ask('Numeric id of the chat'))
   }
-  if (choice === 'ntfy') {
-    const url = await askForKey('URL of the topic, such as https://ntfy.sh/TOPIC')
-    const token = await askForPassword('Access token, if the topic needs one')
-    return [ntfyDestination(url, token === '' ? null : { credentials: token })]
-  }
+  const url = await askForKey('URL of the topic, such as https://ntfy.sh/TOPIC')
+  const token = await askForPassword('Access token, if the topic needs one')
+  return ntfyDestination(url, token === '' ? null : { credentials: token })
+}
 
+async function askForMail(
+  questions: Questions,
+  { hasFailed, ...options }: DestinationOptions & Readonly<{ hasFailed: boolean }>,
+): Promise<Destination> {
+  const { ask, askForPassword } = questions
   const to = await ask('To which address')
-  if (hasMailServer) return [{ integration: 'email', options: { to } }]
+  if (options.hasMailServer === true) return { integration: 'email', options: { to } }
 
   const server = await ask('SMTP server', defaultMailServer)
   const userAnswer = await ask('User of the SMTP server, or - for none', '-')
   const user = userAnswer === '-' ? '' : userAnswer
   const password = user === '' ? '' : await askForPassword('Password')
   const from = await ask('Sender', defaultSender(user, to))
-  return [mailDestination({ to, server, user, from }, { auth_password: password })]
+
+  const mayBeRelay = hasFailed && !isOnThisMachine(smarthostOf(server))
+  const security = mayBeRelay ? await askForMailSecurity(splitHostPort(server).host, questions) : {}
+  return mailDestination({ to, server, user, from, security }, { auth_password: password }, options)
 }
 
 const capitalize = (text: string): string => text[0]!.toUpperCase() + text.slice(1)

@@ -23,7 +23,7 @@ export function configurationFiles(directory: string, setup: Setup): NewFile[] {
     {
       path: 'alertmanager.yml',
       purpose: 'whom to notify',
-      text: alertmanagerFile(setup.destinations, setup.heartbeatUrl),
+      text: alertmanagerFile(setup.destinations, setup.heartbeatUrl, setup.heartbeatProxyUrl),
       isSecret: true,
     },
     {

@@ -13,8 +13,8 @@ import { exitCodes, type ExitCode } from '../tool/check/io.ts'
 import { nodeExporterPort } from '../../server/targets/exporters.ts'
 import { toolPorts, type ToolIo } from '../tool/tool-io.ts'
 import { findFreeAddress, reachableAddress, browserUrlOf } from './addresses.ts'
-import { alertmanagerFile, heartbeatReceiverName, receiverName } from './alertmanager-file.ts'
-import { askUntilSent, printProblems, sendTestTo } from './destination-test.ts'
+import { alertmanagerFile, heartbeatReceiverName, receiverName, type Heartbeat } from './alertmanager-file.ts'
+import { askForHeartbeat, askUntilSent, printProblems, sendTestTo } from './destination-test.ts'
 import { destinationsOf, type Destination, type DestinationFlags } from './destinations.ts'
 import { isYes, terminalDialog, type Dialog } from './dialog.ts'
 import { describeDisks, findExporters, mountsAdvice, nodeExporterAdvice, type Exporter } from './exporters.ts'
@@ -24,10 +24,12 @@ import { printContents, refuseExisting, writeAll } from './new-files.ts'
 import { applyExporterChange, plannedExporterChange, type ExporterChange } from './node-exporter-flags.ts'
 import { adminUser, askForPassword, checkedPassword, decodeSecret } from './password.ts'
 import { pingFiles } from './ping-right.ts'
+import { proxyOf, type ProxyFlags } from './proxy.ts'
 import { blackboxFiles, checkServiceIsPossible, installService, serviceFiles, startService } from './service.ts'
 import { defaultBlackboxAddress, localUrl, serviceDirectory, type Setup } from './setup.ts'
 
 export type InitFlags = DestinationFlags &
+  ProxyFlags &
   Readonly<{
     service?: true
     yes?: true
@@ -198,9 +200,13 @@ async function askForSetup(
   }
 
   const readSecret = (path: string): string => decodeSecret(io.readFile(path))
-  const givenDestinations = destinationsOf(flags, { readSecret: isInstalled ? readSecret : undefined })
+  const proxy = proxyOf(flags, readSecret, process.env)
+  const options = { readSecret: isInstalled ? readSecret : undefined, proxy }
+  const givenDestinations = destinationsOf(flags, options)
   const givenPassword = flags.passwordFile === undefined ? null : checkedPassword(readSecret(flags.passwordFile))
   const givenHeartbeatUrl = flags.heartbeat?.trim()
+  const givenHeartbeat =
+    givenHeartbeatUrl === undefined ? null : { url: givenHeartbeatUrl, proxyUrl: proxy?.(givenHeartbeatUrl) ?? null }
 
   const exporters = await discoverExporters(flags.ports, discovery, io)
   // A container's published port does not lead to its loopback, and its host name is unknown outside
@@ -217,21 +223,23 @@ async function askForSetup(
     const test = { sendsTest: sendsTest && destinations.length > 0, externalUrl }
     return checkReceiver(alertmanagerFile(destinations), receiverName, test, io)
   }
-  const testHeartbeat = (url: string): Promise<boolean> =>
-    checkReceiver(alertmanagerFile([], url), heartbeatReceiverName, { sendsTest, externalUrl }, io)
+  const testHeartbeat = ({ url, proxyUrl }: Heartbeat): Promise<boolean> =>
+    checkReceiver(alertmanagerFile([], url, proxyUrl), heartbeatReceiverName, { sendsTest, externalUrl }, io)
   const failedTest = (): Error => {
     const advice = flags.test ? ' With --no-test, no test notification is needed.' : ''
     return new PromhiveError('BAD_REQUEST', `Nothing was written.${advice}`)
   }
   if (givenDestinations.length > 0 && !(await testDestinations(givenDestinations))) throw failedTest()
-  if (givenHeartbeatUrl !== undefined && !(await testHeartbeat(givenHeartbeatUrl))) throw failedTest()
+  if (givenHeartbeat !== null && !(await testHeartbeat(givenHeartbeat))) throw failedTest()
 
   const needsDestinations = givenDestinations.length === 0 && flags.notifications
-  const destinations = needsDestinations ? await askUntilSent(testDestinations, dialog, io) : givenDestinations
+  const destinations = needsDestinations ? await askUntilSent(testDestinations, dialog, io, options) : givenDestinations
 
   // Ask for a heartbeat URL only on a terminal, because scripts that pipe their answers do not expect the question
   const offersHeartbeat = isInstalled && !flags.yes && process.stdin.isTTY
-  const heartbeatUrl = givenHeartbeatUrl ?? (offersHeartbeat ? await askForHeartbeat(testHeartbeat, dialog, io) : null)
+  const heartbeat = givenHeartbeat ?? (offersHeartbeat ? await askForHeartbeat(testHeartbeat, proxy, dialog, io) : null)
+  if (proxy !== null && heartbeat === null && destinations.every(({ integration }) => integration === 'email'))
+    io.printError('Warning: nothing uses --proxy. Mail cannot pass a proxy, and `promhive add` has its own --proxy.')
 
   const retentionMs =
     flags.retention ?? (isInstalled ? await choose('How long to keep samples', '90d', readRetention) : null)
@@ -255,7 +263,8 @@ async function askForSetup(
     diskPercent: flags.diskThreshold,
     downAfterMs: flags.downAfter,
     destinations,
-    heartbeatUrl,
+    heartbeatUrl: heartbeat?.url ?? null,
+    heartbeatProxyUrl: heartbeat?.proxyUrl ?? null,
     retentionMs,
     password,
   }
@@ -308,19 +317,4 @@ async function checkReceiver(
 
   io.print('Sending a test notification …')
   return sendTestTo(config, { receiver, integration: '', externalUrl, environment: process.env }, io)
-}
-
-async function askForHeartbeat(
-  testHeartbeat: (url: string) => Promise<boolean>,
-  dialog: Dialog,
-  io: ToolIo,
-): Promise<string | null> {
-  io.print(
-    '\nThis server cannot report its own failure. It can send a heartbeat every minute to a service that notifies you when it stops.',
-  )
-  for (;;) {
-    const url = await dialog.ask('URL for the heartbeat', 'none')
-    if (url === 'none') return null
-    if (await testHeartbeat(url)) return url
-  }
 }

@@ -32,6 +32,7 @@ export type Setup = Readonly<{
   destinations: readonly Destination[]
   /** Gets a request every minute while alerting works. */
   heartbeatUrl: string | null
+  heartbeatProxyUrl: string | null
   /** The interval of scrapes and rule evaluations. */
   intervalMs: number
   /** Thresholds of the generated alerting rules. */

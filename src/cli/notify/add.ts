@@ -4,9 +4,11 @@ import { PromhiveError } from '../../core/base/errors.ts'
 import { spellingHint } from '../../core/schema/problem.ts'
 import { receiverNamed } from '../amtool/routes.ts'
 import { askUntilSent, printProblems } from '../init/destination-test.ts'
-import { destinationsOf, type Destination, type DestinationFlags } from '../init/destinations.ts'
+import { destinationsOf, InvalidDestination, type Destination, type DestinationFlags } from '../init/destinations.ts'
 import { terminalDialog } from '../init/dialog.ts'
+import { isOnThisMachine, passwordInClear } from '../init/mail-server.ts'
 import { decodeSecret } from '../init/password.ts'
+import { proxyOf, type ProxyFlags } from '../init/proxy.ts'
 import { exitCodes, type ExitCode } from '../tool/check/io.ts'
 import { oneLine } from '../tool/terminal-text.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
@@ -18,7 +20,7 @@ import { editOrExplain } from './manual-edits.ts'
 import type { ChannelFlags } from './notify.ts'
 import { divertingRoutes, isTakenLater } from './routes.ts'
 
-export type AddFlags = DestinationFlags & ChannelFlags & Readonly<{ test: boolean }>
+export type AddFlags = DestinationFlags & ProxyFlags & ChannelFlags & Readonly<{ test: boolean }>
 
 /** The file with the new channels. `names` are those of an entry's channels. */
 type Draft = Readonly<{ version: Version; additions: readonly (Addition & { names: string })[] }>
@@ -28,13 +30,21 @@ const hintsMax = 3
 export async function add(flags: AddFlags, io: ToolIo): Promise<ExitCode> {
   const file = new ServerFile(flags.directory, io)
   const audience = audienceOf(flags, file, io)
+  const readSecret = (path: string): string => decodeSecret(io.readFile(path))
   const options = {
-    readSecret: file.isService ? (path: string) => decodeSecret(io.readFile(path)) : undefined,
+    readSecret: file.isService ? readSecret : undefined,
+    proxy: proxyOf(flags, readSecret, process.env),
     hasMailServer: hasMailServer(file.current),
   }
 
   let draft: Draft = { version: file.current, additions: [] }
   const tryDestinations = async (destinations: readonly Destination[]): Promise<boolean> => {
+    if (
+      options.proxy !== null &&
+      destinations.length > 0 &&
+      destinations.every(({ integration }) => integration === 'email')
+    )
+      throw new InvalidDestination('mail cannot pass a proxy. Give a relay in your own network as --smtp.server')
     const attempt = draftWith(destinations, audience, file, io)
     if (attempt === null || (flags.test && !(await passesTest(attempt, file, io)))) return false
     draft = attempt
@@ -113,11 +123,22 @@ function draftWith(
     printProblems(problems, io)
     if (config === null) return null
 
+    if (sendsPasswordInClear(config, planned.place, destination))
+      throw new InvalidDestination(
+        `this relay would get the login of \`global\` in ${file.path}, but ${passwordInClear}`,
+      )
+
     version = { text, config }
     const names = describe(destination).map(({ name }) => name)
     additions.push({ ...planned, names: names.join(', ') })
   }
   return { version, additions }
+}
+
+function sendsPasswordInClear(config: Version['config'], place: Addition['place'], { options }: Destination): boolean {
+  if (options['require_tls'] !== false) return false
+  const { smarthost, auth_username } = receiverNamed(config.receivers, place.receiver).email_configs[place.index]!
+  return auth_username !== '' && !isOnThisMachine(smarthost)
 }
 
 async function passesTest({ version, additions }: Draft, file: ServerFile, io: ToolIo): Promise<boolean> {

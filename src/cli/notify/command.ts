@@ -1,6 +1,6 @@
 // The command line of `promhive notify`. The exit code is 1 if it refuses a change, or if a test or a reload fails.
 import { Command, Option } from 'commander'
-import { withDestinationFlags } from '../init/command.ts'
+import { withDestinationFlags, withProxyFlags } from '../init/command.ts'
 import { onlyOnce } from '../tool/only-once.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
 import type { AddFlags } from './add.ts'
@@ -48,7 +48,7 @@ export function notifyCommand(io: ToolIo, setExitCode: (code: number) => void): 
   const channelFlags = add.options.map((option) => option.attributeName()).filter((name) => name !== 'directory')
   const heartbeatHelp =
     'add or replace the heartbeat: a request every minute to a service that notifies you when these stop'
-  add
+  withProxyFlags(add, 'the heartbeat or the channel, except for mail')
     .addOption(new Option('--heartbeat <url>', heartbeatHelp).conflicts(channelFlags))
     .option('--no-test', 'send no test notification')
     .option('--force', 'accept a name for --for that is in no file of targets')

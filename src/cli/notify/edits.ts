@@ -1,6 +1,7 @@
 // The edits of alertmanager.yml that add and remove a channel.
 import { heartbeatReceivers } from '../../alerting/alertmanager/routing/heartbeat.ts'
 import type { RouteOptions } from '../../alerting/alertmanager/routing/route.ts'
+import { appendAll } from '../../core/base/append-all.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { printFlow, printJson } from '../../core/yaml/flow.ts'
 import { printYaml, type YamlEdit, type YamlPath } from '../../core/yaml/text-edit.ts'
@@ -131,6 +132,10 @@ function completion(version: Version, channel: Channel, destination: Destination
   for (const [key, value] of Object.entries(settingsOf(destination))) {
     const isGiven = key in destination.options
     if (isGiven ? !isLogin(key) : written.has(key) || !addsTexts) continue
+    if (key === 'http_config') {
+      appendAll(edits, httpEdits(version, path, value as object))
+      continue
+    }
     const lines = settingLines({ [key]: value })
     const old = written.get(key)
     const parsed = parseYaml(lines.join('\n'), '').root
@@ -139,11 +144,38 @@ function completion(version: Version, channel: Channel, destination: Destination
     edits.push({ kind: 'set', path: [...path, key], yaml })
   }
 
-  // The login of the old mail server must not be sent to the new one
+  // The login of the old mail server must not be sent to the new one, nor its certificate be trusted for that
+  const { smarthost } = destination.options
+  const oldServer = written.get('smarthost')
+  const isOtherServer = oldServer !== undefined && printFlow(oldServer) !== printJson(smarthost ?? '')
+  const outdatedKey = isOtherServer ? /^(auth_|require_tls|tls_config|force_implicit_tls)/ : /^(auth_|require_tls)/
   const isOutdated = (key: string): boolean =>
-    'smarthost' in destination.options && /^(auth_|require_tls)/.test(key) && !(key in destination.options)
+    smarthost !== undefined && outdatedKey.test(key) && !(key in destination.options)
   for (const key of [...written.keys()].filter(isOutdated)) edits.push({ kind: 'remove', path: [...path, key] })
   return edits
+}
+
+/** Changes settings in the `http_config` of an entry, and keeps the others: a new token keeps the proxy. */
+export function httpEdits(version: Version, entryPath: YamlPath, settings: object): YamlEdit[] {
+  const path = [...entryPath, 'http_config']
+  const written = new Map(pairsAt(version, path).map(({ key, value }) => [key.text, printFlow(value)]))
+  if (written.size === 0) return [{ kind: 'set', path, yaml: settingLines(settings).join('\n') }]
+
+  const edits: YamlEdit[] = []
+  for (const [key, value] of Object.entries(settings) as [string, string | object][]) {
+    const yaml = typeof value === 'object' ? settingLines(value).join('\n') : printJson(value)
+    if (written.get(key) !== printFlow(parseYaml(yaml, '').root))
+      edits.push({ kind: 'set', path: [...path, key], yaml })
+  }
+  for (const key of Object.keys(settings).flatMap((name) => replacedHttpKeys[name] ?? []))
+    if (written.has(key)) edits.push({ kind: 'remove', path: [...path, key] })
+  return edits
+}
+
+/** The settings that exclude one that a command writes. */
+const replacedHttpKeys: Readonly<Record<string, readonly string[]>> = {
+  proxy_url: ['proxy_from_environment'],
+  authorization: ['basic_auth', 'oauth2', 'bearer_token', 'bearer_token_file'],
 }
 
 /** @returns `isLast`: whether the alerts of its receiver then reach nobody. */

@@ -7,6 +7,8 @@ import { heartbeatAlertName } from '../../core/model/alerts/heartbeat.ts'
 import { printDuration } from '../../core/model/duration.ts'
 import { labelsFromObject, type Labels } from '../../core/model/labels.ts'
 import { printProblems } from '../init/destination-test.ts'
+import { decodeSecret } from '../init/password.ts'
+import { proxyOf } from '../init/proxy.ts'
 import { heartbeatRules } from '../init/starter-rules.ts'
 import { exitCodes, type ExitCode } from '../tool/check/io.ts'
 import { oneLine } from '../tool/terminal-text.ts'
@@ -25,7 +27,9 @@ export async function addHeartbeat(url: string, flags: AddFlags, io: ToolIo): Pr
   const rule = existsSync(context.configFile) ? planHeartbeatRule(context) : null
   const alert = rule?.alert ?? labelsFromObject({ alertname: heartbeatAlertName })
 
-  const { receiver, edits } = heartbeatEdits(file.current, alert, url.trim())
+  const proxy = proxyOf(flags, (path) => decodeSecret(io.readFile(path)), process.env)
+  const heartbeat = { url: url.trim(), proxyUrl: proxy?.(url.trim()) ?? null }
+  const { receiver, edits } = heartbeatEdits(file.current, alert, heartbeat)
   const draft = await testedDraft(editOrExplain(file.path, file.current.text, edits), receiver, flags, file, io)
 
   // The route comes first, because without it the alert would notify people

@@ -4,7 +4,7 @@ import { editYaml, type YamlEdit, type YamlPath } from '../../core/yaml/text-edi
 
 /** A setting that may be secret, with the lines that are indented below it. */
 const secretSetting =
-  /^( *)((?:api_|webhook_)?url|routing_key|bot_token|auth_password|auth_secret|credentials|topic|tls_config):.*(\n\1 .*)*/gm
+  /^( *)((?:api_|webhook_|proxy_)?url|routing_key|bot_token|auth_password|auth_secret|credentials|topic|tls_config):.*(\n\1 .*)*/gm
 
 export function editOrExplain(file: string, text: string, edits: readonly YamlEdit[]): string {
   const { value, problem } = editYaml(text, edits)
