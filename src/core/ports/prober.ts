@@ -26,6 +26,8 @@ export type PageRequest = ClientSettings &
     url: string
     /** If there are any, they replace the credentials and headers of `options`. No other origin gets them. */
     headers?: Readonly<Record<string, string>>
+    /** Replaces the proxy of `options`. */
+    proxyUrl?: string
     followsRedirects: boolean
     /** The rest of a longer body is not read, which is no failure. It applies before and after decompression. */
     bodyBytesMax: number

@@ -1,4 +1,4 @@
-// The secrets of a page's check: the query of its URL, and its login or headers. Every viewer sees the address and the
+// The secrets of a page's check: the query of its URL, its login or headers, and its proxy. Every viewer sees the address and the
 // labels of a target, so these are in a file of their own, which a label names:
 //
 //   targets/checks/shop-3fa9c1.yml      - targets: ["https://shop.example.org/health?hidden-5d41402a"]
@@ -6,7 +6,7 @@
 //   targets/checks/shop-3fa9c1.secret   { "url": "https://shop.example.org/health?token=…", "headers": { … } }
 import { messageOf } from '../../core/base/errors.ts'
 import { failure, success, type Result } from '../../core/base/result.ts'
-import { fail, object, text, type Shape } from '../../core/base/shape.ts'
+import { fail, object, text, withDefault, type Shape } from '../../core/base/shape.ts'
 import { decodeText } from '../../core/base/text-file.ts'
 import { withoutQuery } from '../../core/model/net/url.ts'
 import type { HttpCheck } from './definition.ts'
@@ -16,12 +16,15 @@ export type CheckSecrets = Readonly<{
   url: string
   /** If there are any, the credentials and headers of the job are not sent. */
   headers: Readonly<Record<string, string>>
+  /** Replaces the proxy of the job. It may have a password. */
+  proxyUrl?: string
 }>
 
 /** Reads a file in the folder of added checks. */
 export type ReadSecretFile = (name: string) => Uint8Array
 
-export const printSecrets = ({ url, headers }: CheckSecrets): string => `${JSON.stringify({ url, headers }, null, 2)}\n`
+export const printSecrets = ({ url, headers, proxyUrl }: CheckSecrets): string =>
+  `${JSON.stringify({ url, headers, proxyUrl }, null, 2)}\n`
 
 /** No problem quotes the file. */
 export function readSecrets({ address, secretFile }: HttpCheck, read: ReadSecretFile): Result<CheckSecrets> {
@@ -29,7 +32,8 @@ export function readSecrets({ address, secretFile }: HttpCheck, read: ReadSecret
 
   let secrets: CheckSecrets
   try {
-    secrets = object({ url: text, headers: headerMap })(JSON.parse(decodeText(read(secretFile))), '')
+    const { proxyUrl, ...others } = secretsShape(JSON.parse(decodeText(read(secretFile))), '')
+    secrets = { ...others, ...(proxyUrl !== '' && { proxyUrl }) }
   } catch (thrown) {
     return failure(`cannot read ${secretFile}: ${thrown instanceof SyntaxError ? 'it is not JSON' : messageOf(thrown)}`)
   }
@@ -48,6 +52,8 @@ const headerMap: Shape<Record<string, string>> = (value, path) => {
   const isValid = isMap && Object.entries(value).every(([name, one]) => typeof one === 'string' && isHeader(name, one))
   return isValid ? (value as Record<string, string>) : fail(path, 'not a map of headers')
 }
+
+const secretsShape = object({ url: text, headers: headerMap, proxyUrl: withDefault(text, '') })
 
 /**
  * Removes what an error quotes, except for the origin of the failed request. A site can repeat a secret in any

@@ -67,7 +67,8 @@ export function nodeProber({ environment, lookup = machineLookup }: NodeProberOp
       // A copy, because a client would reuse what it has prepared for the same object
       const headers = { ...request.headers }
       const hasOwnHeaders = Object.keys(headers).length > 0
-      const options = hasOwnHeaders ? anonymousOptions(optionsOf(request)) : optionsOf(request)
+      const routedOptions = withProxy(optionsOf(request), request.proxyUrl)
+      const options = hasOwnHeaders ? anonymousOptions(routedOptions) : routedOptions
       const followsRedirects = request.followsRedirects && options.followRedirects
       const trace = new ProbeTrace(lookup)
       const visit = new PageVisit({ ...request, followsRedirects }, trace)
@@ -113,6 +114,15 @@ const insecureOptions = cached((options) => ({
 }))
 
 const anonymousOptions = cached(withoutCredentialSettings)
+
+const optionsByProxy = cached(() => new Map<string, HttpClientOptions>())
+
+function withProxy(options: HttpClientOptions, proxyUrl: string | undefined): HttpClientOptions {
+  if (proxyUrl === undefined) return options
+  // The headers for the job's proxy may be its login
+  const ownProxy = { proxyUrl, noProxy: '', proxyFromEnvironment: false, proxyConnectHeader: {} }
+  return optionsByProxy(options).getOrInsertComputed(proxyUrl, () => ({ ...options, ...ownProxy }))
+}
 
 function optionsOf({ options, isInsecure }: ClientSettings): HttpClientOptions {
   return isInsecure ? insecureOptions(options) : options
