@@ -19,9 +19,11 @@ import { hiveAdvice, reloadServer } from './activation.ts'
 import { targetContext } from './context.ts'
 import { findInstallation, type Installation } from './installation.ts'
 import { readLogin, type LoginFlags } from './login.ts'
+import { adviceOnProxy, withProxy, type ProxyFlags } from './proxy.ts'
 
 export type AddFlags = Omit<TargetRequest, 'target' | 'everyMs' | 'graceMs' | 'headers' | 'keepsLoginOf'> &
   LoginFlags &
+  ProxyFlags &
   Readonly<{
     directory?: string
     /** In milliseconds. */
@@ -34,7 +36,11 @@ export type AddFlags = Omit<TargetRequest, 'target' | 'everyMs' | 'graceMs' | 'h
   }>
 
 export async function add(target: string, flags: AddFlags, io: ToolIo): Promise<void> {
-  const { directory, force, replace, every, grace, user, passwordFile, headersFile, ...options } = flags
+  const { directory, force, replace, every, grace, user, passwordFile, headersFile, ...options } = withProxy(
+    target,
+    flags,
+    io,
+  )
   const installation = findInstallation(directory, io)
   const context = targetContext(installation, io, 'write')
   const durations = { ...(every !== undefined && { everyMs: every }), ...(grace !== undefined && { graceMs: grace }) }
@@ -49,7 +55,7 @@ export async function add(target: string, flags: AddFlags, io: ToolIo): Promise<
   if (trial.problem !== null && !force)
     throw new PromhiveError(
       'UNAVAILABLE',
-      `cannot add ${trial.address}: ${trial.problem}\nTo add it anyway, give --force.`,
+      `cannot add ${trial.address}: ${trial.problem}\nTo add it anyway, give --force.${adviceOnProxy(trial)}`,
     )
 
   // The advice on disks is the same for all machines, so only the first one gets it

@@ -47,6 +47,8 @@ export function addCommand(io: ToolIo): Command {
       '--headers-file <path>',
       'file with a line `Name: value` for each header to send to a web site, which is read once',
     )
+    .option('--proxy <url>', 'proxy for a web site, or `env` for the one that HTTPS_PROXY or HTTP_PROXY names now')
+    .option('--proxy.password-file <path>', "file with the password of the user in the proxy's URL, which is read once")
     .option('--job-credentials', 'send the credentials and headers of the job in prometheus.yml to this host too')
     .option('--every <duration>', 'how often a cron job runs, such as 1d', readCronDuration)
     .option(

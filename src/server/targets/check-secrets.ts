@@ -40,11 +40,14 @@ export async function separateSecrets(
   const warnings = showsQuery ? ['Every viewer sees the query of this URL. To hide it, remove and add the check.'] : []
 
   const url = hiddenQuery.test(given.address) ? storedUrl(given.address, listed, files) : given.address
-  const headers = request.headers ?? keptHeaders(url, request, listed, files)
-  if (url === address && Object.keys(headers).length === 0) return { check: given, secrets: null, warnings }
+  const kept = keptSecrets(url, request, listed, files)
+  const { headers = kept?.headers ?? {}, proxyUrl = kept?.proxyUrl } = request
+  const hasSecrets = url !== address || Object.keys(headers).length > 0 || proxyUrl !== undefined
+  if (!hasSecrets) return { check: given, secrets: null, warnings }
 
   const secretFile = secretFileOf(fileNameFor(request.name ?? address))
-  return { check: { ...given, address, secretFile }, secrets: { url, headers }, warnings }
+  const secrets = { url, headers, ...(proxyUrl !== undefined && { proxyUrl }) }
+  return { check: { ...given, address, secretFile }, secrets, warnings }
 }
 
 /** The URL for which an address with a hidden query stands. */
@@ -56,14 +59,14 @@ function storedUrl(address: string, listed: readonly FileTarget[], files: Target
   throw new PromhiveError('BAD_REQUEST', `cannot check ${address}: its query is not known here, so give the whole URL`)
 }
 
-/** The login of the check that the request changes, as long as that stays on its site. */
-function keptHeaders(
+/** The login and the proxy of the check that the request changes, as long as that stays on its site. */
+function keptSecrets(
   url: string,
   { keepsLoginOf }: TargetRequest,
   listed: readonly FileTarget[],
   files: TargetFiles,
-): CheckSecrets['headers'] {
+): CheckSecrets | null {
   const old = listed.find(({ file }) => files.idOf(file) === keepsLoginOf)
   const secrets = old === undefined ? null : files.secretsOf(old)
-  return secrets !== null && new URL(secrets.url).origin === new URL(url).origin ? secrets.headers : {}
+  return secrets !== null && new URL(secrets.url).origin === new URL(url).origin ? secrets : null
 }

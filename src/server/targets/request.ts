@@ -25,7 +25,9 @@ export type TargetRequest = Readonly<{
   insecure?: boolean
   /** The login or the headers of a site's check, by their names in lower case. */
   headers?: Readonly<Record<string, string>>
-  /** The id of a check whose `headers` apply if none are given. */
+  /** The proxy of a site's check, in place of its job's. It may have a password. */
+  proxyUrl?: string
+  /** The id of a check whose `headers` and `proxyUrl` apply if none are given. */
   keepsLoginOf?: string
   /** Lets a new host get the credentials of the job. */
   jobCredentials?: boolean

@@ -77,7 +77,7 @@ export async function tryTarget(request: TargetRequest, context: TargetContext, 
   }
   const findings = await tryByKind()
 
-  const mayBeExporter = argument.kind === 'site' && request.keyword === undefined
+  const mayBeExporter = argument.kind === 'site' && request.keyword === undefined && secrets?.proxyUrl === undefined
   const warnings = [
     ...findings.warnings,
     ...(separated?.warnings ?? []),
