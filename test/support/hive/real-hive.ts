@@ -66,7 +66,8 @@ export async function realHive(
     status: () => servers.a.api('cluster'),
     settled: () => until('the hive has settled', async () => (await hive.status()).settled, waitMs, 250),
     async tool(...words: string[]) {
-      const child = new Process(node, [launcher, 'cluster', `--url=${servers.a.url}`, ...words])
+      const url = words.some((word) => word.startsWith('--url=')) ? [] : [`--url=${servers.a.url}`]
+      const child = new Process(node, [launcher, 'cluster', ...url, ...words])
       return { code: await child.exited, log: child.log }
     },
     async configure(config: string, names = Object.keys(servers)) {
