@@ -1,5 +1,5 @@
 // How to reach a channel: its proxy, or the encryption of a mail server. Few users need these questions, so they come
-// only after a test has failed.
+// only after a test could not connect.
 import type { MailSecurity } from './mail-server.ts'
 import { chooseProxy, fromEnvironment, hasEnvironmentProxy, type ProxyChoice } from './proxy.ts'
 

@@ -39,12 +39,15 @@ type Test = Readonly<{
   environment: NodeJS.ProcessEnv
 }>
 
-/** Prints the result for each integration. Resolves to whether all have accepted the notification. */
+/** `not connected`: a proxy, or other settings for TLS, may make the test pass. */
+export type TestOutcome = 'passed' | 'failed' | 'not connected'
+
+/** Prints the result for each integration. It passes if all have accepted the notification. */
 export async function sendTestTo(
   config: AlertmanagerConfig,
   { receiver, integration, externalUrl, environment }: Test,
   io: ToolIo,
-): Promise<boolean> {
+): Promise<TestOutcome> {
   io.flush()
   const { clock, http, disk } = toolPorts
   const test = { integration, resolved: false, externalUrl, annotation: [], timeoutMs: testTimeoutMs }
@@ -60,7 +63,8 @@ export async function sendTestTo(
 
   const advice = results.flatMap((result) => adviceFor(result, receiverNamed(config.receivers, receiver)) ?? [])
   for (const line of new Set(advice)) io.print(line)
-  return results.every(({ error }) => error === null)
+  if (advice.length > 0) return 'not connected'
+  return results.every(({ error }) => error === null) ? 'passed' : 'failed'
 }
 
 /** The flags that may make a failed test pass; null if none will. */
@@ -83,26 +87,29 @@ function printMistake(thrown: unknown, io: ToolIo): void {
 }
 
 export async function askUntilSent(
-  testDestinations: (destinations: readonly Destination[]) => Promise<boolean>,
+  testDestinations: (destinations: readonly Destination[]) => Promise<TestOutcome>,
   dialog: Dialog,
   io: ToolIo,
   options: DestinationOptions = {},
 ): Promise<Destination[]> {
   const answers = new Map<string, string>()
+  let asksHowToConnect = false
   for (;;) {
     io.print(answers.size === 0 ? '' : '\nCorrect what is wrong. Enter keeps an answer.')
     try {
-      const destinations = await askForDestinations(dialog, answers, options)
-      if (await testDestinations(destinations)) return destinations
+      const destinations = await askForDestinations(dialog, answers, { ...options, asksHowToConnect })
+      const outcome = await testDestinations(destinations)
+      if (outcome === 'passed') return destinations
+      asksHowToConnect ||= outcome === 'not connected'
     } catch (thrown) {
       printMistake(thrown, io)
     }
   }
 }
 
-/** @param givenProxy without one, the user is asked after a failed test. */
+/** @param givenProxy without one, the user is asked after a test that could not connect. */
 export async function askForHeartbeat(
-  testHeartbeat: (heartbeat: Heartbeat) => Promise<boolean>,
+  testHeartbeat: (heartbeat: Heartbeat) => Promise<TestOutcome>,
   givenProxy: ProxyChoice | null,
   dialog: Dialog,
   io: ToolIo,
@@ -111,14 +118,17 @@ export async function askForHeartbeat(
     '\nThis server cannot report its own failure. It can send a heartbeat every minute to a service that notifies you when it stops.',
   )
   const questions = questionsOf(dialog, new Map())
-  for (let hasFailed = false; ; hasFailed = true) {
+  let asksHowToConnect = false
+  for (;;) {
     const url = await dialog.ask('URL for the heartbeat', 'none')
     if (url === 'none') return null
     try {
-      const mayNeedProxy = hasFailed && URL.canParse(url) && !isLoopbackUrl(url)
+      const mayNeedProxy = asksHowToConnect && URL.canParse(url) && !isLoopbackUrl(url)
       const proxy = givenProxy ?? (mayNeedProxy ? await askForProxy(url, questions) : null)
       const heartbeat = { url, proxyUrl: proxy?.(url) ?? null }
-      if (await testHeartbeat(heartbeat)) return heartbeat
+      const outcome = await testHeartbeat(heartbeat)
+      if (outcome === 'passed') return heartbeat
+      asksHowToConnect ||= outcome === 'not connected'
     } catch (thrown) {
       printMistake(thrown, io)
     }

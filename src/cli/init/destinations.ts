@@ -77,6 +77,8 @@ export type DestinationOptions = Readonly<{
   hasMailServer?: boolean
   /** The choice of --proxy. */
   proxy?: ProxyChoice | null
+  /** Whether a dialog also asks for a proxy, or for the encryption of a mail server. */
+  asksHowToConnect?: boolean
 }>
 
 /** A mistake in the flags or in the answers. A dialog then asks again. */
@@ -274,7 +276,6 @@ export async function askForDestinations(
   options: DestinationOptions = {},
 ): Promise<Destination[]> {
   const questions = questionsOf(dialog, answers)
-  const hasFailed = answers.size > 0
 
   const choices = [...destinationKinds, 'nowhere']
   let choice: string
@@ -284,11 +285,11 @@ export async function askForDestinations(
   } while (!choices.includes(choice))
   answers.set('Where', choice)
   if (choice === 'nowhere') return []
-  if (choice === 'email') return [await askForMail(questions, { ...options, hasFailed })]
+  if (choice === 'email') return [await askForMail(questions, options)]
 
   const destination = await askForService(choice, questions)
   const url = urlOf(destination)!
-  const mayNeedProxy = hasFailed && URL.canParse(url) && !isLoopbackUrl(url)
+  const mayNeedProxy = options.asksHowToConnect === true && URL.canParse(url) && !isLoopbackUrl(url)
   return [throughProxy(destination, options.proxy ?? (mayNeedProxy ? await askForProxy(url, questions) : null))]
 }
 
@@ -307,10 +308,7 @@ async function askForService(choice: string, { ask, askForKey, askForPassword }:
   return ntfyDestination(url, token === '' ? null : { credentials: token })
 }
 
-async function askForMail(
-  questions: Questions,
-  { hasFailed, ...options }: DestinationOptions & Readonly<{ hasFailed: boolean }>,
-): Promise<Destination> {
+async function askForMail(questions: Questions, options: DestinationOptions): Promise<Destination> {
   const { ask, askForPassword } = questions
   const to = await ask('To which address')
   if (options.hasMailServer === true) return { integration: 'email', options: { to } }
@@ -321,7 +319,7 @@ async function askForMail(
   const password = user === '' ? '' : await askForPassword('Password')
   const from = await ask('Sender', defaultSender(user, to))
 
-  const mayBeRelay = hasFailed && !isOnThisMachine(smarthostOf(server))
+  const mayBeRelay = options.asksHowToConnect === true && !isOnThisMachine(smarthostOf(server))
   const security = mayBeRelay ? await askForMailSecurity(splitHostPort(server).host, questions) : {}
   return mailDestination({ to, server, user, from, security }, { auth_password: password }, options)
 }

@@ -14,7 +14,7 @@ import { nodeExporterPort } from '../../server/targets/exporters.ts'
 import { toolPorts, type ToolIo } from '../tool/tool-io.ts'
 import { findFreeAddress, reachableAddress, browserUrlOf } from './addresses.ts'
 import { alertmanagerFile, heartbeatReceiverName, receiverName, type Heartbeat } from './alertmanager-file.ts'
-import { askForHeartbeat, askUntilSent, printProblems, sendTestTo } from './destination-test.ts'
+import { askForHeartbeat, askUntilSent, printProblems, sendTestTo, type TestOutcome } from './destination-test.ts'
 import { destinationsOf, type Destination, type DestinationFlags } from './destinations.ts'
 import { isYes, terminalDialog, type Dialog } from './dialog.ts'
 import { describeDisks, findExporters, mountsAdvice, nodeExporterAdvice, type Exporter } from './exporters.ts'
@@ -219,18 +219,18 @@ async function askForSetup(
     flags['web.externalUrl'] ?? (await choose('URL for links in notifications', defaultUrl, readExternalUrl))
 
   const sendsTest = flags.test && !flags.dryRun
-  const testDestinations = (destinations: readonly Destination[]): Promise<boolean> => {
+  const testDestinations = (destinations: readonly Destination[]): Promise<TestOutcome> => {
     const test = { sendsTest: sendsTest && destinations.length > 0, externalUrl }
     return checkReceiver(alertmanagerFile(destinations), receiverName, test, io)
   }
-  const testHeartbeat = ({ url, proxyUrl }: Heartbeat): Promise<boolean> =>
+  const testHeartbeat = ({ url, proxyUrl }: Heartbeat): Promise<TestOutcome> =>
     checkReceiver(alertmanagerFile([], url, proxyUrl), heartbeatReceiverName, { sendsTest, externalUrl }, io)
   const failedTest = (): Error => {
     const advice = flags.test ? ' With --no-test, no test notification is needed.' : ''
     return new PromhiveError('BAD_REQUEST', `Nothing was written.${advice}`)
   }
-  if (givenDestinations.length > 0 && !(await testDestinations(givenDestinations))) throw failedTest()
-  if (givenHeartbeat !== null && !(await testHeartbeat(givenHeartbeat))) throw failedTest()
+  if (givenDestinations.length > 0 && (await testDestinations(givenDestinations)) !== 'passed') throw failedTest()
+  if (givenHeartbeat !== null && (await testHeartbeat(givenHeartbeat)) !== 'passed') throw failedTest()
 
   const needsDestinations = givenDestinations.length === 0 && flags.notifications
   const destinations = needsDestinations ? await askUntilSent(testDestinations, dialog, io, options) : givenDestinations
@@ -303,17 +303,17 @@ function osRelease(): string {
   }
 }
 
-/** Checks an alertmanager.yml, and may send a test to one receiver. Prints what fails; true if nothing does. */
+/** Checks an alertmanager.yml, and may send a test to one receiver. Prints what fails. */
 async function checkReceiver(
   text: string,
   receiver: string,
   { sendsTest, externalUrl }: Readonly<{ sendsTest: boolean; externalUrl: string }>,
   io: ToolIo,
-): Promise<boolean> {
+): Promise<TestOutcome> {
   const { config, problems } = parseAlertmanagerConfig(text, 'alertmanager.yml')
   printProblems(problems, io)
-  if (config === null) return false
-  if (!sendsTest) return true
+  if (config === null) return 'failed'
+  if (!sendsTest) return 'passed'
 
   io.print('Sending a test notification …')
   return sendTestTo(config, { receiver, integration: '', externalUrl, environment: process.env }, io)

@@ -60,7 +60,8 @@ const invalidUrl = (): Error =>
 
 export function hasEnvironmentProxy(url: string, environment: Environment): boolean {
   const target = URL.parse(url)
-  return target !== null && proxyRule({ proxyFromEnvironment: true }, environment)?.(target) != null
+  const rule = proxyRule({ proxyFromEnvironment: true }, environment)
+  return target !== null && rule !== null && rule(target) !== null
 }
 
 /** How a firewall that enforces a proxy shows in an error. It may also refuse, but so does any stopped server. */

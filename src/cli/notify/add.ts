@@ -3,7 +3,7 @@ import { printMatchers } from '../../alerting/alertmanager/matching/matchers.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { spellingHint } from '../../core/schema/problem.ts'
 import { receiverNamed } from '../amtool/routes.ts'
-import { askUntilSent, printProblems } from '../init/destination-test.ts'
+import { askUntilSent, printProblems, type TestOutcome } from '../init/destination-test.ts'
 import { destinationsOf, InvalidDestination, type Destination, type DestinationFlags } from '../init/destinations.ts'
 import { terminalDialog } from '../init/dialog.ts'
 import { isOnThisMachine, passwordInClear } from '../init/mail-server.ts'
@@ -38,7 +38,7 @@ export async function add(flags: AddFlags, io: ToolIo): Promise<ExitCode> {
   }
 
   let draft: Draft = { version: file.current, additions: [] }
-  const tryDestinations = async (destinations: readonly Destination[]): Promise<boolean> => {
+  const tryDestinations = async (destinations: readonly Destination[]): Promise<TestOutcome> => {
     if (
       options.proxy !== null &&
       destinations.length > 0 &&
@@ -46,9 +46,10 @@ export async function add(flags: AddFlags, io: ToolIo): Promise<ExitCode> {
     )
       throw new InvalidDestination('mail cannot pass a proxy. Give a relay in your own network as --smtp.server')
     const attempt = draftWith(destinations, audience, file, io)
-    if (attempt === null || (flags.test && !(await passesTest(attempt, file, io)))) return false
-    draft = attempt
-    return true
+    if (attempt === null) return 'failed'
+    const outcome = flags.test ? await sendTests(attempt, file, io) : 'passed'
+    if (outcome === 'passed') draft = attempt
+    return outcome
   }
 
   const givenDestinations = destinationsOf(flags, options)
@@ -56,7 +57,7 @@ export async function add(flags: AddFlags, io: ToolIo): Promise<ExitCode> {
     const noAnswerMessage = 'Nothing was changed. In a script, give a flag such as --webhook=URL: see --help'
     const dialog = terminalDialog(process.stdout, () => io.flush(), noAnswerMessage)
     await askUntilSent(tryDestinations, dialog, io, options).finally(() => dialog.close())
-  } else if (!(await tryDestinations(givenDestinations))) {
+  } else if ((await tryDestinations(givenDestinations)) !== 'passed') {
     const advice = flags.test ? ' With --no-test, no test notification is needed.' : ''
     throw new PromhiveError('BAD_REQUEST', `Nothing was changed.${advice}`)
   }
@@ -141,12 +142,13 @@ function sendsPasswordInClear(config: Version['config'], place: Addition['place'
   return auth_username !== '' && !isOnThisMachine(smarthost)
 }
 
-async function passesTest({ version, additions }: Draft, file: ServerFile, io: ToolIo): Promise<boolean> {
+async function sendTests({ version, additions }: Draft, file: ServerFile, io: ToolIo): Promise<TestOutcome> {
   for (const { names, place } of additions) {
     io.print(oneLine(`Sending a test notification to ${names} …`))
-    if (!(await file.passesTest(version.config, place.receiver, `${place.integration}[${place.index}]`))) return false
+    const outcome = await file.sendTest(version.config, place.receiver, `${place.integration}[${place.index}]`)
+    if (outcome !== 'passed') return outcome
   }
-  return true
+  return 'passed'
 }
 
 /** What the user's own routes mean for the new channel, and the other way round. */

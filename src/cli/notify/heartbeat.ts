@@ -66,7 +66,7 @@ async function testedDraft(
   if (!flags.test) return { text, config }
 
   io.print('Sending a test notification to the heartbeat …')
-  if (await file.passesTest(config, receiver, '')) return { text, config }
+  if ((await file.sendTest(config, receiver, '')) === 'passed') return { text, config }
   throw new PromhiveError('BAD_REQUEST', 'Nothing was changed. With --no-test, no test notification is needed.')
 }
 

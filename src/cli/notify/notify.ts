@@ -95,7 +95,8 @@ export async function test(name: string | undefined, flags: ChannelFlags, io: To
   for (const [channel] of entries.values()) {
     const { receiver, integration, index, otherAddresses } = channel!
     io.print(oneLine(`Sending a test notification to ${[channel!.name, ...otherAddresses].join(', ')} …`))
-    if (!(await file.passesTest(current.config, receiver, `${integration}[${index}]`))) exitCode = exitCodes.failure
+    const outcome = await file.sendTest(current.config, receiver, `${integration}[${index}]`)
+    if (outcome !== 'passed') exitCode = exitCodes.failure
   }
   return exitCode
 }

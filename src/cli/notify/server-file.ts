@@ -21,7 +21,7 @@ import { explainProblem } from '../../core/schema/problem.ts'
 import { configOrThrow } from '../../server/alertmanager/config-file.ts'
 import { isInHive } from '../../server/prometheus/settings.ts'
 import type { FilesContext } from '../../server/targets/context.ts'
-import { sendTestTo } from '../init/destination-test.ts'
+import { sendTestTo, type TestOutcome } from '../init/destination-test.ts'
 import { olderSetupFlags } from '../init/older-setup.ts'
 import { serviceEnvironment, unitProperty } from '../init/service-environment.ts'
 import { asServiceUser } from '../init/service-user.ts'
@@ -89,10 +89,10 @@ export class ServerFile {
    * nodes of a hive can change the file, and must not make root send them any file as a password.
    * @param integration such as `slack[1]`; '' for all of the receiver.
    */
-  passesTest(config: AlertmanagerConfig, receiver: string, integration: string): Promise<boolean> {
+  sendTest(config: AlertmanagerConfig, receiver: string, integration: string): Promise<TestOutcome> {
     const environment = this.isService ? Object.fromEntries(serviceEnvironment(this.#io).variables) : process.env
     const test = { receiver, integration, externalUrl: this.externalUrl, environment }
-    const send = (): Promise<boolean> => sendTestTo(config, test, this.#io)
+    const send = (): Promise<TestOutcome> => sendTestTo(config, test, this.#io)
     return this.isService ? asServiceUser(send) : send()
   }
 

@@ -1,5 +1,5 @@
-// The secrets of a page's check: the query of its URL, its login or headers, and its proxy. Every viewer sees the address and the
-// labels of a target, so these are in a file of their own, which a label names:
+// The secrets of a page's check: the query of its URL, its login or headers, and its proxy. Every viewer sees the
+// address and the labels of a target, so these are in a file of their own, which a label names:
 //
 //   targets/checks/shop-3fa9c1.yml      - targets: ["https://shop.example.org/health?hidden-5d41402a"]
 //                                         labels: { …, __promhive_check_secret_file__: shop-3fa9c1.secret }

@@ -32,11 +32,12 @@ it('gives the proxy to each channel except mail', () => {
   expect(destinations.map(({ options }) => options['http_config'])).toEqual([undefined, http, http])
 })
 
-it('asks for a proxy and its password after a failed attempt', async () => {
+it('asks for a proxy and its password after an attempt that could not connect', async () => {
   const answers = new Map()
   const attempt = async (...lines) => {
     const ask = async (_, otherwise = '') => lines.shift() || otherwise
-    return (await askForDestinations({ ask, askSecret: ask }, answers))[0].options['http_config']
+    const options = { asksHowToConnect: answers.size > 0 }
+    return (await askForDestinations({ ask, askSecret: ask }, answers, options))[0].options['http_config']
   }
   const http = { proxy_url: 'http://ann:a%40b@proxy:3128/' }
   expect(await attempt('slack', 'https://slack.test/')).toBeUndefined()
