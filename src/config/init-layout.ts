@@ -20,6 +20,9 @@ export const targetDirectories = {
   checks: 'targets/checks',
 } as const
 
+/** The label `job` of all web sites, whether the server or a blackbox exporter checks them. */
+export const sitesJob = 'sites'
+
 /** The file with the secrets of a check has this in place of the `.yml` of the check's own file. */
 export const secretSuffix = '.secret'
 

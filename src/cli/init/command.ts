@@ -2,7 +2,7 @@
 import { Command, Option } from 'commander'
 import { onlyOnce } from '../tool/only-once.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
-import { defaultDownAfterMs } from '../../server/targets/alerts.ts'
+import { defaultDiskPercent, defaultDownAfterMs } from '../../config/built-in-rules/rule.ts'
 import { destinationKinds, notificationServices } from './destinations.ts'
 import { wellKnownPorts } from '../../server/targets/exporters.ts'
 import {
@@ -15,8 +15,6 @@ import {
   readRetention,
 } from './flag-values.ts'
 import type { InitFlags } from './init.ts'
-
-const defaultDiskPercent = 90
 
 /** Adds the flags that `DestinationFlags` describes. */
 export function withDestinationFlags(command: Command): Command {

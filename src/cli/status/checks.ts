@@ -3,7 +3,7 @@
 import { checkMetrics } from '../../../protocols/http/checks.ts'
 import { manualLink } from '../../../protocols/http/manual.ts'
 import { labelsFromObject } from '../../core/model/labels.ts'
-import { httpStatusMetric, probeFailed, successMetric } from '../../server/targets/alerts.ts'
+import { httpStatusMetric, successMetric } from '../../config/built-in-rules/checks.ts'
 import { RuleSelectors } from '../../server/targets/rule-selectors.ts'
 
 export type Section = Readonly<{ title: string; lines: readonly string[] }>
@@ -93,6 +93,6 @@ async function probesWithoutAlert(probes: readonly Sample[], get: Get, serverUrl
   }
   const names = probes.filter((probe) => !hasAlert(probe)).map(nameOf)
   if (names.length === 0) return []
-  const link = `${serverUrl.replace(/\/$/, '')}/${manualLink(`runbook-targets#${probeFailed.runbook}`)}`
-  return [{ title: `No rule alerts on these probes. Add ${probeFailed.name} from ${link}`, lines: names }]
+  const link = `${serverUrl.replace(/\/$/, '')}/${manualLink('runbook-targets#a-probe-fails')}`
+  return [{ title: `No rule alerts on these probes. Add ProbeFailed from ${link}`, lines: names }]
 }

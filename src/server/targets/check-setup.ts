@@ -10,15 +10,10 @@ import { labelsFromObject, labelValue, metricNameLabel, withLabel, type Labels }
 import type { FileChange } from '../../core/ports/node/replace-files.ts'
 import { supportLabel } from '../../ingest/checks/definition.ts'
 import { compileRelabel } from '../../ingest/relabel/relabel.ts'
-import {
-  addedAlerts,
-  checkRuleFileText,
-  defaultDownAfterMs,
-  olderSiteSummary,
-  siteDown,
-  successMetric,
-  type CheckAlert,
-} from './alerts.ts'
+import { successMetric } from '../../config/built-in-rules/checks.ts'
+import { ruleFileText } from '../../config/built-in-rules/rule-file.ts'
+import { defaultDownAfterMs } from '../../config/built-in-rules/rule.ts'
+import { alertsForChecks, olderSiteSummary, rulesWith, type CheckAlert } from './alerts.ts'
 import { jobReading, loadServerConfig } from './configuration.ts'
 import type { FilesContext } from './context.ts'
 import { coverageOf, isVersionOf, loadInstalledRules, type InstalledRule } from './installed-rules.ts'
@@ -26,6 +21,9 @@ import { asListItem, checksJob, checksJobYaml } from './jobs.ts'
 import { PlannedEdits, type SetupChange } from './planned-edits.ts'
 import { addRuleFile, firstFree } from './rule-file.ts'
 import type { NewTarget } from './target-files.ts'
+
+const addedAlerts = alertsForChecks(defaultDownAfterMs)
+const siteDown = rulesWith(defaultDownAfterMs).find(({ name }) => name === 'SiteDown')!
 
 export type SetupPlan = Readonly<{
   /** The job of checks, as it is after the changes. */
@@ -142,8 +140,9 @@ function addAlerts(
   const downAfterMs = rules.find(({ name }) => name === siteDown.name)?.forMs || defaultDownAfterMs
   // After `migrate --back`, Prometheus reads this file, and before 2.42 it would not start with `keep_firing_for`
   const isFromInit = jobReading(config, 'machines') !== null
-  const written = isFromInit ? alerts : alerts.map(({ keepFiringFor: _, ...alert }) => alert)
-  const content = { purpose: 'alerts for checks', addedText: checkRuleFileText(written, downAfterMs) }
+  const delayed = alertsForChecks(downAfterMs).filter(({ name }) => alerts.some((alert) => alert.name === name))
+  const written = isFromInit ? delayed : delayed.map(({ keepFiringForMs: _, ...alert }) => alert)
+  const content = { purpose: 'alerts for checks', addedText: ruleFileText(written) }
   addRuleFile('checks', content, config, edits)
 }
 

@@ -4,11 +4,8 @@ import { decodeJsonText } from '../../core/base/text-file.ts'
 import { defaultHttpClientOptions } from '../../core/model/http-options.ts'
 import type { Http } from '../../core/ports/http.ts'
 
-/**
- * `prefix` begins the names of the exporter's own metrics. `upMetric` names a metric that is 0 while the exporter
- * cannot reach the program that it watches.
- */
-type KnownExporter = Readonly<{ job: string; port: number; prefix: string; upMetric?: string }>
+/** `prefix` begins the names of the exporter's own metrics. */
+type KnownExporter = Readonly<{ job: string; port: number; prefix: string }>
 
 export const nodeExporterPort = 9100
 
@@ -22,15 +19,15 @@ export const knownExporters: readonly KnownExporter[] = [
   { job: 'process', port: 9256, prefix: 'namedprocess_' },
   { job: 'smartctl', port: 9633, prefix: 'smartctl_' },
   { job: 'dcgm', port: 9400, prefix: 'DCGM_' },
-  { job: 'postgres', port: 9187, prefix: 'pg_', upMetric: 'pg_up' },
-  { job: 'mysql', port: 9104, prefix: 'mysql_', upMetric: 'mysql_up' },
-  { job: 'redis', port: 9121, prefix: 'redis_', upMetric: 'redis_up' },
-  { job: 'mongodb', port: 9216, prefix: 'mongodb_', upMetric: 'mongodb_up' },
-  { job: 'memcached', port: 9150, prefix: 'memcached_', upMetric: 'memcached_up' },
+  { job: 'postgres', port: 9187, prefix: 'pg_' },
+  { job: 'mysql', port: 9104, prefix: 'mysql_' },
+  { job: 'redis', port: 9121, prefix: 'redis_' },
+  { job: 'mongodb', port: 9216, prefix: 'mongodb_' },
+  { job: 'memcached', port: 9150, prefix: 'memcached_' },
   { job: 'elasticsearch', port: 9114, prefix: 'elasticsearch_' },
   { job: 'rabbitmq', port: 15692, prefix: 'rabbitmq_' },
-  { job: 'nginx', port: 9113, prefix: 'nginx_', upMetric: 'nginx_up' },
-  { job: 'apache', port: 9117, prefix: 'apache_', upMetric: 'apache_up' },
+  { job: 'nginx', port: 9113, prefix: 'nginx_' },
+  { job: 'apache', port: 9117, prefix: 'apache_' },
   { job: 'haproxy', port: 8404, prefix: 'haproxy_' },
   { job: 'caddy', port: 2019, prefix: 'caddy_' },
 ]

@@ -1,10 +1,9 @@
 // The scrape jobs that read the files of added targets. Each is the YAML of one item of `scrape_configs`.
-import { targetDirectories } from '../../config/init-layout.ts'
+import { sitesJob, targetDirectories } from '../../config/init-layout.ts'
 import { keepChecksRule } from '../../ingest/checks/definition.ts'
 
 export const defaultBlackboxAddress = '127.0.0.1:9115'
-/** The label `job` of all web sites, whether the server or a blackbox exporter checks them. */
-export const sitesJob = 'sites'
+export { sitesJob }
 export const checksJob = 'checks'
 
 export const machinesJobYaml = `# Exporters from "promhive add HOST". Their files set the label "job".
