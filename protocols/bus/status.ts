@@ -117,6 +117,8 @@ type RuleCommon = Readonly<{
   lastEvaluationMs: number
   /** Undefined if there are none. Releases before 0.5 omit it. */
   emptySelectors?: readonly EmptySelector[]
+  /** Set for a rule that comes with the program. */
+  isBuiltIn?: true
 }>
 /** A selector that finds nothing, so that its rule cannot have a result. */
 export type EmptySelector = Readonly<{

@@ -112,6 +112,8 @@ type RuleCommon = Readonly<{
   lastEvaluation: string
   /** An extension of Promhive, only for rules that cannot have a result. */
   emptySelectors?: readonly EmptySelectorData[]
+  /** An extension of Promhive, only for rules that come with the program. */
+  builtIn?: true
 }>
 /**
  * A selector that finds nothing. `unknown`: no sample of the metric is stored. `ended`: its series have ended.

@@ -71,11 +71,12 @@ const main = built ? 'main.cjs' : 'main.ts'
 const usage = `promhive <command> [flags]
 
 Monitor your machines:
-  init          write the configuration and the first alerts for this machine; with --service, also start a service
+  init          write the configuration for this machine; with --service, also start a service
   start         run the server that init has set up in this directory
   add           check a machine or a web site, and monitor it
   remove        stop monitoring it
   list          list what is monitored
+  rules         print the built-in alerting rules
   notify        add, list, test and remove the channels of notifications
   status        show which targets are down, and which alerts fire
   dismiss       say that what a blind spot misses is gone on purpose
@@ -111,7 +112,7 @@ async function run() {
   if (command === 'try') return (await load('try')).trial(args)
   if (command === 'tool') return (await load('tool')).tool(args)
   if (command === 'cluster') return (await load('tool')).cluster(args)
-  if (['init', 'add', 'remove', 'list', 'notify', 'status', 'dismiss', 'check'].includes(command))
+  if (['init', 'add', 'remove', 'list', 'rules', 'notify', 'status', 'dismiss', 'check'].includes(command))
     return (await load('tool')).setup(command, args)
   if (command === 'user') return (await load('tool')).user(args)
   if (command === 'backup' || command === 'restore') return (await load('tool')).backup(command, args)

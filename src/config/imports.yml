@@ -16,6 +16,8 @@
     src/alerting/notifier,
     src/alerting/alertmanager,
   ]
+built-in-rules:
+  [src/core/base, src/core/model, src/core/schema, protocols/http, src/ingest/checks, src/alerting/rules, src/config]
 version-changes: [src/core/model, src/core/yaml, src/promql]
 retention: [src/core/base, src/core/model, src/core/yaml, src/core/schema, src/promql, src/alerting/rules]
 blind-spots: [src/core/model, src/core/schema, protocols/http, src/promql]

@@ -19,6 +19,7 @@ import type { NameValidation, RelabelRule } from '../ingest/relabel/rule.ts'
 import { isNull } from '../core/yaml/scalar.ts'
 import type { Matcher } from '../core/model/matcher.ts'
 import { exemptionWarnings, finishAgentLabels, finishExemptions } from './blind-spots/section.ts'
+import { builtInRulesConfig, finishBuiltInRules, type BuiltInRuleOptions } from './built-in-rules/section.ts'
 import { finishAlerting } from './alerting-config.ts'
 import type { AlertmanagerDiscovery } from './alerting-config.ts'
 import { type ConfigFiles, baseDirectoryOf, readText } from './config-files.ts'
@@ -79,6 +80,7 @@ export type PrometheusConfig = Readonly<{
   blindSpotExemptions: readonly (readonly Matcher[])[]
   /** `blind_spots.agent_labels`, or its default: the labels that tell apart agents which share an address. */
   blindSpotAgentLabels: readonly string[]
+  builtInRules: BuiltInRuleOptions
   /** The configuration with defaults, and with secrets as `<secret>`, for /api/v1/status/config. */
   yaml: string
   /** The jobs of scrape_config_files, which `yaml` does not contain, printed in the same way. By job name. */
@@ -237,6 +239,7 @@ function* parseConfigSteps(source: string, path: string, options: LoadOptions, j
     otlp: finishOtlp(value.otlp),
     blindSpotExemptions,
     blindSpotAgentLabels: finishAgentLabels(value.blind_spots),
+    builtInRules: finishBuiltInRules(value.built_in_rules),
     yaml: yield* printConfig(printed, mainJobs),
     includedJobYaml: new Map(included.jobs.map(({ job, yaml }) => [job.options.jobName, yaml])),
     files: Object.freeze([path, ...included.files]),
@@ -318,6 +321,7 @@ function checkAgent(value: PrometheusValue, reader: Reader): void {
   if (value.rule_files.length > 0) refuse('rule_files')
   if (value.remote_read.length > 0) refuse('remote_read')
   if (value.blind_spots.exempt.length > 0 || value.blind_spots.agent_labels !== null) refuse('blind_spots')
+  if (!builtInRulesConfig.isZero(value.built_in_rules)) refuse('built_in_rules')
 }
 
 function globFiles(pattern: string, { glob }: ConfigFiles, problems: ConfigProblem[]): readonly string[] {

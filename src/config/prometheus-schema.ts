@@ -9,6 +9,7 @@ import { alwaysPrinted, field, filePath, list, struct } from '../core/schema/sch
 import type { ValueOf } from '../core/schema/schema.ts'
 import { alertingConfig } from './alerting-config.ts'
 import { blindSpotsConfig } from './blind-spots/section.ts'
+import { builtInRulesConfig } from './built-in-rules/section.ts'
 
 /** Only the last segment may contain a *, and only one. */
 const globPath = /^[^*]*(\*[^/]*)?$/
@@ -30,5 +31,6 @@ export const prometheusConfig = struct('config.plain', {
   remote_read: field(remoteReadList),
   otlp: field(otlpConfig, otlpConfig.defaults()),
   blind_spots: field(blindSpotsConfig),
+  built_in_rules: field(builtInRulesConfig),
 })
 export type PrometheusValue = ValueOf<typeof prometheusConfig>

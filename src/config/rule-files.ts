@@ -336,7 +336,7 @@ function toRule(value: RuleValue, reader: Reader): RuleOptions {
 }
 
 /** Returns names and values alternately in one list, sorted by name. */
-function toPairs(object: Readonly<Record<string, string>>): RulePairs {
+export function toPairs(object: Readonly<Record<string, string>>): RulePairs {
   return Object.freeze(
     Object.entries(object)
       .sort(([a], [b]) => compareText(a, b))

@@ -1,6 +1,6 @@
 // The index of all commands, and the pages of those that have subcommands.
 import { Help, type Command } from 'commander'
-import { addCommand, listCommand, removeCommand } from '../../src/cli/add/command.ts'
+import { addCommand, listCommand, removeCommand, rulesCommand } from '../../src/cli/add/command.ts'
 import { backupCommand, restoreCommand } from '../../src/cli/backup/command.ts'
 import { userCommand } from '../../src/cli/user/command.ts'
 import { checkCommand, dismissCommand, statusCommand } from '../../src/cli/status/command.ts'
@@ -38,6 +38,7 @@ export function toolEntries(): Readonly<{ single: readonly Entry[]; families: re
     add: addCommand(io),
     remove: removeCommand(io),
     list: listCommand(io),
+    rules: rulesCommand(io),
     user: userCommand(io),
     status: statusCommand(io),
     dismiss: dismissCommand(io),

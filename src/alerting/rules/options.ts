@@ -14,6 +14,12 @@ export type RulePairs = readonly string[]
 /** A position in a file; line and column count from 1. */
 export type RulePosition = Readonly<{ line: number; column: number }>
 
+/**
+ * `built-in`: the rule comes with the program. `starter`: likewise, and it runs in place of an unedited copy that an
+ * earlier release wrote into a file. The user's rules have no origin.
+ */
+export type RuleOrigin = 'built-in' | 'starter'
+
 export type RecordingRuleOptions = Readonly<{
   kind: 'record'
   /** The metric name results are recorded under. */
@@ -24,6 +30,7 @@ export type RecordingRuleOptions = Readonly<{
   /** Type, unit and help text of the recorded series, for programs that read metadata. */
   metadata?: Metadata
   position: RulePosition
+  origin?: RuleOrigin
 }>
 
 export type AlertingRuleOptions = Readonly<{
@@ -39,6 +46,7 @@ export type AlertingRuleOptions = Readonly<{
   /** Values are templates. */
   annotations: RulePairs
   position: RulePosition
+  origin?: RuleOrigin
 }>
 
 export type RuleOptions = RecordingRuleOptions | AlertingRuleOptions

@@ -200,6 +200,7 @@ export function statusOf(rule: Rule): RuleStatus {
     lastError: rule.lastError,
     evaluationMs: rule.evaluationMs,
     lastEvaluationMs: rule.lastEvaluationMs,
+    ...(rule.options.origin !== undefined && { isBuiltIn: true as const }),
   }
 
   const { alerting } = rule

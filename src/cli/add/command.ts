@@ -75,6 +75,15 @@ export function listCommand(io: ToolIo): Command {
     .action(async ({ directory }: AddFlags) => (await import('./list.ts')).list(directory, io))
 }
 
+export function rulesCommand(io: ToolIo): Command {
+  return directoryCommand('rules')
+    .description('Prints the built-in alerting rules that are in use, as a rule file. The server need not run.')
+    .argument('[name...]', 'print only these rules, even if they are replaced or turned off')
+    .action(async (names: string[], { directory }: AddFlags) =>
+      (await import('./rules.ts')).printRules(names, directory, io),
+    )
+}
+
 const readCronDuration = (text: string): number =>
   readDuration(text, { minMs: 0, maxMs: Infinity, description: 'such as 30m or 1d' })
 

@@ -7,7 +7,7 @@ import { passwordFiles } from './password.ts'
 import { prometheusFile } from './prometheus-file.ts'
 import { serveFlags, type Setup } from './setup.ts'
 import { startFile, startFileText } from './start-file.ts'
-import { checkRules, heartbeatRules, machineRules, siteRules } from './starter-rules.ts'
+import { heartbeatRules, ownRules } from './starter-rules.ts'
 
 /**
  * Users' scripts rely on these names, so they must not change. A setup for systemd has rules/machines.yml in place of
@@ -17,7 +17,6 @@ export const mainFiles = ['prometheus.yml', 'rules.yml', 'alertmanager.yml'] as 
 
 /** An entry whose `text` is null is a directory. */
 export function configurationFiles(directory: string, setup: Setup): NewFile[] {
-  const backtestCommand = `${setup.isService ? 'sudo ' : ''}promhive tool backtest`
   const files: NewFile[] = [
     { path: 'prometheus.yml', purpose: 'what to scrape, and how long to keep it', text: prometheusFile(setup) },
     {
@@ -28,28 +27,26 @@ export function configurationFiles(directory: string, setup: Setup): NewFile[] {
     },
     {
       path: setup.isService ? 'rules/machines.yml' : 'rules.yml',
-      purpose: 'alerts for machines',
-      text: machineRules(setup, backtestCommand, setup.exporters),
+      purpose: 'your own alerts',
+      text: ownRules(setup.isService ? 'sudo promhive' : 'promhive'),
     },
   ]
 
   if (!setup.isService) {
     // `promhive start` runs in the directory, so its flags have relative paths
     const flags = serveFlags(setup, '.').flat()
-    files.push({ path: startFile, purpose: 'the flags of the server', text: startFileText(flags) })
+    files.push(
+      { path: startFile, purpose: 'the flags of the server', text: startFileText(flags) },
+      { path: 'rules/', purpose: 'for more rule files', text: null },
+    )
   }
 
-  const hasBlackboxJob = setup.blackboxAddress !== null
-  files.push(
-    { path: 'rules/sites.yml', purpose: 'alerts for web sites', text: siteRules(setup, { hasBlackboxJob }) },
-    { path: 'rules/checks.yml', purpose: 'alerts for ports, pings and cron jobs', text: checkRules(setup) },
-  )
   if (setup.heartbeatUrl !== null)
     files.push({ path: 'rules/heartbeat.yml', purpose: 'an alert that always fires', text: heartbeatRules })
 
   // The server can only watch directories that exist
   const { machines, sites, checks } = targetDirectories
-  for (const path of hasBlackboxJob ? [machines, sites, checks] : [machines, checks])
+  for (const path of setup.blackboxAddress !== null ? [machines, sites, checks] : [machines, checks])
     files.push({ path: `${path}/`, purpose: 'for promhive add', text: null })
 
   if (setup.password !== null) for (const file of passwordFiles(setup.password)) files.push(file)

@@ -1,6 +1,7 @@
 // Parses the values of the flags of `promhive init`, and the answers to its questions. Each function throws an
 // InvalidArgumentError that says what is expected.
 import { InvalidArgumentError } from 'commander'
+import { isDiskPercent } from '../../config/built-in-rules/section.ts'
 import { dayMs } from '../../core/base/time/units.ts'
 import { parseDuration } from '../../core/model/duration.ts'
 
@@ -16,13 +17,11 @@ export function readPorts(text: string): number[] {
 
 export function readPercent(text: string): number {
   const percent = /^\d+(\.\d+)? ?%?$/.test(text) ? parseFloat(text) : NaN
-  // Values between 0 and 1 are refused, because 0.9 most likely means 90 % and not 0.9 %
-  const isValid = percent === 0 || (percent >= 1 && percent < 100)
-  if (!isValid) throw new InvalidArgumentError('It must be a percentage such as 90.')
+  if (!isDiskPercent(percent)) throw new InvalidArgumentError('It must be a percentage such as 90.')
   return percent
 }
 
-/** At most 2m, because the generated rules have windows of five minutes, which need several samples. */
+/** At most 2m, because the built-in rules have windows of five minutes, which need several samples. */
 export const readInterval = (text: string): number =>
   readDuration(text, { minMs: 1_000, maxMs: 120_000, description: 'from 1s to 2m' })
 

@@ -45,7 +45,7 @@ function addedJobs({ blackboxAddress }: Setup): string[] {
 }
 
 export function prometheusFile(setup: Setup): string {
-  const { isService, intervalMs, retentionMs } = setup
+  const { isService, intervalMs, retentionMs, downAfterMs, diskPercent } = setup
   const startAdvice = isService ? '' : ' To run the server in this directory: promhive start'
   const checkCommand = isService ? 'sudo promhive tool check service' : 'promhive check'
   const retentionLines = retentionMs === null ? '' : `    retention:\n      time: ${printDuration(retentionMs)}\n`
@@ -61,6 +61,13 @@ storage:
   tsdb:
 ${retentionLines}    # Senders with parallel queues, such as vmagent, deliver their backlog out of order. This covers a weekend.
     out_of_order_time_window: 3d
+
+# The alerts that come with Promhive. Prometheus does not have this section. To print them: ${isService ? 'sudo ' : ''}promhive rules
+built_in_rules:
+  all: true
+  down_after: ${printDuration(downAfterMs)} # how long a target may be down without an alert
+  disk_percent: ${diskPercent} # how full a disk may be without an alert
+  disabled: [] # the names of rules to turn off
 
 rule_files:${isService ? '' : '\n  - rules.yml'}
   - rules/*.yml

@@ -35,7 +35,7 @@ export type Setup = Readonly<{
   heartbeatProxyUrl: string | null
   /** The interval of scrapes and rule evaluations. */
   intervalMs: number
-  /** Thresholds of the generated alerting rules. */
+  /** Thresholds of the built-in rules. */
   diskPercent: number
   downAfterMs: number
   /** Null leaves it to the server's flags. */

@@ -1,34 +1,25 @@
-// The rule files that `promhive init` writes.
+// The rule files that `promhive init` writes. Its other alerts are built in.
 import { manualLink } from '../../../protocols/http/manual.ts'
-import { ruleFileText } from '../../config/built-in-rules/rule-file.ts'
-import type { BuiltInRule } from '../../config/built-in-rules/rule.ts'
-import { builtInRules } from '../../config/built-in-rules/table.ts'
-import { sitesJob } from '../../config/init-layout.ts'
-import type { Exporter } from './exporters.ts'
 
-/** How full a disk may be, and how long a target or site may be down, without an alert. */
-export type Thresholds = Readonly<{ diskPercent: number; downAfterMs: number; intervalMs?: number }>
+/** @param program how the user runs Promhive, with or without sudo. */
+export const ownRules = (
+  program: string,
+): string => `# Your own alerting rules. An alert fires when its expression has had a result for the time in "for".
+# The rules for machines, sites and checks are built in. To print them: ${program} rules
+# A rule here replaces the built-in rule of the same name.
+# To see what a change would have done over the last week: ${program} tool backtest FILE --last=7d
 
-/** A link to the manual of the server that evaluates the rule, as a YAML value. */
-const runbook = (target: string): string => `'{{ $externalURL }}/${manualLink(target)}'`
-
-function groupsText(groups: readonly BuiltInRule['group'][], thresholds: Thresholds, jobs: readonly string[]): string {
-  const rules = builtInRules({ ...thresholds, scrapeIntervalMs: thresholds.intervalMs ?? 15_000, jobs: new Set(jobs) })
-  return ruleFileText(rules.filter(({ group }) => groups.includes(group)))
-}
-
-/** `foundExporters` are the exporters of this machine. */
-export function machineRules(
-  thresholds: Thresholds,
-  backtestCommand: string,
-  foundExporters: readonly Exporter[] = [],
-): string {
-  const jobs = foundExporters.map(({ job }) => job)
-  return `# Alerting rules. An alert fires when its expression has had a result for the time in "for".
-# To see what a change would have done over the last week: ${backtestCommand} FILE --last=7d
-
-${groupsText(['machine', 'services', 'monitoring'], thresholds, jobs)}`
-}
+groups:
+  # - name: own
+  #   rules:
+  #     - alert: LoadIsHigh
+  #       expr: node_load15 > 8
+  #       for: 10m
+  #       labels:
+  #         severity: warning
+  #       annotations:
+  #         summary: '{{ $labels.instance }} has a load of {{ $value }}'
+`
 
 export const heartbeatRules = `# This alert fires while alerting works. alertmanager.yml sends it to a service that notifies you when it stops arriving.
 
@@ -42,10 +33,5 @@ groups:
           severity: none
         annotations:
           summary: Alerting works
-          runbook_url: ${runbook('runbook-server#the-heartbeat-has-stopped')}
+          runbook_url: '{{ $externalURL }}/${manualLink('runbook-server#the-heartbeat-has-stopped')}'
 `
-
-export const siteRules = (thresholds: Thresholds, { hasBlackboxJob = false } = {}): string =>
-  groupsText(['sites'], thresholds, hasBlackboxJob ? [sitesJob] : [])
-
-export const checkRules = (thresholds: Thresholds): string => groupsText(['checks'], thresholds, [])

@@ -2,7 +2,6 @@
 //
 // The service is this machine's systemd service. `args` are its command-line arguments, and `flags` their parsed
 // values. The command can be repeated: on an existing node, it prints the same invitation.
-import { readFileSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { checkPortsAreFree } from '../../../cluster/nats/managed/node-ports.ts'
 import { newSecret, type Secrets } from '../../../cluster/nats/managed/secret.ts'
@@ -13,9 +12,7 @@ import { needsOneWorker } from '../../storage/data-directory/worker-count.ts'
 import { printAddress } from '../../core/model/net/address.ts'
 import { MemberClient } from '../../../cluster/nats/managed/member-client.ts'
 import { nodeOptionsOf } from '../../server/hive/managed/node-options.ts'
-import { hiveRulesFile } from '../../server/hive/shipped-rules.ts'
 import { isYes } from '../init/dialog.ts'
-import type { NewFile } from '../init/new-files.ts'
 import { flagsFile } from '../init/setup.ts'
 import { readMigration } from '../migrate/plan.ts'
 import { spaceProblem } from './founding-space.ts'
@@ -77,7 +74,7 @@ function foundingArgs(currentArgs: readonly string[], { host, files }: NodeServi
   const hasChosenShards = currentArgs.some((arg) => arg.startsWith('--storage.shards'))
   if (!hasChosenShards && needsOneWorker(host.disk, files.locate(dataDirectoryOf(flags)))) args.push(oneShardFlag)
 
-  // The configuration of `promhive init` scrapes each node, and loads the rules that `foundHive` adds
+  // The configuration of `promhive init` scrapes each node already
   const isFromInit = flags['config.file'] === `${serviceDirectory}/prometheus.yml` && files.exists(rulesDirectory)
   if (!isFromInit) args.push(selfMonitoringFlag)
   return args
@@ -124,7 +121,7 @@ async function foundHive(
   const { files } = service
   const flags = parseServiceFlags(args)
   const original = { text: singleServerText(service), access: files.stat(flagsFile) }
-  const addedFiles = [...nodeFiles(secrets), ...ruleFiles(args)].filter(({ path }) => !files.exists(path))
+  const addedFiles = nodeFiles(secrets).filter(({ path }) => !files.exists(path))
   // The files are removed again if the check of the service fails
   await files.createAll(addedFiles, service.groupOf(flags), () => service.check())
   io.print('Restarting the service as the first node of a hive …')
@@ -161,11 +158,6 @@ function singleServerText(service: NodeService): string | Buffer {
   const args = joinFlagValues(service.readArgs('invite')!)
   const singleServerArgs = args.filter((arg) => !/^--(no-)?cluster\./.test(arg))
   return singleServerArgs.length === args.length ? content : withArguments(String(content), singleServerArgs)
-}
-
-function ruleFiles(args: readonly string[]): NewFile[] {
-  if (args.includes(selfMonitoringFlag)) return []
-  return [{ path: `${rulesDirectory}/hive.yml`, purpose: 'alerts for the hive', text: readFileSync(hiveRulesFile) }]
 }
 
 function printInvitation(flags: ServeFlags, secrets: Secrets, io: CommandDependencies['io']): void {

@@ -20,7 +20,7 @@ export function cluster(argv: readonly string[]): Promise<number> {
 
 /** Runs a command line of `promhive init`, or of a command for the server that it has set up. */
 export async function setup(
-  name: 'init' | 'add' | 'remove' | 'list' | 'notify' | 'status' | 'dismiss' | 'check',
+  name: 'init' | 'add' | 'remove' | 'list' | 'rules' | 'notify' | 'status' | 'dismiss' | 'check',
   argv: readonly string[],
 ): Promise<number> {
   if (name === 'init') {
@@ -68,7 +68,7 @@ export async function completion(
     import('../completion/command.ts'),
     import('../init/command.ts'),
   ])
-  const { addCommand, listCommand, removeCommand } = await import('../add/command.ts')
+  const { addCommand, listCommand, removeCommand, rulesCommand } = await import('../add/command.ts')
   const { checkCommand, dismissCommand, statusCommand } = await import('../status/command.ts')
   const { backupCommand, restoreCommand } = await import('../backup/command.ts')
   const { notifyCommand } = await import('../notify/command.ts')
@@ -81,6 +81,7 @@ export async function completion(
         add: addCommand(io),
         remove: removeCommand(io),
         list: listCommand(io),
+        rules: rulesCommand(io),
         notify: notifyCommand(io, setExitCode),
         status: statusCommand(io),
         dismiss: dismissCommand(io),

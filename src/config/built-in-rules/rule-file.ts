@@ -1,9 +1,15 @@
-// Writes built-in rules in the form of a rule file.
+// Converts built-in rules to the groups that a rule file would give, and prints them as one.
 import { stringify } from 'yaml'
 import { manualLink } from '../../../protocols/http/manual.ts'
+import type { AlertingRuleOptions, RuleGroup } from '../../alerting/rules/options.ts'
 import { checkAnnotation } from '../../alerting/rules/selectors/needs.ts'
 import { printDuration } from '../../core/model/duration.ts'
+import { labelsToObject } from '../../core/model/labels.ts'
+import { toPairs } from '../rule-files.ts'
 import type { BuiltInRule } from './rule.ts'
+
+/** What the groups of built-in rules have in place of a path. */
+const builtInFile = 'built-in'
 
 export function annotationsOf({ summary, selectorCheck, runbook, annotations }: BuiltInRule): Record<string, string> {
   return {
@@ -14,20 +20,53 @@ export function annotationsOf({ summary, selectorCheck, runbook, annotations }: 
   }
 }
 
-export function ruleFileText(rules: readonly BuiltInRule[]): string {
-  const groups = Array.from(
+export function asGroups(rules: readonly BuiltInRule[]): RuleGroup[] {
+  return Array.from(
     Map.groupBy(rules, ({ group }) => group),
     ([name, members]) => ({
       name,
-      rules: members.map((rule) => ({
-        alert: rule.name,
-        expr: rule.expr,
-        for: rule.forMs ? printDuration(rule.forMs) : undefined,
-        keep_firing_for: rule.keepFiringForMs ? printDuration(rule.keepFiringForMs) : undefined,
-        labels: { severity: rule.severity },
-        annotations: annotationsOf(rule),
-      })),
+      file: builtInFile,
+      intervalMs: null,
+      queryOffsetMs: null,
+      limit: 0,
+      labels: [],
+      rules: members.map(asRule),
     }),
   )
-  return stringify({ groups }, { lineWidth: 0, singleQuote: true })
 }
+
+export function asRule(rule: BuiltInRule): AlertingRuleOptions {
+  return {
+    kind: 'alert',
+    name: rule.name,
+    expr: rule.expr,
+    forMs: rule.forMs ?? 0,
+    keepFiringForMs: rule.keepFiringForMs ?? 0,
+    labels: toPairs({ severity: rule.severity }),
+    annotations: toPairs(annotationsOf(rule)),
+    position: { line: 0, column: 0 },
+  }
+}
+
+/** Prints alerting rules. Groups of the same name become one, because a file cannot repeat a name. */
+export function groupsText(groups: readonly RuleGroup[]): string {
+  const printRule = (rule: AlertingRuleOptions) => ({
+    alert: rule.name,
+    expr: rule.expr,
+    for: rule.forMs > 0 ? printDuration(rule.forMs) : undefined,
+    keep_firing_for: rule.keepFiringForMs > 0 ? printDuration(rule.keepFiringForMs) : undefined,
+    labels: labelsToObject(rule.labels),
+    annotations: labelsToObject(rule.annotations),
+  })
+  const byName = Map.groupBy(
+    groups.filter(({ rules }) => rules.length > 0),
+    ({ name }) => name,
+  )
+  const printed = Array.from(byName, ([name, namesakes]) => ({
+    name,
+    rules: namesakes.flatMap(({ rules }) => rules.filter((rule) => rule.kind === 'alert').map(printRule)),
+  }))
+  return stringify({ groups: printed }, { lineWidth: 0, singleQuote: true })
+}
+
+export const ruleFileText = (rules: readonly BuiltInRule[]): string => groupsText(asGroups(rules))

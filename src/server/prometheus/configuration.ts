@@ -18,9 +18,11 @@ import { readText, type ConfigFiles, type ConfigSource } from '../../config/conf
 import { parseRetentionRules } from '../../config/retention/rules-file.ts'
 import { loadConfigSteps, type PrometheusConfig } from '../../config/prometheus-config.ts'
 import { loadRuleFilesSteps, type KnownRuleFiles } from '../../config/rule-files.ts'
+import { withBuiltInRules } from '../../config/built-in-rules/selection.ts'
 import { configFeatures, type FeatureName } from '../../config/features.ts'
 import type { PromqlFeatures } from '../../promql/ast.ts'
 import { SkippedDirectories } from '../skipped-directories.ts'
+import { unknownRuleWarnings } from '../hive/shipped-rules.ts'
 import { nodeConfigFiles } from './config-files.ts'
 import { ruleChecks } from './rule-checks.ts'
 import type { Loaded, LoadedRetention } from '../../config/loaded.ts'
@@ -88,7 +90,8 @@ export function* loadConfigurationSteps(
   const skipped = new SkippedDirectories(source)
   const files = { ...readingOnce(skipped.files), env: source.env }
   const config = yield* readConfig(settings, files, before?.config)
-  const loaded = yield* withRules(settings, config, files, before?.ruleFiles ?? new Map())
+  const fromFiles = yield* withRules(settings, config, files, before?.ruleFiles ?? new Map())
+  const loaded = settings.isAgent === true ? fromFiles : withBuiltInRules(fromFiles)
 
   // Refuses a reload that would drop files in use only because their directory has become unreadable
   if (before !== null) skipped.refuseLoss(before.checksums.keys(), loaded.checksums.keys())
@@ -149,7 +152,12 @@ function* withRules(
   // The path '' means that there is no such file
   const { limitsFile = '', retentionFile = '' } = settings
   const problems: ConfigProblem[] = []
-  const warnings = [...config.warnings, ...rules.warnings, ...missedRuleFiles(config, rules.files, files)]
+  const warnings = [
+    ...config.warnings,
+    ...rules.warnings,
+    ...missedRuleFiles(config, rules.files, files),
+    ...unknownRuleWarnings(config),
+  ]
   const limits: ReturnType<typeof loadSeriesLimits> =
     limitsFile === '' ? noSeriesLimits : loadSeriesLimits(limitsFile, files, problems, warnings)
   if (limits === null) throw invalidConfig(limitsFile, problems.map(explainProblem))

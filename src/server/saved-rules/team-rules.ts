@@ -12,6 +12,7 @@ import { mergePairs } from '../../core/model/label-changes.ts'
 import { labelValue } from '../../core/model/labels.ts'
 import type { RuleGroup } from '../../alerting/rules/options.ts'
 import { resourceFilePrefix } from '../../alerting/rules/slots.ts'
+import { withoutReplacedRules } from '../../config/built-in-rules/adding.ts'
 import type { Loaded } from '../../config/loaded.ts'
 import { resourcesOverLimits } from './rule-limits.ts'
 import type { SavedGroups } from './saved-groups.ts'
@@ -75,7 +76,7 @@ export class TeamRules {
     for (const [file, err] of overLimits)
       if (!this.#overLimits.has(file)) this.#deps.logger.error({ file, err }, 'A PrometheusRule is not evaluated')
     this.#overLimits = overLimits
-    return { ...loaded, groups: groups.filter(({ file }) => !overLimits.has(file)) }
+    return { ...loaded, groups: withoutReplacedRules(groups.filter(({ file }) => !overLimits.has(file))) }
   }
 
   /** Marks the PrometheusRules that exceed a limit of their tenant. */

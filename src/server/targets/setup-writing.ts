@@ -1,4 +1,4 @@
-// Writes the job and the alerts of a check together with the check itself: all of them, or none.
+// Writes the job of checks together with the first check: both, or neither.
 import { accessSync, constants } from 'node:fs'
 import { dirname } from 'node:path'
 import { appendAll } from '../../core/base/append-all.ts'
@@ -42,7 +42,7 @@ function refuseIfReadOnly(directory: string, address: string): void {
     if (!isDenied(thrown)) throw thrown
     throw new PromhiveError(
       'BAD_REQUEST',
-      `cannot add ${address}: it needs a job or an alert in ${directory}, where the server may not write. ` +
+      `cannot add ${address}: it needs a job in ${directory}, where the server may not write. ` +
         'Add this one check with `sudo promhive add`',
     )
   }

@@ -131,10 +131,10 @@ remote_write:
     expect(first.read(unit)).toBe('')
   })
 
-  it('gives the files of init a rule file instead', async () => {
+  it('adds neither a flag nor a rule file to the files of init', async () => {
     const configFile = '/etc/promhive/prometheus.yml'
     const { first } = await twoMachines({ configFile, files: { [configFile]: '', '/etc/promhive/rules/a.yml': '' } })
-    expect(first.read('/etc/promhive/rules/hive.yml')).toContain('HiveNodeDown')
+    expect(first.read('/etc/promhive/rules/hive.yml')).toBeNull()
     expect(first.words()).not.toContain('--cluster.self-monitoring')
   })
 

@@ -245,6 +245,7 @@ function ruleData(rule: RuleStatus, excludeAlerts: boolean): RecordingRuleData |
     evaluationTime: rule.evaluationMs / 1000,
     lastEvaluation: timeText(rule.lastEvaluationMs),
     ...(rule.emptySelectors !== undefined && { emptySelectors: rule.emptySelectors.map(emptySelectorData) }),
+    ...(rule.isBuiltIn && { builtIn: rule.isBuiltIn }),
   }
   if (rule.kind === 'recording') return { ...commonFields, type: 'recording' }
   return {

@@ -167,6 +167,7 @@ function RuleRow({ group, rule }: Readonly<{ group: Group; rule: Rule }>) {
           <code class="quiet">for: {durationOf(rule.duration * 1000)}</code>
         )}
         <Labels labels={rule.labels} />
+        {rule.builtIn && <span class="quiet small">built in</span>}
         {rule.emptySelectors !== undefined && (
           <State of={hasVanished(rule) ? 'bad' : 'off'} isBadge>
             {hasVanished(rule) ? 'metric has vanished' : 'no series'}

@@ -1,0 +1,33 @@
+// `promhive rules`: prints the built-in rules of an installation as a rule file.
+import type { RuleGroup, RuleOptions } from '../../alerting/rules/options.ts'
+import { asGroups, groupsText } from '../../config/built-in-rules/rule-file.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import { finishSteps } from '../../core/base/steps.ts'
+import { hiveRuleGroups } from '../../server/hive/shipped-rules.ts'
+import { loadServerConfig } from '../../server/targets/configuration.ts'
+import { loadInstalledRules } from '../../server/targets/installed-rules.ts'
+import type { ToolIo } from '../tool/tool-io.ts'
+import { targetContext } from './context.ts'
+import { findInstallation } from './installation.ts'
+
+/** @param names the rules to print, even if they are replaced or turned off. If there are none, those in use. */
+export function printRules(names: readonly string[], directory: string | undefined, io: ToolIo): void {
+  const context = targetContext(findInstallation(directory, io), io, 'read')
+  const config = finishSteps(loadServerConfig(context))
+  const { groups, available } = finishSteps(loadInstalledRules(config, context))
+  const inUse = keepRules(groups, ({ origin }) => origin !== undefined)
+
+  const findRule = (name: string): RuleGroup => {
+    const [group] = keepRules([...inUse, ...asGroups(available), ...hiveRuleGroups()], (rule) => rule.name === name)
+    if (group === undefined)
+      throw new PromhiveError('NOT_FOUND', `cannot print ${name}: no built-in rule has this name`)
+    return group
+  }
+  io.print(groupsText(names.length === 0 ? inUse : [...new Set(names)].map(findRule)).trimEnd())
+}
+
+function keepRules(groups: readonly RuleGroup[], isKept: (rule: RuleOptions) => boolean): RuleGroup[] {
+  return groups
+    .map((group) => ({ ...group, rules: group.rules.filter(isKept) }))
+    .filter(({ rules }) => rules.length > 0)
+}

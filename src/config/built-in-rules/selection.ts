@@ -1,0 +1,92 @@
+// Decides which built-in rules a configuration gets.
+//
+//   it has                          it gets
+//   built_in_rules.all              all of them
+//   a job of checks                 those for checks, restricted to checks
+//   a job for added targets         those that act only on a target's settings
+//   an unedited starter rule        the present version in its place, with the value that `init` chose
+import { dirname, join } from 'node:path'
+import type { AlertingRuleOptions, RuleOptions } from '../../alerting/rules/options.ts'
+import { checkAnnotation } from '../../alerting/rules/selectors/needs.ts'
+import { labelValue } from '../../core/model/labels.ts'
+import { supportLabel } from '../../ingest/checks/definition.ts'
+import { targetDirectories } from '../init-layout.ts'
+import type { PrometheusConfig } from '../prometheus-config.ts'
+import { missingGroups, withGroups, withPresentStarters, type LoadedRules } from './adding.ts'
+import { asGroups, asRule } from './rule-file.ts'
+import { defaultDiskPercent, defaultDownAfterMs, type BuiltInRule, type RuleSettings } from './rule.ts'
+import { recognizeStarter, wasStarter, type Starter } from './starters.ts'
+import { builtInRules } from './table.ts'
+
+export function withBuiltInRules<T extends LoadedRules>(loaded: T): T {
+  const settings = ruleSettingsOf(loaded)
+  const upgraded = withPresentStarters(loaded, (rule, starter) => presentVersion(rule, starter, settings))
+  return withGroups(upgraded, missingGroups(upgraded, asGroups(offeredRules(upgraded, settings))))
+}
+
+/** What the section does not set is taken from the rules in which an earlier `init` has stored its flags. */
+export function ruleSettingsOf({ config, groups }: Pick<LoadedRules, 'config' | 'groups'>): RuleSettings {
+  const alerts = groups.flatMap(({ rules }) => rules.filter((rule) => rule.kind === 'alert'))
+  const chosenFor = (name: string) =>
+    alerts.flatMap((rule) => (rule.name === name ? (recognizeStarter(rule)?.chosen ?? []) : []))[0]
+
+  const { downAfterMs, diskPercent } = config.builtInRules
+  return {
+    downAfterMs: downAfterMs ?? (chosenFor('SiteDown') ?? chosenFor('TargetDown'))?.downAfterMs ?? defaultDownAfterMs,
+    diskPercent: diskPercent ?? chosenFor('DiskAlmostFull')?.diskPercent ?? defaultDiskPercent,
+    scrapeIntervalMs: config.global.scrapeIntervalMs,
+    jobs: new Set(config.scrapeJobs.map(({ options }) => options.jobName)),
+  }
+}
+
+export function isBuiltInName(name: string, config: PrometheusConfig): boolean {
+  return builtInRules(ruleSettingsOf({ config, groups: [] })).some((rule) => rule.name === name)
+}
+
+function presentVersion(rule: AlertingRuleOptions, starter: Starter, settings: RuleSettings): RuleOptions | undefined {
+  const present = builtInRules({ ...settings, ...starter.chosen }).find(({ name }) => name === rule.name)
+  if (present === undefined) return undefined
+
+  // `init` wrote some rules with and without this annotation, so the user may have added it
+  const isUnchecked = labelValue(rule.annotations, checkAnnotation) === 'false'
+  return asRule({
+    ...(starter.isRestricted ? restrictedToChecks(present) : present),
+    ...(isUnchecked && { selectorCheck: 'false' }),
+  })
+}
+
+function offeredRules({ config, groups }: LoadedRules, settings: RuleSettings): readonly BuiltInRule[] {
+  const hasChecks = hasJobOfChecks(config)
+  const hasAddedTargets = hasChecks || Object.values(targetDirectories).some((path) => readsFolder(config, path))
+  if (!config.builtInRules.hasAll && !hasAddedTargets) return []
+
+  const all = builtInRules(settings)
+  if (config.builtInRules.hasAll) return all
+
+  // Release 0.11 wrote all rules for checks together. If one of them is there, the user has deleted the missing ones
+  const onlyForChecks = new Set(all.flatMap(({ name, group }) => (group === 'checks' ? name : [])))
+  const hadAllInFiles = groups.some(({ rules }) =>
+    rules.some(({ name, origin }) => origin === 'starter' && onlyForChecks.has(name)),
+  )
+  return all.flatMap((rule) => {
+    if (rule.checks === undefined && rule.group !== 'checks') return rule.needsTargetSetting ? rule : []
+    return hasChecks && !(hadAllInFiles && wasStarter(rule.name)) ? restrictedToChecks(rule) : []
+  })
+}
+
+function hasJobOfChecks(config: PrometheusConfig): boolean {
+  const relabelRules = config.scrapeJobs.flatMap(({ options }) => options.relabelRules)
+  const keepsChecks = relabelRules.some(
+    ({ action, sourceLabels }) => action === 'keep' && sourceLabels.includes(supportLabel),
+  )
+  return keepsChecks || readsFolder(config, targetDirectories.checks)
+}
+
+function readsFolder({ file, scrapeJobs }: PrometheusConfig, folder: string): boolean {
+  const pattern = join(dirname(file), folder, '*.yml')
+  return scrapeJobs.some(({ discovery }) =>
+    discovery.some((section) => section.kind === 'file' && section.files.includes(pattern)),
+  )
+}
+
+const restrictedToChecks = (rule: BuiltInRule): BuiltInRule => ({ ...rule, ...rule.checks?.restricted })
