@@ -1,4 +1,7 @@
-// Rule groups that were saved by API, for the web application.
+// Rule groups that have no file, for the web application: those that were saved by API, and the built-in ones.
+
+/** The `file` of a group of built-in rules. */
+export const builtInFile = 'built-in'
 
 /**
  * Together with the group's name, this identifies a saved group. `tenant` is '' for none; `version` is the ETag,

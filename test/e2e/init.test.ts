@@ -1,6 +1,6 @@
 // `promhive init` and `promhive completion` as programs. `init` probes only the ports that a test names.
 import { execFile, execFileSync } from 'node:child_process'
-import { existsSync, readdirSync, readFileSync, statSync, symlinkSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { SMTPServer } from 'smtp-server'
@@ -95,6 +95,13 @@ it('finds exporters by their metrics, asks until a mail arrives, and writes vali
     loadAlertmanagerConfig(at('alertmanager.yml'), { readFile: readFileSync, mode: 'fallback' }).config.warnings,
   ).toEqual([])
   expect(statSync(at('alertmanager.yml')).mode & 0o077).toBe(0)
+
+  // With the built-in rules in a file, and without their section, Prometheus accepts the configuration
+  writeFileSync(at('rules/built-in.yml'), execFileSync(node, [program, 'rules', `--directory=${directory}`]))
+  writeFileSync(
+    at('prometheus.yml'),
+    readFileSync(at('prometheus.yml'), 'utf8').replace(/^built_in_rules:\n( .*\n)+/m, ''),
+  )
   if (installed('promtool')) execFileSync('promtool', ['check', 'config', '--lint-fatal', at('prometheus.yml')])
 })
 

@@ -145,7 +145,7 @@ it.skipIf(missing)(
       await until(commands, check, waitMs, 500)
     }
 
-    expect(readFileSync(join(home.path, 'monitoring/rules.yml'), 'utf8')).toMatch(/== 0\) > 0\.9$/m)
+    expect(readFileSync(join(home.path, 'monitoring/prometheus.yml'), 'utf8')).toMatch(/^ {2}disk_percent: 90 /m)
     await expectDashboard(new URL(/http:\S+\/dashboard\?[\w=-]+/.exec(tutorial)[0]))
 
     expect(await run('promhive amtool explain DiskAlmostFull')).toContain('team')

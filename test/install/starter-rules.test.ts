@@ -1,9 +1,10 @@
-// The rules of `promhive init`, evaluated by promtool and by Promhive.
+// The built-in rules and the heartbeat, evaluated by promtool and by Promhive.
 import { spawnSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
-import { heartbeatRules, machineRules, siteRules } from '../../src/cli/init/starter-rules.ts'
+import { heartbeatRules } from '../../src/cli/init/starter-rules.ts'
+import { builtInRuleFile } from '../support/built-in-rules.ts'
 import { temporaryDirectory } from '../support/processes.ts'
 import { node, program } from '../support/server.ts'
 import { skipReason } from './skip-reason.ts'
@@ -69,9 +70,7 @@ const missing = skipReason('promtool')
 it.skipIf(missing)(`alerts for sites say what is wrong ${missing}`, () => {
   const { path, remove } = temporaryDirectory()
   onTestFinished(remove)
-  const thresholds = { diskPercent: 90, downAfterMs: 300_000 }
-  writeFileSync(join(path, 'machines.yml'), machineRules(thresholds, 'promhive tool backtest'))
-  writeFileSync(join(path, 'sites.yml'), siteRules(thresholds, { hasBlackboxJob: true }))
+  writeFileSync(join(path, 'machines.yml'), builtInRuleFile({ jobs: ['sites'] }))
   const tests = cases.map(([series, summaries]) => ({
     interval: '1m',
     input_series: Object.entries(series).map(([name, values]) => ({
@@ -96,7 +95,7 @@ it.skipIf(missing)(`alerts for sites say what is wrong ${missing}`, () => {
           : [],
     })),
   }))
-  writeFileSync(join(path, 'test.yml'), JSON.stringify({ rule_files: ['machines.yml', 'sites.yml'], tests }))
+  writeFileSync(join(path, 'test.yml'), JSON.stringify({ rule_files: ['machines.yml'], tests }))
   for (const [command, ...args] of [['promtool'], [node, program, 'tool']]) {
     const { status, stdout, stderr } = spawnSync(command, [...args, 'test', 'rules', 'test.yml'], {
       cwd: path,
@@ -109,10 +108,7 @@ it.skipIf(missing)(`alerts for sites say what is wrong ${missing}`, () => {
 it('the alert for held retention rules fires after two days, across a restart and a change of the reason', () => {
   const { path, remove } = temporaryDirectory()
   onTestFinished(remove)
-  writeFileSync(
-    join(path, 'machines.yml'),
-    machineRules({ diskPercent: 90, downAfterMs: 300_000 }, 'promhive tool backtest'),
-  )
+  writeFileSync(join(path, 'machines.yml'), builtInRuleFile())
   const input_series = Object.entries({ space: '1+0x100 0 1+0x100 0+0x400', members: '0+0x202 1+0x400' }).map(
     ([reason, values]) => ({ series: `promhive_retention_rules_held{instance="a", reason="${reason}"}`, values }),
   )
@@ -142,8 +138,7 @@ it('the alert for held retention rules fires after two days, across a restart an
 it('the heartbeat fires, a stale push pages, and a failing receiver does not page twice', () => {
   const { path, remove } = temporaryDirectory()
   onTestFinished(remove)
-  const found = [{ job: 'pushgateway', address: '127.0.0.1:9091' }]
-  writeFileSync(join(path, 'machines.yml'), machineRules({ diskPercent: 90, downAfterMs: 300_000 }, 'backtest', found))
+  writeFileSync(join(path, 'machines.yml'), builtInRuleFile({ jobs: ['pushgateway'] }))
   writeFileSync(join(path, 'heartbeat.yml'), heartbeatRules)
 
   const failures = 'alertmanager_notifications_failed_total{integration="slack", reason="clientError"}'
@@ -177,7 +172,7 @@ it('the heartbeat fires, a stale push pages, and a failing receiver does not pag
 it.skipIf(missing)(`a disk is as full as df says ${missing}`, () => {
   const { path, remove } = temporaryDirectory()
   onTestFinished(remove)
-  writeFileSync(join(path, 'machines.yml'), machineRules({ diskPercent: 70, downAfterMs: 300_000 }, 'backtest'))
+  writeFileSync(join(path, 'machines.yml'), builtInRuleFile({ diskPercent: 70 }))
   const disks = [
     // 20 % full, although only 28 % of its size are available
     [{ size: 100, free: 93, avail: 28 }, []],

@@ -331,7 +331,8 @@ describe.skipIf(work === undefined)(
       )
       await shell('promhive init --service --yes --no-notifications --no-password')
       const backtest = /sudo promhive tool backtest/.exec(debian.read('/etc/promhive/rules/machines.yml'))[0]
-      expect(await shell(`${backtest} /etc/promhive/rules/sites.yml --last=1h --format=json`)).toContain(
+      await shell('sudo promhive rules > /tmp/built-in.yml')
+      expect(await shell(`${backtest} /tmp/built-in.yml --last=1h --format=json`)).toContain(
         'the embedded Alertmanager',
       )
     })

@@ -1,8 +1,7 @@
 // docs/reference/alerts.md, from the rule files. The tables of docs/runbook.md say where each alert is explained.
 import { parse } from 'yaml'
-import { initCommand } from '../../src/cli/init/command.ts'
-import { checkRules, heartbeatRules, machineRules, siteRules } from '../../src/cli/init/starter-rules.ts'
-import { toolIo } from '../../src/cli/tool/tool-io.ts'
+import { heartbeatRules } from '../../src/cli/init/starter-rules.ts'
+import { builtInRuleFile } from '../support/built-in-rules.ts'
 import { code, codeBlock, fromPlainText, page, paragraph, read, type Files } from './markdown.ts'
 
 type Rule = Readonly<{
@@ -14,9 +13,6 @@ type Rule = Readonly<{
 }>
 
 export function alertsPage(): Files {
-  const defaults = initCommand(toolIo(), () => {}).opts()
-  const thresholds = { diskPercent: defaults['diskThreshold'], downAfterMs: defaults['downAfter'] }
-
   return page('alerts', 'Alerts', [
     'These alerts come with Promhive. Each links to its entry in the [runbook](../runbook.md).',
 
@@ -26,14 +22,9 @@ export function alertsPage(): Files {
       [What to do](../${runbookEntry('BlindSpot')}).`),
 
     '## Alerts of init',
-    paragraph(`\`promhive init\` writes these rules, and you may edit them. They are shown with the defaults of
-      \`--disk-threshold\` and \`--down-after\`. \`Watchdog\` needs \`--heartbeat\`, and \`PushIsStale\` a Pushgateway.`),
-    ...[
-      machineRules(thresholds, '', [{ job: 'pushgateway', address: '' }]),
-      siteRules(thresholds),
-      checkRules(thresholds),
-      heartbeatRules,
-    ].flatMap(describeFile),
+    paragraph(`These [rules are built in](../built-in-rules.md), and shown with their defaults. \`PushIsStale\` needs a job
+      \`pushgateway\`. Only \`Watchdog\` is in a file, which \`--heartbeat\` writes.`),
+    ...[builtInRuleFile({ jobs: ['pushgateway'] }), heartbeatRules].flatMap(describeFile),
     '### MetricVanished',
     paragraph(`Releases before 0.11 wrote this rule, which reads \`promhive_rule_metric_vanished\`. \`BlindSpot\` reports
       the same fault. [What to do](../${runbookEntry('MetricVanished')}).`),

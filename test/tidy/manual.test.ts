@@ -10,7 +10,8 @@ import { collectPages } from '../../scripts/build/manual/pages.ts'
 import { redirects } from '../../scripts/build/manual/redirects.ts'
 import { servedPages } from '../../scripts/build/manual/served-pages.ts'
 import { sectionsOf } from '../../scripts/build/manual/write.ts'
-import { checkRules, heartbeatRules, machineRules, siteRules } from '../../src/cli/init/starter-rules.ts'
+import { heartbeatRules } from '../../src/cli/init/starter-rules.ts'
+import { builtInRuleFile } from '../support/built-in-rules.ts'
 import { createSearch } from '../../src/web/ui/pages/manual/search-index.ts'
 import { root } from './source.ts'
 
@@ -114,12 +115,8 @@ it('a client without a browser gets the text of a page that is gone, and a link 
   expect(served.get('storage').markdown).toContain('[#leave-headroom](manual?page=retention#leave-headroom)')
 })
 
-const thresholds = { diskPercent: 90, downAfterMs: 300_000 }
-
 it.each([
-  { name: 'machines', text: machineRules(thresholds, '') },
-  { name: 'sites', text: siteRules(thresholds) },
-  { name: 'checks', text: checkRules(thresholds) },
+  { name: 'machines and checks', text: builtInRuleFile({ jobs: ['pushgateway'] }) },
   { name: 'the heartbeat', text: heartbeatRules },
   { name: 'a hive', text: read('examples/hive-rules.yml') },
 ])('each alert for $name links to a section that exists', ({ text }) => {

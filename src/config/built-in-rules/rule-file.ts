@@ -1,15 +1,13 @@
 // Converts built-in rules to the groups that a rule file would give, and prints them as one.
 import { stringify } from 'yaml'
 import { manualLink } from '../../../protocols/http/manual.ts'
+import { builtInFile } from '../../../protocols/http/saved-rules.ts'
 import type { AlertingRuleOptions, RuleGroup } from '../../alerting/rules/options.ts'
 import { checkAnnotation } from '../../alerting/rules/selectors/needs.ts'
 import { printDuration } from '../../core/model/duration.ts'
 import { labelsToObject } from '../../core/model/labels.ts'
 import { toPairs } from '../rule-files.ts'
 import type { BuiltInRule } from './rule.ts'
-
-/** What the groups of built-in rules have in place of a path. */
-const builtInFile = 'built-in'
 
 export function annotationsOf({ summary, selectorCheck, runbook, annotations }: BuiltInRule): Record<string, string> {
   return {

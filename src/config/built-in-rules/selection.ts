@@ -40,7 +40,8 @@ export function ruleSettingsOf({ config, groups }: Pick<LoadedRules, 'config' | 
 }
 
 export function isBuiltInName(name: string, config: PrometheusConfig): boolean {
-  return builtInRules(ruleSettingsOf({ config, groups: [] })).some((rule) => rule.name === name)
+  // Some rules exist only with their job
+  return wasStarter(name) || builtInRules(ruleSettingsOf({ config, groups: [] })).some((rule) => rule.name === name)
 }
 
 function presentVersion(rule: AlertingRuleOptions, starter: Starter, settings: RuleSettings): RuleOptions | undefined {

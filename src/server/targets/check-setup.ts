@@ -61,9 +61,10 @@ function labelsAfterRelabelling({ address, labels }: NewTarget, jobName: string,
   return relabelled
 }
 
-/** The series of a check that a user's rule for its failure may read. */
-function seriesOf(kind: CheckKind, labels: Labels): Labels[] {
-  const metrics = ['up', successMetric, checkMetrics.info, ...(kind === 'http' ? [httpStatusMetric] : [])]
+/** The series of a check that a rule for its failure may read, with all of Promhive's own that `expr` names. */
+function seriesOf(kind: CheckKind, labels: Labels, expr: string): Labels[] {
+  const ownMetrics = expr.match(/\bpromhive_\w+/g) ?? []
+  const metrics = ['up', successMetric, ...(kind === 'http' ? [httpStatusMetric] : []), ...ownMetrics]
   return metrics.map((metric) => {
     const named = withLabel(labels, metricNameLabel, metric)
     return metric === checkMetrics.info ? withLabel(named, 'kind', kind) : named
@@ -84,11 +85,10 @@ function assessPaging(
     rules.filter((rule) => rule.kind === 'alert').map((rule) => ({ ...rule, title: `rule ${rule.name} in ${file}` })),
   )
 
-  const series = seriesOf(kind, labels)
   const ownRules = alerts.filter(({ origin }) => origin === undefined)
   const selecting = ownRules.filter(({ expr }) => {
     const selectors = expr.includes(successMetric) ? new RuleSelectors(expr) : null
-    return selectors !== null && selectors.reads(successMetric) && selectors.selects(series)
+    return selectors !== null && selectors.reads(successMetric) && selectors.selects(seriesOf(kind, labels, expr))
   })
 
   if (alerts.some((rule) => rule.name === name && rule.origin !== undefined)) {

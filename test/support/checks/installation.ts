@@ -4,6 +4,7 @@ import { dirname, join } from 'node:path'
 import { onTestFinished } from 'vitest'
 import { add, remove } from '../../../src/cli/add/add.ts'
 import { list } from '../../../src/cli/add/list.ts'
+import { printRules } from '../../../src/cli/add/rules.ts'
 import { nodeConfigFiles } from '../../../src/server/prometheus/config-files.ts'
 import { temporaryDirectory } from '../processes.ts'
 
@@ -33,6 +34,8 @@ scrape_configs:
       - alert: SiteDown
         expr: probe_http_status_code and probe_success == 0
         for: 2m
+        labels:
+          severity: critical
         annotations:
           summary: '{{ $labels.instance }} is down: {{ if $value }}HTTP status {{ $value }}{{ else }}no response, or an invalid certificate{{ end }}'
 
@@ -68,6 +71,7 @@ export function installationWith(files: Readonly<Record<string, string>>) {
     add: (target: string, flags = {}) => outputOf((io) => add(target, { directory, force: true, ...flags }, io)),
     remove: (target: string) => outputOf((io) => remove(target, directory, io)),
     list: () => outputOf((io) => list(directory, io)),
+    rules: (...names: string[]) => outputOf(async (io) => printRules(names, directory, io)),
     /** The text of each file, and null for each directory. */
     snapshot: (): Record<string, string | null> =>
       Object.fromEntries(

@@ -3,15 +3,16 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { parse } from 'yaml'
 import { seededRng } from '../../../src/core/base/rng.ts'
-import { machineRules, siteRules } from '../../../src/cli/init/starter-rules.ts'
 import { readExpression, selectorsOf } from '../../../src/alerting/rules/expression.ts'
+import { builtInRuleFile } from '../built-in-rules.ts'
 import { unroutedLabels, type Job } from './site.ts'
 
 const folder = new URL('../../../charts/promhive/rules/', import.meta.url)
-const thresholds = { diskPercent: 90, downAfterMs: 120_000 }
 const rulesIn = (text: string) => parse(text).groups.flatMap(({ rules }) => rules)
 export const chartRules = readdirSync(folder).flatMap((name) => rulesIn(readFileSync(new URL(name, folder), 'utf8')))
-const initRules = [machineRules(thresholds, ''), siteRules(thresholds)].flatMap(rulesIn)
+const initRules = parse(builtInRuleFile({ downAfterMs: 120_000 })).groups.flatMap(({ name, rules }) =>
+  name === 'checks' ? [] : rules,
+)
 
 const selectorsIn = ({ expr }) => selectorsOf(readExpression(expr, {}).expr)
 

@@ -1,4 +1,4 @@
-// The job and the alerts that the first check brings to an installation that lacks them.
+// The job that the first check brings to an installation that lacks it, and what `add` says about its alert.
 import { execFileSync } from 'node:child_process'
 import { chmodSync, statSync, symlinkSync } from 'node:fs'
 import { describe, expect, it, onTestFinished } from 'vitest'
@@ -9,35 +9,26 @@ import { installed } from '../../../support/processes.ts'
 const port = 'tcp://127.0.0.1:1'
 const site = 'http://127.0.0.1:1/shop'
 const rulesIn = (text: string) => parse(text).groups.flatMap(({ rules }) => rules)
-const alertsIn = (text: string) => rulesIn(text).map(({ alert }) => alert)
 const ruleFile = (...rules: object[]): string => JSON.stringify({ groups: [{ name: 'own', rules }] })
 
-it.each([
-  { origin: 'init', files: olderInit, keepFiringFor: '1m' },
-  { origin: 'Prometheus', files: { 'prometheus.yml': 'scrape_configs: []\n' }, keepFiringFor: undefined },
-])('in a directory of $origin, the alert of cron jobs keeps firing for $keepFiringFor', async (row) => {
-  const home = installationWith(row.files)
-  await home.add('cron://backup', { every: 60_000 })
-  const rule = rulesIn(home.read('rules/checks.yml')).find(({ alert }) => alert === 'CronJobFailed')
-  expect(rule.keep_firing_for).toBe(row.keepFiringFor)
-})
-
 describe('a directory of an earlier init', () => {
-  it('gets the job and all alerts with its first check, and keeps everything else', async () => {
+  it('gets the job with its first check, which brings the alerts, and keeps everything else', async () => {
     const home = installationWith(olderInit)
     const output = await home.add(port)
-    expect(output).toMatch(/\+ +- alert: PortDown[^]*\+ +- job_name: checks[^]*Added tcp:.*\n.*reload or start/)
+    expect(output).toMatch(/\+ +- job_name: checks[^]*Added tcp:.*\n.*reload or start/)
 
     expect(home.read('prometheus.yml').startsWith(olderInit['prometheus.yml'])).toBe(true)
-    expect(rulesIn(home.read('rules/checks.yml')).map((rule) => [rule.alert, rule.for])).toEqual([
-      ['PortDown', '2m'],
-      ['PingFailed', '2m'],
-      ['CronJobFailed', undefined],
-      ['CheckCannotRun', '2m'],
-    ])
-    const withoutSummary = (text: string): string => text.replace(/summary: .*/, '')
-    expect(home.read('rules/sites.yml')).toContain('promhive_check_cause')
-    expect(withoutSummary(home.read('rules/sites.yml'))).toBe(withoutSummary(olderInit['rules/sites.yml']))
+    expect(rulesIn(await home.rules()).map((rule) => [rule.alert, rule.for])).toEqual(
+      expect.arrayContaining([
+        ['SiteDown', '2m'],
+        ['PortDown', '2m'],
+        ['PingFailed', '2m'],
+        ['CronJobFailed', undefined],
+        ['CheckCannotRun', '2m'],
+      ]),
+    )
+    expect(Object.keys(home.snapshot()).filter((name) => name.startsWith('rules/'))).toEqual(['rules/sites.yml'])
+    expect(home.read('rules/sites.yml')).toBe(olderInit['rules/sites.yml'])
 
     expect(await home.add('cron://backup', { every: 60_000 })).not.toContain('Wrote')
     expect(await home.add(site, { keyword: 'cart' })).toMatch(/^Added .*targets\/checks\/[^\n]*$/)
@@ -68,21 +59,29 @@ describe('a directory of an earlier init', () => {
     expect(home.snapshot()).toEqual(before)
   })
 
-  it('gets a deleted alert back only with a check that needs it', async () => {
-    const home = installationWith(olderInit)
-    await home.add(port)
-    home.write('rules/checks.yml', home.read('rules/checks.yml').replace(/ {6}- alert: (Ping|Cron)[^]*?\n\n/g, ''))
-    expect(await home.add('tcp://127.0.0.1:2')).not.toContain('Wrote')
-    await home.add('cron://backup', { every: 60_000 })
-    expect(alertsIn(home.read('rules/checks-2.yml'))).toEqual(['CronJobFailed'])
+  it('refuses a check whose alert is turned off', async () => {
+    const config = `${olderInit['prometheus.yml']}built_in_rules: { disabled: [CronJobFailed] }\n`
+    const home = installationWith({ ...olderInit, 'prometheus.yml': config })
+    const adding = home.add('cron://backup', { every: 60_000, force: undefined })
+    await expect(adding).rejects.toThrow(/notify nobody.*CronJobFailed has been turned off/)
   })
 
-  it('keeps a renamed alert, and says if its summary lacks the cause', async () => {
+  it('accepts a renamed alert in place of one that is turned off, and says if its summary lacks the cause', async () => {
     const rule = { alert: 'ShopBroken', expr: 'probe_success{job="sites"} == 0 and probe_http_status_code' }
-    const home = installationWith({ ...olderInit, 'rules/sites.yml': ruleFile(rule) })
+    const config = `${olderInit['prometheus.yml']}built_in_rules: { disabled: [SiteDown] }\n`
+    const home = installationWith({ ...olderInit, 'prometheus.yml': config, 'rules/sites.yml': ruleFile(rule) })
     expect(await home.add(site, { status: '401' })).toMatch(/rule ShopBroken in .* does not name the cause/)
-    expect(alertsIn(home.read('rules/checks.yml'))).not.toContain('SiteDown')
     expect(home.read('rules/sites.yml')).toBe(ruleFile(rule))
+  })
+
+  it.each([
+    ['PortDown', port, {}],
+    ['SiteDown', site, { status: '401' }],
+    ['CronJobFailed', 'cron://backup', { every: 60_000 }],
+  ])('has nothing to say about a printed copy of %s', async (name, target, flags) => {
+    const home = installationWith({ 'prometheus.yml': 'rule_files: [own.yml]' })
+    home.write('own.yml', await home.rules(name))
+    expect(await home.add(target, flags)).not.toMatch(/nobody|twice|name the cause/)
   })
 
   it('refuses a check that a restricted alert leaves out', async () => {
@@ -105,7 +104,7 @@ describe("Prometheus' own directory", () => {
   ])('gets a valid configuration from one with %s', async (_, text) => {
     const home = installationWith({ 'prometheus.yml': text, 'alerts.yml': 'groups: []' })
     await home.add(site)
-    expect(parse(home.read('prometheus.yml')).rule_files).toContain('rules/checks.yml')
+    expect(await home.rules()).toContain('alert: SiteDown')
     expect(await home.list()).toContain(site)
     expect(await home.add(port)).not.toContain('Wrote')
     if (installed('promtool')) execFileSync('promtool', ['check', 'config', home.at('prometheus.yml')])
@@ -117,9 +116,10 @@ describe("Prometheus' own directory", () => {
       'alerts.yml': ruleFile({ alert: 'BlackboxProbeFailed', expr: 'probe_success == 0' }),
     })
     expect(await home.add(site)).toMatch(/BlackboxProbeFailed .* notified twice/)
-    const rules = rulesIn(home.read('rules/checks.yml'))
-    expect(rules).toHaveLength(6)
-    for (const { expr } of rules) expect(expr).toContain('promhive_check_')
+    const rules = rulesIn(await home.rules())
+    expect(rules.map(({ alert }) => alert)).not.toContain('TargetDown')
+    expect(rules.length).toBeGreaterThanOrEqual(6)
+    for (const { expr } of rules) expect(expr).toMatch(/promhive_(check|target)_/)
   })
 
   it('gets files that are as readable as its own, whatever the umask is, also behind a link', async () => {

@@ -1,5 +1,6 @@
 // A drafted rule as files to copy. The server writes the unit test, from the samples of a time at which the rule fired.
 import { useState } from 'preact/hooks'
+import { builtInFile } from '../../../../../protocols/http/saved-rules.ts'
 import { useApiState } from '../../server/load.ts'
 import { CopyButton } from '../../parts/copy-button.tsx'
 import { Segments } from '../../design/choices.tsx'
@@ -63,7 +64,7 @@ export function DraftFiles({ rule, firing, originalFile }: Props) {
               {text}
             </pre>
             <p class="hint small">
-              {kind === 'Rule file' && originalFile !== null
+              {kind === 'Rule file' && originalFile !== null && originalFile !== builtInFile
                 ? `Replace the rule in ${originalFile} by this one, and reload the server.`
                 : hints[kind]}
             </p>
