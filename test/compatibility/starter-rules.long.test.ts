@@ -53,7 +53,7 @@ it.for([3, 4, 5, 6, 7, 8, 9, 10, 11])(
     expect(ruleNamed('HiveNodeDown').expr).toBe(
       hiveRuleGroups()[0].rules.find(({ name }) => name === 'HiveNodeDown').expr,
     )
-    expect(ruleNamed('BlindSpot')).toBeUndefined()
+    if (minor >= 10) expect(ruleNamed('BlindSpot').expr).toContain('alertstate="firing"')
   },
 )
 

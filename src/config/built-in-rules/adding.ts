@@ -8,9 +8,6 @@ import { recognizeStarter, type Starter } from './starters.ts'
 
 export type LoadedRules = Pick<Loaded, 'config' | 'groups' | 'sharedChecksum'>
 
-/** The server sends this alert without a rule. */
-const serverAlert = 'BlindSpot'
-
 /**
  * Replaces unedited starter rules, and drops those that are turned off. They stay in their group and file, so pauses
  * and the nodes of an older release still find them.
@@ -24,7 +21,7 @@ export function withPresentStarters<T extends LoadedRules>(
     if (rule.kind !== 'alert') return [rule]
     const starter = recognizeStarter(rule)
     if (starter === null) return [rule]
-    if (rule.name === serverAlert || loaded.config.builtInRules.disabled.includes(rule.name)) return []
+    if (loaded.config.builtInRules.disabled.includes(rule.name)) return []
 
     const present = presentVersion(rule, starter)
     return [present === undefined ? rule : { ...present, position: rule.position, origin: 'starter' }]

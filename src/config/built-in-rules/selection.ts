@@ -8,7 +8,7 @@
 import { dirname, join } from 'node:path'
 import type { AlertingRuleOptions, RuleOptions } from '../../alerting/rules/options.ts'
 import { checkAnnotation } from '../../alerting/rules/selectors/needs.ts'
-import { labelValue } from '../../core/model/labels.ts'
+import { labelValue, withLabel } from '../../core/model/labels.ts'
 import { supportLabel } from '../../ingest/checks/definition.ts'
 import { targetDirectories } from '../init-layout.ts'
 import type { PrometheusConfig } from '../prometheus-config.ts'
@@ -17,6 +17,9 @@ import { asGroups, asRule } from './rule-file.ts'
 import { defaultDiskPercent, defaultDownAfterMs, type BuiltInRule, type RuleSettings } from './rule.ts'
 import { recognizeStarter, wasStarter, type Starter } from './starters.ts'
 import { builtInRules } from './table.ts'
+
+/** The server sends this alert without a rule. */
+const serverAlert = 'BlindSpot'
 
 export function withBuiltInRules<T extends LoadedRules>(loaded: T): T {
   const settings = ruleSettingsOf(loaded)
@@ -40,11 +43,13 @@ export function ruleSettingsOf({ config, groups }: Pick<LoadedRules, 'config' | 
 }
 
 export function isBuiltInName(name: string, config: PrometheusConfig): boolean {
+  if (name === serverAlert) return false
   // Some rules exist only with their job
   return wasStarter(name) || builtInRules(ruleSettingsOf({ config, groups: [] })).some((rule) => rule.name === name)
 }
 
 function presentVersion(rule: AlertingRuleOptions, starter: Starter, settings: RuleSettings): RuleOptions | undefined {
+  if (rule.name === serverAlert) return onlyContinuing(rule)
   const present = builtInRules({ ...settings, ...starter.chosen }).find(({ name }) => name === rule.name)
   if (present === undefined) return undefined
 
@@ -54,6 +59,19 @@ function presentVersion(rule: AlertingRuleOptions, starter: Starter, settings: R
     ...(starter.isRestricted ? restrictedToChecks(present) : present),
     ...(isUnchecked && { selectorCheck: 'false' }),
   })
+}
+
+/**
+ * The rule begins no more alerts, but continues those that fire. The server's own alert may have another severity, so
+ * dropping the rule would resolve them and page again.
+ */
+function onlyContinuing(rule: AlertingRuleOptions): AlertingRuleOptions {
+  const firing = `last_over_time(ALERTS{alertname="${rule.name}", alertstate="firing"}[1h])`
+  return {
+    ...rule,
+    expr: `${rule.expr} and on (kind, subject, since) ${firing}`,
+    annotations: withLabel(rule.annotations, checkAnnotation, 'false'),
+  }
 }
 
 function offeredRules({ config, groups }: LoadedRules, settings: RuleSettings): readonly BuiltInRule[] {
