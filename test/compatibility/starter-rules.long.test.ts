@@ -5,7 +5,6 @@ import { join } from 'node:path'
 import { json } from 'node:stream/consumers'
 import { promisify } from 'node:util'
 import { afterAll, expect, it, onTestFinished } from 'vitest'
-import { hiveRuleGroups } from '../../src/server/hive/shipped-rules.ts'
 import { withSelfMonitoring } from '../../src/server/hive/managed/self-monitoring.ts'
 import { configurationOf } from '../../src/simulation/configuration.ts'
 import { Exporter } from '../support/exporter.ts'
@@ -50,9 +49,7 @@ it.for([3, 4, 5, 6, 7, 8, 9, 10, 11])(
     const ruleNamed = (name: string) => rules.find((rule) => rule.name === name)
     expect(ruleNamed('DiskAlmostFull').expr).toContain('0.725')
     expect([ruleNamed('TargetDown').forMs, ruleNamed('SiteDown').forMs]).toEqual([90_000, 90_000])
-    expect(ruleNamed('HiveNodeDown').expr).toBe(
-      hiveRuleGroups()[0].rules.find(({ name }) => name === 'HiveNodeDown').expr,
-    )
+    expect(ruleNamed('HiveNodeDown').origin).toBe(existsSync(hiveFile) ? 'starter' : 'built-in')
     if (minor >= 10) expect(ruleNamed('BlindSpot').expr).toContain('alertstate="firing"')
   },
 )
