@@ -113,12 +113,18 @@ it.for(upgrades)(
       const rule = data.groups.flatMap(({ rules }) => rules).find(({ name }) => name === 'TargetDown')
       return rule.health === 'ok' && rule.alerts.length === 2 && rule
     }
-    const beginnings = ({ alerts }): string[] => alerts.map(({ activeAt }) => activeAt).sort()
+    const activeAtMs = ({ alerts }, instance: string): number =>
+      Date.parse(alerts.find(({ labels }) => labels.instance === instance).activeAt)
+    const pendingMs = (rule): number => Date.parse(rule.lastEvaluation) - activeAtMs(rule, second.address)
 
     const before = start(released)
     await until('the first page', () => messages.length > 0, waitMs)
     isSecondUp = false
-    const oldRule = await until('a pending alert', ruleWithTwoAlerts, waitMs)
+    const ruleWithPendingAlert = async () => {
+      const rule = await ruleWithTwoAlerts()
+      return rule && pendingMs(rule) >= 12_000 && rule
+    }
+    const oldRule = await until('a pending alert', ruleWithPendingAlert, waitMs)
     await before.stop('SIGTERM', waitMs)
 
     start(program)
@@ -127,7 +133,9 @@ it.for(upgrades)(
 
     const page = (instance: string): string[] => [`firing ${instance} alertname,instance,job,severity`]
     expect(messages).toEqual([page(first), page(second.address)])
-    expect(beginnings(newRule)).toEqual(beginnings(oldRule))
+    expect(activeAtMs(newRule, first)).toBe(activeAtMs(oldRule, first))
+    // The downtime does not count as pending, but the time before it does
+    expect(pendingMs(newRule)).toBeGreaterThanOrEqual(pendingMs(oldRule))
     expect([newRule.builtIn, newRule.duration]).toEqual([isEdited ? undefined : true, 30])
     if (isEdited) expect([newRule.query, newRule.annotations]).toEqual([oldRule.query, oldRule.annotations])
     expect(read('rules.yml')).toBe(rulesBefore)

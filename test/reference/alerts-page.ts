@@ -1,7 +1,7 @@
 // docs/reference/alerts.md, from the rule files. The tables of docs/runbook.md say where each alert is explained.
 import { parse } from 'yaml'
 import { heartbeatRules } from '../../src/cli/init/starter-rules.ts'
-import { builtInRuleFile } from '../support/built-in-rules.ts'
+import { builtInRuleFile } from '../support/checks/built-in-rules.ts'
 import { code, codeBlock, fromPlainText, page, paragraph, read, type Files } from './markdown.ts'
 
 type Rule = Readonly<{

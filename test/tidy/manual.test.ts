@@ -11,7 +11,7 @@ import { redirects } from '../../scripts/build/manual/redirects.ts'
 import { servedPages } from '../../scripts/build/manual/served-pages.ts'
 import { sectionsOf } from '../../scripts/build/manual/write.ts'
 import { heartbeatRules } from '../../src/cli/init/starter-rules.ts'
-import { builtInRuleFile } from '../support/built-in-rules.ts'
+import { builtInRuleFile } from '../support/checks/built-in-rules.ts'
 import { createSearch } from '../../src/web/ui/pages/manual/search-index.ts'
 import { root } from './source.ts'
 

@@ -5,11 +5,12 @@
 //   a job of checks                 those for checks, restricted to checks
 //   a job for added targets         those that act only on a target's settings
 //   an unedited starter rule        the present version in its place, with the value that `init` chose
-import { dirname, join } from 'node:path'
 import type { AlertingRuleOptions, RuleOptions } from '../../alerting/rules/options.ts'
 import { checkAnnotation } from '../../alerting/rules/selectors/needs.ts'
 import { labelValue, withLabel } from '../../core/model/labels.ts'
+import { joinDirectory } from '../../core/schema/schema.ts'
 import { supportLabel } from '../../ingest/checks/definition.ts'
+import { baseDirectoryOf } from '../config-files.ts'
 import { targetDirectories } from '../init-layout.ts'
 import type { PrometheusConfig } from '../prometheus-config.ts'
 import { missingGroups, withGroups, withPresentStarters, type LoadedRules } from './adding.ts'
@@ -102,7 +103,7 @@ function hasJobOfChecks(config: PrometheusConfig): boolean {
 }
 
 function readsFolder({ file, scrapeJobs }: PrometheusConfig, folder: string): boolean {
-  const pattern = join(dirname(file), folder, '*.yml')
+  const pattern = joinDirectory(baseDirectoryOf(file), `${folder}/*.yml`)
   return scrapeJobs.some(({ discovery }) =>
     discovery.some((section) => section.kind === 'file' && section.files.includes(pattern)),
   )

@@ -4,7 +4,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { parse } from 'yaml'
 import { seededRng } from '../../../src/core/base/rng.ts'
 import { readExpression, selectorsOf } from '../../../src/alerting/rules/expression.ts'
-import { builtInRuleFile } from '../built-in-rules.ts'
+import { builtInRuleFile } from '../checks/built-in-rules.ts'
 import { unroutedLabels, type Job } from './site.ts'
 
 const folder = new URL('../../../charts/promhive/rules/', import.meta.url)

@@ -1,11 +1,11 @@
-// Which built-in rules a configuration gets. test/compatibility/starter-rules.long.test.ts has the files of each release.
+// Which built-in rules a configuration gets. A long test in test/compatibility/ has the files of each release.
 import { describe, expect, it } from 'vitest'
 import { parse } from 'yaml'
 import { withoutReplacedRules } from '../../../src/config/built-in-rules/adding.ts'
 import { withSelfMonitoring } from '../../../src/server/hive/managed/self-monitoring.ts'
 import { checksJobYaml, machinesJobYaml } from '../../../src/server/targets/jobs.ts'
 import { configurationOf } from '../../../src/simulation/configuration.ts'
-import { builtInRuleFile } from '../../support/built-in-rules.ts'
+import { builtInRuleFile } from '../../support/checks/built-in-rules.ts'
 
 const checksJob = parse(checksJobYaml())
 const machinesJob = parse(machinesJobYaml)
