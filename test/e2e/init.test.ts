@@ -117,7 +117,7 @@ it('writes nothing if a file exists, if the test notification fails, or if nobod
     output: expect.stringContaining('In a script, give a flag'),
   })
   const shown = await init(directory, ['--ports=', '--dry-run', `${refusing}/token`])
-  expect([shown.code, shown.output.includes('alert: SiteDown'), shown.output.includes('/token')]).toEqual([
+  expect([shown.code, shown.output.includes('built_in_rules:'), shown.output.includes('/token')]).toEqual([
     0,
     true,
     false,
