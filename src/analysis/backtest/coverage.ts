@@ -23,6 +23,8 @@ type Beginning = Readonly<{ rule: string; selector: string; firstMs: number }>
 /** PromQL's default lookback. Each step sees the samples of this period, so closer steps would find no more. */
 const lookbackMs = 5 * 60_000
 const stepsMax = 10_000
+/** The built-in rules read these, which only a target with a setting or a failure has. */
+const optionalMetric = /^promhive_(target_\w+|(scrape|check)_cause)$/
 
 export class Coverage {
   /**
@@ -60,7 +62,7 @@ export class Coverage {
     const warnings: string[] = []
     for (const [selector, name] of plainSelectors(expr)) {
       // Metrics such as ALERTS have series only while something is wrong
-      if (usuallyEmpty.has(name)) continue
+      if (usuallyEmpty.has(name) || optionalMetric.test(name)) continue
       const firstMs = await this.#firstResultMs(selector)
       if (firstMs !== null) {
         this.#beginnings.push({ rule, selector, firstMs })
