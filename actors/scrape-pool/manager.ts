@@ -34,6 +34,7 @@ import { configuredStatus, unownedStatus } from './target-status.ts'
 import type { WorkShare } from '../membership/membership.ts'
 import { allItems, notPaused, type Pauses } from '../runtime/pauses.ts'
 import { PausedTargets } from './paused-targets.ts'
+import { TargetIndex } from './target-index.ts'
 import type { ActorRuntime } from '../runtime/runtime.ts'
 import { immediately, type ActorHandle } from '../runtime/supervised.ts'
 import { networkHealthOf, type LastScrape } from './failed-scrapes.ts'
@@ -99,6 +100,7 @@ export class ScrapeManager {
   /** Counts the changes of this node's share of the targets, so that pools notice when to check ownership again. */
   #shareChanges = 0
   #isStopped = false
+  readonly targets = new TargetIndex(this.#jobs)
   /** Null if no target can be paused. */
   readonly paused: PausedTargets | null
 
@@ -125,8 +127,9 @@ export class ScrapeManager {
       isOwnPushgateway: setup.isOwnPushgateway,
       shareChanges: () => this.#shareChanges,
       pausedUntilMs: (scrapePool, url) => setup.pauses?.untilMs('target', scrapePool, url) ?? notPaused,
+      onSynced: () => this.targets.invalidate(),
     }
-    this.paused = setup.pauses === undefined ? null : new PausedTargets(setup.pauses, this.#jobs)
+    this.paused = setup.pauses === undefined ? null : new PausedTargets(setup.pauses, this.targets)
     this.#unsubscribeFromShare = setup.share?.onChange(() => this.#syncAll()) ?? null
     setup.metrics.collect(() => this.#metadataMetrics())
   }
@@ -154,6 +157,7 @@ export class ScrapeManager {
     const removed = [...this.#jobs].filter(([name]) => !names.has(name))
     for (const [name, job] of removed) {
       this.#jobs.delete(name)
+      this.targets.invalidate()
       // To dissolve a job is to stop its scrapes, and to mark its series stale
       job.actor.send({ type: 'dissolve' })
       this.#dissolving.push(job)
@@ -168,6 +172,7 @@ export class ScrapeManager {
         if (existing === undefined) {
           metrics.scrapePools.inc()
           this.#jobs.set(options.jobName, this.#startJob(options))
+          this.targets.invalidate()
         } else this.#reloadJob(existing, options)
       } catch (thrown) {
         if (existing === undefined) metrics.scrapePoolsFailed.inc()

@@ -5,26 +5,20 @@
 // if all of these are paused. Every node of a hive discovers all targets and knows all pauses, so it does not matter
 // which one evaluates the rule.
 import { labelPairs, labelValue, type Labels } from '../../src/core/model/labels.ts'
-import type { Target } from '../../src/ingest/scrape/target.ts'
+import type { KnownTarget } from '../../src/core/model/targets/lookup.ts'
 import type { Pauses } from '../runtime/pauses.ts'
-import type { ScrapePool } from './pool.ts'
-
-type Pool = Pick<ScrapePool, 'groups'>
-type IndexedTarget = Pick<Target, 'url' | 'labels' | 'intervalMs' | 'timeoutMs'>
-type TargetIndex = Readonly<Record<'job' | 'instance', ReadonlyMap<string, readonly IndexedTarget[]>>>
+import type { TargetIndex } from './target-index.ts'
 
 /** After a pause, a rate has a result again with the second scrape. */
 const scrapesAfterPause = 2
 
 export class PausedTargets {
   readonly #pauses: Pauses
-  readonly #pools: ReadonlyMap<string, Readonly<{ pool: Pool }>>
-  /** By the groups of a pool, which each sync replaces. A pool is indexed only when an alert needs it. */
-  readonly #indexes = new WeakMap<Pool['groups'], TargetIndex>()
+  readonly #targets: TargetIndex
 
-  constructor(pauses: Pauses, pools: ReadonlyMap<string, Readonly<{ pool: Pool }>>) {
+  constructor(pauses: Pauses, targets: TargetIndex) {
     this.#pauses = pauses
-    this.#pools = pools
+    this.#targets = targets
   }
 
   /**
@@ -37,7 +31,7 @@ export class PausedTargets {
     const endMs = this.#firstPauseEndMs(pausedPools, labels, dataMs)
     if (endMs === null || labelValue(labels, 'job') !== '') return endMs
     // Without a job, the alert may as well be about another exporter of that instance
-    return this.#firstPauseEndMs(this.#pools.keys(), labels, dataMs)
+    return this.#firstPauseEndMs(this.#targets.poolNames(), labels, dataMs)
   }
 
   /** Null unless the alert is about targets of these pools, and all of those are paused. */
@@ -53,22 +47,13 @@ export class PausedTargets {
     return firstEndMs
   }
 
-  #targetsOf(poolName: string, alert: Labels): Iterable<IndexedTarget> {
-    const groups = this.#pools.get(poolName)?.pool.groups
+  #targetsOf(poolName: string, alert: Labels): Iterable<KnownTarget> {
     const key = (['instance', 'job'] as const).find((name) => labelValue(alert, name) !== '')
-    if (groups === undefined || key === undefined) return []
+    if (key === undefined) return []
 
-    const candidates = this.#indexes.getOrInsertComputed(groups, indexOf)[key].get(labelValue(alert, key)) ?? []
-    const agrees = ({ labels }: IndexedTarget): boolean =>
+    const candidates = this.#targets.inPool(poolName, key, labelValue(alert, key))
+    const agrees = ({ labels }: KnownTarget): boolean =>
       labelPairs(labels).every(([name, value]) => [value, ''].includes(labelValue(alert, name)))
     return candidates.values().filter(agrees)
   }
-}
-
-function indexOf(groups: Pool['groups']): TargetIndex {
-  const targets = groups
-    .flatMap((group) => group.allTargets())
-    .map(({ url, labels, intervalMs, timeoutMs }) => ({ url, labels, intervalMs, timeoutMs }))
-  const byLabel = (name: string) => Map.groupBy(targets, ({ labels }) => labelValue(labels, name))
-  return { job: byLabel('job'), instance: byLabel('instance') }
 }

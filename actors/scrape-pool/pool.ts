@@ -58,6 +58,8 @@ export type SlotDependencies = Readonly<{
   shareChanges: () => number
   /** The end of the pause of a target; 0 if it is not paused. */
   pausedUntilMs: (scrapePool: string, url: string) => number
+  /** Called when `groups` has changed. */
+  onSynced?: () => void
 }>
 
 /** Limit of simultaneous scrapes that users have requested. */
@@ -191,6 +193,7 @@ export class ScrapePool {
     const { share, steps } = this.#slotDeps
     const previous = this.#relabelled
     this.#relabelled = relabelled
+    this.#slotDeps.onSynced?.()
     const cronJobs = relabelled.flatMap((group) => group.cronJobs)
     this.#cronJobs = Map.groupBy(cronJobs, ({ name }) => name)
     for (const running of this.#active.values()) running.isDiscovered = false

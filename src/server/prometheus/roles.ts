@@ -8,6 +8,7 @@
 import { countTargets, metadataOfJobs, selectTargets } from '../../web/api/prometheus/target-selection.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
+import type { TargetLookup } from '../../core/model/targets/lookup.ts'
 import type { RelabelRule } from '../../ingest/relabel/rule.ts'
 import { DiscoveryManager } from '../../ingest/discovery/manager.ts'
 import type { DiscoveryPorts } from '../../ingest/discovery/mechanism.ts'
@@ -270,6 +271,10 @@ export class Roles {
     if (this.#isStopped || !this.ruleStore.hasDiscovered) return false
     const failingJobs = this.#scrapeDiscovery.unseen()
     return this.#scrapes.unsyncedPools().every((job) => failingJobs.includes(job))
+  }
+
+  get targets(): TargetLookup {
+    return this.#scrapes.targets
   }
 
   alertmanagerConnections(): AlertmanagerConnection[] {
