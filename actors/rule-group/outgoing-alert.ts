@@ -1,4 +1,6 @@
 import { escapeQuery } from '../../src/core/base/escapes.ts'
+import { forAnnotation } from '../../src/core/model/alerts/hold-duration.ts'
+import { withLabel } from '../../src/core/model/labels.ts'
 import type { OutgoingAlert } from '../../src/alerting/notifier/alert.ts'
 import type { SentAlert } from '../../src/alerting/rules/alerting-rule.ts'
 
@@ -12,7 +14,7 @@ export function outgoing(alert: SentAlert, expr: string, externalUrl: string, ru
   const { labels, activeAtMs, beganAtMs, seenAtMs, hasExpired } = alert
   return {
     labels,
-    annotations: alert.annotations,
+    annotations: withLabel(alert.annotations, forAnnotation, ''),
     ...validityOf(alert),
     generatorUrl: `${externalUrl}/graph?g0.expr=${escapeQuery(expr)}&g0.tab=1`,
     // Set if the rule has not confirmed the alert for long, so that it may have ended

@@ -9,6 +9,7 @@ import type { Alert } from '../../../protocols/bus/rule-records.ts'
 import { isServerFault } from '../../../protocols/http/blind-spots.ts'
 import { manualLink } from '../../../protocols/http/manual.ts'
 import { minuteMs } from '../../core/base/time/units.ts'
+import { alertForMs, forAnnotation } from '../../core/model/alerts/hold-duration.ts'
 import { labelPairs, labelsFromObject, labelsKey, labelValue, withLabel, type Labels } from '../../core/model/labels.ts'
 import type { OutgoingAlert } from '../notifier/alert.ts'
 import { blindSpotMetricName } from '../rules/selectors/needs.ts'
@@ -96,7 +97,8 @@ export class BlindSpotAlerts {
     const isReporting = ({ forMs, alerts }: ReportingRule): boolean =>
       alerts.some((alert) => {
         const isFiring = alert.state === 'firing' && alert.validUntilMs !== null && alert.validUntilMs > nowMs
-        const willFire = alert.state === 'pending' && ageMs < forMs + ruleMs
+        const willFire =
+          alert.state === 'pending' && ageMs < alertForMs(labelValue(alert.annotations, forAnnotation), forMs) + ruleMs
         return (isFiring || willFire) && this.#concerns(alert, record)
       })
     if (rules.some(isReporting)) tracked.awaitedSinceMs = monotonicMs

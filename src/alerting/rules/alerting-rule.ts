@@ -27,6 +27,7 @@
 import { PromhiveError } from '../../core/base/errors.ts'
 import { alertLimits } from '../../core/base/limits.ts'
 import { printIsoSeconds } from '../../core/base/time/text.ts'
+import { alertForMs, forAnnotation } from '../../core/model/alerts/hold-duration.ts'
 import { pausedTargetAnnotation } from '../../core/model/alerts/paused-target.ts'
 import type { Labels } from '../../core/model/labels.ts'
 import { labelPairs, labelsKey, labelValue, metricNameLabel, withLabel } from '../../core/model/labels.ts'
@@ -262,8 +263,8 @@ export class AlertingRule {
 
   /** Keeps a downtime since the last evaluation from counting towards `for` and `keep_firing_for`. */
   skipDowntime(downMs: number, timeMs: number, { intervalMs, toleranceMs, graceMs, isKept }: DowntimeSettings): void {
-    const { forMs } = this.options
     for (const [key, alert] of this.active) {
+      const forMs = forMsOf(alert, this.options.forMs)
       const isGoneFromAlertmanagers = !isKept && (alert.validUntilMs ?? 0) <= timeMs
       const isLost = alert.state === 'pending' || (alert.state === 'firing' && isGoneFromAlertmanagers)
       if (isLost && downMs > toleranceMs) this.active.delete(key)
@@ -309,16 +310,16 @@ export class AlertingRule {
 
   /**
    * Sets pending or firing by how long the alert has been active. A firing alert can become pending again when a reload
-   * makes `for` longer.
+   * makes `for` longer, unless its `for` comes from a template, whose value may change during an outage.
    */
   #updateStateByAge(alert: Alert, timeMs: number): void {
-    const isDue = timeMs - alert.activeAtMs >= this.options.forMs
+    const isDue = timeMs - alert.activeAtMs >= forMsOf(alert, this.options.forMs)
     if (alert.state === 'pending' && isDue) {
       alert.state = 'firing'
       alert.firedAtMs = timeMs
       alert.replaced = undefined
       this.changes++
-    } else if (alert.state === 'firing' && !isDue) {
+    } else if (alert.state === 'firing' && !isDue && labelValue(this.options.annotations, forAnnotation) === '') {
       alert.state = 'pending'
       alert.firedAtMs = null
       alert.lastSentAtMs = null
@@ -549,6 +550,10 @@ export class AlertingRule {
     }
     return state
   }
+}
+
+export function forMsOf({ annotations }: Pick<Alert, 'annotations'>, ruleForMs: number): number {
+  return alertForMs(labelValue(annotations, forAnnotation), ruleForMs)
 }
 
 /** Whether the warm-up keeps an alert from ending. One that began in the future is from before a clock change. */

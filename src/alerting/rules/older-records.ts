@@ -3,11 +3,12 @@
 // prometheus rules/group.go RestoreForState.
 import type { Alert, RuleRecord } from '../../../protocols/bus/rule-records.ts'
 import { hourMs } from '../../core/base/time/units.ts'
+import { forAnnotation } from '../../core/model/alerts/hold-duration.ts'
 import type { StoredAlert } from '../../core/model/alerts/origin.ts'
-import { labelsKey, withoutLabels } from '../../core/model/labels.ts'
+import { labelsKey, labelValue, withoutLabels } from '../../core/model/labels.ts'
 import { metadataLabels } from '../../core/model/metadata.ts'
 import { isStaleAt } from '../../core/model/staleness.ts'
-import { pendingAlert, seriesOf, type AlertEvaluation } from './alerting-rule.ts'
+import { forMsOf, pendingAlert, seriesOf, type AlertEvaluation } from './alerting-rule.ts'
 import type { RuleEnvironment } from './environment.ts'
 import { writtenMatchers } from './left-series.ts'
 import type { LastSamples } from './querying.ts'
@@ -39,6 +40,7 @@ export async function olderRecord(
   const { timeMs, intervalMs, queryOffsetMs, query, signal } = evaluation
   const alerting = rule.alerting!
   const { forMs, keepFiringForMs } = alerting.options
+  const forMsMin = labelValue(alerting.options.annotations, forAnnotation) === '' ? forMs : 0
 
   // `lacksAlerts`: the Alertmanager's directory is from a program that stored no alerts, so older series matter too
   const searchRangeMs = Math.max(flags.outageToleranceMs, ownAlertmanager?.lacksAlerts === true ? notifiedMsMax : 0)
@@ -71,9 +73,9 @@ export async function olderRecord(
 
   for (const { key, activeAtMs, lastMs } of openSeries(series)) {
     const seenAtMs = lastMs + queryOffsetMs
-    const isFiring = seenAtMs - activeAtMs >= forMs
-    const isOutdatedPending = !isFiring && timeMs - seenAtMs > flags.outageToleranceMs
-    if (alerts.has(key) || isOutdatedPending) continue
+    const isOutdatedPending = (alertForMs: number): boolean =>
+      seenAtMs - activeAtMs < alertForMs && timeMs - seenAtMs > flags.outageToleranceMs
+    if (alerts.has(key) || isOutdatedPending(forMsMin)) continue
 
     // Other rules and other servers may write series with the same name, so an alert counts only if this rule's
     // expression returned it at that time. The previous slot is tried too, because a scrape that completed after the
@@ -87,7 +89,9 @@ export async function olderRecord(
       const found = (await alertsAt(slotMs)).get(key)
       if (found === undefined) continue
       const alert = { ...found, activeAtMs, beganAtMs: activeAtMs, seenAtMs }
-      alerts.set(key, isFiring ? asFiring(alert, activeAtMs + forMs) : alert)
+      const alertForMs = forMsOf(alert, forMs)
+      if (seenAtMs - activeAtMs >= alertForMs) alerts.set(key, asFiring(alert, activeAtMs + alertForMs))
+      else if (!isOutdatedPending(alertForMs)) alerts.set(key, alert)
       break
     }
   }

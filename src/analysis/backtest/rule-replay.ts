@@ -4,7 +4,8 @@ import { validityOf } from '../../../actors/rule-group/outgoing-alert.ts'
 import type { AlertPeriod, RuleBacktest } from '../../../protocols/http/backtest.ts'
 import { backtestLimits } from '../../core/base/limits.ts'
 import { pathOf } from '../../core/base/url-path.ts'
-import { labelsKey, labelsToObject, type Labels } from '../../core/model/labels.ts'
+import { forAnnotation } from '../../core/model/alerts/hold-duration.ts'
+import { labelsKey, labelsToObject, onlyLabels, type Labels } from '../../core/model/labels.ts'
 import { formatSampleValue } from '../../core/model/number-text.ts'
 import { AlertingRule, type Alert, type AlertEvaluation } from '../../alerting/rules/alerting-rule.ts'
 import type { Expression } from '../../alerting/rules/expression.ts'
@@ -58,8 +59,8 @@ export class RuleReplay {
   /** What the rule would have sent to the Alertmanager, sorted by time. */
   readonly postings: Posting[] = []
   /**
-   * The rule without its annotations. They affect neither state nor routing, and expanding them at every evaluation
-   * would take most of the time.
+   * The rule with only the annotation that sets `for`. The others affect neither state nor routing, and expanding them
+   * at every evaluation would take most of the time.
    */
   readonly alerting: AlertingRule
   /** The first error of a template; null if there was none. */
@@ -86,7 +87,8 @@ export class RuleReplay {
     this.#settings = settings
     this.#source = source
     this.#allowance = allowance
-    this.alerting = new AlertingRule({ ...rule.options, annotations: [] }, rule.group.labels)
+    const annotations = onlyLabels(rule.options.annotations, new Set([forAnnotation]))
+    this.alerting = new AlertingRule({ ...rule.options, annotations }, rule.group.labels)
     this.#evaluation = {
       queryOffsetMs: rule.queryOffsetMs,
       // This setting applies only to partial results, such as when a shard is missing. A backtest has none.

@@ -3,8 +3,17 @@
 // resampled ones.
 import { stringify } from 'yaml'
 import { PromhiveError } from '../../core/base/errors.ts'
+import { forAnnotation } from '../../core/model/alerts/hold-duration.ts'
 import { printDuration } from '../../core/model/duration.ts'
-import { labelPairs, labelsKey, labelsToObject, labelValue, printSeries, type Labels } from '../../core/model/labels.ts'
+import {
+  labelPairs,
+  labelsKey,
+  labelsToObject,
+  labelValue,
+  printSeries,
+  withLabel,
+  type Labels,
+} from '../../core/model/labels.ts'
 import type { Matcher } from '../../core/model/matcher.ts'
 import { formatSampleValue } from '../../core/model/number-text.ts'
 import { staleNaN } from '../../core/model/staleness.ts'
@@ -15,6 +24,7 @@ import { traitsOf } from '../../promql/functions/signatures.ts'
 import { printMatcher } from '../../promql/print.ts'
 import { MemoryStorage } from '../../promql/promqltest/storage.ts'
 import { nodesOf } from '../../promql/walk.ts'
+import { forMsOf } from '../../alerting/rules/alerting-rule.ts'
 import { readExpression } from '../../alerting/rules/expression.ts'
 import type { BacktestBudget } from './allowance.ts'
 import type { BacktestedServer } from './backtest.ts'
@@ -54,13 +64,14 @@ export async function unitTest(
   const endMs = firing.atMs - rule.queryOffsetMs
   const planning = { lookbackMs, defaultSubqueryStepMs: stepMs, features: server.features }
 
-  // Plan all evaluations during the rule's `for`. A leaf of the plan is one selector with the time range that it reads.
-  const pendingPlan = plan(rule.expression.expr, { ...planning, startMs: endMs - rule.options.forMs, endMs, stepMs })
+  const forMs = await forMsAt(firing, rule, server, allowance)
+  // Plan all evaluations during the alert's `for`. A leaf of the plan is one selector with the time range that it reads.
+  const pendingPlan = plan(rule.expression.expr, { ...planning, startMs: endMs - forMs, endMs, stepMs })
   const leaves = pendingPlan.leaves.map(({ leaf }) => leaf)
   if (leaves.some((leaf) => leaf.endMs > endMs)) throw refusal('the rule reads samples from after its evaluation')
 
   // How far before the firing the test needs samples
-  const reachMs = leaves.reduce((longest, { startMs }) => Math.max(longest, endMs - startMs), rule.options.forMs)
+  const reachMs = leaves.reduce((longest, { startMs }) => Math.max(longest, endMs - startMs), forMs)
   const stepsBefore = Math.ceil(reachMs / stepMs) + 1
   const steps = stepsBefore + 1 + stepsAfter
   if (steps > stepsMax) throw refusal(`it would need ${steps} samples for each series, and the limit is ${stepsMax}`)
@@ -78,6 +89,25 @@ export async function unitTest(
     if (text !== null) return text
   }
   throw refusal(`the rule does not fire over samples that are ${printDuration(stepMs)} apart`)
+}
+
+/** The `for` of the alert, which an annotation may set. */
+async function forMsAt(
+  { atMs, labels }: Firing,
+  rule: ScheduledRule,
+  server: BacktestedServer,
+  allowance: BacktestBudget,
+): Promise<number> {
+  const { annotations, forMs } = rule.options
+  if (labelValue(annotations, forAnnotation) === '') return forMs
+
+  const slots = { ...rule.slots, startMs: atMs, endMs: atMs }
+  const { externalLabels } = server.config.global
+  const settings = { externalLabels, externalUrl: server.externalUrl, resendDelayMs: 0 }
+  const replay = new RuleReplay({ ...rule, slots }, settings, server.source, allowance)
+  await replay.run()
+  const alert = replay.alerting.active.get(labelsKey(withLabel(labels, 'alertname', rule.options.name)))
+  return alert === undefined ? forMs : forMsOf(alert, forMs)
 }
 
 /** Matches the series that agree with the labels that an alert has taken from its series, and not from its rule. */

@@ -5,8 +5,10 @@
 import { detailRanks, type IncidentEnd } from '../../../protocols/bus/incident-records.ts'
 import type { Alert } from '../../../protocols/bus/rule-records.ts'
 import type { Steps } from '../../core/base/steps.ts'
-import { labelValue } from '../../core/model/labels.ts'
+import { forAnnotation } from '../../core/model/alerts/hold-duration.ts'
+import { labelValue, withLabel } from '../../core/model/labels.ts'
 import { formatSampleValue } from '../../core/model/number-text.ts'
+import { forMsOf } from '../../alerting/rules/alerting-rule.ts'
 import type { EvaluatedRule } from '../../alerting/rules/environment.ts'
 import { firstStatus, hashOfLabels, markDuplicate, nextStatus, setEnd, withoutEvents } from './facts.ts'
 import type { IndexEntry } from './incident-index.ts'
@@ -87,7 +89,7 @@ function recordAlert(
   const { expr, forMs, group, file } = rule
   const ruleDetails = {
     expr: shortened(expr, exprCharactersMax),
-    forMs,
+    forMs: forMsOf(alert, forMs),
     group,
     file,
     value: formatSampleValue(alert.value),
@@ -100,7 +102,12 @@ function recordAlert(
   const hasDetails = stored !== null && stored.details.rank >= rank
   const details = hasDetails
     ? stored.details
-    : { rank, annotations: limitAnnotations(alert.annotations), generatorUrl: '', rule: ruleDetails }
+    : {
+        rank,
+        annotations: limitAnnotations(withLabel(alert.annotations, forAnnotation, '')),
+        generatorUrl: '',
+        rule: ruleDetails,
+      }
 
   const tenant = labelValue(labels, tenantLabel)
   return store.put({ labels, startMs, source: 'rule', tenant, firedMs, status, details, ...withoutEvents }, 'local')

@@ -7,6 +7,7 @@ import { dataEndText } from '../../../../protocols/http/incident-text.ts'
 import type { IncidentList, ListedIncident } from '../../../../protocols/http/incidents.ts'
 import type { RulesData } from '../../../../protocols/http/prometheus-responses.ts'
 import { hourMs } from '../../../core/base/time/units.ts'
+import { alertForMs, forAnnotation } from '../alerts/hold-duration.ts'
 import { finderOf, selectorOf } from '../alerts/alerts-of-alertmanager.ts'
 import { useUnit } from '../graphs/use-unit.ts'
 import { valueText } from '../graphs/values.ts'
@@ -227,7 +228,7 @@ function Alert({ labels, storedLabels }: { labels: LabelSet; storedLabels: Label
           <GraphCard
             page="alert"
             expr={rule.query}
-            forMs={rule.duration * 1000}
+            forMs={alertForMs(annotations[forAnnotation], rule.duration * 1000)}
             labels={storedLabels}
             {...{ around: graphPeriod, unit, now }}
           >

@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest'
 import { labelsKey } from '../../../../src/core/model/labels.ts'
 import { AlertMemory, labelBytesOf } from '../../../../src/alerting/rules/alert-memory.ts'
 import { AlertingRule, pendingAlert } from '../../../../src/alerting/rules/alerting-rule.ts'
+import { labelsMap } from '../../../../src/alerting/template/alert-template.ts'
 import { vectorOf } from '../../../support/rules.ts'
 
 const labelsOf = (job) => ['alertname', 'Down', 'job', job]
@@ -29,6 +30,32 @@ function evaluate(rule, timeMs, jobs, { lacks, ...more } = {}) {
   const vector = { ...vectorOf(...Array.from(jobs, (job) => [{ job }, timeMs])), lacks }
   return rule.evaluate(vector, { timeMs, limit: 0, isSureWhereSeen: false, expanded: () => {}, ...more })
 }
+
+describe('promhive_for', () => {
+  const template = '{{ if eq $labels.job "a" }}10ms{{ else if eq $labels.job "b" }}soon{{ end }}'
+  const templates = { externalLabels: labelsMap([]), externalUrl: '', pathPrefix: '', monotonicMs: () => 0 }
+  const statesOf = (rule) => alertsOf(rule).map(({ state }) => state)
+
+  it("replaces the rule's `for` where it gives a duration", async () => {
+    const rule = ruleOf({ forMs: 30, annotations: ['promhive_for', template] })
+    for (const timeMs of [10, 20]) await evaluate(rule, timeMs, 'abc', templates)
+    expect(statesOf(rule)).toEqual(['firing', 'pending', 'pending'])
+    await evaluate(rule, 40, 'abc', templates)
+    expect(statesOf(rule)).toEqual(['firing', 'firing', 'firing'])
+  })
+
+  it('does not make a firing alert pending when it grows', async () => {
+    const rule = ruleOf({ annotations: ['promhive_for', '1h'] }, [firing(0)])
+    await evaluate(rule, 10, 'a')
+    expect(statesOf(rule)).toEqual(['firing'])
+  })
+
+  it('decides whether the grace period applies after a downtime', () => {
+    const rule = ruleOf({}, [pending(0, { annotations: ['promhive_for', '100ms'] })])
+    rule.skipDowntime(10, 500, { intervalMs: 10, toleranceMs: 100, graceMs: 50, isKept: true })
+    expect(alertsOf(rule)[0].activeAtMs).toBe(450)
+  })
+})
 
 describe('evaluations', () => {
   const results = {

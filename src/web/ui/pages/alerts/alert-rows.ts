@@ -3,6 +3,7 @@
 // A row is one alert. A line is one entry of the list: a single row, or many similar rows folded together.
 import type { ListedIncident } from '../../../../../protocols/http/incidents.ts'
 import type { AlertData, RulesData } from '../../../../../protocols/http/prometheus-responses.ts'
+import { alertForMs, forAnnotation } from '../../alerts/hold-duration.ts'
 import { fateOf, finderOf, type Fate, summaryTextOf, type SentAlert } from '../../alerts/alerts-of-alertmanager.ts'
 import { rankOf } from '../../alerts/severity.ts'
 import { commonLabels, countText, valueCounts, type LabelSet } from '../../text.ts'
@@ -43,9 +44,8 @@ export function rowsOf(
       // Incidents are loaded separately, so a new alert may not have one yet
       const incident = findIncident(alert.labels)
       const activeMs = incident?.state === 'pending' ? incident.startMs : Date.parse(alert.activeAt)
-      const firedMs =
-        incident?.firedMs ??
-        (sentAlert === undefined ? activeMs + rule.duration * 1000 : Date.parse(sentAlert.startsAt))
+      const forMs = alertForMs(alert.annotations[forAnnotation], rule.duration * 1000)
+      const firedMs = incident?.firedMs ?? (sentAlert === undefined ? activeMs + forMs : Date.parse(sentAlert.startsAt))
 
       const quotesValue = /\$value|\.Value/.test(summaryTextOf(rule.annotations))
       return {
