@@ -339,10 +339,17 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
     await page.getByText('Silences 2 alerts').waitFor()
     await page.getByRole('button', { name: 'Expire', exact: true }).click()
     await page.getByText('The silence has expired').waitFor()
-    await page.getByRole('button', { name: 'Undo' }).click()
+    await page.getByRole('button', { name: 'Undo' }).evaluate((button) => {
+      button.click()
+      button.click()
+    })
     // Until then, the list may still show the first silence
     await page.getByText('The silence has expired').waitFor({ state: 'detached' })
     await page.getByText('Silences 2 alerts').waitFor()
+    const silences = await (await page.request.get(`${alertmanager}/api/v2/silences`)).json()
+    expect(silences.filter(({ comment, status }) => comment === 'migration' && status.state === 'active')).toHaveLength(
+      1,
+    )
     await page.goto(`${alertmanager}/notifications?silenced=true`)
     await page.getByRole('link', { name: 'by kim: migration' }).first().waitFor()
   })

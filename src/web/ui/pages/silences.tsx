@@ -4,7 +4,7 @@
 // In the URL, `new` opens the form, `id` selects one silence, and `filter` has matchers for the list or the form.
 // `edit` or `copy` fills the form from a schedule.
 import { BellOff, Plus } from 'lucide'
-import { useEffect, useMemo, useState } from 'preact/hooks'
+import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import {
   isScheduleId,
   parseOccurrenceId,
@@ -69,6 +69,8 @@ export default function SilencesPage() {
   const [id, setId] = useParameter('id')
 
   const [undo, setUndo] = useState<Undo | null>(null)
+  /** The second click of a double click may come before the button has gone. */
+  const runningUndo = useRef<Undo | null>(null)
   const [failure, setFailure] = useState('')
   const [warnings, setWarnings] = useState<ScheduleWarnings['warnings']>()
   useEffect(() => {
@@ -87,8 +89,16 @@ export default function SilencesPage() {
         setUndo(nextUndo)
         reload()
       },
-      (thrown: unknown) => setFailure(messageOf(thrown)),
+      (thrown: unknown) => {
+        runningUndo.current = null
+        setFailure(messageOf(thrown))
+      },
     )
+  }
+  const runOnce = (offered: Undo): void => {
+    if (runningUndo.current === offered) return
+    runningUndo.current = offered
+    run(offered.run, null)
   }
   /** An expired silence cannot be revived, so the undo creates an equal one. */
   const expire = (silence: Silence): void =>
@@ -177,7 +187,7 @@ export default function SilencesPage() {
         {undo !== null && (
           <Notice kind="good">
             {undo.text}{' '}
-            <Button kind="link" onClick={() => run(undo.run, null)}>
+            <Button kind="link" onClick={() => runOnce(undo)}>
               Undo
             </Button>
           </Notice>
