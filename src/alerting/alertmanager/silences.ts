@@ -27,6 +27,7 @@ import type { Numbers } from '../../core/base/metrics.ts'
 import type { Labels } from '../../core/model/labels.ts'
 import { randomId, type Random } from '../../core/ports/random.ts'
 import { Maintenance } from './maintenance.ts'
+import { acknowledgementOf, annotationsToStore, withMarkOf } from './muting/acknowledgements.ts'
 import { corrected } from './schedules/occurrences.ts'
 import { silenceState, type Silence, type SilenceDraft, type Silences, type SilenceState } from './shared-state.ts'
 import { SilenceIndex } from './silence-index.ts'
@@ -245,8 +246,9 @@ export class SilenceStore implements Silences, GossipedState {
     }
   }
 
-  async #set(draft: SilenceDraft): Promise<string> {
+  async #set(given: SilenceDraft): Promise<string> {
     const nowMs = this.#options.clock.nowMs()
+    const draft = { ...given, annotations: annotationsToStore(given, this, nowMs) }
     const startsAtMs = draft.startsAtMs ?? nowMs
     this.#checkValidity(draft, startsAtMs)
     const before = draft.id === '' ? null : this.get(draft.id)
@@ -399,7 +401,7 @@ export class SilenceStore implements Silences, GossipedState {
         const mesh = decodeSilence(message)
         if (nsToMs(mesh.expiresAtNs) < clock.nowMs()) return
 
-        const override = this.#overrideRevival(mesh)
+        const override = this.#overrideRevival(mesh) ?? this.#restoreAcknowledgement(mesh)
         if (override !== null) return this.#putAtOnce(override)
 
         const storedBytes = this.#storeIfNewer(mesh, whole, 'index')
@@ -428,6 +430,19 @@ export class SilenceStore implements Silences, GossipedState {
     const isRevived =
       silenceState(stored.silence, nowMs) === 'expired' && silenceState(received.silence, nowMs) !== 'expired'
     return isRevived ? corrected(received, stored.silence) : null
+  }
+
+  /**
+   * Another program may drop the marks of an acknowledgement when a user edits it there. Returns a newer version that
+   * has the edit and the annotation; null if `received` is no such edit.
+   */
+  #restoreAcknowledgement(received: MeshSilence): MeshSilence | null {
+    const stored = this.version(received.silence.id)
+    if (stored === null || stored.updatedAtNs >= received.updatedAtNs) return null
+    const acknowledgement = acknowledgementOf(stored.silence)
+    if (acknowledgement === null || acknowledgementOf(received.silence) !== null) return null
+    const annotations = withMarkOf(acknowledgement, received.silence.annotations)
+    return { ...received, silence: { ...received.silence, annotations }, updatedAtNs: received.updatedAtNs + 1n }
   }
 
   /** Like `put`, but takes effect before it is written. */

@@ -1,8 +1,8 @@
 // A user acknowledges an alert to stop its repeated notifications for the current incident: one period in which the
 // alert fires, identified by its start. This file creates acknowledgements, and finds those that apply to an alert.
 //
-// An acknowledgement is stored as a silence. Its matchers are the alert's labels, and its comment names the alert and
-// the start of the incident (protocols/http/acknowledgements.ts). Other programs see an ordinary silence.
+// An acknowledgement is stored as a silence. Its matchers are the alert's labels, and an annotation names the alert
+// and the start of the incident (protocols/http/acknowledgements.ts). Other programs see an ordinary silence.
 //
 // The pipeline expires the silence when the incident is over. Even if a partition or a backup has kept it active, it
 // does not mute an incident with a later start. A restarted sender also reports a later start. That looks the same as a
@@ -17,7 +17,10 @@
 // - an acknowledgement's `firingSinceMs`: the alert's latest start when it was acknowledged;
 // - an acknowledgement's `startsAtMs`: when the user acknowledged it.
 import {
+  acknowledgementAnnotation,
+  acknowledgementMarkOf,
   parseAcknowledgementComment,
+  printAcknowledgementAnnotation,
   printAcknowledgementComment,
 } from '../../../../protocols/http/acknowledgements.ts'
 import { labelPairs, labelsFrom } from '../../../core/model/labels.ts'
@@ -26,7 +29,8 @@ import { silenceState, type Silence, type SilenceDraft, type Silences } from '..
 
 export type Acknowledgement = Readonly<{
   silenceId: string
-  alert: AlertIdentity
+  /** That of the alert. */
+  fingerprint: string
   /** The start of the incident, by the sender's clock. */
   firingSinceMs: number
   /** Who has acknowledged the alert. */
@@ -44,6 +48,7 @@ export function acknowledgementDraft(
   { name, note, endsAtMs }: Pick<Acknowledgement, 'name' | 'note' | 'endsAtMs'>,
 ): SilenceDraft {
   const { labels, fingerprint } = alert.identity
+  const mark = { note, fingerprint, firingSinceMs: latestStartMs(alert) }
   return {
     // The empty id makes it a new silence, and the null start means now
     id: '',
@@ -51,25 +56,61 @@ export function acknowledgementDraft(
     startsAtMs: null,
     endsAtMs,
     createdBy: name,
-    comment: printAcknowledgementComment({ note, fingerprint, firingSinceMs: latestStartMs(alert) }),
-    annotations: {},
+    comment: printAcknowledgementComment(mark),
+    annotations: { [acknowledgementAnnotation]: printAcknowledgementAnnotation(mark) },
   }
 }
 
-/**
- * Reads a silence as an acknowledgement; null for an ordinary silence. An acknowledgement turns into an ordinary
- * silence if somebody changes its labels or removes the marker from its comment.
- */
+/** Reads a silence as an acknowledgement; null for an ordinary silence. */
 export function acknowledgementOf(silence: Silence): Acknowledgement | null {
-  const { id: silenceId, matcherSets, createdBy: name, startsAtMs, endsAtMs } = silence
-  const comment = parseAcknowledgementComment(silence.comment)
-  if (comment === null || matcherSets.length !== 1) return null
-  const pairs = matcherSets[0]!
-    .filter(({ kind }) => kind === '=')
-    .map((matcher) => [matcher.name, matcher.value] as const)
-  const alert = new AlertIdentity(labelsFrom(pairs))
-  if (alert.fingerprint !== comment.fingerprint) return null
-  return { silenceId, alert, firingSinceMs: comment.firingSinceMs, name, note: comment.note, startsAtMs, endsAtMs }
+  const { id: silenceId, createdBy: name, startsAtMs, endsAtMs, annotations } = silence
+  const mark = acknowledgementMarkOf(silence)
+  if (mark === null) return null
+  // A comment alone may have been copied to a silence of other alerts
+  if (!(acknowledgementAnnotation in annotations) && !listsLabelsOf(mark.fingerprint, silence)) return null
+  return { ...mark, silenceId, name, startsAtMs, endsAtMs }
+}
+
+function listsLabelsOf(fingerprint: string, { matcherSets }: Pick<Silence, 'matcherSets'>): boolean {
+  if (matcherSets.length !== 1) return false
+  const pairs = matcherSets[0]!.filter(({ kind }) => kind === '=').map(({ name, value }) => [name, value] as const)
+  return new AlertIdentity(labelsFrom(pairs)).fingerprint === fingerprint
+}
+
+/** Adds the annotation of an acknowledgement to those of its edited version. */
+export function withMarkOf(
+  acknowledgement: Acknowledgement,
+  annotations: Silence['annotations'],
+): Silence['annotations'] {
+  return { ...annotations, [acknowledgementAnnotation]: printAcknowledgementAnnotation(acknowledgement) }
+}
+
+/**
+ * The annotations to store for a draft. An acknowledgement stays one, whatever is edited. Clients copy annotations to
+ * new silences, so a copy is one only if it has the same labels and comment, as after an undo.
+ */
+export function annotationsToStore(
+  draft: SilenceDraft,
+  silences: Pick<Silences, 'get' | 'all'>,
+  nowMs: number,
+): Silence['annotations'] {
+  const edited = draft.id === '' ? null : silences.get(draft.id)
+  const acknowledgement = edited && acknowledgementOf(edited)
+  // An expired silence is only the model for a new one
+  if (
+    acknowledgement !== null &&
+    (acknowledgement.endsAtMs > nowMs || listsLabelsOf(acknowledgement.fingerprint, draft))
+  )
+    return withMarkOf(acknowledgement, draft.annotations)
+
+  const { [acknowledgementAnnotation]: annotation, ...others } = draft.annotations
+  const mark = annotation === undefined ? null : acknowledgementMarkOf(draft)
+  if (mark === null || !listsLabelsOf(mark.fingerprint, draft)) return others
+
+  const isOriginal = ({ comment, annotations }: Silence): boolean =>
+    comment === draft.comment && annotations[acknowledgementAnnotation] === annotation
+  const isMarked = parseAcknowledgementComment(draft.comment) !== null || [...silences.all()].some(isOriginal)
+  return isMarked ? draft.annotations : others
 }
 
 export type AlertSilences = Readonly<{
@@ -105,7 +146,7 @@ export function silencesOf(alert: Alert, silences: Pick<Silences, 'matching'>, n
     const acknowledgement = acknowledgementOf(silence)
     if (acknowledgement !== null) {
       // The matchers also match alerts with more labels
-      if (acknowledgement.alert.key !== alert.identity.key) continue
+      if (acknowledgement.fingerprint !== alert.identity.fingerprint) continue
       if (state === 'active' && hasIncidentEnded(acknowledgement, alert, nowMs)) ended.push(silence.id)
 
       if (!covers(acknowledgement, alert)) {
@@ -131,7 +172,9 @@ export function silencesOf(alert: Alert, silences: Pick<Silences, 'matching'>, n
  * server of an HA pair has only seen it first.
  */
 export function covers(acknowledgement: Acknowledgement, alert: Alert): boolean {
-  return acknowledgement.alert.key === alert.identity.key && latestStartMs(alert) <= acknowledgement.firingSinceMs
+  return (
+    acknowledgement.fingerprint === alert.identity.fingerprint && latestStartMs(alert) <= acknowledgement.firingSinceMs
+  )
 }
 
 /**

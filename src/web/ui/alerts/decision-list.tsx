@@ -4,7 +4,7 @@
 // and `lastAt` are the first and last time, and `times` counts them. `known` has the current silences and alerts, by
 // which the ids in reasons are shown as names.
 import { BellOff, CheckCheck, Inbox, MailX, Send, type IconNode } from 'lucide'
-import { parseAcknowledgementComment } from '../../../../protocols/http/acknowledgements.ts'
+import { acknowledgementMarkOf } from '../../../../protocols/http/acknowledgements.ts'
 import type { DecisionResponse } from '../../../../protocols/http/decision-responses.ts'
 import { Labels } from '../design/labels.tsx'
 import { List } from '../design/list.tsx'
@@ -124,9 +124,9 @@ function Reason({ decision: { decision, why = '' }, known }: { decision: Decisio
   return <>{decision === 'joined' ? 'added to the group' : why}</>
 }
 
-function silenceText({ createdBy, comment }: NamedSilence): string {
-  // An acknowledgement is a silence whose comment has a special form. `note` is undefined for other silences
-  const note = parseAcknowledgementComment(comment)?.note
+function silenceText(silence: NamedSilence): string {
+  const { createdBy, comment } = silence
+  const note = acknowledgementMarkOf(silence)?.note
   return note === undefined ? `by ${createdBy}: ${comment}` : `acknowledged ${byText(createdBy, note)}`
 }
 

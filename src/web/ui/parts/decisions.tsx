@@ -1,6 +1,6 @@
 // Describes the decisions of an Alertmanager in sentences: who was notified, who was not, and why.
 import { manualTopics } from '../../../../protocols/http/manual-topics.ts'
-import { parseAcknowledgementComment } from '../../../../protocols/http/acknowledgements.ts'
+import { acknowledgementMarkOf } from '../../../../protocols/http/acknowledgements.ts'
 import type { DecisionResponse, HistoryResponse } from '../../../../protocols/http/decision-responses.ts'
 import { deadReceivers, type SentAlert } from '../alerts/alerts-of-alertmanager.ts'
 import { clockText, countText, durationText, sinceText } from '../text.ts'
@@ -8,16 +8,20 @@ import { State } from '../design/state.tsx'
 import { Notice } from '../design/notice.tsx'
 import { nowMs } from '../server/clock.ts'
 
-export type NamedSilence = Readonly<{ id: string; comment: string; createdBy: string; endsAt: string }>
+export type NamedSilence = Readonly<{
+  id: string
+  comment: string
+  createdBy: string
+  endsAt: string
+  annotations?: Readonly<Record<string, string>>
+}>
 
 /** Silences and alerts whose names replace ids in the reasons. Both lists may be empty. */
 export type Known = Readonly<{ silences: readonly NamedSilence[]; alerts: readonly SentAlert[] }>
 
 export type ShownAcknowledgement = Readonly<{ name: string; note: string; endsAt: string }>
 
-/**
- * Null if the alert is not acknowledged. An acknowledgement is a silence whose comment names the alert's fingerprint.
- */
+/** Null if the alert is not acknowledged. */
 export function acknowledgementOfAlert(
   { status, fingerprint }: SentAlert,
   silences: readonly NamedSilence[],
@@ -25,9 +29,8 @@ export function acknowledgementOfAlert(
   for (const id of status.silencedBy) {
     const silence = silences.find((candidate) => candidate.id === id)
     if (silence === undefined) continue
-    const comment = parseAcknowledgementComment(silence.comment)
-    if (comment?.fingerprint === fingerprint)
-      return { name: silence.createdBy, note: comment.note, endsAt: silence.endsAt }
+    const mark = acknowledgementMarkOf(silence)
+    if (mark?.fingerprint === fingerprint) return { name: silence.createdBy, note: mark.note, endsAt: silence.endsAt }
   }
   return null
 }

@@ -1,5 +1,6 @@
 // Acknowledgements and resolutions of silenced alerts in whole Alertmanagers, in virtual time.
 import { describe, expect, it } from 'vitest'
+import { encodeSilence } from '../../../../protocols/alertmanager/silence.ts'
 import {
   parseAcknowledgementComment,
   printAcknowledgementComment,
@@ -93,6 +94,23 @@ async function acknowledged(options = {}, ...others) {
   return world
 }
 
+it('stays an acknowledgement when a peer that knows no annotations replaces its comment', async () => {
+  const world = await acknowledged()
+  const { silences } = world.nodes[0].alertmanager
+  const [{ id }] = silences.all()
+  const mesh = silences.version(id)
+  const silence = { ...mesh.silence, comment: 'ticket 42', annotations: {} }
+  silences.merge(encodeSilence({ ...mesh, silence, updatedAtNs: mesh.updatedAtNs + 5n }), false)
+  expect(acknowledgementOf(silences.get(id))).toMatchObject({ note: 'ticket 42' })
+})
+
+it('makes an ordinary silence of a copy with other matchers', async () => {
+  const world = await acknowledged()
+  const { silences } = world.nodes[0].alertmanager
+  const [{ comment, annotations }] = silences.all()
+  expect(acknowledgementOf(silences.get(await world.silence('b', { comment, annotations })))).toBeNull()
+})
+
 describe.each([
   ['a separate Alertmanager', { isEmbedded: false }],
   ['an embedded one', {}],
@@ -104,6 +122,22 @@ describe.each([
     world.resolve('a')
     expect(await world.pages(3)).toEqual(['resolved: -a'])
     expect(new Set(world.active())).toEqual(new Set([0]))
+    world.fire('a')
+    expect(await world.pages(2)).toEqual(['firing: a'])
+  })
+
+  it.each([
+    ['a longer comment', ({ comment }) => ({ comment: `${comment} ticket 42` })],
+    ['another comment, without annotations', () => ({ comment: 'mine', annotations: {} })],
+    ['wider matchers', () => ({ matcherSets: [[equals('host', 'a')]] })],
+  ])('pages for the next outage after an edit to %s', async (_, edit) => {
+    const world = await acknowledged(options)
+    const { silences } = world.nodes[0].alertmanager
+    const [silence] = silences.all()
+    void silences.set({ ...silence, ...edit(silence) })
+    expect(await world.pages(15)).toEqual([])
+    world.resolve('a')
+    expect(await world.pages(3)).toEqual(['resolved: -a'])
     world.fire('a')
     expect(await world.pages(2)).toEqual(['firing: a'])
   })
@@ -380,8 +414,8 @@ describe('the acknowledged incident', () => {
     expect(found).toMatchObject({ ids: isMuted ? ['s'] : [], isAcknowledged: isMuted, ended: isExpired ? ['s'] : [] })
   })
 
-  it('is recognized by comment and matchers together', () => {
-    const silence = silenceOf(100, 'mine')
+  it('is recognized by comment and matchers together, as release 0.11 has stored it', () => {
+    const silence = { ...silenceOf(100, 'mine'), annotations: {} }
     const [matchers] = silence.matcherSets
     expect(acknowledgementOf(silence)).toMatchObject({
       silenceId: 's',

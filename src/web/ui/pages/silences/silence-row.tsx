@@ -1,6 +1,6 @@
 // A silence in the list: its matchers, author, comment and times, and the number of alerts that it silences.
 import { BellOff, CircleStop, Pencil, RotateCw, UserCheck } from 'lucide'
-import { parseAcknowledgementComment } from '../../../../../protocols/http/acknowledgements.ts'
+import { acknowledgementMarkOf } from '../../../../../protocols/http/acknowledgements.ts'
 import { parseOccurrenceId } from '../../../../../protocols/http/schedules.ts'
 import { matchersText, operatorOf } from '../../alerts/matchers.ts'
 import { Button, LinkButton } from '../../design/button.tsx'
@@ -35,8 +35,8 @@ export function SilenceRow({
 }: Readonly<{ silence: Silence; silenced: number | undefined; expire: () => void }>) {
   const { id, status, matchers, comment, createdBy, startsAt, endsAt } = silence
   const { state } = status
-  // An acknowledgement of an alert is a silence with a special comment. `note` is undefined for all other silences
-  const note = parseAcknowledgementComment(comment)?.note
+  // `note` is undefined unless the silence is an acknowledgement
+  const note = acknowledgementMarkOf(silence)?.note
   const activeIcon = note === undefined ? BellOff : UserCheck
   const alertsFilter = new URLSearchParams({ filter: matchersText(matchers), silenced: 'true' })
   const alertsLink = `notifications?${alertsFilter.toString()}`
