@@ -89,6 +89,7 @@ export type RuleManagerDependencies = Readonly<{
   pauses?: Pauses
   /** Finds the alerts of paused targets; default: there are none. */
   targetPauseEndMs?: RuleEnvironment['targetPauseEndMs']
+  targets?: RuleEnvironment['targets']
 }>
 
 /** Longest time between the death of a node and the takeover of its groups. */
@@ -197,6 +198,7 @@ export class RuleManager {
       slices: () => this.#newYielder(),
       pausedUntilMs: ({ file, name }) => deps.pauses?.untilMs('group', name, ...pathEndings(file)) ?? notPaused,
       targetPauseEndMs: deps.targetPauseEndMs,
+      targets: deps.targets,
       ...(share !== undefined && { isMoving: (group) => share.isMoving?.(groupItem(group)) === true }),
       notify: (expr, alerts, rule) => deps.send(alerts.map((alert) => outgoing(alert, expr, flags.externalUrl, rule))),
     }

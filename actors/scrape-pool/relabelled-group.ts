@@ -2,8 +2,9 @@
 // labels decide who owns them. But it keeps only the hashes of a target that another node owns, and relabels that
 // target again if it takes it over.
 import type { WorkItem } from '../../cluster/placement/work-item.ts'
-import type { Labels } from '../../src/core/model/labels.ts'
+import { labelValue, type Labels } from '../../src/core/model/labels.ts'
 import type { TargetGroup } from '../../src/core/model/target-group.ts'
+import { formerNamesLabel, settingLabels } from '../../src/core/model/targets/setting-labels.ts'
 import type { CronCheck } from '../../src/ingest/checks/definition.ts'
 import type { JobDependencies } from '../../src/ingest/scrape/dependencies.ts'
 import { discoveredLabels, populateGroup, populateTarget, type Target } from '../../src/ingest/scrape/target.ts'
@@ -27,6 +28,8 @@ export class RelabelledGroup {
   readonly problems: readonly string[]
   /** Those of all nodes, because a job may report to any. */
   readonly cronJobs: readonly CronCheck[]
+  /** The targets of all nodes that have former names or a severity, which every evaluation of alerts needs. */
+  readonly customized: readonly Target[]
   /** The version of this node's share of the work at the last `updateOwnership`. Null before the first call. */
   #shareVersion: number | null = null
 
@@ -40,8 +43,10 @@ export class RelabelledGroup {
     const dropped: number[] = []
     const problems: string[] = []
     const cronJobs: CronCheck[] = []
+    const customized: Target[] = []
     for (const [index, result] of populateGroup(job.options, job.relabeling, group).entries()) {
       if ('target' in result && result.target.check?.value?.kind === 'cron') cronJobs.push(result.target.check.value)
+      if ('target' in result && isCustomized(result.target)) customized.push(result.target)
 
       if ('problem' in result) problems.push(result.problem)
       // Without any labels, the target's series could not be distinguished from those of other targets
@@ -55,6 +60,7 @@ export class RelabelledGroup {
     this.#droppedIndexes = compact(dropped)
     this.problems = compact(problems)
     this.cronJobs = compact(cronJobs)
+    this.customized = compact(customized)
   }
 
   /** The targets that this node scrapes. In a hive, `updateOwnership` must have been called. */
@@ -135,6 +141,10 @@ export class RelabelledGroup {
       throw new Error(`BUG: target ${index} of ${this.#group.source} was relabelled differently a second time`)
     return result.target
   }
+}
+
+function isCustomized({ allLabels }: Target): boolean {
+  return labelValue(allLabels, formerNamesLabel) !== '' || labelValue(allLabels, settingLabels.severity) !== ''
 }
 
 /** Copies a list without its spare capacity, which adds up because Kubernetes has a group for each pod. */

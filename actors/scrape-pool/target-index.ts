@@ -1,6 +1,7 @@
 // Finds the targets of all nodes by their labels. A hive has to relabel the targets of other nodes again for that, so
 // a pool is indexed only when a caller needs it, and a group only once.
 import { labelsKey, labelValue } from '../../src/core/model/labels.ts'
+import { formerNamesOf } from '../../src/core/model/targets/former-names.ts'
 import type { KnownTarget, TargetLookup } from '../../src/core/model/targets/lookup.ts'
 import type { ScrapePool } from './pool.ts'
 import type { RelabelledGroup } from './relabelled-group.ts'
@@ -14,7 +15,8 @@ export class TargetIndex implements TargetLookup {
   /** By the groups of a pool, which each sync replaces. */
   readonly #byPool = new WeakMap<Pool['groups'], PoolIndex>()
   #all: readonly KnownTarget[] | null = null
-  #byName: ReadonlyMap<string, readonly KnownTarget[]> | null = null
+  #customized: readonly KnownTarget[] | null = null
+  #byName: ReadonlyMap<string, KnownTarget> | null = null
 
   constructor(pools: ReadonlyMap<string, Readonly<{ pool: Pool }>>) {
     this.#pools = pools
@@ -23,14 +25,31 @@ export class TargetIndex implements TargetLookup {
   /** To be called when a pool has synced, or was added or removed. */
   invalidate(): void {
     this.#all = null
+    this.#customized = null
     this.#byName = null
   }
 
   find(job: string, instance: string): KnownTarget | undefined {
-    this.#byName ??= Map.groupBy(this.all(), ({ labels }) =>
-      labelsKey([labelValue(labels, 'job'), labelValue(labels, 'instance')]),
+    this.#byName ??= this.#indexNames()
+    return this.#byName.get(labelsKey([job, instance]))
+  }
+
+  /** Includes former names, because an alert keeps its labels when its target is renamed. Later entries win. */
+  #indexNames(): Map<string, KnownTarget> {
+    const formerNames = this.customized()
+      .flatMap((target) => formerNamesOf(target.allLabels).map((former) => ({ ...former, target })))
+      .sort((a, b) => a.untilMs - b.untilMs)
+    const byName = new Map(formerNames.map(({ job, instance, target }) => [labelsKey([job, instance]), target]))
+    for (const target of this.all().toReversed())
+      byName.set(labelsKey([labelValue(target.labels, 'job'), labelValue(target.labels, 'instance')]), target)
+    return byName
+  }
+
+  customized(): readonly KnownTarget[] {
+    this.#customized ??= [...this.#pools.values()].flatMap(({ pool }) =>
+      pool.groups.flatMap((group) => group.customized),
     )
-    return this.#byName.get(labelsKey([job, instance]))?.[0]
+    return this.#customized
   }
 
   all(): readonly KnownTarget[] {

@@ -34,6 +34,20 @@ export type Alert = {
    * is sent again, because an Alertmanager may have missed it.
    */
   replaced?: Alert | undefined
+  /** Set if results have the alert under other labels, because its target was changed. */
+  renamed?:
+    | Readonly<{
+        labels: Labels
+        /** The time of the last rename that `labels` reflects. */
+        atMs: number
+        /** By when results show the series of the new name. */
+        settledMs: number
+        /** Whether a result has had the alert since then. */
+        isConfirmed: boolean
+      }>
+    | undefined
+  /** The severity that was set for the alert's target when results were last matched to it. Default: none. */
+  targetSeverity?: string | undefined
 }
 
 /** What a rule needs to continue in another process or under another configuration. */

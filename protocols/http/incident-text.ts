@@ -81,13 +81,22 @@ const endTexts = {
   unknown: 'Ended at about this time',
 }
 
+export const isRemoval = (dataEnd: DataEnd | undefined): boolean =>
+  dataEnd?.cause === 'removed' || dataEnd?.cause === 'rule-removed'
+
 /** Says why the data of an alert ended, such as `web2:9100 (node) went down`. */
 export function dataEndText({ cause, target, hasOtherTargets }: DataEnd): string {
   const { instance = 'a target', job } = target
   const name = job === undefined ? instance : `${instance} (${job})`
+  if (cause === 'rule-removed') return 'its rule was removed'
+  if (cause === 'removed') return `${name} was removed`
   if (cause === 'down') return `${name}${hasOtherTargets ? ' and other targets' : ''} went down`
   return hasOtherTargets ? `${name} and other targets are no longer scraped` : `${name} is no longer scraped`
 }
+
+/** Completes a sentence about an alert. */
+export const endedText = (dataEnd: DataEnd): string =>
+  isRemoval(dataEnd) ? `ended, because ${dataEndText(dataEnd)}` : `ended for lack of data: ${dataEndText(dataEnd)}`
 
 /**
  * The Alertmanager's reason for a notification concerns a whole group of alerts. These texts reword it for one firing
@@ -126,6 +135,7 @@ export function eventText(event: IncidentEvent, hasFired: boolean, format: Forma
     case 'fired':
       return 'Firing'
     case 'ended':
+      if (isRemoval(event.dataEnd)) return `Ended, because ${dataEndText(event.dataEnd!)}`
       if (event.dataEnd !== undefined) return `Data ended: ${dataEndText(event.dataEnd)}. The problem may still exist`
       return hasFired || event.reason !== 'resolved' ? endTexts[event.reason] : 'Ended without firing'
     case 'notified':

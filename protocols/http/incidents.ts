@@ -31,11 +31,12 @@ export type EndReason = 'resolved' | 'expired' | 'unknown'
 
 /**
  * A rule has resolved its alert because the alert's data ended, so the problem may still exist. `down`: the scrapes of
- * the target failed. `gone`: the target was removed, or the server that scrapes it stopped sending.
+ * the target failed. `gone`: the target has vanished, or the server that scrapes it stopped sending. `removed`: a user
+ * removed the target. `rule-removed`: a user deleted the saved rule.
  */
 export type DataEnd = Readonly<{
-  cause: 'down' | 'gone'
-  /** The labels of the target. */
+  cause: 'down' | 'gone' | 'removed' | 'rule-removed'
+  /** The labels of the target. After a removal, those of the alert. */
   target: LabelMap
   /** Whether the same happened to further targets of the alert. */
   hasOtherTargets: boolean

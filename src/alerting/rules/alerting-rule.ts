@@ -6,9 +6,9 @@
 //                 not in the result: forgotten   not in the result ▼
 //                                                           inactive: kept and sent as resolved for 15 minutes
 //
-// A result can also leave an alert unknown: when samples cannot be read, when a result during a warm-up lacks it, or
-// when it fires and its target is paused. An unknown alert keeps its state. It neither resolves nor comes closer to
-// firing, and does not count against the limit.
+// A result can also leave an alert unknown: when samples cannot be read, when a result during a warm-up lacks it, when
+// it fires and its target is paused, or when its target was just changed (alert-continuity.ts). An unknown alert keeps
+// its state. It neither resolves nor comes closer to firing, and does not count against the limit.
 //
 // An alert is live while it is pending or firing.
 //
@@ -29,12 +29,15 @@ import { alertLimits } from '../../core/base/limits.ts'
 import { printIsoSeconds } from '../../core/base/time/text.ts'
 import { alertForMs, forAnnotation } from '../../core/model/alerts/hold-duration.ts'
 import { pausedTargetAnnotation } from '../../core/model/alerts/paused-target.ts'
+import type { Removal } from '../../core/model/alerts/removal.ts'
 import type { Labels } from '../../core/model/labels.ts'
 import { labelPairs, labelsKey, labelValue, metricNameLabel, withLabel } from '../../core/model/labels.ts'
 import { metadataLabels } from '../../core/model/metadata.ts'
 import type { Alert } from '../../../protocols/bus/rule-records.ts'
 import { valueLabelWarning } from '../../../protocols/http/value-label.ts'
 import { AlertAdmission } from './alert-admission.ts'
+import { AlertContinuity, presentLabelsOf, withChangeNote, withRemovalNote } from './alert-continuity.ts'
+import type { ContinuityContext, ResultElement } from './alert-continuity.ts'
 import { AlertMemory, annotationBytesOf, bytesPerCharacter, labelBytesOf, type AlertAccount } from './alert-memory.ts'
 import { AlertTexts, compileTexts, type TextEvaluation, type Texts } from './alert-texts.ts'
 import type { AlertingRuleOptions, RulePairs } from './options.ts'
@@ -93,6 +96,8 @@ export type AlertEvaluation = TextEvaluation &
     intervalMs?: number
     /** If the result may lack an alert because its target is paused, the end of that pause; otherwise null. */
     targetPauseEndMs?: ((labels: Labels) => number | null) | undefined
+    /** Default: no target is ever changed. */
+    continuity?: ContinuityContext | undefined
     /** The maximum number of alerts; 0 for no limit. */
     limit: number
   }>
@@ -103,9 +108,6 @@ export type AlertEvaluation = TextEvaluation &
  */
 type Omissions = Readonly<{ dropped: number; shortenedTo: number }>
 const noOmissions: Omissions = { dropped: 0, shortenedTo: 0 }
-
-/** An element of a query's result: the labels of its alert, and its position in the result. */
-type ResultElement = Readonly<{ labels: Labels; index: number }>
 
 type DowntimeSettings = Readonly<{
   intervalMs: number
@@ -165,7 +167,9 @@ export class AlertingRule {
     const { timeMs, limit, isSureWhereSeen, intervalMs = Infinity } = evaluation
     const isPartial = vector.lacks !== undefined
     const trustedVector = isPartial && !isSureWhereSeen ? { ...vector, labels: [] } : vector
-    const { found, omissions } = await this.#buildAlerts(trustedVector, evaluation)
+    const continuity = evaluation.continuity && new AlertContinuity(this.active, timeMs, evaluation.continuity)
+    const { found, omissions } = await this.#buildAlerts(trustedVector, evaluation, continuity)
+    if (continuity?.hasChanged === true) this.changes++
     this.omissions = omissions
     // The time by which this evaluation postpones unknown alerts
     const elapsedMs = Math.max(0, Math.min(intervalMs, timeMs - this.slotMs))
@@ -177,8 +181,9 @@ export class AlertingRule {
     this.#refreshAlerts(found, evaluation)
 
     const isUnknownIfAbsent = (alert: Alert): boolean =>
-      (isPartial || isWarmingUp(alert, evaluation)) &&
-      evaluation.completeInstances?.has(labelValue(alert.labels, 'instance')) !== true
+      continuity?.isUnknown(alert) === true ||
+      ((isPartial || isWarmingUp(alert, evaluation)) &&
+        evaluation.completeInstances?.has(labelValue(presentLabelsOf(alert), 'instance')) !== true)
 
     // Advance each alert: it is present, unknown or absent. `count` has the alerts that count against the limit.
     let count = omissions.dropped
@@ -186,6 +191,9 @@ export class AlertingRule {
       if (found.has(key)) {
         if (alert.keepFiringSinceMs !== null) this.changes++
         alert.keepFiringSinceMs = null
+      } else if (continuity?.isRemoved(alert) === true) {
+        this.#endRemoved(key, alert, 'target', timeMs)
+        continue
       } else if (alert.state !== 'inactive' && isUnknownIfAbsent(alert)) {
         this.#postpone(alert, elapsedMs, timeMs)
         continue
@@ -227,7 +235,7 @@ export class AlertingRule {
         Object.assign(existing, {
           seenAtMs: isUnconfirmed ? existing.seenAtMs : timeMs,
           value: alert.value,
-          annotations: alert.annotations,
+          annotations: withChangeNote(alert.annotations, existing),
         })
       } else {
         this.active.set(key, existing === undefined ? alert : { ...alert, replaced: existing })
@@ -270,6 +278,7 @@ export class AlertingRule {
       if (isLost && downMs > toleranceMs) this.active.delete(key)
       // Only whole slots are left out, so a restart between two of them delays nothing
       this.#postpone(alert, downMs - (downMs % intervalMs), timeMs)
+      alert.renamed &&= { ...alert.renamed, settledMs: alert.renamed.settledMs + downMs }
       if (alert.state === 'pending' && graceMs > 0 && forMs >= graceMs)
         alert.activeAtMs = Math.max(alert.activeAtMs, timeMs + graceMs - forMs)
       this.changes++
@@ -280,6 +289,18 @@ export class AlertingRule {
   forget(): void {
     this.active.clear()
     this.changes++
+  }
+
+  /** Ends all alerts, because a user has deleted the rule. */
+  endAll(timeMs: number): void {
+    this.slotMs = Math.max(this.slotMs, timeMs)
+    for (const [key, alert] of this.active) this.#endRemoved(key, alert, 'rule', this.slotMs)
+  }
+
+  #endRemoved(key: string, alert: Alert, removal: Removal, timeMs: number): void {
+    if (alert.state === 'firing')
+      Object.assign(alert, { annotations: withRemovalNote(alert, removal), lastSentAtMs: null })
+    this.#endAbsent(key, alert, timeMs)
   }
 
   /** The alerts that a result would begin, by key. */
@@ -335,7 +356,7 @@ export class AlertingRule {
 
     // A label of the rule, such as `team`, may differ from the target's label of that name
     const removals = [...labelPairs(this.labels)].flatMap(([name]) => [name, ''])
-    const endMs = targetPauseEndMs(overrideLabels(alert.labels, mergePairs(removals, this.#owner)))
+    const endMs = targetPauseEndMs(overrideLabels(presentLabelsOf(alert), mergePairs(removals, this.#owner)))
     const text =
       endMs === null ? '' : `This alert is not checked, because its target is paused until ${printIsoSeconds(endMs)}.`
     if (labelValue(alert.annotations, pausedTargetAnnotation) !== text) {
@@ -361,10 +382,13 @@ export class AlertingRule {
   async #buildAlerts(
     vector: QueryVector,
     evaluation: AlertEvaluation,
+    continuity?: AlertContinuity,
   ): Promise<{ found: Map<string, Alert>; omissions: Omissions }> {
     const { memory } = this
     const texts = new AlertTexts(this.options.name, vector, evaluation, memory.totalBytes)
-    const elements = await this.#labelElements(vector, texts)
+    const labelled = await this.#labelElements(vector, texts)
+    const elements = continuity?.assign(labelled) ?? labelled
+    const wantedCount = vector.labels.length - labelled.size + elements.size
 
     // Decide which alerts fit: the live ones that remain get memory first, and new ones share the rest
     const survivesAbsence = ({ state }: Alert): boolean =>
@@ -387,13 +411,13 @@ export class AlertingRule {
     // Expand the annotations, each within its share of the memory
     const found = new Map<string, Alert>()
     let bytes = 0
-    for (const [key, { labels, index }] of elements) {
+    for (const [key, { labels, index, ...targetState }] of elements) {
       const annotations = await texts.expand(this.#annotationTexts, index, this.#charactersMax(count, minimumBytes))
       bytes += labelBytesOf(key) + annotationBytesOf(annotations)
       memory.use(Math.max(memory.usedBytes(), bytes))
       const histogram = vector.histograms?.[index] ?? null
       const value = histogram === null ? vector.values[index]! : 0
-      found.set(key, pendingAlert(labels, annotations, value, evaluation.timeMs))
+      found.set(key, { ...pendingAlert(labels, annotations, value, evaluation.timeMs), ...targetState })
     }
 
     // Alerts that remain although they are absent get the same limit
@@ -407,7 +431,7 @@ export class AlertingRule {
     }
     return {
       found,
-      omissions: { dropped: vector.labels.length - found.size, shortenedTo: texts.hasShortened ? charactersMax : 0 },
+      omissions: { dropped: wantedCount - found.size, shortenedTo: texts.hasShortened ? charactersMax : 0 },
     }
   }
 
@@ -610,6 +634,7 @@ const shiftedFields = [
 export function shifted(alert: Alert, byMs: number): Alert {
   const copy = { ...alert, replaced: alert.replaced && shifted(alert.replaced, byMs) }
   for (const field of shiftedFields) if (copy[field] !== null) copy[field] += byMs
+  copy.renamed &&= { ...copy.renamed, settledMs: copy.renamed.settledMs + byMs }
   return copy
 }
 

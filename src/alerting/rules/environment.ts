@@ -17,6 +17,7 @@ import type { BatchFunction, QueryFunction, SelectLastFunction } from './queryin
 import type { RuleRecords } from './records.ts'
 import type { RuleMetrics } from './rule-metrics.ts'
 import type { SeriesNeed } from './selectors/needs.ts'
+import type { TargetSource } from './target-changes.ts'
 import type { Uptime } from './uptime.ts'
 import type { WarmUp } from './warm-up.ts'
 
@@ -127,6 +128,8 @@ export type RuleEnvironment = Readonly<{
    * otherwise null. Default: no target is paused.
    */
   targetPauseEndMs?: ((labels: Labels, dataMs: number) => number | null) | undefined
+  /** Lets alerts follow targets that users rename or remove. Default: no target is ever changed. */
+  targets?: TargetSource | undefined
   /** A semaphore for --rules.max-concurrent-evals. */
   places: EvaluationPlaces
   /** Default: no limit. */

@@ -19,6 +19,7 @@ import type { Rule } from './rule-state.ts'
 import type { RuleSamples } from './samples.ts'
 import type { GroupWarmUp } from './group-warm-up.ts'
 import { OlderAlertSearch } from './older-alert-search.ts'
+import { TargetChanges } from './target-changes.ts'
 
 /** How long a range delays a resolution after a pause, at most. */
 const pausedRangeMsMax = hourMs
@@ -198,6 +199,26 @@ export class GroupAlerts {
     }
   }
 
+  /**
+   * Ends the alerts of the saved rules that a user has deleted. Those of a rule in a file expire instead, as in
+   * Prometheus, because the next reload may bring the rule back in another file.
+   */
+  endDeleted(): void {
+    const { options, rules, records, intervalMs } = this.#group
+    if (options.saved === undefined) return
+
+    const { flags, nowMs } = this.#environment
+    for (const rule of rules) {
+      const { alerting } = rule
+      const isDeleted = records.has(rule) && !records.isContinued(rule)
+      if (!isDeleted || alerting === null || alerting.state() === 'inactive') continue
+      alerting.endAll(nowMs())
+      const unsent = alerting.takeUnsent(alerting.slotMs, flags.resendDelayMs, intervalMs)
+      this.save(rule, alerting.slotMs)
+      this.#send(rule, unsent)
+    }
+  }
+
   /** Writes the rule's record. */
   save(rule: Rule, slotMs: number): void {
     // An empty record would keep the next node that evaluates the rule from searching for an earlier program's alerts
@@ -219,7 +240,7 @@ export class GroupAlerts {
   }
 
   #alertEvaluation(rule: Rule, slotMs: number): AlertEvaluation & Readonly<{ intervalMs: number }> {
-    const { flags, settings, metrics, monotonicMs, targetPauseEndMs, lookbackMs = 0 } = this.#environment
+    const { flags, settings, metrics, monotonicMs, targetPauseEndMs, targets, lookbackMs = 0 } = this.#environment
     const { options, isSureWhereSeen } = rule
     // A rate over a range that begins in a pause is too low. The rule may also read a recorded rate, whose range is
     // unknown here, and which is about one interval older than the scrapes
@@ -232,6 +253,12 @@ export class GroupAlerts {
       isSureWhereSeen,
       ...this.#group.warmUp.effectOn(rule, slotMs),
       targetPauseEndMs: targetPauseEndMs && ((labels) => targetPauseEndMs(labels, dataMs)),
+      continuity: targets && {
+        targets: new TargetChanges(targets, this.#group.options.owner ?? []),
+        lagMs: this.#group.intervalMs + this.#group.queryOffsetMs(),
+        lookbackMs,
+        reachMs: rule.reachMs,
+      },
       limit: this.#group.options.limit,
       externalLabels: settings.externalLabels,
       externalUrl: flags.externalUrl,

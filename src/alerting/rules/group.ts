@@ -463,6 +463,7 @@ export class GroupState {
 
   /** Brings the records up to date, and returns the memory of the alerts, when the group has ended. */
   close(): void {
+    this.#alerts.endDeleted()
     this.#records.close()
     for (const { alerting } of this.#rules) alerting?.memory.close()
   }

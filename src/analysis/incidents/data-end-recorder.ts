@@ -3,9 +3,11 @@
 //
 // A rule keeps a resolved alert for 15 minutes, also over a restart, and reports it after each evaluation. So a check
 // that has failed, was undecided or did not fit into the queue is repeated without a timer.
+import { presentLabelsOf } from '../../alerting/rules/alert-continuity.ts'
 import type { EvaluatedRule } from '../../alerting/rules/environment.ts'
 import type { SeriesNeed } from '../../alerting/rules/selectors/needs.ts'
 import { messageOf } from '../../core/base/errors.ts'
+import { removalOf, type Removal } from '../../core/model/alerts/removal.ts'
 import { amend, hashOfLabels } from './facts.ts'
 import { findDataEnd, type DataEndSource, type ResolvedAlert } from './find-data-end.ts'
 import type { IndexEntry } from './incident-index.ts'
@@ -42,14 +44,26 @@ export class DataEndRecorder {
 
     for (const latest of rule.alerts) {
       // If the alert is pending again, `replaced` is the resolved one before it
-      const { labels, beganAtMs, seenAtMs, keepFiringSinceMs, resolvedAtMs } = latest.replaced ?? latest
+      const resolved = latest.replaced ?? latest
+      const { beganAtMs, seenAtMs, keepFiringSinceMs, resolvedAtMs } = resolved
       if (resolvedAtMs === null || this.#waiting.size >= waitingChecksMax) continue
 
-      const entry = this.#store.index.find(hashOfLabels(labels), beganAtMs)
-      if (entry !== undefined && this.#checkedEndsMs.get(entry) !== resolvedAtMs)
-        this.#waiting.set(entry, { alert: { labels, seenAtMs, keepFiringSinceMs, resolvedAtMs }, need })
+      const entry = this.#store.index.find(hashOfLabels(resolved.labels), beganAtMs)
+      if (entry === undefined || this.#checkedEndsMs.get(entry) === resolvedAtMs) continue
+
+      const alert = { labels: presentLabelsOf(resolved), seenAtMs, keepFiringSinceMs, resolvedAtMs }
+      const removal = removalOf(resolved.annotations)
+      if (removal === null) this.#waiting.set(entry, { alert, need })
+      else this.#recordRemoval(entry, alert, removal)
     }
     if (this.#waiting.size > 0 && !this.#isRunning) void this.#run()
+  }
+
+  #recordRemoval(entry: IndexEntry, { labels, resolvedAtMs }: ResolvedAlert, removal: Removal): void {
+    const cause = removal === 'target' ? 'removed' : 'rule-removed'
+    const dataEnd = { endMs: resolvedAtMs, cause, target: labels, hasOtherTargets: false } as const
+    amend(this.#store, entry, () => ({ dataEnd }))
+    this.#checkedEndsMs.set(entry, resolvedAtMs)
   }
 
   close(): void {

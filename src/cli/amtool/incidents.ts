@@ -1,6 +1,6 @@
 // `incident query`, `summary` and `show`: the record of incidents, which a Promhive server and its embedded
 // Alertmanager both offer. `words` are the matchers on the command line.
-import { dataEndText } from '../../../protocols/http/incident-text.ts'
+import { dataEndText, isRemoval } from '../../../protocols/http/incident-text.ts'
 import {
   incidentsPath,
   type IncidentList,
@@ -85,6 +85,7 @@ function table(rows: readonly (readonly (string | number)[])[]): string {
 
 function incidentRow(incident: ListedIncident, session: Session): string[] {
   const { id, labels, state, startMs, firedMs, endMs, dataEnd, receivers, failedReceivers = [] } = incident
+  const endedState = isRemoval(dataEnd) ? 'removed' : 'data-ended'
   // `firedMs` is null if the alert has only been pending
   const sinceMs = firedMs ?? startMs
   const untilMs = endMs ?? session.nowMs()
@@ -93,7 +94,7 @@ function incidentRow(incident: ListedIncident, session: Session): string[] {
     id,
     labels['alertname'] ?? '',
     // `dataEnd` is set if the alert was resolved because its data stopped, and not by a recovery
-    dataEnd === undefined ? state : 'data-ended',
+    dataEnd === undefined ? state : endedState,
     session.printer.date(new Date(sinceMs).toISOString()),
     roundedDuration(Math.max(0, untilMs - sinceMs)),
     [...receivers, ...failedReceivers.map((name) => `FAILED:${name}`)].join(','),

@@ -233,6 +233,7 @@ type RuleParts = Readonly<{
   notifier: Notifier<RelabelRule>
   pauses: Pauses
   targetPauseEndMs: RuleEnvironment['targetPauseEndMs']
+  targets: RuleEnvironment['targets']
   store: RuleStore
   unstored: Unstored
   /** Blind spots are failures of the monitoring itself, such as a rule that can never fire. */
@@ -243,7 +244,7 @@ type RuleParts = Readonly<{
 
 export function createRules(
   { settings, storage, ports, runtime, loaded }: RoleContext,
-  { queries, notifier, pauses, targetPauseEndMs, store, unstored, blindSpots, stopsHeartbeat }: RuleParts,
+  { queries, notifier, pauses, targetPauseEndMs, targets, store, unstored, blindSpots, stopsHeartbeat }: RuleParts,
 ): RuleManager {
   const { flags, given: givenFlags, features, promql, externalUrl, memory } = settings
   const { clock, metrics, logger } = ports
@@ -255,6 +256,7 @@ export function createRules(
     runtime,
     ...workFilters(ports, pauses),
     targetPauseEndMs,
+    targets,
     store,
     // A warm-up is the period after a downtime in which queries still lack recent samples
     warmUpAt: (timeMs) => warmUpAt(timeMs, store.uptime, () => scrapeIntervalsOf(loaded())),

@@ -50,6 +50,7 @@ import { BlindSpotChecks, type CheckedParts } from '../blind-spots/checks.ts'
 import { BlindSpots } from '../blind-spots/list.ts'
 import { CronStore } from '../cron-store.ts'
 import { DurableRuleStore } from '../rule-store.ts'
+import { Tombstones } from '../targets/tombstones.ts'
 import type { Settings } from './settings.ts'
 import type { RequestOwn } from '../../replication/peers/request-everyone.ts'
 import type { Storage } from '../storage/storage.ts'
@@ -161,11 +162,17 @@ export class Roles {
     if (ports.incidents !== undefined)
       ports.incidents.ruleSlots = () => (hiveSupports(hive, 'ruleRecords') ? slots : null)
 
+    const tombstones = new Tombstones(disk, clock, loaded.config.file)
     this.#rules = createRules(context, {
       queries: this.queries,
       notifier: this.#notifier,
       pauses: this.#pauses,
       targetPauseEndMs: (labels, dataMs) => this.#scrapes.paused?.pauseEndMs(labels, dataMs) ?? null,
+      targets: {
+        lookup: () => this.targets,
+        isComplete: () => this.#knowsTargets,
+        deletedAtMs: (instance) => tombstones.deletedAtMs(instance),
+      },
       store,
       unstored,
       blindSpots: records,

@@ -2,6 +2,7 @@
 // `ListValue`, `MapValue` and `StructValue` model Go's values for the template engine. Strings such as `template.KV`
 // are the names of their Go types, and `Methods` are what templates can call on them.
 import { fixedZone } from '../../../core/base/time-zone.ts'
+import { removalOf } from '../../../core/model/alerts/removal.ts'
 import { labelPairs, labelValue, labelsToObject } from '../../../core/model/labels.ts'
 import type { Labels } from '../../../core/model/labels.ts'
 import { printMoment, zeroMoment } from '../../../core/model/moment.ts'
@@ -75,8 +76,10 @@ const labelMap = (labels: Labels): MapValue => keyValues(labelPairs(labels))
  * it for a missing annotation, so a template that uses it works there too.
  */
 function annotationMap({ annotations, hasDataEnded }: NotifiedAlert): MapValue {
-  if (hasDataEnded === undefined) return labelMap(annotations)
-  const DataEnded = { params: noParams, call: () => (hasDataEnded() ? 'true' : '') }
+  // Templates that do not know of removals then say that the data has ended, and not that the problem is resolved
+  const isRemoved = removalOf(annotations) !== null
+  if (hasDataEnded === undefined && !isRemoved) return labelMap(annotations)
+  const DataEnded = { params: noParams, call: () => (isRemoved || hasDataEnded!() ? 'true' : '') }
   return keyValues(labelPairs(annotations), { ...keyValueMethods, DataEnded })
 }
 

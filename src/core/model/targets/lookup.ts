@@ -13,8 +13,10 @@ export type KnownTarget = Readonly<{
 
 /** The discovered targets. Every node of a hive knows all of them, whichever node scrapes them. */
 export interface TargetLookup {
-  /** The target with these values of `job` and `instance`; the first one if there are several. */
+  /** The target with these values of `job` and `instance`, or else the one that had them last. */
   find(job: string, instance: string): KnownTarget | undefined
   /** The same list is returned until the targets change, so it can be the key of a cache. */
   all(): readonly KnownTarget[]
+  /** The targets that have former names or a severity of their own. This is much cheaper than `all`. */
+  customized(): readonly KnownTarget[]
 }

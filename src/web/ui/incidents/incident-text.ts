@@ -1,5 +1,5 @@
 // Links to incidents, and their states and times in words.
-import type { Format } from '../../../../protocols/http/incident-text.ts'
+import { isRemoval, type Format } from '../../../../protocols/http/incident-text.ts'
 import { incidentsPath, type ListedIncident } from '../../../../protocols/http/incidents.ts'
 import { isInformational, levelOf } from '../alerts/severity.ts'
 import { nowMs } from '../server/clock.ts'
@@ -57,6 +57,7 @@ export function stateOf({ state, endReason, dataEnd, labels }: ListedIncident) {
   if (state === 'firing') return { of: levelOf(labels), word: 'firing' } as const
   if (state === 'pending') return { of: 'waiting', word: 'pending' } as const
   if (state === 'cleared') return { of: 'off', word: 'never fired' } as const
+  if (isRemoval(dataEnd)) return { of: 'off', word: 'removed' } as const
   if (dataEnd !== undefined) return { of: 'warning', word: 'data ended' } as const
   if (endReason !== 'resolved') return { of: 'off', word: 'ended' } as const
   // The end of an informational alert need not be good news: a heartbeat such as `Watchdog` ends when something fails

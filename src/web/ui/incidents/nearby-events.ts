@@ -2,6 +2,7 @@
 //
 // The subject is that incident. An event is related to it if it concerns the same machine or pod; if the alert names
 // neither, the same namespace or job.
+import { isRemoval } from '../../../../protocols/http/incident-text.ts'
 import type { IncidentList, ListedIncident } from '../../../../protocols/http/incidents.ts'
 import type { SeriesData } from '../../../../protocols/http/prometheus-responses.ts'
 import { minuteMs } from '../../../core/base/time/units.ts'
@@ -156,8 +157,10 @@ function alertEvents(incidents: readonly ListedIncident[], subject: Subject, ran
     const eventFor = (incident: ListedIncident, atMs: number, kind: keyof typeof verbs): NearbyEvent => {
       const text = alertText(incident.labels, subject)
       const link = incidentLink(incident.id)
-      if (kind === 'ended' && incident.dataEnd !== undefined)
-        return { atMs, text: `${text} ended for lack of data`, labels: incident.labels, level: 'off', link }
+      if (kind === 'ended' && incident.dataEnd !== undefined) {
+        const reason = isRemoval(incident.dataEnd) ? 'by a removal' : 'for lack of data'
+        return { atMs, text: `${text} ended ${reason}`, labels: incident.labels, level: 'off', link }
+      }
       return {
         atMs,
         text: `${text} ${verbs[kind]}`,

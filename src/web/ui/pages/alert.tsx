@@ -3,7 +3,7 @@
 // then: a notification knows that time, but not the id. `__from` and `__to` are the range of the graph.
 import { Bell, History } from 'lucide'
 import { useEffect } from 'preact/hooks'
-import { dataEndText } from '../../../../protocols/http/incident-text.ts'
+import { endedText } from '../../../../protocols/http/incident-text.ts'
 import type { IncidentList, ListedIncident } from '../../../../protocols/http/incidents.ts'
 import type { RulesData } from '../../../../protocols/http/prometheus-responses.ts'
 import { hourMs } from '../../../core/base/time/units.ts'
@@ -215,9 +215,7 @@ function Alert({ labels, storedLabels }: { labels: LabelSet; storedLabels: Label
       </PageHeader>
       {rule?.health === 'err' && <Problem text={`Its rule is failing: ${rule.lastError}`} />}
       {isReliable(rules) && rule === undefined && <Notice kind="info">No rule of this server has this name.</Notice>}
-      {dataEnd !== undefined && (
-        <Notice kind="warning">Its last incident ended for lack of data: {dataEndText(dataEnd)}.</Notice>
-      )}
+      {dataEnd !== undefined && <Notice kind="warning">Its last incident {endedText(dataEnd)}.</Notice>}
       <DetailsLayout side={isUnknownEverywhere ? null : sideCards} below={lowerSections}>
         <SummaryCard state={badgeKind} {...{ labels, annotations, figures }}>
           {sentAlert !== undefined && <Suppression alert={sentAlert} known={alertmanagerState} />}

@@ -1,7 +1,7 @@
 // /incident?id=…: the permanent page of an incident, as it was recorded. `from` and `to` are the range of its graph.
 import { History, MailX } from 'lucide'
 import { useEffect, useState } from 'preact/hooks'
-import { dataEndText } from '../../../../protocols/http/incident-text.ts'
+import { endedText } from '../../../../protocols/http/incident-text.ts'
 import type { Incident } from '../../../../protocols/http/incidents.ts'
 import type { RulesData } from '../../../../protocols/http/prometheus-responses.ts'
 import { Suppression } from '../alerts/alert-row.tsx'
@@ -101,9 +101,7 @@ function Details({ incident, reload }: { incident: Incident; reload: () => void 
         />
       </PageHeader>
       {incident.dataEnd !== undefined && (
-        <Notice kind="warning">
-          The problem may still exist. This alert ended for lack of data: {dataEndText(incident.dataEnd)}.
-        </Notice>
+        <Notice kind="warning">The problem may still exist. This alert {endedText(incident.dataEnd)}.</Notice>
       )}
       <DetailsLayout side={timeline} below={otherIncidentsLink}>
         <SummaryCard state={stateKind} labels={labels} annotations={annotations} figures={figuresOf(incident, unit)}>

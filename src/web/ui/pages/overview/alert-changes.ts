@@ -76,5 +76,5 @@ function changeOf(group: readonly Event[], range: Range): Change {
 
 function describeEnd(incident: ListedIncident): Pick<Change, 'level' | 'text'> {
   const { of: level, word } = stateOf(incident)
-  return { level, text: incident.dataEnd === undefined ? word : 'ended for lack of data' }
+  return { level, text: word === 'data ended' ? 'ended for lack of data' : word }
 }

@@ -1,0 +1,127 @@
+// Finds what users have done to the targets that the labels of an alert name: renamed them, given them another
+// severity, or removed them. A target's name is its `instance`, `machine` and `job`. An alert may have only some of
+// these labels, and the first one that it has decides which targets are candidates.
+import { overrideLabels, mergePairs } from '../../core/model/label-changes.ts'
+import { labelPairs, labelsKey, labelValue, withLabel, type Labels } from '../../core/model/labels.ts'
+import { formerNamesOf } from '../../core/model/targets/former-names.ts'
+import type { KnownTarget, TargetLookup } from '../../core/model/targets/lookup.ts'
+import { machineLabel, settingLabels, type FormerName } from '../../core/model/targets/setting-labels.ts'
+
+export type TargetSource = Readonly<{
+  lookup: () => TargetLookup
+  /** False after a start, until discovery has reported. */
+  isComplete: () => boolean
+  /** When the file of the added target with this `instance` was deleted, by a removal or a rename; otherwise null. */
+  deletedAtMs: (instance: string) => number | null
+}>
+
+export type Rename = Readonly<{ former: FormerName; target: KnownTarget }>
+
+/** `leaving`: the target's file was deleted, and discovery has yet to show whether the target was only renamed. */
+export type Deletion = Readonly<{ state: 'leaving' | 'removed'; atMs: number }>
+
+const nameLabels = ['instance', machineLabel, 'job'] as const
+type Name = Readonly<Record<(typeof nameLabels)[number], string>>
+
+/** Discovery passes on a changed file within this time. */
+export const discoveryMs = 12_000
+/** A target that is still discovered this long after its file was deleted also has another source. */
+const leavingMsMax = 30_000
+
+/** Lists things under each label of their names. */
+class NameIndex<T> {
+  readonly #byLabel = new Map<string, (readonly [Name, T])[]>()
+
+  constructor(entries: Iterable<readonly [Name, T]>) {
+    for (const entry of entries)
+      for (const label of nameLabels) this.#byLabel.getOrInsert(labelsKey([label, entry[0][label]]), []).push(entry)
+  }
+
+  /** The things whose names agree with all name labels that `labels` has. */
+  find(labels: Labels): T[] {
+    const given = nameLabels.filter((label) => labelValue(labels, label) !== '')
+    const [first] = given
+    if (first === undefined) return []
+    const candidates = this.#byLabel.get(labelsKey([first, labelValue(labels, first)])) ?? []
+    return candidates
+      .filter(([name]) => given.every((label) => name[label] === labelValue(labels, label)))
+      .map(([, thing]) => thing)
+  }
+}
+
+const nameOf = ({ labels }: KnownTarget): Name => ({
+  instance: labelValue(labels, 'instance'),
+  machine: labelValue(labels, machineLabel),
+  job: labelValue(labels, 'job'),
+})
+
+// Both are keyed by a list of the lookup, which is replaced when the targets change
+const presentNames = new WeakMap<readonly KnownTarget[], NameIndex<KnownTarget>>()
+const formerNames = new WeakMap<readonly KnownTarget[], NameIndex<Rename>>()
+
+const byPresentName = (targets: readonly KnownTarget[]): NameIndex<KnownTarget> =>
+  presentNames.getOrInsertComputed(targets, () => new NameIndex(targets.map((target) => [nameOf(target), target])))
+
+const byFormerName = (targets: readonly KnownTarget[]): NameIndex<Rename> =>
+  formerNames.getOrInsertComputed(targets, () => {
+    const renames = targets.flatMap((target) => formerNamesOf(target.allLabels).map((former) => ({ former, target })))
+    renames.sort((a, b) => a.former.untilMs - b.former.untilMs)
+    return new NameIndex(renames.map((rename) => [rename.former, rename]))
+  })
+
+export class TargetChanges {
+  readonly #source: TargetSource
+  readonly #owner: Labels
+
+  /** @param owner the label of the rule's tenant, who must not learn the names of other tenants' targets. */
+  constructor(source: TargetSource, owner: Labels) {
+    this.#source = source
+    this.#owner = owner
+  }
+
+  /** The renames that took this name from a target, the oldest first. */
+  renamesFrom(labels: Labels): Rename[] {
+    const targets = this.#source.lookup().customized()
+    if (targets.length === 0) return []
+    return byFormerName(targets)
+      .find(labels)
+      .filter(({ target }) =>
+        labelPairs(this.#owner).every(([name, value]) => labelValue(target.labels, name) === value),
+      )
+  }
+
+  /** Whether a target has this name now. */
+  isInUse(labels: Labels): boolean {
+    return byPresentName(this.#source.lookup().all()).find(labels).length > 0
+  }
+
+  /** The severity that is set for the target with this name; '' if there is none. */
+  severityOf(labels: Labels): string {
+    const targets = this.#source.lookup().customized()
+    if (targets.length === 0 || labelValue(labels, 'instance') === '') return ''
+    const [target] = byPresentName(targets).find(labels)
+    return labelValue(target?.allLabels ?? [], settingLabels.severity)
+  }
+
+  /** Null unless a user has deleted the file of the target with this name. */
+  deletionOf(labels: Labels, timeMs: number): Deletion | null {
+    const instance = labelValue(labels, 'instance')
+    const atMs = instance === '' ? null : this.#source.deletedAtMs(instance)
+    if (atMs === null) return null
+    const wasRenamed = this.renamesFrom(labels).some(({ former }) => former.untilMs > atMs - leavingMsMax)
+    if (wasRenamed) return null
+
+    // The clock may have been set back since
+    const ageMs = Math.abs(timeMs - atMs)
+    if (ageMs < discoveryMs || !this.#source.isComplete()) return { state: 'leaving', atMs }
+    if (!this.isInUse(withLabel(labels, machineLabel, ''))) return { state: 'removed', atMs }
+    return ageMs < leavingMsMax ? { state: 'leaving', atMs } : null
+  }
+}
+
+/** Replaces the name labels that `labels` has by those of the target. */
+export function withNameOf(target: KnownTarget, labels: Labels): Labels {
+  const name = nameOf(target)
+  const changes = nameLabels.flatMap((label) => (labelValue(labels, label) === '' ? [] : [label, name[label]]))
+  return overrideLabels(labels, mergePairs(changes))
+}

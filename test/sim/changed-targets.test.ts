@@ -1,0 +1,273 @@
+// What reaches the pager when a failing target is renamed or removed, on whole servers in virtual time.
+import { describe, expect, it, onTestFinished } from 'vitest'
+import { seededRng } from '../../src/core/base/rng.ts'
+import { simulatedDisk } from '../../src/core/ports/simulated/disk.ts'
+import { formerNamesLabel, settingLabels } from '../../src/core/model/targets/setting-labels.ts'
+import { fileNameFor } from '../../src/server/targets/file-name.ts'
+import { alertmanagerConfigurationOf, configurationOf } from '../../src/simulation/configuration.ts'
+import { calm } from '../../src/simulation/faults.ts'
+import { HiveWorld } from '../../src/simulation/hive-world.ts'
+
+const summary = '{{ $labels.instance }} is down'
+const down = { alert: 'Down', expr: 'broken == 1', for: '30s', annotations: { summary } }
+const mainFile = {
+  global: { scrape_interval: '10s', evaluation_interval: '10s' },
+  rule_files: ['/rules.yml'],
+  scrape_configs: [{ job_name: 'node', http_sd_configs: [{ url: 'http://sd/', refresh_interval: '2s' }] }],
+}
+const routes = {
+  route: { receiver: 'pager', group_by: ['...'], group_wait: '1s', group_interval: '5s', repeat_interval: '100h' },
+  receivers: [{ name: 'pager', webhook_configs: [{ url: 'http://pager/' }] }],
+}
+const respond = (type: string, text: string) => ({
+  status: 200,
+  headers: { 'content-type': type },
+  body: Buffer.from(text),
+})
+
+/** A server or hive whose only target, the host `h1` under the name `old`, is broken. */
+function startWorld(rules: object[], { isHive = false, isSaved = false } = {}) {
+  const configurationWith = (groups: object[]) => {
+    const files = { '/prometheus.yml': JSON.stringify(mainFile), '/rules.yml': JSON.stringify({ groups }) }
+    const { settings, loaded } = configurationOf(files, isHive ? ['--cluster.nats=nats://simulated'] : [])
+    const saved = isSaved ? { saved: { namespace: 'team', name: 'own' } } : {}
+    return { settings, loaded: { ...loaded, groups: loaded.groups.map((group) => ({ ...group, ...saved })) } }
+  }
+  const configurations = [configurationWith([{ name: 'own', rules }])]
+  const world = new HiveWorld(seededRng(1), {
+    shards: 1,
+    chunkRangeMs: 7_200_000,
+    storage: { samplesPerChunk: 120 },
+    isLone: !isHive,
+    isEmbedded: true,
+    configuration: (version) => configurations[version]!,
+    alertmanagerConfiguration: () =>
+      alertmanagerConfigurationOf(JSON.stringify(routes), [
+        '--web.external-url=http://hive',
+        '--cluster.listen-address=',
+      ]),
+  })
+  calm(world)
+  onTestFinished(() => world.end())
+
+  const nodes = isHive ? ['a', 'b', 'c'] : ['a']
+  const targets: Record<string, Record<string, string>> = { h1: { instance: 'old' } }
+  const broken = new Set(['h1'])
+  const messages: string[] = []
+  world.network.serve('sd', () => {
+    const groups = Object.entries(targets).map(([host, labels]) => ({ targets: [`${host}:80`], labels }))
+    return respond('application/json', JSON.stringify(groups))
+  })
+  for (const host of ['h1', 'h2'])
+    world.network.serve(host, () => {
+      const severity = targets[host]?.[settingLabels.severity] ?? 'critical'
+      return respond('text/plain', `broken ${Number(broken.has(host))}\nlevel{severity="${severity}"} 1\n`)
+    })
+  world.network.serve('pager', ({ body }) => {
+    for (const { status, labels, annotations } of JSON.parse(Buffer.from(body!).toString()).alerts)
+      messages.push(`${status} ${labels.instance}: ${annotations.summary}`)
+    return { status: 200 }
+  })
+
+  const setTombstone = (instance: string, exists: boolean): void => {
+    const path = `/targets/machines/${fileNameFor(instance)}.removed`
+    for (const disk of nodes.map((node) => world.disk(node)!)) {
+      disk.makeDirectory('/targets/machines')
+      if (exists) disk.write(path, new Uint8Array(0))
+      else if (disk.exists(path)) disk.remove(path)
+    }
+  }
+  const start = (): void => nodes.forEach((node, i) => world.clock.after(i * 500, () => world.startNode(node)))
+  // A tombstone needs a disk with a clock, and only a known node can be given one
+  for (const [i, node] of nodes.entries()) {
+    world.startNode(node)
+    world.crash(node)
+    world.replaceDisk(
+      node,
+      simulatedDisk(seededRng(i), () => world.clock.nowMs()),
+    )
+  }
+  start()
+
+  return {
+    targets,
+    broken,
+    messages,
+    start,
+    crash: () => nodes.forEach((node) => world.crash(node)),
+    pass: (seconds: number) => world.clock.advance(seconds * 1000),
+    /** As `promhive add` does it. */
+    rename(changes: Record<string, string>) {
+      const { instance, job = 'node', machine = '', [formerNamesLabel]: names = '[]' } = targets.h1
+      const formerNames = [...JSON.parse(names), { job, instance, machine, untilMs: Math.round(world.clock.nowMs()) }]
+      targets.h1 = { ...targets.h1, ...changes, [formerNamesLabel]: JSON.stringify(formerNames) }
+      setTombstone(instance, true)
+      setTombstone(targets.h1.instance, false)
+    },
+    add(host: string, instance: string) {
+      targets[host] = { instance }
+      setTombstone(instance, false)
+    },
+    remove() {
+      setTombstone(targets.h1.instance, true)
+      delete targets.h1
+    },
+    reload(groups: object[]) {
+      world.newestVersion = configurations.push(configurationWith(groups)) - 1
+      for (const node of nodes) world.reload(node, world.newestVersion)
+    },
+    /** How each incident has ended. */
+    incidents() {
+      const { store } = world.server('a')!.incidents
+      return [...store.index.entries()].map((entry) => store.read(entry)!.dataEnd?.cause ?? entry.traits.endReason)
+    },
+  }
+}
+
+type World = ReturnType<typeof startWorld>
+const paged = 'firing old: old is down'
+
+describe('a renamed target', { timeout: 120_000 }, () => {
+  async function expectOneOutage(world: World, change: (world: World) => unknown, name = 'new'): Promise<void> {
+    await world.pass(180)
+    await change(world)
+    await world.pass(420)
+    expect(world.messages).toEqual([paged])
+
+    world.broken.clear()
+    await world.pass(90)
+    expect(world.messages).toEqual([paged, `resolved old: ${name} is down`])
+    expect(world.incidents()).toEqual(['resolved'])
+  }
+
+  const renameTwice = (instance: string) => async (world: World) => {
+    world.rename({ instance: 'other' })
+    await world.pass(25)
+    world.rename({ instance })
+  }
+  const changes: Record<string, readonly [(world: World) => unknown, string]> = {
+    'another name': [(world) => world.rename({ instance: 'new' }), 'new'],
+    'another job': [(world) => world.rename({ job: 'db' }), 'old'],
+    'a machine': [(world) => world.rename({ machine: 'rack' }), 'old'],
+    'two names in a row': [renameTwice('new'), 'new'],
+    'its old name again': [renameTwice('old'), 'old'],
+    'another name just before a crash': [
+      async (world) => {
+        world.rename({ instance: 'new' })
+        await world.pass(18)
+        world.crash()
+        await world.pass(100)
+        world.start()
+      },
+      'new',
+    ],
+    'another name while the server is stopped': [
+      async (world) => {
+        world.crash()
+        world.rename({ instance: 'new' })
+        await world.pass(30)
+        world.start()
+      },
+      'new',
+    ],
+  }
+
+  it.each(Object.keys(changes))('keeps its outage with %s', (name) =>
+    expectOneOutage(startWorld([down]), ...changes[name]),
+  )
+
+  it('keeps its outage in a hive', () => expectOneOutage(startWorld([down], { isHive: true }), renameTwice('new')))
+
+  it.each(['max_over_time(broken[1m]) == 1', 'sum_over_time(broken[90s]) > 7', 'max by (instance) (broken) == 1'])(
+    'keeps the alert of %s',
+    (expr) => expectOneOutage(startWorld([{ ...down, expr }]), ...changes['another name']),
+  )
+
+  it('keeps its outage with another severity', () => {
+    const world = startWorld([{ ...down, expr: 'level and on (instance) broken == 1' }])
+    return expectOneOutage(world, () => (world.targets.h1[settingLabels.severity] = 'warning'), 'old')
+  })
+
+  it('does not begin `for` again', async () => {
+    const world = startWorld([{ ...down, for: '5m' }])
+    await world.pass(240)
+    world.rename({ instance: 'new' })
+    await world.pass(130)
+    expect(world.messages).toEqual(['firing old: new is down'])
+  })
+
+  it('resolves if it was also repaired, and does not page for the old series after a stop', async () => {
+    const world = startWorld([down, { ...down, alert: 'Slow', for: '3m' }])
+    await world.pass(120)
+    world.crash()
+    world.rename({ instance: 'new' })
+    world.broken.clear()
+    world.start()
+    await world.pass(420)
+    expect(world.messages).toEqual([paged, 'resolved old: old is down'])
+  })
+
+  it('does not hide the outage of a target that takes its old name', async () => {
+    const world = startWorld([down])
+    await world.pass(120)
+    world.rename({ instance: 'new' })
+    world.add('h2', 'old')
+    await world.pass(120)
+    expect(world.messages).toEqual([paged])
+
+    world.broken.add('h2')
+    await world.pass(70)
+    world.broken.delete('h1')
+    await world.pass(60)
+    expect(world.messages).toEqual([paged, paged, 'resolved old: new is down'])
+  })
+})
+
+describe('a removal', { timeout: 120_000 }, () => {
+  const lasting = { ...down, keep_firing_for: '10m' }
+
+  it.each([false, true])('ends the alert of a target at once, and says so (hive: %s)', async (isHive) => {
+    const world = startWorld([{ ...lasting, expr: 'max_over_time(broken[3m]) == 1' }], { isHive })
+    await world.pass(120)
+    world.remove()
+    await world.pass(35)
+    const expected = [paged, 'resolved old: old was removed while this alert was firing: old is down']
+    expect([world.messages, world.incidents()]).toEqual([expected, ['removed']])
+    await world.pass(400)
+    expect(world.messages).toEqual(expected)
+  })
+
+  it.each([false, true])('keeps a pending alert from paging (restart: %s)', async (restarts) => {
+    const world = startWorld([{ ...down, for: '2m' }])
+    await world.pass(115)
+    if (restarts) world.crash()
+    world.remove()
+    if (restarts) world.start()
+    await world.pass(600)
+    expect([world.messages, world.incidents()]).toEqual([[], ['resolved']])
+  })
+
+  it('is not assumed for a target that vanishes from discovery', async () => {
+    const world = startWorld([down])
+    await world.pass(120)
+    delete world.targets.h1
+    await world.pass(90)
+    expect(world.messages).toEqual([paged, 'resolved old: old is down'])
+  })
+
+  it.each([false, true])('ends the alert of a saved rule, unless it has moved (hive: %s)', async (isHive) => {
+    const world = startWorld([lasting], { isHive, isSaved: true })
+    await world.pass(120)
+    world.reload([{ name: 'moved', rules: [lasting] }])
+    await world.pass(60)
+    expect(world.messages).toEqual([paged])
+
+    world.reload([])
+    await world.pass(10)
+    expect(world.messages).toEqual([
+      paged,
+      'resolved old: The rule Down was removed while this alert was firing: old is down',
+    ])
+    expect(world.incidents()).toEqual(['rule-removed'])
+  })
+})
