@@ -7,12 +7,19 @@ import { secretSuffix, targetDirectories } from '../../config/init-layout.ts'
 const readableNameLengthMax = 80
 const hashLength = 6
 
-/** The letters and digits of the instance, and a hash, which keeps instances apart that differ only otherwise. */
-export function fileNameFor(instance: string): string {
+/**
+ * The letters and digits of the instance, and a hash, which keeps instances apart that differ only otherwise.
+ * @param attempt above 1 if a target that once had this name still has the file.
+ */
+export function fileNameFor(instance: string, attempt = 1): string {
   const words = instance.replace(/^https?:\/\//, '').match(/[a-z\d]+/gi) ?? ['target']
   const readableName = words.join('-').slice(0, readableNameLengthMax)
-  return `${readableName}-${hash('sha256', instance).slice(0, hashLength)}.yml`
+  const suffix = attempt === 1 ? '' : `_${attempt}`
+  return `${readableName}-${hash('sha256', instance).slice(0, hashLength)}${suffix}.yml`
 }
+
+/** The name of a target's file or tombstone, as it would be after the first attempt of `fileNameFor`. */
+export const firstFileName = (name: string): string => name.replace(/_\d+(?=\.yml)/, '')
 
 /** The file with the secrets of the check in this file. */
 export const secretFileOf = (targetFile: string): string => targetFile.replace(/(?:\.yml)?$/, secretSuffix)
