@@ -247,6 +247,16 @@ describe('a removal', { timeout: 120_000 }, () => {
     expect([world.messages, world.incidents()]).toEqual([[], ['resolved']])
   })
 
+  it('does not hide the outage of a target that is added again', async () => {
+    const world = startWorld([down])
+    await world.pass(120)
+    world.remove()
+    await world.pass(40)
+    world.add('h1', 'old')
+    await world.pass(70)
+    expect(world.messages.map((message) => message.split(' ')[0])).toEqual(['firing', 'resolved', 'firing'])
+  })
+
   it('is not assumed for a target that vanishes from discovery', async () => {
     const world = startWorld([down])
     await world.pass(120)

@@ -27,6 +27,8 @@ export type ContinuityContext = Readonly<{
   lookbackMs: number
   /** How far the rule's ranges and offsets reach into the past. */
   reachMs: number
+  /** How long its result can outlast its series, besides the lookback. */
+  outlastMs: number
 }>
 
 /** Tells a new alert from a live one that had its labels before a rename. */
@@ -37,7 +39,7 @@ const describedLabels = new Set(['instance', 'job', machineLabel, 'severity'])
 /** A rate has a result with the second scrape. */
 const scrapesAfterRename = 2
 /** Bounds the time in which a removed target's name begins no alerts, because a sender may continue its series. */
-const removedReachMsMax = 2 * hourMs
+const removedSeriesMsMax = 2 * hourMs
 
 /** The labels under which results have an alert. */
 export const presentLabelsOf = ({ labels, renamed }: Pick<Alert, 'labels' | 'renamed'>): Labels =>
@@ -186,8 +188,8 @@ export class AlertContinuity {
 
   /** How long results may have the series of a removed target. */
   get #removedSeriesMs(): number {
-    const { lookbackMs, reachMs, lagMs } = this.#context
-    return discoveryMs + Math.max(lookbackMs, Math.min(reachMs, removedReachMsMax)) + lagMs
+    const { lookbackMs, outlastMs, lagMs } = this.#context
+    return discoveryMs + Math.max(lookbackMs, Math.min(outlastMs, removedSeriesMsMax)) + lagMs
   }
 
   #noteDeletion(alert: Alert): void {
@@ -220,7 +222,7 @@ export class AlertContinuity {
     renamedByMatchKey: ReadonlyMap<string, readonly (readonly [string, Alert])[]>,
     assigned: Map<string, ResultElement>,
   ): void {
-    const { lookbackMs, reachMs } = this.#context
+    const { lookbackMs, outlastMs } = this.#context
     const assignedKeys = new Set(assigned.values().map(({ labels }) => matchKey(labels)))
     for (const [element, { former, target }] of leftovers) {
       const presentKey = matchKey(withNameOf(target, element.labels))
@@ -233,7 +235,7 @@ export class AlertContinuity {
       // not come from them, as with `absent`
       const sinceSettledMs = this.#timeMs - former.untilMs - this.#settleMs(target)
       const isUnreported = sinceSettledMs < 0 && followers.length === 0 && !assignedKeys.has(presentKey)
-      if (isUnreported || sinceSettledMs > lookbackMs + reachMs)
+      if (isUnreported || sinceSettledMs > lookbackMs + outlastMs)
         this.#begin(labelsKey(element.labels), element, assigned)
     }
   }

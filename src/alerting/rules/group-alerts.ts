@@ -258,6 +258,7 @@ export class GroupAlerts {
         lagMs: this.#group.intervalMs + this.#group.queryOffsetMs(),
         lookbackMs,
         reachMs: rule.reachMs,
+        outlastMs: rule.outlastMs,
       },
       limit: this.#group.options.limit,
       externalLabels: settings.externalLabels,

@@ -11,7 +11,7 @@ import type { AlertMemory } from './alert-memory.ts'
 import { AlertingRule } from './alerting-rule.ts'
 import { dependencyFinder } from './dependencies.ts'
 import { largest } from '../../core/base/extremes.ts'
-import { needOf, selectorNeeds } from './selectors/needs.ts'
+import { needOf, outlastMsOf, selectorNeeds } from './selectors/needs.ts'
 import { isHeartbeat, readExpression } from './expression.ts'
 import type { RecordingRuleOptions, RuleFlags, RuleGroup, RulePairs } from './options.ts'
 import { isSureWhereSeen, mayRenameInstances, staysWithinInstances } from './partial-data.ts'
@@ -37,6 +37,8 @@ export type Rule = {
   readonly isHeartbeat: boolean
   /** How far an alerting rule's ranges and offsets reach into the past. */
   readonly reachMs: number
+  /** How long an alerting rule's result can outlast its series. It is at most `reachMs`. */
+  readonly outlastMs: number
   /** How many earlier rules of the group have the same name and labels. */
   readonly namesakes: number
   /** The index of the last earlier rule whose series this one may read; −1 if there is none. */
@@ -96,6 +98,8 @@ export function* openRules(
     const identity = ruleIdentity({ options: rule, labels })
     const namesakes = countsByIdentity.get(identity) ?? 0
     countsByIdentity.set(identity, namesakes + 1)
+    const need = alerting === null ? null : needOf(expr)
+    const reachMs = need === null ? 0 : largest([0, ...selectorNeeds(need).map((selector) => selector.reachMs)])
 
     rules.push({
       options: rule,
@@ -108,7 +112,8 @@ export function* openRules(
       staysWithinInstances: alerting !== null && staysWithinInstances(expr),
       mayRenameInstances: alerting !== null && (mayRenameInstances(expr) || setsInstance(labels)),
       isHeartbeat: alerting !== null && isHeartbeat(expr),
-      reachMs: alerting === null ? 0 : largest([0, ...selectorNeeds(needOf(expr)).map(({ reachMs }) => reachMs)]),
+      reachMs,
+      outlastMs: need === null ? 0 : Math.min(reachMs, outlastMsOf(need)),
       namesakes,
       lastDependency: findLastDependency({ kind: rule.kind, name: rule.name, expr }, i),
       cost: 0,

@@ -50,7 +50,7 @@ import { BlindSpotChecks, type CheckedParts } from '../blind-spots/checks.ts'
 import { BlindSpots } from '../blind-spots/list.ts'
 import { CronStore } from '../cron-store.ts'
 import { DurableRuleStore } from '../rule-store.ts'
-import { Tombstones } from '../targets/tombstones.ts'
+import { DeletionTimes } from '../targets/deletion-times.ts'
 import type { Settings } from './settings.ts'
 import type { RequestOwn } from '../../replication/peers/request-everyone.ts'
 import type { Storage } from '../storage/storage.ts'
@@ -162,7 +162,7 @@ export class Roles {
     if (ports.incidents !== undefined)
       ports.incidents.ruleSlots = () => (hiveSupports(hive, 'ruleRecords') ? slots : null)
 
-    const tombstones = new Tombstones(disk, clock, loaded.config.file)
+    const deletions = new DeletionTimes(disk, clock, loaded.config.file)
     this.#rules = createRules(context, {
       queries: this.queries,
       notifier: this.#notifier,
@@ -171,7 +171,7 @@ export class Roles {
       targets: {
         lookup: () => this.targets,
         isComplete: () => this.#knowsTargets,
-        deletedAtMs: (instance) => tombstones.deletedAtMs(instance),
+        deletedAtMs: (instance) => deletions.deletedAtMs(instance),
       },
       store,
       unstored,

@@ -71,6 +71,13 @@ function needOfBinary({ op, matching }: Binary, left: SeriesNeed, right: SeriesN
   return { kind: isLeftOptional ? 'any' : 'all', parts: [left, right] }
 }
 
+/** How long a result can outlast the end of its series, besides the lookback; Infinity if it needs no series. */
+export function outlastMsOf(need: SeriesNeed): number {
+  if (need.kind === 'selector') return need.reachMs
+  const partsMs = need.parts.map(outlastMsOf)
+  return need.kind === 'all' ? Math.min(...partsMs) : Math.max(0, ...partsMs)
+}
+
 export function selectorNeeds(need: SeriesNeed): SelectorNeed[] {
   return need.kind === 'selector' ? [need] : need.parts.flatMap(selectorNeeds)
 }
