@@ -3,6 +3,7 @@
 //
 // The default texts may not name the failing machine: their titles have only the labels that all alerts share, and
 // Slack's text is empty.
+import { removedAnnotation } from '../../core/model/alerts/removal.ts'
 
 /** Pipelines that escape a text, because the label values in it must not become mentions or links. */
 const escapes = {
@@ -18,8 +19,10 @@ const summary = 'or .Annotations.summary (print .Labels.alertname " " .Labels.in
 
 /** Whether the alert in `.` was resolved only because its target was lost, so that the problem may still exist. */
 const hasDataEnded = '.Annotations.DataEnded'
+/** Whether it has ended because a user removed its target or its rule. `hasDataEnded` is then true as well. */
+const isRemoved = `.Annotations.${removedAnnotation}`
 /** What precedes the summary of the alert in `.`, if that no longer fires. */
-const endPrefix = `or (and ${hasDataEnded} "Data ended: ") "Resolved: "`
+const endPrefix = `or (and ${isRemoved} "Removed: ") (and ${hasDataEnded} "Data ended: ") "Resolved: "`
 
 /** Sets `$latest` to the alert that began last. It is the news, if the others were in an earlier notification. */
 const findLatest =
@@ -28,7 +31,7 @@ const findLatest =
 
 /** Sets `$title`, for example to "[FIRING] ‹summary› (1 of 3 alerts)". It needs `findLatest`. */
 const makeTitle = (escape: string): string =>
-  `{{ $title := "" }}{{ with $latest }}{{ $title = ${summary} | printf "[%s] %.200s" (or (and ${hasDataEnded} "DATA ENDED") (toUpper $.Status))${escape} }}{{ end }}` +
+  `{{ $title := "" }}{{ with $latest }}{{ $title = ${summary} | printf "[%s] %.200s" (or (and ${isRemoved} "REMOVED") (and ${hasDataEnded} "DATA ENDED") (toUpper $.Status))${escape} }}{{ end }}` +
   '{{ if gt (len $alerts) 1 }}{{ $title = printf "%s (1 of %d alerts)" $title (len $alerts) }}{{ end }}'
 
 const title = (escape = escapes.none): string => `${findLatest}${makeTitle(escape)}{{ $title }}`
@@ -57,7 +60,7 @@ const forEachDetail = (body: string): string =>
 
 const detailName = '{{ if ne .Name "description" }}{{ .Name }}: {{ end }}'
 const timeLayout = '"2 Jan 15:04 MST"'
-const stateAndTime = `{{ if eq .Status "firing" }}Firing since {{ .StartsAt.Format ${timeLayout} }}{{ else if ${hasDataEnded} }}Data ended at {{ .EndsAt.Format ${timeLayout} }}, so the problem may still exist{{ else }}Resolved at {{ .EndsAt.Format ${timeLayout} }}{{ end }}`
+const stateAndTime = `{{ if eq .Status "firing" }}Firing since {{ .StartsAt.Format ${timeLayout} }}{{ else if ${isRemoved} }}Removed at {{ .EndsAt.Format ${timeLayout} }}{{ else if ${hasDataEnded} }}Data ended at {{ .EndsAt.Format ${timeLayout} }}, so the problem may still exist{{ else }}Resolved at {{ .EndsAt.Format ${timeLayout} }}{{ end }}`
 const labelList = '{{ range $i, $label := .Labels.SortedPairs }}{{ if $i }}, {{ end }}{{ .Name }}={{ .Value }}{{ end }}'
 
 /** It has no tables, widths or colours of text, so that it fits a phone and follows the mail program's dark mode. */
@@ -90,13 +93,16 @@ ${forEachDetail(`${detailName}{{ .Value }}\n`)}Alert: {{ $url }}
 
 `)}`
 
+/** For the ended alerts in `.`: "Removed" if all of them were, and otherwise "Resolved". */
+const endedHeading = `{{ $word := "Removed" }}{{ range . }}{{ if not ${isRemoved} }}{{ $word = "Resolved" }}{{ end }}{{ end }}{{ $word }}`
+
 /** For chats that read Markdown. The links come first, because a long message is cut. */
 function markdownMessage(escape: string): string {
   const section = (state: string): string => `{{ with .Alerts.${state} }}
 
-Alerts ${state}:
+Alerts ${state === 'Resolved' ? endedHeading : state}:
 {{ range . }}
-- {{ if ${hasDataEnded} }}Data ended: {{ end }}{{ ${summary}${escape} }}{{ end }}{{ end }}`
+- {{ if ${isRemoved} }}Removed: {{ else if ${hasDataEnded} }}Data ended: {{ end }}{{ ${summary}${escape} }}{{ end }}{{ end }}`
 
   return `${findLatest}{{ with $latest }}${makeUrl}[Open the incident]({{ $url }}){{ with .Annotations.runbook_url }}
 
@@ -146,7 +152,7 @@ export const textsByIntegration: Readonly<Record<string, object>> = {
     title: title(escapes.slack),
     title_link: latestUrl,
     fallback: title(escapes.slack),
-    text: `{{ range .Alerts }}{{ if ${hasDataEnded} }}data ended{{ else }}{{ .Status }}{{ end }}: {{ ${summary}${escapes.slack} }}\n{{ end }}`,
+    text: `{{ range .Alerts }}{{ if ${isRemoved} }}removed{{ else if ${hasDataEnded} }}data ended{{ else }}{{ .Status }}{{ end }}: {{ ${summary}${escapes.slack} }}\n{{ end }}`,
   },
   discord: { title: title(), message: markdownMessage(escapes.discord) },
   msteamsv2: { title: title(escapes.teams), text: markdownMessage(escapes.teams) },

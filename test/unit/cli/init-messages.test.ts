@@ -108,6 +108,17 @@ it.each(Object.entries(channels))('%s tells an end of data from a recovery', asy
   expect(recovered).not.toMatch(/data ended/i)
 })
 
+it.each(Object.entries(channels))('%s tells a removal from a recovery', async (_, flags) => {
+  const removed = alertsOf(1).map((alert) => ({
+    ...alert,
+    status: 'resolved' as const,
+    annotations: ['promhive_removed', 'target', ...alert.annotations],
+  }))
+  const text = JSON.stringify(await send(flags, removed))
+  expect(text).toContain('[REMOVED] web0.example.org:9100 is down')
+  expect(text).not.toMatch(/Resolved|resolved: web|[dD]ata ended/)
+})
+
 it('begins the mail with the fault, and links to the alert and its runbook', async () => {
   const { mail } = await send(channels.email, alertsOf(1))
   const url = 'http://am/alert?alertname=Down&instance=web0.example.org%3A9100&severity=critical&__at=1767324600000'
