@@ -23,8 +23,11 @@ it.each(servers)('each flag of $name has a topic, and its help names only flags 
   expect(names).toEqual(expect.arrayContaining(help.usual))
 })
 
+/** The names of annotations have the same prefix. */
+const quotedMetricName = /(?<=')(?<!Annotation = ')(promhive|nodejs)_\w+(?=')/g
+
 it('lists every metric of ours that the sources or the shipped alerts name', () => {
-  const inSources = metricSources().flatMap(({ text }) => text.match(/(?<=')(promhive|nodejs)_\w+(?=')/g) ?? [])
+  const inSources = metricSources().flatMap(({ text }) => text.match(quotedMetricName) ?? [])
   const withoutLabelValues = read('docs/reference/alerts.md').replace(/".*?"/g, '')
   const inAlerts = withoutLabelValues.match(/\b(promhive|nodejs)_\w+/g)
   const names = [...inSources, ...inAlerts].filter((name) => name !== checkAnnotation)

@@ -65,7 +65,7 @@ export async function unitTest(
   const planning = { lookbackMs, defaultSubqueryStepMs: stepMs, features: server.features }
 
   const forMs = await forMsAt(firing, rule, server, allowance)
-  // Plan all evaluations during the alert's `for`. A leaf of the plan is one selector with the time range that it reads.
+  // Plan all evaluations during `for`. A leaf of the plan is one selector with the time range that it reads.
   const pendingPlan = plan(rule.expression.expr, { ...planning, startMs: endMs - forMs, endMs, stepMs })
   const leaves = pendingPlan.leaves.map(({ leaf }) => leaf)
   if (leaves.some((leaf) => leaf.endMs > endMs)) throw refusal('the rule reads samples from after its evaluation')

@@ -1,6 +1,7 @@
 // Tells rules when the files of added targets were deleted, from their tombstones (tombstones.ts).
 import { basename, dirname, join } from 'node:path'
 import { removedSuffix, targetDirectories } from '../../config/init-layout.ts'
+import { largest } from '../../core/base/extremes.ts'
 import type { Clock } from '../../core/ports/clock.ts'
 import type { Disk } from '../../core/ports/disk.ts'
 import { fileNameFor, firstFileName } from './file-name.ts'
@@ -28,7 +29,7 @@ export class DeletionTimes {
 
     const paths = this.#pathsByName.get(fileNameFor(instance) + removedSuffix) ?? []
     const timesMs = paths.flatMap((path) => emptyIfFailed(() => [this.#disk.stat(path).modifiedMs]))
-    return timesMs.length === 0 ? null : Math.max(...timesMs)
+    return timesMs.length === 0 ? null : largest(timesMs)
   }
 
   #list(): void {

@@ -1,6 +1,7 @@
 // Finds the selectors without whose series an expression has no result.
 // A need is a tree of such selectors: `a / b` needs all of its parts, `a or b` needs any of them, and `absent(a)` needs
 // nothing. The checks of rules use this to find rules that cannot fire.
+import { largest, smallest } from '../../../core/base/extremes.ts'
 import { labelValue, metricNameLabel } from '../../../core/model/labels.ts'
 import type { Matcher } from '../../../core/model/matcher.ts'
 import type { Binary, DurationExpr, Expr, VectorSelector } from '../../../promql/ast.ts'
@@ -75,7 +76,7 @@ function needOfBinary({ op, matching }: Binary, left: SeriesNeed, right: SeriesN
 export function outlastMsOf(need: SeriesNeed): number {
   if (need.kind === 'selector') return need.reachMs
   const partsMs = need.parts.map(outlastMsOf)
-  return need.kind === 'all' ? Math.min(...partsMs) : Math.max(0, ...partsMs)
+  return need.kind === 'all' ? smallest(partsMs) : largest(partsMs)
 }
 
 export function selectorNeeds(need: SeriesNeed): SelectorNeed[] {

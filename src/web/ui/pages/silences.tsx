@@ -4,7 +4,7 @@
 // In the URL, `new` opens the form, `id` selects one silence, and `filter` has matchers for the list or the form.
 // `edit` or `copy` fills the form from a schedule.
 import { BellOff, Plus } from 'lucide'
-import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
+import { useEffect, useMemo, useState } from 'preact/hooks'
 import {
   isScheduleId,
   parseOccurrenceId,
@@ -69,8 +69,6 @@ export default function SilencesPage() {
   const [id, setId] = useParameter('id')
 
   const [undo, setUndo] = useState<Undo | null>(null)
-  /** The second click of a double click may come before the button has gone. */
-  const runningUndo = useRef<Undo | null>(null)
   const [failure, setFailure] = useState('')
   const [warnings, setWarnings] = useState<ScheduleWarnings['warnings']>()
   useEffect(() => {
@@ -89,26 +87,13 @@ export default function SilencesPage() {
         setUndo(nextUndo)
         reload()
       },
-      (thrown: unknown) => {
-        runningUndo.current = null
-        setFailure(messageOf(thrown))
-      },
+      (thrown: unknown) => setFailure(messageOf(thrown)),
     )
   }
-  const runOnce = (offered: Undo): void => {
-    if (runningUndo.current === offered) return
-    runningUndo.current = offered
-    run(offered.run, null)
-  }
-  /** An expired silence cannot be revived, so the undo creates an equal one. */
   const expire = (silence: Silence): void =>
     run(() => sendChange('DELETE', alertmanagerPath(`api/v2/silence/${silence.id}`)), {
       text: 'The silence has expired.',
-      run: () =>
-        sendChange('POST', alertmanagerPath('api/v2/silences'), {
-          ...draftOf(silence),
-          startsAt: notBeforeNow(silence.startsAt),
-        }),
+      run: recreation(silence),
     })
 
   const isEditing = parameters.has('new') && may('silence')
@@ -187,7 +172,7 @@ export default function SilencesPage() {
         {undo !== null && (
           <Notice kind="good">
             {undo.text}{' '}
-            <Button kind="link" onClick={() => runOnce(undo)}>
+            <Button kind="link" onClick={() => run(undo.run, null)}>
               Undo
             </Button>
           </Notice>
@@ -278,6 +263,19 @@ function FormDialog({ silence, template, parameters, done }: FormProps) {
 
 /** The given time, or the current time if it is in the past. */
 const notBeforeNow = (time: string): string => new Date(Math.max(Date.parse(time), nowMs())).toISOString()
+
+/** An expired silence cannot be revived, so the undo creates an equal one. A double click shares one request. */
+function recreation(silence: Silence): Undo['run'] {
+  let request: Promise<unknown> | null = null
+  return () => {
+    const draft = { ...draftOf(silence), startsAt: notBeforeNow(silence.startsAt) }
+    request ??= sendChange('POST', alertmanagerPath('api/v2/silences'), draft).catch((thrown: unknown) => {
+      request = null
+      throw thrown
+    })
+    return request
+  }
+}
 
 const draftOf = ({ matchers, startsAt, endsAt, createdBy, comment, annotations = {} }: Silence): Draft => ({
   matchers: matchers.map(({ name, value, isRegex, isEqual }) => ({ name, value, isRegex, isEqual })),
