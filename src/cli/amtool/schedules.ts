@@ -13,8 +13,8 @@ import {
 import { printMatcher } from '../../alerting/alertmanager/matching/matchers.ts'
 import { formatTime } from '../../alerting/template/time.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
-import { localOffsetMinutes, timeZone, utc } from '../../core/base/time-zone.ts'
-import { weekMs } from '../../core/base/time/units.ts'
+import { timeZone, utc } from '../../core/base/time-zone.ts'
+import { machineZoneName } from '../../core/base/time/zone-names.ts'
 import { readTime } from './alerts.ts'
 import { Refusal } from './client.ts'
 import { table, toLabelMatcher } from './format.ts'
@@ -52,7 +52,10 @@ export async function addSchedule(
     matchers: matchers.map(toApiMatcher),
     cron: flags.schedule,
     duration: flags.duration,
-    timezone: flags.timezone || machineZoneName(),
+    timezone:
+      flags.timezone ||
+      (machineZoneName(Date.now()) ??
+        refuse('cannot tell the time zone of this machine: give --timezone, such as --timezone=Europe/Berlin')),
     ...(flags.firstDay !== '' && { firstDay: flags.firstDay }),
     ...(flags.lastDay !== '' && { lastDay: flags.lastDay }),
     createdBy: flags.author,
@@ -140,20 +143,6 @@ async function explainIfUnsupported<T>(response: Promise<T>): Promise<T> {
     if (!(thrown instanceof Refusal) || ![404, 405].includes(thrown.status)) throw thrown
     return refuse(`this Alertmanager has no schedules: use a peer that runs a current Promhive (${thrown.message})`)
   }
-}
-
-/**
- * The name of this machine's time zone. Node takes it from the link /etc/localtime, but a container may have mounted
- * another zone's data there. So the name counts only if its offsets match the local ones for the next year.
- */
-function machineZoneName(): string {
-  // The runtime has no name for a zone that it does not know
-  const name: string | undefined = new Intl.DateTimeFormat().resolvedOptions().timeZone
-  const zone = name === undefined ? null : timeZone(name)
-  const weeksPerYear = 53
-  const weeklyTimesMs = Array.from({ length: weeksPerYear }, (_, week) => Date.now() + week * weekMs)
-  if (zone !== null && weeklyTimesMs.every((ms) => zone(ms).seconds === localOffsetMinutes(ms) * 60)) return name
-  return refuse('cannot tell the time zone of this machine: give --timezone, such as --timezone=Europe/Berlin')
 }
 
 function weekdayAndTimeText(time: string, timezone: string): string {

@@ -7,7 +7,7 @@ import { Route, type RouteOptions } from '../../alerting/alertmanager/routing/ro
 import type { TemplateFile } from '../../alerting/alertmanager/templates/templates.ts'
 import { templateZoneWarnings } from '../../alerting/alertmanager/templates/zone-warnings.ts'
 import { zoneDataWarning } from '../../core/base/time-zone.ts'
-import { zoneNameWarning } from '../../alerting/alertmanager/muting/zone-names.ts'
+import { zoneNameWarning } from '../../core/base/time/zone-names.ts'
 import { labelsKey, quote } from '../../core/model/labels.ts'
 import { printYaml } from '../../core/schema/dump.ts'
 import type { ConfigProblem } from '../../core/schema/problem.ts'

@@ -6,7 +6,7 @@ import {
   type InclusiveRange,
   type TimeInterval,
 } from '../../alerting/alertmanager/muting/time-intervals.ts'
-import { unknownZone } from '../../alerting/alertmanager/muting/zone-names.ts'
+import { unknownZone } from '../../core/base/time/zone-names.ts'
 import { FlowList } from '../../core/schema/dump.ts'
 import { alwaysPrinted, field, list, nullableList, optional, struct, text } from '../../core/schema/schema.ts'
 import type { Reader, Schema, ValueOf } from '../../core/schema/schema.ts'

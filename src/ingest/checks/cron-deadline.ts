@@ -1,12 +1,13 @@
-// Finds the time at which a cron job counts as late. That is `every` plus `grace` after its last report, unless the
+// Finds the time at which a cron job counts as late. That is `grace` after its next run is due, unless the
 // server was down while the next report was expected:
 //
 //   last report                     due − grace         due          deadline
-//        ├───────────── every ───────────┬───────────────┼─── grace ────┤
+//        ├───────────────────────────────┬───────────────┼─── grace ────┤
 //                                        └─── a report is expected ─────┘
 //
 // The job then gets a few minutes for its command's next retry, or for its next run if it is frequent. Waiting for the
 // next run of a nightly job would be a guess that the last one has happened, and could cost a real page.
+import { nextDueMs } from './cron-runs.ts'
 import { cronRetriesMs } from './cron-token.ts'
 import type { CronCheck } from './definition.ts'
 
@@ -25,13 +26,14 @@ export const extensionMsMax = 360_000
 
 /** @param downtimes in the order of time. */
 export function cronDeadline(
-  { everyMs, graceMs }: Pick<CronCheck, 'everyMs' | 'graceMs'>,
+  { timing, graceMs }: Pick<CronCheck, 'timing' | 'graceMs'>,
   last: WaitStart,
   downtimes: readonly Downtime[],
 ): CronDeadline {
-  const periodMs = everyMs + graceMs
-  const expectedFromMs = last.atMs + (last.isReport ? Math.max(0, everyMs - graceMs) : 0)
-  let deadlineMs = last.atMs + periodMs
+  const dueMs = nextDueMs(timing, last.atMs)
+  const expectedFromMs = last.isReport ? Math.max(last.atMs, dueMs - graceMs) : last.atMs
+  let deadlineMs = dueMs + graceMs
+  const periodMs = deadlineMs - last.atMs
   let mayBeLost = false
 
   for (const { startMs, endMs } of downtimes) {

@@ -5,6 +5,7 @@ import { checkMetrics } from '../../../protocols/http/checks.ts'
 import { printIsoSeconds } from '../../core/base/time/text.ts'
 import { printDuration } from '../../core/model/duration.ts'
 import { cronDeadline, extensionMsMax, type CronDeadline, type Downtime, type WaitStart } from './cron-deadline.ts'
+import { describeTiming } from './cron-timing.ts'
 import type { CronCheck } from './definition.ts'
 import { down, up, type CheckMetric, type CheckResult, type Verdict } from './result.ts'
 
@@ -136,7 +137,7 @@ function verdictOf(
   const late = (cause: string, detail: string): Verdict =>
     down(deadline.mayBeLost ? 'late, or reported while the server was down' : cause, detail)
 
-  const schedule = `expected every ${printDuration(job.everyMs)}, with a grace of ${printDuration(job.graceMs)}`
+  const schedule = `expected ${describeTiming(job.timing)}, with a grace of ${printDuration(job.graceMs)}`
   if (lastReport === null) {
     const detail = `no report since ${printIsoSeconds(sinceMs)}; ${schedule}`
     return isLate ? late('never reported', detail) : up(detail)

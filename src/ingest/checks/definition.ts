@@ -7,10 +7,10 @@
 // must not scrape these targets. So the job keeps only targets with `supportLabel`, which they do not set.
 import { checkKinds, type CheckKind } from '../../../protocols/http/checks.ts'
 import { failure, success, type Result } from '../../core/base/result.ts'
-import { minuteMs } from '../../core/base/time/units.ts'
 import { parseDuration, printDuration } from '../../core/model/duration.ts'
 import { labelPairs, labelValue, quote, type Labels } from '../../core/model/labels.ts'
 import { parseHttpUrl } from '../../core/ports/http-url.ts'
+import { defaultGraceMs, optionsOfTiming, parseTiming, type CronTiming } from './cron-timing.ts'
 
 export const checkLabel = '__promhive_check__'
 /** The server sets this to `true` before it relabels a target that has `checkLabel`. */
@@ -24,6 +24,9 @@ export const optionLabels = {
   insecure: '__promhive_check_insecure__',
   secretFile: '__promhive_check_secret_file__',
   every: '__promhive_check_every__',
+  schedule: '__promhive_check_schedule__',
+  // Release 0.11 refuses unknown labels with the prefix of the others, and can check a job with `every` without this one
+  timezone: '__promhive_timezone__',
   grace: '__promhive_check_grace__',
   tokenHash: '__promhive_check_token_sha256__',
 } as const
@@ -36,7 +39,7 @@ export const optionsByKind: Readonly<Record<CheckKind, readonly CheckOption[]>> 
   tcp: [],
   tls: ['insecure'],
   ping: [],
-  cron: ['every', 'grace', 'tokenHash'],
+  cron: ['every', 'schedule', 'timezone', 'grace', 'tokenHash'],
 }
 
 export type HttpCheck = Readonly<{
@@ -58,7 +61,7 @@ export type CronCheck = Readonly<{
   kind: 'cron'
   address: string
   name: string
-  everyMs: number
+  timing: CronTiming
   graceMs: number
   /** The SHA-256 of the job's token. The token itself is stored nowhere. */
   tokenHash: string
@@ -68,12 +71,7 @@ export type Check = NetworkCheck | CronCheck
 /** A check for which the server connects to something. */
 export type NetworkCheck = HttpCheck | TcpCheck | TlsCheck | PingCheck
 
-export const checkLimits = { addressLengthMax: 2_000, keywordLengthMax: 1_000, everyMsMin: 1_000 } as const
-
-/** Leaves room for a job's varying duration. A daily job also gets the hour that the end of summer time adds. */
-export function defaultGraceMs(everyMs: number): number {
-  return Math.min(Math.max(Math.round(everyMs / 10 / minuteMs), 1), 120) * minuteMs
-}
+export const checkLimits = { addressLengthMax: 2_000, keywordLengthMax: 1_000 } as const
 
 /** The kind of check that an address names by its scheme; null if it names none. */
 export function kindOfAddress(address: string): CheckKind | null {
@@ -118,10 +116,10 @@ export function checkOfLabels(labels: Labels): Result<Check> | null {
 
   const options: { [Option in CheckOption]?: string } = {}
   for (const [name, value] of labelPairs(labels)) {
-    if (name === checkLabel || !name.startsWith('__promhive_check_')) continue
     const option = allOptions.find((candidate) => optionLabels[candidate] === name)
-    if (option === undefined) return failure(`the label ${name} is no option of checks`)
-    options[option] = value
+    if (option !== undefined) options[option] = value
+    else if (name !== checkLabel && name.startsWith('__promhive_check_'))
+      return failure(`the label ${name} is no option of checks`)
   }
   return parseCheck(labelValue(labels, '__address__'), options)
 }
@@ -129,7 +127,7 @@ export function checkOfLabels(labels: Labels): Result<Check> | null {
 /** The inverse of `parseCheck`, together with the check's address. Options that are not set are left out. */
 export function optionsOfCheck(check: Check): CheckOptions {
   if (check.kind === 'cron')
-    return { every: printDuration(check.everyMs), grace: printDuration(check.graceMs), tokenHash: check.tokenHash }
+    return { ...optionsOfTiming(check.timing), grace: printDuration(check.graceMs), tokenHash: check.tokenHash }
   return {
     ...(check.kind === 'http' && check.keyword !== '' && { keyword: check.keyword }),
     ...(check.kind === 'http' && check.statuses.length > 0 && { status: check.statuses.join(',') }),
@@ -179,22 +177,20 @@ function parsePingCheck(hostText: string): Result<Check> {
   return success({ kind: 'ping', address: `ping://${urlHost}`, host: withoutBrackets(urlHost) })
 }
 
-function parseCronCheck(name: string, { every, grace, tokenHash = '' }: CheckOptions): Result<Check> {
+function parseCronCheck(name: string, options: CheckOptions): Result<Check> {
+  const { grace, tokenHash = '' } = options
   if (!/^[a-z\d][\w.-]{0,99}$/i.test(name))
     return failure('give a name of up to 100 letters, digits, dots, dashes and underscores, as in cron://backup')
 
-  if (!every) return failure('a cron job needs the option "every", which says how often it runs, such as 1d')
-  const { ms: everyMs, problem: everyProblem } = parseDuration(every.trim())
-  if (everyProblem !== null) return failure(`"every" must be a duration such as 1d: ${everyProblem}`)
-  if (everyMs < checkLimits.everyMsMin)
-    return failure(`"every" must be at least ${printDuration(checkLimits.everyMsMin)}`)
+  const { value: timing, problem } = parseTiming(options)
+  if (problem !== null) return failure(problem)
 
-  const parsedGrace = grace ? parseDuration(grace.trim()) : { ms: defaultGraceMs(everyMs), problem: null }
+  const parsedGrace = grace ? parseDuration(grace.trim()) : { ms: defaultGraceMs(timing), problem: null }
   if (parsedGrace.problem !== null) return failure(`"grace" must be a duration such as 1h: ${parsedGrace.problem}`)
 
   if (!/^[\da-f]{64}$/.test(tokenHash))
     return failure(`the label ${optionLabels.tokenHash} must be the SHA-256 of the job's token, in lower-case hex`)
-  return success({ kind: 'cron', address: `cron://${name}`, name, everyMs, graceMs: parsedGrace.ms, tokenHash })
+  return success({ kind: 'cron', address: `cron://${name}`, name, timing, graceMs: parsedGrace.ms, tokenHash })
 }
 
 /** A name or an IP address, as a URL has it. It cannot begin with a dash, and so cannot pass for a program's option. */

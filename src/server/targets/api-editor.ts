@@ -17,7 +17,7 @@ import { Semaphore } from '../../core/base/semaphore.ts'
 import { parseDuration, printDuration } from '../../core/model/duration.ts'
 import { withoutCredentials } from '../../core/model/net/url.ts'
 import { cronReportCommand } from '../../ingest/checks/cron-token.ts'
-import { defaultGraceMs } from '../../ingest/checks/definition.ts'
+import { defaultGraceMs, parseTiming } from '../../ingest/checks/cron-timing.ts'
 import type {
   ChangeRequest,
   SaveRequest,
@@ -190,11 +190,13 @@ function requestOf({ every, grace, ...settings }: TargetSettings): TargetRequest
 }
 
 function settingsOf({ everyMs, graceMs, ...request }: TargetRequest): TargetSettings {
+  const every = everyMs === undefined ? undefined : printDuration(everyMs)
+  const { value: timing } = parseTiming({ every, schedule: request.schedule })
   // The default grace is left out, so that it follows a change of the period
-  const hasOwnGrace = everyMs !== undefined && graceMs !== undefined && graceMs !== defaultGraceMs(everyMs)
+  const hasOwnGrace = timing !== null && graceMs !== undefined && graceMs !== defaultGraceMs(timing)
   return {
     ...request,
-    ...(everyMs !== undefined && { every: printDuration(everyMs) }),
+    ...(every !== undefined && { every }),
     ...(hasOwnGrace && { grace: printDuration(graceMs) }),
   }
 }

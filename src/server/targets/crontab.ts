@@ -4,10 +4,11 @@ import { cronReportCommand } from '../../ingest/checks/cron-token.ts'
 import type { CronCheck } from '../../ingest/checks/definition.ts'
 
 /** The user replaces the words in capitals. */
-export function crontabLine({ name, everyMs }: CronCheck, serverUrl: string, token: string): string {
+export function crontabLine({ name, timing }: CronCheck, serverUrl: string, token: string): string {
   // Cron takes a percent sign for the end of the command
   const report = cronReportCommand(serverUrl, name, token).replaceAll('%', '\\%')
-  return `${scheduleOf(everyMs)} YOUR-COMMAND; ${report}`
+  const schedule = timing.kind === 'schedule' ? timing.schedule : scheduleOf(timing.everyMs)
+  return `${schedule} YOUR-COMMAND; ${report}`
 }
 
 function scheduleOf(everyMs: number): string {

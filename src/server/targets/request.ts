@@ -34,6 +34,10 @@ export type TargetRequest = Readonly<{
   /** How often a cron job runs, and how late it may be. */
   everyMs?: number
   graceMs?: number
+  /** The cron expression of a job, in place of `everyMs`. */
+  schedule?: string
+  /** The time zone of a cron job's machine. */
+  timezone?: string
 }>
 
 /** `check` is null for exporters. That of a cron job has no token yet. */
@@ -41,7 +45,7 @@ export type ParsedRequest = Readonly<{ argument: Argument; check: Check | null }
 
 /** Throws unless the request is valid. */
 export function parseRequest(request: TargetRequest): ParsedRequest {
-  const { name, job, keyword, status, insecure, everyMs, graceMs } = request
+  const { name, job, keyword, status, insecure, everyMs, graceMs, schedule, timezone } = request
   const refusal = (message: string): Error => new PromhiveError('BAD_REQUEST', message)
   for (const text of [name, job])
     if (text !== undefined && !isName(text))
@@ -54,6 +58,8 @@ export function parseRequest(request: TargetRequest): ParsedRequest {
     status,
     insecure: insecure === true ? 'true' : undefined,
     every: everyMs === undefined ? undefined : printDuration(everyMs),
+    schedule,
+    timezone,
     grace: graceMs === undefined ? undefined : printDuration(graceMs),
   }
   const [givenOption] = Object.entries(options).flatMap(([option, value]) => (value === undefined ? [] : [option]))
@@ -81,7 +87,15 @@ export function parseRequest(request: TargetRequest): ParsedRequest {
 
 /** The part of a request that gives a check its options. */
 export function optionsOfRequest(check: Check): Omit<TargetRequest, 'target'> {
-  if (check.kind === 'cron') return { everyMs: check.everyMs, graceMs: check.graceMs }
+  if (check.kind === 'cron') {
+    const { timing, graceMs } = check
+    return {
+      ...(timing.kind === 'interval' ? { everyMs: timing.everyMs } : { schedule: timing.schedule }),
+      ...(timing.timezone !== '' && { timezone: timing.timezone }),
+      graceMs,
+    }
+  }
+
   const { keyword, status, insecure } = optionsOfCheck(check)
   return {
     ...(keyword !== undefined && { keyword }),

@@ -6,6 +6,7 @@ import { nodeLabelName } from '../../../cluster/placement/work-item.ts'
 import type { ScrapeJob } from '../../config/scrape-config.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { printDuration } from '../../core/model/duration.ts'
+import { describeTiming } from '../../ingest/checks/cron-timing.ts'
 import { labelsOfCheck, type Check } from '../../ingest/checks/definition.ts'
 import { runCheck } from '../../ingest/checks/run.ts'
 import { printSecrets, type CheckSecrets } from '../../ingest/checks/secrets.ts'
@@ -161,7 +162,7 @@ async function runOnce(
   if (check.kind === 'cron')
     return {
       failure: null,
-      detail: `every ${printDuration(check.everyMs)}, at most ${printDuration(check.graceMs)} late`,
+      detail: `${describeTiming(check.timing)}, at most ${printDuration(check.graceMs)} late`,
     }
 
   // The file of secrets is not written yet

@@ -1,23 +1,22 @@
-// Calculates the windows in which a recurring silence mutes, from its cron expression and its time zone. This file is
-// loaded only with the first schedule, because the cron library takes memory. That library knows only the runtime's
-// time zones, so it is given wall times (local clock readings, written as UTC), and the zone is applied here.
+// Calculates the windows in which a recurring silence mutes, from its cron expression and its time zone. The cron library
+// knows only the runtime's time zones, so it is given wall times (local clock readings, written as UTC), and the zone
+// is applied here.
 //
 // When summer time begins, a start in the missing hour moves to the end of that hour. When it ends, a start in the
 // repeated hour counts only the first time. Expressions with `*` or a step in the minute or hour follow the clock
 // instead. Vixie cron runs jobs in the same way, so a window stays with its job.
 import type { Timing } from '../../../../protocols/alertmanager/schedule.ts'
+import { PromhiveError } from '../../../core/base/errors.ts'
 import { timeZone, type TimeZone } from '../../../core/base/time-zone.ts'
-import { dayMs, hourMs } from '../../../core/base/time/units.ts'
-import { unknownZone } from '../muting/zone-names.ts'
+import { dayMs } from '../../../core/base/time/units.ts'
+import { firstMomentAt, lastWallMs, momentsAt, offsetMs, shiftMsMax } from '../../../core/base/time/wall-time.ts'
+import { zoneNameProblem } from '../../../core/base/time/zone-names.ts'
+import { CronExpression } from '../../../core/model/cron/expression.ts'
 import { printDuration } from '../../../core/model/duration.ts'
 import { quote } from '../../../core/model/labels.ts'
-import { CronExpression, refuse } from './cron.ts'
 
 /** A time range; `endMs` is exclusive. */
 export type Window = Readonly<{ startMs: number; endMs: number }>
-
-/** The most by which a zone's clocks change, and so by which two versions of tzdata disagree. */
-const shiftMsMax = 2 * hourMs
 
 export class Calendar {
   readonly cron: CronExpression
@@ -30,8 +29,11 @@ export class Calendar {
   constructor(timing: Timing) {
     const { cron, timezone, firstDay, lastDay } = timing
     this.#timing = timing
-    this.#zone = timeZone(timezone) ?? refuseZone(timezone)
-    this.cron = new CronExpression(cron)
+    this.#zone =
+      timeZone(timezone) ?? refuse(zoneNameProblem(timezone) ?? `cannot read the time zone ${quote(timezone)}`)
+    const { value: expression, problem } = CronExpression.parse(cron)
+    if (problem !== null) refuse(problem)
+    this.cron = expression
     this.#bounds = {
       startMs: firstDay === null ? -Infinity : this.day(firstDay).startMs,
       endMs: lastDay === null ? Infinity : this.day(lastDay).endMs,
@@ -94,9 +96,8 @@ export class Calendar {
    */
   check(nowMs: number): void {
     const { timezone, durationMs } = this.#timing
-    // Files such as `localtime` and `posix/Asia/Tokyo` are not the same on all peers
-    const isMachineFile = /^[a-z]/.test(timezone)
-    if (isMachineFile || unknownZone(timezone) !== null) refuseZone(timezone)
+    const zoneProblem = zoneNameProblem(timezone)
+    if (zoneProblem !== null) refuse(zoneProblem)
     if (this.windows(nowMs).next().done === true) refuse('it has no window in the future')
 
     const { shortestMs, longestMs } = this.cron.distances()
@@ -129,11 +130,8 @@ export class Calendar {
   }
 }
 
-/** The search for a start gives up here. */
-const lastWallMs = Date.UTC(2250, 0, 1)
-
-function refuseZone(name: string): never {
-  return refuse(`unknown time zone ${quote(name)}: ${unknownZone(name)?.advice ?? 'use a name such as Europe/Berlin'}`)
+function refuse(why: string): never {
+  throw new PromhiveError('BAD_REQUEST', `invalid schedule: ${why}`)
 }
 
 /** Midnight of a day, as a wall time. */
@@ -144,29 +142,4 @@ function parseDay(day: string): number {
   if (Number.isNaN(ms) || !new Date(ms).toISOString().startsWith(day))
     refuse(`${quote(day)} is not a day such as 2027-03-01`)
   return ms
-}
-
-const offsetMs = (zone: TimeZone, ms: number): number => zone(ms).seconds * 1000
-
-/** When the clocks of a zone show a wall time, in order: never in the missing hour, and twice in the repeated one. */
-function momentsAt(wallMs: number, zone: TimeZone): number[] {
-  // Try the zone's offsets of the day before and the day after, and keep the moments at which they really apply
-  const candidates = new Set([-dayMs, dayMs].map((distanceMs) => wallMs - offsetMs(zone, wallMs + distanceMs)))
-  return [...candidates].filter((ms) => ms + offsetMs(zone, ms) === wallMs)
-}
-
-/** The first moment at which the clocks of a zone show this wall time or a later one. */
-function firstMomentAt(wallMs: number, zone: TimeZone): number {
-  const [firstMs] = momentsAt(wallMs, zone)
-  if (firstMs !== undefined) return firstMs
-
-  // The time is missing, so search for the moment at which the clocks jump over it
-  let beforeMs = wallMs - dayMs
-  let afterMs = wallMs + dayMs
-  while (afterMs - beforeMs > 1) {
-    const middleMs = Math.floor((beforeMs + afterMs) / 2)
-    if (middleMs + offsetMs(zone, middleMs) < wallMs) beforeMs = middleMs
-    else afterMs = middleMs
-  }
-  return afterMs
 }

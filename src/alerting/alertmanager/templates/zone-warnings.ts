@@ -1,7 +1,7 @@
 // Warns about unknown time zones in template calls such as `tz "BST"`. A wrong name would otherwise show only in a
 // notification, as a wrong time or a failure. These are only warnings, also in the check commands, because upstream's
 // commands accept such templates.
-import { unknownZone, zoneNameWarning } from '../muting/zone-names.ts'
+import { unknownZone, zoneNameWarning } from '../../../core/base/time/zone-names.ts'
 
 /** Matches `tz "NAME"`, and captures the name. Within a quoted string of YAML, the quotes have a backslash. */
 const tzCall = /\btz +\\?["`]([\w+\-/]+)\\?["`]/g

@@ -11,7 +11,7 @@ import {
   setZoneFiles,
   timeZone,
 } from '../../../../src/core/base/time-zone.ts'
-import { unknownZone } from '../../../../src/alerting/alertmanager/muting/zone-names.ts'
+import { unknownZone } from '../../../../src/core/base/time/zone-names.ts'
 import { openTemplates } from '../../../../src/alerting/alertmanager/templates/templates.ts'
 import { simulatedClock } from '../../../../src/core/ports/simulated/clock.ts'
 import { zoneFilesIn } from '../../../../src/core/ports/node/machine-zone.ts'

@@ -27,7 +27,7 @@ it.each([
 })
 
 it('gives a frequent job no more than its period', () => {
-  const everyMinute = { everyMs: minuteMs, graceMs: minuteMs }
+  const everyMinute = { timing: { kind: 'interval', everyMs: minuteMs, timezone: '' }, graceMs: minuteMs }
   const { deadlineMs } = cronDeadline(everyMinute, { atMs: 0, isReport: true }, [{ startMs: 0, endMs: hourMs }])
   expect(deadlineMs).toBe(62 * minuteMs)
 })

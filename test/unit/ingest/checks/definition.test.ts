@@ -14,6 +14,10 @@ it.each([
   ['tls://bücher.example:993', { insecure: 'true' }, { host: 'xn--bcher-kva.example', isInsecure: true }],
   ['ping://fd00::1', {}, { address: 'ping://[fd00::1]', host: 'fd00::1' }],
   ['cron://Backup.db-1', { every: '1d', tokenHash }, { name: 'Backup.db-1', graceMs: 7_200_000 }],
+  ['cron://db', { every: '1d', timezone: 'Asia/Tokyo', tokenHash }, { timing: { timezone: 'Asia/Tokyo' } }],
+  ['cron://db', { schedule: ' 0  4\t* * mon-fri', tokenHash }, { timing: { schedule: '0 4 * * mon-fri' } }],
+  ['cron://db', { schedule: '@daily', timezone: 'UTC', tokenHash }, { graceMs: 7_200_000 }],
+  ['cron://db', { schedule: '0 9-17 * * 7', tokenHash }, { graceMs: 1_800_000 }],
   ['cron://poll', { every: '1m', tokenHash }, { graceMs: 60_000 }],
   ['cron://poll', { every: '1m', grace: '0s', tokenHash }, { graceMs: 0 }],
 ])('parses %s, and reads it back from its labels', (address, options, expected) => {
@@ -42,6 +46,13 @@ it.each([
   ['cron://backup', { tokenHash }, 'needs the option "every"'],
   ['cron://backup', { every: 'daily', tokenHash }, 'such as 1d'],
   ['cron://backup', { every: '0', tokenHash }, 'at least 1s'],
+  ['cron://backup', { every: '1d', schedule: '@daily', tokenHash }, 'not both'],
+  ['cron://backup', { schedule: '0 4 * *', tokenHash }, 'use minute, hour, day, month and weekday'],
+  ['cron://backup', { schedule: '0 22-6 * * *', tokenHash }, 'write "0 22-23,0-6 * * *"'],
+  ['cron://backup', { schedule: '0 4 30 2 *', tokenHash }, 'matches no day'],
+  ['cron://backup', { schedule: '@reboot', tokenHash }, 'has no times'],
+  ['cron://backup', { schedule: '@daily', timezone: 'CEST', tokenHash }, 'use Europe/Berlin'],
+  ['cron://backup', { every: '1d', timezone: 'localtime', tokenHash }, 'unknown time zone'],
   ['cron://backup', { every: '1d' }, 'SHA-256'],
 ])('refuses %.40s', (address, options, problem) => {
   expect(parseCheck(address, options).problem).toContain(problem)

@@ -107,7 +107,7 @@ it.each([
   [day / 4, '0 */6 * * *'],
   [420_000, 'YOUR-SCHEDULE'],
 ])('suggests for %d ms the schedule %s', (everyMs, schedule) => {
-  const line = crontabLine({ name: 'a', everyMs }, 'http://host/a%20b', 'token')
+  const line = crontabLine({ name: 'a', timing: { kind: 'interval', everyMs } }, 'http://host/a%20b', 'token')
   expect(line.split(' YOUR-COMMAND')[0]).toBe(schedule)
   expect(line).toContain('a\\%20b')
 })

@@ -1,6 +1,7 @@
 // Checks names of time zones. The runtime accepts names that the time zone database (tzdata) lacks, and may mean an
 // unexpected place by them: BST is Bangladesh, and CST is Chicago. Go refuses these names.
-import { hasZoneFile, runtimeZoneName, zoneFileNames } from '../../../core/base/time-zone.ts'
+import { hasZoneFile, localOffsetMinutes, runtimeZoneName, timeZone, zoneFileNames } from '../time-zone.ts'
+import { weekMs } from './units.ts'
 
 /** `zoneInUse` is the zone to which the runtime resolves the name; null if the runtime does not know it either. */
 export type UnknownZone = Readonly<{ zoneInUse: string | null; advice: string }>
@@ -65,4 +66,29 @@ export function zoneNameWarning(name: string): string | null {
   const unknown = unknownZone(name)
   if (unknown === null || unknown.zoneInUse === null) return null
   return `unknown time zone ${name}, which is taken for ${unknown.zoneInUse}: ${unknown.advice}`
+}
+
+/** Why a name cannot be the time zone of a new schedule; null if it can. */
+export function zoneNameProblem(name: string): string | null {
+  const unknown = unknownZone(name)
+  // Files such as `localtime` and `posix/Asia/Tokyo` are not the same on all machines
+  const isMachineFile = /^[a-z]/.test(name)
+  if (unknown === null && !isMachineFile) return null
+  return `unknown time zone ${JSON.stringify(name)}: ${unknown?.advice ?? 'use a name such as Europe/Berlin'}`
+}
+
+/**
+ * The name of this machine's time zone; null if it is unknown. Node takes it from the link /etc/localtime, but a
+ * container may have mounted another zone's data there. So the name counts only if its offsets match the local ones for
+ * the next year.
+ */
+export function machineZoneName(nowMs: number): string | null {
+  // The runtime has no name for a zone that it does not know
+  const name: string | undefined = new Intl.DateTimeFormat().resolvedOptions().timeZone
+  const zone = name === undefined ? null : timeZone(name)
+  if (zone === null) return null
+
+  const weeksPerYear = 53
+  const weeklyTimesMs = Array.from({ length: weeksPerYear }, (_, week) => nowMs + week * weekMs)
+  return weeklyTimesMs.every((ms) => zone(ms).seconds === localOffsetMinutes(ms) * 60) ? name : null
 }

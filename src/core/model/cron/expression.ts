@@ -1,10 +1,11 @@
 // A cron expression, without a time zone. Its times are "wall times": the reading of a clock, as milliseconds of UTC.
 import { Cron, CronPattern } from 'croner'
-import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
-import { largest, smallest } from '../../../core/base/extremes.ts'
-import { dayMs, minuteMs } from '../../../core/base/time/units.ts'
-import { quote } from '../../../core/model/labels.ts'
-import { respell } from './cron-spelling.ts'
+import { messageOf } from '../../base/errors.ts'
+import { largest, smallest } from '../../base/extremes.ts'
+import { failure, success, type Result } from '../../base/result.ts'
+import { dayMs, minuteMs } from '../../base/time/units.ts'
+import { quote } from '../labels.ts'
+import { respell } from './spelling.ts'
 
 /** The shortest and the longest time from one start to the next. */
 export type Distances = Readonly<{ shortestMs: number; longestMs: number }>
@@ -13,19 +14,20 @@ const minutesPerDay = 24 * 60
 /** For croner: only the five classic fields, and `isFixedTime` as `hasFixedTimes` describes it. */
 const options = { mode: '5-part', fixedTimeRule: 'no-wildcard' } as const
 
-export function refuse(why: string): never {
-  throw new PromhiveError('BAD_REQUEST', `invalid schedule: ${why}`)
-}
-
 export class CronExpression {
   readonly #pattern: CronPattern
   /** Day of the month, month and weekday. */
   readonly #dayFields: readonly string[]
   readonly #cron: Cron
 
-  /** @throws PromhiveError BAD_REQUEST */
-  constructor(expression: string) {
-    this.#pattern = parsePattern(expression)
+  static parse(expression: string): Result<CronExpression> {
+    const { value: pattern, problem } = parsePattern(expression)
+    if (problem !== null) return failure(`cannot read ${quote(expression)}: ${problem}`)
+    return success(new CronExpression(pattern))
+  }
+
+  private constructor(pattern: CronPattern) {
+    this.#pattern = pattern
     // The pattern has replaced a name such as `@daily` by its fields
     this.#dayFields = this.#pattern.pattern.split(/\s+/).slice(2)
     this.#cron = openCron(this.#pattern.pattern)
@@ -82,15 +84,15 @@ const weekOfMonthByDays = new Map(Object.entries({ '1-7': 1, '8-14': 2, '15-21':
 /** Colons are excluded, because the library would take an expression with a colon for a single date. */
 const nameOrFiveFields = /^(@\w+|[^\s:]+(\s+[^\s:]+){4})$/
 
-function parsePattern(expression: string): CronPattern {
-  const cannotRead = (why: string): never => refuse(`cannot read ${quote(expression)}: ${why}`)
-  if (!nameOrFiveFields.test(expression)) cannotRead('use minute, hour, day, month and weekday, such as "0 2 * * SUN"')
+function parsePattern(expression: string): Result<CronPattern> {
+  if (!nameOrFiveFields.test(expression))
+    return failure('use minute, hour, day, month and weekday, such as "0 2 * * SUN"')
   try {
-    return new CronPattern(expression, undefined, options)
+    return success(new CronPattern(expression, undefined, options))
   } catch (thrown) {
     const suggestion = respell(expression)
-    if (isValid(suggestion)) return cannotRead(`write ${quote(suggestion)}`)
-    return cannotRead(messageOf(thrown).replace(/^CronPattern: /, ''))
+    if (isValid(suggestion)) return failure(`write ${quote(suggestion)}`)
+    return failure(messageOf(thrown).replace(/^CronPattern: /, ''))
   }
 }
 
