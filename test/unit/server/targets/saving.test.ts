@@ -38,7 +38,7 @@ it('stores only the hash of a token, and keeps it and added labels through a cha
   const home = setUp()
   const output = await home.add('cron://backup', { every: day })
   const [, token] =
-    /0 4 \* \* \* YOUR-COMMAND; curl .*token=(\w+).* https:\/\/monitor.example\/p\/api\/v1\/cron\/backup/.exec(output)
+    /0 4 \* \* \* YOUR-COMMAND; .*curl .*token=(\w+).* https:\/\/monitor.example\/p\/api\/v1\/cron\/backup/.exec(output)
   expect(JSON.stringify(home.snapshot())).not.toContain(token)
 
   const [file] = home.checkFiles()
