@@ -21,6 +21,7 @@ export type CronStoreDependencies = Readonly<{
   disk: Disk
   logger: Logger
   dataDirectory: string
+  isInHive: boolean
   /** Knows when the server was down. It is created after this store, whose records it carries. */
   ruleStore: () => Pick<DurableRuleStore, 'uptime' | 'isWorking' | 'minoritySinceMs' | 'isMember' | 'whenCurrent'>
   /** The cron jobs of this name in the configuration, whichever node checks them. */
@@ -30,13 +31,20 @@ export type CronStoreDependencies = Readonly<{
 }>
 
 /**
- * How long a report of an unknown job waits before it is refused. A job that was just added takes up to 5 s to pass
- * service discovery. Other nodes of a hive need about 20 s, but the job's `curl` gives up after 10 s.
+ * How long a report of an unknown job waits. A job that was just added takes up to 5 s to pass service discovery, and
+ * the job's `curl` gives up after 10 s.
  */
 const newJobWaitMs = 8_000
 const newJobPollMs = 100
 /** Everybody may send reports, so only this many may occupy a connection by waiting. */
 const waitingReportsMax = 32
+/**
+ * The file of a job that was added on another node takes about 20 s to arrive and to pass service discovery. So a node
+ * of a hive asks for retries until it has looked for the job this long.
+ */
+const otherNodesMs = 35_000
+/** The number of unknown jobs that a node remembers. Forgetting one only delays its refusal. */
+const unknownJobsMax = 1_000
 
 export class CronStore implements SharedState {
   /** Names this state in messages between nodes. */
@@ -50,6 +58,8 @@ export class CronStore implements SharedState {
   #file: StateFile | null = null
   #lastWrite: Promise<unknown> = Promise.resolve()
   #waitingReports = 0
+  /** By the hash of a token: when it was first reported without a job, on the monotonic clock. The oldest is first. */
+  readonly #unknownSinceMs = new Map<string, number>()
   #isClosed = false
 
   /** Reads the file. If the disk fails, the records are kept in memory until it works again. */
@@ -80,8 +90,6 @@ export class CronStore implements SharedState {
   async report(name: string, token: string, exitCode: number): Promise<void> {
     const tokenHash = hashCronToken(token)
     const job = this.#findJob(name, tokenHash) ?? (await this.#waitForJob(name, tokenHash))
-    if (job === null) throw new PromhiveError('FORBIDDEN', 'no cron job has this name and this token')
-
     this.jobs.report(job, exitCode)
     await this.#lastWrite
   }
@@ -98,10 +106,14 @@ export class CronStore implements SharedState {
     return job
   }
 
-  async #waitForJob(name: string, tokenHash: string): Promise<CronCheck | null> {
-    if (this.#waitingReports >= waitingReportsMax) return null
+  /** Throws FORBIDDEN only when a job that was just added would have arrived, because `curl` does not retry that. */
+  async #waitForJob(name: string, tokenHash: string): Promise<CronCheck> {
+    const { clock, isInHive } = this.#deps
+    const refusesFromMs = isInHive ? this.#noteUnknown(tokenHash) + otherNodesMs : -Infinity
+    const notYetKnown = (): Error =>
+      new PromhiveError('UNAVAILABLE', 'no cron job has this name and this token yet: try again')
+    if (this.#waitingReports >= waitingReportsMax) throw notYetKnown()
 
-    const { clock } = this.#deps
     const untilMs = clock.monotonicMs() + newJobWaitMs
     this.#waitingReports++
     try {
@@ -110,10 +122,20 @@ export class CronStore implements SharedState {
         const job = this.#findJob(name, tokenHash)
         if (job !== null) return job
       }
-      return null
     } finally {
       this.#waitingReports--
     }
+
+    if (clock.monotonicMs() < refusesFromMs) throw notYetKnown()
+    throw new PromhiveError('FORBIDDEN', 'no cron job has this name and this token')
+  }
+
+  /** Returns when this token was first reported without a job. */
+  #noteUnknown(tokenHash: string): number {
+    const unknown = this.#unknownSinceMs
+    const sinceMs = unknown.getOrInsert(tokenHash, this.#deps.clock.monotonicMs())
+    if (unknown.size > unknownJobsMax) unknown.delete(unknown.keys().next().value!)
+    return sinceMs
   }
 
   async judge(job: CronCheck): Promise<CheckResult> {

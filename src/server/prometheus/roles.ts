@@ -138,6 +138,7 @@ export class Roles {
       disk,
       logger: logger.child({ component: 'scrape manager' }),
       dataDirectory: settings.dataDirectory,
+      isInHive: hive !== null,
       ruleStore: () => this.ruleStore,
       jobsNamed: (name) => this.#scrapes.cronJobsNamed(name),
       knowsJobs: () => this.#knowsTargets,

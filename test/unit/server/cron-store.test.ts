@@ -10,7 +10,7 @@ import { CronStore } from '../../../src/server/cron-store.ts'
 
 const job = parseCheck('cron://backup', { every: '1d', tokenHash: hashCronToken('token') }).value
 
-function setUp() {
+function setUp({ isInHive = false } = {}) {
   const clock = simulatedClock(1_000_000, promisesOnly())
   const server = { jobs: [], knowsJobs: true }
   const store = new CronStore({
@@ -18,6 +18,7 @@ function setUp() {
     disk: simulatedDisk(seededRng(1)),
     logger: silentLogger,
     dataDirectory: '/data',
+    isInHive,
     ruleStore: () => ({ isMember: true }),
     jobsNamed: () => server.jobs,
     knowsJobs: () => server.knowsJobs,
@@ -51,10 +52,29 @@ it('lets only a few reports wait at a time, and never one of a known job', async
   for (let i = 0; i < 33; i++) report('wrong')
   report()
   await clock.advance(1_000)
-  expect(outcomes).toEqual(['FORBIDDEN', 'stored'])
+  expect(outcomes).toEqual(['UNAVAILABLE', 'stored'])
 
   await clock.advance(10_000)
   report('wrong')
   await clock.advance(1_000)
   expect(outcomes).toHaveLength(34)
 })
+
+it.each([
+  { known: [], arrivesS: 25, last: ['stored'] },
+  { known: [{ ...job, tokenHash: hashCronToken('old') }], arrivesS: 25, last: ['stored'] },
+  { known: [], arrivesS: 600, last: ['UNAVAILABLE', 'FORBIDDEN'] },
+])(
+  'a node of a hive asks for retries until a new job or token must have arrived: %#',
+  async ({ known, arrivesS, last }) => {
+    const { clock, server, outcomes, report } = setUp({ isInHive: true })
+    server.jobs = known
+    clock.after(arrivesS * 1_000, () => (server.jobs = [job]))
+    // The pauses of curl double
+    for (let pauseMs = 1_000; (outcomes.at(-1) ?? 'UNAVAILABLE') === 'UNAVAILABLE'; pauseMs *= 2) {
+      report()
+      await clock.advance(8_000 + pauseMs)
+    }
+    expect(outcomes).toEqual(['UNAVAILABLE', 'UNAVAILABLE', ...last])
+  },
+)
