@@ -17,7 +17,7 @@ import { Cancel } from '../../src/core/base/cancel.ts'
 import { messageOf } from '../../src/core/base/errors.ts'
 import type { Labels } from '../../src/core/model/labels.ts'
 import type { TargetGroup } from '../../src/core/model/target-group.ts'
-import type { CronCheck } from '../../src/ingest/checks/definition.ts'
+import { cronJobsByName, type CronCheck } from '../../src/ingest/checks/definition.ts'
 import { labelOfInterval } from '../../src/ingest/scrape/metrics.ts'
 import type { JobDependencies, ScrapeDependencies } from '../../src/ingest/scrape/dependencies.ts'
 import { TargetScrape } from '../../src/ingest/scrape/target-scrape.ts'
@@ -195,7 +195,7 @@ export class ScrapePool {
     this.#relabelled = relabelled
     this.#slotDeps.onSynced?.()
     const cronJobs = relabelled.flatMap((group) => group.cronJobs)
-    this.#cronJobs = Map.groupBy(cronJobs, ({ name }) => name)
+    this.#cronJobs = cronJobsByName(cronJobs)
     for (const running of this.#active.values()) running.isDiscovered = false
 
     const totalTargets = this.#relabelled.reduce((sum, { targetCount }) => sum + targetCount, 0)

@@ -10,7 +10,7 @@ import { PromhiveError } from '../core/base/errors.ts'
 import type { Logger } from '../core/base/logger.ts'
 import type { Clock } from '../core/ports/clock.ts'
 import type { Disk } from '../core/ports/disk.ts'
-import { CronJobs } from '../ingest/checks/cron-jobs.ts'
+import { CronJobs, versionOf } from '../ingest/checks/cron-jobs.ts'
 import { hashCronToken } from '../ingest/checks/cron-token.ts'
 import type { CronCheck } from '../ingest/checks/definition.ts'
 import type { CheckResult } from '../ingest/checks/result.ts'
@@ -24,7 +24,7 @@ export type CronStoreDependencies = Readonly<{
   isInHive: boolean
   /** Knows when the server was down. It is created after this store, whose records it carries. */
   ruleStore: () => Pick<DurableRuleStore, 'uptime' | 'isWorking' | 'minoritySinceMs' | 'isMember' | 'whenCurrent'>
-  /** The cron jobs of this name in the configuration, whichever node checks them. */
+  /** The cron jobs that have or had this name in the configuration, whichever node checks them. */
   jobsNamed: (name: string) => readonly CronCheck[]
   /** False while the server starts or stops, when `jobsNamed` may lack jobs. */
   knowsJobs: () => boolean
@@ -141,12 +141,15 @@ export class CronStore implements SharedState {
   async judge(job: CronCheck): Promise<CheckResult> {
     // After a start or a freeze, other nodes may have reports that this one lacks
     await this.#deps.ruleStore().whenCurrent()
+    // If a job is listed twice with different times, its two checks must not take each other for changes
+    const firstListed = this.#deps.jobsNamed(job.name).find(({ tokenHash }) => tokenHash === job.tokenHash)
+    this.jobs.noteTiming(firstListed ?? job)
     return this.jobs.judge(job)
   }
 
   /** The records that have changed since this time, by default all. */
   encode(sinceMs = -Infinity): Uint8Array {
-    const records = this.jobs.records.filter((record) => (record.lastReport?.version ?? record.sinceMs) >= sinceMs)
+    const records = this.jobs.records.filter((record) => versionOf(record) >= sinceMs)
     return Buffer.concat(records.map(encodeCronRecord))
   }
 

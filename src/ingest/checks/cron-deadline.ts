@@ -15,7 +15,8 @@ export type Downtime = Readonly<{ startMs: number; endMs: number }>
 /** `mayBeLost`: the server was down for longer than the job's command retries, while its report was expected. */
 export type CronDeadline = Readonly<{ deadlineMs: number; mayBeLost: boolean }>
 /**
- * A job's last report. Without one, the time since which the job is checked: a report is then expected at any time.
+ * A job's last report. Otherwise the time since which the job is checked, or has its present schedule: a report is then
+ * expected at any time.
  */
 export type WaitStart = Readonly<{ atMs: number; isReport: boolean }>
 

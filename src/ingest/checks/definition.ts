@@ -25,10 +25,11 @@ export const optionLabels = {
   secretFile: '__promhive_check_secret_file__',
   every: '__promhive_check_every__',
   schedule: '__promhive_check_schedule__',
-  // Release 0.11 refuses unknown labels with the prefix of the others, and can check a job with `every` without this one
-  timezone: '__promhive_timezone__',
   grace: '__promhive_check_grace__',
   tokenHash: '__promhive_check_token_sha256__',
+  // Release 0.11 refuses unknown labels with the prefix above, and can check a job without these
+  timezone: '__promhive_timezone__',
+  formerNames: '__promhive_former_cron_names__',
 } as const
 export type CheckOption = keyof typeof optionLabels
 /** The options of a check as text. An empty one counts as absent, as a label does. */
@@ -39,7 +40,7 @@ export const optionsByKind: Readonly<Record<CheckKind, readonly CheckOption[]>> 
   tcp: [],
   tls: ['insecure'],
   ping: [],
-  cron: ['every', 'schedule', 'timezone', 'grace', 'tokenHash'],
+  cron: ['every', 'schedule', 'timezone', 'grace', 'tokenHash', 'formerNames'],
 }
 
 export type HttpCheck = Readonly<{
@@ -61,6 +62,8 @@ export type CronCheck = Readonly<{
   kind: 'cron'
   address: string
   name: string
+  /** Its earlier names, the oldest first. Its crontab may still report to any of them. */
+  formerNames: readonly string[]
   timing: CronTiming
   graceMs: number
   /** The SHA-256 of the job's token. The token itself is stored nowhere. */
@@ -127,7 +130,12 @@ export function checkOfLabels(labels: Labels): Result<Check> | null {
 /** The inverse of `parseCheck`, together with the check's address. Options that are not set are left out. */
 export function optionsOfCheck(check: Check): CheckOptions {
   if (check.kind === 'cron')
-    return { ...optionsOfTiming(check.timing), grace: printDuration(check.graceMs), tokenHash: check.tokenHash }
+    return {
+      ...optionsOfTiming(check.timing),
+      grace: printDuration(check.graceMs),
+      tokenHash: check.tokenHash,
+      ...(check.formerNames.length > 0 && { formerNames: check.formerNames.join(',') }),
+    }
   return {
     ...(check.kind === 'http' && check.keyword !== '' && { keyword: check.keyword }),
     ...(check.kind === 'http' && check.statuses.length > 0 && { status: check.statuses.join(',') }),
@@ -142,6 +150,23 @@ export function labelsOfCheck(check: Check): Record<string, string> {
   const labels: Record<string, string> = { [checkLabel]: 'true' }
   for (const option of allOptions) if (options[option] !== undefined) labels[optionLabels[option]] = options[option]
   return labels
+}
+
+/** The labels with which a cron job keeps its token and its reports when it is saved again at this address. */
+export function keptCronLabels(old: CronCheck, address: string): Record<string, string> {
+  const formerNames = address === old.address ? old.formerNames : [...new Set([...old.formerNames, old.name])]
+  return {
+    [optionLabels.tokenHash]: old.tokenHash,
+    ...(formerNames.length > 0 && { [optionLabels.formerNames]: formerNames.join(',') }),
+  }
+}
+
+/** Lists each job under its name and its former ones. */
+export function cronJobsByName(jobs: readonly CronCheck[]): ReadonlyMap<string, readonly CronCheck[]> {
+  const byName = new Map<string, CronCheck[]>()
+  for (const job of jobs)
+    for (const name of new Set([job.name, ...job.formerNames])) byName.getOrInsert(name, []).push(job)
+  return byName
 }
 
 const allOptions = Object.keys(optionLabels) as readonly CheckOption[]
@@ -190,7 +215,17 @@ function parseCronCheck(name: string, options: CheckOptions): Result<Check> {
 
   if (!/^[\da-f]{64}$/.test(tokenHash))
     return failure(`the label ${optionLabels.tokenHash} must be the SHA-256 of the job's token, in lower-case hex`)
-  return success({ kind: 'cron', address: `cron://${name}`, name, timing, graceMs: parsedGrace.ms, tokenHash })
+
+  const formerNames = options.formerNames ? options.formerNames.split(',') : []
+  return success({
+    kind: 'cron',
+    address: `cron://${name}`,
+    name,
+    formerNames,
+    timing,
+    graceMs: parsedGrace.ms,
+    tokenHash,
+  })
 }
 
 /** A name or an IP address, as a URL has it. It cannot begin with a dash, and so cannot pass for a program's option. */

@@ -326,7 +326,7 @@ describe('in a hive', () => {
     const hive = hiveOf()
     const [here] = await hive.start()
     const job = parseCheck('cron://sync', { every: '30s', grace: '30s', tokenHash: 'a'.repeat(64) }).value
-    const cron = new CronStore({ ...here, ruleStore: () => here.store })
+    const cron = new CronStore({ ...here, ruleStore: () => here.store, jobsNamed: () => [job] })
     cron.jobs.report(job, 0)
 
     hive.isCut = cutSeconds > 0

@@ -139,3 +139,41 @@ it.each([
   node.partitionedSinceMs = sinceHour * hourMs
   expect(node.at(hour).judge(job).state).toBe(state)
 })
+
+const scheduled = (schedule: string, timezone = 'UTC') =>
+  parseCheck('cron://backup', { schedule, timezone, grace: '1h', tokenHash: job.tokenHash }).value
+const everyHour = parseCheck('cron://backup', { every: '1h', grace: '1h', tokenHash: job.tokenHash }).value
+
+function deadlineHour(jobs: CronJobs, check): number {
+  jobs.noteTiming(check)
+  return new Map(jobs.judge(check).metrics).get(checkMetrics.deadline) / 3_600
+}
+
+// prettier-ignore
+it.each([
+  ['a shorter interval', job, everyHour, 20, 22],
+  ['a schedule whose run has passed', job, scheduled('0 10 * * *'), 20, 35],
+  ['another time zone', scheduled('0 4 * * *'), scheduled('0 4 * * *', 'America/New_York'), 20, 34],
+  ['another grace', job, { ...job, graceMs: hourMs }, 20, 29],
+  ['a time zone for its interval', job, { ...job, timing: { ...job.timing, timezone: 'UTC' } }, 20, 30],
+  ['a schedule, while it is late', job, scheduled('0 10 * * *'), 31, 11],
+])('has the deadline of a job that has reported at hour 4, and gets %s', (_, before, after, changeHour, hour) => {
+  const [node, other] = [nodeOf(), nodeOf()]
+  node.at(0).noteTiming(before)
+  node.at(4).report(before, 0)
+  expect(deadlineHour(node.at(changeHour), after)).toBe(hour)
+
+  for (const record of node.published.toReversed()) other.jobs.merge(record)
+  expect(deadlineHour(other.at(changeHour + 0.5), after), 'on another node, or after a restart').toBe(hour)
+})
+
+it('keeps its failure through a change of its times, and counts from the next report', () => {
+  const { at } = nodeOf()
+  at(0).noteTiming(job)
+  at(4).report(job, 3)
+  at(20).noteTiming(everyHour)
+  expect(at(20).judge(everyHour).cause).toBe('exit code 3')
+
+  at(21).report(everyHour, 0)
+  expect(deadlineHour(at(21), everyHour)).toBe(23)
+})
