@@ -34,7 +34,7 @@ export async function list(directory: string | undefined, io: ToolIo): Promise<v
 
 /** The flags of `promhive add` for the check. */
 function describeOptions(check: Check): string {
-  const { tokenHash: _, insecure, secretFile, ...options } = optionsOfCheck(check)
+  const { tokenHash: _, formerNames: _formerNames, insecure, secretFile, ...options } = optionsOfCheck(check)
   const flags = Object.entries(options).map(([name, value = '']) => `--${name}=${shellWord(value)}`)
   if (insecure !== undefined) flags.push('--insecure')
   if (secretFile !== undefined) flags.push('(with secrets)')

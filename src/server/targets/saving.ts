@@ -3,7 +3,7 @@ import { nodeLabelName } from '../../../cluster/placement/work-item.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { labelPairs } from '../../core/model/labels.ts'
 import { newCronToken } from '../../ingest/checks/cron-token.ts'
-import { checkLabel, optionLabels } from '../../ingest/checks/definition.ts'
+import { checkLabel, keptCronLabels, optionLabels } from '../../ingest/checks/definition.ts'
 import { unsetTokenHash } from './argument.ts'
 import { planSetup } from './check-setup.ts'
 import { inSlices, type TargetContext } from './context.ts'
@@ -104,7 +104,8 @@ function inPlaceOf(old: FileTarget, target: TriedTarget, { renewsToken = false }
   if (old.node !== null && (hasSameAddress || nodeLabelName in labels)) labels[nodeLabelName] = old.node
   else if (hasSameAddress) delete labels[nodeLabelName]
 
-  if (old.check?.kind === 'cron' && hasSameAddress && !renewsToken) labels[optionLabels.tokenHash] = old.check.tokenHash
+  if (old.check?.kind === 'cron' && optionLabels.tokenHash in labels && !renewsToken)
+    Object.assign(labels, keptCronLabels(old.check, target.address))
   return { ...target, labels }
 }
 

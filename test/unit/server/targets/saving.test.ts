@@ -111,3 +111,16 @@ it.each([
   expect(line.split(' YOUR-COMMAND')[0]).toBe(schedule)
   expect(line).toContain('a\\%20b')
 })
+
+it('keeps the token of a cron job at a new address, and records the old name', async () => {
+  const home = setUp()
+  await home.add('cron://backup', { every: day, name: 'db' })
+  const [{ __promhive_check_token_sha256__ }] = home.labels()
+
+  expect(await home.add('cron://nightly', { every: day, name: 'db', replace: true })).not.toContain('token=')
+  await home.add('cron://dump', { every: day, name: 'db', replace: true })
+  expect(home.labels()).toMatchObject([
+    { __promhive_check_token_sha256__, __promhive_former_cron_names__: 'backup,nightly' },
+  ])
+  expect(await home.list()).not.toContain('nightly')
+})
