@@ -597,6 +597,7 @@ export class HiveWorld {
       sockets: this.wire.sockets(name),
       keys: { sign: unused, token: unused, newPair: unused, certificate: unused },
       programs: { run: unused },
+      prober: { lookUp: unused, connect: unused, get: unused },
       watcher: { watch: () => ({ close: () => {} }) },
       environment: {},
       openLineFile: () => ({ write: () => {}, close: async () => {} }),

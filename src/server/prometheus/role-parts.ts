@@ -99,7 +99,7 @@ export type RolePorts = Readonly<{
   watcher: Watcher
   environment: DiscoveryPorts['environment']
   programs: Programs
-  /** Default, as in simulations: the scrapes of checks fail. */
+  /** Default: the scrapes of checks fail. */
   prober?: Prober
   openLineFile: OpenLineFile
   hostname: string

@@ -54,6 +54,8 @@ export type SiteOptions = {
   hosts: Record<string, () => string | null>
   /** Further jobs, each with one host of its name. */
   jobs?: Record<string, Job>
+  /** Further entries of `scrape_configs`, as they are. */
+  scrapeConfigs?: object[]
   rules: RuleFiles
   seed?: number
   /** Replaces settings of the hive, such as its numbers of shards and replicas. */
@@ -145,7 +147,7 @@ export class Site {
   }
 
   #configurationOf(rules: RuleFiles) {
-    const { isHive, isSeparate, hosts, jobs = {}, intervalMs = 15_000 } = this.#options
+    const { isHive, isSeparate, hosts, jobs = {}, scrapeConfigs = [], intervalMs = 15_000 } = this.#options
     const main = {
       global: { scrape_interval: `${intervalMs}ms`, scrape_timeout: '2s', evaluation_interval: `${intervalMs}ms` },
       rule_files: Object.keys(rules),
@@ -157,6 +159,7 @@ export class Site {
           honor_labels: true,
           static_configs: [{ targets: [`${name}:80`] }],
         })),
+        ...scrapeConfigs,
       ],
       ...(isSeparate && {
         alerting: { alertmanagers: [{ static_configs: [{ targets: [`${separateAlertmanager}:9093`] }] }] },
