@@ -211,6 +211,10 @@ export class EmbeddedPeer implements Peer {
     return this.#lastHold?.startMs
   }
 
+  get reconnectedMs(): number | undefined {
+    return this.#hivePeer?.reconnectedMs
+  }
+
   /** Whether the hold after the last partition still lasts. */
   get isRejoining(): boolean {
     return this.#lastHold !== this.#endedHold

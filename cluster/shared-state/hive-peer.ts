@@ -67,6 +67,8 @@ const closeMsMax = 2_000
 
 export class HivePeer {
   readonly name: string
+  /** When state last arrived from a node whose link was not up, on the monotonic clock. */
+  reconnectedMs = -Infinity
   readonly #hive: GossipHive
   readonly #clock: Clock
   readonly #states: readonly SharedState[]
@@ -286,6 +288,7 @@ export class HivePeer {
   #merge(from: NodeId, parts: readonly StatePart[]): void {
     const sender = nodeOf(this.#hive.membership.table, from)
     if (this.#isClosed || sender === undefined || hasLeft(sender)) return
+    if (parts.length > 0 && this.#links.get(from)?.state !== 'up') this.reconnectedMs = this.#clock.monotonicMs()
 
     // The sender pushes its changes to every node itself
     const passOn = false

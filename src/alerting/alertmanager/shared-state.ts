@@ -143,6 +143,8 @@ export interface Peer {
   readonly rejoinedMs?: number | undefined
   /** Whether the peer is settling after such a return. */
   readonly isRejoining?: boolean
+  /** When this node last got state from a node that it had no contact with, on the monotonic clock. */
+  readonly reconnectedMs?: number | undefined
   /** Announces to the other peers that this one leaves, and closes. */
   close(): Promise<void>
 }

@@ -64,6 +64,7 @@ export type PipelineDependencies = Readonly<{
     | 'isWaitingInMinority'
     | 'rejoinedMs'
     | 'isRejoining'
+    | 'reconnectedMs'
     | 'isLeaving'
     | 'isOutsideHive'
   >

@@ -9,7 +9,7 @@
 // says that this node reaches no other node, and `isRejoining` that it has just returned and is fetching the hive's
 // state.
 import { momentOf } from '../../../core/model/moment.ts'
-import { isResolved, type Alert } from '../alerts/alert.ts'
+import { isResolved, type Alert, type AlertIdentity } from '../alerts/alert.ts'
 import type { AlertGroup } from '../routing/alert-group.ts'
 import type { PipelineDependencies } from './dependencies.ts'
 import type { GroupSnapshot } from './group-snapshot.ts'
@@ -18,7 +18,7 @@ export class DueAlerts {
   readonly #peer: PipelineDependencies['peer']
   readonly #group: AlertGroup
   /** The alerts that were firing and not muted, by the key of their identity. */
-  readonly #firing: ReadonlyMap<string, Alert>
+  readonly #firing: Map<string, Alert>
   /** Whether this node was cut off or rejoining when the flush began. */
   readonly #wasPartitioned: boolean
   /** The peer's value when the flush began. It changes whenever the node returns from a partition. */
@@ -31,6 +31,11 @@ export class DueAlerts {
     this.#firing = new Map(firing.map((alert) => [alert.identity.key, alert]))
     this.#wasPartitioned = peer.isCutOff === true || peer.isRejoining === true
     this.#rejoinedMs = peer.rejoinedMs
+  }
+
+  /** For alerts that turn out to have been paged already. */
+  remove(alerts: readonly AlertIdentity[]): void {
+    for (const { key } of alerts) this.#firing.delete(key)
   }
 
   /** The due alerts, all as firing, by the key of their identity. Empty without a partition. */

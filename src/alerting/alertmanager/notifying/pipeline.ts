@@ -19,6 +19,7 @@ import { alertResolved, inhibitionMutedAlert, silenceMutedAlert } from '../event
 import type { Receiver } from '../notification.ts'
 import { muteEnds, type MuteEnds } from '../muting/mute-ends.ts'
 import type { AlertGroup } from '../routing/alert-group.ts'
+import { disputedAlerts, disputeMsMax } from './disputed.ts'
 import { DueAlerts } from './due-alerts.ts'
 import { Ending } from './ending.ts'
 import { snapshotOf, mutedHashes, timeMute, type GroupSnapshot, type Muting } from './group-snapshot.ts'
@@ -146,6 +147,13 @@ export class Pipeline {
       if (this.#ending.isStopping) return
     }
 
+    const disputeEndMs = this.#deps.clock.monotonicMs() + disputeMsMax
+    while (this.#awaitsAgreement(group, disputeEndMs, due)) {
+      await this.#ending.sleep(confirmationPollMs)
+      await this.#ending.waitUnlessStopped(peer.settled)
+      if (this.#ending.isStopping) return
+    }
+
     if (peer.isCutOff === true) due ??= this.#dueAlerts(group)
     const first = this.#takeSnapshot(group, due)
     // A partition may also begin during the flush
@@ -229,6 +237,26 @@ export class Pipeline {
     const lastSentMs = entries.reduce((latestMs, { sentAtMs }) => Math.max(latestMs, sentAtMs), -Infinity)
     const missed = resolved.filter(({ identity, endsAt }) => !paged.has(identity.hash) && endsAt.ms > lastSentMs)
     if (missed.length > 0) incidents.missed(group, missed)
+  }
+
+  /**
+   * Whether the group must wait, after a partition, for alerts that the other side has resolved (disputed.ts). Records
+   * the wait as a decision.
+   * @param endMs bounds the wait even if nodes keep reconnecting, on the monotonic clock.
+   */
+  #awaitsAgreement(group: AlertGroup, endMs: number, due: DueAlerts | undefined): boolean {
+    const { clock, decisions, peer } = this.#deps
+    const { reconnectedMs = -Infinity } = peer
+    if (clock.monotonicMs() >= Math.min(endMs, reconnectedMs + disputeMsMax)) return false
+
+    const entries = this.#receiversOf(group).map((receiver) => this.#log.lookUp(group, receiver))
+    const snapshot = snapshotOf(group, this.#options, clock.nowMs(), clock.monotonicMs(), due?.at(clock.nowMs()))
+    const identities = disputedAlerts(snapshot, entries).map(({ identity }) => identity)
+    if (identities.length === 0) return false
+
+    due?.remove(identities)
+    decisions.note(group.key, 'held', snapshot.atMs, identities, 'resolved on the other side of a partition')
+    return true
   }
 
   #noteHeld(group: AlertGroup, why: string): void {
