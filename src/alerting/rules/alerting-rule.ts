@@ -30,6 +30,7 @@ import { printIsoSeconds } from '../../core/base/time/text.ts'
 import { alertForMs, forAnnotation } from '../../core/model/alerts/hold-duration.ts'
 import { pausedTargetAnnotation } from '../../core/model/alerts/paused-target.ts'
 import type { Removal } from '../../core/model/alerts/removal.ts'
+import { hasOtherProblem } from '../../core/model/alerts/problem.ts'
 import type { Labels } from '../../core/model/labels.ts'
 import { labelPairs, labelsKey, labelValue, metricNameLabel, withLabel } from '../../core/model/labels.ts'
 import { metadataLabels } from '../../core/model/metadata.ts'
@@ -229,6 +230,7 @@ export class AlertingRule {
       if (existing !== undefined && existing.state !== 'inactive') {
         const wasUnknownWhenSent = existing.seenAtMs < (existing.lastSentAtMs ?? -Infinity)
         if (hasTimedOut(existing, timeMs) || wasUnknownWhenSent) existing.lastSentAtMs = null
+        if (hasOtherProblem(existing.annotations, alert.annotations)) existing.lastSentAtMs = null
 
         const isUnconfirmed =
           evaluation.mayBeOutdated === true && existing.state === 'firing' && isWarmingUp(existing, evaluation)

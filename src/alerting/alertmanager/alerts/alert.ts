@@ -14,8 +14,9 @@ export type Alert = Readonly<{
   /** Do not read this field directly: call `latestStartMs()`. Absent if the sender's update had no start. */
   latestStartMs?: number
   /**
-   * The start that followed a resolution of the alert. It is later than `startsAt` if the other side of a partition has
-   * missed that resolution. Only in an embedded Alertmanager, and only while the alert fires.
+   * The start that followed a resolution of the alert, or the time at which its `problemAnnotation` changed. It is
+   * later than `startsAt` then, and if the other side of a partition has missed that resolution. Only in an embedded
+   * Alertmanager, and only while the alert fires.
    */
   refiredAtMs?: number
   /** The alert is resolved from this time on. */

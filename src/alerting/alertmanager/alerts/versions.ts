@@ -4,6 +4,7 @@
 //
 // Only alerts of the server's own rules have an `origin`; its `seenAtMs` is the last evaluation that returned the
 // alert. `confirmedUntilMs` is the time until which an alert is known to fire. Its `endsAt` can be later.
+import { hasOtherProblem } from '../../../core/model/alerts/problem.ts'
 import { labelsEqual } from '../../../core/model/labels.ts'
 import { confirmedUntilMs, incidentStartMs, isResolved, latestStartMs, type Alert } from './alert.ts'
 
@@ -48,13 +49,16 @@ export function nextVersion(before: Alert | undefined, update: Alert): Alert | n
   // Keep the origin with the newer observation. A node that extends an alert before it has evaluated the rule does not
   // know when the alert was last seen.
   const origin = isOlder ? (before.origin ?? update.origin) : (update.origin ?? before.origin)
-  const refiredAtMs = refiredAfter(before, update)
+  const areBothFiring = !hasEnded(before) && !hasEnded(update)
+  const isNewProblem = areBothFiring && !isOlder && hasOtherProblem(before.annotations, update.annotations)
+  const refiredAtMs = isNewProblem ? update.updatedAtMs : refiredAfter(before, update)
   return {
     ...update,
     version,
     origin,
     confirmedUntilMs: confirmedMs,
     ...(refiredAtMs !== undefined && { refiredAtMs }),
+    ...(isNewProblem && { latestStartMs: update.updatedAtMs }),
   }
 }
 

@@ -7,7 +7,9 @@
 //
 // Alerts are identified by hashes of their labels, as in the log. A snapshot's `notifiable` alerts are those that
 // nothing mutes. A user can acknowledge an alert, which silences it until it resolves.
-import { isHeld, isResolved } from '../alerts/alert.ts'
+import { problemAnnotation } from '../../../core/model/alerts/problem.ts'
+import { labelValue } from '../../../core/model/labels.ts'
+import { isHeld, isResolved, type Alert } from '../alerts/alert.ts'
 import type { NotificationReason } from '../notification.ts'
 import type { GroupSnapshot } from './group-snapshot.ts'
 import { reasonToNotify, type LastNotification } from './reason.ts'
@@ -108,6 +110,10 @@ function reasonToSend(
   // new incident must page.
   if (entry !== null && entry.sentAtMs < snapshot.refiredAtMs) return 'new alerts added'
 
+  // Likewise for an alert that has another problem since
+  if (entry !== null && notifiable.some((alert) => hasNewProblem(alert, entry.sentAtMs, atMs)))
+    return 'new alerts added'
+
   // After a partition, a peer that lacked an alert may have replaced the log entry that listed it as firing. The
   // receiver still needs the resolution of that alert.
   const resolution = firing.length === 0 ? 'all alerts resolved' : 'some alerts resolved'
@@ -121,6 +127,13 @@ function reasonToSend(
     if (resolved.some((hash) => unsure.firing.has(hash))) return resolution
   }
   return repeatsOnlyHeld ? 'held' : 'none'
+}
+
+/** A time in the future is ignored: every notification would be older than it, so each flush would page again. */
+function hasNewProblem(alert: Alert, sinceMs: number, nowMs: number): boolean {
+  const { refiredAtMs = -Infinity, annotations } = alert
+  const isRecent = sinceMs < refiredAtMs && refiredAtMs <= nowMs
+  return isRecent && !isResolved(alert, nowMs) && labelValue(annotations, problemAnnotation) !== ''
 }
 
 /** Whether a later notification has replaced the one whose response was lost. */
