@@ -1,6 +1,7 @@
 // The built-in rules for checks, and for the probes of a blackbox exporter.
 import { causeTemplate, causeTemplateOr, checkMetrics, type CheckKind } from '../../../protocols/http/checks.ts'
 import { minuteMs } from '../../core/base/time/units.ts'
+import { problemAnnotation } from '../../core/model/alerts/problem.ts'
 import { sitesJob } from '../init-layout.ts'
 import type { BuiltInRule, RuleSettings } from './rule.ts'
 
@@ -87,7 +88,7 @@ export function siteRules({ downAfterMs, jobs }: RuleSettings): BuiltInRule[] {
 
 function failedCheck(
   kinds: readonly CheckKind[],
-  rule: Pick<BuiltInRule, 'name' | 'forMs' | 'keepFiringForMs' | 'summary' | 'runbook'>,
+  rule: Pick<BuiltInRule, 'name' | 'forMs' | 'keepFiringForMs' | 'summary' | 'runbook' | 'annotations'>,
 ): BuiltInRule {
   const matcher = `kind${kinds.length === 1 ? '=' : '=~'}"${kinds.join('|')}"`
   return {
@@ -123,6 +124,12 @@ export function checkRules({ downAfterMs }: RuleSettings): BuiltInRule[] {
       keepFiringForMs: minuteMs,
       summary: `{{ $labels.instance }} has failed${causeTemplate}`,
       runbook: 'runbook-targets#a-cron-job-has-failed',
+      // A frequent job may succeed and then stop before the alert for its failure has resolved
+      annotations: {
+        [problemAnnotation]:
+          `{{ range printf "topk(1, timestamp(${checkMetrics.cause}{job=%q, instance=%q}))" $labels.job $labels.instance | query }}` +
+          '{{ if match "^exit code" .Labels.cause }}failed{{ else }}late{{ end }}{{ end }}',
+      },
     }),
     {
       name: 'CheckCannotRun',
