@@ -127,7 +127,7 @@ it('keeps the deadlines and results of cron jobs through kill -9', async () => {
   const statuses = new Set()
   const reportUntilTaken = async () => statuses.add(await reportCron(server.url, 'failed-again', 1)).has(204)
   ;[server] = await Promise.all([start(), until('a report is taken', reportUntilTaken, waitMs, 5)])
-  expect(statuses).not.toContain(403)
+  expect([...statuses.difference(new Set([204, 503]))]).toEqual([])
   await untilValue(server, `count(timestamp(probe_success) > ${Date.now() / 1000})`, 4)
 
   expect(await server.value(deadline)).toBe(before)

@@ -2,7 +2,7 @@
 // route.
 import { cronReportPath } from '../../../../../protocols/http/checks.ts'
 import { PromhiveError } from '../../../../core/base/errors.ts'
-import { noContent } from '../../edge/envelope.ts'
+import { failure, noContent } from '../../edge/envelope.ts'
 import { badRequest } from '../../edge/form.ts'
 import { readBody } from '../../edge/read-body.ts'
 import type { Route } from '../../edge/routes.ts'
@@ -33,7 +33,14 @@ export function cronRoute({ cron }: Readonly<{ cron: CronBackend }>): Route {
       const exitCode = form.first('exit_code')
       if (!/^-?\d{1,10}$/.test(exitCode)) throw badRequest('exit_code must be a whole number: 0 for success')
 
-      await cron.report(parameters['name']!, form.first('token'), Number(exitCode))
+      try {
+        await cron.report(parameters['name']!, form.first('token'), Number(exitCode))
+      } catch (thrown) {
+        // Like Prometheus, the rest of this API gives such errors the status 500, which suggests a fault
+        const isTemporary = thrown instanceof PromhiveError && thrown.code === 'UNAVAILABLE'
+        if (isTemporary) return failure(503, 'unavailable', thrown.message)
+        throw thrown
+      }
       return noContent
     },
   }
