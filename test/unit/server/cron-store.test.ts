@@ -1,11 +1,11 @@
-// Reports of cron jobs that the server does not know yet.
+// Reports of cron jobs that the server does not know yet, or whose configuration changes.
 import { expect, it } from 'vitest'
 import { silentLogger } from '../../../src/core/base/logger.ts'
 import { seededRng } from '../../../src/core/base/rng.ts'
 import { promisesOnly, simulatedClock } from '../../../src/core/ports/simulated/clock.ts'
 import { simulatedDisk } from '../../../src/core/ports/simulated/disk.ts'
 import { hashCronToken } from '../../../src/ingest/checks/cron-token.ts'
-import { parseCheck } from '../../../src/ingest/checks/definition.ts'
+import { cronJobsByName, parseCheck } from '../../../src/ingest/checks/definition.ts'
 import { CronStore } from '../../../src/server/cron-store.ts'
 
 const job = parseCheck('cron://backup', { every: '1d', tokenHash: hashCronToken('token') }).value
@@ -19,8 +19,14 @@ function setUp({ isInHive = false } = {}) {
     logger: silentLogger,
     dataDirectory: '/data',
     isInHive,
-    ruleStore: () => ({ isMember: true }),
-    jobsNamed: () => server.jobs,
+    ruleStore: () => ({
+      isMember: true,
+      isWorking: true,
+      minoritySinceMs: null,
+      uptime: { downtimes: () => [] },
+      whenCurrent() {},
+    }),
+    jobsNamed: (name) => cronJobsByName(server.jobs).get(name) ?? [],
     knowsJobs: () => server.knowsJobs,
   })
   const outcomes: string[] = []
@@ -78,3 +84,27 @@ it.each([
     expect(outcomes).toEqual(['UNAVAILABLE', 'UNAVAILABLE', ...last])
   },
 )
+
+it('keeps the failure of a renamed job, and takes reports to its old name', async () => {
+  const { clock, server, store, report } = setUp()
+  server.jobs = [job]
+  report()
+  await clock.advance(1_000)
+
+  const renamed = parseCheck('cron://nightly', { every: '1d', tokenHash: job.tokenHash, formerNames: 'backup' }).value
+  server.jobs = [renamed]
+  expect(await store.judge(renamed)).toMatchObject({ cause: 'exit code 3' })
+  await Promise.all([store.report('backup', 'token', 0), clock.advance(1_000)])
+  expect(await store.judge(renamed)).toMatchObject({ state: 'up' })
+})
+
+it('finds a job late that is listed twice with different times', async () => {
+  const { clock, server, store } = setUp()
+  server.jobs = ['1m', '2m'].map((every) => parseCheck('cron://backup', { every, tokenHash: job.tokenHash }).value)
+  let results
+  for (let scrapes = 0; scrapes < 16; scrapes++) {
+    results = await Promise.all(server.jobs.map((listed) => store.judge(listed)))
+    await clock.advance(15_000)
+  }
+  expect(results).toMatchObject([{ state: 'down' }, { state: 'down' }])
+})
