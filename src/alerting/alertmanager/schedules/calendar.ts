@@ -1,6 +1,6 @@
-// Calculates the windows in which a recurring silence mutes, from its cron expression and its time zone. The cron library
-// knows only the runtime's time zones, so it is given wall times (local clock readings, written as UTC), and the zone
-// is applied here.
+// Calculates the windows in which a recurring silence mutes, from its cron expression and its time zone. The cron
+// library knows only the runtime's time zones, so it is given wall times (local clock readings, written as UTC), and
+// the zone is applied here.
 //
 // When summer time begins, a start in the missing hour moves to the end of that hour. When it ends, a start in the
 // repeated hour counts only the first time. Expressions with `*` or a step in the minute or hour follow the clock

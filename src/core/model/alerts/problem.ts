@@ -1,5 +1,6 @@
-// One alert may stand for several problems, such as a cron job that has failed, and later is overdue. A label would make
-// each a separate alert. An annotation keeps the alert, but an Alertmanager does not notify when annotations change.
+// One alert may stand for several problems, such as a cron job that has failed, and later is overdue. A label would
+// make each a separate alert. An annotation keeps the alert, but an Alertmanager does not notify when annotations
+// change.
 import { labelValue, type Labels } from '../labels.ts'
 
 /** Names an alert's problem. When it changes, the embedded Alertmanager notifies again, and ends an acknowledgement. */

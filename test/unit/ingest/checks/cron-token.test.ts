@@ -1,4 +1,5 @@
-// The retries of a job's command, in a real shell. Its `curl` ends with the given exit codes, and `sleep` takes no time.
+// The retries of a job's command, in a real shell. Its `curl` ends with the given exit codes, and `sleep` takes no
+// time.
 import { spawnSync } from 'node:child_process'
 import { mkdtempDisposableSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
