@@ -45,6 +45,7 @@ import { Machine, type Connection } from './machine.ts'
 import { honest, type Mistake } from './mistakes.ts'
 import { oldOffsets, oldSequences } from './old-counters.ts'
 import { smallWorld } from './small-storage.ts'
+import { idlePorts, unused } from './idle-ports.ts'
 import type { HiveWorldOptions, MachinePorts, NodeLinks } from './world-options.ts'
 
 /** A group of targets in a response of HTTP service discovery. */
@@ -86,11 +87,6 @@ const maintainEveryMs = 60_000
 const startWallMs = 1_700_000_000_000
 const ampleDiskBytes = 2 ** 40
 const coresPerMachine = 1
-
-/** Stands in for the functions of ports that no simulated configuration uses. */
-const unused = (): never => {
-  throw new Error('BUG: nothing is configured that needs this')
-}
 
 function keepMaintained(storage: Storage, { clock, logger }: MachinePorts): void {
   const maintain = (): void => {
@@ -593,14 +589,8 @@ export class HiveWorld {
   ): Omit<RolePorts, keyof MachinePorts | 'hive' | 'hostname'> {
     return {
       metrics: new MetricsRegistry(),
-      resolver: { resolve: async () => [] },
       sockets: this.wire.sockets(name),
-      keys: { sign: unused, token: unused, newPair: unused, certificate: unused },
-      programs: { run: unused },
-      prober: { lookUp: unused, connect: unused, get: unused },
-      watcher: { watch: () => ({ close: () => {} }) },
-      environment: {},
-      openLineFile: () => ({ write: () => {}, close: async () => {} }),
+      ...idlePorts,
       ownAlertmanager: alertmanager?.own ?? null,
     }
   }
