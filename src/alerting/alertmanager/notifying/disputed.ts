@@ -5,8 +5,10 @@
 //                                                  the partition ends
 //
 // The side that has missed the recovery keeps confirming the alert, so its version wins, and would page again until the
-// rule has seen the merged state. Only an alert that began before that resolution waits, and it pages again if it still
-// fires afterwards.
+// rule has seen the merged state. An alert waits only if its rule asks for that, and if it began before the resolution.
+// It pages again if it still fires afterwards.
+import { trustsResolutionAnnotation } from '../../../core/model/alerts/trusted-resolution.ts'
+import { labelValue } from '../../../core/model/labels.ts'
 import { incidentStartMs, isResolved, type Alert } from '../alerts/alert.ts'
 import type { GroupSnapshot } from './group-snapshot.ts'
 import { openHashes, type LastNotification } from './reason.ts'
@@ -29,9 +31,8 @@ export function disputedAlerts(
   }))
   const isNotified = (alert: Alert): boolean =>
     lastSent.every(({ firing, sentAtMs }) => firing.has(alert.identity.hash) && incidentStartMs(alert) <= sentAtMs)
-  // Only alerts of the server's own rules have an origin
   const isDisputed = (alert: Alert): boolean =>
-    alert.origin !== undefined &&
+    labelValue(alert.annotations, trustsResolutionAnnotation) === 'true' &&
     lastSent.every(({ resolved, sentAtMs }) => resolved.has(alert.identity.hash) && incidentStartMs(alert) < sentAtMs)
 
   const unnotified = notifiable.filter((alert) => !isResolved(alert, atMs) && !isNotified(alert))
