@@ -2,6 +2,7 @@
 import { causeTemplate, causeTemplateOr, checkMetrics, type CheckKind } from '../../../protocols/http/checks.ts'
 import { minuteMs } from '../../core/base/time/units.ts'
 import { problemAnnotation } from '../../core/model/alerts/problem.ts'
+import { trustsResolutionAnnotation } from '../../core/model/alerts/trusted-resolution.ts'
 import { sitesJob } from '../init-layout.ts'
 import type { BuiltInRule, RuleSettings } from './rule.ts'
 
@@ -129,6 +130,7 @@ export function checkRules({ downAfterMs }: RuleSettings): BuiltInRule[] {
         [problemAnnotation]:
           `{{ range printf "topk(1, timestamp(${checkMetrics.cause}{job=%q, instance=%q}))" $labels.job $labels.instance | query }}` +
           '{{ if match "^exit code" .Labels.cause }}failed{{ else }}late{{ end }}{{ end }}',
+        [trustsResolutionAnnotation]: 'true',
       },
     }),
     {
