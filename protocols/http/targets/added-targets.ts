@@ -1,4 +1,5 @@
 // The API with which administrators add machines and checks, as `promhive add` does.
+import type { MonitoringSettings } from './target-settings.ts'
 
 export const addedTargetsPath = 'api/promhive/added_targets'
 
@@ -6,13 +7,17 @@ export const addedTargetsPath = 'api/promhive/added_targets'
 export type AddedKind = 'machine' | 'exporter' | 'site' | 'tcp' | 'tls' | 'ping' | 'cron'
 
 /** The argument and the flags of `promhive add`. An empty text counts as absent. */
-export type TargetSettings = Readonly<{
+export type TargetSettings = TargetOptions & MonitoringSettings
+
+type TargetOptions = Readonly<{
   /** A host, the address of an exporter, or a URL with the scheme http, https, tcp, tls, ping or cron. */
   target: string
   /** Shown on pages and in notifications, instead of the host or URL. */
   name?: string
   /** The label `job`, except for a site. */
   job?: string
+  /** The label `machine`, or `none`. Default: that of the host, or in a change, the present one. */
+  machine?: string
   /** Text that the page of a site must contain. */
   keyword?: string
   /** The HTTP status of a site, or several with commas between them. Default: any from 200 to 299. */
@@ -21,6 +26,10 @@ export type TargetSettings = Readonly<{
   insecure?: boolean
   /** How often a cron job runs, such as `1d`. */
   every?: string
+  /** When it runs, in place of `every`: the expression from its crontab, such as `0 4 * * 1-5`. */
+  schedule?: string
+  /** The time zone of its machine, such as `Europe/Berlin`. Default: the server's. */
+  timezone?: string
   /** How late a cron job may be. */
   grace?: string
 }>
@@ -32,6 +41,8 @@ export type AddedTarget = Readonly<{
   kind: AddedKind
   /** The label `instance`. */
   instance: string
+  /** The label `machine`; null if it has none. */
+  machine: string | null
   /** The node of a hive to which a loopback address refers; otherwise null. */
   node: string | null
   settings: TargetSettings

@@ -4,11 +4,13 @@ import { isLoopbackUrl } from '../../core/model/net/url.ts'
 import { findFlagValue } from '../../config/flag-parser.ts'
 import type { CronCheck } from '../../ingest/checks/definition.ts'
 import {
-  changeTarget,
+  changeTargets,
   crontabLine,
+  hostOf,
   listTargets,
   removeTarget,
   saveTarget,
+  tryMachineChange,
   tryTarget,
 } from '../../server/targets/mod.ts'
 import type { SavedTarget, SetupChange, TargetContext, TargetRequest, Trial } from '../../server/targets/mod.ts'
@@ -46,7 +48,11 @@ export async function add(target: string, flags: AddFlags, io: ToolIo): Promise<
   const durations = { ...(every !== undefined && { everyMs: every }), ...(grace !== undefined && { graceMs: grace }) }
   const headers = await readLogin({ user, passwordFile, headersFile }, io)
 
-  const trial = await tryTarget({ target, ...options, ...durations, ...(headers !== null && { headers }) }, context)
+  const request = { target, ...options, ...durations, ...(headers !== null && { headers }) }
+  const ofMachine = replace ? await tryMachineChange(request, context) : []
+  const replacements = ofMachine.length > 0 ? ofMachine : [{ id: null, trial: await tryTarget(request, context) }]
+  const trials = replacements.map((replacement) => replacement.trial)
+  const trial = trials.find(({ problem }) => problem !== null) ?? trials[0]!
   if (trial.check !== null && installation.flags.includes('--agent'))
     throw new PromhiveError(
       'BAD_REQUEST',
@@ -60,17 +66,20 @@ export async function add(target: string, flags: AddFlags, io: ToolIo): Promise<
 
   // The advice on disks is the same for all machines, so only the first one gets it
   const advises = !(await listTargets(context)).some(({ id, job }) => id !== null && job === 'node')
-  const savedTargets = replace ? [await changeTarget(null, trial, context)] : await saveNew(trial, context)
+  const isWholeMachine = ofMachine.length > 0 && options.ports === undefined
+  const savedTargets = replace
+    ? await changeTargets(replacements, context, { isWholeMachine })
+    : await saveNew(trial, context)
   const setupChanges = savedTargets.flatMap((saved) => saved.setupChanges)
   for (const change of setupChanges) printChange(change, io)
 
-  for (const { instance, file, detail, disks, isNew, notes, cronToken } of savedTargets) {
+  for (const { instance, file, detail, disks, isNew, notes } of savedTargets) {
     const verb = replace ? 'Changed' : 'Added'
     io.print(isNew ? `${verb} ${instance} (${detail}) in ${file}` : `${instance} is already in ${file}`)
     for (const line of [...notes, ...describeDisks(instance, disks ?? null, { advises })]) io.printError(line)
-    if (trial.check?.kind === 'cron') printCrontab(trial.check, cronToken, installation, io)
   }
-  for (const warning of trial.warnings) io.printError(warning)
+  if (trial.check?.kind === 'cron') printCrontab(trial.check, savedTargets[0]!.cronToken, installation, io)
+  for (const warning of new Set(trials.flatMap(({ warnings }) => warnings))) io.printError(warning)
 
   const hasChangedSetup = setupChanges.length > 0
   for (const line of hiveAdvice(installation, hasChangedSetup ? 'configuration' : 'targets')) io.printError(line)
@@ -106,15 +115,14 @@ function printCrontab(check: CronCheck, token: string | null, { flags }: Install
 export async function remove(target: string, directory: string | undefined, io: ToolIo): Promise<void> {
   const installation = findInstallation(directory, io)
   const context = targetContext(installation, io, 'write')
-  const removed = await removeTarget({ target }, context)
+  const { removed, dependents } = await removeTarget({ target }, context)
   for (const { instance, kind } of removed) {
     io.print(`Removed ${instance}`)
     if (kind === 'cron') io.printError('Its reports are refused from now on, so remove the curl from its crontab line.')
   }
+  if (dependents.length > 0) io.printError(`These were behind it, and now page by themselves: ${dependents.join(', ')}`)
 
   // These would page once a retired machine is off
-  const hostOf = (address: string): string | undefined =>
-    URL.parse(address.includes('://') ? address : `//${address}`, 'http://host')?.hostname
   const machines = new Set(removed.filter(({ kind }) => kind === 'exporter').map(({ address }) => hostOf(address)))
   const remaining = (await listTargets(context)).filter(
     ({ kind, address }) =>

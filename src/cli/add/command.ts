@@ -1,7 +1,7 @@
 // The command lines of `promhive add`, `remove` and `list`. Exit codes: 0 success, 1 failure.
-import { Command, InvalidArgumentError, Option } from 'commander'
-import { wellKnownPorts } from '../../server/targets/exporters.ts'
+import { Command, InvalidArgumentError } from 'commander'
 import { readDuration, readPorts } from '../init/flag-values.ts'
+import { onlyOnce } from '../tool/only-once.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
 import type { AddFlags } from './add.ts'
 import { isName } from '../../server/targets/argument.ts'
@@ -23,17 +23,27 @@ const targetCommand = (name: string): Command =>
   )
 
 export function addCommand(io: ToolIo): Command {
-  return targetCommand('add')
+  const command = targetCommand('add')
     .description(
       'Tries the exporters of a machine, a web site, a port or a ping, and adds them or a cron job to the files that the server watches.' +
         "\n\nExamples:\n  promhive add web1.example.org\n  promhive add https://shop.example.org --keyword='Add to cart'\n  promhive add cron://backup --every=1d",
     )
     .option('--name <name>', 'name on pages and in notifications, instead of the host or URL', readName)
     .option('--job <name>', 'label `job` of one exporter or check, but not of a web site', readName)
-    .addOption(
-      new Option('--ports <numbers>', 'ports to look for exporters on, separated by commas')
-        .argParser(readPorts)
-        .default(wellKnownPorts, 'the well-known ones'),
+    .option('--machine <name>', 'machine that the target belongs to, or `none`, default the one with the same host')
+    .option('--behind <name>', 'machine or target without which this one cannot be reached')
+    .option('--down-after <duration>', 'how long the target may fail before it pages, default as for all targets')
+    .option('--interval <duration>', 'how often it is scraped or checked, default as its job')
+    .option('--timeout <duration>', 'how long a scrape or a check may take, default as its job')
+    .option('--severity <severity>', 'of the alert for its failure: critical, warning or info')
+    .option('--slow-above <duration>', 'response time above which a check alerts, such as 500ms')
+    .option('--disk-percent <number>', "how full a machine's disks may be before it alerts")
+    .option('--memory-percent <number>', "how full a machine's memory may be before it alerts")
+    .option('--cpu-percent <number>', "how busy a machine's CPUs may be before it alerts")
+    .option(
+      '--ports <numbers>',
+      'ports to look for exporters on, separated by commas, default the well-known ones',
+      readPorts,
     )
     .option('--keyword <text>', 'text that the page of a web site must contain')
     .option(
@@ -51,28 +61,35 @@ export function addCommand(io: ToolIo): Command {
     .option('--proxy.password-file <path>', "file with the password of the user in the proxy's URL, which is read once")
     .option('--job-credentials', 'send the credentials and headers of the job in prometheus.yml to this host too')
     .option('--every <duration>', 'how often a cron job runs, such as 1d', readCronDuration)
+    .option('--schedule <expression>', 'when a cron job runs, as in its crontab, such as "0 4 * * 1-5"')
+    .option('--timezone <name>', "time zone of a cron job's machine, such as Europe/Berlin, default the server's")
     .option(
       '--grace <duration>',
-      'how late a cron job may be, default a tenth of --every, from 1m to 2h',
+      'how late a cron job may be, from 1m to 2h by default, depending on how often it runs',
       readCronDuration,
     )
-    .option('--replace', 'change the target with this name or address, and keep the token of a cron job')
+    .option('--replace', 'change the target with this name or address, or all exporters of a machine')
     .option('--force', 'add the target even if the check fails')
     .action(async (target: string, flags: AddFlags) => (await import('./add.ts')).add(target, flags, io))
+  return onlyOnce(command, {
+    advice: 'For a second keyword, add a second check with a --name. Statuses and ports are separated by commas.',
+  })
 }
 
 export function removeCommand(io: ToolIo): Command {
-  return targetCommand('remove')
+  const command = targetCommand('remove')
     .description(
       'Stops monitoring what `promhive add` has added. The target may also be given by its name. Stored samples are kept.',
     )
     .action(async (target: string, { directory }: AddFlags) => (await import('./add.ts')).remove(target, directory, io))
+  return onlyOnce(command)
 }
 
 export function listCommand(io: ToolIo): Command {
-  return directoryCommand('list')
+  const command = directoryCommand('list')
     .description('Lists the targets in the files of the configuration. The server need not run.')
     .action(async ({ directory }: AddFlags) => (await import('./list.ts')).list(directory, io))
+  return onlyOnce(command)
 }
 
 export function rulesCommand(io: ToolIo): Command {

@@ -8,7 +8,7 @@ import { nodePrograms } from '../../core/ports/node/programs.ts'
 import { nodeRandom } from '../../core/ports/node/random.ts'
 import type { TargetContext } from '../../server/targets/mod.ts'
 import { sleep, toolPorts, type ToolIo } from '../tool/tool-io.ts'
-import { externalNodeName, type Installation } from './installation.ts'
+import { externalNodeName, lookbackOf, type Installation } from './installation.ts'
 import { serviceGroupId, servicePrograms } from './service-programs.ts'
 
 export function targetContext(installation: Installation, io: ToolIo, access: 'read' | 'write'): TargetContext {
@@ -41,6 +41,7 @@ export function targetContext(installation: Installation, io: ToolIo, access: 'r
     configFile,
     source: { readFile: io.readFile, glob: io.glob, env },
     externalNodeName: externalNodeName(installation),
+    lookbackMs: lookbackOf(installation),
     ...(isService && { serverGroupId: serviceGroupId }),
     onSkippedFile,
     ports: { http: toolPorts.http, clock, random: nodeRandom(), checks: { prober, programs, clock } },

@@ -7,6 +7,7 @@ import { findFlagValue } from '../../config/flag-parser.ts'
 import { serviceDirectory, targetDirectories } from '../../config/init-layout.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { unlessAbsent } from '../../core/base/file-errors.ts'
+import { parseDuration } from '../../core/model/duration.ts'
 import { serviceEnvironment } from '../init/service-environment.ts'
 import { decodeText } from '../../core/base/text-file.ts'
 import { flagsIn, startFile } from '../init/start-file.ts'
@@ -42,6 +43,10 @@ export function findInstallation(given: string | undefined, files: ConfigFiles):
 
   const readStartFile = (): string => unlessAbsent(() => decodeText(readFileSync(join(directory, startFile)))) ?? ''
   return { configFile, isService, flags: isService ? serviceFlags : flagsIn(readStartFile()), serviceVariables }
+}
+
+export function lookbackOf({ flags }: Installation): number {
+  return parseDuration(findFlagValue(flags, 'query.lookback-delta') || '5m').ms
 }
 
 /**

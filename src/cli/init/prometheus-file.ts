@@ -1,5 +1,6 @@
 // The prometheus.yml that `promhive init` writes. Its comments are the first documentation that a new user reads.
 import { printDuration } from '../../core/model/duration.ts'
+import { machineLabel } from '../../core/model/targets/setting-labels.ts'
 import { asListItem, blackboxJobYaml, checksJobYaml, machinesJobYaml } from '../../server/targets/jobs.ts'
 import { pathPrefixOf, reachableAddress } from './addresses.ts'
 import { selfScrapeCredentials } from './password.ts'
@@ -11,7 +12,10 @@ function localJobs({ exporters, machineName, address, alertmanagerAddress, exter
     const targetLine = `  - targets: ['${target}']`
     if (machineName === null) return [targetLine]
     const port = target.split(':').at(-1)
-    return [targetLine, `    labels: { instance: '${machineName}:${port}' }`]
+    const machine = exporters.some((exporter) => exporter.address === target)
+      ? `, ${machineLabel}: '${machineName}'`
+      : ''
+    return [targetLine, `    labels: { instance: '${machineName}:${port}'${machine} }`]
   }
   const jobYaml = (name: string, settings: readonly string[], targets: readonly string[]): string => {
     const lines = [`job_name: ${name}`, ...settings, 'static_configs:', ...targets.flatMap(targetLines)]

@@ -25,7 +25,7 @@ import type {
   TargetReference,
 } from '../../web/api/prometheus/targets/added-target-routes.ts'
 import {
-  changeTarget,
+  changeTargets,
   listTargets,
   removeTarget,
   saveTarget,
@@ -66,6 +66,7 @@ export class TargetEditor implements TargetEditing {
       configFile: resolve(configFile),
       source: nodeConfigFiles,
       externalNodeName: flags['cluster.nats'] === '' ? null : flags['cluster.name'] || hostname(),
+      lookbackMs: flags['query.lookback-delta'],
       ports: trialPorts,
     }
   }
@@ -98,9 +99,8 @@ export class TargetEditor implements TargetEditing {
     const trial = await this.#passTrial(request, old.id, signal)
     return this.#writes.run(async () => {
       await this.#find(old)
-      return this.#report(trial, [
-        await changeTarget(old.id, trial, this.#context, { renewsToken: request.renewsToken }),
-      ])
+      const options = { renewsToken: request.renewsToken }
+      return this.#report(trial, await changeTargets([{ id: old.id, trial }], this.#context, options))
     })
   }
 
@@ -201,9 +201,9 @@ function settingsOf({ everyMs, graceMs, ...request }: TargetRequest): TargetSett
   }
 }
 
-function addedTargetOf({ id, kind, instance, node, request }: ListedTarget): AddedTarget {
+function addedTargetOf({ id, kind, instance, machine, node, request }: ListedTarget): AddedTarget {
   const settings = settingsOf(request)
   // Made from the contents, so that it is the same on all nodes
-  const version = hash('sha256', JSON.stringify([settings, node])).slice(0, versionLength)
-  return { id: id!, version, kind, instance, node, settings }
+  const version = hash('sha256', JSON.stringify([settings, node, machine])).slice(0, versionLength)
+  return { id: id!, version, kind, instance, machine: machine || null, node, settings }
 }

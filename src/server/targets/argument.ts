@@ -19,6 +19,9 @@ export const unsetTokenHash = '0'.repeat(64)
 /** Whether `--name` accepts this text. */
 export const isName = (text: string): boolean => /^[\p{L}\p{N}_.-]{1,100}$/u.test(text)
 
+/** Whether `--machine` accepts this text. Unlike other names, it may be any host, because that is its default. */
+export const isMachineName = (text: string): boolean => /^[\p{L}\p{N}_.:[\]-]{1,253}$/u.test(text)
+
 /** Matches an HTTP or HTTPS URL whose host has only the characters of names, IP addresses and ports. */
 const plainHttpUrl = /^https?:\/\/[\w.:[\]-]+\//
 

@@ -22,7 +22,11 @@ export type FilesContext = Readonly<{
 }>
 
 export type TargetContext = FilesContext &
-  Readonly<{ ports: Readonly<{ http: Http; random: Random; checks: Omit<CheckPorts, 'readSecretFile'> }> }>
+  Readonly<{
+    /** The server's --query.lookback-delta. */
+    lookbackMs: number
+    ports: Readonly<{ http: Http; random: Random; checks: Omit<CheckPorts, 'readSecretFile'> }>
+  }>
 
 /** Lets a server do its other work in between. */
 export async function inSlices<T>(steps: Steps<T>, { ports }: FilesContext): Promise<T> {

@@ -2,10 +2,14 @@
 // alerts would be mixed. One address may have several checks with different options, such as two keywords.
 import { isDeepStrictEqual } from 'node:util'
 import { nodeLabelName } from '../../../cluster/placement/work-item.ts'
+import { flagOf, settingNames } from '../../../protocols/http/targets/target-settings.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
-import { labelsFromObject } from '../../core/model/labels.ts'
+import { labelsFromObject, labelValue } from '../../core/model/labels.ts'
+import { machineLabel } from '../../core/model/targets/setting-labels.ts'
 import { checkOfLabels, type Check } from '../../ingest/checks/definition.ts'
+import type { Change } from './changes.ts'
 import { optionsOfRequest, type TargetRequest } from './request.ts'
+import { labelOfSetting } from './settings.ts'
 import type { FileTarget, NewTarget, TargetFiles } from './target-files.ts'
 
 /** The listed target that is the same as the new one. Throws if another target is in its way. */
@@ -87,13 +91,34 @@ function nameIsTaken({ instance, address, node, file }: FileTarget): Error {
   return new PromhiveError('BAD_REQUEST', `${problem}. If this is another target, give another name`)
 }
 
+/** Throws if a renamed target would have the name of another. */
+export function refuseTakenNames(changes: readonly Change[], unchanged: readonly FileTarget[]): void {
+  for (const { old, next } of changes) {
+    const holder = unchanged.find(({ instance }) => instance === next.labels.instance)
+    if (holder !== undefined && old.instance !== next.labels.instance) throw nameIsTaken(holder)
+  }
+}
+
+/** Throws if the request has a setting that the listed target lacks, because nothing would be written. */
+export function refuseOtherSettings(existing: FileTarget, { labels }: NewTarget, request: TargetRequest): void {
+  const labelsByOption = { ...labelOfSetting, machine: machineLabel }
+  for (const option of [...settingNames, 'machine'] as const) {
+    const label = labelsByOption[option]
+    const isThresholdOfOther = option !== 'machine' && labels[label] === undefined
+    if (request[option] === undefined || isThresholdOfOther) continue
+    if (labelValue(existing.labels, label) === (labels[label] ?? '')) continue
+    const problem = `cannot add ${existing.instance}: it is in ${existing.file} with another "${flagOf(option)}"`
+    throw new PromhiveError('BAD_REQUEST', problem, { isReplaceable: true })
+  }
+}
+
 /** Says which parts of the request have no effect, because the target is listed already. */
 export function notesOnExisting(existing: FileTarget, { labels }: NewTarget, request: TargetRequest): string[] {
   const notes: string[] = []
   if (request.name !== undefined && existing.instance !== labels.instance)
-    notes.push(`${existing.instance} keeps its name. To rename it, remove it first.`)
+    notes.push(`${existing.instance} keeps its name. To rename it, use "promhive add" with --replace.`)
   if (request.job !== undefined && existing.job !== request.job)
-    notes.push(`${existing.instance} keeps its job. To change it, remove it first.`)
+    notes.push(`${existing.instance} keeps its job. To change it, use "promhive add" with --replace.`)
 
   const nodeName = labels[nodeLabelName]
   if (nodeName !== undefined && existing.node === null && !existing.instance.startsWith(`${nodeName}:`))

@@ -9,7 +9,13 @@ import type { NewTarget } from './target-files.ts'
 
 const installAdvice = 'On that machine, install prometheus-node-exporter, and let this machine reach its port.'
 
-export async function tryExporters(argument: HttpArgument, request: TargetRequest, http: Http): Promise<Findings> {
+/** @param timeoutMs the target's own, if it has one. */
+export async function tryExporters(
+  argument: HttpArgument,
+  request: TargetRequest,
+  http: Http,
+  timeoutMs: number | undefined,
+): Promise<Findings> {
   const isMachine = argument.kind === 'machine'
   const urls = isMachine
     ? Array.from(
@@ -20,7 +26,9 @@ export async function tryExporters(argument: HttpArgument, request: TargetReques
   if (urls.length === 0) throw new PromhiveError('BAD_REQUEST', '--ports names no port')
 
   // Each result has either the `job` for the exporter that has responded, or a `problem`
-  const results = await Promise.all(urls.map(async (url) => ({ url, ...(await identifyExporter(url, http)) })))
+  const results = await Promise.all(
+    urls.map(async (url) => ({ url, ...(await identifyExporter(url, http, timeoutMs)) })),
+  )
   const found = results.filter((result) => 'job' in result)
 
   if (found.length === 0) {
@@ -29,10 +37,11 @@ export async function tryExporters(argument: HttpArgument, request: TargetReques
     // The exporter may be added although it is down, so its job is guessed from the port
     const usualExporter = knownExporters.find(({ port }) => port === Number(url.port))
     const job = request.job ?? usualExporter?.job ?? `port-${portOf(url)}`
+    const isNodeExporter = job === 'node' || usualExporter?.job === 'node'
     const checkAdvice = `To check only that it responds, add ${isMachine ? 'ping' : 'tcp'}://${addressOf(argument)}`
     return {
       problem: `${problem}\n${isMachine ? `${installAdvice} ` : ''}For a web site, give its URL. ${checkAdvice}`,
-      targets: [{ ...exporterTarget(url, job, request.name), detail: `${job}, down` }],
+      targets: [{ ...exporterTarget(url, job, request.name), detail: `${job}, down`, isNodeExporter }],
       warnings: [],
     }
   }
@@ -54,6 +63,7 @@ export async function tryExporters(argument: HttpArgument, request: TargetReques
     ...exporterTarget(url, request.job ?? job, request.name),
     detail: request.job ?? job,
     disks,
+    isNodeExporter: job === 'node',
   }))
   return { problem: null, targets, warnings }
 }

@@ -69,13 +69,14 @@ function isExposition(text: string): boolean {
 export async function identifyExporter(
   url: URL,
   http: Http,
+  timeoutMs = probeTimeoutMs,
 ): Promise<ExporterIdentity | Readonly<{ problem: string }>> {
   const client = http.client({ ...defaultHttpClientOptions, followRedirects: false })
   try {
     const { status, body } = await client.request({
       method: 'GET',
       url: url.href,
-      timeoutMs: probeTimeoutMs,
+      timeoutMs,
       bodyBytesMax,
     })
     if (status !== 200) return { problem: `${url.href} responds with HTTP status ${status}` }

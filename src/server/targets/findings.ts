@@ -2,7 +2,8 @@
 import type { NewTarget } from './target-files.ts'
 
 /** For the user: `detail` is the result of the trial, and `disks` a node exporter's mount points that have alerts. */
-export type TriedTarget = NewTarget & Readonly<{ detail: string; disks?: readonly string[] | null }>
+export type TriedTarget = NewTarget &
+  Readonly<{ detail: string; disks?: readonly string[] | null; isNodeExporter?: boolean }>
 
 export type Findings = Readonly<{
   /** Why the target is down, or would notify nobody; null if all is well. */

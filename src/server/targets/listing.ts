@@ -1,8 +1,11 @@
 // The targets in the files of a configuration, each with the request that would add it.
+import type { MonitoringSettings } from '../../../protocols/http/targets/target-settings.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { labelValue } from '../../core/model/labels.ts'
 import type { FilesContext } from './context.ts'
+import { machineOf } from './machines.ts'
 import { optionsOfRequest, type TargetKind, type TargetRequest } from './request.ts'
+import { settingsOfLabels } from './settings.ts'
 import { TargetFiles, type FileTarget } from './target-files.ts'
 
 export type ListedTarget = Omit<FileTarget, 'labels'> &
@@ -10,20 +13,31 @@ export type ListedTarget = Omit<FileTarget, 'labels'> &
     /** Null if the target can only be changed by editing its file. */
     id: string | null
     kind: TargetKind
+    /** The label `machine`, or ''. `request` lacks it, because a change keeps it. */
+    machine: string
     request: TargetRequest
   }>
 
 export async function listTargets(context: FilesContext): Promise<ListedTarget[]> {
   const files = await TargetFiles.open(context)
   const targets = await files.list()
-  const targetsByFile = Map.groupBy(targets, ({ file }) => file)
-  return targets.map((target) => {
-    const hasOwnFile = files.isAdded(target) && targetsByFile.get(target.file)!.length === 1
-    return describeTarget(target, hasOwnFile ? files.idOf(target.file) : null)
-  })
+  const editable = editableTargets(targets, files)
+  return targets.map((target) => describeTarget(target, editable.has(target) ? files.idOf(target.file) : null, files))
 }
 
-export function describeTarget({ labels, ...target }: FileTarget, id: string | null): ListedTarget {
+/** The added targets that have a file to themselves. */
+export function editableTargets(listed: readonly FileTarget[], files: TargetFiles): ReadonlySet<FileTarget> {
+  const targetsByFile = Map.groupBy(listed, ({ file }) => file)
+  return new Set(listed.filter((target) => files.isAdded(target) && targetsByFile.get(target.file)!.length === 1))
+}
+
+export function settingsOf({ labels, scrapeJob }: FileTarget, { config }: TargetFiles): MonitoringSettings {
+  return settingsOfLabels(labels, config.scrapeJobs.find(({ options }) => options.jobName === scrapeJob)!.options)
+}
+
+export function describeTarget(listed: FileTarget, id: string | null, files: TargetFiles): ListedTarget {
+  const { labels, ...target } = { ...listed, machine: machineOf(listed) }
+  const settings = settingsOf(listed, files)
   const { address, instance, job, metricsPath, check } = target
   if (address.includes('://')) {
     const kind = check === null || check.kind === 'http' ? 'site' : check.kind
@@ -32,6 +46,7 @@ export function describeTarget({ labels, ...target }: FileTarget, id: string | n
       ...(instance !== address && { name: instance }),
       ...(kind !== 'site' && job !== '' && { job }),
       ...(check !== null && optionsOfRequest(check)),
+      ...settings,
     }
     return { ...target, id, kind, request }
   }
@@ -42,6 +57,7 @@ export function describeTarget({ labels, ...target }: FileTarget, id: string | n
     target: isPlain ? address : `${scheme}://${address}${metricsPath || '/metrics'}`,
     ...(instance !== address && { name: instance.replace(/:\d+$/, '') }),
     ...(job !== '' && { job }),
+    ...settings,
   }
   return { ...target, id, kind: 'exporter', request }
 }

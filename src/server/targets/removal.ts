@@ -1,15 +1,26 @@
 // Removes added targets, which a user selects by address or name, and a program by id.
 import { PromhiveError } from '../../core/base/errors.ts'
+import { formerNamesOf } from '../../core/model/targets/former-names.ts'
+import { settingLabels } from '../../core/model/targets/setting-labels.ts'
 import { addressOf, isName, isOnLoopback, parseArgument, type Argument } from './argument.ts'
+import { editableLabels } from './changes.ts'
 import { withHiddenQuery } from './check-secrets.ts'
 import type { FilesContext } from './context.ts'
-import { describeTarget, findById, type ListedTarget } from './listing.ts'
+import { describeTarget, editableTargets, findById, type ListedTarget } from './listing.ts'
+import { withoutPort } from './machines.ts'
+import { namesOf, positionOf } from './parents.ts'
 import { TargetFiles, type FileTarget } from './target-files.ts'
 
 export type Selection = Readonly<{ id: string }> | Readonly<{ target: string }>
 
-/** Returns the removed targets. Throws if there are none. */
-export async function removeTarget(selection: Selection, context: FilesContext): Promise<ListedTarget[]> {
+export type Removal = Readonly<{
+  removed: readonly ListedTarget[]
+  /** The names of the targets that were behind a removed one, and now page by themselves. */
+  dependents: readonly string[]
+}>
+
+/** Throws if nothing is selected. */
+export async function removeTarget(selection: Selection, context: FilesContext): Promise<Removal> {
   const files = await TargetFiles.open(context)
   const listed = await files.list()
   const selected =
@@ -17,8 +28,28 @@ export async function removeTarget(selection: Selection, context: FilesContext):
       ? [findById(selection.id, listed, files)]
       : findByText(await asListed(selection.target, listed), listed, files)
 
-  for (const { file } of selected) files.remove(file)
-  return selected.map((target) => describeTarget(target, files.idOf(target.file)))
+  const remaining = listed.filter((target) => !selected.includes(target))
+  const remainingNames = new Set(remaining.map(positionOf).flatMap(namesOf))
+  const hasEnded = (name: string): boolean => !remainingNames.has(name)
+  for (const { file, instance, labels } of selected) {
+    const formerNames = formerNamesOf(labels).map((former) => former.instance)
+    files.remove(file, [instance, ...formerNames.filter(hasEnded)])
+  }
+
+  // A later target of that name must not inherit them
+  const endedNames = selected.map(positionOf).flatMap(namesOf).filter(hasEnded)
+  const dependents = remaining.filter((target) => endedNames.includes(positionOf(target).behind))
+  const editable = editableTargets(listed, files)
+  for (const target of dependents.filter((dependent) => editable.has(dependent))) {
+    const labels = editableLabels(target)
+    delete labels[settingLabels.behind]
+    files.rewrite(target.file, { address: target.address, labels })
+  }
+
+  return {
+    removed: selected.map((target) => describeTarget(target, files.idOf(target.file), files)),
+    dependents: dependents.map(({ instance }) => instance),
+  }
 }
 
 /** The text, or the address with a hidden query that `promhive add` has made of it. */
@@ -37,7 +68,6 @@ function targetFilter(text: string, argument: Argument | null): (target: FileTar
   const names = argument === null ? [text] : [text, addressOf(argument)]
   const isMachine = argument === null || argument.kind === 'machine'
   const path = argument?.kind === 'exporter' && text.includes('://') ? argument.url.pathname : null
-  const withoutPort = (name: string): string => name.replace(/:\d+$/, '')
 
   return ({ address, instance, metricsPath }) => {
     if (path !== null && path !== (metricsPath || '/metrics')) return false

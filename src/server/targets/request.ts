@@ -1,20 +1,26 @@
 // What a user gives to add a target, in a command or in the browser.
+import type { MonitoringSettings } from '../../../protocols/http/targets/target-settings.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { printDuration } from '../../core/model/duration.ts'
 import { withoutQuery } from '../../core/model/net/url.ts'
 import { optionsOfCheck, parseCheck, type Check } from '../../ingest/checks/definition.ts'
-import { addressOf, isName, parseArgument, unsetTokenHash, type Argument } from './argument.ts'
+import { addressOf, isMachineName, isName, parseArgument, unsetTokenHash, type Argument } from './argument.ts'
 import { sitesJob } from './jobs.ts'
+import { parseSettings } from './settings.ts'
 
 export type TargetKind = Argument['kind']
 
-export type TargetRequest = Readonly<{
+export type TargetRequest = MonitoringSettings & TargetDescription
+
+type TargetDescription = Readonly<{
   /** In one of the forms of argument.ts. */
   target: string
   /** The label `instance`, or its part before an exporter's port. */
   name?: string
   /** The label `job`. Web sites and machines with several exporters cannot have their own. */
   job?: string
+  /** The label `machine`, or `none`. Without this, a changed target keeps its machine. */
+  machine?: string
   /** The ports on which a machine's exporters are looked for. */
   ports?: readonly number[]
   /** Text that the page of a site must contain. */
@@ -41,7 +47,7 @@ export type TargetRequest = Readonly<{
 }>
 
 /** `check` is null for exporters. That of a cron job has no token yet. */
-export type ParsedRequest = Readonly<{ argument: Argument; check: Check | null }>
+export type ParsedRequest = Readonly<{ argument: Argument; check: Check | null; settings: MonitoringSettings }>
 
 /** Throws unless the request is valid. */
 export function parseRequest(request: TargetRequest): ParsedRequest {
@@ -50,6 +56,8 @@ export function parseRequest(request: TargetRequest): ParsedRequest {
   for (const text of [name, job])
     if (text !== undefined && !isName(text))
       throw refusal(`cannot use ${JSON.stringify(text)}: a name has up to 100 letters, digits and the characters _ . -`)
+  if (request.machine !== undefined && !isMachineName(request.machine))
+    throw refusal(`cannot use ${JSON.stringify(request.machine)} for a machine: give a host, or a name without spaces`)
   // As from an unset variable of the shell. The check would then pass with any page
   if (keyword?.trim() === '' || status?.trim() === '') throw refusal('cannot use an empty keyword or status')
 
@@ -65,6 +73,7 @@ export function parseRequest(request: TargetRequest): ParsedRequest {
   const [givenOption] = Object.entries(options).flatMap(([option, value]) => (value === undefined ? [] : [option]))
   const argument = parseArgument(request.target, { isPage: keyword !== undefined || status !== undefined })
   const address = addressOf(argument)
+  const settings = parseSettings(request, argument.kind)
   if (request.headers !== undefined && argument.kind !== 'site')
     throw refusal(`cannot add ${address}: only the check of a web site can have a login or headers of its own`)
 
@@ -73,7 +82,7 @@ export function parseRequest(request: TargetRequest): ParsedRequest {
     throw refusal(`cannot use the job ${job}: all web sites, and only they, have the job ${sitesJob}`)
 
   if (argument.kind === 'machine' || argument.kind === 'exporter') {
-    if (givenOption === undefined) return { argument, check: null }
+    if (givenOption === undefined) return { argument, check: null, settings }
     throw refusal(
       `cannot add ${address}: "${givenOption}" is an option of checks, whose address begins with a scheme such as https:// or cron://`,
     )
@@ -82,7 +91,7 @@ export function parseRequest(request: TargetRequest): ParsedRequest {
   const tokenHash = argument.kind === 'cron' ? unsetTokenHash : undefined
   const { value: check, problem } = parseCheck(address, { ...options, tokenHash })
   if (problem !== null) throw refusal(`cannot check ${withoutQuery(address)}: ${problem}`)
-  return { argument, check }
+  return { argument, check, settings }
 }
 
 /** The part of a request that gives a check its options. */

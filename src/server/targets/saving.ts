@@ -1,15 +1,15 @@
 // Saves the targets of a trial: as new ones, or in place of one that was added before.
-import { nodeLabelName } from '../../../cluster/placement/work-item.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
-import { labelPairs } from '../../core/model/labels.ts'
 import { newCronToken } from '../../ingest/checks/cron-token.ts'
-import { checkLabel, keptCronLabels, optionLabels } from '../../ingest/checks/definition.ts'
+import { optionLabels } from '../../ingest/checks/definition.ts'
 import { unsetTokenHash } from './argument.ts'
+import { inPlaceOf, withFollowers, withFormerName, type Change, type ChangeOptions } from './changes.ts'
 import { planSetup } from './check-setup.ts'
 import { inSlices, type TargetContext } from './context.ts'
-import { findDuplicate, findReplaced, notesOnExisting } from './duplicates.ts'
+import { findDuplicate, findReplaced, notesOnExisting, refuseOtherSettings, refuseTakenNames } from './duplicates.ts'
 import type { TriedTarget } from './findings.ts'
-import { findById } from './listing.ts'
+import { editableTargets, findById } from './listing.ts'
+import { newPositionOf, positionOf, refuseCycles } from './parents.ts'
 import type { SetupChange } from './planned-edits.ts'
 import { withSetup } from './setup-writing.ts'
 import { TargetFiles, type FileTarget } from './target-files.ts'
@@ -30,21 +30,8 @@ export type SavedTarget = Pick<TriedTarget, 'detail' | 'disks'> &
     setupChanges: readonly SetupChange[]
   }>
 
-export type ChangeOptions = Readonly<{
-  /** Gives a cron job a new token, after which its old one is refused. */
-  renewsToken?: boolean
-}>
-
-/** The labels that follow from a request. People may have added others to a target's file. */
-const requestLabels: ReadonlySet<string> = new Set([
-  'job',
-  'instance',
-  '__scheme__',
-  '__metrics_path__',
-  nodeLabelName,
-  checkLabel,
-  ...Object.values(optionLabels),
-])
+/** A trial, and the id of the target that it replaces. With null, that target has its name, or else its address. */
+export type Replacement = Readonly<{ id: string | null; trial: Trial }>
 
 /** Also saves a target that was down in its trial. */
 export async function saveTarget(trial: Trial, context: TargetContext): Promise<SavedTarget[]> {
@@ -52,6 +39,9 @@ export async function saveTarget(trial: Trial, context: TargetContext): Promise<
   const listed = await files.list()
   // All names are checked before the first file is written
   const duplicates = trial.targets.map((target) => findDuplicate(target, listed, files))
+  for (const [index, existing] of duplicates.entries())
+    if (existing !== undefined) refuseOtherSettings(existing, trial.targets[index]!, trial.request)
+  refuseCycles(trial.targets.map(newPositionOf), listed.map(positionOf))
 
   return saveWithSetup(trial, files, context, () =>
     trial.targets.map((target, index) => {
@@ -63,13 +53,53 @@ export async function saveTarget(trial: Trial, context: TargetContext): Promise<
   )
 }
 
-/** Replaces the target with this id. With null, replaces the one that has the trial's name, or else its address. */
-export async function changeTarget(
-  id: string | null,
-  trial: Trial,
+/**
+ * Replaces one target, or the exporters of one machine. Returns them, followed by the targets that have changed with
+ * them, such as those behind a renamed one.
+ */
+export async function changeTargets(
+  replacements: readonly Replacement[],
   context: TargetContext,
   options: ChangeOptions = {},
-): Promise<SavedTarget> {
+): Promise<SavedTarget[]> {
+  const files = await TargetFiles.open(context)
+  const listed = await files.list()
+  const requested = replacements.map((replacement) => planChange(replacement, listed, files, options))
+  const { trial } = replacements[0]!
+
+  const editable = editableTargets(listed, files)
+  const others = listed.filter((target) => !requested.some(({ old }) => old === target))
+  const writable = others.filter((target) => editable.has(target))
+  const fixed = others.filter((target) => !editable.has(target))
+  const changes = withFollowers(requested, trial.request, options, writable, fixed)
+  const changed = new Set(changes.map(({ old }) => old))
+  const unchanged = listed.filter((target) => !changed.has(target))
+  refuseTakenNames(changes, unchanged)
+  refuseCycles(
+    changes.map(({ next }) => newPositionOf(next)),
+    unchanged.map(positionOf),
+  )
+
+  const nowMs = context.ports.checks.clock.nowMs()
+  const saveChange = ({ old, next }: Change, index: number): SavedTarget => {
+    const tried = requested[index]?.next
+    if (tried !== undefined) {
+      const target = withFormerName({ old, next: { ...tried, ...next } }, trial.scrapeJob.options.jobName, nowMs)
+      return write(trial, target, old.file, files, context)
+    }
+    const follower = withFormerName({ old, next }, old.scrapeJob, nowMs)
+    files.rewrite(old.file, follower)
+    return describeSaved({ ...follower, detail: 'follows the new name' }, old.file, files)
+  }
+  return saveWithSetup(trial, files, context, () => changes.map(saveChange))
+}
+
+function planChange(
+  { id, trial }: Replacement,
+  listed: readonly FileTarget[],
+  files: TargetFiles,
+  options: ChangeOptions,
+): Change<TriedTarget> {
   const [tried] = trial.targets
   if (tried === undefined || trial.targets.length > 1)
     throw new PromhiveError(
@@ -77,36 +107,17 @@ export async function changeTarget(
       `cannot change one target into the exporters of ${trial.address}: give a port`,
     )
 
-  const files = await TargetFiles.open(context)
-  const listed = await files.list()
   const old = findById(id ?? files.idOf(findReplaced(tried, listed, files).file), listed, files)
-  const target = inPlaceOf(old, tried, options)
+  const next = inPlaceOf(old, tried, trial.request, options)
 
   const others = listed.filter((other) => other !== old)
-  const existing = findDuplicate(target, others, files)
+  const existing = findDuplicate(next, others, files)
   if (existing !== undefined)
     throw new PromhiveError(
       'BAD_REQUEST',
-      `cannot change ${old.instance}: ${target.address} is already in ${existing.file}`,
+      `cannot change ${old.instance}: ${next.address} is already in ${existing.file}`,
     )
-
-  const [saved] = await saveWithSetup(trial, files, context, () => [write(trial, target, old.file, files, context)])
-  return saved!
-}
-
-/** The new target, with what it keeps of the old one: labels that were added by hand, its node, and its token. */
-function inPlaceOf(old: FileTarget, target: TriedTarget, { renewsToken = false }: ChangeOptions): TriedTarget {
-  const ownLabels = labelPairs(old.labels).filter(([name]) => !requestLabels.has(name))
-  const labels: Record<string, string> & { instance: string } = { ...Object.fromEntries(ownLabels), ...target.labels }
-
-  // The node that handles this request need not be the one whose loopback the target means
-  const hasSameAddress = old.address === target.address
-  if (old.node !== null && (hasSameAddress || nodeLabelName in labels)) labels[nodeLabelName] = old.node
-  else if (hasSameAddress) delete labels[nodeLabelName]
-
-  if (old.check?.kind === 'cron' && optionLabels.tokenHash in labels && !renewsToken)
-    Object.assign(labels, keptCronLabels(old.check, target.address))
-  return { ...target, labels }
+  return { old, next }
 }
 
 /** Plans the setup again, because the files may have changed since the trial. */

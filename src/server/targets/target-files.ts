@@ -15,7 +15,7 @@ import {
   statSync,
   writeFileSync,
 } from 'node:fs'
-import { dirname, join, relative } from 'node:path'
+import { basename, dirname, join, relative } from 'node:path'
 import { nodeLabelName } from '../../../cluster/placement/work-item.ts'
 import { formerNamesMarker, removedSuffix, sharedMarker, targetDirectories } from '../../config/init-layout.ts'
 import type { PrometheusConfig } from '../../config/prometheus-config.ts'
@@ -25,15 +25,16 @@ import { isShortage, unlessAbsent } from '../../core/base/file-errors.ts'
 import type { Steps } from '../../core/base/steps.ts'
 import { isLegacyLabelName, labelValue, withLabel, type Labels } from '../../core/model/labels.ts'
 import type { TargetGroup } from '../../core/model/target-group.ts'
+import { formerNamesOf } from '../../core/model/targets/former-names.ts'
 import { pathExists } from '../../core/ports/node/exists.ts'
 import type { Permissions } from '../../core/ports/node/replace-files.ts'
-import { checkOfLabels, type Check } from '../../ingest/checks/definition.ts'
+import { checkOfLabels, optionLabels, type Check } from '../../ingest/checks/definition.ts'
 import { printSecrets, readSecrets, type CheckSecrets } from '../../ingest/checks/secrets.ts'
 import { parseTargetGroups } from '../../ingest/discovery/target-file.ts'
 import { loadServerConfig, type Folder } from './configuration.ts'
 import { inSlices, type FilesContext } from './context.ts'
 import { makeDirectories } from './directories.ts'
-import { fileNameFor, secretFileOf, secretFilePath } from './file-name.ts'
+import { fileNameFor, firstFileName, secretFileOf, secretFilePath } from './file-name.ts'
 import { deleteOldTombstones } from './tombstones.ts'
 
 export type NewTarget = Readonly<{
@@ -142,27 +143,44 @@ export class TargetFiles {
   }
 
   /**
-   * Writes the target's file, and returns its path.
+   * Writes the target's file, and returns its path. A changed target keeps its file, even if it is renamed: then one
+   * atomic write changes it, and no discovery or other node can see both names or neither.
    * @param replacedFile the file of the target that this one replaces.
    */
   write(folder: Folder, target: NewTarget, replacedFile: string | null): string {
-    const { instance } = target.labels
-    const path = join(this.#directory, targetDirectories[folder], fileNameFor(instance))
-    if (path !== replacedFile && pathExists(path))
+    const directory = join(this.#directory, targetDirectories[folder])
+    const staysInFile = replacedFile !== null && dirname(replacedFile) === directory
+    const path = staysInFile ? replacedFile : this.#pathForName(directory, target.labels.instance)
+    if (!staysInFile && pathExists(path))
       throw new PromhiveError(
         'BAD_REQUEST',
-        `cannot add ${instance}: its file exists, but has been edited. Edit or delete ${path}`,
+        `cannot add ${target.labels.instance}: its file exists, but has been edited. Edit or delete ${path}`,
       )
 
     this.makeFolder(folder)
     // The secrets come first, so that the check never runs without them
     if (target.secrets !== undefined) this.#writeSecrets(secretFileOf(path), target.secrets)
-    writeAtomically(path, targetFileText(target), { overwrites: path === replacedFile })
+    const secretLabel = target.secrets && { [optionLabels.secretFile]: basename(secretFileOf(path)) }
+    const text = targetFileText({ ...target, labels: { ...target.labels, ...secretLabel } })
+    writeAtomically(path, text, { overwrites: staysInFile })
     if (target.secrets === undefined) this.#removeSecrets(path)
     // Delete the tombstone of an earlier `remove`
     rmSync(path + removedSuffix, { force: true })
-    if (replacedFile !== null && replacedFile !== path) this.remove(replacedFile)
+    if (replacedFile !== null && !staysInFile) this.remove(replacedFile, [])
     return path
+  }
+
+  /** Gives the only target of a file other labels. Its secrets stay. */
+  rewrite(path: string, target: NewTarget): void {
+    writeAtomically(path, targetFileText(target), { overwrites: true })
+  }
+
+  /** Passes over the files of targets that have been renamed. */
+  #pathForName(directory: string, instance: string): string {
+    for (let attempt = 1; ; attempt++) {
+      const path = join(directory, fileNameFor(instance, attempt))
+      if (!this.#read(path).some(({ labels }) => formerNamesOf(labels).length > 0)) return path
+    }
   }
 
   #writeSecrets(path: string, secrets: CheckSecrets): void {
@@ -188,8 +206,15 @@ export class TargetFiles {
     )
   }
 
-  remove(path: string): void {
+  /** @param names the values of `instance` that count as removed from now on, even if the file has another name. */
+  remove(path: string, names: readonly string[]): void {
     if (this.#sharingNode === null) deleteOldTombstones(dirname(path), Date.now())
+    for (const name of names) {
+      // In a hive, a tombstone would remove the file beside it
+      const namedPath = this.#pathForName(dirname(path), name)
+      const hasOwnTombstone = firstFileName(basename(path)) === fileNameFor(name)
+      if (!hasOwnTombstone && !pathExists(namedPath)) this.#removeFile(namedPath)
+    }
     this.#removeFile(path)
     this.#removeSecrets(path)
   }

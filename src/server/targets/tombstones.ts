@@ -4,7 +4,7 @@ import { lstatSync, readdirSync, rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { removedSuffix, targetDirectories } from '../../config/init-layout.ts'
 import { unlessUnusable } from '../../core/base/file-errors.ts'
-import { fileNameFor } from './file-name.ts'
+import { fileNameFor, firstFileName } from './file-name.ts'
 
 /**
  * The overview lists a target for an hour after its last sample. A later target of the same name, from another source,
@@ -17,13 +17,24 @@ function isRecent(path: string, nowMs: number): boolean {
   return stat !== null && nowMs - stat.mtimeMs < recentMs
 }
 
-/** Those of the values of `instance` whose added targets were removed in the last hours, and not added again. */
-export function recentlyRemoved(instances: readonly string[], configFile: string, nowMs: number): string[] {
+/** The names of the recent tombstones, each as `fileNameFor` gives it for the removed target. */
+function recentTombstones(configFile: string, nowMs: number): Set<string> {
   const folders = Object.values(targetDirectories).map((path) => join(dirname(configFile), path))
-  return instances.filter((instance) => {
-    const name = fileNameFor(instance) + removedSuffix
-    return folders.some((folder) => isRecent(join(folder, name), nowMs))
-  })
+  const names = folders.flatMap((folder) =>
+    (unlessUnusable(() => readdirSync(folder)) ?? []).filter(
+      (name) => name.endsWith(removedSuffix) && isRecent(join(folder, name), nowMs),
+    ),
+  )
+  return new Set(names.map((name) => firstFileName(name.slice(0, -removedSuffix.length))))
+}
+
+/**
+ * Those of the values of `instance` whose added targets were removed in the last hours, and not added again. Another
+ * target may have been renamed to one of them since.
+ */
+export function recentlyRemoved(instances: readonly string[], configFile: string, nowMs: number): string[] {
+  const tombstones = recentTombstones(configFile, nowMs)
+  return instances.filter((instance) => tombstones.has(fileNameFor(instance)))
 }
 
 /** Only for a folder that is not shared: a node that returns after any time needs the tombstones. */

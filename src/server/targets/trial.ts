@@ -3,9 +3,11 @@
 // A target's name is its `instance` label. The nodes of a hive share the target files, so a loopback address can be
 // listed once for each node. The label `__promhive_node__` says for which.
 import { nodeLabelName } from '../../../cluster/placement/work-item.ts'
+import { flagOf, thresholdNames, type MonitoringSettings } from '../../../protocols/http/targets/target-settings.ts'
 import type { ScrapeJob } from '../../config/scrape-config.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { printDuration } from '../../core/model/duration.ts'
+import { machineLabel } from '../../core/model/targets/setting-labels.ts'
 import { describeTiming } from '../../ingest/checks/cron-timing.ts'
 import { labelsOfCheck, type Check } from '../../ingest/checks/definition.ts'
 import { runCheck } from '../../ingest/checks/run.ts'
@@ -20,13 +22,18 @@ import { tryExporters, warningsOfExporter } from './exporter-trial.ts'
 import type { Findings, TriedTarget } from './findings.ts'
 import { refuseForeignCredentials } from './job-credentials.ts'
 import { asListItem, machinesJobYaml, sitesJob } from './jobs.ts'
+import { chooseMachine } from './machines.ts'
+import { resolveParent } from './parents.ts'
 import type { SetupChange } from './planned-edits.ts'
 import { hasOptions, parseRequest, type TargetKind, type TargetRequest } from './request.ts'
+import { labelOfSetting, labelsOfSettings, ownTimeoutMs, timingOf } from './settings.ts'
 import { TargetFiles, type NewTarget } from './target-files.ts'
 
 type PlacedFindings = Findings &
   Readonly<{
     folder: Folder
+    /** The job that reads this folder. */
+    scrapeJob: ScrapeJob
     /** Null unless the server itself will check the target. */
     check: Check | null
     /** What saving the target will change in other files. */
@@ -36,6 +43,7 @@ type PlacedFindings = Findings &
 /** A request, and what follows from it and the files. */
 type Attempt = Readonly<{
   request: TargetRequest
+  settings: MonitoringSettings
   files: TargetFiles
   secrets: CheckSecrets | null
   /** Throws if the target would get credentials that are meant for others. */
@@ -47,9 +55,11 @@ export type Trial = PlacedFindings & Readonly<{ request: TargetRequest; kind: Ta
 
 /** Saves nothing. Throws if the request is invalid, but not if the target is down. */
 export async function tryTarget(request: TargetRequest, context: TargetContext, signal?: AbortSignal): Promise<Trial> {
-  const { argument, check: givenCheck } = parseRequest(request)
+  const { argument, check: givenCheck, settings: givenSettings } = parseRequest(request)
   const files = await TargetFiles.open(context)
   const listed = await files.list()
+  const { behind } = givenSettings
+  const settings = { ...givenSettings, ...(behind !== undefined && { behind: resolveParent(behind, listed) }) }
   const separated = givenCheck?.kind === 'http' ? await separateSecrets(givenCheck, request, listed, files) : null
   const check = separated?.check ?? givenCheck
   const address = separated?.check.address ?? addressOf(argument)
@@ -59,7 +69,7 @@ export async function tryTarget(request: TargetRequest, context: TargetContext, 
   const guardCredentials = (target: NewTarget, folder: Folder): void => {
     if (!hasOwnLogin && request.jobCredentials !== true) refuseForeignCredentials(target, folder, listed, files)
   }
-  const attempt = { request, files, secrets, guardCredentials }
+  const attempt = { request, settings, files, secrets, guardCredentials }
 
   // In a hive, a target on loopback means this node's machine, on which it is tried
   const nodeName = isOnLoopback(argument) ? files.nodeName : null
@@ -72,7 +82,8 @@ export async function tryTarget(request: TargetRequest, context: TargetContext, 
     }
     // A blackbox exporter keeps getting the sites that its module can probe
     const isPlainSite = check.kind === 'http' && !hasOptions(check) && secrets === null
-    const blackboxJob = isPlainSite ? jobReading(files.config, 'sites') : null
+    const hasSettings = Object.keys(settings).length > 0
+    const blackboxJob = isPlainSite && !hasSettings ? jobReading(files.config, 'sites') : null
     if (blackboxJob !== null) return tryProbe(address, request, blackboxJob, context)
     return tryCheck(check, attempt, context, signal)
   }
@@ -84,29 +95,45 @@ export async function tryTarget(request: TargetRequest, context: TargetContext, 
     ...(separated?.warnings ?? []),
     ...(mayBeExporter ? await warningsOfExporter(argument.url, context.ports.http) : []),
   ]
-  const targets = nodeName === null ? findings.targets : findings.targets.map((target) => onNode(target, nodeName))
+  const machine = chooseMachine(request, argument, listed, files)
+  const labels = {
+    ...(machine !== '' && { [machineLabel]: machine }),
+    ...(nodeName !== null && { [nodeLabelName]: nodeName }),
+    ...labelsOfSettings(settings, findings.scrapeJob.options, context.lookbackMs),
+  }
+  const targets = findings.targets.map((target) => withLabels(target, labels))
   return { ...findings, targets, warnings, request, kind: argument.kind, address }
 }
 
-function onNode(target: TriedTarget, nodeName: string): TriedTarget {
-  return { ...target, labels: { ...target.labels, [nodeLabelName]: nodeName } }
+/** Of a machine's exporters, only its node exporter gets the thresholds. */
+function withLabels(target: TriedTarget, labels: Readonly<Record<string, string>>): TriedTarget {
+  const added = { ...labels }
+  if (target.isNodeExporter !== true) for (const name of thresholdNames) delete added[labelOfSetting[name]]
+  return { ...target, labels: { ...target.labels, ...added } }
 }
 
 async function tryMachine(
   argument: HttpArgument,
-  { request, files: { config }, guardCredentials }: Attempt,
+  { request, settings, files: { config }, guardCredentials }: Attempt,
   { ports }: TargetContext,
 ): Promise<PlacedFindings> {
-  if (jobReading(config, 'machines') === null)
+  const scrapeJob = jobReading(config, 'machines')
+  if (scrapeJob === null)
     throw new PromhiveError(
       'CONFIG_INVALID',
       `No job in ${config.file} reads the files of added exporters. Its scrape_configs need:\n\n${asListItem(machinesJobYaml)}`,
     )
 
   // These requests have no credentials
-  const findings = await tryExporters(argument, request, ports.http)
+  const findings = await tryExporters(argument, request, ports.http, ownTimeoutMs(settings, scrapeJob.options))
+  const threshold = thresholdNames.find((name) => settings[name] !== undefined)
+  if (threshold !== undefined && !findings.targets.some(({ isNodeExporter }) => isNodeExporter))
+    throw new PromhiveError(
+      'BAD_REQUEST',
+      `cannot use "${flagOf(threshold)}": ${addressOf(argument)} has no node exporter`,
+    )
   for (const target of findings.targets) guardCredentials(target, 'machines')
-  return { ...findings, folder: 'machines', check: null, setupChanges: [] }
+  return { ...findings, folder: 'machines', scrapeJob, check: null, setupChanges: [] }
 }
 
 async function tryProbe(
@@ -122,6 +149,7 @@ async function tryProbe(
     targets: [target],
     warnings: [],
     folder: 'sites',
+    scrapeJob: job,
     check: null,
     setupChanges: [],
   }
@@ -129,7 +157,7 @@ async function tryProbe(
 
 async function tryCheck(
   check: Check,
-  { request, files: { config }, secrets, guardCredentials }: Attempt,
+  { request, settings, files: { config }, secrets, guardCredentials }: Attempt,
   context: TargetContext,
   signal: AbortSignal | undefined,
 ): Promise<PlacedFindings> {
@@ -139,23 +167,25 @@ async function tryCheck(
   guardCredentials(target, 'checks')
   const plan = await inSlices(planSetup(check.kind, target, config, context), context)
 
-  const { failure, detail, warning } = await runOnce(check, secrets, plan.job, context, signal)
+  const options = { ...plan.job.options, ...timingOf(settings, plan.job.options) }
+  const { failure, detail, warning } = await runOnce(check, secrets, options, context, signal)
   const problem = [failure, plan.problem].filter((text) => text !== null).join('\nAlso, ') || null
   return {
     problem,
     targets: [{ ...target, detail }],
     warnings: warning === undefined ? plan.warnings : [warning, ...plan.warnings],
     folder: 'checks',
+    scrapeJob: plan.job,
     check,
     setupChanges: plan.changes,
   }
 }
 
-/** Runs the check with the settings of its job. `failure` is null if it passes. */
+/** Runs the check as its job will. `failure` is null if it passes. */
 async function runOnce(
   check: Check,
   secrets: CheckSecrets | null,
-  { options }: ScrapeJob,
+  options: ScrapeJob['options'],
   { ports }: TargetContext,
   signal: AbortSignal | undefined,
 ): Promise<Readonly<{ failure: string | null; detail: string; warning?: string | undefined }>> {

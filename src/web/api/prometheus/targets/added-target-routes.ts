@@ -110,14 +110,28 @@ async function readSettings(request: ApiRequest): Promise<TargetSettings> {
 }
 
 const optionalText = withDefault(text, '')
+const textOrNumber = (value: unknown, path: string): string =>
+  typeof value === 'number' ? String(value) : optionalText(value, path)
 const settingsMembers = {
   target: text,
   name: optionalText,
   job: optionalText,
+  machine: optionalText,
+  behind: optionalText,
+  downAfter: optionalText,
+  interval: optionalText,
+  timeout: optionalText,
+  severity: optionalText,
+  slowAbove: optionalText,
+  diskPercent: textOrNumber,
+  memoryPercent: textOrNumber,
+  cpuPercent: textOrNumber,
   keyword: optionalText,
-  status: (value: unknown, path: string) => (typeof value === 'number' ? String(value) : optionalText(value, path)),
+  status: textOrNumber,
   insecure: withDefault(flag, false),
   every: optionalText,
+  schedule: optionalText,
+  timezone: optionalText,
   grace: optionalText,
 } satisfies Record<keyof TargetSettings, unknown>
 

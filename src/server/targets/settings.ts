@@ -1,0 +1,129 @@
+// Checks the settings of a request, and converts them to the labels of a target and back.
+import type { AddedKind } from '../../../protocols/http/targets/added-targets.ts'
+import {
+  flagOf,
+  settingNames,
+  settingsByKind,
+  severities,
+  type MonitoringSettings,
+  type SettingName,
+} from '../../../protocols/http/targets/target-settings.ts'
+import { PromhiveError } from '../../core/base/errors.ts'
+import { dayMs } from '../../core/base/time/units.ts'
+import { parseDuration, printDuration } from '../../core/model/duration.ts'
+import { labelValue, type Labels } from '../../core/model/labels.ts'
+import { settingLabels } from '../../core/model/targets/setting-labels.ts'
+
+export const labelOfSetting: Readonly<Record<SettingName, string>> = {
+  ...settingLabels,
+  interval: '__scrape_interval__',
+  timeout: '__scrape_timeout__',
+}
+
+/** What a target gets from its job unless it has its own. */
+export type Timing = Readonly<{ intervalMs: number; timeoutMs: number }>
+
+/** `normalize` returns the text for the label, or null if the value is not what `description` says. */
+type Format = Readonly<{ description: string; normalize: (text: string) => string | null }>
+
+const durationFrom = (minMs: number, example: string): Format => ({
+  description: `a duration from ${printDuration(minMs)} to 1d, such as ${example}`,
+  normalize(text) {
+    const { ms, problem } = parseDuration(text)
+    return problem === null && ms >= minMs && ms <= dayMs ? printDuration(ms) : null
+  },
+})
+
+const percentage: Format = {
+  description: 'a number from 1 to 100',
+  normalize(text) {
+    const percent = Number(/^(\d+(?:\.\d+)?) ?%?$/.exec(text)?.[1])
+    return percent >= 1 && percent <= 100 ? String(percent) : null
+  },
+}
+
+const formats: Readonly<Record<SettingName, Format>> = {
+  downAfter: durationFrom(1_000, '2m'),
+  interval: durationFrom(1_000, '1m'),
+  timeout: durationFrom(10, '5s'),
+  slowAbove: durationFrom(1, '500ms'),
+  severity: {
+    description: `one of ${severities.join(', ')}`,
+    normalize: (text) => severities.find((severity) => severity === text) ?? null,
+  },
+  diskPercent: percentage,
+  memoryPercent: percentage,
+  cpuPercent: percentage,
+  behind: { description: 'the name of a machine or a target', normalize: (text) => text || null },
+}
+
+const refusal = (message: string): Error => new PromhiveError('BAD_REQUEST', message)
+
+/** The given settings in their normal form. Throws if one is invalid, or makes no sense for this kind of target. */
+export function parseSettings(given: MonitoringSettings, kind: AddedKind): MonitoringSettings {
+  const settings: { [Name in SettingName]?: string } = {}
+  for (const name of settingNames) {
+    if (given[name] === undefined) continue
+    if (!settingsByKind[kind].includes(name))
+      throw refusal(`a target of the kind ${kind} has no setting "${flagOf(name)}"`)
+
+    const text = formats[name].normalize(given[name].trim())
+    if (text === null) throw refusal(`"${flagOf(name)}" must be ${formats[name].description}`)
+    settings[name] = text
+  }
+  return settings
+}
+
+const msOf = (text: string | undefined): number | undefined => (text === undefined ? undefined : parseDuration(text).ms)
+
+/** The interval and the timeout of a target in this job. A short interval shortens the job's timeout. */
+export function timingOf(settings: MonitoringSettings, job: Timing): Timing {
+  const intervalMs = msOf(settings.interval) ?? job.intervalMs
+  return { intervalMs, timeoutMs: msOf(settings.timeout) ?? Math.min(job.timeoutMs, intervalMs) }
+}
+
+/** Undefined unless the settings give the target another timeout than its job has. */
+export function ownTimeoutMs(settings: MonitoringSettings, job: Timing): number | undefined {
+  const { timeoutMs } = timingOf(settings, job)
+  return settings.timeout === undefined && timeoutMs === job.timeoutMs ? undefined : timeoutMs
+}
+
+/** Throws if the settings contradict each other, the job or the server's lookback. */
+export function labelsOfSettings(
+  settings: MonitoringSettings,
+  job: Timing,
+  lookbackMs: number,
+): Record<string, string> {
+  const { intervalMs, timeoutMs } = timingOf(settings, job)
+  const interval = printDuration(intervalMs)
+  const timeout = printDuration(timeoutMs)
+  if (timeoutMs > intervalMs)
+    throw refusal(`the timeout of ${timeout} is longer than the interval of ${interval}: give a longer "interval" too`)
+  // A sample has the time at which its scrape began. Rules would lose sight of the target before the next one arrives
+  if ((settings.interval ?? settings.timeout) !== undefined && intervalMs + timeoutMs >= lookbackMs)
+    throw refusal(
+      `the interval of ${interval} and the timeout of ${timeout} must add up to less than ${printDuration(lookbackMs)}, ` +
+        'after which alerts no longer see a sample (--query.lookback-delta)',
+    )
+  if ((msOf(settings.slowAbove) ?? 0) >= timeoutMs)
+    throw refusal(`"slow-above" must be less than the timeout of ${timeout}, after which the check fails`)
+
+  const written = timeoutMs === job.timeoutMs ? settings : { ...settings, timeout }
+  return Object.fromEntries(
+    settingNames.flatMap((name) => (written[name] ? [[labelOfSetting[name], written[name]]] : [])),
+  )
+}
+
+/** The inverse of `labelsOfSettings`. */
+export function settingsOfLabels(labels: Labels, job: Timing): MonitoringSettings {
+  const settings: { [Name in SettingName]?: string } = {}
+  for (const name of settingNames) {
+    const value = labelValue(labels, labelOfSetting[name])
+    if (value !== '') settings[name] = value
+  }
+
+  // A timeout that only follows from a short interval must also follow a change of that interval
+  const followsInterval = settings.timeout === settings.interval && (msOf(settings.timeout) ?? 0) < job.timeoutMs
+  if (followsInterval) delete settings.timeout
+  return settings
+}
