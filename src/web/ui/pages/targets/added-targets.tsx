@@ -2,6 +2,7 @@
 import { Pencil, Trash2 } from 'lucide'
 import { useState } from 'preact/hooks'
 import type { AddedTarget, AddedTargets } from '../../../../../protocols/http/targets/added-targets.ts'
+import { flagOf, settingNames } from '../../../../../protocols/http/targets/target-settings.ts'
 import type { TargetsOverview } from '../../../../../protocols/http/prometheus-responses.ts'
 import { Button } from '../../design/button.tsx'
 import { List } from '../../design/list.tsx'
@@ -105,7 +106,7 @@ function statusOf({ kind }: AddedTarget, site: Site | undefined, scraped: Scrape
 
 /** The settings that the name does not show. */
 function describe({ instance, node, settings }: AddedTarget): string {
-  const { target, job, keyword, status, insecure, every, grace } = settings
+  const { target, job, keyword, status, insecure, every, schedule, timezone, grace } = settings
   const parts = [
     target !== instance && target,
     node !== null && `on ${node}`,
@@ -114,7 +115,10 @@ function describe({ instance, node, settings }: AddedTarget): string {
     status && `status ${status}`,
     insecure && 'any certificate',
     every && `every ${every}`,
+    schedule && `at ${schedule}`,
+    timezone,
     grace && `grace ${grace}`,
+    ...settingNames.map((name) => settings[name] && `${flagOf(name)} ${settings[name]}`),
   ]
   return parts.filter(Boolean).join(', ')
 }

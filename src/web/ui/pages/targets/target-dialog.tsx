@@ -4,21 +4,12 @@ import type { AddedTarget, SavedTargets, TargetTrial } from '../../../../../prot
 import { useForm } from '../../browser/drafts.ts'
 import { Button } from '../../design/button.tsx'
 import { Dialog, DialogActions } from '../../design/dialog.tsx'
-import { Summary } from '../../design/disclosure.tsx'
 import { Notice, Problem } from '../../design/notice.tsx'
 import { CopyButton } from '../../parts/copy-button.tsx'
 import { useChange } from '../rules/use-change.ts'
 import styles from './added-targets.module.css'
-import {
-  addTarget,
-  changeTarget,
-  emptyFields,
-  optionsFor,
-  settingsOf,
-  tryTarget,
-  type Fields,
-  type Option,
-} from './target-form.ts'
+import { addTarget, changeTarget, emptyFields, settingsOf, tryTarget, type Fields } from './target-form.ts'
+import { TargetOptions, verbatim } from './target-options.tsx'
 
 const examples = [
   ['web1.example.org', 'a machine with exporters'],
@@ -28,19 +19,6 @@ const examples = [
   ['ping://router', 'a ping'],
   ['cron://backup', 'a job that reports when it has run'],
 ] as const
-
-const optionTexts: Readonly<Record<Option, Readonly<{ label: string; placeholder?: string }>>> = {
-  name: { label: 'Name on pages and in notifications' },
-  job: { label: 'Label "job"' },
-  keyword: { label: 'Text that the page must contain' },
-  status: { label: 'Expected status', placeholder: '200 to 299' },
-  insecure: { label: 'Accept any certificate' },
-  every: { label: 'Runs every', placeholder: 'such as 1d or 30m' },
-  grace: { label: 'May be late by', placeholder: 'about a tenth of that, at most 2h' },
-}
-
-/** Phones would otherwise correct addresses as if they were words. */
-const verbatim = { autocomplete: 'off', autocapitalize: 'off', spellcheck: false } as const
 
 export type TargetDialogProps = Readonly<{
   /** The target to change; null to add one. */
@@ -100,7 +78,7 @@ export function TargetDialog({ old, changed, close }: TargetDialogProps) {
             onInput={(event) => change({ target: event.currentTarget.value })}
           />
         </label>
-        {settings.target === '' ? <Examples /> : <Options fields={fields} change={change} />}
+        {settings.target === '' ? <Examples /> : <TargetOptions fields={fields} change={change} old={old} />}
         {old?.kind === 'cron' && (
           <label>
             <input type="checkbox" checked={renewsToken} onChange={() => setRenewsToken(!renewsToken)} />
@@ -145,44 +123,6 @@ const Examples = () => (
     ))}
   </dl>
 )
-
-function Options({ fields, change }: { fields: Fields; change: (changed: Partial<Fields>) => void }) {
-  const options = optionsFor(fields)
-  const optional = options.filter((option) => option !== 'every')
-  const [beginsOpen] = useState(optional.some((option) => Boolean(fields[option])))
-
-  const inputOf = (option: Option) => {
-    const { label, placeholder } = optionTexts[option]
-    return option === 'insecure' ? (
-      <label key={option}>
-        <input type="checkbox" checked={fields.insecure} onChange={() => change({ insecure: !fields.insecure })} />
-        {label}
-      </label>
-    ) : (
-      <label key={option}>
-        {label}
-        <input
-          required={option === 'every'}
-          placeholder={placeholder}
-          {...verbatim}
-          value={fields[option]}
-          onInput={(event) => change({ [option]: event.currentTarget.value })}
-        />
-      </label>
-    )
-  }
-  return (
-    <>
-      {options.includes('every') && inputOf('every')}
-      <details class={styles.options} open={beginsOpen}>
-        <Summary>
-          Options: {optional.map((option) => (option === 'insecure' ? 'certificate' : option)).join(', ')}
-        </Summary>
-        {optional.map(inputOf)}
-      </details>
-    </>
-  )
-}
 
 function TrialResult({ trial: { problem, targets, warnings } }: { trial: TargetTrial }) {
   const node = targets[0]?.node ?? null

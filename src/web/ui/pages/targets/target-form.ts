@@ -1,11 +1,13 @@
 // The fields of the form that adds or changes a target, and the requests that it sends.
 import {
   addedTargetsPath,
+  type AddedKind,
   type AddedTarget,
   type SavedTargets,
   type TargetSettings,
   type TargetTrial,
 } from '../../../../../protocols/http/targets/added-targets.ts'
+import { settingsByKind } from '../../../../../protocols/http/targets/target-settings.ts'
 import { formOf, type Envelope, type Parameters } from '../../server/api.ts'
 import { sendChange } from '../../server/changes.ts'
 
@@ -20,23 +22,50 @@ export const emptyFields: Fields = {
   status: '',
   insecure: false,
   every: '',
+  schedule: '',
+  timezone: '',
   grace: '',
+  machine: '',
+  behind: '',
+  downAfter: '',
+  interval: '',
+  timeout: '',
+  severity: '',
+  slowAbove: '',
+  diskPercent: '',
+  memoryPercent: '',
+  cpuPercent: '',
 }
 
-/** The options that the form offers for what has been typed. */
-export function optionsFor({ target, keyword, status }: Fields): readonly Option[] {
+/** The kind of what has been typed. A machine has the same fields as an exporter. */
+function kindOf({ target, keyword, status }: Fields): Exclude<AddedKind, 'machine'> {
   const text = target.trim().toLowerCase()
-  if (text.startsWith('cron://')) return ['every', 'grace', 'name', 'job']
-  if (text.startsWith('tls://')) return ['name', 'job', 'insecure']
+  const scheme = (['tcp', 'tls', 'ping', 'cron'] as const).find((kind) => text.startsWith(`${kind}://`))
+  if (scheme !== undefined) return scheme
 
   // With a keyword or a status, even the URL of an exporter is checked as a page
   const isExporter = /\/metrics\/?$/.test(text) && keyword === '' && status === ''
-  return /^https?:\/\//.test(text) && !isExporter ? ['keyword', 'status', 'name', 'insecure'] : ['name', 'job']
+  return /^https?:\/\//.test(text) && !isExporter ? 'site' : 'exporter'
 }
+
+const optionsByKind: Readonly<Record<ReturnType<typeof kindOf>, readonly Option[]>> = {
+  exporter: ['name', 'job'],
+  site: ['keyword', 'status', 'name', 'insecure'],
+  tcp: ['name', 'job'],
+  tls: ['name', 'job', 'insecure'],
+  ping: ['name', 'job'],
+  cron: ['every', 'schedule', 'timezone', 'grace', 'name', 'job'],
+}
+
+/** The options that say what is checked. */
+export const optionsFor = (fields: Fields): readonly Option[] => optionsByKind[kindOf(fields)]
+
+/** The options that say when and how it alerts. */
+export const alertOptionsFor = (fields: Fields): readonly Option[] => ['machine', ...settingsByKind[kindOf(fields)]]
 
 /** Leaves out what was typed into fields that the form no longer shows. */
 export function settingsOf(fields: Fields): TargetSettings {
-  const options = optionsFor(fields).map((option) => {
+  const options = [...optionsFor(fields), ...alertOptionsFor(fields)].map((option) => {
     const value = fields[option]
     // Spaces may be a part of a keyword
     return [option, typeof value === 'string' && option !== 'keyword' ? value.trim() : value] as const
