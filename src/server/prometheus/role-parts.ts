@@ -51,7 +51,7 @@ import { ScrapeManager } from '../../../actors/scrape-pool/manager.ts'
 import type { OwnAlertmanager } from '../../../actors/alertmanager/own-alertmanager.ts'
 import type { CronStore } from '../cron-store.ts'
 import type { Incidents } from '../incidents/incidents.ts'
-import { secretFilePath } from '../targets/file-name.ts'
+import { secretReaders } from '../targets/secret-reading.ts'
 import { buildInfo } from './build-info.ts'
 import type { Loaded } from './configuration.ts'
 import { allMetrics } from './control-backend.ts'
@@ -320,7 +320,7 @@ export function createScrapes(
   const scrapeLogger = logger.child({ component: 'scrape manager' })
   const { scrapeHttp, programs } = targetPorts(ports)
   const gatewayPorts = flags['pushgateway.web.listen-address'].map(listenPort)
-  const readSecretFile = (name: string): Uint8Array => ports.disk.read(secretFilePath(settings.configFile, name))
+  const secretReaderFor = secretReaders(settings.configFile, ports.disk)
 
   return new ScrapeManager({
     clock,
@@ -361,7 +361,7 @@ export function createScrapes(
       ((check, checkSettings) =>
         check.kind === 'cron'
           ? cron.judge(check)
-          : runCheck(check, { prober, programs, clock, readSecretFile }, checkSettings)),
+          : runCheck(check, { prober, programs, clock, readSecretFile: secretReaderFor(check) }, checkSettings)),
     tenantLabel: ports.scopeLabel,
     openFailureLog: failureLogs(ports.openLineFile, scrapeLogger),
     discoveryReloadIntervalMs: flags['scrape.discovery-reload-interval'],
