@@ -185,6 +185,39 @@ describe.skipIf(missing !== '')(`adding targets in the browser ${missing}`, { ti
     await pictures('dashboard')
   })
 
+  it('keeps the settings and the history of a check through a rename, and shows no twin', async () => {
+    const change = async (name, edit) => {
+      await page.goto(`${volume.url}/targets`)
+      await page.getByRole('button', { name: `Change ${name}` }).click()
+      await edit()
+      await button('Try').click()
+      await button('Save').click()
+      await dialog().waitFor({ state: 'detached' })
+    }
+    shopPage = 'Add to <cart>'
+    await change(`http://${shop.address}`, async () => {
+      await dialog().getByText('When it alerts').click()
+      await dialog().getByLabel('Is behind').fill('router')
+      await dialog().getByLabel('Severity').selectOption('warning')
+      await expectAccessible(page)
+      await pictures('settings')
+    })
+    await change(`http://${shop.address}`, () => dialog().getByLabel('Name').fill('store'))
+    expect(await volume.run('list')).toMatch(/^store .*--severity=warning --behind=router/m)
+
+    await page.goto(`${volume.url}/overview`)
+    const checks = page.getByRole('region', { name: 'Checks', exact: true })
+    await expectAfterReload(checks, new RegExp(`^(?![^]*${shop.address})[^]*store`))
+
+    // It has been up all the time under its new name
+    await page.goto(`${volume.url}/dashboard?uid=promhive-sites&from=now-15m&var-instance=store`)
+    await panelsSettled(page)
+    expect(await page.locator('[data-panel]', { hasText: 'Availability' }).innerText()).toMatch(
+      /store\s+\d\d?(\.\d+)?\s*%/,
+    )
+    await pictures('renamed')
+  })
+
   it('removes a check, also from the overview', async () => {
     await page.goto(`${volume.url}/targets`)
     await page.getByRole('button', { name: 'Remove db1' }).click()

@@ -66,6 +66,7 @@ async function status(ask: Ask): Promise<void> {
   await ask('GET /api/v1/targets/overview')
   await ask('GET /api/v1/targets/discovery')
   await ask('GET /api/promhive/removed_targets', { instance: 'shop-1:8080' })
+  await ask('GET /api/promhive/changed_targets')
 }
 
 async function queries(ask: Ask): Promise<void> {

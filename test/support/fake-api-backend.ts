@@ -212,6 +212,8 @@ export class FakeBackend implements ApiBackend {
         },
       ]),
   }
+  readonly changedTargets: ApiBackend['changedTargets'] = async () => ({ removed: [], renames: [] })
+
   readonly targets: ApiBackend['targets'] = {
     removed: async () => [],
     scrapeNow: async ({ scrapePool, scrapeUrl }) =>

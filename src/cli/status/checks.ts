@@ -2,6 +2,11 @@
 // whenever they can be run, so only their metrics show whether they pass.
 import { checkMetrics } from '../../../protocols/http/checks.ts'
 import { manualLink } from '../../../protocols/http/manual.ts'
+import {
+  changedTargetsPath,
+  leftoverTest,
+  type ChangedTargets,
+} from '../../../protocols/http/targets/changed-targets.ts'
 import { labelsFromObject } from '../../core/model/labels.ts'
 import { httpStatusMetric, successMetric } from '../../config/built-in-rules/checks.ts'
 import { RuleSelectors } from '../../server/targets/rule-selectors.ts'
@@ -24,9 +29,18 @@ export const allUnknown: Section = { title: `Sites and checks: ${unknownText}`, 
  * nodes of a hive may store new ones.
  */
 export async function checkSections(get: Get, serverUrl: string, faultSinceMs: number | null): Promise<Section[]> {
+  // After a restart, a removed or renamed check still has its last result. If the server does not say which those are,
+  // as to a tenant, all results count
+  const changes = await get<ChangedTargets>(`/${changedTargetsPath}`).catch(() => null)
+  const isLeftover = changes === null ? () => false : leftoverTest(changes)
   // The status is needed most while samples cannot be read. `get` prints the warnings
-  const query = async (text: string): Promise<readonly Sample[]> =>
-    (await get<{ result: readonly Sample[] }>('/api/v1/query', { query: text, partial_response: 'true' })).result
+  const query = async (text: string): Promise<readonly Sample[]> => {
+    const { result } = await get<{ result: readonly Sample[] }>('/api/v1/query', {
+      query: text,
+      partial_response: 'true',
+    })
+    return result.filter(({ metric }) => !isLeftover(metric))
+  }
   const labelByTarget = async (text: string, label: string): Promise<Map<string, string | undefined>> =>
     new Map((await query(text)).map((sample) => [targetOf(sample), sample.metric[label]]))
 

@@ -1,7 +1,11 @@
 // Answers the requests of the HTTP API (src/web/api/prometheus/backend.ts). Each request goes to the actor that owns
 // the data. Methods that need the storage are called only when it is ready; src/web/api sees to that.
+import { Cancel } from '../../core/base/cancel.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { onFirstUse } from '../../core/base/first-use.ts'
+import { metricNameLabel } from '../../core/model/labels.ts'
+import { equals } from '../../core/model/matcher.ts'
+import { noLimit } from '../../web/api/prometheus/parameters.ts'
 import { labelLookups } from '../../web/api/prometheus/dashboards/label-lookups.ts'
 import type { ApiBackend } from '../../web/api/prometheus/backend.ts'
 import type { Disk } from '../../core/ports/disk.ts'
@@ -25,6 +29,9 @@ import { diagnoseQuery } from './diagnosis-backend.ts'
 import { queryCostsBackend, type QueryCostsDependencies } from './query-costs-backend.ts'
 import { readBackends, withCountMemory, type ReadDependencies } from './read-backend.ts'
 import { statusBackend, type StatusDependencies } from './status-backend.ts'
+import type { ChangedTargets } from '../../../protocols/http/targets/changed-targets.ts'
+import type { TargetLookup } from '../../core/model/targets/lookup.ts'
+import { changedTargets } from '../targets/changed-targets.ts'
 import type { TargetEditingDependencies } from '../targets/api-editor.ts'
 import { incidentsBackend, type IncidentDependencies } from '../incidents/backend.ts'
 import { rulerBackend, type RulerDependencies } from '../saved-rules/ruler.ts'
@@ -61,6 +68,7 @@ export type BackendDependencies = ReadDependencies &
     admin: () => ApiBackend['admin']
     /** The list of failures of the monitoring itself, such as a job without targets. */
     blindSpots: () => ApiBackend['blindSpots']
+    knownTargets: () => TargetLookup
     cron: ApiBackend['cron']
     /** The record of which metrics queries have used. */
     useRecorder: () => MetricUseDependencies['recorder']
@@ -103,6 +111,7 @@ export function apiBackend(deps: BackendDependencies): ApiBackend {
     series,
     targets: targetsBackend(deps),
     targetEditing: targetEditingBackend(deps),
+    changedTargets: () => listChangedTargets(deps, series),
     rules: rulesBackend(deps),
     ruler: rulerBackend(deps),
     documents: deps.documents,
@@ -219,6 +228,16 @@ function storageBackend(deps: BackendDependencies, series: ApiBackend['series'])
     metrics: async (signal) => (await load()).metrics(signal),
     contents: async ({ scope = [] }, signal) => (await load()).contents(scope, signal),
   }
+}
+
+function listChangedTargets(deps: BackendDependencies, series: ApiBackend['series']): Promise<ChangedTargets> {
+  const nowMs = deps.clock.nowMs()
+  const scrapedInstances = async (startMs: number): Promise<readonly string[]> => {
+    const matchers = [[equals(metricNameLabel, 'up')]]
+    const query = { matchers, startMs, endMs: nowMs, limit: noLimit, skipsBucket: true }
+    return (await series.labelValues('instance', query, new Cancel())).values
+  }
+  return changedTargets({ config: deps.loaded().config, targets: deps.knownTargets(), scrapedInstances }, nowMs)
 }
 
 /** Imports the code that adds targets when it is first needed. */

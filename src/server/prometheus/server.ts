@@ -625,6 +625,7 @@ export class Server {
       replay: () => opening.replay,
       queries: () => requireOpened(this.#opened).roles.queries,
       blindSpots: () => requireOpened(this.#opened).roles.blindSpots,
+      knownTargets: () => requireOpened(this.#opened).roles.targets,
       cron: { report: (...report) => requireOpened(this.#opened).roles.cron.report(...report) },
       admin: () => requireOpened(this.#opened).admin,
       useRecorder: () => requireOpened(this.#opened).useRecorder,

@@ -10,7 +10,7 @@ import { fileNameFor, firstFileName } from './file-name.ts'
  * The overview lists a target for an hour after its last sample. A later target of the same name, from another source,
  * must not be hidden.
  */
-const recentMs = 2 * 3_600_000
+export const recentMs = 2 * 3_600_000
 
 function isRecent(path: string, nowMs: number): boolean {
   const stat = unlessUnusable(() => lstatSync(path))
@@ -18,7 +18,7 @@ function isRecent(path: string, nowMs: number): boolean {
 }
 
 /** The names of the recent tombstones, each as `fileNameFor` gives it for the removed target. */
-function recentTombstones(configFile: string, nowMs: number): Set<string> {
+export function recentTombstones(configFile: string, nowMs: number): Set<string> {
   const folders = Object.values(targetDirectories).map((path) => join(dirname(configFile), path))
   const names = folders.flatMap((folder) =>
     (unlessUnusable(() => readdirSync(folder)) ?? []).filter(

@@ -2,6 +2,7 @@
 // converts to JSON, so backends are independent of HTTP. They throw PromhiveError, whose code determines status and
 // errorType (src/web/api/edge/envelope.ts). An AbortSignal aborts when the client disconnects or the server stops: the
 // function may then throw any error.
+import type { ChangedTargets } from '../../../../protocols/http/targets/changed-targets.ts'
 import type { WrittenMetadata } from '../../../../protocols/remote/written-metadata.ts'
 import type { DeltaForwarder, WriteForwarder } from '../../../ingest/receiver/forwarder.ts'
 import type { PairOptions } from '../../../ingest/ha-pairs/election/pair-appender.ts'
@@ -44,6 +45,7 @@ export interface ApiBackend {
   readonly targets: TargetsBackend
   /** Adds, changes and removes machines and checks. */
   readonly targetEditing: TargetEditingBackend
+  readonly changedTargets: () => Promise<ChangedTargets>
   readonly rules: RulesBackend
   /** The rule groups that users save through the API. */
   readonly ruler: RulerBackend

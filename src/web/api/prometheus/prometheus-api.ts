@@ -9,7 +9,7 @@ import { scopedRoutes } from '../edge/access/scoped-routes.ts'
 import { type ApiResponse, failure, failureOf, plain, plainError } from '../edge/envelope.ts'
 import type { Surface } from '../edge/routes.ts'
 import { type Api, type EdgeTools, startEdge } from '../edge/server.ts'
-import { addedTargetRoutes } from './targets/added-target-routes.ts'
+import { addedTargetRoutes, changedTargetsRoute } from './targets/added-target-routes.ts'
 import { adminRoutes } from './admin-routes.ts'
 import { applicationRoutes } from './application-routes.ts'
 import type { ApiBackend, Edge } from './backend.ts'
@@ -265,6 +265,7 @@ export function prometheusRoutes(edge: Edge): ApiRoute[] {
     diagnosisRoute(edge),
     ...incidentRoutes(edge.backend, 'server'),
     removedTargetsRoute(edge.backend.targets),
+    changedTargetsRoute(edge.backend.changedTargets),
     ...blindSpotRoutes(edge.backend, edge.options),
     cronRoute(edge.backend),
     ...orderRoutes(edge),

@@ -35,7 +35,8 @@ type Panel = Readonly<{
 }>
 export type Row = Readonly<{ title: string; isCollapsed?: boolean; panels: readonly Panel[] }>
 
-type Variable = Readonly<{ name: string; label: string; query: string; isMulti?: boolean }>
+/** A hidden variable always has all its values. */
+type Variable = Readonly<{ name: string; label: string; query: string; isMulti?: boolean; isHidden?: boolean }>
 type Description = Readonly<{
   uid: string
   title: string
@@ -158,7 +159,7 @@ export function dashboard({
   }
 }
 
-const variableOf = ({ name, label, query, isMulti = false }: Variable): Json => ({
+const variableOf = ({ name, label, query, isMulti = false, isHidden = false }: Variable): Json => ({
   name,
   label,
   type: 'query',
@@ -170,6 +171,7 @@ const variableOf = ({ name, label, query, isMulti = false }: Variable): Json => 
   multi: isMulti,
   includeAll: isMulti,
   ...(isMulti && { allValue: '.*', current: { text: 'All', value: ['$__all'] } }),
+  ...(isHidden && { hide: 2, multi: true, includeAll: true, current: { text: 'All', value: ['$__all'] } }),
 })
 
 const override = (matcher: string, options: string, property: string, value: unknown): Json => ({

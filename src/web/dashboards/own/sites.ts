@@ -4,16 +4,22 @@
 // the values from which a panel has that colour.
 import { checkMetrics } from '../../../../protocols/http/checks.ts'
 import { dashboard, graph, stack, stat } from './build.ts'
+import { acrossRenames, availability, chosenChecks as chosenSites, renameVariables } from './renamed-checks.ts'
 
-const chosenSites = '{instance=~"$instance"}'
 /** 1 or 0 for each site. */
 const success = `probe_success${chosenSites}`
 /** Uses the last day's value, because a failed probe reports no certificate, although its expiry may be the cause. */
-const lastSeen = (metric: string): string => `last_over_time(${metric}${chosenSites}[1d])`
+const lastSeen = (metric: string, sites: string): string => `last_over_time(${metric}${sites}[1d])`
 /** A blackbox exporter that accepts any certificate has no verified chain, and reports a negative time for it. */
-const certificateExpiry = `(${lastSeen('probe_ssl_last_chain_expiry_timestamp_seconds')} > 0 or ${lastSeen('probe_ssl_earliest_cert_expiry')})`
-const secondsLeft = `${certificateExpiry} - time() and ${success}`
-const responseTime = `probe_duration_seconds${chosenSites} and ${success} == 1`
+const certificateExpiry = (sites: string): string =>
+  `(${lastSeen('probe_ssl_last_chain_expiry_timestamp_seconds', sites)} > 0 or ${lastSeen('probe_ssl_earliest_cert_expiry', sites)})`
+const secondsLeft = (sites: string): string => `${certificateExpiry(sites)} - time() and probe_success${sites}`
+const responseTime = (sites: string): string => `probe_duration_seconds${sites} and probe_success${sites} == 1`
+const causes = (sites: string): string => `max_over_time(${checkMetrics.cause}${sites}[$__rate_interval])`
+/** An average, so that a short outage between two points of a long range stays visible. */
+const successRatio = (sites: string): string =>
+  `avg_over_time(probe_success${sites}[$__rate_interval]) and probe_success${sites}`
+const phases = (sites: string): string => `probe_http_duration_seconds${sites}`
 /** A quarter of the grid's 24 columns. */
 const quarter = { width: 6 }
 
@@ -46,6 +52,7 @@ export const sites = dashboard({
       query: `label_values({__name__=~"probe_success|${checkMetrics.error}"}, instance)`,
       isMulti: true,
     },
+    ...renameVariables,
   ],
   rows: [
     {
@@ -55,12 +62,12 @@ export const sites = dashboard({
         stat('Checks down', { down: `sum(1 - ${success})` }, { ...quarter, thresholds: { orange: 1, red: 1 } }),
         stat(
           'Slowest response',
-          { slowest: `max(${responseTime})` },
+          { slowest: `max(${responseTime(chosenSites)})` },
           { ...quarter, unit: 's', thresholds: { orange: 1, red: 5 }, noDataText: '–' },
         ),
         stat(
           'Next certificate expires in',
-          { left: `min(${secondsLeft})` },
+          { left: `min(${secondsLeft(chosenSites)})` },
           { ...quarter, unit: 's', noDataText: '–' },
         ),
         stat(
@@ -91,29 +98,21 @@ export const sites = dashboard({
             { color: 'orange', value: 0.99 },
             { color: 'green', value: 0.999 },
           ],
-          queries: { [legend]: `sort(${named(`avg_over_time(${success}[$__range]) and ${success}`)})` },
+          queries: { [legend]: `sort(${named(`(${availability}) and ignoring (machine) ${success}`)})` },
         },
         {
           ...stack('Causes of failures', 'short', {
-            [`${legend}: {{cause}}`]: named(`max_over_time(${checkMetrics.cause}${chosenSites}[$__rate_interval])`),
+            [`${legend}: {{cause}}`]: named(acrossRenames('max', causes)),
           }),
           description: 'A blackbox exporter reports no causes.',
           noDataText: 'None',
         },
-        // An average, so that a short outage between two points of a long range stays visible
-        {
-          ...graph(
-            'Successful probes',
-            'percentunit',
-            bySite(`avg_over_time(${success}[$__rate_interval]) and ${success}`),
-          ),
-          max: 1,
-        },
-        graph('Response time', 's', bySite(responseTime)),
+        { ...graph('Successful probes', 'percentunit', bySite(acrossRenames('avg', successRatio))), max: 1 },
+        graph('Response time', 's', bySite(acrossRenames('avg', responseTime))),
         stack('Average time by phase', 's', {
-          '{{phase}}': `avg by (phase) (probe_http_duration_seconds${chosenSites})`,
+          '{{phase}}': `avg by (phase) (${acrossRenames('avg', phases)})`,
         }),
-        graph('Days until the certificate expires', 'short', bySite(`(${secondsLeft}) / 86400`)),
+        graph('Days until the certificate expires', 'short', bySite(`${acrossRenames('max', secondsLeft)} / 86400`)),
       ],
     },
   ],

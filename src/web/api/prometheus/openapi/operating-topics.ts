@@ -276,6 +276,15 @@ export const targetsAndRules: ApiTopic = {
       response: data(listOf(text)),
     },
     {
+      methods: ['GET'],
+      path: '/api/promhive/changed_targets',
+      right: 'read',
+      summary: 'List removed and renamed targets',
+      description:
+        'Returns the added targets that were removed in the last two hours, and the former names of the others.',
+      response: data(typeNamed('ChangedTargets')),
+    },
+    {
       methods: ['POST'],
       path: '/api/promhive/rules/evaluate',
       right: 'admin',

@@ -7,6 +7,7 @@ import {
   type TargetSettings,
   type TargetTrial,
 } from '../../../../../protocols/http/targets/added-targets.ts'
+import { changedTargetsPath, type ChangedTargets } from '../../../../../protocols/http/targets/changed-targets.ts'
 import { messageOf, PromhiveError } from '../../../../core/base/errors.ts'
 import { parsingCosts } from '../../../../core/base/memory/text-cost.ts'
 import { fail, flag, object, text, withDefault } from '../../../../core/base/shape.ts'
@@ -82,6 +83,15 @@ export function addedTargetRoutes({ backend: { targetEditing } }: Edge): Route[]
     }),
   ]
 }
+
+/** Unlike the other routes, this one needs no flag, because the command removes and renames targets too. */
+export const changedTargetsRoute = (changedTargets: () => Promise<ChangedTargets>): Route => ({
+  methods: ['GET'],
+  path: `/${changedTargetsPath}`,
+  right: 'read',
+  api: true,
+  handler: async () => success(await changedTargets()),
+})
 
 const withoutSecrets = (target: string): string => withoutQuery(redactUrl(target))
 

@@ -1,5 +1,6 @@
 // The table of machines on the overview. A server without node exporters shows nothing.
 import { useMemo, useState } from 'preact/hooks'
+import type { TargetRename } from '../../../../../protocols/http/targets/changed-targets.ts'
 import { machineDashboardUid } from '../../../../../protocols/http/dashboards/dashboards.ts'
 import { printFilter } from '../../dashboard/variables/filters.ts'
 import { Chips, Choice, Filter, stateChips } from '../../design/choices.tsx'
@@ -27,7 +28,8 @@ import {
 } from './machine-rows.ts'
 import type { Machine, MachineSample, Usage } from './machine-rows.ts'
 import styles from './overview-machines.module.css'
-import { useWithoutRemoved } from './removed-targets.ts'
+import { useWithoutLeftovers } from './changed-targets.ts'
+import { allInstancesOf, pointsOf, withCurrentNames } from './renamed-series.ts'
 import { NoRows, OverviewSection } from './section.tsx'
 import { ShowMore, sparklinesMax, Trend, TrendTable, useTrends } from './trends.tsx'
 
@@ -44,10 +46,15 @@ export function useMachines(firing: readonly Row[]) {
     everyMs: 15_000,
   })
   const all = useMemo(() => machinesOf(loaded.answer?.data.result ?? [], firing), [loaded.answer, firing])
-  return useWithoutRemoved({ loaded, all }, ({ state, instance }) => (state === 'missing' ? instance : null))
+  return useWithoutLeftovers({ loaded, all }, ({ state }) => state === 'missing')
 }
 
-export function Machines({ loaded, all, range }: ReturnType<typeof useMachines> & Readonly<{ range: SampledRange }>) {
+export function Machines({
+  loaded,
+  all,
+  renames,
+  range,
+}: ReturnType<typeof useMachines> & Readonly<{ range: SampledRange }>) {
   const [search, setSearch] = useParameter('search')
   const [states, chooseState] = useChoices('state')
   const [order, setOrder] = useParameter('sort')
@@ -78,7 +85,7 @@ export function Machines({ loaded, all, range }: ReturnType<typeof useMachines> 
         </div>
       )}
       {filtered.length > 0 ? (
-        <MachineTable machines={filtered.slice(0, rowsMax)} range={range} />
+        <MachineTable machines={filtered.slice(0, rowsMax)} renames={renames} range={range} />
       ) : (
         <NoRows>No machine matches the filter.</NoRows>
       )}
@@ -106,13 +113,16 @@ function sorted(machines: readonly Machine[], order: string): readonly Machine[]
   return machines.toSorted((a, b) => ratioOf(b) - ratioOf(a))
 }
 
-function MachineTable({ machines, range }: { machines: readonly Machine[]; range: SampledRange }) {
-  const instances = machines.slice(0, sparklinesMax).map(({ labels }) => labels['instance'] ?? '')
+type TableProps = Readonly<{ machines: readonly Machine[]; renames: readonly TargetRename[]; range: SampledRange }>
+
+function MachineTable({ machines, renames, range }: TableProps) {
+  const targets = machines.slice(0, sparklinesMax).map(({ labels }) => labels)
+  const instances = allInstancesOf(targets, renames)
   // One range query for all sparklines. `trends(resource)` gives the series of one resource
   const trends = useTrends(usageExpressions(anyOf('instance', instances)), range)
   const columns = resources.map((resource) => ({
     resource,
-    seriesByMachine: Map.groupBy(trends(resource), ({ metric }) => keyOf(metric)),
+    seriesByMachine: Map.groupBy(withCurrentNames(trends(resource), renames), ({ metric }) => keyOf(metric)),
   }))
   return (
     <TrendTable columns={['Machine', ...Object.values(titles)]}>
@@ -124,8 +134,8 @@ function MachineTable({ machines, range }: { machines: readonly Machine[]; range
               <UsageCell
                 key={resource}
                 usage={machine.usage[resource]}
-                // A machine has several series if its fullest disk has changed within the range
-                points={seriesByMachine.get(machine.key)?.flatMap(({ values = [] }) => values)}
+                // A machine has several series if its name or its fullest disk has changed within the range
+                points={pointsOf(seriesByMachine.get(machine.key))}
                 range={range}
               />
             ))

@@ -1,5 +1,6 @@
 // The list of sites and other checks, with the causes of their failures. A server without any shows nothing.
 import { useMemo, useState } from 'preact/hooks'
+import type { TargetRename } from '../../../../../protocols/http/targets/changed-targets.ts'
 import { formOf } from '../../server/api.ts'
 import { List } from '../../design/list.tsx'
 import { State } from '../../design/state.tsx'
@@ -11,7 +12,8 @@ import { WithoutRows } from '../../parts/without-rows.tsx'
 import { useApiState } from '../../server/load.ts'
 import { anyOf } from './combined-query.ts'
 import styles from './overview-sites.module.css'
-import { useWithoutRemoved } from './removed-targets.ts'
+import { useWithoutLeftovers } from './changed-targets.ts'
+import { allInstancesOf, pointsOf, withCurrentNames } from './renamed-series.ts'
 import { OverviewSection } from './section.tsx'
 import { nounFor, selectorOf, siteLevels, sitesOf, sitesQuery, type Site } from './site-rows.ts'
 import { secondsText, ShowMore, sparklinesMax, Trend, useTrends } from './trends.tsx'
@@ -26,7 +28,7 @@ export function useSites(isWanted = true) {
     isEnabled: isWanted,
   })
   const all = useMemo(() => sitesOf(loaded.answer?.data.result ?? []), [loaded.answer])
-  const remaining = useWithoutRemoved({ loaded, all }, ({ state, name }) => (state === 'no data' ? name : null))
+  const remaining = useWithoutLeftovers({ loaded, all }, ({ state }) => state === 'no data')
   return { ...remaining, noun: nounFor(remaining.all) }
 }
 
@@ -34,22 +36,31 @@ const dashboardLink = (instance: string): string =>
   `dashboard?${formOf({ uid: 'promhive-sites', 'var-instance': instance }).toString()}`
 
 /** @param range adds sparklines of the response times. */
-export function Sites({ loaded, all, noun, range }: ReturnType<typeof useSites> & Readonly<{ range?: SampledRange }>) {
+export function Sites({
+  loaded,
+  all,
+  renames,
+  noun,
+  range,
+}: ReturnType<typeof useSites> & Readonly<{ range?: SampledRange }>) {
   const [rowsMax, setRowsMax] = useState(initialRowCount)
   const title = capitalized(`${noun}s`)
   if (all.length === 0) return <WithoutRows title={title} loaded={loaded} />
   return (
     <OverviewSection title={title} aside={range && 'Response time'} of={[loaded]}>
-      <SiteList sites={all.slice(0, rowsMax)} range={range} />
+      <SiteList sites={all.slice(0, rowsMax)} renames={renames} range={range} />
       <ShowMore count={Math.min(rowsPerClick, all.length - rowsMax)} show={() => setRowsMax(rowsMax + rowsPerClick)} />
     </OverviewSection>
   )
 }
 
-function SiteList({ sites, range }: { sites: readonly Site[]; range: SampledRange | undefined }) {
-  const instances = sites.slice(0, sparklinesMax).map(({ labels }) => labels['instance'] ?? '')
+type ListProps = Readonly<{ sites: readonly Site[]; renames: readonly TargetRename[]; range: SampledRange | undefined }>
+
+function SiteList({ sites, renames, range }: ListProps) {
+  const targets = sites.slice(0, sparklinesMax).map(({ labels }) => labels)
+  const instances = allInstancesOf(targets, renames)
   const trends = useTrends({ seconds: `probe_duration_seconds{${anyOf('instance', instances)}}` }, range)
-  const bySite = new Map(trends('seconds').map(({ metric, values = [] }) => [selectorOf(metric), values]))
+  const bySite = Map.groupBy(withCurrentNames(trends('seconds'), renames), ({ metric }) => selectorOf(metric))
   return (
     <List class={styles.sites}>
       {sites.map(({ selector, name, distinction, state, cause, seconds, lastReport, postponement }) => (
@@ -65,7 +76,12 @@ function SiteList({ sites, range }: { sites: readonly Site[]; range: SampledRang
           </span>
           <Trend value={seconds === null ? lastReport : secondsText(seconds)}>
             {range && bySite.has(selector) && (
-              <Sparkline points={bySite.get(selector)!} range={range} level={siteLevels[state]} text={secondsText} />
+              <Sparkline
+                points={pointsOf(bySite.get(selector))!}
+                range={range}
+                level={siteLevels[state]}
+                text={secondsText}
+              />
             )}
           </Trend>
         </li>
