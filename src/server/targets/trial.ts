@@ -26,6 +26,7 @@ import { chooseMachine } from './machines.ts'
 import { resolveParent } from './parents.ts'
 import type { SetupChange } from './planned-edits.ts'
 import { hasOptions, parseRequest, type TargetKind, type TargetRequest } from './request.ts'
+import { warningsOfSettings } from './setting-rules.ts'
 import { labelOfSetting, labelsOfSettings, ownTimeoutMs, timingOf } from './settings.ts'
 import { TargetFiles, type NewTarget } from './target-files.ts'
 
@@ -93,6 +94,7 @@ export async function tryTarget(request: TargetRequest, context: TargetContext, 
   const warnings = [
     ...findings.warnings,
     ...(separated?.warnings ?? []),
+    ...(await warningsOfSettings(settings, argument.kind, files.config, context)),
     ...(mayBeExporter ? await warningsOfExporter(argument.url, context.ports.http) : []),
   ]
   const machine = chooseMachine(request, argument, listed, files)

@@ -90,6 +90,13 @@ describe('settings', () => {
     await expect(home.add(site, { machine: 'web1' })).rejects.toThrow('--replace')
   })
 
+  it("says if the user's own rule ignores one", async () => {
+    const home = setUp()
+    expect(await home.add(site, { downAfter: '1m' })).not.toContain('no effect')
+    home.write('rules/own.yml', 'groups: [{ name: own, rules: [{ alert: SiteDown, expr: probe_success == 0 }] }]')
+    expect(await home.add(site, { downAfter: '2m', replace: true })).toMatch(/"down-after" has no effect.*own\.yml/)
+  })
+
   it.each(['127.0.0.1:PORT', 'http://127.0.0.1:PORT/page'])('tries %s with its timeout', async (pattern) => {
     const target = pattern.replace('PORT', String(await startExporter('a', 200)))
     await expect(setUp().add(target, { timeout: '20ms', force: false })).rejects.toThrow('--force')

@@ -1,0 +1,49 @@
+// Finds the settings of a target that have no effect, because the built-in rule that reads them does not run.
+import type { AddedKind } from '../../../protocols/http/targets/added-targets.ts'
+import { flagOf, settingNames, type MonitoringSettings } from '../../../protocols/http/targets/target-settings.ts'
+import type { PrometheusConfig } from '../../config/prometheus-config.ts'
+import { inSlices, type FilesContext } from './context.ts'
+import { loadInstalledRules } from './installed-rules.ts'
+
+const failureRules: Readonly<Record<AddedKind, string>> = {
+  machine: 'TargetDown',
+  exporter: 'TargetDown',
+  site: 'SiteDown',
+  tcp: 'PortDown',
+  tls: 'PortDown',
+  ping: 'PingFailed',
+  cron: 'CronJobFailed',
+}
+
+/** The names of the series by which rules read settings begin with this. */
+const settingMetricPrefix = 'promhive_target_'
+
+export async function warningsOfSettings(
+  settings: MonitoringSettings,
+  kind: AddedKind,
+  config: PrometheusConfig,
+  context: FilesContext,
+): Promise<string[]> {
+  const ruleNames: MonitoringSettings = {
+    downAfter: failureRules[kind],
+    severity: failureRules[kind],
+    slowAbove: 'ResponseSlow',
+    diskPercent: 'DiskAlmostFull',
+    memoryPercent: 'MemoryAlmostFull',
+    cpuPercent: 'CpuBusy',
+  }
+  const given = settingNames.filter((setting) => settings[setting] !== undefined && setting in ruleNames)
+  if (given.length === 0) return []
+
+  const { groups } = await inSlices(loadInstalledRules(config, context), context)
+  const rules = groups.flatMap(({ file, rules: members }) => members.map((rule) => ({ ...rule, file })))
+  return given.flatMap((setting) => {
+    const name = ruleNames[setting]
+    const namesakes = rules.filter((rule) => rule.name === name)
+    if (namesakes.some(({ origin, expr }) => origin !== undefined || expr.includes(settingMetricPrefix))) return []
+
+    const [own] = namesakes
+    const reason = own === undefined ? `the rule ${name} does not run` : `your rule ${name} in ${own.file} ignores it`
+    return `"${flagOf(setting)}" has no effect, because ${reason}. \`promhive rules ${name}\` prints one that uses it.`
+  })
+}
