@@ -166,7 +166,7 @@ export class TargetFiles {
     if (target.secrets === undefined) this.#removeSecrets(path)
     // Delete the tombstone of an earlier `remove`
     rmSync(path + removedSuffix, { force: true })
-    if (replacedFile !== null && !staysInFile) this.remove(replacedFile, [])
+    if (replacedFile !== null && !staysInFile) this.remove(replacedFile)
     return path
   }
 
@@ -207,7 +207,7 @@ export class TargetFiles {
   }
 
   /** @param names the values of `instance` that count as removed from now on, even if the file has another name. */
-  remove(path: string, names: readonly string[]): void {
+  remove(path: string, names: readonly string[] = []): void {
     if (this.#sharingNode === null) deleteOldTombstones(dirname(path), Date.now())
     for (const name of names) {
       // In a hive, a tombstone would remove the file beside it

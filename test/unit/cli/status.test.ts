@@ -11,6 +11,7 @@ async function statusLines(ownResponses) {
     '/api/v1/status/runtimeinfo': { data: {} },
     '/api/promhive/incidents': { data: { total: 0, incidents: [] } },
     '/api/promhive/blind-spots': { data: [], omitted: 0 },
+    '/api/promhive/changed_targets': { data: { removed: [], renames: [] } },
     ...ownResponses,
   }
   const server = await Exporter.start((request, response) => {
@@ -29,6 +30,19 @@ it('says that targets have not been scraped yet', async () => {
   const activeTargets = ['up', 'unknown', 'unknown'].map((health) => ({ health, labels: {} }))
   const lines = await statusLines({ '/api/v1/targets': { data: { activeTargets } } })
   expect(lines).toContain('Targets: 1 of 3 up, 2 not scraped yet')
+})
+
+it('leaves out the last result of a removed check', async () => {
+  const result = ['gone', 'shop'].map((instance) => ({ metric: { job: 'sites', instance }, value: [0, '0'] }))
+  const lines = await statusLines({
+    '/api/v1/query': (parameters) => ({
+      data: {
+        result: parameters.get('query').includes('unless on (job, instance) promhive_check_error') ? result : [],
+      },
+    }),
+    '/api/promhive/changed_targets': { data: { removed: ['gone'], renames: [] } },
+  })
+  expect(lines).toEqual(expect.arrayContaining(['Sites: 0 of 1 up', '  shop is down']))
 })
 
 it("shows an alert's current summary, not that of the time when it fired", async () => {
