@@ -1,5 +1,4 @@
 // The API with which administrators add machines and checks, as `promhive add` does.
-import type { MonitoringSettings } from './target-settings.ts'
 
 export const addedTargetsPath = 'api/promhive/added_targets'
 
@@ -7,9 +6,7 @@ export const addedTargetsPath = 'api/promhive/added_targets'
 export type AddedKind = 'machine' | 'exporter' | 'site' | 'tcp' | 'tls' | 'ping' | 'cron'
 
 /** The argument and the flags of `promhive add`. An empty text counts as absent. */
-export type TargetSettings = TargetOptions & MonitoringSettings
-
-type TargetOptions = Readonly<{
+export type TargetSettings = Readonly<{
   /** A host, the address of an exporter, or a URL with the scheme http, https, tcp, tls, ping or cron. */
   target: string
   /** Shown on pages and in notifications, instead of the host or URL. */
@@ -32,6 +29,24 @@ type TargetOptions = Readonly<{
   timezone?: string
   /** How late a cron job may be. */
   grace?: string
+  /** How long the target may fail before it pages, such as `2m`. */
+  downAfter?: string
+  /** How often it is scraped or checked. Default: as its job. */
+  interval?: string
+  /** How long a scrape or a check may take. */
+  timeout?: string
+  /** The label `severity` of the alert for its failure: `critical`, `warning` or `info`. */
+  severity?: string
+  /** The response time above which a check is slow, such as `500ms`. */
+  slowAbove?: string
+  /** How full a machine's disks may be, from 1 to 100. */
+  diskPercent?: string
+  /** How full its memory may be. */
+  memoryPercent?: string
+  /** How busy its CPUs may be. */
+  cpuPercent?: string
+  /** The machine or target without which this one cannot be reached. */
+  behind?: string
 }>
 
 export type AddedTarget = Readonly<{

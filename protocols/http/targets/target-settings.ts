@@ -1,28 +1,8 @@
 // The settings that say how an added target is monitored, and the kinds of targets that have each.
-import type { AddedKind } from './added-targets.ts'
+import type { AddedKind, TargetSettings } from './added-targets.ts'
 
-/** An empty text counts as absent. */
-export type MonitoringSettings = Readonly<{
-  /** How long the target may fail before it pages, such as `2m`. */
-  downAfter?: string
-  /** How often it is scraped or checked. Default: as its job. */
-  interval?: string
-  /** How long a scrape or a check may take. */
-  timeout?: string
-  /** The label `severity` of the alert for its failure: `critical`, `warning` or `info`. */
-  severity?: string
-  /** The response time above which a check is slow, such as `500ms`. */
-  slowAbove?: string
-  /** How full a machine's disks may be, from 1 to 100. */
-  diskPercent?: string
-  /** How full its memory may be. */
-  memoryPercent?: string
-  /** How busy its CPUs may be. */
-  cpuPercent?: string
-  /** The machine or target without which this one cannot be reached. */
-  behind?: string
-}>
-export type SettingName = keyof MonitoringSettings
+export type SettingName = (typeof ofExporters | typeof ofChecks)[number]
+export type MonitoringSettings = Pick<TargetSettings, SettingName>
 
 /** These apply to the metrics of a node exporter. */
 export const thresholdNames = ['diskPercent', 'memoryPercent', 'cpuPercent'] as const

@@ -15,8 +15,8 @@ const failureRules: Readonly<Record<AddedKind, string>> = {
   cron: 'CronJobFailed',
 }
 
-/** The names of the series by which rules read settings begin with this. */
-const settingMetricPrefix = 'promhive_target_'
+/** Matches the names of the series by which rules read settings. */
+const settingMetric = /\bpromhive_target_/
 
 export async function warningsOfSettings(
   settings: MonitoringSettings,
@@ -40,7 +40,7 @@ export async function warningsOfSettings(
   return given.flatMap((setting) => {
     const name = ruleNames[setting]
     const namesakes = rules.filter((rule) => rule.name === name)
-    if (namesakes.some(({ origin, expr }) => origin !== undefined || expr.includes(settingMetricPrefix))) return []
+    if (namesakes.some(({ origin, expr }) => origin !== undefined || settingMetric.test(expr))) return []
 
     const [own] = namesakes
     const reason = own === undefined ? `the rule ${name} does not run` : `your rule ${name} in ${own.file} ignores it`

@@ -1,10 +1,16 @@
-// Expressions that show the earlier series of a renamed check under its present name. A check reports each of its former
-// names, with the time until which it had it. Another check may have taken that name since.
+// Expressions that show the earlier series of a renamed check under its present name. A check reports each of its
+// former names, with the time until which it had it. Another check may have taken that name since.
 import { checkMetrics } from '../../../../protocols/http/checks.ts'
 import { renameDelayMs } from '../../../../protocols/http/targets/changed-targets.ts'
 
 /** Returns an expression over the series that these matchers select. */
 type Expression = (selector: string) => string
+
+type Options = Readonly<{
+  chosen?: string
+  /** How far the expression looks back, as a number or a variable. */
+  windowMs?: string
+}>
 
 export const chosenChecks = '{instance=~"$instance"}'
 
@@ -15,8 +21,10 @@ export const renameVariables = [
 ].map((variable) => ({ ...variable, isHidden: true }))
 
 const formerLabels = 'former_job, former_instance'
-/** For each name that was given up after the time of a step, the check that had it then. */
-const owners = `bottomk by (${formerLabels}) (1, ${checkMetrics.formerName} @ end() > time() - ${renameDelayMs / 1000})`
+
+/** For each name that was given up after the window of a step began, the check that had it then. */
+const ownersIn = (windowMs: string): string =>
+  `bottomk by (${formerLabels}) (1, ${checkMetrics.formerName} @ end() > time() - (${windowMs} + ${renameDelayMs}) / 1000)`
 
 const withFormerLabels = (expr: string): string =>
   `label_replace(label_replace(${expr}, "former_job", "$1", "job", "(.*)"), "former_instance", "$1", "instance", "(.*)")`
@@ -28,8 +36,9 @@ const withFormerLabels = (expr: string): string =>
 export function acrossRenames(
   aggregation: 'max' | 'avg' | 'sum',
   expression: Expression,
-  chosen = chosenChecks,
+  { chosen = chosenChecks, windowMs = '0' }: Options = {},
 ): string {
+  const owners = ownersIn(windowMs)
   const resultsOf = (selector: string): string =>
     withFormerLabels(`${aggregation} without (machine) (${expression(selector)})`)
   const earlier =
@@ -42,9 +51,12 @@ export function acrossRenames(
 /** The number of results of each chosen check that a rename concerns, or their sum, over the time range. */
 function totalOverRange(overTime: 'sum_over_time' | 'count_over_time'): string {
   const concerned = '{instance=~"$instance", instance=~"$former|$renamed"}'
-  const eachMinute = acrossRenames('sum', (selector) => `${overTime}(probe_success${selector}[1m])`, concerned)
-  // The offset includes the minute that has begun
-  return `sum_over_time(${eachMinute}[$__range:1m] offset -1m)`
+  const eachStep = acrossRenames('sum', (selector) => `${overTime}(probe_success${selector}[$__interval])`, {
+    chosen: concerned,
+    windowMs: '$__interval_ms',
+  })
+  // The offset includes the step that has begun
+  return `sum_over_time(${eachStep}[$__range:$__interval] offset -$__interval)`
 }
 
 /** The share of successful probes. Checks that no rename concerns need no subquery. */

@@ -102,7 +102,7 @@ export const sites = dashboard({
         },
         {
           ...stack('Causes of failures', 'short', {
-            [`${legend}: {{cause}}`]: named(acrossRenames('max', causes)),
+            [`${legend}: {{cause}}`]: named(acrossRenames('max', causes, { windowMs: '$__rate_interval_ms' })),
           }),
           description: 'A blackbox exporter reports no causes.',
           noDataText: 'None',

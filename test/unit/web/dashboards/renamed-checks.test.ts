@@ -24,6 +24,8 @@ function failuresOf(time: string, expr: string, instance: string, expected: read
     .replaceAll('$instance', instance)
     .replaceAll('$former', '(shop|db)')
     .replaceAll('$renamed', '(old|db)')
+    .replaceAll('$__interval_ms', '30000')
+    .replaceAll('$__interval', '30s')
     .replaceAll('$__range', '15m')
   const script = `${series}\neval ${time} ${query}\n  ${expected.join('\n  ')}\n`
   const { evals, problem } = runScript(script, ownScripts[0].options)
