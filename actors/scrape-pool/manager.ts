@@ -56,6 +56,8 @@ export type ScrapeManagerSetup = Readonly<{
   offsetSeed: bigint
   userAgent: string
   runCheck?: ScrapeDependencies['runCheck']
+  causeOfRequest?: ScrapeDependencies['causeOfRequest']
+  areDetailsWanted?: ScrapeDependencies['areDetailsWanted']
   tenantLabel?: ScrapeDependencies['tenantLabel']
   /** A random 32-bit number, kept secret so that targets cannot provoke hash collisions. */
   hashSeed: number
@@ -117,6 +119,8 @@ export class ScrapeManager {
       memory,
       userAgent: setup.userAgent,
       runCheck: setup.runCheck,
+      causeOfRequest: setup.causeOfRequest,
+      areDetailsWanted: setup.areDetailsWanted,
       tenantLabel: setup.tenantLabel,
     }
     this.#slotDeps = {

@@ -35,6 +35,10 @@ export type ScrapeDependencies = Readonly<{
   userAgent: string
   /** Default: the scrapes of checks fail. */
   runCheck?: RunCheck | undefined
+  /** Names the cause of a failed request, as a check would. Default: `connection failed`. */
+  causeOfRequest?: ((thrown: unknown) => string) | undefined
+  /** Whether all targets get the series of detail-series.ts. Default: only those with a label `__promhive_…`. */
+  areDetailsWanted?: (() => boolean) | undefined
   /** The label whose values are the tenants. Default: there are none. */
   tenantLabel?: (() => string) | undefined
 }>

@@ -24,6 +24,7 @@ import { appendSteps, sumResults } from './append-steps.ts'
 import type { ScrapeBuffers } from './buffers.ts'
 import { cacheKindFor, cacheRulesText, enforcedLabelOf, newCache, type CacheKind } from './cache-choice.ts'
 import { responseOfCheck, runTargetCheck } from './check-scrape.ts'
+import { DetailSeries } from './detail-series.ts'
 import { ReportSeries } from './report-series.ts'
 import { requestHeaders } from './request-headers.ts'
 import { sampleLimitError, ScrapeMemory, type BodyWatch } from './scrape-memory.ts'
@@ -48,6 +49,8 @@ type Fetched = Readonly<{
   startMs: number
   response: HttpResponse | null
   fetchError: string
+  /** `fetchError` in a few words; '' without one. */
+  cause: string
   /** Null unless the target is a check that has been tried. */
   verdict: Verdict | null
   bodyBytes: number
@@ -66,6 +69,9 @@ const noSampleLimit = 0
 const noWatchedBytes = 0
 /** A scrape's time may differ from its slot by at most the interval divided by this number. */
 const toleranceDivisor = 100
+
+/** The cause of a scrape that this server has refused. */
+const limitCause = 'limit exceeded'
 
 /** A scrape is overtaken if another node has scraped the next slot before its response has arrived. */
 const overtakenError = 'the response came after the next scrape was due, and another node may have done that one'
@@ -87,6 +93,7 @@ export class TargetScrape {
   #replacedCaches: SeriesCache[] = []
   readonly #identities: SeriesIdentities
   readonly #reportSeries: ReportSeries
+  readonly #detailSeries: DetailSeries
   readonly #limits: TargetLimits
   /** The format that the last response's Content-Type stood for. */
   #lastFormat: Readonly<{ contentType: string; fallback: string; format: ExpositionFormat }> | null = null
@@ -133,6 +140,7 @@ export class TargetScrape {
     this.#target = target
     this.#identities = SeriesIdentities.of(deps.appender, deps.buffers.hashSeed)
     this.#reportSeries = new ReportSeries(deps.appender)
+    this.#detailSeries = new DetailSeries(deps.appender)
     this.#limits = new TargetLimits(deps.memory ?? new ScrapeMemory())
     this.#headers = requestHeaders(job.options, target, deps)
     this.#cacheRules = cacheRulesText('layout', this.#target, this.#job.options)
@@ -203,6 +211,7 @@ export class TargetScrape {
     let response: HttpResponse | null = null
     let verdict: Verdict | null = null
     let error = this.#forcedError ?? noError
+    let cause = error === noError ? '' : causeOfError(error, 'its node is down')
     let bodyBytes = 0
     if (error === noError) {
       try {
@@ -215,6 +224,7 @@ export class TargetScrape {
         bodyBytes = response.body.length
       } catch (thrown) {
         error = watch.error || this.#describeFetchError(thrown)
+        cause = watch.error === noError ? this.#causeOfFetchError(thrown) : limitCause
         bodyBuffer.free()
         watch.end()
         if (signal?.aborted === true || this.#isReleased)
@@ -257,7 +267,7 @@ export class TargetScrape {
       if (!this.#isReleased) {
         noteWork('scrape', this.#target.url)
         const steps = this.#store(
-          { sampleTimeMs, startMs, response, fetchError: error, verdict, bodyBytes, watch },
+          { sampleTimeMs, startMs, response, fetchError: error, cause, verdict, bodyBytes, watch },
           scrapeBuffers,
         )
         const result = takeSlice(steps, clock) ?? (await this.#storeSlowly(steps))
@@ -337,6 +347,7 @@ export class TargetScrape {
     batch.begin(timeMs)
     for (const cache of [this.#cache, ...this.#replacedCaches]) cache.markStale(batch)
     this.#reportSeries.markStale(batch)
+    this.#detailSeries.markStale(batch)
     this.#isEnding = true
     try {
       const appends: Promise<AppendResult>[] = []
@@ -349,6 +360,7 @@ export class TargetScrape {
       this.#job.logger.warn({ target: this.#target.url, err: messageOf(thrown) }, 'Stale append failed')
     } finally {
       this.#isEnding = false
+      this.#detailSeries.releaseEnded()
       buffers.give(scrapeBuffers)
     }
   }
@@ -370,6 +382,7 @@ export class TargetScrape {
     for (const cache of [this.#cache, ...this.#replacedCaches]) cache.release()
     this.#replacedCaches = []
     this.#reportSeries.release()
+    this.#detailSeries.release()
     this.#limits.forget()
   }
 
@@ -409,6 +422,14 @@ export class TargetScrape {
     return `Get "${this.#target.url}": ${cause}`
   }
 
+  #causeOfFetchError(thrown: unknown): string {
+    if (hasErrorCode(thrown, 'TOO_LARGE')) return limitCause
+    const status = thrown instanceof PromhiveError && thrown.code === 'SCRAPE' ? thrown.detail['status'] : undefined
+    return typeof status === 'number'
+      ? `status ${status}`
+      : (this.#deps.causeOfRequest?.(thrown) ?? 'connection failed')
+  }
+
   /** The format of a response. A target has the same Content-Type in every scrape, so the last one is remembered. */
   #formatOf(contentType: string): ExpositionFormat {
     const fallback = this.#job.options.fallbackScrapeProtocol
@@ -431,6 +452,14 @@ export class TargetScrape {
       for (const cache of this.#replacedCaches) cache.markStale(batch)
       // Removes the staleness markers of series that continue under another handle.
       yield* this.#identities.dropContinued(batch, this.#job.options.trackTimestampsStaleness)
+      const cause = isUp ? '' : fetched.cause || causeOfError(error, 'invalid response')
+      const isWanted = this.#deps.areDetailsWanted?.() === true
+      this.#detailSeries.push(batch, {
+        target: this.#target,
+        jobIntervalMs: this.#job.options.intervalMs,
+        cause,
+        isWanted,
+      })
 
       if (this.isHandedOver) {
         // A failure may be this node's alone, and must not end series that the new owner continues
@@ -458,6 +487,7 @@ export class TargetScrape {
       return error
     } finally {
       this.#cache.releaseVanished()
+      this.#detailSeries.releaseEnded()
     }
   }
 
@@ -615,6 +645,11 @@ export class TargetScrape {
   #currentEnforcedLabel(): string {
     return enforcedLabelOf(this.#target, this.#job.options, this.#deps.tenantLabel?.() ?? '')
   }
+}
+
+/** For errors that exist only as text. Those about a limit, or about a storage that is behind, say so. */
+function causeOfError(error: string, otherwise: string): string {
+  return /limit exceeded|^cannot append/.test(error) ? limitCause : otherwise
 }
 
 function hasErrorCode(thrown: unknown, code: string): boolean {

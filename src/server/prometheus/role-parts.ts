@@ -18,6 +18,8 @@ import { randomId, type Random } from '../../core/ports/random.ts'
 import type { Resolver } from '../../core/ports/resolver.ts'
 import type { Sockets } from '../../core/ports/sockets.ts'
 import type { Watcher } from '../../core/ports/watcher.ts'
+import { targetMetrics } from '../../core/model/targets/target-series.ts'
+import { causeOfRequest } from '../../core/ports/node/probe/request-cause.ts'
 import { runCheck } from '../../ingest/checks/run.ts'
 import { compileRelabel } from '../../ingest/relabel/relabel.ts'
 import type { RelabelRule } from '../../ingest/relabel/rule.ts'
@@ -309,6 +311,15 @@ function scrapeIntervalsOf({ config }: Loaded): ScrapeIntervals {
   }
 }
 
+const detailsByConfiguration = new WeakMap<Loaded, boolean>()
+
+/** Whether a rule needs series that Prometheus does not store: the built-in `TargetDown`, or a user's copy of it. */
+function readsScrapeDetails(loaded: Loaded): boolean {
+  return detailsByConfiguration.getOrInsertComputed(loaded, ({ groups }) =>
+    groups.some(({ rules }) => rules.some(({ expr }) => expr.includes(targetMetrics.cause))),
+  )
+}
+
 export function createScrapes(
   { settings, storage, ports, runtime, loaded }: RoleContext,
   pauses: Pauses,
@@ -362,6 +373,8 @@ export function createScrapes(
         check.kind === 'cron'
           ? cron.judge(check)
           : runCheck(check, { prober, programs, clock, readSecretFile: secretReaderFor(check) }, checkSettings)),
+    causeOfRequest,
+    areDetailsWanted: () => readsScrapeDetails(loaded()),
     tenantLabel: ports.scopeLabel,
     openFailureLog: failureLogs(ports.openLineFile, scrapeLogger),
     discoveryReloadIntervalMs: flags['scrape.discovery-reload-interval'],
