@@ -21,6 +21,7 @@ import { labelsHash } from '../../core/base/xxhash64.ts'
 import { finishSteps, type Steps } from '../../core/base/steps.ts'
 import { mergePairs } from '../../core/model/label-changes.ts'
 import type { Labels } from '../../core/model/labels.ts'
+import { withoutTargetSettings } from '../../core/model/targets/target-series.ts'
 import { withLostAlerts } from './lost-alerts.ts'
 import type { RuleGroup, RuleOptions } from './options.ts'
 
@@ -59,7 +60,7 @@ const removedBytesMax = 8 << 20
 export const hashOf = (texts: readonly string[]): number => Number(labelsHash(texts) >> 11n)
 
 export function identityOf({ owner = [], labels }: RuleGroup, rule: RuleOptions): string {
-  return JSON.stringify([owner, rule.kind, rule.name, mergePairs(labels, rule.labels)])
+  return JSON.stringify([owner, rule.kind, rule.name, mergePairs(labels, withoutTargetSettings(rule.labels))])
 }
 
 type Identity = Readonly<{ owner: Labels; name: string; labels: Labels }>
