@@ -1,6 +1,6 @@
+import { ruleAnnotationNames, ruleAnnotations } from '../../protocols/http/rule-annotations.ts'
 import { escapeQuery } from '../../src/core/base/escapes.ts'
-import { forAnnotation } from '../../src/core/model/alerts/hold-duration.ts'
-import { withLabel } from '../../src/core/model/labels.ts'
+import { labelValue, withoutLabels } from '../../src/core/model/labels.ts'
 import type { OutgoingAlert } from '../../src/alerting/notifier/alert.ts'
 import type { SentAlert } from '../../src/alerting/rules/alerting-rule.ts'
 
@@ -12,11 +12,12 @@ import type { SentAlert } from '../../src/alerting/rules/alerting-rule.ts'
  */
 export function outgoing(alert: SentAlert, expr: string, externalUrl: string, rule?: string): OutgoingAlert {
   const { labels, activeAtMs, beganAtMs, seenAtMs, hasExpired } = alert
+  const graphed = labelValue(alert.annotations, ruleAnnotations.graph) || expr
   return {
     labels,
-    annotations: withLabel(alert.annotations, forAnnotation, ''),
+    annotations: withoutLabels(alert.annotations, ruleAnnotationNames),
     ...validityOf(alert),
-    generatorUrl: `${externalUrl}/graph?g0.expr=${escapeQuery(expr)}&g0.tab=1`,
+    generatorUrl: `${externalUrl}/graph?g0.expr=${escapeQuery(graphed)}&g0.tab=1`,
     // Set if the rule has not confirmed the alert for long, so that it may have ended
     ...(hasExpired && { hasExpired }),
     ...(rule !== undefined && { origin: { rule, labels, activeAtMs, beganAtMs, seenAtMs } }),

@@ -35,6 +35,7 @@ import type { Labels } from '../../core/model/labels.ts'
 import { labelPairs, labelsKey, labelValue, metricNameLabel, withLabel } from '../../core/model/labels.ts'
 import { metadataLabels } from '../../core/model/metadata.ts'
 import type { Alert } from '../../../protocols/bus/rule-records.ts'
+import { ruleAnnotations } from '../../../protocols/http/rule-annotations.ts'
 import { valueLabelWarning } from '../../../protocols/http/value-label.ts'
 import { AlertAdmission } from './alert-admission.ts'
 import { AlertContinuity, presentLabelsOf, withChangeNote, withRemovalNote } from './alert-continuity.ts'
@@ -371,7 +372,8 @@ export class AlertingRule {
 
   /** Applies `keep_firing_for` to an alert that is absent. Returns whether it still fires. */
   #applyKeepFiring(alert: Alert, timeMs: number): boolean {
-    const { keepFiringForMs } = this.options
+    const ownText = labelValue(alert.annotations, ruleAnnotations.keepFiringFor)
+    const keepFiringForMs = alertForMs(ownText, this.options.keepFiringForMs)
     if (alert.state !== 'firing' || keepFiringForMs === 0) return false
     if (alert.keepFiringSinceMs === null) this.changes++
     alert.keepFiringSinceMs ??= timeMs

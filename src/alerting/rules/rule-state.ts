@@ -2,8 +2,9 @@
 // updates it in each slot, which is the scheduled time of an evaluation.
 import { alertLimits } from '../../core/base/limits.ts'
 import type { Steps } from '../../core/base/steps.ts'
-import { labelPairs, labelsKey } from '../../core/model/labels.ts'
+import { labelPairs, labelsKey, labelValue } from '../../core/model/labels.ts'
 import type { AlertStatus, RuleHealth, RuleStatus } from '../../../protocols/bus/status.ts'
+import { ruleAnnotations } from '../../../protocols/http/rule-annotations.ts'
 import { mergePairs } from '../../core/model/label-changes.ts'
 import type { Metadata } from '../../core/model/metadata.ts'
 import type { PromqlFeatures } from '../../promql/ast.ts'
@@ -108,7 +109,9 @@ export function* openRules(
       shownLabels: options.owner === undefined ? labels : mergePairs(options.labels, rule.labels),
       // Reuses the configuration's string if it is equal, so that only one copy stays in memory
       query: text === rule.expr ? rule.expr : text,
-      isSureWhereSeen: alerting !== null && isSureWhereSeen(expr),
+      isSureWhereSeen:
+        alerting !== null &&
+        (isSureWhereSeen(expr) || labelValue(alerting.options.annotations, ruleAnnotations.partialData) === 'true'),
       staysWithinInstances: alerting !== null && staysWithinInstances(expr),
       mayRenameInstances: alerting !== null && (mayRenameInstances(expr) || setsInstance(labels)),
       isHeartbeat: alerting !== null && isHeartbeat(expr),

@@ -2,6 +2,7 @@
 // in which its alerts were active, and what it would have sent to the Alertmanager.
 import { validityOf } from '../../../actors/rule-group/outgoing-alert.ts'
 import type { AlertPeriod, RuleBacktest } from '../../../protocols/http/backtest.ts'
+import { ruleAnnotations } from '../../../protocols/http/rule-annotations.ts'
 import { backtestLimits } from '../../core/base/limits.ts'
 import { pathOf } from '../../core/base/url-path.ts'
 import { forAnnotation } from '../../core/model/alerts/hold-duration.ts'
@@ -59,8 +60,8 @@ export class RuleReplay {
   /** What the rule would have sent to the Alertmanager, sorted by time. */
   readonly postings: Posting[] = []
   /**
-   * The rule with only the annotation that sets `for`. The others affect neither state nor routing, and expanding them
-   * at every evaluation would take most of the time.
+   * The rule with only the annotations that set its durations. The others affect neither state nor routing, and
+   * expanding them at every evaluation would take most of the time.
    */
   readonly alerting: AlertingRule
   /** The first error of a template; null if there was none. */
@@ -87,7 +88,7 @@ export class RuleReplay {
     this.#settings = settings
     this.#source = source
     this.#allowance = allowance
-    const annotations = onlyLabels(rule.options.annotations, new Set([forAnnotation]))
+    const annotations = onlyLabels(rule.options.annotations, new Set([forAnnotation, ruleAnnotations.keepFiringFor]))
     this.alerting = new AlertingRule({ ...rule.options, annotations }, rule.group.labels)
     this.#evaluation = {
       queryOffsetMs: rule.queryOffsetMs,

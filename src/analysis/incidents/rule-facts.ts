@@ -4,9 +4,9 @@
 // An incident ends as `unknown` if its alert was lost without a resolution, and as `duplicate` if it repeats another.
 import { detailRanks, type IncidentEnd } from '../../../protocols/bus/incident-records.ts'
 import type { Alert } from '../../../protocols/bus/rule-records.ts'
+import { ruleAnnotationNames, ruleAnnotations } from '../../../protocols/http/rule-annotations.ts'
 import type { Steps } from '../../core/base/steps.ts'
-import { forAnnotation } from '../../core/model/alerts/hold-duration.ts'
-import { labelValue, withLabel } from '../../core/model/labels.ts'
+import { labelValue, withoutLabels } from '../../core/model/labels.ts'
 import { formatSampleValue } from '../../core/model/number-text.ts'
 import { forMsOf } from '../../alerting/rules/alerting-rule.ts'
 import type { EvaluatedRule } from '../../alerting/rules/environment.ts'
@@ -88,7 +88,7 @@ function recordAlert(
 
   const { expr, forMs, group, file } = rule
   const ruleDetails = {
-    expr: shortened(expr, exprCharactersMax),
+    expr: shortened(labelValue(alert.annotations, ruleAnnotations.graph) || expr, exprCharactersMax),
     forMs: forMsOf(alert, forMs),
     group,
     file,
@@ -104,7 +104,7 @@ function recordAlert(
     ? stored.details
     : {
         rank,
-        annotations: limitAnnotations(withLabel(alert.annotations, forAnnotation, '')),
+        annotations: limitAnnotations(withoutLabels(alert.annotations, ruleAnnotationNames)),
         generatorUrl: '',
         rule: ruleDetails,
       }

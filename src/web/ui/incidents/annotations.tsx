@@ -1,6 +1,6 @@
 // The annotations of an alert. Web addresses in them are links, and everything else is text.
 import { Fragment } from 'preact'
-import { forAnnotation } from '../alerts/hold-duration.ts'
+import { ruleAnnotationNames } from '../../../../protocols/http/rule-annotations.ts'
 import { Long } from '../design/labels.tsx'
 import { WebLink } from '../design/web-link.tsx'
 import { webLink, type LabelSet } from '../text.ts'
@@ -17,7 +17,7 @@ export function Annotations({ annotations }: { annotations: LabelSet }) {
   // A runbook with a web address is left out, because the page has a button for it
   const hasButton = (name: string): boolean => name === 'runbook_url' && webLink(annotations[name]) !== null
   const otherNames = Object.keys(annotations).filter(
-    (name) => name !== forAnnotation && !proseNames.includes(name) && !hasButton(name),
+    (name) => !ruleAnnotationNames.has(name) && !proseNames.includes(name) && !hasButton(name),
   )
   const names = [...proseNames.filter((name) => name in annotations), ...otherNames]
 

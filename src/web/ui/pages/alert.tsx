@@ -6,6 +6,7 @@ import { useEffect } from 'preact/hooks'
 import { endedText } from '../../../../protocols/http/incident-text.ts'
 import type { IncidentList, ListedIncident } from '../../../../protocols/http/incidents.ts'
 import type { RulesData } from '../../../../protocols/http/prometheus-responses.ts'
+import { ruleAnnotations } from '../../../../protocols/http/rule-annotations.ts'
 import { hourMs } from '../../../core/base/time/units.ts'
 import { alertForMs, forAnnotation } from '../alerts/hold-duration.ts'
 import { finderOf, selectorOf } from '../alerts/alerts-of-alertmanager.ts'
@@ -225,7 +226,7 @@ function Alert({ labels, storedLabels }: { labels: LabelSet; storedLabels: Label
         {rule !== undefined && storedLabels !== null && (
           <GraphCard
             page="alert"
-            expr={rule.query}
+            expr={annotations[ruleAnnotations.graph] || rule.query}
             forMs={alertForMs(annotations[forAnnotation], rule.duration * 1000)}
             labels={storedLabels}
             {...{ around: graphPeriod, unit, now }}

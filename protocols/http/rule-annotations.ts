@@ -1,0 +1,12 @@
+// Annotations of an alerting rule that are instructions for the server. Notifications and pages do not show them.
+
+export const ruleAnnotations = {
+  /** A template that gives one alert another `keep_firing_for`. */
+  keepFiringFor: 'promhive_keep_firing_for',
+  /** The expression that links and graphs show in place of the rule's. */
+  graph: 'promhive_graph',
+  /** With `true`, alerts begin even while some series cannot be read, because these would only add details. */
+  partialData: 'promhive_partial_data',
+} as const
+
+export const ruleAnnotationNames: ReadonlySet<string> = new Set(['promhive_for', ...Object.values(ruleAnnotations)])
