@@ -16,6 +16,8 @@ import { hashOfTexts, limitAnnotations, noRuleKey, shortened } from './incident.
 import type { IncidentStore } from './store.ts'
 
 const exprCharactersMax = 16_384
+/** The page of an alert still needs its graph when it has ended. */
+const unrecordedAnnotations = new Set([...ruleAnnotationNames].filter((name) => name !== ruleAnnotations.graph))
 
 /** Identifies a rule in its incidents. The key stays the same when the rule is edited or moved. */
 export const ruleKeyOf = ({ id, identity }: EvaluatedRule['record']): string => hashOfTexts([String(id), identity])
@@ -104,7 +106,7 @@ function recordAlert(
     ? stored.details
     : {
         rank,
-        annotations: limitAnnotations(withoutLabels(alert.annotations, ruleAnnotationNames)),
+        annotations: limitAnnotations(withoutLabels(alert.annotations, unrecordedAnnotations)),
         generatorUrl: '',
         rule: ruleDetails,
       }

@@ -147,7 +147,8 @@ function Alert({ labels, storedLabels }: { labels: LabelSet; storedLabels: Label
   const state = alert?.state ?? activeIncident?.state ?? null
   /** The period that the graph is to include. */
   const graphPeriod = latestIncident ?? (alert && { startMs: Date.parse(alert.activeAt), endMs: null })
-  const unit = useUnit(rule === undefined ? [] : [rule.query])
+  const graphed = annotations[ruleAnnotations.graph] || rule?.query
+  const unit = useUnit(graphed === undefined ? [] : [graphed])
 
   // The Alertmanager's alerts and silences. `hasAlerts` says that its list of alerts has been loaded
   const { known: alertmanagerState, hasAlerts, isAcknowledged, reload } = useKnown()
@@ -226,13 +227,13 @@ function Alert({ labels, storedLabels }: { labels: LabelSet; storedLabels: Label
         {rule !== undefined && storedLabels !== null && (
           <GraphCard
             page="alert"
-            expr={annotations[ruleAnnotations.graph] || rule.query}
+            expr={graphed ?? rule.query}
             forMs={alertForMs(annotations[forAnnotation], rule.duration * 1000)}
             labels={storedLabels}
             {...{ around: graphPeriod, unit, now }}
           >
             <AlertDashboards
-              expr={rule.query}
+              expr={graphed ?? rule.query}
               labels={alert?.labels ?? labels}
               sinceMs={graphPeriod?.startMs ?? now - hourMs}
               untilMs={graphPeriod?.endMs ?? null}
