@@ -26,19 +26,5 @@ export const checkMetrics = {
   formerName: 'promhive_check_former_name_timestamp_seconds',
 } as const
 
-const forNewestCause =
-  `{{ range printf "topk(1, timestamp(${checkMetrics.cause}{job=%q, instance=%q}))" $labels.job $labels.instance | query }}` +
-  ': {{ .Labels.cause }}'
-
-/**
- * For the annotation of an alert with the labels `job` and `instance`: a colon and the cause, or nothing if there is
- * none. As a label of the alert, a new cause would make it a new alert. The newest cause is taken, because a node that
- * dies cannot end its series.
- */
-export const causeTemplate = `${forNewestCause}{{ end }}`
-
-/** As `causeTemplate`, with another template for a target that reports no cause. */
-export const causeTemplateOr = (fallback: string): string => `${forNewestCause}{{ else }}: ${fallback}{{ end }}`
-
 /** A cron job posts a form with `token` and `exit_code` to this path, followed by a slash and its name. */
 export const cronReportPath = '/api/v1/cron'

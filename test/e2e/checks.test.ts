@@ -5,7 +5,7 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { hashSync } from 'bcryptjs'
 import { expect, it, onTestFinished } from 'vitest'
-import { causeTemplate, checkMetrics } from '../../protocols/http/checks.ts'
+import { checkMetrics } from '../../protocols/http/checks.ts'
 import { cronReportCommand } from '../../src/ingest/checks/cron-token.ts'
 import { checkGroup, checksJob, cronGroup, reportCron } from '../support/checks/check-files.ts'
 import { realHive } from '../support/hive/real-hive.ts'
@@ -41,6 +41,9 @@ it('names each new cause in an alert that stays the same', async () => {
   onTestFinished(() => void site.close())
   const url = `http://127.0.0.1:${(site.address() as AddressInfo).port}`
 
+  const causeTemplate =
+    `{{ range printf "topk(1, timestamp(${checkMetrics.cause}{job=%q, instance=%q}))" $labels.job $labels.instance | query }}` +
+    ': {{ .Labels.cause }}{{ end }}'
   const rule = { alert: 'Down', expr: 'probe_success == 0', annotations: { summary: `down${causeTemplate}` } }
   const invalid = { targets: ['tcp://db1'], labels: { __promhive_check__: 'true' } }
   const server = await homeOf({

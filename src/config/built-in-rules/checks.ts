@@ -1,84 +1,95 @@
 // The built-in rules for checks, and for the probes of a blackbox exporter.
-import { causeTemplate, causeTemplateOr, checkMetrics, type CheckKind } from '../../../protocols/http/checks.ts'
+import { checkMetrics, type CheckKind } from '../../../protocols/http/checks.ts'
+import { ruleAnnotations } from '../../../protocols/http/rule-annotations.ts'
 import { minuteMs } from '../../core/base/time/units.ts'
 import { problemAnnotation } from '../../core/model/alerts/problem.ts'
 import { trustsResolutionAnnotation } from '../../core/model/alerts/trusted-resolution.ts'
+import { severityTemplate, targetMetrics, thresholdLabel } from '../../core/model/targets/target-series.ts'
 import { sitesJob } from '../init-layout.ts'
+import { certificateExpiresSoon } from './certificates.ts'
+import {
+  aboveThreshold,
+  causeRange,
+  causeText,
+  failing,
+  outageRule,
+  range,
+  recoveryMsOf,
+  targetIsDown,
+  timingAnnotations,
+  windowMsOf,
+  withCause,
+  withoutJoinedLabels,
+  withSettings,
+  type Signal,
+} from './outage.ts'
 import type { BuiltInRule, RuleSettings } from './rule.ts'
 
 export const successMetric = 'probe_success'
 export const httpStatusMetric = 'probe_http_status_code'
-const certificateExpiry = 'probe_ssl_earliest_cert_expiry'
+const success: Signal = { selector: successMetric, failure: 0 }
 const onlyChecks = `and on (job, instance) ${checkMetrics.info}`
 
-/** The failed probes of a blackbox exporter's other probers than HTTP, such as TCP, ICMP and DNS. */
-const failedProbes = `${successMetric} == 0 unless ${httpStatusMetric} unless on (job, instance) ${checkMetrics.info}`
+const withDetails = (expr: string, selector: string, fallbackCause = ''): string =>
+  withSettings(withCause(expr, selector, checkMetrics.cause, fallbackCause), selector)
 
-/** What the metrics of a blackbox exporter say about the cause. */
-const blackboxCause =
-  '{{ if printf "probe_failed_due_to_regex{job=%q, instance=%q} == 1" $labels.job $labels.instance | query }}unexpected text' +
-  '{{ else if $value }}HTTP status {{ $value }}{{ else }}no response, or an invalid certificate{{ end }}'
+// A blackbox exporter reports no cause, but its metrics show some. After a success, those of the last failures count
+const regexMetric = 'probe_failed_due_to_regex'
+const regexFailure = `${regexMetric} == 1 or max_over_time(${regexMetric}[${causeRange}]) == 1 and ${successMetric} == 1`
+const blackboxCause = `label_replace((${regexFailure}) / 2, "cause", "unexpected text", "", "")`
+const failedStatus = `${httpStatusMetric} and ${successMetric} == 0 or max_over_time(${httpStatusMetric}[${causeRange}]) >= 300 or 0 * ${httpStatusMetric}`
+const siteCause =
+  '{{ with $labels.cause }}{{ . }}{{ else }}{{ if $value }}HTTP status {{ $value }}{{ else }}no response, or an invalid certificate{{ end }}{{ end }}'
 
-const failedSites = `${httpStatusMetric} and ${successMetric} == 0`
-// A failed probe reports no certificate, which must not resolve the alert
-const expiringCertificates = `floor((last_over_time(${certificateExpiry}[1d]) - time()) / 86400) < 14 and up`
+function siteDown(settings: RuleSettings): BuiltInRule {
+  const failedSites = `((${failedStatus})\nand ${failing(success, settings)})`
+  const expr = withDetails(failedSites, successMetric, blackboxCause)
+  return {
+    name: 'SiteDown',
+    group: 'sites',
+    expr,
+    ...outageRule(success, settings, targetIsDown),
+    summary: `{{ $labels.instance }} is down: ${siteCause}`,
+    runbook: 'runbook-targets#a-site-is-down',
+    selectorCheck: 'vanished',
+    checks: {
+      kinds: ['http'],
+      metrics: [successMetric, httpStatusMetric],
+      restricted: { expr: `${expr}\n${onlyChecks}`, selectorCheck: 'false' },
+    },
+  }
+}
 
-export function siteRules({ downAfterMs, jobs }: RuleSettings): BuiltInRule[] {
+/** For the other probers of a blackbox exporter than HTTP, such as TCP, ICMP and DNS. They report no cause. */
+function probeFailed(settings: RuleSettings): BuiltInRule {
+  // Whether a probe is one of these follows from series that it lacks, so all series must be readable
+  const annotations = { ...targetIsDown, [ruleAnnotations.partialData]: 'false' }
+  const failed = `${failing(success, settings)}\nunless ${httpStatusMetric} unless on (job, instance) ${checkMetrics.info}`
+  return {
+    name: 'ProbeFailed',
+    group: 'sites',
+    expr: withSettings(`(${failed})`, successMetric),
+    ...outageRule(success, settings, annotations),
+    summary: '{{ $labels.instance }} is down: its {{ $labels.job }} probe fails',
+    runbook: 'runbook-targets#a-probe-fails',
+    selectorCheck: 'false',
+  }
+}
+
+export function siteRules(settings: RuleSettings): BuiltInRule[] {
   return [
-    {
-      name: 'SiteDown',
-      group: 'sites',
-      expr: failedSites,
-      forMs: downAfterMs,
-      severity: 'critical',
-      summary: `{{ $labels.instance }} is down${causeTemplateOr(blackboxCause)}`,
-      runbook: 'runbook-targets#a-site-is-down',
-      selectorCheck: 'vanished',
-      checks: {
-        kinds: ['http'],
-        metrics: [successMetric, httpStatusMetric],
-        restricted: {
-          expr: `${failedSites} ${onlyChecks}`,
-          summary: `{{ $labels.instance }} is down${causeTemplate}`,
-          selectorCheck: 'false',
-        },
-      },
-    },
-    {
-      name: 'CertificateExpiresSoon',
-      group: 'sites',
-      expr: expiringCertificates,
-      forMs: 15 * minuteMs,
-      severity: 'warning',
-      summary:
-        'The certificate of {{ $labels.instance }} {{ if lt $value 0.0 }}has expired' +
-        '{{ else if lt $value 2.0 }}expires within two days{{ else }}expires in {{ $value }} days{{ end }}',
-      runbook: 'runbook-targets#a-certificate-expires',
-      selectorCheck: 'false',
-      checks: {
-        kinds: ['http', 'tls'],
-        metrics: [certificateExpiry],
-        restricted: { expr: `${expiringCertificates} ${onlyChecks}` },
-      },
-    },
-    {
-      name: 'ProbeFailed',
-      group: 'sites',
-      expr: failedProbes,
-      forMs: downAfterMs,
-      severity: 'critical',
-      summary: '{{ $labels.instance }} is down: its {{ $labels.job }} probe fails',
-      runbook: 'runbook-targets#a-probe-fails',
-      selectorCheck: 'false',
-    },
+    siteDown(settings),
+    certificateExpiresSoon(settings),
+    probeFailed(settings),
     {
       name: 'SitesNotProbed',
       group: 'sites',
       expr: `count(up{job="${sitesJob}"} == 0)`,
-      forMs: downAfterMs,
+      forMs: settings.downAfterMs,
+      keepFiringForMs: recoveryMsOf(settings),
       severity: 'critical',
       // Only a blackbox exporter has a scrape job of this name
-      summary: jobs.has(sitesJob)
+      summary: settings.jobs.has(sitesJob)
         ? 'The blackbox exporter cannot be scraped, so web sites are not checked'
         : 'Some web sites are not checked: the page Targets says why',
       runbook: 'runbook-targets#sites-are-not-probed',
@@ -87,62 +98,95 @@ export function siteRules({ downAfterMs, jobs }: RuleSettings): BuiltInRule[] {
   ]
 }
 
-function failedCheck(
+/** @param failed the checks of all kinds that count as failing. */
+function failedChecks(
   kinds: readonly CheckKind[],
-  rule: Pick<BuiltInRule, 'name' | 'forMs' | 'keepFiringForMs' | 'summary' | 'runbook' | 'annotations'>,
-): BuiltInRule {
+  failed: string,
+): Pick<BuiltInRule, 'group' | 'expr' | 'selectorCheck' | 'checks'> {
   const matcher = `kind${kinds.length === 1 ? '=' : '=~'}"${kinds.join('|')}"`
   return {
-    ...rule,
     group: 'checks',
-    expr: `${successMetric} == 0 ${onlyChecks}{${matcher}}`,
-    severity: 'critical',
+    expr: withDetails(`(${failed} ${onlyChecks}{${matcher}})`, successMetric),
     selectorCheck: 'false',
     checks: { kinds, metrics: [successMetric, checkMetrics.info] },
   }
 }
 
+/** Fires if about a third of the checks or more take too long. Timeouts of a site that is down do not count. */
+function responseSlow(settings: RuleSettings): BuiltInRule {
+  const recent = `[${range(0.4 * windowMsOf(settings))}]`
+  const durations = [
+    `quantile_over_time(0.7, probe_duration_seconds${recent}) and avg_over_time(${successMetric}${recent}) > 0.7`,
+    // A target with a long interval may have no sample in that range
+    `probe_duration_seconds and ${successMetric} == 1 unless count_over_time(${successMetric}${recent})`,
+  ].join('\n  or ')
+  const recoveryMs = recoveryMsOf(settings)
+  return {
+    name: 'ResponseSlow',
+    group: 'checks',
+    expr: withSettings(`(${aboveThreshold(durations, targetMetrics.slowAbove)})`, successMetric),
+    forMs: settings.downAfterMs,
+    keepFiringForMs: recoveryMs,
+    severity: 'warning',
+    labels: { ...withoutJoinedLabels, [thresholdLabel]: '' },
+    summary: '{{ $labels.instance }} is slow: it takes {{ $value | humanizeDuration }} to respond',
+    runbook: 'runbook-targets#a-response-is-slow',
+    selectorCheck: 'false',
+    annotations: {
+      ...timingAnnotations(recoveryMs),
+      [ruleAnnotations.graph]: `probe_duration_seconds > {{ $labels.${thresholdLabel} }}`,
+    },
+    needsTargetSetting: true,
+  }
+}
+
 /** The alerts that only checks can fire. */
-export function checkRules({ downAfterMs }: RuleSettings): BuiltInRule[] {
+export function checkRules(settings: RuleSettings): BuiltInRule[] {
+  const error: Signal = { selector: checkMetrics.error, failure: 1 }
   return [
-    failedCheck(['tcp', 'tls'], {
+    {
       name: 'PortDown',
-      forMs: downAfterMs,
-      summary: `{{ $labels.instance }} is down${causeTemplate}`,
+      ...failedChecks(['tcp', 'tls'], failing(success, settings)),
+      ...outageRule(success, settings, targetIsDown),
+      summary: `{{ $labels.instance }} is down${causeText}`,
       runbook: 'runbook-targets#a-port-is-down',
-    }),
-    failedCheck(['ping'], {
+    },
+    {
       name: 'PingFailed',
-      forMs: downAfterMs,
-      summary: `{{ $labels.instance }} is down${causeTemplate}`,
+      ...failedChecks(['ping'], failing(success, settings)),
+      ...outageRule(success, settings, targetIsDown),
+      summary: `{{ $labels.instance }} is down${causeText}`,
       runbook: 'runbook-targets#a-ping-fails',
-    }),
+    },
     // It has no delay, because the job's own grace has passed by then
-    failedCheck(['cron'], {
+    {
       name: 'CronJobFailed',
+      ...failedChecks(['cron'], `${successMetric} == 0`),
       // After a partition, a failure that was reported to the other side arrives together with its alert. The newest
       // sample shows a success until the next scrape, which would resolve that alert
       keepFiringForMs: minuteMs,
-      summary: `{{ $labels.instance }} has failed${causeTemplate}`,
+      severity: severityTemplate,
+      labels: withoutJoinedLabels,
+      summary: `{{ $labels.instance }} has failed${causeText}`,
       runbook: 'runbook-targets#a-cron-job-has-failed',
-      // A frequent job may succeed and then stop before the alert for its failure has resolved
       annotations: {
-        [problemAnnotation]:
-          `{{ range printf "topk(1, timestamp(${checkMetrics.cause}{job=%q, instance=%q}))" $labels.job $labels.instance | query }}` +
-          '{{ if match "^exit code" .Labels.cause }}failed{{ else }}late{{ end }}{{ end }}',
+        [ruleAnnotations.graph]: `${successMetric} == 0`,
+        [ruleAnnotations.partialData]: 'true',
+        // A frequent job may succeed and then stop before the alert for its failure has resolved
+        [problemAnnotation]: '{{ with $labels.cause }}{{ if match "^exit code" . }}failed{{ else }}late{{ end }}{{ end }}',
         [trustsResolutionAnnotation]: 'true',
       },
-    }),
+    },
     {
       name: 'CheckCannotRun',
       group: 'checks',
-      expr: `${checkMetrics.error} == 1`,
-      forMs: downAfterMs,
-      severity: 'critical',
-      summary: `Promhive cannot check {{ $labels.instance }}${causeTemplate}`,
+      expr: withDetails(failing(error, settings), error.selector),
+      ...outageRule(error, settings),
+      summary: `Promhive cannot check {{ $labels.instance }}${causeText}`,
       runbook: 'runbook-targets#a-check-cannot-run',
       selectorCheck: 'false',
       checks: { kinds: ['http', 'tcp', 'tls', 'ping', 'cron'], metrics: [checkMetrics.error] },
     },
+    responseSlow(settings),
   ]
 }

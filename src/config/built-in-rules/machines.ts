@@ -1,11 +1,55 @@
 // The built-in rules for machines and the exporters on them.
 import { diskFullness } from '../../../protocols/http/disk-fullness.ts'
+import { ruleAnnotations } from '../../../protocols/http/rule-annotations.ts'
 import { hourMs, minuteMs } from '../../core/base/time/units.ts'
+import { infoLabels, targetMetrics, thresholdLabel } from '../../core/model/targets/target-series.ts'
 import { sitesJob } from '../init-layout.ts'
+import {
+  aboveThreshold,
+  failing,
+  outageRule,
+  range,
+  slowestPairMs,
+  targetIsDown,
+  withCause,
+  withSettings,
+  type Signal,
+} from './outage.ts'
 import type { BuiltInRule, RuleSettings } from './rule.ts'
 
 /** The end of an expression, which keeps only writable file systems that are not in memory. */
 const writableDisks = 'and node_filesystem_readonly{fstype!~"tmpfs|ramfs"} == 0'
+
+/** A machine that stays near a threshold notifies only once. */
+const overloadRecoveryMs = 10 * minuteMs
+
+/**
+ * The parts of a rule for a usage above the target's own threshold, or else above `defaultRatio`.
+ * @param metric one that all these targets have.
+ */
+function overuse(
+  usage: string,
+  { threshold, defaultRatio, metric }: Readonly<{ threshold: string; defaultRatio: number; metric: string }>,
+  annotations: Readonly<Record<string, string>> = {},
+): Pick<BuiltInRule, 'expr' | 'labels' | 'annotations'> {
+  const graph = `(${usage}) > {{ or $labels.${thresholdLabel} "${defaultRatio}" }}`
+  return {
+    expr: aboveThreshold(usage, threshold, `${defaultRatio} * group by (job, instance) (${metric})`),
+    labels: { [thresholdLabel]: '' },
+    annotations: { [ruleAnnotations.graph]: graph, ...annotations },
+  }
+}
+
+const memoryUsage = '1 - node_memory_MemAvailable_bytes / node_memory_MemTotal_bytes'
+
+const cpuUsageOver = (window: string): string =>
+  `sum without (cpu, mode) (rate(node_cpu_seconds_total{mode!="idle"}[${window}])) ` +
+  `/ sum without (cpu, mode) (rate(node_cpu_seconds_total[${window}]))`
+
+/** A rate needs two samples, which a target with a long interval does not always have within five minutes. */
+const cpuUsage =
+  `${cpuUsageOver('5m')}\nor ${cpuUsageOver(range(slowestPairMs))}\n` +
+  `and on (job, instance) ${targetMetrics.info}{${infoLabels.resultGap}!=""}`
 
 export function machineRules({ diskPercent }: RuleSettings): BuiltInRule[] {
   // Rounded, so that the rule does not show the error of a floating-point division
@@ -14,7 +58,11 @@ export function machineRules({ diskPercent }: RuleSettings): BuiltInRule[] {
     {
       name: 'DiskAlmostFull',
       group: 'machine',
-      expr: `(${diskFullness()} ${writableDisks}) > ${diskRatio}`,
+      ...overuse(`${diskFullness()} ${writableDisks}`, {
+        threshold: targetMetrics.diskPercent,
+        defaultRatio: diskRatio,
+        metric: 'node_filesystem_avail_bytes',
+      }),
       // A disk that stays near the threshold notifies only once
       keepFiringForMs: 5 * minuteMs,
       severity: 'warning',
@@ -33,8 +81,13 @@ export function machineRules({ diskPercent }: RuleSettings): BuiltInRule[] {
     {
       name: 'MemoryAlmostFull',
       group: 'machine',
-      expr: '1 - node_memory_MemAvailable_bytes / node_memory_MemTotal_bytes > 0.9',
+      ...overuse(
+        memoryUsage,
+        { threshold: targetMetrics.memoryPercent, defaultRatio: 0.9, metric: 'node_memory_MemTotal_bytes' },
+        { [ruleAnnotations.partialData]: 'true' },
+      ),
       forMs: 15 * minuteMs,
+      keepFiringForMs: overloadRecoveryMs,
       severity: 'warning',
       summary: '{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory',
       runbook: 'runbook-targets#a-machine-is-overloaded',
@@ -42,10 +95,13 @@ export function machineRules({ diskPercent }: RuleSettings): BuiltInRule[] {
     {
       name: 'CpuBusy',
       group: 'machine',
-      expr:
-        'sum without (cpu, mode) (rate(node_cpu_seconds_total{mode!="idle"}[5m])) ' +
-        '/ sum without (cpu, mode) (rate(node_cpu_seconds_total[5m])) > 0.9',
+      ...overuse(cpuUsage, {
+        threshold: targetMetrics.cpuPercent,
+        defaultRatio: 0.9,
+        metric: 'last_over_time(node_cpu_seconds_total{mode="idle"}[5m])',
+      }),
       forMs: 30 * minuteMs,
+      keepFiringForMs: overloadRecoveryMs,
       severity: 'warning',
       summary: 'The CPUs of {{ $labels.instance }} are {{ $value | humanizePercentage }} busy',
       runbook: 'runbook-targets#a-machine-is-overloaded',
@@ -75,28 +131,35 @@ const pushIsStale: BuiltInRule = {
   selectorCheck: 'false',
 }
 
-export function serviceRules({ downAfterMs, jobs }: RuleSettings): BuiltInRule[] {
+function serviceDown(job: string, upMetric: string, settings: RuleSettings): BuiltInRule {
+  const signal: Signal = { selector: upMetric, failure: 0 }
+  return {
+    name: `${job[0]!.toUpperCase()}${job.slice(1)}Down`,
+    group: 'services',
+    expr: withSettings(failing(signal, settings), upMetric),
+    ...outageRule(signal, settings),
+    forMs: 2 * minuteMs,
+    summary: `The exporter at {{ $labels.instance }} cannot reach ${job}`,
+    runbook: 'runbook-targets#a-service-is-down',
+    // Exporters without a job get rules too, because `promhive add` may find them later
+    selectorCheck: settings.jobs.has(job) ? undefined : 'false',
+  }
+}
+
+export function serviceRules(settings: RuleSettings): BuiltInRule[] {
+  const up: Signal = { selector: 'up', failure: 0 }
+  const failed = `(up{job!="${sitesJob}"} and ${failing(up, settings)})`
   return [
     {
       name: 'TargetDown',
       group: 'services',
-      expr: `up{job!="${sitesJob}"} == 0`,
-      forMs: downAfterMs,
-      severity: 'critical',
-      summary: '{{ $labels.instance }} is down: its {{ $labels.job }} metrics cannot be scraped',
+      expr: withSettings(withCause(failed, 'up', targetMetrics.cause), 'up'),
+      ...outageRule(up, settings, targetIsDown),
+      summary:
+        '{{ $labels.instance }} is down: its {{ $labels.job }} metrics cannot be scraped{{ with $labels.cause }} ({{ . }}){{ end }}',
       runbook: 'runbook-targets#a-target-is-down',
     },
-    ...Object.entries(upMetrics).map(([job, upMetric]): BuiltInRule => ({
-      name: `${job[0]!.toUpperCase()}${job.slice(1)}Down`,
-      group: 'services',
-      expr: `${upMetric} == 0`,
-      forMs: 2 * minuteMs,
-      severity: 'critical',
-      summary: `The exporter at {{ $labels.instance }} cannot reach ${job}`,
-      runbook: 'runbook-targets#a-service-is-down',
-      // Exporters without a job get rules too, because `promhive add` may find them later
-      selectorCheck: jobs.has(job) ? undefined : 'false',
-    })),
-    ...(jobs.has('pushgateway') ? [pushIsStale] : []),
+    ...Object.entries(upMetrics).map(([job, upMetric]) => serviceDown(job, upMetric, settings)),
+    ...(settings.jobs.has('pushgateway') ? [pushIsStale] : []),
   ]
 }

@@ -40,7 +40,7 @@ export function asRule(rule: BuiltInRule): AlertingRuleOptions {
     expr: rule.expr,
     forMs: rule.forMs ?? 0,
     keepFiringForMs: rule.keepFiringForMs ?? 0,
-    labels: toPairs({ severity: rule.severity }),
+    labels: toPairs({ ...rule.labels, severity: rule.severity }),
     annotations: toPairs(annotationsOf(rule)),
     position: { line: 0, column: 0 },
   }

@@ -21,6 +21,8 @@ type Definition = Readonly<{
   keepFiringForMs?: number
   /** The label `severity`, a template. */
   severity: string
+  /** Any further labels. */
+  labels?: Readonly<Record<string, string>>
   /** Says where and what is wrong, because it is the title of a notification. */
   summary: string
   /** A page of the manual and an anchor. */

@@ -3,7 +3,7 @@ import type { Appender, SeriesHandle } from '../../core/model/appender.ts'
 import { parseDuration, printDuration } from '../../core/model/duration.ts'
 import { labelPairs, labelsKey, labelValue, withLabel, type Labels } from '../../core/model/labels.ts'
 import { settingLabels } from '../../core/model/targets/setting-labels.ts'
-import { infoLabels, targetMetrics } from '../../core/model/targets/target-series.ts'
+import { infoLabels, targetMetrics, thresholdLabel } from '../../core/model/targets/target-series.ts'
 import type { BatchBuilder } from './batch.ts'
 import { reportLabels } from './sample-labels.ts'
 import type { Target } from './target.ts'
@@ -36,11 +36,13 @@ function samplesOf({ target, jobIntervalMs, cause, isWanted }: ScrapeDetails): S
   const withInfo = info.reduce((all, [name, value]) => withLabel(all, name, value), labels)
   if (info.some(([, value]) => value !== '')) add(targetMetrics.info, 1, withInfo)
 
+  const addThreshold = (name: string, value: number): void =>
+    add(name, value, withLabel(labels, thresholdLabel, String(value)))
   const slowAbove = parseDuration(labelValue(allLabels, settingLabels.slowAbove))
-  if (slowAbove.problem === null) add(targetMetrics.slowAbove, slowAbove.ms / 1000)
+  if (slowAbove.problem === null) addThreshold(targetMetrics.slowAbove, slowAbove.ms / 1000)
   for (const setting of ['diskPercent', 'memoryPercent', 'cpuPercent'] as const) {
     const percent = Number(labelValue(allLabels, settingLabels[setting]))
-    if (percent >= 1 && percent <= 100) add(targetMetrics[setting], percent / 100)
+    if (percent >= 1 && percent <= 100) addThreshold(targetMetrics[setting], Number((percent / 100).toPrecision(10)))
   }
   return samples
 }

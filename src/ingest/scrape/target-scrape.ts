@@ -649,7 +649,7 @@ export class TargetScrape {
 
 /** For errors that exist only as text. Those about a limit, or about a storage that is behind, say so. */
 function causeOfError(error: string, otherwise: string): string {
-  return /limit exceeded|^cannot append/.test(error) ? limitCause : otherwise
+  return /limit exceeded|memory limit|^cannot append/.test(error) ? limitCause : otherwise
 }
 
 function hasErrorCode(thrown: unknown, code: string): boolean {

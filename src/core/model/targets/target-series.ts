@@ -1,11 +1,12 @@
 // The series by which rules learn a target's settings, and why its scrape has failed. They have the target's labels.
-import { labelPairs, labelValue } from '../labels.ts'
+import { labelPairs } from '../labels.ts'
 
 export const targetMetrics = {
   /** 1, with the label `cause`. It exists only while the scrape fails. */
   cause: 'promhive_scrape_cause',
   /** 1, with those of `infoLabels` that the target has. It exists only if there is one. */
   info: 'promhive_target_info',
+  // The thresholds, which also have `thresholdLabel`
   slowAbove: 'promhive_target_slow_above_seconds',
   diskPercent: 'promhive_target_disk_threshold_ratio',
   memoryPercent: 'promhive_target_memory_threshold_ratio',
@@ -20,16 +21,20 @@ export const infoLabels = {
   resultGap: 'promhive_result_gap',
 } as const
 
+/** A threshold's value as a label, for templates. */
+export const thresholdLabel = 'promhive_threshold'
+
 /** The label `severity` of a rule whose targets may have their own. */
 export const severityTemplate = `{{ or $labels.${infoLabels.severity} "critical" }}`
 
 /**
  * The labels of a rule as they apply to a target without settings. They identify the rule, so its alerts continue when
- * it replaces one with a fixed severity.
+ * it replaces one that knew no settings.
  */
 export function withoutTargetSettings(ruleLabels: readonly string[]): readonly string[] {
-  if (labelValue(ruleLabels, 'severity') !== severityTemplate) return ruleLabels
+  const pairs = [...labelPairs(ruleLabels)]
+  if (!pairs.some(([name]) => name === infoLabels.severity || name === thresholdLabel)) return ruleLabels
   // The empty labels only remove what the expression has joined
-  const kept = [...labelPairs(ruleLabels)].filter(([, value]) => value !== '')
-  return kept.flatMap(([name, value]) => [name, name === 'severity' ? 'critical' : value])
+  const kept = pairs.filter(([, value]) => value !== '')
+  return kept.flatMap(([name, value]) => [name, value === severityTemplate ? 'critical' : value])
 }

@@ -1,0 +1,145 @@
+// What "down" means, for all rules about a metric that is 0 or 1. docs/reference/checks.md has the resulting messages.
+//
+// An alert is pending while its expression has a result, and fires after `for`. So the expression has a result
+//
+//   while the newest sample is a failure                 xxxxxxxxxxxx......   one outage ends with its first success
+//                                                        ━━━━━━━━━━━━
+//   and between failures that keep coming back           x.xx.xx.x.x.......   no success restarts `for`
+//                                                        ━ ━━ ━━━━━━━━━
+//
+// A plain average over `for` would be shorter. But it reaches its threshold early or late, and stays above it after the
+// recovery, so a reboot would page once it is over.
+import { ruleAnnotations } from '../../../protocols/http/rule-annotations.ts'
+import { hourMs, minuteMs } from '../../core/base/time/units.ts'
+import { forAnnotation } from '../../core/model/alerts/hold-duration.ts'
+import { printDuration } from '../../core/model/duration.ts'
+import { infoLabels, severityTemplate, targetMetrics, thresholdLabel } from '../../core/model/targets/target-series.ts'
+import { defaultDownAfterMs, type BuiltInRule, type RuleSettings } from './rule.ts'
+
+/** Marks a rule whose alerts mean that the target with their `job` and `instance` is down. */
+export const targetIsDown = { promhive_target_down: 'true' } as const
+
+/** A metric's selector, and the value that means a failure. */
+export type Signal = Readonly<{ selector: string; failure: 0 | 1 }>
+
+/** Two intervals of the slowest target that the default lookback allows, and a margin. */
+export const slowestPairMs = 11 * minuteMs
+/** How long a cause is named after it was last seen. It exceeds the longest pause between failures. */
+export const causeRange = '30m'
+
+export const range = (ms: number): string => printDuration(Math.max(1, Math.round(ms / 1000)) * 1000)
+const indented = (text: string): string => text.replaceAll(/^/gm, '  ')
+const bracketed = (text: string): string => `(\n${indented(text)}\n)`
+
+/** The time over which failures are counted: five minutes, or less for a short `--down-after`. */
+export const windowMsOf = ({ downAfterMs, scrapeIntervalMs }: RuleSettings): number =>
+  Math.max(Math.min(downAfterMs, defaultDownAfterMs), 8 * scrapeIntervalMs)
+
+/** How long a target must be well until its alert resolves. It always exceeds one interval. */
+export const recoveryMsOf = ({ downAfterMs, scrapeIntervalMs }: RuleSettings): number =>
+  Math.ceil(Math.max(Math.min(minuteMs, 0.4 * downAfterMs), 1.5 * scrapeIntervalMs) / 1000) * 1000
+
+/** Has a result between failures that keep coming back. The comments give the times for the default settings. */
+function recurringFailures({ selector, failure }: Signal, settings: RuleSettings): string {
+  const over = (name: string, ms: number): string => `${name}(${selector}[${range(ms)}])`
+  const worst = (ms: number): string => over(failure === 0 ? 'min_over_time' : 'max_over_time', ms)
+  const hasFailed = (ms: number): string => `${worst(ms)} == ${failure}`
+  const failsMoreThan = (share: number, ms: number): string =>
+    `${over('avg_over_time', ms)} ${failure === 0 ? `< ${1 - share}` : `> ${share}`}`
+  // A single outage has two changes
+  const hasFailedTwice = (ms: number): string => `${over('changes', ms)} > 2`
+
+  const windowMs = windowMsOf(settings)
+  const pauseMs = 0.3 * windowMs
+  // Successes may last for 90 s. If there was such a pause before, they may last for just over half of the window,
+  // which is the longest pause of a target that fails half of the time
+  const hasPausedBefore = `changes(${worst(0.2 * windowMs)}[${range(3 * windowMs)}:${range(0.1 * windowMs)}]) > 2`
+  const alternatives = [
+    [
+      failsMoreThan(0.2, windowMs),
+      `(${hasFailed(pauseMs)} or ${hasFailed(0.55 * windowMs)} and ${hasPausedBefore})`,
+      `(${hasFailedTwice(2 * Math.max(windowMs, settings.downAfterMs))} or ${selector} and on (job, instance) ` +
+        `${targetMetrics.info}{${infoLabels.downAfter}!=""})`,
+    ].join('\n  and '),
+  ]
+  // A range cannot depend on the series, so targets with long intervals get ranges of their own: 4m30s and 13m30s
+  for (let ms = 3 * pauseMs; ms < 3 * slowestPairMs; ms *= 3)
+    alternatives.push(`${over('count_over_time', ms)} < 8 and ${hasFailed(ms)} and ${failsMoreThan(0.25, 3 * ms)}`)
+
+  return `${hasFailedTwice(Math.max(hourMs, 2 * settings.downAfterMs))} and ${bracketed(alternatives.join('\nor '))}`
+}
+
+/** Has a result while the target counts as failing. Unlike ranges, it ends as soon as the target is removed. */
+export function failing(signal: Signal, settings: RuleSettings): string {
+  const { selector, failure } = signal
+  return bracketed(`${selector} == ${failure}\nor ${selector} and ${recurringFailures(signal, settings)}`)
+}
+
+/**
+ * Adds the label `cause` to the elements of `expr`, which all have a series in `selector`. `topk` leaves one partner for
+ * each, so the join neither fails nor loses an element: the newest cause, because a node that dies cannot end its
+ * series; after a success, the most frequent one; or else none.
+ * @param fallback further causes, with values between 0 and 1.
+ */
+export function withCause(expr: string, selector: string, metric: string, fallback = ''): string {
+  const candidates = [`timestamp(${metric})`, `count_over_time(${metric}[${causeRange}])`, fallback, `0 * ${selector}`]
+  const partners = `topk without (cause) (1, ${candidates.filter((text) => text !== '').join(' or ')})`
+  return `${expr}\n+ ignoring (cause) group_left (cause) 0 * ${partners}`
+}
+
+/** Likewise, adds the target's settings as labels. */
+export function withSettings(expr: string, selector: string): string {
+  const partners = `topk by (job, instance) (1, timestamp(${targetMetrics.info}) or 0 * ${selector})`
+  return `${expr}\n+ on (job, instance) group_left (${Object.values(infoLabels).join(', ')}) 0 * ${partners}`
+}
+
+/**
+ * Keeps the elements of `expr` that are above their target's threshold, and adds `thresholdLabel`.
+ * @param defaults thresholds by `job` and `instance` for the other targets.
+ */
+export function aboveThreshold(expr: string, metric: string, defaults?: string): string {
+  const newest = `${metric} and topk by (job, instance) (1, timestamp(${metric}))`
+  const thresholds = defaults === undefined ? newest : `${newest}\nor on (job, instance) ${defaults}`
+  return `(${expr})\n> on (job, instance) group_left (${thresholdLabel}) ${bracketed(thresholds)}`
+}
+
+/** For the end of a summary: a colon and the cause, or nothing if there is none. */
+export const causeText = '{{ with $labels.cause }}: {{ . }}{{ end }}'
+
+/** Rule labels that remove the joined ones from the alert. Otherwise a new cause or setting would make a new alert. */
+export const withoutJoinedLabels: Readonly<Record<string, string>> = Object.fromEntries(
+  ['cause', ...Object.values(infoLabels)].map((name) => [name, '']),
+)
+
+/** The annotations by which a rule follows the target's `down-after` and interval. */
+export function timingAnnotations(recoveryMs: number): Record<string, string> {
+  const ifLonger = `{{ if gt (parseDuration .) ${(recoveryMs / 1000).toFixed(1)} }}{{ . }}{{ end }}`
+  return {
+    [forAnnotation]: `{{ $labels.${infoLabels.downAfter} }}`,
+    [ruleAnnotations.keepFiringFor]: `{{ with $labels.${infoLabels.resultGap} }}${ifLonger}{{ end }}`,
+  }
+}
+
+/**
+ * What all rules about an outage share. Their expression must come from `withSettings`.
+ * @param annotations further ones, such as `targetIsDown`.
+ */
+export function outageRule(
+  { selector, failure }: Signal,
+  settings: RuleSettings,
+  annotations: Readonly<Record<string, string>> = {},
+): Pick<BuiltInRule, 'forMs' | 'keepFiringForMs' | 'severity' | 'labels' | 'annotations'> {
+  const recoveryMs = recoveryMsOf(settings)
+  return {
+    forMs: settings.downAfterMs,
+    keepFiringForMs: recoveryMs,
+    severity: severityTemplate,
+    labels: withoutJoinedLabels,
+    annotations: {
+      ...timingAnnotations(recoveryMs),
+      [ruleAnnotations.graph]: `${selector} == ${failure}`,
+      [ruleAnnotations.partialData]: 'true',
+      ...annotations,
+    },
+  }
+}
