@@ -3,6 +3,7 @@ import { spawnSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
+import { diskFullness } from '../../protocols/http/disk-fullness.ts'
 import { heartbeatRules } from '../../src/cli/init/starter-rules.ts'
 import { builtInRuleFile } from '../support/checks/built-in-rules.ts'
 import { temporaryDirectory } from '../support/processes.ts'
@@ -25,7 +26,7 @@ const cases = [
   [{ ...good, ...expiry(13.5) }, { CertificateExpiresSoon: 'The certificate of shop expires in 13 days' }],
   [{ ...good, ...expiry(1.5) }, { CertificateExpiresSoon: 'The certificate of shop expires within two days' }],
   // Renewed, removed, and down for only three minutes
-  [{ ...good, ...expiry(3, 'x28 7776000 7776000') }, {}],
+  [{ ...good, ...expiry(3, 'x18 7776000+0x11') }, {}],
   [{ up: '1+0x20 stale', ...expiry(3, 'x20 stale') }, {}],
   [{ ...good, probe_success: '1+0x27 0 0 0' }, {}],
   [
@@ -48,6 +49,10 @@ const cases = [
     { ...good, probe_success: '0+0x30', probe_failed_due_to_regex: '1+0x30' },
     { SiteDown: 'shop is down: unexpected text' },
   ],
+  [
+    { ...good, probe_success: '0 1 '.repeat(16).trim(), probe_http_status_code: '502 200 '.repeat(16).trim() },
+    { SiteDown: 'shop is down: HTTP status 502' },
+  ],
   // As with the modules tcp_connect and icmp
   [{ up: '1+0x30', probe_success: '0+0x30' }, { ProbeFailed: 'shop is down: its sites probe fails' }],
   [{ up: '0+0x30' }, { SitesNotProbed: 'The blackbox exporter cannot be scraped, so web sites are not checked' }],
@@ -59,10 +64,21 @@ const runbooks = {
   ProbeFailed: '/manual?page=runbook-targets#a-probe-fails',
   SitesNotProbed: '/manual?page=runbook-targets#sites-are-not-probed',
 }
+const outage = {
+  promhive_for: '',
+  promhive_keep_firing_for: '',
+  promhive_graph: 'probe_success == 0',
+  promhive_target_down: 'true',
+}
 const otherAnnotations = {
-  ProbeFailed: { promhive_check_selectors: 'false' },
-  CertificateExpiresSoon: { promhive_check_selectors: 'false' },
-  SiteDown: { promhive_check_selectors: 'vanished' },
+  ProbeFailed: { ...outage, promhive_check_selectors: 'false', promhive_partial_data: 'false' },
+  CertificateExpiresSoon: {
+    promhive_check_selectors: 'false',
+    promhive_graph:
+      '((probe_ssl_last_chain_expiry_timestamp_seconds > 0 or probe_ssl_earliest_cert_expiry) - time()) / 86400',
+    promhive_partial_data: 'true',
+  },
+  SiteDown: { ...outage, promhive_check_selectors: 'vanished', promhive_partial_data: 'true' },
   SitesNotProbed: { promhive_check_selectors: 'vanished' },
 }
 const missing = skipReason('promtool')
@@ -189,6 +205,7 @@ it.skipIf(missing)(`a disk is as full as df says ${missing}`, () => {
     exp_labels: { instance: 'a', mountpoint: '/', severity: 'warning' },
     exp_annotations: {
       summary: `/ on a is ${fullness} full`,
+      promhive_graph: `(${diskFullness()} and node_filesystem_readonly{fstype!~"tmpfs|ramfs"} == 0) > 0.7`,
       runbook_url: '/manual?page=runbook-targets#a-disk-is-filling-up',
     },
   })

@@ -2,6 +2,7 @@
 import { parse } from 'yaml'
 import { heartbeatRules } from '../../src/cli/init/starter-rules.ts'
 import { builtInRuleFile } from '../support/checks/built-in-rules.ts'
+import { severityTemplate } from '../../src/core/model/targets/target-series.ts'
 import { code, codeBlock, fromPlainText, page, paragraph, read, type Files } from './markdown.ts'
 
 type Rule = Readonly<{
@@ -47,10 +48,11 @@ function describeFile(text: string): string[] {
 
 function describeRule(rule: Rule): string[] {
   const delay = rule.for === undefined ? 'at once' : `after ${rule.for}`
+  const severity = rule.labels.severity === severityTemplate ? 'critical' : rule.labels.severity
   return [
     `### ${rule.alert}`,
     paragraph(fromPlainText(withPlaceholders(rule.annotations.summary))),
-    `Fires ${delay}, with severity ${code(rule.labels.severity)}.\n[What to do](../${runbookEntry(rule.alert)}).`,
+    `Fires ${delay}, with severity ${code(severity)}.\n[What to do](../${runbookEntry(rule.alert)}).`,
     codeBlock('promql', rule.expr),
   ]
 }
@@ -58,7 +60,7 @@ function describeRule(rule: Rule): string[] {
 /** Makes a template readable. Of a condition, only the last branch is shown. */
 function withPlaceholders(template: string): string {
   return template
-    .replace(/\{\{ range printf .*/, ': ‹cause›')
+    .replace(/\{\{ with \$labels\.cause \}\}(.*?)\{\{ \. \}\}(\)?).*/, '$1‹cause›$2')
     .replace(/\{\{ if .*\{\{ else \}\}(.*)\{\{ end \}\}/, '$1')
     .replace(/\{\{ \$(?:labels\.)?(\w+).*?\}\}/g, '‹$1›')
     .replace(/\.?$/, '.')
