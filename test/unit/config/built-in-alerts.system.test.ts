@@ -209,8 +209,10 @@ it('an alert of a rule without settings continues when the built-in rule replace
   expect(await seriesNames(server, ownSeries)).toEqual(['promhive_scrape_cause db status 502'])
 })
 
-it('a new severity ends a firing alert and begins another, but other settings do not', async () => {
-  const db = following(failures(200), 'TargetDown', { __promhive_severity__: 'warning' })
+it('changed settings leave a firing alert alone, and a new severity applies to the next outage', async () => {
+  const db = following(`${failures(70)}${'.'.repeat(50)}${failures(50)}`, 'TargetDown', {
+    __promhive_severity__: 'warning',
+  })
   const server = watch({ db }, { rules: ['TargetDown'] })
   const sent = () => server.messages.db.splice(0).map(({ status, labels }) => `${status} ${labels.severity}`)
   await server.begin(60)
@@ -225,6 +227,8 @@ it('a new severity ends a firing alert and begins another, but other settings do
   db.labels = {}
   server.install()
   await server.pass(400)
+  expect(sent()).toEqual([])
+  await server.pass(1300)
   expect(sent()).toEqual(['resolved warning', 'firing critical'])
   expect(await seriesNames(server, ownSeries)).toEqual(['promhive_scrape_cause db status 502'])
 })
