@@ -29,6 +29,7 @@ import { checkAlert, completeAlert, type PostedAlert } from '../../src/alerting/
 import { isNewer, maySweep, nextVersion } from '../../src/alerting/alertmanager/alerts/versions.ts'
 import type { MatcherMode } from '../../src/alerting/alertmanager/matching/matchers.ts'
 import { silencesOf } from '../../src/alerting/alertmanager/muting/acknowledgements.ts'
+import { DependencyInhibitor } from '../../src/alerting/alertmanager/muting/dependency-inhibitor.ts'
 import { Inhibitor, type Inhibition } from '../../src/alerting/alertmanager/muting/inhibition.ts'
 import { TimeIntervals } from '../../src/alerting/alertmanager/muting/time-intervals.ts'
 import { alertCreated } from '../../src/alerting/alertmanager/events/event-data.ts'
@@ -178,6 +179,11 @@ export class Alertmanager {
   readonly #configsByOwner = new Map<ConfigOwner, RunningConfig>()
   /** Also has replaced routes, whose groups a response may still be listing. */
   readonly #partsOfRoute = new WeakMap<Route, Pick<RunningConfig, 'routeLabels' | 'intervals'>>()
+  /** The inhibit rules of all configurations. */
+  readonly #inhibitor: PipelineOptions['inhibitor'] = {
+    inhibitionOf: (alert, nowMs) => this.#findInhibition(alert, nowMs),
+  }
+  readonly #dependencies: DependencyInhibitor
   #tenancy = noTenancy
   #sweepTimer: Timer | null = null
   /** Replaced configurations whose last notifications are still being sent. */
@@ -201,6 +207,12 @@ export class Alertmanager {
     this.undelivered = new UndeliveredAlerts(options.retryForMs ?? 0, deps.logger)
     this.#clockSteps = new ClockSteps(clock)
     this.silences = deps.events === null ? deps.silences : recordedSilences(deps.silences, deps.events)
+    this.#dependencies = new DependencyInhibitor({
+      inhibitor: this.#inhibitor,
+      silences: this.silences,
+      isMutedByTime: (route, nowMs) => this.#mutingIntervals(route, nowMs).length > 0,
+      tenantOf: (labels) => this.#tenantOf(labels),
+    })
     this.peer = deps.peer
     this.startedMs = deps.clock.nowMs()
     this.#startedMonotonicMs = deps.clock.monotonicMs()
@@ -342,7 +354,8 @@ export class Alertmanager {
       incidents: this.#deps.incidents,
     }
     const pipelineOptions: PipelineOptions = {
-      inhibitor: { inhibitionOf: (alert, nowMs) => this.#findInhibition(alert, nowMs) },
+      inhibitor: this.#inhibitor,
+      dependencies: this.#dependencies,
       intervals,
       silences: this.silences,
       sendsSilencedResolved,
@@ -467,6 +480,7 @@ export class Alertmanager {
   discard(): void {
     const matchesEveryAlert = (): boolean => true
     this.store.sweep(this.nowMs(), matchesEveryAlert)
+    this.#dependencies.sweep(Infinity)
     for (const { inhibitor, dispatcher } of this.#configsByOwner.values()) {
       // An inhibitor forgets the alerts that are resolved at the given time
       inhibitor.sweep(Infinity)
@@ -531,6 +545,7 @@ export class Alertmanager {
     // The file and the configuration saved without a tenant get all alerts
     byOwner.set(fileOwner, current).set(noTenant, current)
 
+    for (const alert of current) this.#dependencies.add(alert)
     for (const [owner, alerts] of byOwner)
       for (const alert of alerts) this.#configsByOwner.get(owner)?.inhibitor.add(alert)
     for (const [owner, alerts] of byOwner) this.#configsByOwner.get(owner)?.dispatcher.add(alerts)
@@ -583,7 +598,10 @@ export class Alertmanager {
   }
   /** Names of the time intervals that mute a group now. */
   mutedBy({ route }: AlertGroup): readonly string[] {
-    return mutingIntervals(route, this.#partsOfRoute.get(route)!.intervals, this.nowMs())
+    return this.#mutingIntervals(route, this.nowMs())
+  }
+  #mutingIntervals(route: Route, nowMs: number): readonly string[] {
+    return mutingIntervals(route, this.#partsOfRoute.get(route)!.intervals, nowMs)
   }
   /** The time until a group's next flush. */
   untilDueMs(group: AlertGroup): number {
@@ -592,10 +610,17 @@ export class Alertmanager {
   /** The silences and alerts that suppress an alert now. */
   suppressionOf(alert: Alert): Readonly<{ silencedBy: readonly string[]; inhibitedBy: readonly string[] }> {
     const nowMs = this.nowMs()
-    const inhibition = this.#findInhibition(alert.identity, nowMs)
+    const inhibition = this.#findInhibition(alert.identity, nowMs) ?? this.#inhibitionByParent(alert, nowMs)
     const silencedBy = silencesOf(alert, this.silences, nowMs).ids
     if (inhibition === null && silencedBy.length === 0) return notSuppressed
     return { silencedBy, inhibitedBy: inhibition === null ? [] : [inhibition.source.fingerprint] }
+  }
+  /** Null if any receiver is still notified of the alert. */
+  #inhibitionByParent(alert: Alert, nowMs: number): Inhibition | null {
+    if (!alert.origin?.dependency?.parents.length) return null
+    const routes = this.routesOf(alert.identity.labels)
+    const inhibitions = routes.map((route) => this.#dependencies.inhibitionOf(alert, route, nowMs))
+    return inhibitions.includes(null) ? null : (inhibitions[0] ?? null)
   }
 
   /** Removes resolved alerts once in every `sweepIntervalMs`. */
@@ -606,6 +631,7 @@ export class Alertmanager {
       this.store.sweep(durability?.sweepUntilMs() ?? nowMs, maySweep)
       durability?.onSwept()
       for (const { inhibitor } of this.#configsByOwner.values()) inhibitor.sweep(nowMs)
+      this.#dependencies.sweep(nowMs)
       this.#scheduleSweep()
     })
   }

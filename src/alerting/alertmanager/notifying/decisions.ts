@@ -9,7 +9,10 @@ export type DecisionKind =
   | 'sent'
   /** The receiver was already notified, by this peer or another. */
   | 'deduplicated'
-  /** No sender confirms that the alerts still fire, or this node was cut off and has yet to fetch the silences. */
+  /**
+   * No sender confirms that the alerts still fire, their parents are about to fire, or this node was cut off and has
+   * yet to fetch the silences.
+   */
   | 'held'
   | 'silenced'
   | 'inhibited'

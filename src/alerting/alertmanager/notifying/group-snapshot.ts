@@ -4,11 +4,13 @@
 //
 // There is one exception. A user may acknowledge an alert, which silences it until it resolves
 // (../muting/acknowledgements.ts). Receivers that were paged must still learn of its end. So the snapshot lists such an
-// alert as `followed`, and `forReceiver` makes its resolution notifiable for these receivers.
+// alert as `followed`, and `forReceiver` makes its resolution notifiable for these receivers. The same goes for
+// an alert that was notified before its parent inhibited it (../muting/dependency-inhibitor.ts).
 //
 // Source of the order: alertmanager notify/notify.go, PipelineBuilder.
 import { compareAlerts, isResolved, type Alert, type AlertIdentity } from '../alerts/alert.ts'
 import { silencesOf } from '../muting/acknowledgements.ts'
+import type { DependencyInhibitor } from '../muting/dependency-inhibitor.ts'
 import type { Inhibition, Inhibitor } from '../muting/inhibition.ts'
 import type { TimeIntervals } from '../muting/time-intervals.ts'
 import type { AlertGroup } from '../routing/alert-group.ts'
@@ -18,6 +20,8 @@ import type { Silences } from '../shared-state.ts'
 /** Everything that can mute alerts. */
 export type Muting = Readonly<{
   inhibitor: Pick<Inhibitor, 'inhibitionOf'>
+  /** Default: no alert depends on another. */
+  dependencies?: Pick<DependencyInhibitor, 'inhibitionOf' | 'awaitsParent'>
   intervals: TimeIntervals
   silences: Pick<Silences, 'matching' | 'get' | 'expire'>
   /**
@@ -42,8 +46,8 @@ export type GroupSnapshot = Readonly<{
    */
   hasUnsharedAlerts: boolean
   /**
-   * Silenced alerts whose resolution is sent all the same, to the receivers that were notified of them: see
-   * `forReceiver`.
+   * Silenced and dependent alerts whose resolution is sent all the same, to the receivers that were notified of them:
+   * see `forReceiver`.
    */
   followed: readonly Alert[]
   /** The followed alerts that fire and are acknowledged. They keep the receiver's incident open. */
@@ -54,9 +58,9 @@ export type GroupSnapshot = Readonly<{
    */
   endedAcknowledgements: readonly string[]
   /**
-   * The latest time at which a notifiable alert fired again after its acknowledged incident had ended; 0 if none did.
-   * The notification log may still list the alert as firing, so decide.ts uses this time to page the receivers whose
-   * last notification is older.
+   * The latest time at which a notifiable alert fired again after its acknowledged incident had ended, or outlasted
+   * the outage of its machine; 0 if none did. The notification log may still list the alert as firing, so decide.ts
+   * uses this time to page the receivers whose last notification is older.
    */
   refiredAtMs: number
   /** All resolved alerts, including muted ones. The pipeline removes them from the group after it has notified. */
@@ -84,7 +88,7 @@ export function mutedHashes({ inhibited, silenced, muted }: GroupSnapshot): BigU
  */
 export function snapshotOf(
   group: AlertGroup,
-  { inhibitor, intervals, silences, sendsSilencedResolved = false }: Muting,
+  { inhibitor, dependencies, intervals, silences, sendsSilencedResolved = false }: Muting,
   nowMs: number,
   monotonicMs: number,
   due?: ReadonlyMap<string, Alert>,
@@ -107,8 +111,13 @@ export function snapshotOf(
     const { ids: silencedBy, isAcknowledged, ended, refiredAtMs: refiredMs } = silencesOf(alert, silences, nowMs)
     for (const id of ended) endedAcknowledgements.push(id)
 
+    // A partitioned node may raise false alerts, which must not inhibit the alerts that were already due
+    const isDue = due?.has(identity.key) === true
+    const byRule = isDue ? null : inhibitor.inhibitionOf(identity, nowMs)
+    const byParent = isDue || byRule !== null ? null : (dependencies?.inhibitionOf(alert, group.route, nowMs) ?? null)
+
     const isSilenced = silencedBy.length > 0
-    const sendsResolution = isAcknowledged || (sendsSilencedResolved && isSilenced)
+    const sendsResolution = isAcknowledged || (isSilenced ? sendsSilencedResolved : byParent !== null)
     if (sendsResolution && !isRouteMuted) {
       followed.push(alert)
       // Its resolution is left to `forReceiver`. While it fires, it is also listed as silenced or inhibited below.
@@ -116,16 +125,15 @@ export function snapshotOf(
       if (isAcknowledged) acknowledged.push(alert)
     }
 
-    // A partitioned node may raise false alerts, which must not inhibit the alerts that were already due
-    const isDue = due?.has(identity.key) === true
-    const inhibition = isDue ? null : inhibitor.inhibitionOf(identity, nowMs)
+    const inhibition = byRule ?? byParent
     if (inhibition !== null) inhibited.push({ alert: identity, by: inhibition })
     else if (isRouteMuted && !isDue) muted.push(identity)
     else if (isSilenced) silenced.push({ alert: identity, by: silencedBy })
     else {
       notifiable.push(alert)
       // A future time is ignored: every notification would be older than it, so each flush would page again
-      if (!isResolved(alert, nowMs) && refiredMs <= nowMs) refiredAtMs = Math.max(refiredAtMs, refiredMs)
+      const newsAtMs = Math.max(refiredMs, alert.origin?.dependency?.aloneSinceMs ?? 0)
+      if (!isResolved(alert, nowMs) && newsAtMs <= nowMs) refiredAtMs = Math.max(refiredAtMs, newsAtMs)
     }
   }
 

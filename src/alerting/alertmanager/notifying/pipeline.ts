@@ -36,7 +36,7 @@ export type PipelineOptions = Muting &
     routeLabels: RouteLabels
   }>
 
-/** How often a waiting flush checks `#awaitsRules`. */
+/** How often a waiting flush checks `#awaitsRules` and `#awaitsParents`. */
 const confirmationPollMs = 1_000
 
 /** `followed` alerts count too: they are acknowledged or silenced, but their resolution is sent. */
@@ -141,7 +141,7 @@ export class Pipeline {
     if (this.#ending.isStopping) return
     this.chooseKey(group)
 
-    while (this.#awaitsRules(group)) {
+    while (this.#awaitsRules(group) || this.#awaitsParents(group)) {
       await this.#ending.sleep(confirmationPollMs)
       await this.#ending.waitUnlessStopped(peer.settled)
       if (this.#ending.isStopping) return
@@ -275,10 +275,7 @@ export class Pipeline {
     // `resumedMs` is the end of the downtime, and is set only while rules may still confirm alerts
     if (resumedMs === undefined) return false
 
-    const entries = this.#receiversOf(group).map((receiver) => this.#log.lookUp(group, receiver))
-    // For each integration, the hashes of the alerts that it was paged for
-    const notified = entries.map((entry) => new Set(entry === null ? [] : openHashes(entry)))
-    const isNotified = ({ identity }: Alert): boolean => notified.every((hashes) => hashes.has(identity.hash))
+    const isNotified = this.#notifiedTest(group)
     const snapshot = snapshotOf(group, this.#options, clock.nowMs(), clock.monotonicMs())
     const awaited = awaitedAlerts(snapshot, { route: group.route, resumedMs, isNotified }, this.#options)
     if (awaited.length === 0) return false
@@ -287,6 +284,34 @@ export class Pipeline {
     const why = 'muted before the downtime, and not yet confirmed by its rule'
     decisions.note(group.key, 'held', snapshot.atMs, identities, why)
     return true
+  }
+
+  /**
+   * Whether all alerts that the group would page for are about to be inhibited by their parents. Any other alert must
+   * not be delayed. Records the wait as a decision.
+   */
+  #awaitsParents(group: AlertGroup): boolean {
+    const { clock, decisions } = this.#deps
+    const nowMs = clock.nowMs()
+    const awaitsParent = (alert: Alert): boolean => this.#options.dependencies?.awaitsParent(alert, nowMs) === true
+    if (!Iterator.from(group.alerts()).some(awaitsParent)) return false
+
+    const isNotified = this.#notifiedTest(group)
+    const { notifiable } = snapshotOf(group, this.#options, nowMs, clock.monotonicMs())
+    const unnotified = notifiable.filter((alert) => !isResolved(alert, nowMs) && !isNotified(alert))
+    if (unnotified.length === 0 || !unnotified.every(awaitsParent)) return false
+
+    const identities = unnotified.map(({ identity }) => identity)
+    const why = 'the alert for its machine, or for the target that it is behind, is about to fire'
+    decisions.note(group.key, 'held', nowMs, identities, why)
+    return true
+  }
+
+  /** Returns a test for whether all integrations of the group have been paged for an alert. */
+  #notifiedTest(group: AlertGroup): (alert: Alert) => boolean {
+    const entries = this.#receiversOf(group).map((receiver) => this.#log.lookUp(group, receiver))
+    const notified = entries.map((entry) => new Set(entry === null ? [] : openHashes(entry)))
+    return ({ identity }) => notified.every((hashes) => hashes.has(identity.hash))
   }
 
   /**

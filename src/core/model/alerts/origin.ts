@@ -1,4 +1,5 @@
 import type { Labels } from '../labels.ts'
+import type { Dependency } from './outage.ts'
 
 /**
  * The state of an alert in its rule, which is sent with the alert to the embedded Alertmanager. The Alertmanager orders
@@ -16,7 +17,10 @@ export type AlertOrigin = Readonly<{
   beganAtMs?: number
   /** The last evaluation that confirmed the alert. */
   seenAtMs: number
+  /** Only for an alert which says that a target is down. */
+  dependency?: Dependency
 }>
 
 /** A firing alert of a rule, as the embedded Alertmanager has stored it. */
-export type StoredAlert = Omit<AlertOrigin, 'rule'> & Readonly<{ annotations: Labels; firedAtMs: number }>
+export type StoredAlert = Omit<AlertOrigin, 'rule' | 'dependency'> &
+  Readonly<{ annotations: Labels; firedAtMs: number }>
