@@ -6,6 +6,7 @@
 //
 // A rule's record holds its alerts and series, so that the rule can continue after a restart or on another node.
 import { crc32c } from '../../src/core/base/crc32c.ts'
+import type { OutageRole } from '../../src/core/model/alerts/outage.ts'
 import type { Labels } from '../../src/core/model/labels.ts'
 import { encodeDelimited } from '../alertmanager/delimited.ts'
 import { msgpackCodec } from '../msgpack.ts'
@@ -48,6 +49,8 @@ export type Alert = {
     | undefined
   /** The severity that was set for the alert's target when results were last matched to it. Default: none. */
   targetSeverity?: string | undefined
+  /** Only for an alert that has fired because a target is down. */
+  outage?: OutageRole | undefined
 }
 
 /** What a rule needs to continue in another process or under another configuration. */

@@ -1,0 +1,68 @@
+// Decides the role of each firing alert in an outage: which alerts explain it, and what it stands for.
+import { pushTo } from '../../../core/base/multi-map.ts'
+import { parentWaitMsMax, type OutageRole, type Parent } from '../../../core/model/alerts/outage.ts'
+import { isRecovering, lagMs, Parents, type Failure } from './parents.ts'
+import { describeAffected } from './texts.ts'
+import type { Topology } from './topology.ts'
+
+export class OutageRoles {
+  readonly #parents: Parents
+  readonly #dependents = new Map<Failure, Failure[]>()
+
+  constructor(failures: readonly Failure[], topology: Topology) {
+    this.#parents = new Parents(failures, topology)
+    for (const failure of failures)
+      for (const parent of this.#parents.of(failure)) pushTo(this.#dependents, parent, failure)
+  }
+
+  /**
+   * The role of a firing alert after the evaluation at `slotMs`.
+   *
+   * The alerts of an outage do not end at the same moment. So an alert keeps its role while it is recovering, and until
+   * its target has had the time to notice the recovery of the others. Otherwise the last ones would page.
+   */
+  of(failure: Failure, slotMs: number): OutageRole {
+    const current = this.#currentRole(failure, slotMs)
+    const before = failure.alert.outage
+    if (before === undefined) return current
+
+    const lostParents = before.parents.filter(({ key }) => !current.parents.some((parent) => parent.key === key))
+    const hasLostMachine = before.machine !== '' && current.machine === ''
+    // The difference is negative after the clock was set back
+    const mayRecover = isRecovering(failure) || Math.abs(slotMs - before.unrecoveredAtMs) < lagMs(failure)
+    if (mayRecover && (lostParents.length > 0 || hasLostMachine))
+      return { ...before, parents: [...lostParents, ...current.parents], waitUntilMs: current.waitUntilMs }
+
+    // The resolution repeats what was affected
+    if (isRecovering(failure) && before.affected !== null) return { ...current, affected: before.affected }
+    return hasLostMachine ? { ...current, aloneSinceMs: slotMs } : current
+  }
+
+  #currentRole(failure: Failure, slotMs: number): OutageRole {
+    const before = failure.alert.outage
+    const parents = this.#parents.of(failure)
+    const outage = this.#parents.machineOutageOf(failure)
+    const relationTo = (parent: Failure): Parent['relation'] => (parent === outage?.parent ? 'machine' : 'behind')
+    const hasRecovery =
+      parents.some(isRecovering) ||
+      [failure, ...parents].some((member) => this.#parents.machineOutageOf(member)?.isRecovering === true)
+
+    return {
+      parents: parents.map((parent) => ({ key: parent.key, relation: relationTo(parent) })),
+      waitUntilMs: Math.max(0, ...parents.map((parent) => waitUntilMs(failure, parent))),
+      aloneSinceMs: before?.aloneSinceMs ?? 0,
+      machine: outage?.parent === failure ? outage.machine.name : '',
+      affected: describeAffected(failure, this.#dependents.get(failure) ?? [], this.#parents),
+      unrecoveredAtMs: hasRecovery ? (before?.unrecoveredAtMs ?? slotMs) : slotMs,
+    }
+  }
+}
+
+/** A dependent waits for a parent that has only noticed the failure later, but not for one with a longer `for`. */
+function waitUntilMs(dependent: Failure, parent: Failure): number {
+  const firedAtMs = dependent.alert.firedAtMs!
+  const parentDueMs = parent.alert.firedAtMs ?? parent.alert.activeAtMs + parent.forMs
+  if (parentDueMs > firedAtMs + Math.min(lagMs(parent), parentWaitMsMax)) return 0
+  // The parent fires at its next evaluation, and may come from another node
+  return Math.min(parentDueMs + 2 * parent.evaluationMs, firedAtMs + parentWaitMsMax)
+}
