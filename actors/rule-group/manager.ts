@@ -25,6 +25,7 @@ import {
   type StoredAlerts,
 } from '../../src/alerting/rules/environment.ts'
 import type { RuleFlags, RuleGroup, RuleManagerOptions } from '../../src/alerting/rules/options.ts'
+import { OutageTracker, type OutageDependencies } from '../../src/alerting/rules/outages/outage-tracker.ts'
 import type { BatchFunction, QueryFunction, SelectLastFunction } from '../../src/alerting/rules/querying.ts'
 import { addressSteps } from '../../src/alerting/rules/records.ts'
 import { openRules, type RuleFailure } from '../../src/alerting/rules/rule-state.ts'
@@ -85,6 +86,8 @@ export type RuleManagerDependencies = Readonly<{
   lookbackMs?: number
   /** Given if the process has an Alertmanager. */
   ownAlertmanager?: StoredAlerts
+  /** For finding the alerts that belong to one outage. Default: no target is known. */
+  knownTargets?: OutageDependencies['targets']
   /** Groups that users have paused; default: none. */
   pauses?: Pauses
   /** Finds the alerts of paused targets; default: there are none. */
@@ -170,6 +173,15 @@ export class RuleManager {
         ? { after: (delayMs, task) => clock.after(delayMs, task) }
         : { query: withRetries(query, onUnavailable, clock), wholeQuery: withRetries(query, onIncomplete, clock) }
 
+    const outages = new OutageTracker({
+      options: () => this.#options,
+      runningRules: (group) => this.#groups.get(groupKey(group))?.state.alertingRules(),
+      targets: () => deps.knownTargets?.() ?? null,
+      tenantLabel: () => deps.tenantLabel?.() ?? '',
+      store,
+      resendDelayMs: flags.resendDelayMs,
+    })
+
     this.#environment = {
       query,
       ...(batches && { batch: batches.query, batchCostMax: batches.costMax }),
@@ -185,6 +197,7 @@ export class RuleManager {
       reportsLackOfSamples: deps.reportsLackOfSamples,
       lookbackMs: deps.lookbackMs,
       ownAlertmanager,
+      updateOutages: (rule, slotMs) => outages.update(rule, slotMs),
       nameOf: (group) => sharedName(group, this.#endingCounts),
       nowMs: () => clock.nowMs(),
       monotonicMs: () => clock.monotonicMs(),

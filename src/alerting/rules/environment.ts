@@ -9,7 +9,7 @@ import type { PromqlFeatures } from '../../promql/ast.ts'
 import { labelsMap } from '../template/alert-template.ts'
 import type { MapValue } from '../template/value.ts'
 import type { AlertMemory } from './alert-memory.ts'
-import type { AlertEvaluation, SentAlert } from './alerting-rule.ts'
+import type { AlertEvaluation, AlertingRule, SentAlert } from './alerting-rule.ts'
 import type { EvaluationPlaces } from './group-queries.ts'
 import type { After } from './group-writes.ts'
 import type { RuleFlags, RuleGroup } from './options.ts'
@@ -105,6 +105,8 @@ export type RuleEnvironment = Readonly<{
   reportsLackOfSamples?: (() => boolean) | undefined
   /** Absent without an embedded Alertmanager. */
   ownAlertmanager?: StoredAlerts | undefined
+  /** Gives the alerts of an evaluated rule their roles in outages (outages/). Default: they have none. */
+  updateOutages?: (rule: AlertingRule, slotMs: number) => void
   /** Names a group in the same way on all nodes. Default: by its file and name. */
   nameOf?: (group: RuleGroup) => string
   nowMs: () => number

@@ -114,6 +114,7 @@ export class GroupAlerts {
       )
       const evaluation = { ...this.#alertEvaluation(rule, slotMs), isSureWhereSeen, completeInstances }
       await alerting.evaluate(this.#isStoppedHeartbeat(rule) ? emptyResult : vector, evaluation)
+      this.#environment.updateOutages?.(alerting, slotMs)
     }
 
     // A hive may evaluate a slot late, so its alerts are valid from now on

@@ -29,6 +29,7 @@ import { restrictedTo } from './owner.ts'
 import { GroupQueries } from './group-queries.ts'
 import { GroupWrites } from './group-writes.ts'
 import { GroupWarmUp } from './group-warm-up.ts'
+import type { AlertingRule } from './alerting-rule.ts'
 import { GroupAlerts, noResult } from './group-alerts.ts'
 
 /** `file;name`: identifies a group in metrics, paging and reloads. */
@@ -177,6 +178,10 @@ export class GroupState {
   load(): void {
     this.#clockLeadMs ??= this.#environment.nowMs() - this.#environment.monotonicMs()
     this.#records.load()
+  }
+
+  alertingRules(): AlertingRule[] {
+    return this.#rules.flatMap(({ alerting }) => alerting ?? [])
   }
 
   /** Resends alerts that would expire while evaluations are late. */

@@ -15,6 +15,7 @@ import { largest } from '../../core/base/extremes.ts'
 import { needOf, outlastMsOf, selectorNeeds } from './selectors/needs.ts'
 import { isHeartbeat, readExpression } from './expression.ts'
 import type { RecordingRuleOptions, RuleFlags, RuleGroup, RulePairs } from './options.ts'
+import { annotationsWithOutage } from './outages/texts.ts'
 import { isSureWhereSeen, mayRenameInstances, staysWithinInstances } from './partial-data.ts'
 import { derivesMetadata, keepsSeries, type MetadataRule } from './recorded-metadata.ts'
 import { WrittenSeriesSet } from './written-series.ts'
@@ -218,7 +219,8 @@ export function statusOf(rule: Rule): RuleStatus {
   const alerts: AlertStatus[] = []
   for (const alert of alerting.active.values()) {
     if (alert.resolvedAtMs !== null) continue
-    const { labels, annotations, state, activeAtMs, keepFiringSinceMs, value } = alert
+    const { labels, state, activeAtMs, keepFiringSinceMs, value } = alert
+    const annotations = annotationsWithOutage(alert)
     alerts.push({ labels, annotations, state, activeAtMs, keepFiringSinceMs: keepFiringSinceMs ?? 0, value })
   }
   const wasEvaluated = rule.lastEvaluationMs !== 0

@@ -10,6 +10,7 @@ import { labelValue, withoutLabels } from '../../core/model/labels.ts'
 import { formatSampleValue } from '../../core/model/number-text.ts'
 import { forMsOf } from '../../alerting/rules/alerting-rule.ts'
 import type { EvaluatedRule } from '../../alerting/rules/environment.ts'
+import { annotationsWithOutage } from '../../alerting/rules/outages/texts.ts'
 import { firstStatus, hashOfLabels, markDuplicate, nextStatus, setEnd, withoutEvents } from './facts.ts'
 import type { IndexEntry } from './incident-index.ts'
 import { hashOfTexts, limitAnnotations, noRuleKey, shortened } from './incident.ts'
@@ -106,7 +107,7 @@ function recordAlert(
     ? stored.details
     : {
         rank,
-        annotations: limitAnnotations(withoutLabels(alert.annotations, unrecordedAnnotations)),
+        annotations: limitAnnotations(withoutLabels(annotationsWithOutage(alert), unrecordedAnnotations)),
         generatorUrl: '',
         rule: ruleDetails,
       }
