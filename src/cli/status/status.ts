@@ -8,7 +8,12 @@ import {
   type BlindSpot,
   type BlindSpotsResponse,
 } from '../../../protocols/http/blind-spots.ts'
-import { incidentsPath, type IncidentList, type ListedIncident } from '../../../protocols/http/incidents.ts'
+import {
+  incidentsPath,
+  type Incident,
+  type IncidentList,
+  type ListedIncident,
+} from '../../../protocols/http/incidents.ts'
 import type { RulesData, RuntimeInfoData } from '../../../protocols/http/prometheus-responses.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import { largest } from '../../core/base/extremes.ts'
@@ -77,7 +82,8 @@ export async function printStatus(flags: StatusFlags, io: ToolIo): Promise<void>
 
     const undeliveredNote = undelivered.total === 0 ? '' : `, ${undelivered.total} not delivered`
     const incidents = await withCurrentAnnotations(firing.incidents, client)
-    printSection(`Alerts: ${firing.total} firing${undeliveredNote}`, incidents.map(incidentLine), firing.total)
+    const lines = await Promise.all(incidents.map(async (one) => incidentLine(one) + (await inhibitionNote(one, get))))
+    printSection(`Alerts: ${firing.total} firing${undeliveredNote}`, lines, firing.total)
 
     const notes = everyKindFirst(blindSpots?.notes ?? []).map(({ message }) => message)
     if (notes.length > 0) printSection(`Notes that notify nobody: ${notes.length}`, notes)
@@ -139,4 +145,16 @@ function incidentLine({ labels, annotations, failedReceivers }: ListedIncident):
   const summary = annotations['summary'] ?? labels['instance'] ?? ''
   const hold = pausedTargetAnnotation in annotations ? ' (its target is paused)' : ''
   return `${labels['alertname'] ?? ''} ${summary}${hold}${failure}`
+}
+
+/** Names the alert that has kept this one from being sent; '' if there is none. */
+async function inhibitionNote(incident: ListedIncident, get: Get): Promise<string> {
+  if (incident.notifications > 0 || incident.source === 'samples') return ''
+  // The incident may have been merged with another since it was listed
+  const details = await get<Incident>(`${incidentsPath}/${incident.id}`).catch(() => null)
+  const source = details?.timeline.findLast((event) => event.kind === 'inhibited')?.by
+  if (source === undefined) return ''
+  // A tenant does not see the labels of other tenants' alerts
+  const name = [source['alertname'] ?? 'another alert', source['instance']].filter(Boolean).join(' of ')
+  return ` (not sent: inhibited by ${name})`
 }
