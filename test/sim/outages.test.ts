@@ -11,19 +11,19 @@ const machine = (name: string, labels = {}): Targets => ({
 })
 const db = machine('db')
 const onDb = Object.keys(db)
-const dbIsDown = 'db is down: this affects node, postgres, site'
+const dbIsDown = 'db is down: no reply. This affects node, postgres, site'
 
 const office = { router: { job: 'site' }, ...machine('db', behind('router')), nas: behind('router') }
 const inOffice = Object.keys(office)
-const routerIsDown = 'router does not respond. This affects db, nas'
+const routerIsDown = 'router is down: no reply. This affects db, nas'
 
 const pair = (router = {}, nas = {}): Targets => ({
   router: { job: 'site', ...router },
   nas: { ...behind('router'), ...nas },
 })
 const both = ['router', 'nas']
-const routerWithNas = 'router does not respond. This affects nas'
-const nasAlone = 'nas does not respond'
+const routerWithNas = 'router is down: no reply. This affects nas'
+const nasAlone = 'nas is down: no reply'
 
 async function started(targets: Targets, options?: NetworkOptions): Promise<Network> {
   const network = new Network(targets, options)
@@ -36,7 +36,7 @@ describe('a machine', () => {
     const network = await started(db, { route: { group_by } })
     expect(await network.messages(8, onDb)).toEqual([dbIsDown])
     expect(network.bodies[0].alerts[0].annotations.description).toBe(
-      'db does not respond\n\nAffected:\n- db (node)\n- db-pg (postgres)\n- db-www (site)',
+      'Affected:\n- db (node)\n- db-pg (postgres)\n- db-www (site)',
     )
     const { fingerprint } = network.alertOf('db').identity
     expect(network.alertmanager.suppressionOf(network.alertOf('db-www')).inhibitedBy).toEqual([fingerprint])
@@ -48,16 +48,16 @@ describe('a machine', () => {
 
   it('is the host of targets without the label', async () => {
     const network = await started({ a: { address: 'db:1' }, b: { address: 'db:2', job: 'site' } })
-    expect(await network.messages(8, ['a', 'b'])).toEqual(['db is down: this affects node, site'])
+    expect(await network.messages(8, ['a', 'b'])).toEqual(['db is down: no reply. This affects node, site'])
   })
 
   it('is alive while one target works, and its death is news', async () => {
     const network = await started(db)
-    expect(await network.messages(8, ['db'])).toEqual(['db does not respond'])
+    expect(await network.messages(8, ['db'])).toEqual(['db is down: no reply'])
     await network.acknowledge('db')
     expect(await network.messages(0.5, onDb)).toEqual([])
     expect(await network.messages(3, ['db'])).toEqual([])
-    expect(await network.messages(8, onDb)).toEqual(['db is down: this affects postgres, site'])
+    expect(await network.messages(8, onDb)).toEqual(['db is down: no reply. This affects postgres, site'])
   })
 
   it.each(['db', 'db-www'])('pages for %s if that stays down after the acknowledged outage', async (name) => {
@@ -65,7 +65,7 @@ describe('a machine', () => {
     await network.messages(8, onDb)
     await network.acknowledge('db')
     const others = name === 'db' ? [] : [`resolved: ${dbIsDown}`]
-    expect(await network.messages(4, [name])).toEqual([`${name} does not respond`, ...others])
+    expect(await network.messages(4, [name])).toEqual([`${name} is down: no reply`, ...others])
     expect(await network.messages(10)).toEqual([])
   })
 
@@ -79,7 +79,7 @@ describe('a machine', () => {
   it('is not hidden by an earlier silence of one exporter', async () => {
     const network = await started(db)
     await network.silence('instance', 'db')
-    expect(await network.messages(8, onDb)).toEqual(['db-pg does not respond', 'db-www does not respond'])
+    expect(await network.messages(8, onDb)).toEqual(['db-pg is down: no reply', 'db-www is down: no reply'])
   })
 
   it('stays one outage when a target is added or removed', async () => {
@@ -88,7 +88,7 @@ describe('a machine', () => {
     await network.acknowledge('db')
     const { 'db-pg': _, ...others } = db
     network.configure({ ...others, late: { machine: 'db' } })
-    expect(await network.messages(8, [...onDb, 'late'])).toEqual(['late does not respond'])
+    expect(await network.messages(8, [...onDb, 'late'])).toEqual(['late is down: no reply'])
   })
 })
 
@@ -107,7 +107,7 @@ describe('targets behind a router', () => {
 
   it('page if they fail later than the acknowledged router', async () => {
     const network = await started(office)
-    expect(await network.messages(8, ['router'])).toEqual(['router does not respond'])
+    expect(await network.messages(8, ['router'])).toEqual(['router is down: no reply'])
     await network.acknowledge('router')
     expect(await network.messages(8, ['router', ...onDb])).toEqual([dbIsDown])
   })
@@ -163,7 +163,7 @@ describe('targets behind a router', () => {
 
   it('neither page again nor lose their resolution when the rules are upgraded', async () => {
     const network = await started(pair(), { marksRules: false })
-    expect(await network.messages(8, both)).toEqual([nasAlone, 'router does not respond'])
+    expect(await network.messages(8, both)).toEqual([nasAlone, 'router is down: no reply'])
     network.configure(pair())
     expect(await network.messages(4)).toEqual([])
     expect(await network.messages(5, [])).toEqual([`resolved: ${nasAlone}`, `resolved: ${routerWithNas}`])
@@ -178,7 +178,7 @@ describe('targets behind a router', () => {
     ['has a slower route', pair(), ofRouter({ group_wait: '1h' }), []],
     ['is inhibited', pair(), { alertmanager: { inhibit_rules: [rule] } }, []],
     ['is less severe', pair({ urgency: 'warning' }), {}, [routerWithNas]],
-    ['is behind them', pair(behind('nas')), {}, ['router does not respond']],
+    ['is behind them', pair(behind('nas')), {}, ['router is down: no reply']],
   ])('page if the router %s', async (_, targets, options, others) => {
     const network = await started(targets, options)
     expect(await network.messages(8, both)).toEqual([nasAlone, ...others])

@@ -25,10 +25,10 @@ const downRule = (alert: string, matcher: string, isMarked: boolean) => ({
       alert,
       expr: `up{${matcher}} == 0`,
       for: '5m',
-      keep_firing_for: '2m',
+      keep_firing_for: '1m',
       labels: { severity: '{{ or $labels.urgency "critical" }}' },
       annotations: {
-        summary: '{{ $labels.instance }} does not respond',
+        summary: '{{ $labels.instance }} is down: no reply',
         promhive_for: '{{ $labels.after }}',
         ...(isMarked && { promhive_target_down: 'true' }),
       },

@@ -28,13 +28,7 @@ export type Failure = Readonly<{
 }>
 
 /** The failures with which a machine has died. `parent` is the one of them that stands for all. */
-export type MachineOutage = Readonly<{
-  machine: Machine
-  parent: Failure
-  failures: readonly Failure[]
-  /** Whether one of the failures fires only because of `keep_firing_for`. */
-  isRecovering: boolean
-}>
+export type MachineOutage = Readonly<{ machine: Machine; parent: Failure; failures: readonly Failure[] }>
 
 /** A longer chain of parents is treated like a cycle. */
 const levelsMax = 32
@@ -42,8 +36,6 @@ const levelsMax = 32
 /** The longest time from a change of a target to the evaluation that sees it, if one evaluation is late. */
 export const lagMs = ({ target, evaluationMs }: Failure): number =>
   target.intervalMs + target.timeoutMs + 2 * evaluationMs
-
-export const isRecovering = ({ alert }: Failure): boolean => alert.keepFiringSinceMs !== null
 
 const earliestStartMs = (failure: Failure): number => failure.alert.beganAtMs - lagMs(failure)
 
@@ -96,7 +88,7 @@ export class Parents {
     const aliveUntilMs = largest(related.map(earliestStartMs))
     const failures = related.filter(({ alert }) => alert.beganAtMs >= aliveUntilMs)
     const parent = current ?? failures.find(({ isConfirmed }) => isConfirmed)
-    return parent === undefined ? null : { machine, parent, failures, isRecovering: failures.some(isRecovering) }
+    return parent === undefined ? null : { machine, parent, failures }
   }
 
   #findDirectParent(failure: Failure): Failure | undefined {

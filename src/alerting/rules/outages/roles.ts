@@ -1,9 +1,12 @@
 // Decides the role of each firing alert in an outage: which alerts explain it, and what it stands for.
 import { pushTo } from '../../../core/base/multi-map.ts'
 import { parentWaitMsMax, type OutageRole, type Parent } from '../../../core/model/alerts/outage.ts'
-import { isRecovering, lagMs, Parents, type Failure } from './parents.ts'
+import { lagMs, Parents, type Failure } from './parents.ts'
 import { describeAffected } from './texts.ts'
 import type { Topology } from './topology.ts'
+
+/** Whether an alert fires only because of `keep_firing_for`. */
+const isRecovering = ({ alert }: Failure): boolean => alert.keepFiringSinceMs !== null
 
 export class OutageRoles {
   readonly #parents: Parents
@@ -19,7 +22,7 @@ export class OutageRoles {
    * The role of a firing alert after the evaluation at `slotMs`.
    *
    * The alerts of an outage do not end at the same moment. So an alert keeps its role while it is recovering, and until
-   * its target has had the time to notice the recovery of the others. Otherwise the last ones would page.
+   * its target has had the time to recover after the others have ended. Otherwise the last ones would page.
    */
   of(failure: Failure, slotMs: number): OutageRole {
     const current = this.#currentRole(failure, slotMs)
@@ -29,7 +32,7 @@ export class OutageRoles {
     const lostParents = before.parents.filter(({ key }) => !current.parents.some((parent) => parent.key === key))
     const hasLostMachine = before.machine !== '' && current.machine === ''
     // The difference is negative after the clock was set back
-    const mayRecover = isRecovering(failure) || Math.abs(slotMs - before.unrecoveredAtMs) < lagMs(failure)
+    const mayRecover = isRecovering(failure) || Math.abs(slotMs - before.decidedAtMs) < lagMs(failure)
     if (mayRecover && (lostParents.length > 0 || hasLostMachine))
       return { ...before, parents: [...lostParents, ...current.parents], waitUntilMs: current.waitUntilMs }
 
@@ -39,21 +42,17 @@ export class OutageRoles {
   }
 
   #currentRole(failure: Failure, slotMs: number): OutageRole {
-    const before = failure.alert.outage
     const parents = this.#parents.of(failure)
     const outage = this.#parents.machineOutageOf(failure)
     const relationTo = (parent: Failure): Parent['relation'] => (parent === outage?.parent ? 'machine' : 'behind')
-    const hasRecovery =
-      parents.some(isRecovering) ||
-      [failure, ...parents].some((member) => this.#parents.machineOutageOf(member)?.isRecovering === true)
 
     return {
       parents: parents.map((parent) => ({ key: parent.key, relation: relationTo(parent) })),
       waitUntilMs: Math.max(0, ...parents.map((parent) => waitUntilMs(failure, parent))),
-      aloneSinceMs: before?.aloneSinceMs ?? 0,
+      aloneSinceMs: failure.alert.outage?.aloneSinceMs ?? 0,
       machine: outage?.parent === failure ? outage.machine.name : '',
       affected: describeAffected(failure, this.#dependents.get(failure) ?? [], this.#parents),
-      unrecoveredAtMs: hasRecovery ? (before?.unrecoveredAtMs ?? slotMs) : slotMs,
+      decidedAtMs: slotMs,
     }
   }
 }

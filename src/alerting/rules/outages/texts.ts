@@ -32,13 +32,11 @@ export function annotationsWithOutage({ labels, annotations, outage }: Alert): L
 
   const { machine, affected } = outage
   const ownSummary = labelValue(annotations, 'summary') || `${labelValue(labels, 'instance')} is down`
-  const summary =
-    machine === ''
-      ? `${ownSummary.replace(/\.$/, '')}. This affects ${affected.line}`
-      : `${machine} is down: this affects ${affected.line}`
-  // The alert's own summary names the cause
-  const paragraphs = [machine === '' ? '' : ownSummary, labelValue(annotations, 'description')]
-  const description = [...paragraphs.filter((text) => text !== ''), `Affected:\n${affected.list}`].join('\n\n')
+  // The summaries of the built-in rules end with the cause
+  const cause = / is down(: .*)/.exec(ownSummary)?.[1] ?? ''
+  const headline = machine === '' ? ownSummary : `${machine} is down${cause}`
+  const summary = `${headline.replace(/\.$/, '')}. This affects ${affected.line}`
+  const description = `${labelValue(annotations, 'description')}\n\nAffected:\n${affected.list}`.trimStart()
   return withLabel(withLabel(annotations, 'summary', summary), 'description', description)
 }
 

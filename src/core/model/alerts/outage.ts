@@ -33,8 +33,8 @@ export type OutageRole = Dependency &
     machine: string
     /** What the alert stands for, in a line and as a list; null if it stands only for itself. */
     affected: Readonly<{ line: string; list: string }> | null
-    /** The last evaluation at which none of its parents, and no target of their machines or its own, was recovering. */
-    unrecoveredAtMs: number
+    /** The last evaluation at which all its parents were active, and its machine was dead if it stands for one. */
+    decidedAtMs: number
   }>
 
 export function dependencyOf({ parents, waitUntilMs, aloneSinceMs }: OutageRole): Dependency {

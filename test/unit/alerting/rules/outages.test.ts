@@ -75,7 +75,7 @@ it('counts a probe for its target, and neither loopback nor a cron job for a mac
   const onDb = [target('db', { machine: 'db' }), target('ping', {}, {}, 'ping://db')]
   const backup = target('backup', { machine: 'db' }, {}, 'cron://backup')
   const alerts = onDb.map(({ labels }) => labels)
-  expect(summaries([...onDb, backup], { alerts })).toEqual(['db is down: this affects node, ping'])
+  expect(summaries([...onDb, backup], { alerts })).toEqual(['db is down. This affects node, ping'])
 })
 
 it('names a few of many dependents', () => {
