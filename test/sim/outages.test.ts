@@ -1,5 +1,6 @@
 // One outage is one page, and no outage is hidden behind another.
 import { describe, expect, it } from 'vitest'
+import { channels } from '../../protocols/bus/control.ts'
 import { settingLabels } from '../../src/core/model/targets/setting-labels.ts'
 import { Network, type NetworkOptions, type Targets } from '../support/paging/network.ts'
 
@@ -103,6 +104,21 @@ describe('targets behind a router', () => {
       expect(await network.messages(4)).toEqual([])
     }
     expect(await network.messages(6, [])).toEqual([`resolved: ${routerIsDown}`])
+  })
+
+  it('stay inhibited if their rule is on another node than that of the router, and that node dies', async () => {
+    const network = await started(office, { isHive: true })
+    const { site } = network
+    expect(await network.messages(7, inOffice)).toEqual([routerIsDown])
+
+    const { nodes } = site.world
+    const requests = nodes.map(({ roles }) => roles.control.request(channels.ruleGroups, null))
+    const groupNames = (await site.world.run(Promise.all(requests))).map((groups) => groups.map(({ name }) => name))
+    const owner = groupNames.findIndex((names) => names.includes('SiteDown'))
+    expect(groupNames[owner]).toEqual(['SiteDown'])
+    site.kill([nodes[owner].name])
+    expect(await network.messages(5)).toEqual([])
+    expect(await network.messages(5, onDb)).toEqual([dbIsDown, `resolved: ${routerIsDown}`])
   })
 
   it('page if they fail later than the acknowledged router', async () => {
