@@ -1,4 +1,5 @@
 // Decides the role of each firing alert in an outage: which alerts explain it, and what it stands for.
+import { largest } from '../../../core/base/extremes.ts'
 import { pushTo } from '../../../core/base/multi-map.ts'
 import { parentWaitMsMax, type OutageRole, type Parent } from '../../../core/model/alerts/outage.ts'
 import { lagMs, Parents, type Failure } from './parents.ts'
@@ -48,7 +49,7 @@ export class OutageRoles {
 
     return {
       parents: parents.map((parent) => ({ key: parent.key, relation: relationTo(parent) })),
-      waitUntilMs: Math.max(0, ...parents.map((parent) => waitUntilMs(failure, parent))),
+      waitUntilMs: largest([0, ...parents.map((parent) => waitUntilMs(failure, parent))]),
       aloneSinceMs: failure.alert.outage?.aloneSinceMs ?? 0,
       machine: outage?.parent === failure ? outage.machine.name : '',
       affected: describeAffected(failure, this.#dependents.get(failure) ?? [], this.#parents),
