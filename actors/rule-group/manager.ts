@@ -25,7 +25,7 @@ import {
   type StoredAlerts,
 } from '../../src/alerting/rules/environment.ts'
 import type { RuleFlags, RuleGroup, RuleManagerOptions } from '../../src/alerting/rules/options.ts'
-import { OutageTracker, type OutageDependencies } from '../../src/alerting/rules/outages/outage-tracker.ts'
+import { OutageTracker } from '../../src/alerting/rules/outages/outage-tracker.ts'
 import type { BatchFunction, QueryFunction, SelectLastFunction } from '../../src/alerting/rules/querying.ts'
 import { addressSteps } from '../../src/alerting/rules/records.ts'
 import { openRules, type RuleFailure } from '../../src/alerting/rules/rule-state.ts'
@@ -86,8 +86,6 @@ export type RuleManagerDependencies = Readonly<{
   lookbackMs?: number
   /** Given if the process has an Alertmanager. */
   ownAlertmanager?: StoredAlerts
-  /** For finding the alerts that belong to one outage. Default: no target is known. */
-  knownTargets?: OutageDependencies['targets']
   /** Groups that users have paused; default: none. */
   pauses?: Pauses
   /** Finds the alerts of paused targets; default: there are none. */
@@ -176,7 +174,7 @@ export class RuleManager {
     const outages = new OutageTracker({
       options: () => this.#options,
       runningRules: (group) => this.#groups.get(groupKey(group))?.state.alertingRules(),
-      targets: () => deps.knownTargets?.() ?? null,
+      targets: () => (deps.targets?.isComplete() === true ? deps.targets.lookup().all() : null),
       tenantLabel: () => deps.tenantLabel?.() ?? '',
       store,
       resendDelayMs: flags.resendDelayMs,

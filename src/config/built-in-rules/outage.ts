@@ -12,12 +12,13 @@
 import { ruleAnnotations } from '../../../protocols/http/rule-annotations.ts'
 import { hourMs, minuteMs } from '../../core/base/time/units.ts'
 import { forAnnotation } from '../../core/model/alerts/hold-duration.ts'
+import { targetDownAnnotation } from '../../core/model/alerts/outage.ts'
 import { printDuration } from '../../core/model/duration.ts'
 import { infoLabels, severityTemplate, targetMetrics, thresholdLabel } from '../../core/model/targets/target-series.ts'
 import { defaultDownAfterMs, type BuiltInRule, type RuleSettings } from './rule.ts'
 
 /** Marks a rule whose alerts mean that the target with their `job` and `instance` is down. */
-export const targetIsDown = { promhive_target_down: 'true' } as const
+export const targetIsDown = { [targetDownAnnotation]: 'true' } as const
 
 /** A metric's selector, and the value that means a failure. */
 export type Signal = Readonly<{ selector: string; failure: 0 | 1 }>
