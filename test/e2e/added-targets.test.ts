@@ -72,7 +72,7 @@ describe.runIf(process.platform === 'linux')('added targets', () => {
     const reference = async () => referenceTo(await listed(settings.target))
 
     expect(await commandAfter('PUT', await reference(), { ...settings, every: '1h' })).toBeNull()
-    expect((await listed(settings.target)).settings).toEqual({ ...settings, every: '1h' })
+    expect((await listed(settings.target)).settings).toEqual({ ...settings, every: '1h', timezone: expect.any(String) })
     const second = await commandAfter('PUT', `${await reference()}&renew_token=true`, settings)
     expect(second).toContain(`${volume.url.replace('127.0.0.1', 'localhost')}/api/v1/cron/nightly`)
     expect(second).not.toBe(first)

@@ -62,7 +62,7 @@ export function addCommand(io: ToolIo): Command {
     .option('--job-credentials', 'send the credentials and headers of the job in prometheus.yml to this host too')
     .option('--every <duration>', 'how often a cron job runs, such as 1d', readCronDuration)
     .option('--schedule <expression>', 'when a cron job runs, as in its crontab, such as "0 4 * * 1-5"')
-    .option('--timezone <name>', "time zone of a cron job's machine, such as Europe/Berlin, default the server's")
+    .option('--timezone <name>', "time zone of a cron job's machine, such as Europe/Berlin, default this machine's")
     .option(
       '--grace <duration>',
       'how late a cron job may be, from 1m to 2h by default, depending on how often it runs',

@@ -2,14 +2,16 @@
 //
 // A target's name is its `instance` label. The nodes of a hive share the target files, so a loopback address can be
 // listed once for each node. The label `__promhive_node__` says for which.
+import { isDeepStrictEqual } from 'node:util'
 import { nodeLabelName } from '../../../cluster/placement/work-item.ts'
 import { flagOf, thresholdNames, type MonitoringSettings } from '../../../protocols/http/targets/target-settings.ts'
 import type { ScrapeJob } from '../../config/scrape-config.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
+import { machineZoneName } from '../../core/base/time/zone-names.ts'
 import { printDuration } from '../../core/model/duration.ts'
 import { machineLabel } from '../../core/model/targets/setting-labels.ts'
 import { describeTiming } from '../../ingest/checks/cron-timing.ts'
-import { labelsOfCheck, type Check } from '../../ingest/checks/definition.ts'
+import { labelsOfCheck, type Check, type CronCheck } from '../../ingest/checks/definition.ts'
 import { runCheck } from '../../ingest/checks/run.ts'
 import { printSecrets, type CheckSecrets } from '../../ingest/checks/secrets.ts'
 import { addressOf, isOnLoopback, type HttpArgument } from './argument.ts'
@@ -28,7 +30,7 @@ import type { SetupChange } from './planned-edits.ts'
 import { hasOptions, parseRequest, type TargetKind, type TargetRequest } from './request.ts'
 import { warningsOfSettings } from './setting-rules.ts'
 import { labelOfSetting, labelsOfSettings, ownTimeoutMs, timingOf } from './settings.ts'
-import { TargetFiles, type NewTarget } from './target-files.ts'
+import { TargetFiles, type FileTarget, type NewTarget } from './target-files.ts'
 
 type PlacedFindings = Findings &
   Readonly<{
@@ -62,7 +64,8 @@ export async function tryTarget(request: TargetRequest, context: TargetContext, 
   const { behind } = givenSettings
   const settings = { ...givenSettings, ...(behind !== undefined && { behind: resolveParent(behind, listed) }) }
   const separated = givenCheck?.kind === 'http' ? await separateSecrets(givenCheck, request, listed, files) : null
-  const check = separated?.check ?? givenCheck
+  const nowMs = context.ports.checks.clock.nowMs()
+  const check = givenCheck?.kind === 'cron' ? withTimeZone(givenCheck, listed, nowMs) : (separated?.check ?? givenCheck)
   const address = separated?.check.address ?? addressOf(argument)
 
   const secrets = separated?.secrets ?? null
@@ -208,4 +211,15 @@ async function runOnce(
   const reason = detail.includes(cause) ? detail : `${cause}: ${detail}`
   if (state === 'down') return { failure: reason, detail: `down: ${cause}` }
   return { failure: `the server cannot run this check: ${reason}`, detail: `not checked: ${cause}` }
+}
+
+/** Records this machine's time zone unless one is given, because the nodes of a hive may have different ones. */
+function withTimeZone(job: CronCheck, listed: readonly FileTarget[], nowMs: number): CronCheck {
+  // A job that is listed without a zone must not differ when the same command adds it again
+  const isListedAlike = listed.some(
+    ({ check }) =>
+      check?.kind === 'cron' && check.address === job.address && isDeepStrictEqual(check.timing, job.timing),
+  )
+  if (job.timing.timezone !== '' || isListedAlike) return job
+  return { ...job, timing: { ...job.timing, timezone: machineZoneName(nowMs) ?? '' } }
 }

@@ -54,7 +54,7 @@ it('stores only the hash of a token, and keeps it and added labels through a cha
       __promhive_check_token_sha256__: hashCronToken(token),
     },
   ])
-  expect(await home.list()).toMatch(/^nightly +checks +cron:\/\/backup +\S+ +--every=2d --grace=2h$/m)
+  expect(await home.list()).toMatch(/^nightly +checks +cron:\/\/backup +\S+ +--every=2d --timezone=\S+ --grace=2h$/m)
 })
 
 it.each(['"a": #b\n- c', 'Grüße \u0085\u2028\u007f\ufeff 🛒', '{{ .X }} ${env:HOME}'])(
@@ -123,4 +123,14 @@ it('keeps the token of a cron job at a new address, and records the old name', a
     { __promhive_check_token_sha256__, __promhive_former_cron_names__: 'backup,nightly' },
   ])
   expect(await home.list()).not.toContain('nightly')
+})
+
+it('records the time zone of this machine, but accepts a job without one as the same', async () => {
+  const home = setUp()
+  expect(await home.add('cron://backup', { schedule: '0 4 * * 1-5' })).toContain('  0 4 * * 1-5 YOUR-COMMAND; ')
+  expect(home.labels()).toMatchObject([{ __promhive_timezone__: new Intl.DateTimeFormat().resolvedOptions().timeZone }])
+
+  const [file] = home.checkFiles()
+  home.write(file, home.read(file).replace(/.*__promhive_timezone__.*\n/, ''))
+  expect(await home.add('cron://backup', { schedule: '0 4 * * 1-5' })).toContain('already in')
 })
