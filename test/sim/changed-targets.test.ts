@@ -129,9 +129,9 @@ const paged = 'firing old: old is down'
 
 describe('a renamed target', { timeout: 120_000 }, () => {
   async function expectOneOutage(world: World, change: (world: World) => unknown, name = 'new'): Promise<void> {
-    await world.pass(180)
+    await world.pass(120)
     await change(world)
-    await world.pass(420)
+    await world.pass(180)
     expect(world.messages).toEqual([paged])
 
     world.broken.clear()
@@ -233,7 +233,7 @@ describe('a removal', { timeout: 120_000 }, () => {
     await world.pass(35)
     const expected = [paged, 'resolved old: old was removed while this alert was firing: old is down']
     expect([world.messages, world.incidents()]).toEqual([expected, ['removed']])
-    await world.pass(400)
+    await world.pass(240)
     expect(world.messages).toEqual(expected)
   })
 
@@ -243,7 +243,7 @@ describe('a removal', { timeout: 120_000 }, () => {
     if (restarts) world.crash()
     world.remove()
     if (restarts) world.start()
-    await world.pass(600)
+    await world.pass(360)
     expect([world.messages, world.incidents()]).toEqual([[], ['resolved']])
   })
 

@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process'
-import { writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { parse } from 'yaml'
@@ -221,7 +221,7 @@ describe('the unit test of a draft', () => {
     const home = temporaryDirectory()
     onTestFinished(home.remove)
     const server = hosts()
-    const text = fileOf({ alert: 'A', ...rule, labels: { page: 'yes' }, annotations: { summary } })
+    const text = fileOf({ alert: 'A', ...rule, labels: { page: 'yes' }, annotations: { summary, ...rule.annotations } })
     const [{ labels, periods }] = (await run(server, text)).rules[0].alerts
     const [scheduled] = schedule(groupsOf(text)[0], { startMs, endMs: startMs }, server)
     const test = await unitTest(
@@ -242,6 +242,13 @@ describe('the unit test of a draft', () => {
     const io = { ...toolIo(), print: (line) => lines.push(line), printError: (line) => lines.push(line) }
     const options = { run: [], features, junit: null, nowMs: () => 0, monotonicMs: () => 0 }
     expect(await testRules([file], options, io), lines.join('\n')).toBe(0)
+  })
+
+  it('covers the time that promhive_for sets', async () => {
+    const annotations = { promhive_for: '{{ if eq $labels.host "a" }}10m{{ end }}' }
+    const { file } = await write({ expr: 'temperature > 0', for: '1m', annotations })
+    const [, firing] = parse(readFileSync(file, 'utf8')).tests[0].alert_rule_test
+    expect(firing.eval_time).toBe('15m15s')
   })
 
   const missing = missingPrograms('promtool')
