@@ -81,7 +81,7 @@ describe('the alert for a fault of the server', () => {
     const ruleAlerts = () =>
       [ruleAt(minute) ?? []]
         .flat()
-        .map((alert) => ({ labels: [], beganAtMs: startMs, validUntilMs: Infinity, ...alert }))
+        .map((alert) => ({ labels: [], annotations: [], beganAtMs: startMs, validUntilMs: Infinity, ...alert }))
     const alerts = new BlindSpotAlerts({
       rulesReading: () => (ruleAt === null ? [] : [{ forMs: 10 * minuteMs, alerts: ruleAlerts() }]),
       externalUrl: '',
