@@ -188,6 +188,19 @@ describe('a renamed target', { timeout: 120_000 }, () => {
     return expectOneOutage(world, () => (world.targets.h1[settingLabels.severity] = 'warning'), 'old')
   })
 
+  it('keeps the outage of a flapping target, although the new series have no history', async () => {
+    const expr = 'broken == 1 or broken and changes(broken[10m]) > 2'
+    const world = startWorld([{ ...down, expr, for: '4m', keep_firing_for: '1m' }])
+    for (let cycle = 0; cycle < 7; cycle++) {
+      if (cycle === 4) world.rename({ instance: 'new' })
+      world.broken.add('h1')
+      await world.pass(80)
+      world.broken.clear()
+      await world.pass(90)
+    }
+    expect(world.messages).toEqual([paged])
+  })
+
   it('does not begin `for` again', async () => {
     const world = startWorld([{ ...down, for: '5m' }])
     await world.pass(240)

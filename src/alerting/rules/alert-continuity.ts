@@ -4,12 +4,13 @@
 // and notes in `renamed` under which labels the results have it now.
 //
 //   renamed ─────── settledMs ───────────── + the rule's range ──▶ time
-//      an absent alert is unknown, until a result after `settledMs` has it under the new name
+//      an absent alert is unknown, until a result after `settledMs` has it under the new name. From then on,
+//      a firing one is unknown only in its first minute of absence
 //
 // The old series stay in results for a while. They keep a firing alert until it is found under the new name. They bring
 // no pending alert closer to firing, because their last value no longer changes.
 import type { Alert } from '../../../protocols/bus/rule-records.ts'
-import { hourMs } from '../../core/base/time/units.ts'
+import { hourMs, minuteMs } from '../../core/base/time/units.ts'
 import { removedAnnotation, type Removal } from '../../core/model/alerts/removal.ts'
 import { labelsKey, labelValue, onlyLabels, printLabels, withLabel, type Labels } from '../../core/model/labels.ts'
 import { formerNamesOf } from '../../core/model/targets/former-names.ts'
@@ -38,6 +39,8 @@ const describedLabels = new Set(['instance', 'job', machineLabel, 'severity'])
 
 /** A rate has a result with the second scrape. */
 const scrapesAfterRename = 2
+/** Until its ranges have filled again, a rule may take a pause of a flapping target for a recovery. */
+const briefAbsenceMs = minuteMs
 /** Bounds the time in which a removed target's name begins no alerts, because a sender may continue its series. */
 const removedSeriesMsMax = 2 * hourMs
 
@@ -117,9 +120,12 @@ export class AlertContinuity {
     if (this.#deleted.get(alert) === 'leaving') return true
     const { renamed, keepFiringSinceMs } = alert
     // Within `keep_firing_for`, the problem had ended before the rename
-    if (renamed === undefined || renamed.isConfirmed || keepFiringSinceMs !== null) return false
+    if (renamed === undefined || keepFiringSinceMs !== null) return false
     const { reachMs, lookbackMs } = this.#context
-    return this.#timeMs < renamed.settledMs + Math.min(reachMs, lookbackMs)
+    const lacksHistory = this.#timeMs < renamed.settledMs + Math.min(reachMs, lookbackMs)
+    if (!renamed.isConfirmed) return lacksHistory
+    const isBriefAbsence = alert.state === 'firing' && this.#timeMs - alert.seenAtMs <= briefAbsenceMs
+    return lacksHistory && isBriefAbsence
   }
 
   /** How long it takes until results show the series of a target's new name. */
