@@ -1,4 +1,4 @@
-import { ruleAnnotationNames, ruleAnnotations } from '../../protocols/http/rule-annotations.ts'
+import { ruleAnnotationNames, ruleAnnotations } from '../../protocols/http/rules/annotations.ts'
 import { escapeQuery } from '../../src/core/base/escapes.ts'
 import { dependencyOf } from '../../src/core/model/alerts/outage.ts'
 import { labelValue, withoutLabels } from '../../src/core/model/labels.ts'

@@ -3,10 +3,12 @@
 //
 // An alert is unknown if a result can neither confirm nor end it, and then keeps its state. A heartbeat is a rule such
 // as `vector(1)`, which shows that alerting works.
+import { ruleAnnotations } from '../../../protocols/http/rules/annotations.ts'
 import { messageOf } from '../../core/base/errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import { hourMs } from '../../core/base/time/units.ts'
 import { pathOf } from '../../core/base/url-path.ts'
+import { labelValue } from '../../core/model/labels.ts'
 import { refusedSendersLack } from '../../core/model/senders/refusal.ts'
 import type { AlertEvaluation, SentAlert } from './alerting-rule.ts'
 import { isInHive, type RuleEnvironment } from './environment.ts'
@@ -243,9 +245,12 @@ export class GroupAlerts {
   #alertEvaluation(rule: Rule, slotMs: number): AlertEvaluation & Readonly<{ intervalMs: number }> {
     const { flags, settings, metrics, monotonicMs, targetPauseEndMs, targets, lookbackMs = 0 } = this.#environment
     const { options, isSureWhereSeen } = rule
+    // A rule with a graph of its own refines that condition. Its longer ranges only look for earlier failures
+    const isRefined = options.kind === 'alert' && labelValue(options.annotations, ruleAnnotations.graph) !== ''
+    const reachMs = isRefined ? rule.outlastMs : rule.reachMs
     // A rate over a range that begins in a pause is too low. The rule may also read a recorded rate, whose range is
     // unknown here, and which is about one interval older than the scrapes
-    const rangeMs = Math.max(Math.min(rule.reachMs, pausedRangeMsMax), lookbackMs)
+    const rangeMs = Math.max(Math.min(reachMs, pausedRangeMsMax), lookbackMs)
     const dataMs = slotMs - this.#group.queryOffsetMs() - this.#group.intervalMs - rangeMs
     return {
       timeMs: slotMs,

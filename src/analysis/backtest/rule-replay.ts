@@ -2,7 +2,7 @@
 // in which its alerts were active, and what it would have sent to the Alertmanager.
 import { validityOf } from '../../../actors/rule-group/outgoing-alert.ts'
 import type { AlertPeriod, RuleBacktest } from '../../../protocols/http/backtest.ts'
-import { ruleAnnotations } from '../../../protocols/http/rule-annotations.ts'
+import { ruleAnnotations } from '../../../protocols/http/rules/annotations.ts'
 import { backtestLimits } from '../../core/base/limits.ts'
 import { pathOf } from '../../core/base/url-path.ts'
 import { forAnnotation } from '../../core/model/alerts/hold-duration.ts'

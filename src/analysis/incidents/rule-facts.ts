@@ -4,7 +4,7 @@
 // An incident ends as `unknown` if its alert was lost without a resolution, and as `duplicate` if it repeats another.
 import { detailRanks, type IncidentEnd } from '../../../protocols/bus/incident-records.ts'
 import type { Alert } from '../../../protocols/bus/rule-records.ts'
-import { ruleAnnotationNames, ruleAnnotations } from '../../../protocols/http/rule-annotations.ts'
+import { ruleAnnotationNames, ruleAnnotations } from '../../../protocols/http/rules/annotations.ts'
 import type { Steps } from '../../core/base/steps.ts'
 import { labelValue, withoutLabels } from '../../core/model/labels.ts'
 import { formatSampleValue } from '../../core/model/number-text.ts'

@@ -1,6 +1,6 @@
 // The built-in rule for the certificates of checks, and of the probes of a blackbox exporter.
 import { checkMetrics } from '../../../protocols/http/checks.ts'
-import { ruleAnnotations } from '../../../protocols/http/rule-annotations.ts'
+import { ruleAnnotations } from '../../../protocols/http/rules/annotations.ts'
 import { dayMs, minuteMs } from '../../core/base/time/units.ts'
 import { range, slowestPairMs, windowMsOf } from './outage.ts'
 import type { BuiltInRule, RuleSettings } from './rule.ts'

@@ -1,6 +1,6 @@
 // The built-in rules for checks, and for the probes of a blackbox exporter.
 import { checkMetrics, type CheckKind } from '../../../protocols/http/checks.ts'
-import { ruleAnnotations } from '../../../protocols/http/rule-annotations.ts'
+import { ruleAnnotations } from '../../../protocols/http/rules/annotations.ts'
 import { minuteMs } from '../../core/base/time/units.ts'
 import { problemAnnotation } from '../../core/model/alerts/problem.ts'
 import { trustsResolutionAnnotation } from '../../core/model/alerts/trusted-resolution.ts'

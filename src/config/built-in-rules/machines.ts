@@ -1,6 +1,6 @@
 // The built-in rules for machines and the exporters on them.
 import { diskFullness } from '../../../protocols/http/disk-fullness.ts'
-import { ruleAnnotations } from '../../../protocols/http/rule-annotations.ts'
+import { ruleAnnotations } from '../../../protocols/http/rules/annotations.ts'
 import { hourMs, minuteMs } from '../../core/base/time/units.ts'
 import { infoLabels, targetMetrics, thresholdLabel } from '../../core/model/targets/target-series.ts'
 import { sitesJob } from '../init-layout.ts'

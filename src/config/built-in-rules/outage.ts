@@ -9,7 +9,7 @@
 //
 // A plain average over `for` would be shorter. But it reaches its threshold early or late, and stays above it after the
 // recovery, so a reboot would page once it is over.
-import { ruleAnnotations } from '../../../protocols/http/rule-annotations.ts'
+import { ruleAnnotations } from '../../../protocols/http/rules/annotations.ts'
 import { hourMs, minuteMs } from '../../core/base/time/units.ts'
 import { forAnnotation } from '../../core/model/alerts/hold-duration.ts'
 import { targetDownAnnotation } from '../../core/model/alerts/outage.ts'
@@ -77,8 +77,8 @@ export function failing(signal: Signal, settings: RuleSettings): string {
 }
 
 /**
- * Adds the label `cause` to the elements of `expr`, which all have a series in `selector`. `topk` leaves one partner for
- * each, so the join neither fails nor loses an element: the newest cause, because a node that dies cannot end its
+ * Adds the label `cause` to the elements of `expr`, which all have a series in `selector`. `topk` leaves one partner
+ * for each, so the join neither fails nor loses an element: the newest cause, because a node that dies cannot end its
  * series; after a success, the most frequent one; or else none.
  * @param fallback further causes, with values between 0 and 1.
  */

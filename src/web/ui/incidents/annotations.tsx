@@ -1,6 +1,6 @@
 // The annotations of an alert. Web addresses in them are links, and everything else is text.
 import { Fragment } from 'preact'
-import { ruleAnnotationNames } from '../../../../protocols/http/rule-annotations.ts'
+import { ruleAnnotationNames } from '../../../../protocols/http/rules/annotations.ts'
 import { Long } from '../design/labels.tsx'
 import { WebLink } from '../design/web-link.tsx'
 import { webLink, type LabelSet } from '../text.ts'
