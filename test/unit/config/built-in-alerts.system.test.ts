@@ -1,4 +1,5 @@
 // Which messages the built-in rules send for generated histories. docs/reference/checks.md has the same table.
+import { channels } from '../../../protocols/bus/control.ts'
 import { Cancel } from '../../../src/core/base/cancel.ts'
 import { seededRng } from '../../../src/core/base/rng.ts'
 import { describe, expect, it } from 'vitest'
@@ -47,7 +48,7 @@ const following = (history: History, kind: Kind = 'TargetDown', labels = {}): Ta
   labels,
 })
 
-/** In seconds: `page` from the first failure, as the earliest and the latest; `end` at the latest after the last one. */
+/** In seconds: `page` has the earliest and latest time after the first failure, `end` the latest after the last. */
 type Row = { history: History; page?: [number, number]; end?: number; labels?: Record<string, string>; kind?: Kind }
 const every = (interval: string) => ({ __scrape_interval__: interval })
 const downAfter = (duration: string) => ({ __promhive_down_after__: duration })
@@ -231,6 +232,21 @@ it('changed settings leave a firing alert alone, and a new severity applies to t
   await server.pass(1300)
   expect(sent()).toEqual(['resolved warning', 'firing critical'])
   expect(await seriesNames(server, ownSeries)).toEqual(['promhive_scrape_cause db status 502'])
+})
+
+it('a target that was repaired during a pause resolves within minutes', async () => {
+  const server = watch({ db: following(failures(23)) }, { rules: ['TargetDown'] })
+  await server.begin(60)
+  await server.pass(340)
+  const { world } = server
+  const orderedMs = world.clock.nowMs()
+  const order = { kind: 'target', of: 'node', one: '', orderedMs, untilMs: orderedMs + 600_000 } as const
+  await world.run(world.server('a').roles.control.request(channels.pauseTargets, order))
+
+  await server.pass(600)
+  expect(server.messages.db.map(({ status }) => status)).toEqual(['firing'])
+  await server.pass(480)
+  expect(server.messages.db.map(({ status }) => status)).toEqual(['firing', 'resolved'])
 })
 
 it('in a hive, nodes die during outages whose cause changes', async () => {
