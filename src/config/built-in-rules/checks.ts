@@ -173,7 +173,8 @@ export function checkRules(settings: RuleSettings): BuiltInRule[] {
         [ruleAnnotations.graph]: `${successMetric} == 0`,
         [ruleAnnotations.partialData]: 'true',
         // A frequent job may succeed and then stop before the alert for its failure has resolved
-        [problemAnnotation]: '{{ with $labels.cause }}{{ if match "^exit code" . }}failed{{ else }}late{{ end }}{{ end }}',
+        [problemAnnotation]:
+          '{{ with $labels.cause }}{{ if match "^exit code" . }}failed{{ else }}late{{ end }}{{ end }}',
         [trustsResolutionAnnotation]: 'true',
       },
     },
