@@ -90,6 +90,15 @@ function start(rules, { mayHaveRun = false, options = {}, ...overrides } = {}) {
   })
 }
 
+it.each([
+  [[], []],
+  [['promhive_partial_data', 'true'], ['firing']],
+])('a join of partial data with the annotations %j sends %j', async (annotations, sent) => {
+  const rig = start([{ ...alert, expr: 'x + on (a) group_left (cause) topk by (a) (1, y or x)', annotations }])
+  await rig.evaluate({ ...one, lacks: ['shard down'] })
+  expect(rig.sent).toEqual(sent)
+})
+
 describe('reports', () => {
   it('has the counts and durations of Prometheus, and keeps its times over a reload', async () => {
     const rig = start([record, { ...alert, annotations: ['good', '{{ $value }}', 'bad', '{{ humanize "x" }}'] }])
