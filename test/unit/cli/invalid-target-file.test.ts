@@ -22,7 +22,7 @@ async function setUp(edit = (text: string): string => `${text}   team: db\n`) {
 
 it('`add` and `remove` warn once, and work for other targets', async () => {
   const { home } = await setUp()
-  expect(await home.add(port)).toMatch(/^WARNING: cannot read .*cron-backup.*line 7.*\n.*\nAdded tcp:.*$/)
+  expect(await home.add(port)).toMatch(/^WARNING: cannot read .*cron-backup.*line 8.*\n.*\nAdded tcp:.*$/)
   expect(await home.remove(port)).toMatch(/^WARNING: .*\n.*\nRemoved tcp:.*$/)
 })
 
@@ -38,12 +38,12 @@ it('`add` and `remove` leave the invalid file alone', async () => {
 it('`list` prints the other targets, and fails', async () => {
   const { home, lines, io } = await setUp()
   await home.add(port)
-  await expect(list(home.directory, io)).rejects.toThrow(/cron-backup.*line 7/)
+  await expect(list(home.directory, io)).rejects.toThrow(/cron-backup.*line 8/)
   expect(lines.join('\n')).toContain(port)
 })
 
 it.each([
-  { problem: /FAILED: .*cron-backup.*line 7/, edit: undefined },
+  { problem: /FAILED: .*cron-backup.*line 8/, edit: undefined },
   { problem: /FAILED: .*cron-backup.*invalid check/, edit: (text: string) => text.replace('"1m"', '"daily"') },
 ])('`promhive check` fails with $problem, unlike the check of a reload or an upgrade', async ({ problem, edit }) => {
   const { home, lines, io } = await setUp(edit)

@@ -29,5 +29,5 @@ it.each([
     })
     alert = alert === undefined ? update : mergeAlert(alert, update, nowMs)
   }
-  expect(covers({ alert: identity, firingSinceMs: startMs }, alert)).toBe(isCovered)
+  expect(covers({ fingerprint: identity.fingerprint, firingSinceMs: startMs }, alert)).toBe(isCovered)
 })
