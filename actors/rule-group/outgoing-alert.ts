@@ -1,6 +1,7 @@
 import { ruleAnnotationNames, ruleAnnotations } from '../../protocols/http/rules/annotations.ts'
 import { escapeQuery } from '../../src/core/base/escapes.ts'
 import { dependencyOf } from '../../src/core/model/alerts/outage.ts'
+import { changesBetween } from '../../src/core/model/label-changes.ts'
 import { labelValue, withoutLabels } from '../../src/core/model/labels.ts'
 import type { OutgoingAlert } from '../../src/alerting/notifier/alert.ts'
 import type { SentAlert } from '../../src/alerting/rules/alerting-rule.ts'
@@ -16,6 +17,7 @@ export function outgoing(alert: SentAlert, expr: string, externalUrl: string, ru
   const { labels, activeAtMs, beganAtMs, seenAtMs, hasExpired } = alert
   const graphed = labelValue(alert.annotations, ruleAnnotations.graph) || expr
   const dependency = alert.outage && { dependency: dependencyOf(alert.outage) }
+  const changes = alert.renamed && { targetChanges: changesBetween(labels, alert.renamed.labels) }
   return {
     labels,
     annotations: withoutLabels(annotationsWithOutage(alert), ruleAnnotationNames),
@@ -23,7 +25,7 @@ export function outgoing(alert: SentAlert, expr: string, externalUrl: string, ru
     generatorUrl: `${externalUrl}/graph?g0.expr=${escapeQuery(graphed)}&g0.tab=1`,
     // Set if the rule has not confirmed the alert for long, so that it may have ended
     ...(hasExpired && { hasExpired }),
-    ...(rule !== undefined && { origin: { rule, labels, activeAtMs, beganAtMs, seenAtMs, ...dependency } }),
+    ...(rule !== undefined && { origin: { rule, labels, activeAtMs, beganAtMs, seenAtMs, ...dependency, ...changes } }),
   }
 }
 

@@ -116,6 +116,12 @@ function startWorld(rules: object[], { isHive = false, isSaved = false } = {}) {
       world.newestVersion = configurations.push(configurationWith(groups)) - 1
       for (const node of nodes) world.reload(node, world.newestVersion)
     },
+    silence(instance: string) {
+      const silence = { id: '', createdBy: 'ann', comment: 'known', annotations: {} }
+      const times = { startsAtMs: null, endsAtMs: world.clock.nowMs() + 3_600_000 }
+      const matcherSets = [[{ name: 'instance', kind: '=', value: instance } as const]]
+      return world.run(world.server('a')!.alertmanager!.alertmanager.silences.set({ ...silence, ...times, matcherSets }))
+    },
     /** How each incident has ended. */
     incidents() {
       const { store } = world.server('a')!.incidents
@@ -199,6 +205,22 @@ describe('a renamed target', { timeout: 120_000 }, () => {
       await world.pass(90)
     }
     expect(world.messages).toEqual([paged])
+  })
+
+  it.each([
+    ['old', []],
+    ['new', []],
+    ['other', ['firing old: new is down']],
+  ])('is muted by a silence of either name, also after a restart (%s)', async (instance, messages) => {
+    const world = startWorld([{ ...down, for: '3m' }])
+    await world.pass(120)
+    world.rename({ instance: 'new' })
+    await world.silence(instance)
+    await world.pass(150)
+    world.crash()
+    world.start()
+    await world.pass(60)
+    expect(world.messages).toEqual(messages)
   })
 
   it('does not begin `for` again', async () => {

@@ -10,6 +10,7 @@ import { detailRanks, type IncidentEnd, type RecordedEvent } from '../../../prot
 import { isResolved, type Alert } from '../../alerting/alertmanager/alerts/alert.ts'
 import { hasEnded, versionOf } from '../../alerting/alertmanager/alerts/versions.ts'
 import { acknowledgementOf, covers } from '../../alerting/alertmanager/muting/acknowledgements.ts'
+import { matchingSilences, silencedLabelsOf } from '../../alerting/alertmanager/muting/silenced-labels.ts'
 import type { NotificationResult } from '../../alerting/alertmanager/notifying/dependencies.ts'
 import type { GroupSnapshot } from '../../alerting/alertmanager/notifying/group-snapshot.ts'
 import { silenceState, type Silence, type Silences } from '../../alerting/alertmanager/shared-state.ts'
@@ -70,7 +71,7 @@ export class AlertmanagerFacts {
       if (addedLabels.length > 0 && entry.traits.addedLabels.length === 0) amend(store, entry, () => ({ addedLabels }))
 
       const nowMs = store.options.clock.nowMs()
-      for (const silence of silences.matching(alert.identity.labels))
+      for (const silence of matchingSilences(alert, silences))
         if (silenceState(silence, nowMs) === 'active' && silence.startsAtMs < alert.endsAt.ms)
           this.#recordSilence(entry, alert, silence)
     }
@@ -91,7 +92,7 @@ export class AlertmanagerFacts {
       count++
       if (count % alertsPerYield === 0) yield
       if (hasEnded(alert) || silence.endsAtMs <= firedMsOf(alert)) continue
-      if (!isMatched(alert.identity.labels)) continue
+      if (!silencedLabelsOf(alert).some(isMatched)) continue
       const entry = this.#findOrCreateIncident(alert)
       if (entry !== undefined) this.#recordSilence(entry, alert, silence)
       yield

@@ -1,4 +1,4 @@
-import { compareText, type Labels } from './labels.ts'
+import { compareText, labelPairs, labelValue, type Labels } from './labels.ts'
 
 /** Labels to set, as `[name, value, name, value, …]` sorted by name. An empty value removes the label. */
 export type LabelChanges = readonly string[]
@@ -25,6 +25,14 @@ export function overrideLabels(labels: Labels, changes: LabelChanges): Labels {
     j += 2
   }
   return out
+}
+
+/** The changes that turn `before` into `after`. */
+export function changesBetween(before: Labels, after: Labels): LabelChanges {
+  const names = Array.from(labelPairs(mergePairs(before, after)), ([name]) => name)
+  return names
+    .filter((name) => labelValue(before, name) !== labelValue(after, name))
+    .flatMap((name) => [name, labelValue(after, name)])
 }
 
 /**

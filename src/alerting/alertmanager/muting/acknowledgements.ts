@@ -26,6 +26,7 @@ import {
 import { labelPairs, labelsFrom } from '../../../core/model/labels.ts'
 import { AlertIdentity, incidentStartMs, isResolved, latestStartMs, type Alert } from '../alerts/alert.ts'
 import { silenceState, type Silence, type SilenceDraft, type Silences } from '../shared-state.ts'
+import { matchingSilences } from './silenced-labels.ts'
 
 export type Acknowledgement = Readonly<{
   silenceId: string
@@ -132,7 +133,7 @@ const noSilences: AlertSilences = { ids: [], isAcknowledged: false, ended: [], r
 export function silencesOf(alert: Alert, silences: Pick<Silences, 'matching'>, nowMs: number): AlertSilences {
   // Includes expired silences. The first route that sees the end of an incident expires its acknowledgement, but slower
   // routes and retries must still know that the alert was acknowledged.
-  const matching = silences.matching(alert.identity.labels, { withExpired: true })
+  const matching = matchingSilences(alert, silences, { withExpired: true })
   if (matching.length === 0) return noSilences
 
   const ids: string[] = []

@@ -6,6 +6,7 @@
 //
 // A stored alert that was not muted does not wait: its page was due, and only the stop has interrupted it.
 import { isResolved, type Alert } from '../alerts/alert.ts'
+import { matchingSilences } from '../muting/silenced-labels.ts'
 import type { Route } from '../routing/route.ts'
 import { timeMute, type GroupSnapshot, type Muting } from './group-snapshot.ts'
 
@@ -29,7 +30,8 @@ export function awaitedAlerts(
   }: Readonly<{ route: Route; resumedMs: number; isNotified: (alert: Alert) => boolean }>,
   { silences, intervals }: Muting,
 ): readonly Alert[] {
-  const isAwaited = ({ origin, identity }: Alert): boolean => {
+  const isAwaited = (alert: Alert): boolean => {
+    const { origin } = alert
     // Only alerts of the server's own rules have an origin. `seenAtMs` is when the rule last returned the alert.
     if (origin === undefined) return false
     const { seenAtMs } = origin
@@ -40,7 +42,7 @@ export function awaitedAlerts(
     if (wasMutedByInterval) return true
 
     // Otherwise it was muted if one of its silences has ended since it was seen
-    const matching = silences.matching(identity.labels, { withExpired: true })
+    const matching = matchingSilences(alert, silences, { withExpired: true })
     return matching.some(({ endsAtMs }) => seenAtMs < endsAtMs && endsAtMs <= atMs)
   }
 

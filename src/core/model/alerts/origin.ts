@@ -1,3 +1,4 @@
+import type { LabelChanges } from '../label-changes.ts'
 import type { Labels } from '../labels.ts'
 import type { Dependency } from './outage.ts'
 
@@ -19,8 +20,10 @@ export type AlertOrigin = Readonly<{
   seenAtMs: number
   /** Only for an alert which says that a target is down. */
   dependency?: Dependency
+  /** Only if its target was changed while the alert was active: how the labels of its next alert will differ. */
+  targetChanges?: LabelChanges
 }>
 
 /** A firing alert of a rule, as the embedded Alertmanager has stored it. */
-export type StoredAlert = Omit<AlertOrigin, 'rule' | 'dependency'> &
+export type StoredAlert = Omit<AlertOrigin, 'rule' | 'dependency' | 'targetChanges'> &
   Readonly<{ annotations: Labels; firedAtMs: number }>
