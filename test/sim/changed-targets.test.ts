@@ -1,6 +1,7 @@
 // What reaches the pager when a failing target is renamed or removed, on whole servers in virtual time.
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { seededRng } from '../../src/core/base/rng.ts'
+import { targetDownAnnotation } from '../../src/core/model/alerts/outage.ts'
 import { simulatedDisk } from '../../src/core/ports/simulated/disk.ts'
 import { formerNamesLabel, settingLabels } from '../../src/core/model/targets/setting-labels.ts'
 import { fileNameFor } from '../../src/server/targets/file-name.ts'
@@ -120,7 +121,9 @@ function startWorld(rules: object[], { isHive = false, isSaved = false } = {}) {
       const silence = { id: '', createdBy: 'ann', comment: 'known', annotations: {} }
       const times = { startsAtMs: null, endsAtMs: world.clock.nowMs() + 3_600_000 }
       const matcherSets = [[{ name: 'instance', kind: '=', value: instance } as const]]
-      return world.run(world.server('a')!.alertmanager!.alertmanager.silences.set({ ...silence, ...times, matcherSets }))
+      return world.run(
+        world.server('a')!.alertmanager!.alertmanager.silences.set({ ...silence, ...times, matcherSets }),
+      )
     },
     /** How each incident has ended. */
     incidents() {
@@ -194,9 +197,38 @@ describe('a renamed target', { timeout: 120_000 }, () => {
     return expectOneOutage(world, () => (world.targets.h1[settingLabels.severity] = 'warning'), 'old')
   })
 
+  // Like the built-in rules
+  const bridging = {
+    ...down,
+    expr: 'broken == 1 or broken and changes(broken[10m]) > 2',
+    keep_firing_for: '1m',
+    annotations: { summary, [targetDownAnnotation]: 'true' },
+  }
+
+  it('resolves within four minutes if it was also repaired, although the rule has ranges', async () => {
+    const world = startWorld([bridging])
+    await world.pass(120)
+    world.rename({ instance: 'new' })
+    await world.pass(12)
+    world.broken.clear()
+    await world.pass(228)
+    expect(world.messages.map((message) => message.split(' ')[0])).toEqual(['firing', 'resolved'])
+  })
+
+  it('keeps the outage of a flapping target that is renamed at the start of a pause', async () => {
+    const world = startWorld([{ ...bridging, for: '4m' }])
+    for (let cycle = 0; cycle < 6; cycle++) {
+      world.broken.add('h1')
+      await world.pass(150)
+      if (cycle === 3) world.rename({ instance: 'new' })
+      world.broken.clear()
+      await world.pass(cycle === 3 ? 150 : 50)
+    }
+    expect(world.messages).toEqual([paged])
+  })
+
   it('keeps the outage of a flapping target, although the new series have no history', async () => {
-    const expr = 'broken == 1 or broken and changes(broken[10m]) > 2'
-    const world = startWorld([{ ...down, expr, for: '4m', keep_firing_for: '1m' }])
+    const world = startWorld([{ ...bridging, for: '4m' }])
     for (let cycle = 0; cycle < 7; cycle++) {
       if (cycle === 4) world.rename({ instance: 'new' })
       world.broken.add('h1')

@@ -30,6 +30,8 @@ export type ContinuityContext = Readonly<{
   reachMs: number
   /** How long its result can outlast its series, besides the lookback. */
   outlastMs: number
+  /** Whether one failed scrape or check gives a result, so that ranges only bridge the pauses between failures. */
+  seesSingleFailures: boolean
 }>
 
 /** Tells a new alert from a live one that had its labels before a rename. */
@@ -121,9 +123,10 @@ export class AlertContinuity {
     const { renamed, keepFiringSinceMs } = alert
     // Within `keep_firing_for`, the problem had ended before the rename
     if (renamed === undefined || keepFiringSinceMs !== null) return false
-    const { reachMs, lookbackMs } = this.#context
-    const lacksHistory = this.#timeMs < renamed.settledMs + Math.min(reachMs, lookbackMs)
-    if (!renamed.isConfirmed) return lacksHistory
+    const { reachMs, lookbackMs, seesSingleFailures } = this.#context
+    const sinceSettledMs = this.#timeMs - renamed.settledMs
+    const lacksHistory = sinceSettledMs < Math.min(reachMs, lookbackMs)
+    if (!renamed.isConfirmed) return lacksHistory && (!seesSingleFailures || sinceSettledMs < briefAbsenceMs)
     const isBriefAbsence = alert.state === 'firing' && this.#timeMs - alert.seenAtMs <= briefAbsenceMs
     return lacksHistory && isBriefAbsence
   }

@@ -21,6 +21,7 @@ import type { Rule } from './rule-state.ts'
 import type { RuleSamples } from './samples.ts'
 import type { GroupWarmUp } from './group-warm-up.ts'
 import { OlderAlertSearch } from './older-alert-search.ts'
+import { reportsDownTargets } from './outages/outage-tracker.ts'
 import { TargetChanges } from './target-changes.ts'
 
 /** How long a range delays a resolution after a pause, at most. */
@@ -265,6 +266,7 @@ export class GroupAlerts {
         lookbackMs,
         reachMs: rule.reachMs,
         outlastMs: rule.outlastMs,
+        seesSingleFailures: reportsDownTargets(options),
       },
       limit: this.#group.options.limit,
       externalLabels: settings.externalLabels,

@@ -33,7 +33,7 @@ export type OutageDependencies = Readonly<{
 
 type RuleAlerts = Readonly<{ options: AlertingRuleOptions; alerts: Iterable<Alert> }>
 
-const reportsDownTargets = (rule: RuleOptions): rule is AlertingRuleOptions =>
+export const reportsDownTargets = (rule: RuleOptions): rule is AlertingRuleOptions =>
   rule.kind === 'alert' && labelValue(rule.annotations, targetDownAnnotation) === 'true'
 
 export class OutageTracker {
