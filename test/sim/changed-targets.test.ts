@@ -27,7 +27,7 @@ const respond = (type: string, text: string) => ({
 })
 
 /** A server or hive whose only target, the host `h1` under the name `old`, is broken. */
-function startWorld(rules: object[], { isHive = false, isSaved = false } = {}) {
+function startWorld(rules: object[], { isHive = false, isSaved = false, route = {} } = {}) {
   const configurationWith = (groups: object[]) => {
     const files = { '/prometheus.yml': JSON.stringify(mainFile), '/rules.yml': JSON.stringify({ groups }) }
     const { settings, loaded } = configurationOf(files, isHive ? ['--cluster.nats=nats://simulated'] : [])
@@ -43,7 +43,7 @@ function startWorld(rules: object[], { isHive = false, isSaved = false } = {}) {
     isEmbedded: true,
     configuration: (version) => configurations[version]!,
     alertmanagerConfiguration: () =>
-      alertmanagerConfigurationOf(JSON.stringify(routes), [
+      alertmanagerConfigurationOf(JSON.stringify({ ...routes, route: { ...routes.route, ...route } }), [
         '--web.external-url=http://hive',
         '--cluster.listen-address=',
       ]),
@@ -253,6 +253,24 @@ describe('a renamed target', { timeout: 120_000 }, () => {
     world.start()
     await world.pass(60)
     expect(world.messages).toEqual(messages)
+  })
+
+  it('does not repeat its resolution in the message about its next outage', async () => {
+    const world = startWorld([down], { route: { group_by: ['alertname'], group_interval: '2m' } })
+    await world.pass(120)
+    world.rename({ instance: 'new' })
+    await world.pass(90)
+    // Another alert keeps the group, to which the rule sends the resolution again
+    world.add('h2', 'other')
+    world.broken.add('h2')
+    await world.pass(90)
+    world.broken.delete('h1')
+    await world.pass(300)
+    expect(world.messages.splice(0)).toContain('resolved old: new is down')
+
+    world.broken.add('h1')
+    await world.pass(180)
+    expect(world.messages.toSorted()).toEqual(['firing new: new is down', 'firing other: other is down'])
   })
 
   it('does not begin `for` again', async () => {

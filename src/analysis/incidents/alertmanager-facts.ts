@@ -10,7 +10,7 @@ import { detailRanks, type IncidentEnd, type RecordedEvent } from '../../../prot
 import { isResolved, type Alert } from '../../alerting/alertmanager/alerts/alert.ts'
 import { hasEnded, versionOf } from '../../alerting/alertmanager/alerts/versions.ts'
 import { acknowledgementOf, covers } from '../../alerting/alertmanager/muting/acknowledgements.ts'
-import { matchingSilences, silencedLabelsOf } from '../../alerting/alertmanager/muting/silenced-labels.ts'
+import { matchingSilences, silencedLabelsOf } from '../../alerting/alertmanager/muting/renamed-alerts.ts'
 import type { NotificationResult } from '../../alerting/alertmanager/notifying/dependencies.ts'
 import type { GroupSnapshot } from '../../alerting/alertmanager/notifying/group-snapshot.ts'
 import { silenceState, type Silence, type Silences } from '../../alerting/alertmanager/shared-state.ts'

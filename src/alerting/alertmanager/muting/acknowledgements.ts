@@ -26,7 +26,7 @@ import {
 import { labelPairs, labelsFrom } from '../../../core/model/labels.ts'
 import { AlertIdentity, incidentStartMs, isResolved, latestStartMs, type Alert } from '../alerts/alert.ts'
 import { silenceState, type Silence, type SilenceDraft, type Silences } from '../shared-state.ts'
-import { matchingSilences } from './silenced-labels.ts'
+import { matchingSilences } from './renamed-alerts.ts'
 
 export type Acknowledgement = Readonly<{
   silenceId: string

@@ -12,6 +12,7 @@ import { compareAlerts, isResolved, type Alert, type AlertIdentity } from '../al
 import { silencesOf } from '../muting/acknowledgements.ts'
 import type { DependencyInhibitor } from '../muting/dependency-inhibitor.ts'
 import type { Inhibition, Inhibitor } from '../muting/inhibition.ts'
+import { supersededAlerts } from '../muting/renamed-alerts.ts'
 import type { TimeIntervals } from '../muting/time-intervals.ts'
 import type { AlertGroup } from '../routing/alert-group.ts'
 import type { Route } from '../routing/route.ts'
@@ -105,6 +106,7 @@ export function snapshotOf(
   let refiredAtMs = 0
   const { by: mutedBy, reason: muteReason } = timeMute(group.route, intervals, nowMs)
   const isRouteMuted = mutedBy.length > 0
+  const superseded = supersededAlerts(alerts, nowMs)
 
   for (const alert of alerts) {
     const { identity } = alert
@@ -117,7 +119,9 @@ export function snapshotOf(
     const byParent = isDue || byRule !== null ? null : (dependencies?.inhibitionOf(alert, group.route, nowMs) ?? null)
 
     const isSilenced = silencedBy.length > 0
-    const sendsResolution = isAcknowledged || (isSilenced ? sendsSilencedResolved : byParent !== null)
+    // Rules repeat a resolution. In one message with the target's next outage, it would contradict that
+    const isSuperseded = byRule === null && superseded.has(alert)
+    const sendsResolution = isAcknowledged || (isSilenced ? sendsSilencedResolved : byParent !== null || isSuperseded)
     if (sendsResolution && !isRouteMuted) {
       followed.push(alert)
       // Its resolution is left to `forReceiver`. While it fires, it is also listed as silenced or inhibited below.

@@ -6,7 +6,7 @@
 //
 // A stored alert that was not muted does not wait: its page was due, and only the stop has interrupted it.
 import { isResolved, type Alert } from '../alerts/alert.ts'
-import { matchingSilences } from '../muting/silenced-labels.ts'
+import { matchingSilences } from '../muting/renamed-alerts.ts'
 import type { Route } from '../routing/route.ts'
 import { timeMute, type GroupSnapshot, type Muting } from './group-snapshot.ts'
 
