@@ -24,3 +24,6 @@ export const shortened = (text: string): string =>
     // Converting once more drops trailing zeros
     return String(Number(rounded))
   })
+
+/** Pages leave such an annotation out, as the templates of messages do. */
+export const isForServer = (name: string): boolean => name.startsWith('promhive_')

@@ -1,13 +1,12 @@
 // The annotations of an alert. Web addresses in them are links, and everything else is text.
 import { Fragment } from 'preact'
-import { ruleAnnotationNames } from '../../../../protocols/http/rules/annotations.ts'
 import { Long } from '../design/labels.tsx'
 import { WebLink } from '../design/web-link.tsx'
 import { webLink, type LabelSet } from '../text.ts'
 import { splitAtLinks } from './links-in-text.ts'
 import { classes } from '../design/classes.ts'
 import styles from './incident-annotations.module.css'
-import { shortened } from '../alerts/annotation-text.ts'
+import { isForServer, shortened } from '../alerts/annotation-text.ts'
 
 /** These annotations come first, and are shown without their names. */
 const proseNames = ['summary', 'description']
@@ -17,7 +16,7 @@ export function Annotations({ annotations }: { annotations: LabelSet }) {
   // A runbook with a web address is left out, because the page has a button for it
   const hasButton = (name: string): boolean => name === 'runbook_url' && webLink(annotations[name]) !== null
   const otherNames = Object.keys(annotations).filter(
-    (name) => !ruleAnnotationNames.has(name) && !proseNames.includes(name) && !hasButton(name),
+    (name) => !isForServer(name) && !proseNames.includes(name) && !hasButton(name),
   )
   const names = [...proseNames.filter((name) => name in annotations), ...otherNames]
 
