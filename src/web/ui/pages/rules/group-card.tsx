@@ -166,7 +166,8 @@ function RuleRow({ group, rule }: Readonly<{ group: Group; rule: Rule }>) {
         {rule.type === 'alerting' && rule.duration > 0 && (
           <code class="quiet">for: {durationOf(rule.duration * 1000)}</code>
         )}
-        <Labels labels={rule.labels} />
+        {/* An empty label only removes that label from the rule's results */}
+        <Labels labels={Object.fromEntries(Object.entries(rule.labels).filter(([, value]) => value !== ''))} />
         {rule.builtIn && <span class="quiet small">built in</span>}
         {rule.emptySelectors !== undefined && (
           <State of={hasVanished(rule) ? 'bad' : 'off'} isBadge>
