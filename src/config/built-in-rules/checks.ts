@@ -9,6 +9,7 @@ import { sitesJob } from '../init-layout.ts'
 import { certificateExpiresSoon } from './certificates.ts'
 import {
   aboveThreshold,
+  causeLabel,
   causeRange,
   causeText,
   failing,
@@ -39,7 +40,8 @@ const regexFailure = `${regexMetric} == 1 or max_over_time(${regexMetric}[${caus
 const blackboxCause = `label_replace((${regexFailure}) / 2, "cause", "unexpected text", "", "")`
 const failedStatus = `${httpStatusMetric} and ${successMetric} == 0 or max_over_time(${httpStatusMetric}[${causeRange}]) >= 300 or 0 * ${httpStatusMetric}`
 const siteCause =
-  '{{ with $labels.cause }}{{ . }}{{ else }}{{ if $value }}HTTP status {{ $value }}{{ else }}no response, or an invalid certificate{{ end }}{{ end }}'
+  `{{ with $labels.${causeLabel} }}{{ . }}{{ else }}` +
+  '{{ if $value }}HTTP status {{ $value }}{{ else }}no response, or an invalid certificate{{ end }}{{ end }}'
 
 function siteDown(settings: RuleSettings): BuiltInRule {
   const failedSites = `((${failedStatus})\nand ${failing(success, settings)})`
@@ -173,8 +175,7 @@ export function checkRules(settings: RuleSettings): BuiltInRule[] {
         [ruleAnnotations.graph]: `${successMetric} == 0`,
         [ruleAnnotations.partialData]: 'true',
         // A frequent job may succeed and then stop before the alert for its failure has resolved
-        [problemAnnotation]:
-          '{{ with $labels.cause }}{{ if match "^exit code" . }}failed{{ else }}late{{ end }}{{ end }}',
+        [problemAnnotation]: `{{ with $labels.${causeLabel} }}{{ if match "^exit code" . }}failed{{ else }}late{{ end }}{{ end }}`,
         [trustsResolutionAnnotation]: 'true',
       },
     },

@@ -6,6 +6,7 @@ import { infoLabels, targetMetrics, thresholdLabel } from '../../core/model/targ
 import { sitesJob } from '../init-layout.ts'
 import {
   aboveThreshold,
+  causeLabel,
   failing,
   outageRule,
   range,
@@ -156,7 +157,8 @@ export function serviceRules(settings: RuleSettings): BuiltInRule[] {
       expr: withSettings(withCause(failed, 'up', targetMetrics.cause), 'up'),
       ...outageRule(up, settings, targetIsDown),
       summary:
-        '{{ $labels.instance }} is down: its {{ $labels.job }} metrics cannot be scraped{{ with $labels.cause }} ({{ . }}){{ end }}',
+        '{{ $labels.instance }} is down: its {{ $labels.job }} metrics cannot be scraped' +
+        `{{ with $labels.${causeLabel} }} ({{ . }}){{ end }}`,
       runbook: 'runbook-targets#a-target-is-down',
     },
     ...Object.entries(upMetrics).map(([job, upMetric]) => serviceDown(job, upMetric, settings)),

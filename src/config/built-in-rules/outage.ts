@@ -20,6 +20,9 @@ import { defaultDownAfterMs, type BuiltInRule, type RuleSettings } from './rule.
 /** Marks a rule whose alerts mean that the target with their `job` and `instance` is down. */
 export const targetIsDown = { [targetDownAnnotation]: 'true' } as const
 
+/** The cause, as the expressions join it. A target may have a label `cause` of its own, which its alerts must keep. */
+export const causeLabel = 'promhive_cause'
+
 /** A metric's selector, and the value that means a failure. */
 export type Signal = Readonly<{ selector: string; failure: 0 | 1 }>
 
@@ -77,15 +80,16 @@ export function failing(signal: Signal, settings: RuleSettings): string {
 }
 
 /**
- * Adds the label `cause` to the elements of `expr`, which all have a series in `selector`. `topk` leaves one partner
+ * Adds `causeLabel` to the elements of `expr`, which all have a series in `selector`. `topk` leaves one partner
  * for each, so the join neither fails nor loses an element: the newest cause, because a node that dies cannot end its
  * series; after a success, the most frequent one; or else none.
- * @param fallback further causes, with values between 0 and 1.
+ * @param fallback further causes in the label `cause`, with values between 0 and 1.
  */
 export function withCause(expr: string, selector: string, metric: string, fallback = ''): string {
-  const candidates = [`timestamp(${metric})`, `count_over_time(${metric}[${causeRange}])`, fallback, `0 * ${selector}`]
-  const partners = `topk without (cause) (1, ${candidates.filter((text) => text !== '').join(' or ')})`
-  return `${expr}\n+ ignoring (cause) group_left (cause) 0 * ${partners}`
+  const candidates = [`timestamp(${metric})`, `count_over_time(${metric}[${causeRange}])`, fallback].filter(Boolean)
+  const causes = `label_replace(${candidates.join(' or ')}, "${causeLabel}", "$1", "cause", "(.*)")`
+  const partners = `topk without (cause, ${causeLabel}) (1, ${causes} or 0 * ${selector})`
+  return `${expr}\n+ ignoring (cause, ${causeLabel}) group_left (${causeLabel}) 0 * ${partners}`
 }
 
 /** Likewise, adds the target's settings as labels. */
@@ -105,11 +109,11 @@ export function aboveThreshold(expr: string, metric: string, defaults?: string):
 }
 
 /** For the end of a summary: a colon and the cause, or nothing if there is none. */
-export const causeText = '{{ with $labels.cause }}: {{ . }}{{ end }}'
+export const causeText = `{{ with $labels.${causeLabel} }}: {{ . }}{{ end }}`
 
 /** Rule labels that remove the joined ones from the alert. Otherwise a new cause or setting would make a new alert. */
 export const withoutJoinedLabels: Readonly<Record<string, string>> = Object.fromEntries(
-  ['cause', ...Object.values(infoLabels)].map((name) => [name, '']),
+  [causeLabel, ...Object.values(infoLabels)].map((name) => [name, '']),
 )
 
 /** The annotations by which a rule follows the target's `down-after` and interval. */

@@ -183,6 +183,15 @@ it("a blackbox exporter's probes keep their causes through lucky successes", asy
     ])
 })
 
+it("an alert keeps its target's own label `cause`", async () => {
+  const db = following(failures(80), 'TargetDown', { cause: 'billing' })
+  const server = watch({ db }, { rules: ['TargetDown'] })
+  await server.begin(60)
+  await server.pass(340)
+  expect(texts(server.messages.db)).toEqual(['firing: db is down: its node metrics cannot be scraped (status 502)'])
+  expect(server.messages.db[0].labels.cause).toBe('billing')
+})
+
 it('pages although series have labels for their type', async () => {
   const typed = (history: History): Target => ({
     respond: (index) =>
