@@ -67,6 +67,7 @@ const runbooks = {
 const outage = {
   promhive_for: '',
   promhive_keep_firing_for: '',
+  promhive_stays_pending: '',
   promhive_graph: 'probe_success == 0',
   promhive_target_down: 'true',
 }

@@ -3,6 +3,8 @@
 export const ruleAnnotations = {
   /** A template that gives one alert another `keep_firing_for`. */
   keepFiringFor: 'promhive_keep_firing_for',
+  /** A template. While it gives `true`, a pending alert does not begin to fire. */
+  staysPending: 'promhive_stays_pending',
   /** The expression that links and graphs show in place of the rule's. */
   graph: 'promhive_graph',
   /** With `true`, alerts begin even while some series cannot be read, because these would only add details. */

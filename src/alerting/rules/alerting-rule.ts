@@ -338,7 +338,7 @@ export class AlertingRule {
    */
   #updateStateByAge(alert: Alert, timeMs: number): void {
     const isDue = timeMs - alert.activeAtMs >= forMsOf(alert, this.options.forMs)
-    if (alert.state === 'pending' && isDue) {
+    if (alert.state === 'pending' && isDue && labelValue(alert.annotations, ruleAnnotations.staysPending) !== 'true') {
       alert.state = 'firing'
       alert.firedAtMs = timeMs
       alert.replaced = undefined

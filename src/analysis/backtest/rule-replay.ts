@@ -88,7 +88,8 @@ export class RuleReplay {
     this.#settings = settings
     this.#source = source
     this.#allowance = allowance
-    const annotations = onlyLabels(rule.options.annotations, new Set([forAnnotation, ruleAnnotations.keepFiringFor]))
+    const timing = new Set([forAnnotation, ruleAnnotations.keepFiringFor, ruleAnnotations.staysPending])
+    const annotations = onlyLabels(rule.options.annotations, timing)
     this.alerting = new AlertingRule({ ...rule.options, annotations }, rule.group.labels)
     this.#evaluation = {
       queryOffsetMs: rule.queryOffsetMs,

@@ -20,6 +20,7 @@ import {
   timingAnnotations,
   windowMsOf,
   withCause,
+  withHistory,
   withoutJoinedLabels,
   withSettings,
   type Signal,
@@ -31,8 +32,10 @@ export const httpStatusMetric = 'probe_http_status_code'
 const success: Signal = { selector: successMetric, failure: 0 }
 const onlyChecks = `and on (job, instance) ${checkMetrics.info}`
 
-const withDetails = (expr: string, selector: string, fallbackCause = ''): string =>
-  withSettings(withCause(expr, selector, checkMetrics.cause, fallbackCause), selector)
+function withDetails(expr: string, signal: Signal, settings: RuleSettings, fallbackCause = ''): string {
+  const explained = withCause(expr, signal.selector, checkMetrics.cause, fallbackCause)
+  return withSettings(withHistory(explained, signal, settings), signal.selector)
+}
 
 // A blackbox exporter reports no cause, but its metrics show some. After a success, those of the last failures count
 const regexMetric = 'probe_failed_due_to_regex'
@@ -45,7 +48,7 @@ const siteCause =
 
 function siteDown(settings: RuleSettings): BuiltInRule {
   const failedSites = `((${failedStatus})\nand ${failing(success, settings)})`
-  const expr = withDetails(failedSites, successMetric, blackboxCause)
+  const expr = withDetails(failedSites, success, settings, blackboxCause)
   return {
     name: 'SiteDown',
     group: 'sites',
@@ -70,7 +73,7 @@ function probeFailed(settings: RuleSettings): BuiltInRule {
   return {
     name: 'ProbeFailed',
     group: 'sites',
-    expr: withSettings(`(${failed})`, successMetric),
+    expr: withSettings(withHistory(`(${failed})`, success, settings), successMetric),
     ...outageRule(success, settings, annotations),
     summary: '{{ $labels.instance }} is down: its {{ $labels.job }} probe fails',
     runbook: 'runbook-targets#a-probe-fails',
@@ -100,15 +103,15 @@ export function siteRules(settings: RuleSettings): BuiltInRule[] {
   ]
 }
 
-/** @param failed the checks of all kinds that count as failing. */
+/** @param exprWith gets the end of an expression that keeps only checks of these kinds. */
 function failedChecks(
   kinds: readonly CheckKind[],
-  failed: string,
+  exprWith: (onlyKinds: string) => string,
 ): Pick<BuiltInRule, 'group' | 'expr' | 'selectorCheck' | 'checks'> {
   const matcher = `kind${kinds.length === 1 ? '=' : '=~'}"${kinds.join('|')}"`
   return {
     group: 'checks',
-    expr: withDetails(`(${failed} ${onlyChecks}{${matcher}})`, successMetric),
+    expr: exprWith(`${onlyChecks}{${matcher}}`),
     selectorCheck: 'false',
     checks: { kinds, metrics: [successMetric, checkMetrics.info] },
   }
@@ -145,17 +148,21 @@ function responseSlow(settings: RuleSettings): BuiltInRule {
 /** The alerts that only checks can fire. */
 export function checkRules(settings: RuleSettings): BuiltInRule[] {
   const error: Signal = { selector: checkMetrics.error, failure: 1 }
+  const outages = (onlyKinds: string): string =>
+    withDetails(`(${failing(success, settings)} ${onlyKinds})`, success, settings)
+  const failures = (onlyKinds: string): string =>
+    withSettings(withCause(`(${successMetric} == 0 ${onlyKinds})`, successMetric, checkMetrics.cause), successMetric)
   return [
     {
       name: 'PortDown',
-      ...failedChecks(['tcp', 'tls'], failing(success, settings)),
+      ...failedChecks(['tcp', 'tls'], outages),
       ...outageRule(success, settings, targetIsDown),
       summary: `{{ $labels.instance }} is down${causeText}`,
       runbook: 'runbook-targets#a-port-is-down',
     },
     {
       name: 'PingFailed',
-      ...failedChecks(['ping'], failing(success, settings)),
+      ...failedChecks(['ping'], outages),
       ...outageRule(success, settings, targetIsDown),
       summary: `{{ $labels.instance }} is down${causeText}`,
       runbook: 'runbook-targets#a-ping-fails',
@@ -163,7 +170,7 @@ export function checkRules(settings: RuleSettings): BuiltInRule[] {
     // It has no delay, because the job's own grace has passed by then
     {
       name: 'CronJobFailed',
-      ...failedChecks(['cron'], `${successMetric} == 0`),
+      ...failedChecks(['cron'], failures),
       // After a partition, a failure that was reported to the other side arrives together with its alert. The newest
       // sample shows a success until the next scrape, which would resolve that alert
       keepFiringForMs: minuteMs,
@@ -182,7 +189,7 @@ export function checkRules(settings: RuleSettings): BuiltInRule[] {
     {
       name: 'CheckCannotRun',
       group: 'checks',
-      expr: withDetails(failing(error, settings), error.selector),
+      expr: withDetails(failing(error, settings), error, settings),
       ...outageRule(error, settings),
       summary: `Promhive cannot check {{ $labels.instance }}${causeText}`,
       runbook: 'runbook-targets#a-check-cannot-run',

@@ -13,6 +13,7 @@ import {
   slowestPairMs,
   targetIsDown,
   withCause,
+  withHistory,
   withSettings,
   type Signal,
 } from './outage.ts'
@@ -137,7 +138,7 @@ function serviceDown(job: string, upMetric: string, settings: RuleSettings): Bui
   return {
     name: `${job[0]!.toUpperCase()}${job.slice(1)}Down`,
     group: 'services',
-    expr: withSettings(failing(signal, settings), upMetric),
+    expr: withSettings(withHistory(failing(signal, settings), signal, settings), upMetric),
     ...outageRule(signal, settings),
     forMs: 2 * minuteMs,
     summary: `The exporter at {{ $labels.instance }} cannot reach ${job}`,
@@ -154,7 +155,7 @@ export function serviceRules(settings: RuleSettings): BuiltInRule[] {
     {
       name: 'TargetDown',
       group: 'services',
-      expr: withSettings(withCause(failed, 'up', targetMetrics.cause), 'up'),
+      expr: withSettings(withHistory(withCause(failed, 'up', targetMetrics.cause), up, settings), 'up'),
       ...outageRule(up, settings, targetIsDown),
       summary:
         '{{ $labels.instance }} is down: its {{ $labels.job }} metrics cannot be scraped' +

@@ -8,7 +8,8 @@
 //                                                        ━ ━━ ━━━━━━━━━
 //
 // A plain average over `for` would be shorter. But it reaches its threshold early or late, and stays above it after the
-// recovery, so a reboot would page once it is over.
+// recovery, so a reboot would page once it is over. For the same reason, an alert does not begin to fire between
+// failures, but waits for the next one: the last may have been the end.
 import { ruleAnnotations } from '../../../protocols/http/rules/annotations.ts'
 import { hourMs, minuteMs } from '../../core/base/time/units.ts'
 import { forAnnotation } from '../../core/model/alerts/hold-duration.ts'
@@ -22,6 +23,9 @@ export const targetIsDown = { [targetDownAnnotation]: 'true' } as const
 
 /** The cause, as the expressions join it. A target may have a label `cause` of its own, which its alerts must keep. */
 export const causeLabel = 'promhive_cause'
+/** Marks an element whose newest sample is a success. */
+const recoveredLabel = 'promhive_recovered'
+const joinedLabels = [causeLabel, recoveredLabel]
 
 /** A metric's selector, and the value that means a failure. */
 export type Signal = Readonly<{ selector: string; failure: 0 | 1 }>
@@ -43,26 +47,36 @@ export const windowMsOf = ({ downAfterMs, scrapeIntervalMs }: RuleSettings): num
 export const recoveryMsOf = ({ downAfterMs, scrapeIntervalMs }: RuleSettings): number =>
   Math.ceil(Math.max(Math.min(minuteMs, 0.4 * downAfterMs), 1.5 * scrapeIntervalMs) / 1000) * 1000
 
-/** Has a result between failures that keep coming back. The comments give the times for the default settings. */
-function recurringFailures({ selector, failure }: Signal, settings: RuleSettings): string {
+/** Conditions on a signal's past. The comments give the times for the default settings. */
+function historyOf({ selector, failure }: Signal, settings: RuleSettings) {
+  const windowMs = windowMsOf(settings)
   const over = (name: string, ms: number): string => `${name}(${selector}[${range(ms)}])`
   const worst = (ms: number): string => over(failure === 0 ? 'min_over_time' : 'max_over_time', ms)
-  const hasFailed = (ms: number): string => `${worst(ms)} == ${failure}`
-  const failsMoreThan = (share: number, ms: number): string =>
-    `${over('avg_over_time', ms)} ${failure === 0 ? `< ${1 - share}` : `> ${share}`}`
-  // A single outage has two changes
-  const hasFailedTwice = (ms: number): string => `${over('changes', ms)} > 2`
+  return {
+    over,
+    hasFailed: (ms: number): string => `${worst(ms)} == ${failure}`,
+    failsMoreThan: (share: number, ms: number): string =>
+      `${over('avg_over_time', ms)} ${failure === 0 ? `< ${1 - share}` : `> ${share}`}`,
+    // The changes within ten minutes and within an hour. A single outage has two
+    recentChanges: over('changes', 2 * Math.max(windowMs, settings.downAfterMs)),
+    allChanges: over('changes', Math.max(hourMs, 2 * settings.downAfterMs)),
+    // Failures have come back after a minute without any
+    hasPausedBefore: `changes(${worst(0.2 * windowMs)}[${range(3 * windowMs)}:${range(0.1 * windowMs)}]) > 2`,
+  }
+}
 
+/** Has a result between failures that keep coming back. */
+function recurringFailures(signal: Signal, settings: RuleSettings): string {
+  const { over, hasFailed, failsMoreThan, recentChanges, allChanges, hasPausedBefore } = historyOf(signal, settings)
   const windowMs = windowMsOf(settings)
   const pauseMs = 0.3 * windowMs
   // Successes may last for 90 s. If there was such a pause before, they may last for just over half of the window,
   // which is the longest pause of a target that fails half of the time
-  const hasPausedBefore = `changes(${worst(0.2 * windowMs)}[${range(3 * windowMs)}:${range(0.1 * windowMs)}]) > 2`
   const alternatives = [
     [
       failsMoreThan(0.2, windowMs),
       `(${hasFailed(pauseMs)} or ${hasFailed(0.55 * windowMs)} and ${hasPausedBefore})`,
-      `(${hasFailedTwice(2 * Math.max(windowMs, settings.downAfterMs))} or ${selector} and on (job, instance) ` +
+      `(${recentChanges} > 2 or ${signal.selector} and on (job, instance) ` +
         `${targetMetrics.info}{${infoLabels.downAfter}!=""})`,
     ].join('\n  and '),
   ]
@@ -70,7 +84,7 @@ function recurringFailures({ selector, failure }: Signal, settings: RuleSettings
   for (let ms = 3 * pauseMs; ms < 3 * slowestPairMs; ms *= 3)
     alternatives.push(`${over('count_over_time', ms)} < 8 and ${hasFailed(ms)} and ${failsMoreThan(0.25, 3 * ms)}`)
 
-  return `${hasFailedTwice(Math.max(hourMs, 2 * settings.downAfterMs))} and ${bracketed(alternatives.join('\nor '))}`
+  return `${allChanges} > 2 and ${bracketed(alternatives.join('\nor '))}`
 }
 
 /** Has a result while the target counts as failing. Unlike ranges, it ends as soon as the target is removed. */
@@ -92,7 +106,20 @@ export function withCause(expr: string, selector: string, metric: string, fallba
   return `${expr}\n+ ignoring (cause, ${causeLabel}) group_left (${causeLabel}) 0 * ${partners}`
 }
 
-/** Likewise, adds the target's settings as labels. */
+/** Adds the labels on which the timing of `outageRule` depends, to elements that all have a series of the signal. */
+export function withHistory(expr: string, signal: Signal, settings: RuleSettings): string {
+  const { selector, failure } = signal
+  const { recentChanges, allChanges } = historyOf(signal, settings)
+  const marked = (label: string, condition: string): string =>
+    `\n+ ignoring (${joinedLabels.join(', ')}) group_left (${label}) 0 * ` +
+    `(label_replace(${condition}, "${label}", "true", "", "") or ignoring (${label}) ${selector})`
+
+  // Frequent changes are exempt, because evaluations that are rarer than checks might see only the successes
+  const hasRecovered = `${allChanges} > 2 unless ${selector} == ${failure} unless ${recentChanges} > 8`
+  return expr + marked(recoveredLabel, hasRecovered)
+}
+
+/** Adds the target's settings as labels, in the way of `withCause`. */
 export function withSettings(expr: string, selector: string): string {
   const partners = `topk by (job, instance) (1, timestamp(${targetMetrics.info}) or 0 * ${selector})`
   return `${expr}\n+ on (job, instance) group_left (${Object.values(infoLabels).join(', ')}) 0 * ${partners}`
@@ -113,7 +140,7 @@ export const causeText = `{{ with $labels.${causeLabel} }}: {{ . }}{{ end }}`
 
 /** Rule labels that remove the joined ones from the alert. Otherwise a new cause or setting would make a new alert. */
 export const withoutJoinedLabels: Readonly<Record<string, string>> = Object.fromEntries(
-  [causeLabel, ...Object.values(infoLabels)].map((name) => [name, '']),
+  [...joinedLabels, ...Object.values(infoLabels)].map((name) => [name, '']),
 )
 
 /** The annotations by which a rule follows the target's `down-after` and interval. */
@@ -126,7 +153,7 @@ export function timingAnnotations(recoveryMs: number): Record<string, string> {
 }
 
 /**
- * What all rules about an outage share. Their expression must come from `withSettings`.
+ * What all rules about an outage share. Their expression must come from `withHistory` and `withSettings`.
  * @param annotations further ones, such as `targetIsDown`.
  */
 export function outageRule(
@@ -142,6 +169,7 @@ export function outageRule(
     labels: withoutJoinedLabels,
     annotations: {
       ...timingAnnotations(recoveryMs),
+      [ruleAnnotations.staysPending]: `{{ $labels.${recoveredLabel} }}`,
       [ruleAnnotations.graph]: `${selector} == ${failure}`,
       [ruleAnnotations.partialData]: 'true',
       ...annotations,
