@@ -25,7 +25,9 @@ export const targetIsDown = { [targetDownAnnotation]: 'true' } as const
 export const causeLabel = 'promhive_cause'
 /** Marks an element whose newest sample is a success. */
 const recoveredLabel = 'promhive_recovered'
-const joinedLabels = [causeLabel, recoveredLabel]
+/** Marks a target that keeps failing, but with long pauses. Its alert must outlast these. */
+const sporadicLabel = 'promhive_sporadic'
+const joinedLabels = [causeLabel, recoveredLabel, sporadicLabel]
 
 /** A metric's selector, and the value that means a failure. */
 export type Signal = Readonly<{ selector: string; failure: 0 | 1 }>
@@ -109,14 +111,19 @@ export function withCause(expr: string, selector: string, metric: string, fallba
 /** Adds the labels on which the timing of `outageRule` depends, to elements that all have a series of the signal. */
 export function withHistory(expr: string, signal: Signal, settings: RuleSettings): string {
   const { selector, failure } = signal
-  const { recentChanges, allChanges } = historyOf(signal, settings)
+  const { failsMoreThan, recentChanges, allChanges, hasPausedBefore } = historyOf(signal, settings)
   const marked = (label: string, condition: string): string =>
     `\n+ ignoring (${joinedLabels.join(', ')}) group_left (${label}) 0 * ` +
     `(label_replace(${condition}, "${label}", "true", "", "") or ignoring (${label}) ${selector})`
 
   // Frequent changes are exempt, because evaluations that are rarer than checks might see only the successes
   const hasRecovered = `${allChanges} > 2 unless ${selector} == ${failure} unless ${recentChanges} > 8`
-  return expr + marked(recoveredLabel, hasRecovered)
+  // 13m30s, which `recurringFailures` reads anyway
+  const shareMs = 2.7 * windowMsOf(settings)
+  const isSporadic =
+    `${allChanges} > 10 and ${hasPausedBefore} and ${failsMoreThan(0.05, shareMs)} ` +
+    `unless ${failsMoreThan(0.35, shareMs)}`
+  return expr + marked(recoveredLabel, hasRecovered) + marked(sporadicLabel, isSporadic)
 }
 
 /** Adds the target's settings as labels, in the way of `withCause`. */
@@ -143,12 +150,16 @@ export const withoutJoinedLabels: Readonly<Record<string, string>> = Object.from
   [...joinedLabels, ...Object.values(infoLabels)].map((name) => [name, '']),
 )
 
+/** A template for the target's longest time between two results if that exceeds `ms`, or else for `otherwise`. */
+const resultGapAbove = (ms: number, otherwise = ''): string =>
+  `{{ if gt (parseDuration (or $labels.${infoLabels.resultGap} "0s")) ${(ms / 1000).toFixed(1)} }}` +
+  `{{ $labels.${infoLabels.resultGap} }}${otherwise && `{{ else }}${otherwise}`}{{ end }}`
+
 /** The annotations by which a rule follows the target's `down-after` and interval. */
 export function timingAnnotations(recoveryMs: number): Record<string, string> {
-  const ifLonger = `{{ if gt (parseDuration .) ${(recoveryMs / 1000).toFixed(1)} }}{{ . }}{{ end }}`
   return {
     [forAnnotation]: `{{ $labels.${infoLabels.downAfter} }}`,
-    [ruleAnnotations.keepFiringFor]: `{{ with $labels.${infoLabels.resultGap} }}${ifLonger}{{ end }}`,
+    [ruleAnnotations.keepFiringFor]: resultGapAbove(recoveryMs),
   }
 }
 
@@ -162,6 +173,7 @@ export function outageRule(
   annotations: Readonly<Record<string, string>> = {},
 ): Pick<BuiltInRule, 'forMs' | 'keepFiringForMs' | 'severity' | 'labels' | 'annotations'> {
   const recoveryMs = recoveryMsOf(settings)
+  const longRecoveryMs = 2 * windowMsOf(settings)
   return {
     forMs: settings.downAfterMs,
     keepFiringForMs: recoveryMs,
@@ -169,6 +181,9 @@ export function outageRule(
     labels: withoutJoinedLabels,
     annotations: {
       ...timingAnnotations(recoveryMs),
+      [ruleAnnotations.keepFiringFor]:
+        `{{ if $labels.${sporadicLabel} }}${resultGapAbove(longRecoveryMs, range(longRecoveryMs))}` +
+        `{{ else }}${resultGapAbove(recoveryMs)}{{ end }}`,
       [ruleAnnotations.staysPending]: `{{ $labels.${recoveredLabel} }}`,
       [ruleAnnotations.graph]: `${selector} == ${failure}`,
       [ruleAnnotations.partialData]: 'true',

@@ -71,7 +71,8 @@ const table: Record<string, Row> = {
   ),
   ...Object.fromEntries(
     [1, 2, 3, 4, 5, 6].flatMap((seed) => [
-      [`random-half-${seed}`, { history: atRandom(0.5, seed), page: [300, 1000], end: 250 }],
+      // By chance, its last minutes may look like those of a target that fails sporadically
+      [`random-half-${seed}`, { history: atRandom(0.5, seed), page: [300, 1000], end: 800 }],
       [`random-few-${seed}`, { history: atRandom(1 / 40, seed) }],
     ]),
   ),
@@ -142,6 +143,25 @@ describe.for([
       }
     }
   })
+})
+
+it('a target that fails a fifth to a third of its checks rarely pages twice', async () => {
+  const histories = [0.2, 0.25, 0.33].flatMap((share) => [1, 3].map((seed) => atRandom(share, seed, 300)))
+  const targets = Object.fromEntries(histories.map((history, i) => [`t${i}`, following(history)]))
+  const server = watch(targets, { rules: ['TargetDown'] })
+  await server.begin(900)
+  await server.pass(5400)
+
+  for (const [i, history] of histories.entries()) {
+    const messages = server.messages[`t${i}`]
+    expect(messages.at(-1).status).toBe('resolved')
+    expect(messages.at(-1).seconds - server.scrapes[`t${i}`][history.lastIndexOf('x')]).toBeLessThanOrEqual(
+      13 * 60 + 15,
+    )
+  }
+  // A long pause can still follow many failures
+  const pages = Object.values(server.messages).flatMap((sent) => sent.filter(({ status }) => status === 'firing'))
+  expect(pages.length).toBeLessThanOrEqual(histories.length + 1)
 })
 
 const texts = (messages) => messages.map(({ status, summary }) => `${status}: ${summary}`)
