@@ -418,8 +418,13 @@ export class GroupState {
     // `wholeQuery` may wait until all samples can be read
     const { query, wholeQuery = query } = this.#environment
     const runQuery = rule.alerting === null ? wholeQuery : query
+    const run = (expr: string) => runQuery(expr, sampleMs, this.#abort.signal, this.#queryOrigin(span))
+    const precondition = rule.alerting?.options.precondition
     try {
-      return await runQuery(rule.query, sampleMs, this.#abort.signal, this.#queryOrigin(span))
+      if (precondition === undefined) return await run(rule.query)
+      const candidates = await run(precondition)
+      // A batch would run the whole query
+      return { ...(candidates.labels.length === 0 ? candidates : await run(rule.query)), canBatch: false }
     } catch (thrown) {
       const isUnavailable = thrown instanceof PromhiveError && thrown.code === 'UNAVAILABLE'
       if (rule.alerting === null || !isUnavailable) throw thrown

@@ -39,6 +39,11 @@ export type AlertingRuleOptions = Readonly<{
   name: string
   /** PromQL as written. */
   expr: string
+  /**
+   * A cheap query that has a result whenever `expr` has one, so that a healthy server can skip `expr`. Only built-in
+   * rules have it: in a file, an edit of the expression could make it wrong.
+   */
+  precondition?: string
   forMs: number
   keepFiringForMs: number
   /** Values are templates. */

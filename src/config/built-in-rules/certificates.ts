@@ -32,11 +32,14 @@ export function certificateExpiresSoon(settings: RuleSettings): BuiltInRule {
   const warningSeconds = `${warningDays} * ${daySeconds}`
   const threshold = `clamp_max((${lifetime}) / 6, ${warningSeconds})\n  or 0 * up + ${warningSeconds}`
   const expr = `floor(((${expiry}) - time()\n< (${threshold})) / ${daySeconds})\nand up`
+  const expiresSoon = (metric: string): string =>
+    `(min_over_time(${metric}[${range(slowestPairMs)}]) or last_over_time(${metric}[1d])) - time() < ${warningSeconds}`
 
   return {
     name: 'CertificateExpiresSoon',
     group: 'sites',
     expr,
+    precondition: `${expiresSoon(chainExpiry)} or ${expiresSoon(earliestExpiry)}`,
     // Longer than the ranges, in which the expiry of one certificate can meet the lifetime of its predecessor
     forMs: 15 * minuteMs,
     severity: 'warning',

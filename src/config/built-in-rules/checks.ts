@@ -13,6 +13,7 @@ import {
   causeRange,
   causeText,
   failing,
+  mayBeFailing,
   outageRule,
   range,
   recoveryMsOf,
@@ -53,6 +54,7 @@ function siteDown(settings: RuleSettings): BuiltInRule {
     name: 'SiteDown',
     group: 'sites',
     expr,
+    precondition: mayBeFailing(success, settings),
     ...outageRule(success, settings, targetIsDown),
     summary: `{{ $labels.instance }} is down: ${siteCause}`,
     runbook: 'runbook-targets#a-site-is-down',
@@ -69,11 +71,13 @@ function siteDown(settings: RuleSettings): BuiltInRule {
 function probeFailed(settings: RuleSettings): BuiltInRule {
   // Whether a probe is one of these follows from series that it lacks, so all series must be readable
   const annotations = { ...targetIsDown, [ruleAnnotations.partialData]: 'false' }
-  const failed = `${failing(success, settings)}\nunless ${httpStatusMetric} unless on (job, instance) ${checkMetrics.info}`
+  const onlyOthers = `unless ${httpStatusMetric} unless on (job, instance) ${checkMetrics.info}`
+  const failed = `${failing(success, settings)}\n${onlyOthers}`
   return {
     name: 'ProbeFailed',
     group: 'sites',
     expr: withSettings(withHistory(`(${failed})`, success, settings), successMetric),
+    precondition: `${mayBeFailing(success, settings)} ${onlyOthers}`,
     ...outageRule(success, settings, annotations),
     summary: '{{ $labels.instance }} is down: its {{ $labels.job }} probe fails',
     runbook: 'runbook-targets#a-probe-fails',
@@ -103,15 +107,17 @@ export function siteRules(settings: RuleSettings): BuiltInRule[] {
   ]
 }
 
-/** @param exprWith gets the end of an expression that keeps only checks of these kinds. */
+type Queries = Pick<BuiltInRule, 'expr' | 'precondition'>
+
+/** @param queriesWith gets the end of an expression that keeps only checks of these kinds. */
 function failedChecks(
   kinds: readonly CheckKind[],
-  exprWith: (onlyKinds: string) => string,
-): Pick<BuiltInRule, 'group' | 'expr' | 'selectorCheck' | 'checks'> {
+  queriesWith: (onlyKinds: string) => Queries,
+): Queries & Pick<BuiltInRule, 'group' | 'selectorCheck' | 'checks'> {
   const matcher = `kind${kinds.length === 1 ? '=' : '=~'}"${kinds.join('|')}"`
   return {
     group: 'checks',
-    expr: exprWith(`${onlyChecks}{${matcher}}`),
+    ...queriesWith(`${onlyChecks}{${matcher}}`),
     selectorCheck: 'false',
     checks: { kinds, metrics: [successMetric, checkMetrics.info] },
   }
@@ -130,6 +136,7 @@ function responseSlow(settings: RuleSettings): BuiltInRule {
     name: 'ResponseSlow',
     group: 'checks',
     expr: withSettings(`(${aboveThreshold(durations, targetMetrics.slowAbove)})`, successMetric),
+    precondition: targetMetrics.slowAbove,
     forMs: settings.downAfterMs,
     keepFiringForMs: recoveryMs,
     severity: 'warning',
@@ -148,10 +155,14 @@ function responseSlow(settings: RuleSettings): BuiltInRule {
 /** The alerts that only checks can fire. */
 export function checkRules(settings: RuleSettings): BuiltInRule[] {
   const error: Signal = { selector: checkMetrics.error, failure: 1 }
-  const outages = (onlyKinds: string): string =>
-    withDetails(`(${failing(success, settings)} ${onlyKinds})`, success, settings)
-  const failures = (onlyKinds: string): string =>
-    withSettings(withCause(`(${successMetric} == 0 ${onlyKinds})`, successMetric, checkMetrics.cause), successMetric)
+  const outages = (onlyKinds: string): Queries => ({
+    expr: withDetails(`(${failing(success, settings)} ${onlyKinds})`, success, settings),
+    precondition: `${mayBeFailing(success, settings)} ${onlyKinds}`,
+  })
+  const failures = (onlyKinds: string): Queries => {
+    const failed = `(${successMetric} == 0 ${onlyKinds})`
+    return { expr: withSettings(withCause(failed, successMetric, checkMetrics.cause), successMetric) }
+  }
   return [
     {
       name: 'PortDown',
@@ -190,6 +201,7 @@ export function checkRules(settings: RuleSettings): BuiltInRule[] {
       name: 'CheckCannotRun',
       group: 'checks',
       expr: withDetails(failing(error, settings), error, settings),
+      precondition: mayBeFailing(error, settings),
       ...outageRule(error, settings),
       summary: `Promhive cannot check {{ $labels.instance }}${causeText}`,
       runbook: 'runbook-targets#a-check-cannot-run',

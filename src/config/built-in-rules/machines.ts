@@ -8,6 +8,7 @@ import {
   aboveThreshold,
   causeLabel,
   failing,
+  mayBeFailing,
   outageRule,
   range,
   slowestPairMs,
@@ -156,6 +157,7 @@ export function serviceRules(settings: RuleSettings): BuiltInRule[] {
       name: 'TargetDown',
       group: 'services',
       expr: withSettings(withHistory(withCause(failed, 'up', targetMetrics.cause), up, settings), 'up'),
+      precondition: mayBeFailing(up, settings),
       ...outageRule(up, settings, targetIsDown),
       summary:
         '{{ $labels.instance }} is down: its {{ $labels.job }} metrics cannot be scraped' +

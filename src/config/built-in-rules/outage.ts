@@ -95,6 +95,11 @@ export function failing(signal: Signal, settings: RuleSettings): string {
   return bracketed(`${selector} == ${failure}\nor ${selector} and ${recurringFailures(signal, settings)}`)
 }
 
+/** Has a result wherever `failing` has one, and reads far less. */
+export function mayBeFailing(signal: Signal, settings: RuleSettings): string {
+  return `(${signal.selector} == ${signal.failure} or ${historyOf(signal, settings).allChanges} > 2)`
+}
+
 /**
  * Adds `causeLabel` to the elements of `expr`, which all have a series in `selector`. `topk` leaves one partner
  * for each, so the join neither fails nor loses an element: the newest cause, because a node that dies cannot end its

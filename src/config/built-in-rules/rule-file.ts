@@ -38,6 +38,7 @@ export function asRule(rule: BuiltInRule): AlertingRuleOptions {
     kind: 'alert',
     name: rule.name,
     expr: rule.expr,
+    ...(rule.precondition !== undefined && { precondition: rule.precondition }),
     forMs: rule.forMs ?? 0,
     keepFiringForMs: rule.keepFiringForMs ?? 0,
     labels: toPairs({ ...rule.labels, severity: rule.severity }),

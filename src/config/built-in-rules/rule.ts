@@ -17,6 +17,8 @@ export const defaultDiskPercent = 90
 
 type Definition = Readonly<{
   expr: string
+  /** See `AlertingRuleOptions`. */
+  precondition?: string
   forMs?: number
   keepFiringForMs?: number
   /** The label `severity`, a template. */

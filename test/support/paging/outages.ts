@@ -33,6 +33,12 @@ export function watch(targets: Record<string, Target>, options: Options) {
   const { rules, downAfterMs = 300_000, isHive = false, flags = [] } = options
   const all = builtInRules({ downAfterMs, diskPercent: 90, scrapeIntervalMs: 15_000, jobs: new Set() })
   const builtInText = ruleFileText(all.filter(({ name }) => rules.includes(name)))
+  // A rule file cannot have them
+  function withPreconditions(configuration) {
+    const restore = (rule) => ({ ...rule, precondition: all.find(({ name }) => name === rule.name).precondition })
+    const groups = configuration.loaded.groups.map((group) => ({ ...group, rules: group.rules.map(restore) }))
+    return { ...configuration, loaded: { ...configuration.loaded, groups } }
+  }
   const load = (ruleText = builtInText) => {
     const static_configs = Object.entries(targets).map(([name, { labels }]) => ({
       targets: [`${name}:80`],
@@ -44,7 +50,8 @@ export function watch(targets: Record<string, Target>, options: Options) {
       scrape_configs: [{ job_name: 'node', static_configs }],
     }
     const files = { '/prometheus.yml': JSON.stringify(main), '/rules.yml': JSON.stringify(parse(ruleText)) }
-    return configurationOf(files, [...flags, ...(isHive ? ['--cluster.nats=nats://simulated'] : [])])
+    const configuration = configurationOf(files, [...flags, ...(isHive ? ['--cluster.nats=nats://simulated'] : [])])
+    return ruleText === builtInText ? withPreconditions(configuration) : configuration
   }
   const configurations = [load()]
 

@@ -99,6 +99,15 @@ it.each([
   expect(rig.sent).toEqual(sent)
 })
 
+it('runs the query of a rule only while its precondition has a result', async () => {
+  const rig = start([{ ...alert, precondition: 'y' }])
+  await rig.evaluate(none, one, partial)
+  expect(rig.query.mock.calls.map(([expr]) => expr)).toEqual(['y', 'y', 'x', 'y'])
+  expect(rig.sent).not.toContain('inactive')
+  await rig.evaluate(none, none, none, none, none, none, none)
+  expect([rig.sent[0], rig.sent.at(-1)]).toEqual(['firing', 'inactive'])
+})
+
 describe('reports', () => {
   it('has the counts and durations of Prometheus, and keeps its times over a reload', async () => {
     const rig = start([record, { ...alert, annotations: ['good', '{{ $value }}', 'bad', '{{ humanize "x" }}'] }])
