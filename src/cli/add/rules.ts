@@ -23,7 +23,12 @@ export function printRules(names: readonly string[], directory: string | undefin
       throw new PromhiveError('NOT_FOUND', `cannot print ${name}: no built-in rule has this name`)
     return group
   }
-  io.print(groupsText(names.length === 0 ? inUse : [...new Set(names)].map(findRule)).trimEnd())
+  const printed = names.length === 0 ? inUse : [...new Set(names)].map(findRule)
+  // Up to 0.11, a second rule of the same name ran beside the starter rule, so it cannot replace that
+  const starters = keepRules(groups, ({ name, origin }) => origin === 'starter' && names.includes(name))
+  for (const { file, rules } of starters)
+    for (const { name } of rules) io.print(`# To replace ${name}, also delete it from ${file}. Otherwise both run.`)
+  io.print(groupsText(printed).trimEnd())
 }
 
 function keepRules(groups: readonly RuleGroup[], isKept: (rule: RuleOptions) => boolean): RuleGroup[] {

@@ -12,6 +12,12 @@ const rulesIn = (text: string) => parse(text).groups.flatMap(({ rules }) => rule
 const ruleFile = (...rules: object[]): string => JSON.stringify({ groups: [{ name: 'own', rules }] })
 
 describe('a directory of an earlier init', () => {
+  it('names the file whose rule would run beside a printed copy', async () => {
+    const home = installationWith(olderInit)
+    expect(await home.rules('SiteDown')).toMatch(/^# To replace SiteDown, also delete it from .*rules\/sites\.yml/)
+    expect(await home.rules('PortDown')).toMatch(/^groups:/)
+  })
+
   it('gets the job with its first check, which brings the alerts, and keeps everything else', async () => {
     const home = installationWith(olderInit)
     const output = await home.add(port)
