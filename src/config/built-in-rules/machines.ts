@@ -139,7 +139,7 @@ function serviceDown(job: string, upMetric: string, settings: RuleSettings): Bui
   return {
     name: `${job[0]!.toUpperCase()}${job.slice(1)}Down`,
     group: 'services',
-    expr: withSettings(withHistory(failing(signal, settings), signal, settings), upMetric),
+    expr: withSettings(withHistory(failing(signal, settings), signal, settings), upMetric, { hasOwnLabels: true }),
     ...outageRule(signal, settings),
     forMs: 2 * minuteMs,
     summary: `The exporter at {{ $labels.instance }} cannot reach ${job}`,

@@ -131,10 +131,18 @@ export function withHistory(expr: string, signal: Signal, settings: RuleSettings
   return expr + marked(recoveredLabel, hasRecovered) + marked(sporadicLabel, isSporadic)
 }
 
-/** Adds the target's settings as labels, in the way of `withCause`. */
-export function withSettings(expr: string, selector: string): string {
-  const partners = `topk by (job, instance) (1, timestamp(${targetMetrics.info}) or 0 * ${selector})`
-  return `${expr}\n+ on (job, instance) group_left (${Object.values(infoLabels).join(', ')}) 0 * ${partners}`
+/**
+ * Adds the target's settings as labels, in the way of `withCause`. All labels must match, because the targets of
+ * different agents or tenants may have the same `job` and `instance`.
+ * @param hasOwnLabels whether the series may have more labels than their target. Then those two must suffice.
+ */
+export function withSettings(expr: string, selector: string, { hasOwnLabels = false } = {}): string {
+  const settings = Object.values(infoLabels).join(', ')
+  const [grouping, matching] = hasOwnLabels
+    ? ['by (job, instance)', 'on (job, instance)']
+    : [`without (${settings})`, `ignoring (${[...joinedLabels, thresholdLabel, settings].join(', ')})`]
+  const partners = `topk ${grouping} (1, timestamp(${targetMetrics.info}) or 0 * ${selector})`
+  return `${expr}\n+ ${matching} group_left (${settings}) 0 * ${partners}`
 }
 
 /**

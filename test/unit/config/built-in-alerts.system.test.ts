@@ -215,6 +215,15 @@ it("an alert keeps its target's own label `cause`", async () => {
   expect(server.messages.db[0].labels.cause).toBe('billing')
 })
 
+it('the settings of a target do not apply to another with the same job and instance', async () => {
+  const lab = following('', 'TargetDown', { site: 'lab', ...downAfter('1d'), __promhive_severity__: 'info' })
+  const shop = following(failures(80), 'TargetDown', { site: 'shop', instance: 'lab' })
+  const server = watch({ lab, shop }, { rules: ['TargetDown'] })
+  await server.begin(60)
+  await server.pass(340)
+  expect(server.messages.lab).toMatchObject([{ status: 'firing', labels: { site: 'shop', severity: 'critical' } }])
+})
+
 it('pages although series have labels for their type', async () => {
   const typed = (history: History): Target => ({
     respond: (index) =>
