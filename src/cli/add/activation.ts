@@ -7,11 +7,11 @@ import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import { unitProperty } from '../init/service-environment.ts'
 import { run } from '../init/service.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
-import type { Installation } from './installation.ts'
+import { pathOf, type Installation } from '../init/installation.ts'
 
 /** To be called after a change of prometheus.yml or of rules. The server watches the files of targets by itself. */
 export function reloadServer({ flags, isService }: Installation, io: ToolIo): void {
-  if (flags.includes('--config.auto-reload')) return io.print('The server reads these changes within 30 seconds.')
+  if (flags['config.auto-reload']) return io.print('The server reads these changes within 30 seconds.')
   if (!isService || unitProperty('ActiveState') !== 'active')
     return io.print('The check begins when you reload or start the server.')
 
@@ -25,17 +25,16 @@ export function reloadServer({ flags, isService }: Installation, io: ToolIo): vo
 }
 
 /** The nodes of a hive share only the files of targets, and only in a directory that `promhive init` has written. */
-export function hiveAdvice(
-  { configFile, flags, isService }: Installation,
-  changed: 'targets' | 'configuration',
-): string[] {
+export function hiveAdvice(installation: Installation, changed: 'targets' | 'configuration'): string[] {
+  const { flags, isService } = installation
+  const configFile = pathOf(installation, flags['config.file'])
   const sharesTargets = existsSync(join(dirname(configFile), targetDirectories.machines, sharedMarker))
-  const hasFlag = (name: string): boolean => flags.some((flag) => flag.startsWith(`--${name}`))
-  const isNode = sharesTargets || hasFlag('cluster.secret-file') || hasFlag('cluster.nats')
+  const hasExternalNats = flags['cluster.nats'].length > 0
+  const isNode = sharesTargets || flags['cluster.secret-file'] !== '' || hasExternalNats
   if (!isNode || (sharesTargets && changed === 'targets')) return []
 
   const step =
-    isService && !hasFlag('cluster.nats')
+    isService && !hasExternalNats
       ? 'run `sudo promhive cluster pull THIS-NODE` on each of the others'
       : 'copy the changed files to each of the others, and reload it'
   return [`Only this node of the hive has the change, until you ${step}.`]

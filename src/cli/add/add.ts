@@ -1,7 +1,6 @@
 // `promhive add` and `promhive remove`: what they print. Their logic is in src/server/targets.
 import { PromhiveError } from '../../core/base/errors.ts'
 import { isLoopbackUrl } from '../../core/model/net/url.ts'
-import { findFlagValue } from '../../config/flag-parser.ts'
 import type { CronCheck } from '../../ingest/checks/definition.ts'
 import {
   changeTargets,
@@ -19,7 +18,7 @@ import { listenerUrl } from '../init/local-service.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
 import { hiveAdvice, reloadServer } from './activation.ts'
 import { targetContext } from './context.ts'
-import { findInstallation, type Installation } from './installation.ts'
+import { findInstallation, type Installation } from '../init/installation.ts'
 import { readLogin, type LoginFlags } from './login.ts'
 import { adviceOnProxy, withProxy, type ProxyFlags } from './proxy.ts'
 
@@ -43,7 +42,7 @@ export async function add(target: string, flags: AddFlags, io: ToolIo): Promise<
     flags,
     io,
   )
-  const installation = findInstallation(directory, io)
+  const installation = findInstallation(directory, io, 'config.file')
   const context = targetContext(installation, io, 'write')
   const durations = { ...(every !== undefined && { everyMs: every }), ...(grace !== undefined && { graceMs: grace }) }
   const headers = await readLogin({ user, passwordFile, headersFile }, io)
@@ -53,7 +52,7 @@ export async function add(target: string, flags: AddFlags, io: ToolIo): Promise<
   const replacements = ofMachine.length > 0 ? ofMachine : [{ id: null, trial: await tryTarget(request, context) }]
   const trials = replacements.map((replacement) => replacement.trial)
   const trial = trials.find(({ problem }) => problem !== null) ?? trials[0]!
-  if (trial.check !== null && installation.flags.includes('--agent'))
+  if (trial.check !== null && installation.flags.agent)
     throw new PromhiveError(
       'BAD_REQUEST',
       `cannot add ${trial.address}: an agent evaluates no rules, so it would notify nobody`,
@@ -101,10 +100,10 @@ function printChange({ file, purpose, addedText }: SetupChange, io: ToolIo): voi
   io.print('')
 }
 
-function printCrontab(check: CronCheck, token: string | null, { flags }: Installation, io: ToolIo): void {
+function printCrontab(check: CronCheck, token: string | null, { args, flags }: Installation, io: ToolIo): void {
   if (token === null) return io.print('Its line in the crontab stays valid. For a new token, remove the job first.')
 
-  const serverUrl = findFlagValue(flags, 'web.external-url') || listenerUrl(flags, io)
+  const serverUrl = flags['web.external-url'] || listenerUrl(args, io)
   io.print('Report each run from the crontab. The token is shown only now:\n')
   io.print(`  ${crontabLine(check, serverUrl, token)}\n`)
   if (isLoopbackUrl(serverUrl))
@@ -113,7 +112,7 @@ function printCrontab(check: CronCheck, token: string | null, { flags }: Install
 
 /** @param target the address or name of a target, or a machine, which stands for all its exporters. */
 export async function remove(target: string, directory: string | undefined, io: ToolIo): Promise<void> {
-  const installation = findInstallation(directory, io)
+  const installation = findInstallation(directory, io, 'config.file')
   const context = targetContext(installation, io, 'write')
   const { removed, dependents } = await removeTarget({ target }, context)
   for (const { instance, kind } of removed) {

@@ -1,5 +1,6 @@
 // Reads an installation's files, and tries its targets, as its server would.
-import { accessSync, constants } from 'node:fs'
+import { accessSync, constants, existsSync } from 'node:fs'
+import { hostname } from 'node:os'
 import { dirname } from 'node:path'
 import { processEnvironment } from '../../config/node/environment.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
@@ -8,11 +9,18 @@ import { nodePrograms } from '../../core/ports/node/programs.ts'
 import { nodeRandom } from '../../core/ports/node/random.ts'
 import type { TargetContext } from '../../server/targets/mod.ts'
 import { sleep, toolPorts, type ToolIo } from '../tool/tool-io.ts'
-import { externalNodeName, lookbackOf, type Installation } from './installation.ts'
+import { pathOf, type Installation } from '../init/installation.ts'
 import { serviceGroupId, servicePrograms } from './service-programs.ts'
 
 export function targetContext(installation: Installation, io: ToolIo, access: 'read' | 'write'): TargetContext {
-  const { configFile, isService, serviceVariables } = installation
+  const { flags, isService, serviceVariables } = installation
+  const configFile = pathOf(installation, flags['config.file'])
+  if (!existsSync(configFile))
+    throw new PromhiveError(
+      'NOT_FOUND',
+      `cannot find ${configFile}: correct --config.file in ${installation.flagsFile.path}`,
+    )
+
   const directory = dirname(configFile)
   try {
     if (access === 'write') accessSync(directory, constants.W_OK)
@@ -40,8 +48,10 @@ export function targetContext(installation: Installation, io: ToolIo, access: 'r
   return {
     configFile,
     source: { readFile: io.readFile, glob: io.glob, env },
-    externalNodeName: externalNodeName(installation),
-    lookbackMs: lookbackOf(installation),
+    // A node with external NATS servers shares no files, and so writes no marker with its name. Its default name is
+    // `host:port`, for which the label `__promhive_node__` also accepts the host
+    externalNodeName: flags['cluster.nats'].length > 0 ? flags['cluster.name'] || hostname() : null,
+    lookbackMs: flags['query.lookback-delta'],
     ...(isService && { serverGroupId: serviceGroupId }),
     onSkippedFile,
     ports: { http: toolPorts.http, clock, random: nodeRandom(), checks: { prober, programs, clock } },

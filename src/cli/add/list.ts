@@ -10,10 +10,10 @@ import { layOutColumns } from '../amtool/columns.ts'
 import { oneLine } from '../tool/terminal-text.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
 import { targetContext } from './context.ts'
-import { findInstallation } from './installation.ts'
+import { findInstallation } from '../init/installation.ts'
 
 export async function list(directory: string | undefined, io: ToolIo): Promise<void> {
-  const context = targetContext(findInstallation(directory, io), io, 'read')
+  const context = targetContext(findInstallation(directory, io, 'config.file'), io, 'read')
   const problems: string[] = []
   const targets = await listTargets({ ...context, onSkippedFile: (problem) => problems.push(problem) })
   // `job` is the target's own label, or ''. `scrapeJob` is the name of the job that reads the target

@@ -8,11 +8,11 @@ import { loadServerConfig } from '../../server/targets/configuration.ts'
 import { loadInstalledRules } from '../../server/targets/installed-rules.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
 import { targetContext } from './context.ts'
-import { findInstallation } from './installation.ts'
+import { findInstallation } from '../init/installation.ts'
 
 /** @param names the rules to print, even if they are replaced or turned off. If there are none, those in use. */
 export function printRules(names: readonly string[], directory: string | undefined, io: ToolIo): void {
-  const context = targetContext(findInstallation(directory, io), io, 'read')
+  const context = targetContext(findInstallation(directory, io, 'config.file'), io, 'read')
   const config = finishSteps(loadServerConfig(context))
   const { groups, available } = finishSteps(loadInstalledRules(config, context))
   const inUse = keepRules(groups, ({ origin }) => origin !== undefined)

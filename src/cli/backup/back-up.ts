@@ -14,7 +14,7 @@ import { ApiClient } from '../tool/api-client.ts'
 import { backUp, writeBackup, type BackupResult } from '../tool/backup.ts'
 import type { ExitCode } from '../tool/check/io.ts'
 import { progressBar, toolPorts, type ToolIo } from '../tool/tool-io.ts'
-import { findInstallation, pathOf, type Installation } from '../user/installation.ts'
+import { findOwnInstallation, pathOf, type Installation } from '../init/installation.ts'
 import { isWithin } from './manifest.ts'
 import { realPathOf } from './places.ts'
 import { reportBackup } from './report.ts'
@@ -54,7 +54,7 @@ export async function backUpIfRunning(destination: string, io: ToolIo): Promise<
 }
 
 function findSource(flags: BackupFlags, io: ToolIo): Source {
-  const installation = findInstallation(flags.directory, io)
+  const installation = findOwnInstallation(flags.directory, io)
   if (installation.flags.agent) throw new PromhiveError('BAD_REQUEST', 'cannot back up an agent: it stores no samples')
   const dataDirectory = pathOf(installation, flags['storage.tsdb.path'] ?? installation.flags['storage.tsdb.path'])
   if (dataDirectory === installation.directory)

@@ -16,7 +16,7 @@ import { blockNames } from '../../storage/tsdb/block/directory.ts'
 import { migrationDropInFile } from '../init/setup.ts'
 import { startFileText } from '../init/start-file.ts'
 import { toolPorts, type ToolIo } from '../tool/tool-io.ts'
-import type { Installation } from '../user/installation.ts'
+import type { Installation } from '../init/installation.ts'
 import { filesDirectory, isWithin, writeManifest, type Entry } from './manifest.ts'
 
 const { disk } = toolPorts

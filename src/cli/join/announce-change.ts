@@ -10,7 +10,7 @@ import { shellWord } from '../../core/base/escapes.ts'
 import { nodeOptionsOf } from '../../server/hive/managed/node-options.ts'
 import { oneLine } from '../tool/terminal-text.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
-import { pathOf, type Installation } from '../user/installation.ts'
+import { pathOf, type Installation } from '../init/installation.ts'
 
 type Outcome = Readonly<{ node: string } & ({ kind: 'confirmed' } | { kind: 'absent' | 'refused'; why: string })>
 

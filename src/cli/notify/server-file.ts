@@ -1,17 +1,14 @@
 // The alertmanager.yml of a directory's server, or of the service. Reads it as that server does, saves it, and makes
 // the server use it.
 import { spawnSync } from 'node:child_process'
-import { existsSync } from 'node:fs'
 import { hostname } from 'node:os'
-import { join, resolve } from 'node:path'
+import { resolve } from 'node:path'
 import {
   loadAlertmanagerConfig,
   type AlertmanagerConfig,
   type AlertmanagerLoadResult,
 } from '../../config/alertmanager/alertmanager-config.ts'
 import type { SharedChanges } from '../../../protocols/bus/shared-changes.ts'
-import { serviceDirectory } from '../../config/init-layout.ts'
-import { processEnvironment } from '../../config/node/environment.ts'
 import { loadConfig } from '../../config/prometheus-config.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { decodeText } from '../../core/base/text-file.ts'
@@ -22,15 +19,12 @@ import { configOrThrow } from '../../server/alertmanager/config-file.ts'
 import { isInHive } from '../../server/prometheus/settings.ts'
 import type { FilesContext } from '../../server/targets/context.ts'
 import { sendTestTo, type TestOutcome } from '../init/destination-test.ts'
-import { olderSetupFlags } from '../init/older-setup.ts'
-import { serviceEnvironment, unitProperty } from '../init/service-environment.ts'
+import { unitProperty } from '../init/service-environment.ts'
 import { asServiceUser } from '../init/service-user.ts'
-import { startFile } from '../init/start-file.ts'
-import { parseServiceFlags } from '../join/service-flags.ts'
 import { isReadableByAll, recordFiles } from '../share/record.ts'
 import { exitCodes, type ExitCode } from '../tool/check/io.ts'
 import { toolPorts, type ToolIo } from '../tool/tool-io.ts'
-import { findInstallation, readIfPresent, type Installation } from '../user/installation.ts'
+import { findOwnInstallation, readIfPresent, type Installation } from '../init/installation.ts'
 import { knownTargets, type KnownTarget } from './known-targets.ts'
 
 /** The text of the file, or of a draft of it, with what the server would load from that. */
@@ -47,7 +41,7 @@ export class ServerFile {
 
   constructor(directory: string | undefined, io: ToolIo) {
     this.#io = io
-    this.#installation = directoryWithoutFlags(resolve(directory ?? '.')) ?? findInstallation(directory, io)
+    this.#installation = findOwnInstallation(directory, io, 'alertmanager.config.file')
 
     const { flags, workingDirectory } = this.#installation
     if (flags['alertmanager.config.file'] === '')
@@ -90,7 +84,7 @@ export class ServerFile {
    * @param integration such as `slack[1]`; '' for all of the receiver.
    */
   sendTest(config: AlertmanagerConfig, receiver: string, integration: string): Promise<TestOutcome> {
-    const environment = this.isService ? Object.fromEntries(serviceEnvironment(this.#io).variables) : process.env
+    const environment = this.isService ? Object.fromEntries(this.#installation.serviceVariables) : process.env
     const test = { receiver, integration, externalUrl: this.externalUrl, environment }
     const send = (): Promise<TestOutcome> => sendTestTo(config, test, this.#io)
     return this.isService ? asServiceUser(send) : send()
@@ -167,27 +161,5 @@ export class ServerFile {
     const { flags, env } = this.#installation
     const options = { readFile: () => bytes, env: flags['config.expand-env'] ? env : undefined }
     return loadAlertmanagerConfig(this.path, { ...options, mode: 'fallback' })
-  }
-}
-
-/** A directory that has an alertmanager.yml, but no record of its server's flags. Null for any other. */
-function directoryWithoutFlags(directory: string): Installation | null {
-  const has = (name: string): boolean => existsSync(join(directory, name))
-  if (
-    directory === serviceDirectory ||
-    !has('alertmanager.yml') ||
-    has(startFile) ||
-    olderSetupFlags(directory) !== null
-  )
-    return null
-  const args = ['--alertmanager.config.file=alertmanager.yml']
-  return {
-    isService: false,
-    directory,
-    workingDirectory: directory,
-    args,
-    flags: parseServiceFlags(args),
-    flagsFile: { path: join(directory, startFile), bytes: null },
-    env: processEnvironment,
   }
 }

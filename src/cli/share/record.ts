@@ -10,7 +10,7 @@ import { userNamed, withUserCommand, type UserCommand } from '../../config/share
 import { decodeText } from '../../core/base/text-file.ts'
 import type { FileChange } from '../../core/ports/node/replace-files.ts'
 import { toolPorts } from '../tool/tool-io.ts'
-import { permissionsOf, type Installation } from '../user/installation.ts'
+import { permissionsOf, type Installation } from '../init/installation.ts'
 
 /** `write` must come after the changed files. `changes` is the part to send to the nodes. */
 export type ChangeRecord = Readonly<{ write: FileChange; changes: SharedChanges }>

@@ -13,7 +13,7 @@ import { configOrThrow } from '../../server/alertmanager/config-file.ts'
 import { makeDirectories } from '../../server/targets/directories.ts'
 import { parseServiceFlags } from '../join/service-flags.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
-import { pathOf, permissionsOf, readIfPresent, type Installation } from '../user/installation.ts'
+import { pathOf, permissionsOf, readIfPresent, type Installation } from '../init/installation.ts'
 import { isReadableByAll, updateRecord } from './record.ts'
 
 const refusal = (why: string): Error => new PromhiveError('BAD_REQUEST', why)

@@ -13,7 +13,7 @@ import { unlessAbsent } from '../../core/base/file-errors.ts'
 import { checkEveryMs as accessFileDelayMs } from '../../web/login/access-file.ts'
 import { exitCodes, type ExitCode } from '../tool/check/io.ts'
 import { sleep, type ToolIo } from '../tool/tool-io.ts'
-import { findInstallation, type Installation } from '../user/installation.ts'
+import { findOwnInstallation, type Installation } from '../init/installation.ts'
 import { takeFiles } from './take-files.ts'
 import { takeUser } from './take-user.ts'
 
@@ -25,7 +25,7 @@ export async function takeChanges(path: string, directory: string | undefined, i
   const problems = new Set<string>()
   const attempt = async (take: (installation: Installation) => Promise<void> | void): Promise<void> => {
     try {
-      await take(findInstallation(directory, io))
+      await take(findOwnInstallation(directory, io))
     } catch (thrown) {
       const quotesFile = thrown instanceof PromhiveError && thrown.code === 'CONFIG_INVALID'
       problems.add(quotesFile ? 'one of its files is invalid, or would be with the change' : messageOf(thrown))

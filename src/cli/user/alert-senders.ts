@@ -8,7 +8,7 @@ import { decodeJsonText } from '../../core/base/text-file.ts'
 import { labelValue } from '../../core/model/labels.ts'
 import { isLoopback } from '../../core/model/net/address.ts'
 import { oneLine } from '../tool/terminal-text.ts'
-import { pathOf, readIfPresent, type Installation } from './installation.ts'
+import { pathOf, readIfPresent, type Installation } from '../init/installation.ts'
 import { getWithoutLogin } from './running-server.ts'
 
 const incidentsPerPage = 1_000

@@ -13,7 +13,7 @@ import type { ChangeRecord } from '../share/record.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
 import type { Draft } from './draft.ts'
 import type { Preparation } from './first-roles.ts'
-import { flagsChange, type Installation } from './installation.ts'
+import { flagsChange, type Installation } from '../init/installation.ts'
 import type { Logins } from './logins.ts'
 import type { RunningServer } from './running-server.ts'
 

@@ -2,7 +2,7 @@
 import { decodeText } from '../../core/base/text-file.ts'
 import type { FileChange, Permissions } from '../../core/ports/node/replace-files.ts'
 import { editYaml, type YamlEdit } from '../../core/yaml/text-edit.ts'
-import { readIfPresent } from './installation.ts'
+import { readIfPresent } from '../init/installation.ts'
 
 export class Draft {
   readonly path: string

@@ -10,7 +10,7 @@ import { printYaml } from '../../core/yaml/text-edit.ts'
 import type { Grant } from '../../web/api/edge/access/options.ts'
 import { accessFileHeader, selfScrapeUser, webFileHeader } from '../init/password.ts'
 import { Draft } from './draft.ts'
-import { pathOf, permissionsOf, type Installation } from './installation.ts'
+import { pathOf, permissionsOf, type Installation } from '../init/installation.ts'
 import { describeGrants, rightsOfRole, roleOf, type Role } from './roles.ts'
 
 type AccessConfig = NonNullable<ReturnType<typeof parseAccessConfig>['config']>

@@ -11,7 +11,7 @@ import { isOfThisMachine } from '../init/addresses.ts'
 import { selfScrapeLogin, selfScrapePasswordFile, selfScrapeUser } from '../init/password.ts'
 import { sleep, toolPorts, type ToolIo } from '../tool/tool-io.ts'
 import { Draft } from './draft.ts'
-import { pathOf, permissionsOf, type Installation } from './installation.ts'
+import { pathOf, permissionsOf, type Installation } from '../init/installation.ts'
 
 /** A job with at least one target at the server's own addresses. */
 type OwnJob = Readonly<{

@@ -15,7 +15,7 @@ import { isOfThisMachine, reachableAddress } from '../init/addresses.ts'
 import { restartSocketOf } from '../init/start-file.ts'
 import { serviceUnit } from '../join/node-service.ts'
 import { sleep, toolPorts } from '../tool/tool-io.ts'
-import { pathOf, type Installation } from './installation.ts'
+import { pathOf, type Installation } from '../init/installation.ts'
 
 /** What a server demands: nothing, a password that allows everything, or the rights of an access file. */
 export type Protection = 'none' | 'passwords' | 'roles'

@@ -17,7 +17,7 @@ import { sleep, type ToolIo } from '../tool/tool-io.ts'
 import { checkEveryMs as accessFileDelayMs } from '../../web/login/access-file.ts'
 import { applyPlan, changesOf, checkPlan, ignoresAccessFile, refuseUnsafe, type Effect, type Plan } from './apply.ts'
 import { addressesWithPasswords, noPreparation, prepareFor } from './first-roles.ts'
-import { findInstallation, type Installation } from './installation.ts'
+import { findOwnInstallation, type Installation } from '../init/installation.ts'
 import { Logins } from './logins.ts'
 import { findOwnScrapes } from './own-scrapes.ts'
 import { describeGrants, type Role } from './roles.ts'
@@ -31,7 +31,7 @@ const namePattern = /^[\p{L}\p{N}][\p{L}\p{N}_.@+-]{0,99}$/u
 const refusal = (message: string): Error => new PromhiveError('BAD_REQUEST', message)
 
 function open({ directory }: UserFlags, io: ToolIo): Pick<Plan, 'installation' | 'logins'> {
-  const installation = findInstallation(directory, io)
+  const installation = findOwnInstallation(directory, io)
   return { installation, logins: new Logins(installation) }
 }
 

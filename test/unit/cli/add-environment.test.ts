@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest'
 import { targetContext } from '../../../src/cli/add/context.ts'
-import { findInstallation } from '../../../src/cli/add/installation.ts'
+import { findInstallation } from '../../../src/cli/init/installation.ts'
 import { listTargets } from '../../../src/server/targets/mod.ts'
 import { temporaryDirectory } from '../../support/processes.ts'
 
@@ -15,7 +15,9 @@ async function addressesWith(job) {
   writeFileSync(join(path, 'prometheus.yml'), JSON.stringify({ scrape_configs: [{ job_name: 'a', ...job }] }))
 
   const files = { readFile: readFileSync, glob: () => [] }
-  return (await listTargets(targetContext(findInstallation(path, files), files, 'read'))).map(({ address }) => address)
+  return (await listTargets(targetContext(findInstallation(path, files, 'config.file'), files, 'read'))).map(
+    ({ address }) => address,
+  )
 }
 
 it('replaces variables even if the file is valid without them', async () => {

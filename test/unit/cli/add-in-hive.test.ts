@@ -5,7 +5,7 @@ import { hostname } from 'node:os'
 import { expect, it, onTestFinished } from 'vitest'
 import { add, remove } from '../../../src/cli/add/add.ts'
 import { targetContext } from '../../../src/cli/add/context.ts'
-import { findInstallation } from '../../../src/cli/add/installation.ts'
+import { findInstallation } from '../../../src/cli/init/installation.ts'
 import { listTargets } from '../../../src/server/targets/mod.ts'
 import { targetDirectories } from '../../../src/config/init-layout.ts'
 import { SharedTargets } from '../../../src/config/node/shared-targets.ts'
@@ -33,7 +33,9 @@ async function setUp() {
     add: (text, flags) => add(text, { directory: home.path, ports: [], force: true, ...flags }, io),
     remove: (text) => remove(text, home.path, io),
     nodes: async () =>
-      (await listTargets(targetContext(findInstallation(home.path, io), io, 'read'))).map(({ node }) => node),
+      (await listTargets(targetContext(findInstallation(home.path, io, 'config.file'), io, 'read'))).map(
+        ({ node }) => node,
+      ),
   }
 }
 

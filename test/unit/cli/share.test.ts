@@ -8,7 +8,7 @@ import { encodeChanges, noChanges, type SharedChanges, type SharedUser } from '.
 import { recordFiles } from '../../../src/cli/share/record.ts'
 import { takeChanges } from '../../../src/cli/share/take.ts'
 import type { ToolIo } from '../../../src/cli/tool/tool-io.ts'
-import { findInstallation, readIfPresent } from '../../../src/cli/user/installation.ts'
+import { findOwnInstallation, readIfPresent } from '../../../src/cli/init/installation.ts'
 import { readChangesFile } from '../../../src/config/node/changes-file.ts'
 import { hasOvertaken, withFiles } from '../../../src/config/shared-changes.ts'
 import { mergeUsers, userNamed, withUserCommand, type UserCommand } from '../../../src/config/shared-users.ts'
@@ -47,7 +47,7 @@ class Node {
   command(text: string, name = 'alertmanager.yml'): void {
     const change = { path: this.path(name), before: readIfPresent(this.path(name)), text }
     this.write(name, text)
-    const record = recordFiles(findInstallation(this.directory, io), [change])
+    const record = recordFiles(findOwnInstallation(this.directory, io), [change])
     if (record !== null) replaceFiles([record.write])
   }
 

@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, utimesSync } 
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { targetContext } from '../../../src/cli/add/context.ts'
-import { findInstallation } from '../../../src/cli/add/installation.ts'
+import { findInstallation } from '../../../src/cli/init/installation.ts'
 import { TargetFiles } from '../../../src/server/targets/target-files.ts'
 import { SharedTargets } from '../../../src/config/node/shared-targets.ts'
 import { nodeConfigFiles } from '../../../src/server/prometheus/config-files.ts'
@@ -42,7 +42,7 @@ describe('targets of promhive add', () => {
     const remover = nodeWith('db', 1)
     remover.targets.mark('first')
     const files = await TargetFiles.open(
-      targetContext(findInstallation(remover.root, nodeConfigFiles), nodeConfigFiles, 'write'),
+      targetContext(findInstallation(remover.root, nodeConfigFiles, 'config.file'), nodeConfigFiles, 'write'),
     )
     files.remove(remover.file)
 
