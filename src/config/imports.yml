@@ -6,6 +6,7 @@
     src/core/yaml,
     src/core/schema,
     src/core/ports/node/exists.ts,
+    src/core/ports/node/files/write-atomically.ts,
     protocols/http,
     protocols/bus/member-messages.ts,
     protocols/bus/shared-changes.ts,

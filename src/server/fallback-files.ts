@@ -4,11 +4,12 @@
 // The copy is one JSON file. It records the result of each file read and glob under its original path, and the
 // environment variables that were read. It contains secrets, so only its owner may read it.
 // Files that control access are never read from the copy, because a removed user must not return.
-import { readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { messageOf } from '../core/base/errors.ts'
 import type { Logger } from '../core/base/logger.ts'
 import type { ConfigSource } from '../config/config-files.ts'
 import { makeDirectory } from '../core/ports/node/make-directory.ts'
+import { ownerOnly, writeAtomically } from '../core/ports/node/files/write-atomically.ts'
 import { nodeConfigFiles } from './prometheus/config-files.ts'
 
 export type FallbackFiles = ConfigSource &
@@ -112,8 +113,7 @@ export function fallbackFiles(directory: string, name: string, logger: Logger): 
       try {
         const text = JSON.stringify({ ...copy, variables: Object.fromEntries(variablesRead) })
         makeDirectory(directory)
-        writeFileSync(`${copyPath}.tmp`, text, { mode: 0o600, flush: true })
-        renameSync(`${copyPath}.tmp`, copyPath)
+        writeAtomically(copyPath, text, { permissions: ownerOnly })
       } catch (thrown) {
         logger.warn({ err: messageOf(thrown) }, 'Cannot save the configuration in --config.fallback-path')
       }

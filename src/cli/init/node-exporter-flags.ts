@@ -3,7 +3,7 @@
 import { spawnSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 import { messageOf } from '../../core/base/errors.ts'
-import { replaceFiles, type FileChange } from '../../core/ports/node/replace-files.ts'
+import { replaceFiles, type FileChange } from '../../core/ports/node/files/replace-files.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
 import { parseEnvironmentFile } from './environment-file.ts'
 import { mountsAdvice } from './exporters.ts'

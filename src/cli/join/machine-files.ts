@@ -6,8 +6,9 @@ import { dirname } from 'node:path'
 import { unlessAbsent } from '../../core/base/file-errors.ts'
 import type { ConfigFiles } from '../../config/config-files.ts'
 import type { Host } from '../../core/ports/host.ts'
+import { writeAtomically } from '../../core/ports/node/files/write-atomically.ts'
 import { configFilesBelow } from '../../server/hive/managed/service-files.ts'
-import { sameOwner, type NewFile } from '../init/new-files.ts'
+import type { NewFile } from '../init/new-files.ts'
 
 /** The permissions and owners of a file. Without `uid`, it belongs to this process' user. */
 export type Access = Readonly<{ mode: number; gid: number; uid?: number }>
@@ -54,23 +55,10 @@ export class MachineFiles implements ConfigFiles {
     this.#host.disk.syncDirectory(this.locate(dirname(path)))
   }
 
-  replace(path: string, content: string | Buffer, { mode, gid, uid = sameOwner }: Access): void {
+  replace(path: string, content: string | Buffer, permissions: Access): void {
     this.makeDirectory(dirname(path))
-    const directory = this.locate(dirname(path))
-    const draft = `${directory}/.draft-${process.pid}`
-    // Work through the descriptor and not the path: another user may own the directory, and could swap in a link
-    const descriptor = fs.openSync(draft, 'wx', 0o600)
-    try {
-      fs.fchownSync(descriptor, uid, gid)
-      fs.fchmodSync(descriptor, mode)
-      fs.writeFileSync(descriptor, content)
-      fs.fsyncSync(descriptor)
-      this.#host.disk.rename(draft, this.locate(path))
-    } finally {
-      fs.closeSync(descriptor)
-      fs.rmSync(draft, { force: true })
-    }
-    this.#host.disk.syncDirectory(directory)
+    const install = (draft: string, to: string): void => this.#host.disk.rename(draft, to)
+    writeAtomically(this.locate(path), content, { permissions, install })
   }
 
   remove(path: string): void {

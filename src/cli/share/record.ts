@@ -8,7 +8,7 @@ import { readChangesFile } from '../../config/node/changes-file.ts'
 import { withFiles } from '../../config/shared-changes.ts'
 import { userNamed, withUserCommand, type UserCommand } from '../../config/shared-users.ts'
 import { decodeText } from '../../core/base/text-file.ts'
-import type { FileChange } from '../../core/ports/node/replace-files.ts'
+import type { FileChange } from '../../core/ports/node/files/replace-files.ts'
 import { toolPorts } from '../tool/tool-io.ts'
 import { permissionsOf, type Installation } from '../init/installation.ts'
 

@@ -7,7 +7,7 @@
 import { readFileSync } from 'node:fs'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import { decodeText } from '../../core/base/text-file.ts'
-import { replaceFiles, type FileChange } from '../../core/ports/node/replace-files.ts'
+import { replaceFiles, type FileChange } from '../../core/ports/node/files/replace-files.ts'
 import { program, run } from '../init/service.ts'
 import type { ChangeRecord } from '../share/record.ts'
 import type { ToolIo } from '../tool/tool-io.ts'

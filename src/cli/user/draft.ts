@@ -1,6 +1,7 @@
 // A YAML file with the edits that a command intends. Nothing is written here.
 import { decodeText } from '../../core/base/text-file.ts'
-import type { FileChange, Permissions } from '../../core/ports/node/replace-files.ts'
+import type { FileChange } from '../../core/ports/node/files/replace-files.ts'
+import type { Permissions } from '../../core/ports/node/files/write-atomically.ts'
 import { editYaml, type YamlEdit } from '../../core/yaml/text-edit.ts'
 import { readIfPresent } from '../init/installation.ts'
 

@@ -10,7 +10,7 @@ import { embeddedParts, type EmbeddedPart } from '../../config/inherited-flags.t
 import { accessFileName, webFileName } from '../../config/init-layout.ts'
 import type { ServeFlags } from '../../config/serve-flags.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
-import type { FileChange } from '../../core/ports/node/replace-files.ts'
+import type { FileChange } from '../../core/ports/node/files/replace-files.ts'
 import { readYamlData } from '../../core/yaml/text-edit.ts'
 import { partNames, sharesWebConfig } from '../../server/embedded-listeners.ts'
 import {

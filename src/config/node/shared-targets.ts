@@ -4,12 +4,13 @@
 // These files list targets for file discovery, or have the secrets of a check. In a TargetFile, a `base64` of null
 // stands for a removed file.
 import { hash } from 'node:crypto'
-import { lstatSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, utimesSync, writeFileSync } from 'node:fs'
+import { lstatSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import type { TargetFile } from '../../../protocols/bus/member-messages.ts'
 import { unlessAbsent, unlessUnusable } from '../../core/base/file-errors.ts'
 import { formerNamesMarker, removedSuffix, secretSuffix, sharedMarker, targetDirectories } from '../init-layout.ts'
 import { pathExists } from '../../core/ports/node/exists.ts'
+import { currentPermissions, ownerOnly, writeAtomically } from '../../core/ports/node/files/write-atomically.ts'
 
 const fileBytesMax = 2 ** 20
 
@@ -91,7 +92,7 @@ export class SharedTargets {
       const isRemoved = base64 === null
       // Delete first, so that a crash cannot leave both files: a target that is scraped although it counts as removed
       rmSync(isRemoved ? activePath : removedPath, { force: true })
-      writeAtomically(isRemoved ? removedPath : activePath, Buffer.from(base64 ?? '', 'base64'), modifiedMs)
+      writeFile(isRemoved ? removedPath : activePath, Buffer.from(base64 ?? '', 'base64'), modifiedMs)
     }
     this.scan()
     return newer
@@ -119,19 +120,10 @@ export class SharedTargets {
 /** Writes the file if its text differs. A missing file counts as empty, so an empty text creates none. */
 function updateMarker(path: string, text: string): void {
   const currentText = unlessAbsent(() => readFileSync(path, 'utf8')) ?? ''
-  if (currentText !== text) writeAtomically(path, Buffer.from(text))
+  if (currentText !== text) writeFile(path, Buffer.from(text))
 }
 
-/** Writes atomically, so that discovery never sees a part of the file. */
-function writeAtomically(path: string, bytes: Uint8Array, modifiedMs = Date.now()): void {
-  const draft = join(dirname(path), `.draft-${process.pid}`)
-  try {
-    // A draft that a crash has left would keep its mode
-    rmSync(draft, { force: true })
-    writeFileSync(draft, bytes, { flush: true, mode: path.endsWith(secretSuffix) ? 0o600 : 0o666 })
-    utimesSync(draft, modifiedMs / 1000, modifiedMs / 1000)
-    renameSync(draft, path)
-  } finally {
-    rmSync(draft, { force: true })
-  }
+function writeFile(path: string, bytes: Uint8Array, modifiedMs?: number): void {
+  const permissions = path.endsWith(secretSuffix) ? ownerOnly : (currentPermissions(path) ?? 'umask')
+  writeAtomically(path, bytes, { permissions, modifiedMs })
 }

@@ -3,7 +3,7 @@
 import { chmodSync, chownSync, mkdirSync, readdirSync, rmdirSync, statSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { pathExists } from '../../core/ports/node/exists.ts'
-import type { Permissions } from '../../core/ports/node/replace-files.ts'
+import type { Permissions } from '../../core/ports/node/files/write-atomically.ts'
 
 /** Only root can give a file to another owner. */
 export function permissionsLike(model: string): Permissions {

@@ -1,7 +1,7 @@
 // Collects changes of the files that people maintain, so that they can be checked before any is written.
 import { PromhiveError } from '../../core/base/errors.ts'
 import { decodeText } from '../../core/base/text-file.ts'
-import type { FileChange } from '../../core/ports/node/replace-files.ts'
+import type { FileChange } from '../../core/ports/node/files/replace-files.ts'
 import { editYaml, type YamlEdit } from '../../core/yaml/text-edit.ts'
 import type { FilesContext } from './context.ts'
 

@@ -4,7 +4,7 @@ import { dirname } from 'node:path'
 import { appendAll } from '../../core/base/append-all.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { isDenied } from '../../core/base/file-errors.ts'
-import { replaceFiles, type FileChange } from '../../core/ports/node/replace-files.ts'
+import { replaceFiles, type FileChange } from '../../core/ports/node/files/replace-files.ts'
 import { makeDirectories, permissionsLike, removeEmptyDirectories } from './directories.ts'
 import type { TargetFiles } from './target-files.ts'
 

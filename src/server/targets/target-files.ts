@@ -1,20 +1,7 @@
 // Lists, adds and removes the scrape targets in a directory that `promhive init` wrote. Each added target gets a file
 // of its own, which file_sd_configs reads. With one file for all, `add` would have to rewrite what people have edited,
 // and two commands at once could lose a target.
-import { randomUUID } from 'node:crypto'
-import {
-  closeSync,
-  constants,
-  fchmodSync,
-  fchownSync,
-  linkSync,
-  openSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from 'node:fs'
+import { closeSync, constants, linkSync, openSync, readFileSync, renameSync, rmSync, statSync } from 'node:fs'
 import { basename, dirname, join, relative } from 'node:path'
 import { nodeLabelName } from '../../../cluster/placement/work-item.ts'
 import { formerNamesMarker, removedSuffix, sharedMarker, targetDirectories } from '../../config/init-layout.ts'
@@ -27,7 +14,12 @@ import { isLegacyLabelName, labelValue, withLabel, type Labels } from '../../cor
 import type { TargetGroup } from '../../core/model/target-group.ts'
 import { formerNamesOf } from '../../core/model/targets/former-names.ts'
 import { pathExists } from '../../core/ports/node/exists.ts'
-import type { Permissions } from '../../core/ports/node/replace-files.ts'
+import {
+  currentPermissions,
+  ownerOnly,
+  writeAtomically,
+  type Permissions,
+} from '../../core/ports/node/files/write-atomically.ts'
 import { checkOfLabels, optionLabels, type Check } from '../../ingest/checks/definition.ts'
 import { printSecrets, readSecrets, type CheckSecrets } from '../../ingest/checks/secrets.ts'
 import { parseTargetGroups } from '../../ingest/discovery/target-file.ts'
@@ -162,7 +154,7 @@ export class TargetFiles {
     if (target.secrets !== undefined) this.#writeSecrets(secretFileOf(path), target.secrets)
     const secretLabel = target.secrets && { [optionLabels.secretFile]: basename(secretFileOf(path)) }
     const text = targetFileText({ ...target, labels: { ...target.labels, ...secretLabel } })
-    writeAtomically(path, text, { overwrites: staysInFile })
+    writeFile(path, text, { overwrites: staysInFile })
     if (target.secrets === undefined) this.#removeSecrets(path)
     // Delete the tombstone of an earlier `remove`
     rmSync(path + removedSuffix, { force: true })
@@ -172,7 +164,7 @@ export class TargetFiles {
 
   /** Gives the only target of a file other labels. Its secrets stay. */
   rewrite(path: string, target: NewTarget): void {
-    writeAtomically(path, targetFileText(target), { overwrites: true })
+    writeFile(path, targetFileText(target), { overwrites: true })
   }
 
   /** Passes over the files of targets that have been renamed. */
@@ -184,13 +176,13 @@ export class TargetFiles {
   }
 
   #writeSecrets(path: string, secrets: CheckSecrets): void {
-    writeAtomically(path, printSecrets(secrets), { overwrites: true, permissions: this.#onlyForServer(dirname(path)) })
+    writeFile(path, printSecrets(secrets), { overwrites: true, permissions: this.#onlyForServer(dirname(path)) })
     rmSync(path + removedSuffix, { force: true })
   }
 
   /** The permissions of a file that no other user may read. The server may have another user than root's command. */
   #onlyForServer(folder: string): Permissions {
-    if (process.getuid?.() !== 0) return { mode: 0o600 }
+    if (process.getuid?.() !== 0) return ownerOnly
     const { serverGroupId } = this.#context
     if (serverGroupId !== undefined) return { mode: 0o640, uid: 0, gid: serverGroupId() }
     const { uid, gid } = statSync(folder)
@@ -226,7 +218,7 @@ export class TargetFiles {
   #removeFile(path: string): void {
     // In a hive, the other nodes would bring back a missing file. The modification time of a tombstone tells them that
     // the removal is newer than their copy.
-    writeAtomically(path + removedSuffix, '', { overwrites: true })
+    writeFile(path + removedSuffix, '', { overwrites: true })
     rmSync(path, { force: true })
   }
 
@@ -281,36 +273,15 @@ function quoted(text: string): string {
 
 type WriteOptions = Readonly<{ overwrites: boolean; permissions?: Permissions }>
 
-/** The service must be able to read a target's file, whatever root's umask is. */
+/** The service must be able to read a new target's file, whatever root's umask is. */
 const readableByAll: Permissions = { mode: 0o644 }
 
-/** The server never reads half of the file. The file is a new one, so it does not matter who owns the old one. */
-function writeAtomically(path: string, text: string, options: WriteOptions): void {
+function writeFile(path: string, text: string, options: WriteOptions): void {
   try {
-    writeThroughDraft(path, text, options)
+    const permissions = options.permissions ?? currentPermissions(path) ?? readableByAll
+    writeAtomically(path, text, { permissions, install: options.overwrites ? renameSync : linkSync })
   } catch (thrown) {
     throw new PromhiveError('UNAVAILABLE', `cannot write ${path}: ${messageOf(thrown)}`, {}, thrown)
-  }
-}
-
-function writeThroughDraft(
-  path: string,
-  text: string,
-  { overwrites, permissions = readableByAll }: WriteOptions,
-): void {
-  const { mode, uid, gid } = permissions
-  const draft = `${path}.${randomUUID()}`
-  // 'wx' follows no symbolic link. That protects root, because the service may write to this directory
-  const file = openSync(draft, 'wx', 0o600)
-  try {
-    writeFileSync(file, text, { flush: true })
-    if (uid !== undefined && gid !== undefined) fchownSync(file, uid, gid)
-    fchmodSync(file, mode)
-    if (overwrites) renameSync(draft, path)
-    else linkSync(draft, path)
-  } finally {
-    closeSync(file)
-    rmSync(draft, { force: true })
   }
 }
 

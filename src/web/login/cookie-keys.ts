@@ -1,11 +1,12 @@
 // The keys that sign the cookies of sessions, and the secret from which they derive.
 import { createHmac, randomBytes } from 'node:crypto'
-import { readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import type { CookieOptions } from '../api/edge/access/options.ts'
 import { messageOf } from '../../core/base/errors.ts'
 import { unlessUnusable, isShortage } from '../../core/base/file-errors.ts'
 import { makeDirectory } from '../../core/ports/node/make-directory.ts'
+import { ownerOnly, writeAtomically } from '../../core/ports/node/files/write-atomically.ts'
 import { readSecret } from './secret-file.ts'
 
 /** Every user holds a signed cookie, from which a short secret could be found by brute force. */
@@ -66,8 +67,7 @@ export function ownSecretOf({ shared, path }: OwnSecret, onUnstored: (why: strin
 
     try {
       makeDirectory(dirname(path))
-      writeFileSync(`${path}.tmp`, secret, { mode: 0o600 })
-      renameSync(`${path}.tmp`, path)
+      writeAtomically(path, secret, { permissions: ownerOnly })
       needsWrite = false
     } catch (thrown) {
       needsWrite = isShortage(thrown)

@@ -12,7 +12,7 @@ import { findOwnInstallation, readIfPresent } from '../../../src/cli/init/instal
 import { readChangesFile } from '../../../src/config/node/changes-file.ts'
 import { hasOvertaken, withFiles } from '../../../src/config/shared-changes.ts'
 import { mergeUsers, userNamed, withUserCommand, type UserCommand } from '../../../src/config/shared-users.ts'
-import { replaceFiles } from '../../../src/core/ports/node/replace-files.ts'
+import { replaceFiles } from '../../../src/core/ports/node/files/replace-files.ts'
 import { temporaryDirectory } from '../../support/processes.ts'
 
 const io = { print() {}, printError() {}, readFile: readFileSync, glob: () => [] } as unknown as ToolIo

@@ -3,7 +3,7 @@
 //
 // The server does not edit its files, which a service may not even write. It leaves the changes in its data directory
 // for `promhive tool take-changes` (src/cli/share/take.ts). For a service, systemd runs that command as root.
-import { accessSync, constants, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { accessSync, constants, readFileSync, rmSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import type { PeerClient, PeerListener } from '../../../../cluster/generations/ports.ts'
 import type { Contact, Greeting } from '../../../../protocols/bus/member-messages.ts'
@@ -35,6 +35,7 @@ import { unlessAbsent, unlessUnusable } from '../../../core/base/file-errors.ts'
 import type { Logger } from '../../../core/base/logger.ts'
 import type { NodeId } from '../../../core/model/ids.ts'
 import type { Clock } from '../../../core/ports/clock.ts'
+import { ownerOnly, writeAtomically } from '../../../core/ports/node/files/write-atomically.ts'
 import { pathExists } from '../../../core/ports/node/exists.ts'
 import type { Settings } from '../../prometheus/settings.ts'
 import type { ReloadResult } from '../../reload-socket.ts'
@@ -133,19 +134,17 @@ export class ChangeSharing {
     const { settings, clock, logger } = this.#deps
     const digest = digestOfChanges(changes)
     const path = resolve(settings.dataDirectory, receivedChangesFile)
-    const draft = `${path}.draft`
 
     let problems: readonly string[]
     try {
       rmSync(path + resultSuffix, { force: true })
-      writeFileSync(draft, encodeChanges(changes), { mode: 0o600 })
-      renameSync(draft, path)
+      writeAtomically(path, encodeChanges(changes), { permissions: ownerOnly })
       const directory = this.#directory!
       if (directory !== serviceDirectory || isWritable(directory))
         await this.actions!.runTool(['take-changes', path, `--directory=${directory}`], takeTimeoutMs)
       problems = await this.#waitForResult(path + resultSuffix, digest)
     } finally {
-      for (const file of [draft, path, path + resultSuffix]) rmSync(file, { force: true })
+      for (const file of [path, path + resultSuffix]) rmSync(file, { force: true })
     }
 
     this.#refusal = problems.length === 0 ? null : { digest, problems, atMs: clock.monotonicMs() }

@@ -1,7 +1,7 @@
 import * as fs from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
-import { replaceFiles, type FileChange } from '../../../../src/core/ports/node/replace-files.ts'
+import { replaceFiles, type FileChange } from '../../../../src/core/ports/node/files/replace-files.ts'
 import { temporaryDirectory } from '../../../support/processes.ts'
 
 let directory: ReturnType<typeof temporaryDirectory>

@@ -1,5 +1,5 @@
 // Adding, replacing, listing and removing checks.
-import { globSync } from 'node:fs'
+import { chmodSync, globSync, statSync } from 'node:fs'
 import { expect, it } from 'vitest'
 import { parse } from 'yaml'
 import { SharedTargets } from '../../../../src/config/node/shared-targets.ts'
@@ -32,6 +32,15 @@ it.each([
   const before = home.snapshot()
   await expect(home.add(target, flags)).rejects.toThrow(message)
   expect(home.snapshot()).toEqual(before)
+})
+
+it('a changed target keeps the permissions of its file', async () => {
+  const home = setUp()
+  await home.add('cron://backup', { every: day })
+  const path = home.at(home.checkFiles()[0])
+  chmodSync(path, 0o600)
+  await home.add('cron://backup', { every: 2 * day, replace: true })
+  expect([home.labels()[0].__promhive_check_every__, statSync(path).mode & 0o777]).toEqual(['2d', 0o600])
 })
 
 it('stores only the hash of a token, and keeps it and added labels through a change', async () => {

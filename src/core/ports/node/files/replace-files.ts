@@ -2,12 +2,10 @@
 // its encoding, and a symbolic link stays one. Each file is replaced by a rename, so a reader never sees a part of it.
 import * as fs from 'node:fs'
 import { basename, dirname, join } from 'node:path'
-import { messageOf, PromhiveError } from '../../base/errors.ts'
-import { errnoOf, isDenied, unlessAbsent } from '../../base/file-errors.ts'
-import { encodeTextLike } from '../../base/text-file.ts'
-
-/** Without `uid` or `gid`, that of this process is used. */
-export type Permissions = Readonly<{ mode: number; uid?: number; gid?: number }>
+import { messageOf, PromhiveError } from '../../../base/errors.ts'
+import { errnoOf, isDenied, unlessAbsent } from '../../../base/file-errors.ts'
+import { encodeTextLike } from '../../../base/text-file.ts'
+import { ownerOnly, syncDirectory, writeDraft, type Permissions } from './write-atomically.ts'
 
 export type FileChange = Readonly<{
   path: string
@@ -21,15 +19,12 @@ export type FileChange = Readonly<{
 
 type Version = Readonly<{ path: string; bytes: Uint8Array | null; permissions: Permissions }>
 
-/** The id with which chown keeps the owner or the group. */
-const unchangedId = -1
-
 /**
  * Applies the changes in order, so list a file before those that refer to it.
  * @param check runs when all files are in place. If it throws, they are restored.
  */
 export function replaceFiles(changes: readonly FileChange[], check?: () => void): void {
-  const versions = changes.map(({ path: givenPath, before, text, permissions: ofNewFile = { mode: 0o600 } }) => {
+  const versions = changes.map(({ path: givenPath, before, text, permissions: ofNewFile = ownerOnly }) => {
     const path = before === null ? givenPath : fs.realpathSync(givenPath)
     const permissions = before === null ? ofNewFile : fs.statSync(path)
     const bytes = text === null ? null : encodeTextLike(before, text)
@@ -40,20 +35,22 @@ export function replaceFiles(changes: readonly FileChange[], check?: () => void)
   const replaced: Version[] = []
   try {
     // All drafts come first, so that a full disk or a missing permission changes nothing. A draft also locks its file
-    for (const { next } of versions) drafts.push(writeDraft(next))
+    for (const { next } of versions) drafts.push(prepare(next))
     for (const { old } of versions) refuseIfChanged(old)
     for (const { old, next } of versions) {
       install(next)
       drafts.shift()
       replaced.push(old)
+      syncDirectory(dirname(next.path))
     }
     check?.()
   } catch (thrown) {
     for (const draft of drafts) fs.rmSync(draft, { force: true })
     for (const old of replaced.reverse()) {
-      writeDraft(old)
+      prepare(old)
       install(old)
     }
+    for (const { path } of replaced) syncDirectory(dirname(path))
     throw thrown
   }
 }
@@ -61,22 +58,12 @@ export function replaceFiles(changes: readonly FileChange[], check?: () => void)
 /** A hidden name that no pattern such as `*.yml` matches. */
 const draftOf = (path: string): string => join(dirname(path), `.${basename(path)}.draft`)
 
-function writeDraft({ path, bytes, permissions: { mode, uid, gid } }: Version): string {
-  const draft = draftOf(path)
-  let file: number | undefined
+function prepare({ path, bytes, permissions }: Version): string {
   try {
-    // 'wx' follows no symbolic link, which protects root in a directory to which a service may write
-    file = fs.openSync(draft, 'wx', 0o600)
-    fs.writeFileSync(file, bytes ?? '')
-    fs.fchownSync(file, uid ?? unchangedId, gid ?? unchangedId)
-    fs.fchmodSync(file, mode & 0o777)
-    fs.fsyncSync(file)
-    return draft
+    writeDraft(draftOf(path), bytes ?? '', { permissions })
+    return draftOf(path)
   } catch (thrown) {
-    if (file !== undefined) fs.rmSync(draft, { force: true })
     throw writeError(path, thrown)
-  } finally {
-    if (file !== undefined) fs.closeSync(file)
   }
 }
 
