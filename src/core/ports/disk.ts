@@ -162,6 +162,12 @@ export async function replaceFileAsync(
   return file
 }
 
+/** Like `replaceFile`, without blocking the thread. Calls for one path must not overlap. */
+export async function replaceFileInBackground(disk: Disk, path: string, bytes: Uint8Array): Promise<void> {
+  await replaceFileAsync(disk, { path, draft: `${path}.tmp` }, (file) => file.write(bytes, 0))
+  await disk.syncNames(directoryOf(path))
+}
+
 /** Removes the draft after a failure. On a full disk, it would otherwise keep the last free bytes. */
 function discardDraft(disk: Disk, draft: string, file: DiskFile): void {
   try {

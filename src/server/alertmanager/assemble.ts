@@ -239,13 +239,12 @@ export async function openAlertmanager(
     own: embeddedPeer ? ownAlertmanager(alertmanager, embeddedPeer, lacksAlerts, { logger, metrics }) : null,
     async close() {
       await alertmanager.stop()
-      decisionsFile.close()
-      deliveriesFile.close()
+      const saved = Promise.all([decisionsFile.close(), deliveriesFile.close()])
       events?.record(stopped())
       await events?.close()
       await runtime.stop(actorStopMsMax)
       await schedules.close()
-      await Promise.all([silenceStore.close(), notificationLog.close(), undeliveredFile?.close()])
+      await Promise.all([saved, silenceStore.close(), notificationLog.close(), undeliveredFile?.close()])
       await peer.close()
     },
   }

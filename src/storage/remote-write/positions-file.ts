@@ -22,7 +22,7 @@ import { messageOf } from '../../core/base/errors.ts'
 import { isShortage } from '../../core/base/file-errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import { count, integer, list, object, text } from '../../core/base/shape.ts'
-import { makeDurableDirectory, replaceFileAsync, type Disk } from '../../core/ports/disk.ts'
+import { makeDurableDirectory, replaceFileInBackground, type Disk } from '../../core/ports/disk.ts'
 import { ProgressNote } from './progress-note.ts'
 import { sectionShape, type Progress } from './sections.ts'
 import { shardingShape } from './sharding.ts'
@@ -201,11 +201,8 @@ export class PositionsFile implements PositionStore {
   }
 
   async #replaceFile(name: string, bytes: Uint8Array): Promise<void> {
-    const disk = this.#disk
-    const path = `${this.#directory}/${name}`
-    makeDurableDirectory(disk, this.#directory)
-    await replaceFileAsync(disk, { path, draft: `${path}.tmp` }, (file) => file.write(bytes, 0))
-    await disk.syncNames(this.#directory)
+    makeDurableDirectory(this.#disk, this.#directory)
+    await replaceFileInBackground(this.#disk, `${this.#directory}/${name}`, bytes)
   }
 
   /**

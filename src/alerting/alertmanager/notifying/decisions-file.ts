@@ -9,8 +9,9 @@ import { utf8Bytes } from '../../../core/base/bytes.ts'
 import { messageOf } from '../../../core/base/errors.ts'
 import { isShortage } from '../../../core/base/file-errors.ts'
 import type { Logger } from '../../../core/base/logger.ts'
+import { Serial } from '../../../core/base/serial.ts'
 import type { Clock, Timer } from '../../../core/ports/clock.ts'
-import type { Disk } from '../../../core/ports/disk.ts'
+import { replaceFileInBackground, type Disk } from '../../../core/ports/disk.ts'
 import { AlertIdentity } from '../alerts/alert.ts'
 import type { Decision, Decisions } from './decisions.ts'
 
@@ -64,6 +65,7 @@ type Options = Readonly<{ disk: Disk; path: string; clock: Clock; logger: Logger
 
 export class DecisionsFile {
   readonly #options: Options
+  readonly #writes = new Serial()
   readonly #decisions: Decisions
   #timer: Timer | null = null
 
@@ -82,23 +84,22 @@ export class DecisionsFile {
     this.#schedule()
   }
 
-  close(): void {
+  close(): Promise<void> {
     this.#timer?.cancel()
-    this.#write()
+    return this.#write()
   }
 
   #schedule(): void {
     this.#timer = this.#options.clock.after(this.#options.everyMs, () => {
-      this.#write()
+      void this.#write()
       this.#schedule()
     })
   }
 
-  #write(): void {
+  async #write(): Promise<void> {
     const { disk, path, logger } = this.#options
     try {
-      disk.write(`${path}.new`, encodeDecisions(this.#decisions))
-      disk.rename(`${path}.new`, path)
+      await this.#writes.run(() => replaceFileInBackground(disk, path, encodeDecisions(this.#decisions)))
     } catch (thrown) {
       logger.warn({ file: path, err: messageOf(thrown) }, 'Decisions about alerts cannot be written')
     }

@@ -4,8 +4,9 @@ import { utf8Bytes } from '../../../core/base/bytes.ts'
 import { messageOf } from '../../../core/base/errors.ts'
 import { isShortage } from '../../../core/base/file-errors.ts'
 import type { Logger } from '../../../core/base/logger.ts'
+import { Serial } from '../../../core/base/serial.ts'
 import type { Clock, Timer } from '../../../core/ports/clock.ts'
-import type { Disk } from '../../../core/ports/disk.ts'
+import { replaceFileInBackground, type Disk } from '../../../core/ports/disk.ts'
 import type { DeliveryLog, SavedDeliveries } from './delivery-log.ts'
 import { emptyRecord, merged } from './delivery-record.ts'
 
@@ -17,6 +18,9 @@ const urgentDelayMs = 1_000
 
 export class DeliveriesFile {
   readonly #options: Options
+  readonly #writes = new Serial()
+  #lastWrite = Promise.resolve()
+  #isClosed = false
   readonly #log: DeliveryLog
   /** The scheduled write, with its time on the monotonic clock; null if there is none. */
   #pending: Readonly<{ timer: Timer; dueMs: number }> | null = null
@@ -38,11 +42,12 @@ export class DeliveriesFile {
     log.onChange = (isUrgent) => this.#writeWithin(isUrgent ? urgentDelayMs : delayMs)
   }
 
-  close(): void {
+  async close(): Promise<void> {
     this.#log.onChange = () => {}
-    if (this.#pending === null) return
-    this.#pending.timer.cancel()
-    this.#write()
+    this.#isClosed = true
+    this.#pending?.timer.cancel()
+    if (this.#pending !== null) this.#lastWrite = this.#write()
+    await this.#lastWrite
   }
 
   #writeWithin(withinMs: number): void {
@@ -53,22 +58,21 @@ export class DeliveriesFile {
     this.#pending?.timer.cancel()
     const timer = clock.after(withinMs, () => {
       this.#pending = null
-      this.#write()
-      if (this.#hasFailed) this.#writeWithin(delayMs)
+      this.#lastWrite = this.#write()
     })
     this.#pending = { timer, dueMs }
   }
 
-  #write(): void {
+  async #write(): Promise<void> {
     const { disk, path, logger } = this.#options
     try {
-      disk.write(`${path}.new`, utf8Bytes(JSON.stringify(this.#log.toSave())))
-      disk.rename(`${path}.new`, path)
+      await this.#writes.run(() => replaceFileInBackground(disk, path, utf8Bytes(JSON.stringify(this.#log.toSave()))))
       this.#hasFailed = false
     } catch (thrown) {
       if (!this.#hasFailed)
         logger.warn({ file: path, err: messageOf(thrown) }, 'Deliveries of receivers cannot be written')
       this.#hasFailed = true
+      if (!this.#isClosed) this.#writeWithin(delayMs)
     }
   }
 }

@@ -8,15 +8,15 @@ import {
   encodeDecisions,
 } from '../../../../src/alerting/alertmanager/notifying/decisions-file.ts'
 import { simulatedDisk } from '../../../../src/core/ports/simulated/disk.ts'
-import { VirtualClock } from '../../../support/virtual-clock.ts'
+import { simulatedClock } from '../../../../src/core/ports/simulated/clock.ts'
 import { seededRng } from '../../../../src/core/base/rng.ts'
 
 const down = (instance) => new AlertIdentity(['alertname', 'Down', 'instance', instance])
 
-it('keeps what was decided, goes on with it, and passes over a file that makes no sense', () => {
+it('keeps what was decided, goes on with it, and passes over a file that makes no sense', async () => {
   const warnings = []
   const logger = { warn: (fields) => warnings.push(fields) }
-  const clock = new VirtualClock()
+  const clock = simulatedClock()
   const options = { disk: simulatedDisk(seededRng(1)), path: '/decisions.json', clock, logger, everyMs: 60_000 }
   const open = () => {
     const decisions = new Decisions()
@@ -25,7 +25,7 @@ it('keeps what was decided, goes on with it, and passes over a file that makes n
   const first = open()
   first.decisions.note('g', 'sent', 1, [down('a'), down('b')], 'first', 'team/webhook[0]')
   first.decisions.note('h', 'failed', 2, [down('a')], 'refused', 'team/webhook[0]')
-  first.file.close()
+  await first.file.close()
 
   const second = open()
   second.decisions.note('g', 'sent', 5, [down('a'), down('b')], 'first', 'team/webhook[0]')
@@ -37,7 +37,7 @@ it('keeps what was decided, goes on with it, and passes over a file that makes n
     down('b').fingerprint,
   ])
   expect(second.decisions.ofGroup('h')).toHaveLength(1)
-  second.file.close()
+  await second.file.close()
 
   options.disk.write(options.path, new TextEncoder().encode('{"alerts":'))
   expect([...open().decisions.groups()]).toEqual([])
@@ -73,7 +73,7 @@ it('an inhibition that returns after another one is a new decision', () => {
 
 it('saves each alert once at every interval, also after a failure, until it is closed', async () => {
   const disk = simulatedDisk(seededRng(1))
-  const clock = new VirtualClock()
+  const clock = simulatedClock()
   const decisions = new Decisions()
   const warnings = []
   const file = new DecisionsFile(
@@ -83,7 +83,7 @@ it('saves each alert once at every interval, also after a failure, until it is c
   for (const group of ['g', 'h']) decisions.note(group, 'sent', 1, [down('a')])
   for (disk.failing of [() => 'broken', null]) await clock.advance(10)
   expect([JSON.parse(Buffer.from(disk.read('/f')).toString()).alerts, warnings.length]).toEqual([[down('a').labels], 1])
-  file.close()
+  await file.close()
   disk.remove('/f')
   await clock.advance(10)
   expect(disk.exists('/f')).toBe(false)

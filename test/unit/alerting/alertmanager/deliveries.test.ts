@@ -9,7 +9,7 @@ import { silentLogger } from '../../../../src/core/base/logger.ts'
 import { seededRng } from '../../../../src/core/base/rng.ts'
 import { simulatedDisk } from '../../../../src/core/ports/simulated/disk.ts'
 import { startAlertmanager } from '../../../support/alertmanager/alertmanager.ts'
-import { VirtualClock } from '../../../support/virtual-clock.ts'
+import { simulatedClock } from '../../../../src/core/ports/simulated/clock.ts'
 
 const yamlOf = (token: string) => `
 route: { receiver: team, group_wait: 1s, group_interval: 1m }
@@ -22,7 +22,7 @@ function webhook(token: string): Receiver {
   return openReceivers(parseAlertmanagerConfig(yamlOf(token), 'am.yml').config.receivers[0], deps)[0]
 }
 
-function node(clock = new VirtualClock(1e12), disk = simulatedDisk(seededRng(1)), token = 'old') {
+function node(clock = simulatedClock(1e12), disk = simulatedDisk(seededRng(1)), token = 'old') {
   const log = new DeliveryLog(clock)
   const file = new DeliveriesFile({ disk, path: '/deliveries.json', clock, logger: silentLogger }, log)
   const reload = (next: string) => {
@@ -121,7 +121,7 @@ test('a failure that has ended because a route has opened does not return at a r
   refuse()
   await clock.advance(60_000)
   log.endOwnFailures([{ owner: null, receiver: 'team', integration: 'webhook[0]' }])
-  file.close()
+  await file.close()
   expect(node(clock, disk).log.ownFailures()).toEqual([])
 })
 
@@ -170,6 +170,7 @@ test('a failure outlasts a crash, unless the token was changed meanwhile', async
   const { clock, disk, refuse } = node()
   refuse()
   await clock.advance(1_000)
+  disk.crash()
   expect(node(clock, disk).state()).toMatchObject({ isFailing: true, failure: { sinceMs: 1e12 } })
   expect(node(clock, disk, 'new').state().failure).toBeNull()
 })
@@ -181,7 +182,7 @@ test.each(['', '{}', '[1]', '[["a", {}]]'])('the file %j is ignored', (text) => 
 })
 
 test('a success on a node whose clock is behind ends the failure of another', () => {
-  const [a, b] = [node(), node(new VirtualClock(1e12 - 3_600_000))]
+  const [a, b] = [node(), node(simulatedClock(1e12 - 3_600_000))]
   a.refuse()
   exchange(a, b)
   expect(b.state().isFailing).toBe(true)
@@ -195,7 +196,7 @@ test('a success on a node whose clock is behind ends the failure of another', ()
 })
 
 test('a node that was cut off does not bring its failure to a hive that has delivered', async () => {
-  const clock = new VirtualClock(1e12)
+  const clock = simulatedClock(1e12)
   const [cutOff, other] = [node(clock), node(clock)]
   cutOff.refuse()
   await clock.advance(15_000)
