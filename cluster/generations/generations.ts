@@ -21,7 +21,7 @@ import { PromhiveError } from '../../src/core/base/errors.ts'
 import type { MetricFamily } from '../../src/core/base/metrics.ts'
 import type { NodeId } from '../../src/core/model/ids.ts'
 import type { Address } from '../../src/core/model/net/address.ts'
-import { every } from '../../src/core/ports/clock.ts'
+import { every, within } from '../../src/core/ports/clock.ts'
 import { clientAddress, locally, peerUrl } from './addresses.ts'
 import { Chores } from './chores.ts'
 import { firstRoster, type Start, type StartDependencies } from './first-roster.ts'
@@ -173,7 +173,7 @@ export class Generations {
     this.#roster.onChange = () => void this.#applyRoster()
     const serverStart = this.#applyRoster()
     // A returning member can work without NATS, so it waits only briefly
-    if (role === 'member') await Promise.race([serverStart, clock.sleep(serverWaitMs)])
+    if (role === 'member') await within(clock, serverWaitMs, serverStart)
     else await serverStart
 
     if (role === 'founder' && server.problem !== null)

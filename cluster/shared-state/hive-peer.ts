@@ -18,7 +18,7 @@ import type { GossipPull, GossipRequest, GossipResponse } from '../../protocols/
 import { PromhiveError } from '../../src/core/base/errors.ts'
 import type { NodeId } from '../../src/core/model/ids.ts'
 import { compareText } from '../../src/core/model/labels.ts'
-import type { Clock } from '../../src/core/ports/clock.ts'
+import { within, type Clock } from '../../src/core/ports/clock.ts'
 import { HiveLink } from './hive-link.ts'
 import type { Rejoin } from './rejoin.ts'
 import type { SharedState } from './state.ts'
@@ -302,7 +302,7 @@ export class HivePeer {
   async close(): Promise<void> {
     this.#isClosed = true
     const flushed = Promise.all(this.#linksThatAre('up').map(({ link }) => link.flush()))
-    await Promise.race([flushed, this.#clock.sleep(closeMsMax)])
+    await within(this.#clock, closeMsMax, flushed)
     this.#links.clear()
   }
 }

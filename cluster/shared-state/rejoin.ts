@@ -11,7 +11,7 @@ import { otherNodes } from '../../protocols/http/node-states.ts'
 import type { ClusterTable } from '../../protocols/bus/cluster-table.ts'
 import type { Logger } from '../../src/core/base/logger.ts'
 import type { NodeId } from '../../src/core/model/ids.ts'
-import { every, type Clock } from '../../src/core/ports/clock.ts'
+import { every, within, type Clock } from '../../src/core/ports/clock.ts'
 import { Deliveries } from './deliveries.ts'
 
 export type RejoinDependencies = Readonly<{
@@ -87,7 +87,7 @@ export class Rejoin {
     if (this.#partition === null || waitMs === 0) return
     const { ended } = this.#partition
     void this.#pingAll()
-    await Promise.race([ended.promise, this.#deps.clock.sleep(waitMs)])
+    await within(this.#deps.clock, waitMs, ended.promise)
   }
 
   stop(): void {

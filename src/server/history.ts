@@ -23,7 +23,7 @@ import { pageCacheBytesDefault } from '../storage/bucket/open-blocks.ts'
 import type { HistoryIdentity, SourceExtent } from '../storage/bucket/sources.ts'
 import { objstoreConfigOf } from '../storage/bucket/clients/open.ts'
 import { printLabels, type Labels } from '../core/model/labels.ts'
-import type { Clock } from '../core/ports/clock.ts'
+import { within, type Clock } from '../core/ports/clock.ts'
 import { freeBytesOf } from '../core/ports/disk-reserve.ts'
 import type { Compute, WorkerEntry } from '../core/ports/compute.ts'
 import { makeDurableDirectory, replaceFile, type Disk } from '../core/ports/disk.ts'
@@ -531,7 +531,7 @@ async function listAtStart(
       logger.warn({ err: messageOf(thrown) }, 'The history cannot be read now')
     },
   )
-  await Promise.race([listed, clock.sleep(isFirstUse ? startListMs.first : startListMs.later)])
+  await within(clock, isFirstUse ? startListMs.first : startListMs.later, listed)
 }
 
 /**

@@ -45,6 +45,13 @@ it('a start does not load cryptography, which takes ten milliseconds: the bundle
   expect(broken.map(({ path }) => path)).toEqual([])
 })
 
+it('a wait with a timeout uses `within`, because a race with `sleep` leaves its timer running', () => {
+  const broken = sourceFiles().filter(
+    ({ path, text }) => !/^(test|src\/simulation)\//.test(path) && /Promise\.race\(\[[^\]]*\.sleep\(/.test(text),
+  )
+  expect(broken.map(({ path }) => path)).toEqual([])
+})
+
 /** Files that may be long, with the reason. */
 const long: Readonly<Record<string, string>> = {
   'src/storage/tsdb/head/head.ts': 'one class, whose hot paths share its private columns',

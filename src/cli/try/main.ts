@@ -1,7 +1,7 @@
 // `promhive try`: its steps, signals and exit codes (0 orderly end, 1 failure, 2 invalid configuration or flags).
 // The command runs a trial: a temporary server beside a production Prometheus, which compares the two.
 import { PromhiveError } from '../../core/base/errors.ts'
-import { every } from '../../core/ports/clock.ts'
+import { every, within } from '../../core/ports/clock.ts'
 import { nameSourcesInStacks } from '../../core/ports/node/source-places.ts'
 import { buildInfo } from '../../server/prometheus/build-info.ts'
 import { changeObstacles } from '../../analysis/trial/obstacles.ts'
@@ -76,7 +76,7 @@ async function run(commandLine: CommandLine): Promise<void> {
   } finally {
     running.trial.stop()
     // Nothing has to be saved, so a rule that waits for Prometheus need not finish
-    await Promise.race([running.stop(), clock.sleep(stopMsMax)])
+    await within(clock, stopMsMax, running.stop())
   }
 }
 

@@ -33,6 +33,14 @@ export function untilSecond(clock: Clock, delayMs: number): number {
   return delayMs < 1000 ? delayMs : Math.round((nowMs + delayMs) / 1000) * 1000 - nowMs
 }
 
+/** Settles like `work`, or resolves to undefined after `timeoutMs`. The work itself continues. Leaves no timer. */
+export function within<T>(clock: Pick<Clock, 'after'>, timeoutMs: number, work: Promise<T>): Promise<T | undefined> {
+  return new Promise((resolve, reject) => {
+    const timer = clock.after(timeoutMs, () => resolve(undefined))
+    void work.then(resolve, reject).finally(() => timer.cancel())
+  })
+}
+
 /** Runs a task after each interval, until the returned function is called. */
 export function every(clock: Clock, intervalMs: number, task: () => void): () => void {
   const run = (): void => {

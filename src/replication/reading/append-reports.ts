@@ -10,7 +10,7 @@ import type { Bus } from '../../../cluster/ports.ts'
 import type { AppendReport, HiddenAppends } from '../../../protocols/bus/append-report.ts'
 import { subjects } from '../../../protocols/bus/subjects.ts'
 import type { NodeId } from '../../core/model/ids.ts'
-import type { Clock } from '../../core/ports/clock.ts'
+import { within, type Clock } from '../../core/ports/clock.ts'
 import { hiveHiddenMsMax } from '../../storage/shards/shared/isolation.ts'
 
 export type AppendReportsDependencies = Readonly<{
@@ -150,9 +150,7 @@ export class AppendReports {
   }
 
   /** Null if the response takes longer than `waitMs`. The request itself continues. */
-  #waitAtMost<T>(waitMs: number, response: Promise<T>): Promise<T | null> {
-    const timeout = Promise.withResolvers<null>()
-    const timer = this.#deps.clock.after(waitMs, () => timeout.resolve(null))
-    return Promise.race([response, timeout.promise]).finally(() => timer.cancel())
+  async #waitAtMost<T>(waitMs: number, response: Promise<T>): Promise<T | null> {
+    return (await within(this.#deps.clock, waitMs, response)) ?? null
   }
 }

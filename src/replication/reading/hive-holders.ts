@@ -26,7 +26,7 @@
 import { appendAll } from '../../core/base/append-all.ts'
 import type { Cancellation } from '../../core/base/cancel.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
-import type { Clock } from '../../core/ports/clock.ts'
+import { within, type Clock } from '../../core/ports/clock.ts'
 import { nextToSplit } from '../../../cluster/placement/plan-splits.ts'
 import { owedUntilMs } from '../../../cluster/placement/later-logs.ts'
 import { nodeOf, totalOf } from '../../../protocols/bus/cluster-table.ts'
@@ -378,7 +378,7 @@ export class HiveHolders implements SeriesHolders {
   #probeNats(): Promise<void> {
     const nowMs = this.#clock.monotonicMs()
     if (nowMs - this.#lastProbe.startMs > partitionedMs) {
-      const finished = Promise.race([this.#replicaReader.probe(), this.#clock.sleep(probeWaitMs)])
+      const finished = within(this.#clock, probeWaitMs, this.#replicaReader.probe())
       this.#lastProbe = { startMs: nowMs, finished }
     }
     return this.#lastProbe.finished

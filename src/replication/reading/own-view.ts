@@ -3,7 +3,7 @@
 // known here. The fields keep their released names, which `PeerView` explains.
 import { encodeTable, logStartOf } from '../../../protocols/bus/cluster-table.ts'
 import type { PeerView } from '../../../protocols/bus/peer-message.ts'
-import type { Clock } from '../../core/ports/clock.ts'
+import { within, type Clock } from '../../core/ports/clock.ts'
 import type { SharedLog } from '../../../cluster/ports.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
 import type { StorageWorkers } from '../../storage/shards/main/workers.ts'
@@ -102,5 +102,5 @@ async function endOfLog(
   }
 
   const confirmed = confirm().catch(() => unconfirmedEnd)
-  return Promise.race([confirmed, clock.sleep(replyMs).then(() => unconfirmedEnd)])
+  return within(clock, replyMs, confirmed).then((end) => end ?? unconfirmedEnd)
 }

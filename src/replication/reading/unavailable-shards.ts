@@ -1,7 +1,7 @@
 // Remembers the shards whose in-sync replicas have all failed a query's last attempt. Later queries that accept a
 // partial result do not try these replicas until one of their nodes sends heartbeats or responds to a ping. In the
 // table, `ready` lists the nodes with a shard's in-sync replicas.
-import type { Clock } from '../../core/ports/clock.ts'
+import { within, type Clock } from '../../core/ports/clock.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
 import type { Peers } from '../peers/peers.ts'
 import { viewDeadlineMs } from '../../../actors/membership/timers.ts'
@@ -66,6 +66,6 @@ export class UnavailableShards {
     }
     const unresponsive = new Set([...this.#shards].flatMap((shard) => rows[shard]!.ready))
     const pings = Promise.allSettled(Array.from(unresponsive, pingNode))
-    await Promise.race([pings, this.#clock.sleep(pingWaitMs)])
+    await within(this.#clock, pingWaitMs, pings)
   }
 }

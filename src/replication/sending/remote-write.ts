@@ -13,7 +13,7 @@
 import { messageOf } from '../../core/base/errors.ts'
 import type { RemoteWriteOptions } from '../../config/remote-config.ts'
 import type { Labels } from '../../core/model/labels.ts'
-import { every } from '../../core/ports/clock.ts'
+import { every, within } from '../../core/ports/clock.ts'
 import type { SentMetadata } from '../../../protocols/remote/write-encode.ts'
 import type { Base } from '../../../protocols/bus/peer-responses.ts'
 import { RemoteWrite, type RetainedLog, type RemoteWriteDependencies } from '../../storage/remote-write/manager.ts'
@@ -145,7 +145,7 @@ export class HiveRemoteWrite {
     this.#config = config
     const poll = (): void => void this.#poll()
     this.#stopPolling = [membership.onChange(poll), every(remoteWrite.clock, pollEveryMs, poll)]
-    await Promise.race([this.#poll(), remoteWrite.clock.sleep(requestDeadlineMs)])
+    await within(remoteWrite.clock, requestDeadlineMs, this.#poll())
   }
 
   /** Polls all senders, after adding one for each shard that has none yet, such as the child of a split. */

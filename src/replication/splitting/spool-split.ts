@@ -15,7 +15,7 @@ import type { Logger } from '../../core/base/logger.ts'
 import { Serial } from '../../core/base/serial.ts'
 import type { ShardId } from '../../core/model/ids.ts'
 import { firstModulusOf, parentOf } from '../../../protocols/bus/shard-numbers.ts'
-import type { Clock } from '../../core/ports/clock.ts'
+import { within, type Clock } from '../../core/ports/clock.ts'
 import { retryMs } from '../../../actors/membership/timers.ts'
 import type { IdentifiedRecord } from '../../storage/shards/shared/operations.ts'
 import type { Spool } from '../spooling/spool.ts'
@@ -58,7 +58,7 @@ export class SpoolSplit {
    */
   async whenCopied(child: ShardId): Promise<boolean> {
     while (this.#pendingCopies.has(child) && !this.#isWaitingForDisk)
-      await Promise.race([this.#pendingCopies.get(child), this.#deps.clock.sleep(retryMs)])
+      await within(this.#deps.clock, retryMs, this.#pendingCopies.get(child)!)
     return !this.#pendingCopies.has(child)
   }
 

@@ -10,7 +10,7 @@
 // On the wire, a request with hints has the kind `early`. Its response lists the shards whose hints were refused.
 import { messageOf } from '../../core/base/errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
-import type { Clock, Timer } from '../../core/ports/clock.ts'
+import { within, type Clock, type Timer } from '../../core/ports/clock.ts'
 import type { HintRequest, SpooledId } from '../../../protocols/bus/peer-message.ts'
 import type { SendToPeer } from '../../../protocols/bus/peer-responses.ts'
 import { operations, type RecordId } from '../../storage/shards/shared/operations.ts'
@@ -113,10 +113,7 @@ export class HintSender {
     }
     this.#pollLater()
 
-    const timeout = Promise.withResolvers<void>()
-    const timer = clock.after(replyMs, timeout.resolve)
-    await Promise.race([Promise.all(deliveries), timeout.promise])
-    timer.cancel()
+    await within(clock, replyMs, Promise.all(deliveries))
   }
 
   stop(): void {

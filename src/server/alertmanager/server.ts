@@ -30,7 +30,7 @@ import {
 import type { DocumentStore } from '../../config/saved/store.ts'
 import type { AlertmanagerConfigs } from '../../config/operator/alertmanager-configs.ts'
 import { leadsToListener } from '../../alerting/notifier/own-url.ts'
-import { every, type Timer } from '../../core/ports/clock.ts'
+import { every, within, type Timer } from '../../core/ports/clock.ts'
 import { nodeClock } from '../../core/ports/node/clock.ts'
 import { nodeProfiler } from '../../core/ports/node/profiler.ts'
 import { nodeRandom } from '../../core/ports/node/random.ts'
@@ -348,7 +348,7 @@ export class AlertmanagerServer {
 
     this.#kubernetesConfigs.start()
     // `first` resolves once the resources have been read
-    await Promise.race([this.#kubernetesConfigs.first, this.#clock.sleep(configsWaitMs)])
+    await within(this.#clock, configsWaitMs, this.#kubernetesConfigs.first)
     this.#hasUnappliedConfigs = false
     return this.#mergedConfig()
   }

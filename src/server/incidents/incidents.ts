@@ -19,7 +19,7 @@ import type { DeploymentSource } from '../../analysis/incidents/find-deployments
 import { IncidentReader, type ReaderDependencies } from '../../analysis/incidents/reader.ts'
 import { IncidentRecorder, type RuleSlots } from '../../analysis/incidents/recorder.ts'
 import { IncidentStore } from '../../analysis/incidents/store.ts'
-import { every, type Clock } from '../../core/ports/clock.ts'
+import { every, within, type Clock } from '../../core/ports/clock.ts'
 import type { Disk } from '../../core/ports/disk.ts'
 import type { Settings } from '../prometheus/settings.ts'
 import { IncidentExchange } from '../../analysis/incidents/exchange.ts'
@@ -151,15 +151,14 @@ export class Incidents {
   /** Brings the deployments of the latest incidents up to date. A slow round goes on in the background. */
   async recordDeployments(): Promise<void> {
     const source = this.store.isLoaded ? this.sampleSource() : null
-    if (source !== null)
-      await Promise.race([this.#deployments.update(source), this.#ports.clock.sleep(requestWaitMsMax)])
+    if (source !== null) await within(this.#ports.clock, requestWaitMsMax, this.#deployments.update(source))
   }
 
   /** Throws UNAVAILABLE if the file has not been read. */
   async reader(request: Pick<ReaderDependencies, 'scope' | 'samples' | 'hidesAlertmanager'>): Promise<IncidentReader> {
     const { store } = this
     if (!store.isLoaded && store.problem === null)
-      await Promise.race([this.#loaded.promise, this.#ports.clock.sleep(requestWaitMsMax)])
+      await within(this.#ports.clock, requestWaitMsMax, this.#loaded.promise)
     if (!store.isLoaded)
       throw new PromhiveError(
         'UNAVAILABLE',

@@ -12,7 +12,7 @@ import { messageOf } from '../../core/base/errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import { rangeOf, touches } from '../../core/base/time/closed-ranges.ts'
 import { labelsEqual, type Labels } from '../../core/model/labels.ts'
-import type { Clock, Timer } from '../../core/ports/clock.ts'
+import { within, type Clock, type Timer } from '../../core/ports/clock.ts'
 import type { Disk } from '../../core/ports/disk.ts'
 import { blockNames } from '../tsdb/block/directory.ts'
 import type { BlockMeta } from '../tsdb/block/meta.ts'
@@ -638,6 +638,10 @@ export class History {
   /** Waits a while for the first list, unless it has failed. */
   async #waitForFirstList(): Promise<void> {
     if (this.#listedMs === null && this.#bucket.trouble === null)
-      await Promise.race([this.list().catch(() => {}), this.#deps.clock.sleep(firstListWaitMs)])
+      await within(
+        this.#deps.clock,
+        firstListWaitMs,
+        this.list().catch(() => {}),
+      )
   }
 }

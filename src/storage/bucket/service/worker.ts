@@ -10,6 +10,7 @@ import { ConfiguredBucket } from '../clients/configured.ts'
 import { Claimant } from '../identity/claimant.ts'
 import { History } from '../history.ts'
 import type { BucketPorts } from '../clients/requests.ts'
+import { within } from '../../../core/ports/clock.ts'
 import type { WorkerPort } from '../../../core/ports/compute.ts'
 import { columnBuffers } from '../../../promql/engine.ts'
 import type {
@@ -69,7 +70,7 @@ export function startHistory(
     history,
   })
   // Waits at most `claimWaitMs`. Work that takes longer continues in the background.
-  const waitBriefly = (work: Promise<void>): Promise<void> => Promise.race([work, ports.clock.sleep(claimWaitMs)])
+  const waitBriefly = (work: Promise<void>): Promise<void> => within(ports.clock, claimWaitMs, work)
 
   const memory = new ThreadMemory(new MemoryPool(setup.queryPool), collectGarbage)
   // protocol.ts declares the calls. Those without a result respond with null. A call that writes first requires the
