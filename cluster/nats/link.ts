@@ -26,7 +26,7 @@ import { connectionProblem } from './problem.ts'
 import { watchRefusals } from './refusal-watch.ts'
 import { ServerChoice, serverNameAt } from './server-choice.ts'
 import { connectToNats } from './transport.ts'
-import { nextWaitMs } from '../../src/core/base/back-off.ts'
+import { doubledWaitMs, nextWaitMs, retry } from '../../src/core/base/back-off.ts'
 import { ConnectionLog } from './connection-log.ts'
 import {
   ackTimeoutMs,
@@ -124,21 +124,18 @@ export class NatsLink {
    * Sends a JetStream API request, and retries it for a while if there is no response, as happens during a leader
    * election.
    */
-  async request<T>(request: (manager: JetStreamManager) => Promise<T>): Promise<T> {
+  request<T>(request: (manager: JetStreamManager) => Promise<T>): Promise<T> {
     const { clock } = this.options
     const startMs = clock.monotonicMs()
-    for (let waitMs = firstRetryWaitMs; ; waitMs = nextWaitMs(waitMs)) {
-      try {
-        return await request(this.manager)
-      } catch (thrown) {
-        if (!isNoResponse(thrown)) throw thrown
-        const isOutOfTime = clock.monotonicMs() + waitMs - startMs > requestRetryMsMax
-        if (isOutOfTime) throw thrown
+    const attempt = (): Promise<T> => request(this.manager)
+    return retry(clock, attempt, (thrown, failures) => {
+      const waitMs = doubledWaitMs({ firstMs: firstRetryWaitMs }, failures)
+      const isOutOfTime = clock.monotonicMs() + waitMs - startMs > requestRetryMsMax
+      if (!isNoResponse(thrown) || isOutOfTime) return null
 
-        void this.#measureDistance()
-        await clock.sleep(waitMs)
-      }
-    }
+      void this.#measureDistance()
+      return waitMs
+    })
   }
 
   /** Like `request`, but earlier attempts stay open (hedge.ts), so the late response of a slow server still counts. */

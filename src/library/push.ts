@@ -6,7 +6,7 @@ import { labelsFrom } from '../core/model/labels.ts'
 import type { MetricType } from '../core/model/metadata.ts'
 import { encodeWriteV1, type SentMetadata } from '../../protocols/remote/write-encode.ts'
 import type { MetricRegistry } from './client/registry.ts'
-import { doubledWaitMs } from '../core/base/back-off.ts'
+import { doubledWaitMs, retry } from '../core/base/back-off.ts'
 
 export type SendOptions = Readonly<{
   headers?: Readonly<Record<string, string>>
@@ -157,14 +157,11 @@ export class RemoteWriter {
       'Content-Encoding': 'snappy',
       'X-Prometheus-Remote-Write-Version': '0.1.0',
     }
-    for (let retries = 0; ; retries++) {
-      try {
-        return await send('POST', url, body, { ...headers }, this.#options)
-      } catch (thrown) {
-        if (!isRetryable(thrown) || retries === retriesMax) throw thrown
-        await new Promise((resolve) => setTimeout(resolve, doubledWaitMs(backOff, retries)))
-      }
-    }
+    return retry(
+      { sleep: (ms) => new Promise((resolve) => setTimeout(resolve, ms)) },
+      () => send('POST', url, body, { ...headers }, this.#options),
+      (thrown, failures) => (isRetryable(thrown) && failures < retriesMax ? doubledWaitMs(backOff, failures) : null),
+    )
   }
 
   /** Writes every `intervalMs`. A write that takes longer delays the next one. Does not keep the process alive. */

@@ -1,6 +1,7 @@
 // `promhive cluster backup`: downloads the snapshots of all nodes into one data directory.
 import { dirname, resolve } from 'node:path'
 import type { Backup, BackupFile } from '../../../protocols/http/backup-responses.ts'
+import { retry } from '../../core/base/back-off.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import { finishSteps } from '../../core/base/steps.ts'
 import { markBackup } from '../../storage/data-directory/backup-mark.ts'
@@ -194,13 +195,5 @@ async function download(backupName: string, downloads: readonly Download[], deps
   if (failure !== null) throw failure as PromhiveError
 }
 
-async function withRetries<T>(request: () => Promise<T>): Promise<T> {
-  for (let attempt = 1; ; attempt++) {
-    try {
-      return await request()
-    } catch (thrown) {
-      if (attempt === attemptsMax) throw thrown
-      await sleep(retryMs)
-    }
-  }
-}
+const withRetries = <T>(request: () => Promise<T>): Promise<T> =>
+  retry({ sleep }, request, (_, failures) => (failures + 1 < attemptsMax ? retryMs : null))

@@ -22,3 +22,23 @@ export function nextWaitMs(lastMs: number, maxMs = Infinity): number {
 export function backOffMs(policy: BackOff, failures: number, random: Pick<Rng, 'next'>): number {
   return doubledWaitMs(policy, failures) * (0.5 + random.next() / 2)
 }
+
+/**
+ * Repeats an attempt until it succeeds, or else throws its last error.
+ * @param waitMsAfter gives the wait before the next attempt, or null to give up. `failures` is 0 for the first error.
+ */
+export async function retry<T>(
+  clock: Readonly<{ sleep(delayMs: number): Promise<void> }>,
+  attempt: () => Promise<T>,
+  waitMsAfter: (thrown: unknown, failures: number) => number | null,
+): Promise<T> {
+  for (let failures = 0; ; failures++) {
+    try {
+      return await attempt()
+    } catch (thrown) {
+      const waitMs = waitMsAfter(thrown, failures)
+      if (waitMs === null) throw thrown
+      await clock.sleep(waitMs)
+    }
+  }
+}

@@ -9,7 +9,7 @@ import type { Clock } from '../ports/clock.ts'
 import type { HttpResponse, HttpClient, HttpRequest } from '../ports/http.ts'
 import { redactUrl } from '../model/net/url.ts'
 import { pause } from '../ports/pause.ts'
-import { doubledWaitMs } from '../base/back-off.ts'
+import { doubledWaitMs, retry } from '../base/back-off.ts'
 
 /** The options of a request that a caller may override. */
 type RequestOverrides = Partial<
@@ -107,18 +107,13 @@ export function parseJson<T>(body: Uint8Array, url: string): T {
 const attemptsMax = 3
 
 /** Retries with increasing waits after a 5xx, or after a 400 whose message says that the request was throttled. */
-export async function withRetries<T>(clock: Clock, attempt: () => Promise<T>): Promise<T> {
-  for (let attempts = 1; ; attempts++) {
-    try {
-      return await attempt()
-    } catch (thrown) {
-      const status = thrown instanceof PromhiveError ? Number(thrown.detail['status'] ?? 0) : 0
-      const isThrottled = status === 400 && /throttl|too ?many ?requests/i.test(messageOf(thrown))
-      const isBusy = status >= 500 || isThrottled
-      if (!isBusy || attempts === attemptsMax) throw thrown
-    }
-    await clock.sleep(doubledWaitMs(backOff, attempts - 1))
-  }
+export function withRetries<T>(clock: Clock, attempt: () => Promise<T>): Promise<T> {
+  return retry(clock, attempt, (thrown, failures) => {
+    const status = thrown instanceof PromhiveError ? Number(thrown.detail['status'] ?? 0) : 0
+    const isThrottled = status === 400 && /throttl|too ?many ?requests/i.test(messageOf(thrown))
+    const isBusy = status >= 500 || isThrottled
+    return isBusy && failures + 1 < attemptsMax ? doubledWaitMs(backOff, failures) : null
+  })
 }
 
 /** `next` is the token of the following page. */
