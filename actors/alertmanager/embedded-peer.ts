@@ -25,6 +25,7 @@ import type { Logger } from '../../src/core/base/logger.ts'
 import type { MetricsRegistry } from '../../src/core/base/metrics.ts'
 import { compareText } from '../../src/core/model/labels.ts'
 import { untilSecond, type Clock, type Timer } from '../../src/core/ports/clock.ts'
+import { StallDetector } from '../../src/core/ports/stall-detector.ts'
 import type { Random } from '../../src/core/ports/random.ts'
 import type { Notices } from '../../src/alerting/alertmanager/storage-problems.ts'
 
@@ -80,10 +81,7 @@ export class EmbeddedPeer implements Peer {
   #hivePeer: HivePeer | null = null
   /** Null before `start` and after `close`. */
   #timer: Timer | null = null
-  /** The last poll on the wall clock, which is needed because the monotonic clock stops while a machine sleeps. */
-  #polledWallMs: number
-  /** The last poll on the monotonic clock. */
-  #polledMonotonicMs: number
+  readonly #stalls: StallDetector
   /** From when `settleMsMax` counts, on the monotonic clock. -Infinity if settling does not wait for all nodes. */
   #settlingSinceMs: number
   /** The earliest end of settling, on the monotonic clock. With `lacksAlerts`, Infinity until the rules start. */
@@ -119,10 +117,10 @@ export class EmbeddedPeer implements Peer {
     const needsName = !gossip.name && hive !== null
     this.name = needsName ? newName(clock.nowMs(), random) : gossip.name
 
-    this.#polledWallMs = clock.nowMs()
-    this.#resumedMs = this.#polledWallMs
-    this.#polledMonotonicMs = clock.monotonicMs()
-    this.#settlingSinceMs = this.#polledMonotonicMs
+    this.#stalls = new StallDetector(clock)
+    this.#stalls.mark()
+    this.#resumedMs = clock.nowMs()
+    this.#settlingSinceMs = clock.monotonicMs()
     this.#settleNotBeforeMs = deps.lacksAlerts ? Infinity : 0
   }
 
@@ -167,7 +165,7 @@ export class EmbeddedPeer implements Peer {
   /** Resolves when notifications may be sent. */
   get settled(): Promise<void> {
     // A group may be due before the next regular poll has noticed that settling must restart
-    if (this.#hasStalled() || this.#mustNotNotify || this.#hasUnseenHold) this.#poll()
+    if (this.#stalls.hasStalled(stallMs) || this.#mustNotNotify || this.#hasUnseenHold) this.#poll()
     return Promise.all([this.#settling?.promise, this.#deps.gossip.settled]).then(() => {})
   }
 
@@ -220,12 +218,6 @@ export class EmbeddedPeer implements Peer {
     return this.#lastHold !== this.#endedHold
   }
 
-  #hasStalled(forMs = stallMs): boolean {
-    const { clock } = this.#deps
-    const sincePollMs = Math.max(clock.nowMs() - this.#polledWallMs, clock.monotonicMs() - this.#polledMonotonicMs)
-    return sincePollMs > forMs
-  }
-
   #poll(): void {
     if (this.#timer === null) return
     const { clock } = this.#deps
@@ -233,15 +225,14 @@ export class EmbeddedPeer implements Peer {
     const hive = this.#hivePeer
     const nowMs = clock.monotonicMs()
 
-    const hasStalled = this.#hasStalled()
-    const wasFrozen = this.#hasStalled(freezeMs)
+    const hasStalled = this.#stalls.hasStalled(stallMs)
+    const wasFrozen = this.#stalls.hasStalled(freezeMs)
     if (wasFrozen) {
       this.#resumedMs = clock.nowMs()
       this.#confirmingUntilMs = nowMs + confirmationMsMax
     }
 
-    this.#polledWallMs = clock.nowMs()
-    this.#polledMonotonicMs = nowMs
+    this.#stalls.mark()
     this.#timer.cancel()
     this.#timer = clock.after(untilSecond(clock, pollEveryMs), () => this.#poll())
 
@@ -260,13 +251,14 @@ export class EmbeddedPeer implements Peer {
   /** Settling begins again after a stall, and when this node must not notify. */
   #restartSettlingIfNeeded(nowMs: number, hasStalled: boolean, wasFrozen: boolean): void {
     const hive = this.#hivePeer
-    const mayReconnect = Math.abs(this.#polledWallMs - this.#reconnectedWallMs) >= reconnectEveryMs
+    const wallMs = this.#deps.clock.nowMs()
+    const mayReconnect = Math.abs(wallMs - this.#reconnectedWallMs) >= reconnectEveryMs
     const hasSettled = this.#settling === null
     const mustSettle = (hasStalled && mayReconnect) || this.#mustNotNotify
     if (hasSettled && mustSettle) {
       this.#settling = Promise.withResolvers()
       this.#settlingSinceMs = nowMs
-      this.#reconnectedWallMs = this.#polledWallMs
+      this.#reconnectedWallMs = wallMs
       this.#unawaitedAddresses = hive !== null && !this.#mustNotNotify && !wasFrozen ? hive.addresses('down') : []
       hive?.reconnect()
     }

@@ -17,6 +17,7 @@ import { StateFile } from '../alerting/alertmanager/state-file.ts'
 import type { GossipedState } from '../alerting/alertmanager/state-options.ts'
 import type { Logger } from '../core/base/logger.ts'
 import { untilSecond, type Clock, type Timer } from '../core/ports/clock.ts'
+import { StallDetector } from '../core/ports/stall-detector.ts'
 import type { Disk } from '../core/ports/disk.ts'
 import type { RuleRecorder, RuleStore } from '../alerting/rules/environment.ts'
 import { RuleRecords } from '../alerting/rules/records.ts'
@@ -81,8 +82,7 @@ export class DurableRuleStore implements RuleStore, GossipedState {
   #timer: Timer | null = null
   /** `discovering` until the targets are known. */
   #state: 'discovering' | 'working' | 'ended' = 'discovering'
-  /** The last poll, by both clocks, because the monotonic one stops while a machine sleeps. */
-  #lastPoll = { wallMs: -Infinity, monotonicMs: -Infinity }
+  readonly #stalls: StallDetector
   /** Whether the node waited in a minority at the last poll. */
   #wasWaiting = false
   // The next five times are on the monotonic clock.
@@ -108,6 +108,7 @@ export class DurableRuleStore implements RuleStore, GossipedState {
   constructor(deps: RuleStoreDependencies) {
     const { clock, disk, hive, dataDirectory } = deps
     this.#deps = deps
+    this.#stalls = new StallDetector(clock)
     this.#path = `${dataDirectory}/rule-state/records`
     this.incidents = deps.incidents
     this.uptime = new Uptime(clock)
@@ -175,7 +176,8 @@ export class DurableRuleStore implements RuleStore, GossipedState {
   whenCurrent(): Promise<void> | undefined {
     // After a stall, an evaluation may be due before the next poll
     const isPolling = this.#timer !== null
-    if (isPolling && (this.#hasStalled() || this.#wasWaiting || this.#state === 'discovering')) this.#poll()
+    if (isPolling && (this.#stalls.hasStalledOrJumped(stallMs) || this.#wasWaiting || this.#state === 'discovering'))
+      this.#poll()
     return this.#exchanging
   }
 
@@ -187,7 +189,7 @@ export class DurableRuleStore implements RuleStore, GossipedState {
   /** If the wall clock passes a time again because it was set back: the end of that period. Otherwise null. */
   repeatedUntilMs(): number | null {
     // The clock may have been set since the last poll
-    if (this.#hasStalled() && this.isWorking) this.uptime.extend()
+    if (this.#stalls.hasStalledOrJumped(stallMs) && this.isWorking) this.uptime.extend()
 
     const nowMs = this.#deps.clock.nowMs()
     const [, untilMs = null] = this.uptime.repeated.find(([fromMs, toMs]) => nowMs >= fromMs && nowMs <= toMs) ?? []
@@ -342,19 +344,12 @@ export class DurableRuleStore implements RuleStore, GossipedState {
     this.#sharesUntilMs = nowMs + shareUptimeForMs
   }
 
-  #hasStalled(): boolean {
-    const { clock } = this.#deps
-    const wallChangeMs = Math.abs(clock.nowMs() - this.#lastPoll.wallMs)
-    const elapsedMs = clock.monotonicMs() - this.#lastPoll.monotonicMs
-    return Math.max(wallChangeMs, elapsedMs) > stallMs
-  }
-
   #poll(): void {
     const { clock, hasTargets } = this.#deps
-    const hasStalled = this.#hasStalled()
+    const hasStalled = this.#stalls.hasStalledOrJumped(stallMs)
     const wallMs = clock.nowMs()
     const monotonicMs = clock.monotonicMs()
-    this.#lastPoll = { wallMs, monotonicMs }
+    this.#stalls.mark()
     this.#timer?.cancel()
     this.#timer = clock.after(untilSecond(clock, pollEveryMs), () => this.#poll())
 

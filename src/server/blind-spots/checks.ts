@@ -38,6 +38,7 @@ import type { NodeId } from '../../core/model/ids.ts'
 import { labelPairs } from '../../core/model/labels.ts'
 import { equals } from '../../core/model/matcher.ts'
 import { untilMark, type Timer } from '../../core/ports/clock.ts'
+import { StallDetector } from '../../core/ports/stall-detector.ts'
 import type { QueryService } from '../../storage/query/query-service.ts'
 import { lastSampleReads, selectorReads } from '../../storage/query/selector-reads.ts'
 import { shardsQueryable } from '../../storage/query/shards-queryable.ts'
@@ -95,8 +96,7 @@ export class BlindSpotChecks {
   readonly #tickMs: number
   #timer: Timer | null = null
   #tickCount = 0
-  /** The wall time of the last tick. */
-  #lastTickMs = 0
+  readonly #stalls: StallDetector
   // The next three times are on the monotonic clock.
   #startedMs = 0
   #lastSweepMs = 0
@@ -108,6 +108,7 @@ export class BlindSpotChecks {
 
   constructor(context: RoleContext, parts: CheckedParts) {
     this.#context = context
+    this.#stalls = new StallDetector(context.ports.clock)
     this.#parts = parts
     const { settings, storage, ports } = context
     const { records, ruleStore } = parts
@@ -168,7 +169,7 @@ export class BlindSpotChecks {
     this.#startedMs = startMs
     this.#lastSweepMs = startMs
     this.#lastDisturbedMs = startMs
-    this.#lastTickMs = clock.nowMs()
+    this.#stalls.mark()
     this.#tickLater()
   }
 
@@ -269,8 +270,8 @@ export class BlindSpotChecks {
     const { settings, ports } = this.#context
     const nowMs = Math.floor(ports.clock.nowMs())
     const monotonicMs = ports.clock.monotonicMs()
-    const isLate = Math.abs(nowMs - this.#lastTickMs) > this.#tickMs + lateMsMax
-    this.#lastTickMs = nowMs
+    const isLate = this.#stalls.hasStalledOrJumped(this.#tickMs + lateMsMax)
+    this.#stalls.mark()
 
     // The checks read the storage, so samples that only the rules have in memory do not count
     const isCollectingSamples = this.#parts.ruleStore.isWorking && this.#context.storage.appender.health.fault === null
