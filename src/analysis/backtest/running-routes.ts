@@ -1,7 +1,6 @@
 // Reads the routing of a running Alertmanager. Of its receivers only names and `send_resolved` are read, so that it may
 // be of any version.
 import { routingOutline } from '../../alerting/alertmanager/routing/outline.ts'
-import { decodeJsonText } from '../../core/base/text-file.ts'
 import { parseAlertmanagerConfig } from '../../config/alertmanager/alertmanager-config.ts'
 import type { HttpClient, HttpRequest } from '../../core/ports/http.ts'
 import type { Routing } from './notification-replay.ts'
@@ -16,7 +15,7 @@ export async function runningRoutes(
 ): Promise<Pick<Routing, 'config' | 'receivers'>> {
   const { status, body } = await client.request({ ...options, method: 'GET', url, bodyBytesMax: statusBytesMax })
   if (status !== 200) throw new Error(`it responds with status ${status}`)
-  const { receivers, ...sections } = parseOutline(decodeJsonText(body))
+  const { receivers, ...sections } = parseOutline(new TextDecoder().decode(body))
 
   // Parse the routes with receivers that have only a name. JSON is valid YAML.
   const text = JSON.stringify({ ...sections, receivers: receivers.map(({ name }) => ({ name })) })

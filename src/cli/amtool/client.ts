@@ -4,7 +4,6 @@ import { utf8Bytes } from '../../core/base/bytes.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import { onFirstUse } from '../../core/base/first-use.ts'
 import { fail, list, object, text, type Shape } from '../../core/base/shape.ts'
-import { decodeJsonText } from '../../core/base/text-file.ts'
 import type { Http } from '../../core/ports/http.ts'
 import { serverOf } from '../tool/api-client.ts'
 import type { CheckIo } from '../tool/check/io.ts'
@@ -130,7 +129,7 @@ export function connect(server: Server, http: Http, io: Pick<CheckIo, 'readFile'
       io.printError(`${method} ${withoutCredentials(url)}: ${response.status}, ${response.body.length} bytes, ${took}`)
     }
 
-    const content = decodeJsonText(response.body)
+    const content = new TextDecoder().decode(response.body)
     if (response.status >= 300)
       throw new Refusal(
         response.status,

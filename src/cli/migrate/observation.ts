@@ -4,7 +4,6 @@
 import type { RulesData, TargetsData } from '../../../protocols/http/prometheus-responses.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import { largest } from '../../core/base/extremes.ts'
-import { decodeJsonText } from '../../core/base/text-file.ts'
 import { parseDuration } from '../../core/model/duration.ts'
 import { labelsFromObject, printLabels } from '../../core/model/labels.ts'
 import type { Host } from '../../core/ports/host.ts'
@@ -27,7 +26,7 @@ const scrapeMarginMs = 5_000
 export async function getText(host: Host, service: OldService, path: string, query: Query = {}): Promise<string> {
   const client = new ApiClient({ ...service, headers: {} }, host.http, nodeConfigFiles)
   try {
-    return decodeJsonText(await client.download(path, query))
+    return new TextDecoder().decode(await client.download(path, query))
   } catch (thrown) {
     throw new PromhiveError('UNAVAILABLE', `cannot read ${service.url}${path}: ${messageOf(thrown)}`, {}, thrown)
   } finally {

@@ -4,6 +4,7 @@
 import { readFileSync } from 'node:fs'
 import { Command, CommanderError, InvalidArgumentError, Option } from 'commander'
 import { messageOf } from '../../core/base/errors.ts'
+import { decodeText } from '../../core/base/text-file.ts'
 import { smallest } from '../../core/base/extremes.ts'
 import { liveHive, shrink, type HiveLife } from '../../simulation/hive-life.ts'
 import { liveManagedHive } from '../../simulation/managed/managed-life.ts'
@@ -46,7 +47,7 @@ function readPositiveNumber(text: string): number {
 
 function readScriptFile(path: string): Options['script'] {
   try {
-    return { path, scripts: parseScripts(readFileSync(path, 'utf8').replace(/^\uFEFF/, '')) }
+    return { path, scripts: parseScripts(decodeText(readFileSync(path))) }
   } catch (thrown) {
     throw new InvalidArgumentError(messageOf(thrown))
   }

@@ -17,7 +17,6 @@ import {
 import type { RulesData, RuntimeInfoData } from '../../../protocols/http/prometheus-responses.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import { largest } from '../../core/base/extremes.ts'
-import { decodeJsonText } from '../../core/base/text-file.ts'
 import { pausedTargetAnnotation } from '../../core/model/alerts/paused-target.ts'
 import { redactUrl } from '../../core/model/net/url.ts'
 import { ApiClient } from '../tool/api-client.ts'
@@ -128,7 +127,7 @@ async function withCurrentAnnotations(
 /** Null for a release before 0.10, which has no such list. */
 async function fetchBlindSpots(client: ApiClient): Promise<BlindSpotsResponse | null> {
   try {
-    return JSON.parse(decodeJsonText(await client.download(blindSpotsPath, {}))) as BlindSpotsResponse
+    return JSON.parse(new TextDecoder().decode(await client.download(blindSpotsPath, {}))) as BlindSpotsResponse
   } catch (thrown) {
     if (thrown instanceof PromhiveError && thrown.detail['httpStatus'] === 404) return null
     throw thrown

@@ -2,7 +2,6 @@
 import { unescape } from 'node:querystring'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import { utf8Bytes } from '../../core/base/bytes.ts'
-import { decodeJsonText } from '../../core/base/text-file.ts'
 import { parseRfc3339 } from '../../web/api/prometheus/time-text.ts'
 import { parseHttpClientConfig } from '../../config/http-client-file.ts'
 import { printProblem } from '../../core/schema/problem.ts'
@@ -113,7 +112,7 @@ function failureKindOf(status: number): string {
 
 /** Throws if the response is an error. */
 function decodeResponse(response: HttpResponse): ApiResponse {
-  const text = decodeJsonText(response.body)
+  const text = new TextDecoder().decode(response.body)
   let json: {
     status?: unknown
     data?: unknown

@@ -4,7 +4,6 @@ import { seriesOf } from '../../../protocols/remote/from-exposition.ts'
 import { encodeWriteV1, encodeWriteV2 } from '../../../protocols/remote/write-encode.ts'
 import { doubledWaitMs } from '../../core/base/back-off.ts'
 import { messageOf } from '../../core/base/errors.ts'
-import { decodeJsonText } from '../../core/base/text-file.ts'
 import type { Http, HttpClient, HttpResponse } from '../../core/ports/http.ts'
 import { statusText } from '../../ingest/scrape/status-text.ts'
 import { serverOf } from './api-client.ts'
@@ -138,7 +137,7 @@ async function sendWithRetries(
     if (status >= 200 && status <= 299) return checkConfirmation(response, protocol.version)
     const isTemporary = status === 429 || status >= 500
     if (!isTemporary || !mayRetry)
-      throw new Error(`server returned HTTP status ${statusText(status)}: ${decodeJsonText(response.body)}`)
+      throw new Error(`server returned HTTP status ${statusText(status)}: ${new TextDecoder().decode(response.body)}`)
 
     // A header that is missing, or is not a number, adds no wait
     const retryAfterSeconds = Number(response.headers['retry-after']) || 0

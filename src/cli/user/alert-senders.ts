@@ -4,7 +4,6 @@ import { decodeFrame, framesIn } from '../../../protocols/bus/incident-records.t
 import { incidentsFile } from '../../../protocols/http/backup-responses.ts'
 import { incidentsPath, type IncidentList } from '../../../protocols/http/incidents.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
-import { decodeJsonText } from '../../core/base/text-file.ts'
 import { labelValue } from '../../core/model/labels.ts'
 import { isLoopback } from '../../core/model/net/address.ts'
 import { oneLine } from '../tool/terminal-text.ts'
@@ -40,7 +39,7 @@ async function postedAlertNames(installation: Installation, servesTls: boolean):
     const response = await getWithoutLogin(`${incidentsPath}?${parameters.toString()}`, installation, servesTls)
     if (response?.status !== 200) return null
 
-    const { incidents, next } = (JSON.parse(decodeJsonText(response.body)) as { data: IncidentList }).data
+    const { incidents, next } = (JSON.parse(new TextDecoder().decode(response.body)) as { data: IncidentList }).data
     const names = incidents.filter(({ source }) => source === 'posted').map(({ labels }) => labels['alertname'] ?? '')
     if (names.length > 0 || next === null) return [...new Set(names)]
     parameters.set('after', next)

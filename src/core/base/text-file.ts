@@ -41,10 +41,11 @@ export function encodeTextLike(original: Uint8Array | null, text: string): Uint8
   return Buffer.from(hasUtf8Mark ? marked : text)
 }
 
-/** Decodes JSON. Like Go, replaces each invalid byte by U+FFFD. */
-export function decodeJsonText(bytes: Uint8Array): string {
-  const utf16Text = decodeUtf16(bytes)
-  if (utf16Text !== null) return utf16Text
+/** Decodes a file with JSON. */
+export const decodeJsonText = (bytes: Uint8Array): string => decodeUtf16(bytes) ?? decodeUtf8LikeGo(bytes)
+
+/** Replaces each invalid byte by U+FFFD. TextDecoder gives fewer of them, and so other labels than Prometheus has. */
+export function decodeUtf8LikeGo(bytes: Uint8Array): string {
   try {
     return utf8.decode(bytes)
   } catch {

@@ -15,7 +15,6 @@ import { groupData } from '../../web/api/prometheus/rule-routes.ts'
 import { requiredParameter, targetData } from '../../web/api/prometheus/target-routes.ts'
 import { timeText } from '../../web/api/prometheus/time-text.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
-import { decodeJsonText } from '../../core/base/text-file.ts'
 import { labelsToObject, quote } from '../../core/model/labels.ts'
 import { rulesBackend, targetsBackend, type ControlDependencies } from '../prometheus/control-backend.ts'
 import type { RequestAll } from '../../replication/peers/request-everyone.ts'
@@ -160,7 +159,7 @@ function parseParameters(body: Uint8Array, allowedNames: readonly string[]): For
 
   let parsed: unknown
   try {
-    parsed = JSON.parse(decodeJsonText(body).trim() || '{}')
+    parsed = JSON.parse(new TextDecoder().decode(body).trim() || '{}')
   } catch (thrown) {
     throw badRequest(`the request is not JSON: ${messageOf(thrown)}`)
   }

@@ -2,7 +2,6 @@
 // A direct request would prove little, because the exporter has its own trusted certificates, IP version and accepted
 // statuses.
 import { messageOf } from '../../core/base/errors.ts'
-import { decodeJsonText } from '../../core/base/text-file.ts'
 import type { ScrapeJob } from '../../config/scrape-config.ts'
 import type { Http } from '../../core/ports/http.ts'
 import { defaultBlackboxAddress } from './jobs.ts'
@@ -32,7 +31,7 @@ export async function checkSite(site: string, { options }: ScrapeJob, http: Http
       timeoutMs: timeoutMs + timeoutMarginMs,
       bodyBytesMax: 1 << 20,
     })
-    const text = decodeJsonText(body)
+    const text = new TextDecoder().decode(body)
     if (/^probe_success /m.test(text)) return summarizeProbe(text)
     const excerpt = JSON.stringify(text.trim().slice(0, quotedCharactersMax))
     return { isUp: false, detail: `${exporter} has made no probe: HTTP status ${status}, ${excerpt}` }

@@ -1,6 +1,5 @@
 // Recognizes an exporter by its metrics, not by its port.
 import { messageOf } from '../../core/base/errors.ts'
-import { decodeJsonText } from '../../core/base/text-file.ts'
 import { defaultHttpClientOptions } from '../../core/model/http-options.ts'
 import type { Http } from '../../core/ports/http.ts'
 
@@ -82,7 +81,7 @@ export async function identifyExporter(
     if (status !== 200) return { problem: `${url.href} responds with HTTP status ${status}` }
 
     // The added line end lets the searches for a line's start match the first line too
-    const text = `\n${decodeJsonText(body)}`
+    const text = `\n${new TextDecoder().decode(body)}`
     if (text.trimStart().startsWith('<')) return { problem: `${url.href} serves a web page, not metrics` }
 
     const knownExporter = knownExporters.find(({ prefix }) => text.includes(`\n${prefix}`))

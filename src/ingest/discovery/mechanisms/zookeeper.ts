@@ -8,7 +8,7 @@
 //
 // A node here is an entry of ZooKeeper's tree, with a path and data.
 import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
-import { decodeJsonText, parseJsonText } from '../../../core/base/text-file.ts'
+import { decodeUtf8LikeGo, parseJsonText } from '../../../core/base/text-file.ts'
 import { address, alwaysPrinted, duration, field, list, text, type Report } from '../../../core/schema/schema.ts'
 import type { Labels } from '../../../core/model/labels.ts'
 import type { TargetGroup } from '../../../core/model/target-group.ts'
@@ -118,7 +118,7 @@ function zookeeperDiscovery(
         return wasMember ? [{ source, targets: [], labels: [] }] : []
       }
       try {
-        const member = new Fields(parseJsonText(decodeJsonText(data)))
+        const member = new Fields(parseJsonText(decodeUtf8LikeGo(data)))
         const target = toTarget(member, source)
         memberPaths.add(source)
         trouble(source, null)

@@ -1,7 +1,7 @@
 // Reads JSON bodies of requests with a limit for their size, and checks their members.
 import { messageOf } from '../../../core/base/errors.ts'
 import { limits } from '../../../core/base/limits.ts'
-import { decodeJsonText } from '../../../core/base/text-file.ts'
+import { decodeUtf8LikeGo } from '../../../core/base/text-file.ts'
 import { parsingCosts } from '../../../core/base/memory/text-cost.ts'
 import { compareText, type Labels } from '../../../core/model/labels.ts'
 import { parseMoment, type Moment } from '../../../core/model/moment.ts'
@@ -30,7 +30,7 @@ export async function readJson(request: BodySource, bodyName: string): Promise<u
     if (body.bytes.length === 0) throw missingValue(bodyName)
     // Reserves the memory that the parsed value will take, and may wait for it
     await request.memory.acquireParsed(body.bytes, parsingCosts.alerts)
-    return JSON.parse(decodeJsonText(body.bytes))
+    return JSON.parse(decodeUtf8LikeGo(body.bytes))
   } catch (thrown) {
     if (thrown instanceof RequestProblem || thrown instanceof MemoryRefusal) throw thrown
     throw new RequestProblem(400, `parsing ${bodyName} body from "" failed, because ${messageOf(thrown)}`)
