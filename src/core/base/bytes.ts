@@ -16,19 +16,7 @@ export function utf8Text(bytes: Uint8Array): string {
 
 /** Length in UTF-8, in bytes. */
 export function utf8Length(text: string): number {
-  // Starts with one byte for each UTF-16 code unit, and adds the further bytes of those that are not ASCII
-  let bytes = text.length
-  for (let i = 0; i < text.length; i++) {
-    const unit = text.charCodeAt(i)
-    if (unit < 0x80) continue
-    if (unit < 0x800) bytes += 1
-    else if (unit >= 0xd800 && unit <= 0xdbff && i + 1 < text.length && (text.charCodeAt(i + 1) & 0xfc00) === 0xdc00) {
-      // A high and a low surrogate are one character, which takes four bytes
-      bytes += 2
-      i++
-    } else bytes += 2
-  }
-  return bytes
+  return Buffer.byteLength(text)
 }
 
 export function base64(bytes: Uint8Array): string {
