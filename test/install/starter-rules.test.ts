@@ -70,6 +70,7 @@ const outage = {
   promhive_stays_pending: '',
   promhive_graph: 'probe_success == 0',
   promhive_target_down: 'true',
+  promhive_responds: '',
 }
 const otherAnnotations = {
   ProbeFailed: { ...outage, promhive_check_selectors: 'false', promhive_partial_data: 'false' },

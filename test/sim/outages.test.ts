@@ -200,3 +200,26 @@ describe('targets behind a router', () => {
     expect(await network.messages(8, both)).toEqual([nasAlone, ...others])
   })
 })
+
+describe('with the built-in rule, a target that fails again while it starts', () => {
+  /** Returns the statuses of the messages after an outage of all targets. */
+  async function recovery(targets: Targets, name: string, failsForMinutes: number): Promise<string[]> {
+    const network = await started(targets, { isBuiltIn: true })
+    expect(await network.messages(7, Object.keys(targets))).toHaveLength(1)
+    await network.messages(0.75, [])
+    await network.messages(failsForMinutes, [name])
+    await network.messages(6, [])
+    return network.bodies.slice(1).flatMap(({ alerts }) => alerts.map(({ status }) => status))
+  }
+
+  it.each([
+    ['nas', pair()],
+    ['db', db],
+  ])('does not page once it is well: %s', async (name, targets) => {
+    expect(await recovery(targets, name, 0.25)).toEqual(['resolved'])
+  })
+
+  it('pages if it goes on failing', async () => {
+    expect(await recovery(pair(), 'nas', 3)).toContain('firing')
+  })
+})

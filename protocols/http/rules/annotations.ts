@@ -9,6 +9,8 @@ export const ruleAnnotations = {
   graph: 'promhive_graph',
   /** With `true`, alerts begin even while some series cannot be read, because these would only add details. */
   partialData: 'promhive_partial_data',
+  /** A template that gives `true` while a target responds again, although the expression still has its alert. */
+  responds: 'promhive_responds',
 } as const
 
 export const ruleAnnotationNames: ReadonlySet<string> = new Set(['promhive_for', ...Object.values(ruleAnnotations)])

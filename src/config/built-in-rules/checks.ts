@@ -22,6 +22,7 @@ import {
   windowMsOf,
   withCause,
   withHistory,
+  withNewestSample,
   withoutJoinedLabels,
   withSettings,
   type Signal,
@@ -35,7 +36,7 @@ const onlyChecks = `and on (job, instance) ${checkMetrics.info}`
 
 function withDetails(expr: string, signal: Signal, settings: RuleSettings, fallbackCause = ''): string {
   const explained = withCause(expr, signal.selector, checkMetrics.cause, fallbackCause)
-  return withSettings(withHistory(explained, signal, settings), signal.selector)
+  return withNewestSample(withSettings(withHistory(explained, signal, settings), signal.selector), signal.selector)
 }
 
 // A blackbox exporter reports no cause, but its metrics show some. After a success, those of the last failures count
@@ -76,7 +77,7 @@ function probeFailed(settings: RuleSettings): BuiltInRule {
   return {
     name: 'ProbeFailed',
     group: 'sites',
-    expr: withSettings(withHistory(`(${failed})`, success, settings), successMetric),
+    expr: withNewestSample(withSettings(withHistory(`(${failed})`, success, settings), successMetric), successMetric),
     precondition: `${mayBeFailing(success, settings)} ${onlyOthers}`,
     ...outageRule(success, settings, annotations),
     summary: '{{ $labels.instance }} is down: its {{ $labels.job }} probe fails',

@@ -15,6 +15,7 @@ import {
   targetIsDown,
   withCause,
   withHistory,
+  withNewestSample,
   withSettings,
   type Signal,
 } from './outage.ts'
@@ -152,11 +153,12 @@ function serviceDown(job: string, upMetric: string, settings: RuleSettings): Bui
 export function serviceRules(settings: RuleSettings): BuiltInRule[] {
   const up: Signal = { selector: 'up', failure: 0 }
   const failed = `(up{job!="${sitesJob}"} and ${failing(up, settings)})`
+  const explained = withCause(failed, 'up', targetMetrics.cause)
   return [
     {
       name: 'TargetDown',
       group: 'services',
-      expr: withSettings(withHistory(withCause(failed, 'up', targetMetrics.cause), up, settings), 'up'),
+      expr: withNewestSample(withSettings(withHistory(explained, up, settings), 'up'), 'up'),
       precondition: mayBeFailing(up, settings),
       ...outageRule(up, settings, targetIsDown),
       summary:

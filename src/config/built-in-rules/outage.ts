@@ -18,8 +18,16 @@ import { printDuration } from '../../core/model/duration.ts'
 import { infoLabels, severityTemplate, targetMetrics, thresholdLabel } from '../../core/model/targets/target-series.ts'
 import { defaultDownAfterMs, type BuiltInRule, type RuleSettings } from './rule.ts'
 
-/** Marks a rule whose alerts mean that the target with their `job` and `instance` is down. */
-export const targetIsDown = { [targetDownAnnotation]: 'true' } as const
+const newestSampleLabel = 'promhive_newest_sample'
+
+/**
+ * Marks a rule whose alerts mean that the target with their `job` and `instance` is down. Its expression must come from
+ * `withNewestSample`.
+ */
+export const targetIsDown = {
+  [targetDownAnnotation]: 'true',
+  [ruleAnnotations.responds]: `{{ if eq $labels.${newestSampleLabel} "1" }}true{{ end }}`,
+} as const
 
 /** The cause, as the expressions join it. A target may have a label `cause` of its own, which its alerts must keep. */
 export const causeLabel = 'promhive_cause'
@@ -145,6 +153,12 @@ export function withSettings(expr: string, selector: string, { hasOwnLabels = fa
   return `${expr}\n+ ${matching} group_left (${settings}) 0 * ${partners}`
 }
 
+/** Likewise, adds the present value of `selector` as a label, because `failing` also has a result after a success. */
+export function withNewestSample(expr: string, selector: string): string {
+  const partners = `count_values by (job, instance) ("${newestSampleLabel}", min by (job, instance) (${selector}))`
+  return `${expr}\n+ on (job, instance) group_left (${newestSampleLabel}) 0 * ${partners}`
+}
+
 /**
  * Keeps the elements of `expr` that are above their target's threshold, and adds `thresholdLabel`.
  * @param defaults thresholds by `job` and `instance` for the other targets.
@@ -160,7 +174,7 @@ export const causeText = `{{ with $labels.${causeLabel} }}: {{ . }}{{ end }}`
 
 /** Rule labels that remove the joined ones from the alert. Otherwise a new cause or setting would make a new alert. */
 export const withoutJoinedLabels: Readonly<Record<string, string>> = Object.fromEntries(
-  [...joinedLabels, ...Object.values(infoLabels)].map((name) => [name, '']),
+  [...joinedLabels, newestSampleLabel, ...Object.values(infoLabels)].map((name) => [name, '']),
 )
 
 /** A template for the target's longest time between two results if that exceeds `ms`, or else for `otherwise`. */

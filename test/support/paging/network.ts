@@ -1,6 +1,9 @@
 // Machines and routers in virtual time, watched by a server or a hive with the timing of `promhive init`.
 import { onTestFinished } from 'vitest'
+import { parse } from 'yaml'
 import { acknowledgementDraft } from '../../../src/alerting/alertmanager/muting/acknowledgements.ts'
+import { serviceRules } from '../../../src/config/built-in-rules/machines.ts'
+import { ruleFileText } from '../../../src/config/built-in-rules/rule-file.ts'
 import { labelValue } from '../../../src/core/model/labels.ts'
 import { alertmanagerConfigurationOf, configurationOf } from '../../../src/simulation/configuration.ts'
 import { Site } from './site.ts'
@@ -15,6 +18,8 @@ export type NetworkOptions = {
   alertmanager?: object
   /** False for the rules of release 0.11. */
   marksRules?: boolean
+  /** The built-in `TargetDown` watches all targets, in place of two simple rules. */
+  isBuiltIn?: boolean
 }
 
 /** The job `site` has a rule in another group, which a hive may evaluate on another node. */
@@ -36,6 +41,11 @@ const downRule = (alert: string, matcher: string, isMarked: boolean) => ({
   ],
 })
 
+function builtInGroups() {
+  const rules = serviceRules({ downAfterMs: 300_000, diskPercent: 90, scrapeIntervalMs: 15_000, jobs: new Set() })
+  return parse(ruleFileText(rules.filter(({ name }) => name === 'TargetDown'))).groups
+}
+
 export class Network {
   readonly site: Site
   /** The names of the targets that fail. */
@@ -43,10 +53,12 @@ export class Network {
   /** The bodies of all notifications. */
   readonly bodies = []
   readonly #isHive: boolean
+  readonly #isBuiltIn: boolean
   readonly #configurations = []
   #bodiesSeen = 0
 
-  constructor(targets: Targets, { isHive = false, route, alertmanager, marksRules = true }: NetworkOptions = {}) {
+  constructor(targets: Targets, options: NetworkOptions = {}) {
+    const { isHive = false, route, alertmanager, marksRules = true, isBuiltIn = false } = options
     const timing = { group_wait: '10s', group_interval: '45s', repeat_interval: '12h' }
     const text = JSON.stringify({
       route: { receiver: 'team', group_by: ['alertname'], ...timing, ...route },
@@ -55,6 +67,7 @@ export class Network {
     })
     const flags = ['--web.external-url=http://promhive', '--cluster.listen-address=']
     this.#isHive = isHive
+    this.#isBuiltIn = isBuiltIn
     this.site = new Site({
       isHive,
       hosts: {},
@@ -87,7 +100,7 @@ export class Network {
     })
     const rules = [downRule('TargetDown', 'job!="site"', marksRules), downRule('SiteDown', 'job="site"', marksRules)]
     const files = {
-      '/rules.yml': JSON.stringify({ groups: rules }),
+      '/rules.yml': JSON.stringify({ groups: this.#isBuiltIn ? builtInGroups() : rules }),
       '/prometheus.yml': JSON.stringify({
         global: { scrape_interval: '15s', evaluation_interval: '15s' },
         rule_files: ['/rules.yml'],

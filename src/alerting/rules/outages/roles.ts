@@ -1,13 +1,16 @@
 // Decides the role of each firing alert in an outage: which alerts explain it, and what it stands for.
+import { ruleAnnotations } from '../../../../protocols/http/rules/annotations.ts'
 import { largest } from '../../../core/base/extremes.ts'
 import { pushTo } from '../../../core/base/multi-map.ts'
 import { parentWaitMsMax, type OutageRole, type Parent } from '../../../core/model/alerts/outage.ts'
+import { labelValue } from '../../../core/model/labels.ts'
 import { lagMs, Parents, type Failure } from './parents.ts'
 import { describeAffected } from './texts.ts'
 import type { Topology } from './topology.ts'
 
-/** Whether an alert fires only because of `keep_firing_for`. */
-const isRecovering = ({ alert }: Failure): boolean => alert.keepFiringSinceMs !== null
+/** Whether an alert fires only because of earlier failures: by `keep_firing_for`, or by a range in its expression. */
+const isRecovering = ({ alert }: Failure): boolean =>
+  alert.keepFiringSinceMs !== null || labelValue(alert.annotations, ruleAnnotations.responds) === 'true'
 
 export class OutageRoles {
   readonly #parents: Parents
