@@ -223,3 +223,25 @@ describe('with the built-in rule, a target that fails again while it starts', ()
     expect(await recovery(pair(), 'nas', 3)).toContain('firing')
   })
 })
+
+describe('with the built-in rule, an acknowledged router that loses every fourth request', () => {
+  async function summaries(isStillDown: (step: number) => boolean): Promise<string[]> {
+    const network = await started(office, { isBuiltIn: true })
+    expect(await network.messages(7, inOffice)).toHaveLength(1)
+    await network.acknowledge('router')
+    const messages: string[] = []
+    for (let step = 0; step < 24; step++) {
+      const down = [...(step % 4 === 0 ? ['router'] : []), ...(isStillDown(step) ? onDb : [])]
+      messages.push(...(await network.messages(0.25, down)))
+    }
+    return messages
+  }
+
+  it('does not hide a machine that stays down', async () => {
+    expect(await summaries(() => true)).toEqual([expect.stringMatching(/^db is down.* node, postgres, site$/)])
+  })
+
+  it('covers a machine that loses other requests', async () => {
+    expect(await summaries((step) => step % 2 === 1)).toEqual([])
+  })
+})

@@ -125,4 +125,5 @@ function groupsWithDownRules({ groups }: RuleManagerOptions): RuleGroup[] {
 }
 
 /** A text that changes with everything that Alertmanagers must learn at once. */
-const fingerprintOf = (role: OutageRole | undefined): string => JSON.stringify({ ...role, decidedAtMs: 0 })
+const fingerprintOf = (role: OutageRole | undefined): string =>
+  JSON.stringify({ ...role, decidedAtMs: 0, parentsRespondedMs: undefined })

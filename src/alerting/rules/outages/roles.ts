@@ -25,10 +25,36 @@ export class OutageRoles {
   /**
    * The role of a firing alert after the evaluation at `slotMs`.
    *
+   * The alert of a parent that fails now and then never ends. It must not hide a target that stays down, so a parent
+   * that has responded for a while without that target no longer explains it. Neither do the parents beyond.
+   */
+  of(failure: Failure, slotMs: number): OutageRole {
+    const role = this.#roleWithRecovery(failure, slotMs)
+    if (isRecovering(failure)) return { ...role, parentsRespondedMs: {} }
+
+    const parents = this.#parents.of(failure)
+    const before = failure.alert.outage?.parentsRespondedMs
+    const respondedMs = (parent: Failure): number =>
+      (before?.[parent.key] ?? 0) + (isRecovering(parent) ? failure.evaluationMs : 0)
+    // Twice the lag takes several results of both, which a link that merely loses packets rarely gives to only one
+    const lastReachable = parents.findLast(
+      (parent) => respondedMs(parent) >= 2 * Math.max(lagMs(parent), lagMs(failure)),
+    )
+    const keptFrom = role.parents.findIndex(({ key }) => key === lastReachable?.key) + 1
+    return {
+      ...role,
+      parents: role.parents.slice(keptFrom),
+      parentsRespondedMs: Object.fromEntries(
+        parents.map((parent) => [parent.key, respondedMs(parent)] as const).filter(([, ms]) => ms > 0),
+      ),
+    }
+  }
+
+  /**
    * The alerts of an outage do not end at the same moment. So an alert keeps its role while it is recovering, and until
    * its target has had the time to recover after the others have ended. Otherwise the last ones would page.
    */
-  of(failure: Failure, slotMs: number): OutageRole {
+  #roleWithRecovery(failure: Failure, slotMs: number): OutageRole {
     const current = this.#currentRole(failure, slotMs)
     const before = failure.alert.outage
     if (before === undefined) return current

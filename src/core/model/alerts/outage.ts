@@ -35,6 +35,8 @@ export type OutageRole = Dependency &
     affected: Readonly<{ line: string; list: string }> | null
     /** The last evaluation at which all its parents were active, and its machine was dead if it stands for one. */
     decidedAtMs: number
+    /** By the key of a parent: for how long in all it has responded since this alert's target last did. */
+    parentsRespondedMs?: Readonly<Record<string, number>>
   }>
 
 export function dependencyOf({ parents, waitUntilMs, aloneSinceMs }: OutageRole): Dependency {
