@@ -21,7 +21,7 @@ export const settingsByKind: Readonly<Record<AddedKind, readonly SettingName[]>>
   tls: ofChecks,
   ping: ofChecks,
   // Nothing is contacted, and the grace says how long to wait
-  cron: ['severity', 'behind'],
+  cron: ['severity'],
 }
 
 export const severities = ['critical', 'warning', 'info'] as const

@@ -4,6 +4,7 @@ import type { Alert } from '../../../../protocols/bus/rule-records.ts'
 import type { OutageRole } from '../../../core/model/alerts/outage.ts'
 import { compareText, labelValue, withLabel, type Labels } from '../../../core/model/labels.ts'
 import type { Failure, Parents } from './parents.ts'
+import { hostOf } from './topology.ts'
 
 const namesInLineMax = 6
 const namesInListMax = 50
@@ -23,7 +24,11 @@ export function describeAffected(
   const namesBehind = behind.map((other) => parents.machineOutageOf(other)?.machine.name ?? instanceOf(other))
   const names = [...new Set([...namesOnMachine.sort(compareText), ...namesBehind.sort(compareText)])]
   const items = [onMachine, behind].flatMap((failures) => failures.map(listItem).sort(compareText))
-  return { line: shortened(names, namesInLineMax).join(', '), list: shortened(items, namesInListMax).join('\n') }
+  return {
+    line: shortened(names, namesInLineMax).join(', '),
+    list: shortened(items, namesInListMax).join('\n'),
+    ...(hostOf(failure.target) === '' && { isOnOwnMachine: true }),
+  }
 }
 
 /** The annotations that users see. */
@@ -34,7 +39,7 @@ export function annotationsWithOutage({ labels, annotations, outage }: Alert): L
   const ownSummary = labelValue(annotations, 'summary') || `${labelValue(labels, 'instance')} is down`
   // The summaries of the built-in rules end with the cause
   const cause = / is down(: .*)/.exec(ownSummary)?.[1] ?? ''
-  const headline = machine === '' ? ownSummary : `${machine} is down${cause}`
+  const headline = machine === '' || affected.isOnOwnMachine ? ownSummary : `${machine} is down${cause}`
   const summary = `${headline.replace(/\.$/, '')}. This affects ${affected.line}`
   const description = `${labelValue(annotations, 'description')}\n\nAffected:\n${affected.list}`.trimStart()
   return withLabel(withLabel(annotations, 'summary', summary), 'description', description)

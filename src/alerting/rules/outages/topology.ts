@@ -93,7 +93,7 @@ export class Topology {
 const hostCache = new WeakMap<KnownTarget, string>()
 
 /** The host that a target reports on; '' for the server's own machine, which is evidently alive. */
-function hostOf(target: KnownTarget): string {
+export function hostOf(target: KnownTarget): string {
   return hostCache.getOrInsertComputed(target, ({ url }) => {
     // An exporter that probes other hosts, such as the blackbox exporter, gets them in this parameter
     const probed = URL.parse(url)?.searchParams.get('target') ?? url

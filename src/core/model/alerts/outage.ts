@@ -32,7 +32,7 @@ export type OutageRole = Dependency &
     /** The dead machine for which the alert stands; '' if there is none. */
     machine: string
     /** What the alert stands for, in a line and as a list; null if it stands only for itself. */
-    affected: Readonly<{ line: string; list: string }> | null
+    affected: Readonly<{ line: string; list: string; isOnOwnMachine?: true }> | null
     /** The last evaluation at which all its parents were active, and its machine was dead if it stands for one. */
     decidedAtMs: number
     /** By the key of a parent: for how long in all it has responded since this alert's target last did. */

@@ -102,3 +102,10 @@ it.each([
   nodes[0].own.take([alert('a', parentsOfA), alert('b', ['a'])])
   expect(await pagesWithin(70)).toEqual([count])
 })
+
+it("does not call the server's own machine down", () => {
+  const exportersAt = (host: string) =>
+    [9100, 9187].map((port) => target(`vm:${port}`, { machine: 'vm' }, {}, `http://${host}:${port}/metrics`))
+  expect(summaries(exportersAt('192.0.2.1'))).toEqual(['vm is down. This affects node'])
+  expect(summaries(exportersAt('127.0.0.1'))).toEqual([expect.stringMatching(/^vm:\d+\. This affects node$/)])
+})
