@@ -9,7 +9,7 @@ import { Exporter } from '../support/exporter.ts'
 import { variants } from '../support/long-tests.ts'
 import { natsMissing, startNats } from '../support/nats/server.ts'
 import { freePort, temporaryDirectory, until } from '../support/processes.ts'
-import { launcherOf, releases } from '../support/releases.ts'
+import { releases, requiredLauncherOf } from '../support/releases.ts'
 import { program } from '../support/server.ts'
 
 const { path, remove } = temporaryDirectory()
@@ -74,7 +74,7 @@ describe.each(variants(releases.slice(releases.indexOf('08f755e0')).reverse()))(
   { timeout: 600_000 },
   (commit) => {
     it.for(variants(shapes))('$name', async ({ size, signal }, { skip }) => {
-      const launcher = launcherOf(commit, path) || skip('this checkout lacks the release')
+      const launcher = requiredLauncherOf(commit, path)
       skip(size > 1 && natsMissing !== '', natsMissing)
       const broken = new Set()
       const exporter = await Exporter.text(() =>

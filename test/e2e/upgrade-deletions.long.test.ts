@@ -6,18 +6,17 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest'
 import { backfill, bucketOf, cluster, nodeOf, oldMs, tool, waitMs } from '../support/buckets/processes.ts'
-import { isLong } from '../support/long-tests.ts'
 import { natsMissing, startNats } from '../support/nats/server.ts'
 import { temporaryDirectory, until } from '../support/processes.ts'
-import { launcherOf, releases } from '../support/releases.ts'
+import { releases, requiredLauncherOf } from '../support/releases.ts'
 import { program } from '../support/server.ts'
 
 const { path, remove } = temporaryDirectory()
 afterAll(remove)
-const launchers = releases.map((commit) => (isLong ? launcherOf(commit, path) : ''))
+const launchers = releases.map((commit) => requiredLauncherOf(commit, path))
 const repeated = 'The deletions in the bucket are applied'
 
-describe.skipIf(launchers.includes(''))('deletions', { timeout: 600_000 }, () => {
+describe('deletions', { timeout: 600_000 }, () => {
   it.each(releases.map((commit, i) => [commit, i]))('of a server of %s', async (commit, i) => {
     const node = await nodeOf(launchers[i])
     const bucket = bucketOf(path, commit)
@@ -74,10 +73,6 @@ describe.skipIf(launchers.includes(''))('deletions', { timeout: 600_000 }, () =>
     await node.start(bucket.flag)
     expect(await node.server.query('old{cluster=""}', oldMs + 1_000)).toHaveLength(3)
     expect((await tool('bucket', 'purge', bucket.flag)).stdout).toContain('deleted samples in 3 of 6 series')
-    // The older release ignores the claims
-    node.home.launcher = launcher
-    await node.start(bucket.flag)
-    expect(await node.ids()).toBe('def')
   })
 
   it.skipIf(natsMissing)('of a run without the bucket, through a backup and into a hive', async () => {

@@ -110,7 +110,7 @@ export const stepsOf = (commit: string): readonly Step[] => [
   { name: 'install', command: `INSTALL=1 ${vitest('install/packages.test.ts')}`, partOf: ci.name, peers: [nats] },
   onNode('node-oldest', oldestNode),
   onNode('node-newest', 'latest'),
-  upgrade('upgrade-data', 'e2e/upgrade.test.ts'),
+  upgrade('upgrade-data', 'e2e/upgrade.long.test.ts'),
   upgrade('upgrade-deletions', 'e2e/upgrade-deletions'),
   upgrade('upgrade-alerts', 'e2e/upgrade-alerts', 'compatibility/mixed-'),
   // It bounds the gaps in scrapes, so it must not run beside the other upgrades

@@ -1,5 +1,5 @@
-// Snapshots that an older version has renamed to `damaged-snapshot-…`. test/e2e/upgrade.test.ts does the same with the
-// real older programs.
+// Snapshots that an older version has renamed to `damaged-snapshot-…`. test/e2e/upgrade.long.test.ts does the same
+// with the real older programs.
 import { expect, it } from 'vitest'
 import { operations } from '../../src/storage/shards/shared/operations.ts'
 import { OwnHead } from '../../src/storage/offline/head.ts'

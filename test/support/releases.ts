@@ -1,4 +1,4 @@
-// The programs of earlier releases, for tests of upgrades and downgrades.
+// The programs of earlier releases, for tests of upgrades.
 import { execFileSync } from 'node:child_process'
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
@@ -71,4 +71,11 @@ export function launcherOf(commit: string, directory: string): string {
   }
   symlinkSync(releasedLibraries(), join(path, 'node_modules'))
   return launcherIn(directory)
+}
+
+/** For the tests of stored data, which must not be skipped. */
+export function requiredLauncherOf(commit: string, directory: string): string {
+  const launcher = launcherOf(commit, directory)
+  if (launcher === '') throw new Error(`this checkout lacks the release ${commit}: run git fetch --unshallow`)
+  return launcher
 }

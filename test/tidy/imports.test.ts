@@ -127,6 +127,7 @@ it('no file is imported by nothing', () => {
     /^scripts\/([a-z]+\/main\.[jt]s|build\/packed-manifest\.js)$/,
     /^test\/support\/(runner\/summary-reporter|setup|showcase\/pictures)\.ts$/,
     /^test\/(tidy\/format|(reference|release|mutations)\/main|mutations\/runner|.*\.test)\.ts$/,
+    /^test\/compatibility\/stored-data\/record\.ts$/,
     /^vitest\.config\.ts$|\.d\.ts$/,
   ]
   const urls = sourceFiles().flatMap(({ path, text }) =>

@@ -1,6 +1,6 @@
-// Data directories of every release open with equal query results, also after an older release has refused to start on
-// them. Runs the real programs of the releases, so the checkout must have their commits. Without LONG=1, only the last
-// release is tested.
+// Large data directories of every release open with equal query results, also after an older release has refused to
+// start on them. Runs the real programs of the releases, so the checkout must have their commits.
+// test/compatibility/stored-data/ has the quick form of this test.
 import { execFile } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
@@ -9,21 +9,18 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { afterAll, describe, expect, it, vi } from 'vitest'
 import { bucketOf, cluster } from '../support/buckets/processes.ts'
-import { isLong } from '../support/long-tests.ts'
 import { natsMissing, startNats } from '../support/nats/server.ts'
 import { freePort, temporaryDirectory, until } from '../support/processes.ts'
-import { launcherOf, releases } from '../support/releases.ts'
+import { releases, requiredLauncherOf } from '../support/releases.ts'
 import { compressed, encodeV1 } from '../support/remote-write.ts'
 import { program, ServerHome } from '../support/server.ts'
 
 const { path, remove } = temporaryDirectory()
 afterAll(remove)
-const tested = isLong ? releases : releases.slice(-1)
-const launchers = Object.fromEntries(tested.map((commit) => [commit, launcherOf(commit, path)]))
-const isSkipped = !tested.every((commit) => launchers[commit])
+const launchers = Object.fromEntries(releases.map((commit) => [commit, requiredLauncherOf(commit, path)]))
 
-const seriesCount = isLong ? 3_000 : 500
-const histogramCount = isLong ? 100 : 20
+const seriesCount = 3_000
+const histogramCount = 100
 const stepMs = 60_000
 /** Six and a half hours: two windows become blocks, and the head has full chunks as well as open ones. */
 const steps = 390
@@ -173,7 +170,7 @@ async function refuse(commit, directory) {
   ).toEqual([])
 }
 
-describe.skipIf(isSkipped)('data directories of releases', { timeout: 280_000 }, () => {
+describe('data directories of releases', { timeout: 280_000 }, () => {
   const written = new Map()
   /** A copy of a directory that a program has filled, and its results before it ended. */
   async function directoryOf(commit, signal = 'SIGTERM') {
@@ -181,7 +178,7 @@ describe.skipIf(isSkipped)('data directories of releases', { timeout: 280_000 },
     if (!written.has(key)) {
       const directory = newDirectory()
       const results = await run(
-        launchers[commit] ?? program,
+        launchers[commit],
         directory,
         (server) => fill(server).then(() => resultsOf(server)),
         signal,
@@ -193,7 +190,7 @@ describe.skipIf(isSkipped)('data directories of releases', { timeout: 280_000 },
     return { directory: copyOf(directory), results }
   }
 
-  it.each(tested.flatMap((commit) => ['SIGTERM', 'SIGKILL'].map((signal) => [commit, signal])))(
+  it.each(releases.flatMap((commit) => ['SIGTERM', 'SIGKILL'].map((signal) => [commit, signal])))(
     'upgrade from %s after %s, and a restart',
     async (commit, signal) => {
       const { directory, results } = await directoryOf(commit, signal)
@@ -201,8 +198,6 @@ describe.skipIf(isSkipped)('data directories of releases', { timeout: 280_000 },
       expect(await run(program, directory, resultsOf)).toEqual(results)
     },
   )
-
-  if (!isLong) return
 
   const last = releases.at(-1)
 
@@ -232,13 +227,12 @@ describe.skipIf(isSkipped)('data directories of releases', { timeout: 280_000 },
   })
 
   // The other cases are about the builds of 0.1.0
-  it.each(['cd85ae3', '494b5ae'])('upgrade from %s, more samples, and a refused downgrade', async (commit) => {
+  it.each(['cd85ae3', '494b5ae'])('upgrade from %s, and more samples', async (commit) => {
     const { directory } = await directoryOf(commit)
     const results = await run(program, directory, (server) =>
       write(server, steps, steps + 20).then(() => resultsOf(server)),
     )
     expect(results.samples).toBe(samplesUntil(steps + 20))
-    await refuse(commit, directory)
     expect(await run(program, directory, resultsOf)).toEqual(results)
   })
 
@@ -316,11 +310,5 @@ describe.skipIf(isSkipped)('data directories of releases', { timeout: 280_000 },
     } finally {
       await nats.close()
     }
-  })
-
-  it('80019cb starts on a directory of this version, and this version afterwards', async () => {
-    const { directory, results } = await directoryOf('this version')
-    await run(launchers['80019cb'], directory, (server) => expect(server.log).not.toMatch(/level=ERROR/))
-    expect(await run(program, directory, resultsOf)).toEqual(results)
   })
 })
