@@ -26,8 +26,7 @@
 // the shard's newest one. These and the age of backlogs are in the record, so that all replicas accept the same
 // samples.
 //
-// older-batches.ts reads the forms that are no longer written: "PWB1", and announcements without creation times
-// (see `datedAnnouncementsFlag`).
+// older-batches.ts reads announcements without creation times (see `datedAnnouncementsFlag`).
 import { commonPrefix, commonSuffix, viewOf } from '../../src/core/base/byte-ranges.ts'
 import { assert } from '../../src/core/base/assert.ts'
 import { ByteWriter } from '../../src/core/base/bytes.ts'
@@ -41,7 +40,7 @@ import { HistogramListWriter, unpackHistograms } from './batch-histograms.ts'
 import { packStarts, unpackStarts } from './batch-starts.ts'
 import { packList, packExemplars, unpackList, unpackExemplars } from './batch-parts.ts'
 import type { BatchDeletion, BatchExemplar, BatchHistogram, BatchLimits, WriteBatch } from './batch-parts.ts'
-import { decodePlainBatch, fromUndatedAnnouncements, isPlainBatch } from './older-batches.ts'
+import { fromUndatedAnnouncements } from './older-batches.ts'
 import { olderBacklogMs, type OriginRun } from './older-origins.ts'
 
 const magic = 0x32425750
@@ -197,7 +196,7 @@ export function announcementBytesOf(record: Uint8Array): number {
   return readHeaderField(record, fieldOffset.announcementBytes)
 }
 
-/** When a record was written. "PWB1" has this field at the same offset, so the magic is not checked. */
+/** When a record was written. */
 export function appendedMsOf(record: Uint8Array): number {
   const fieldEnd = fieldOffset.appendedMs + Float64Array.BYTES_PER_ELEMENT
   if (record.length < fieldEnd) return 0
@@ -550,7 +549,6 @@ function columnBytes(column: Float64Array | Uint32Array, n: number): Uint8Array 
  * this means a bug, or that another program wrote them.
  */
 export function decodeWriteBatch(record: Uint8Array, reused?: BatchColumns): WriteBatch {
-  if (isPlainBatch(record)) return decodePlainBatch(record)
   const view = new DataView(record.buffer, record.byteOffset, record.byteLength)
   if (record.length < headerBytes || view.getUint32(0, true) !== magic)
     throw corrupt(`${record.length} bytes without its header`)

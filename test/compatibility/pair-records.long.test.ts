@@ -49,9 +49,4 @@ it.skipIf(released === '')('an upgrade changes no stored sample of a pair', { ti
   await send(server, 1, swapped(40, 50))
   await restart('SIGKILL', program)
   expect(await storedBy(server)).toEqual([...before, ...range(30, 50)])
-
-  // The way back needs no conversion
-  await restart('SIGTERM', released)
-  await send(server, 1, range(50, 55))
-  expect(await storedBy(server)).toEqual([...before, ...range(30, 55)])
 })

@@ -16,14 +16,15 @@ it('a stored format changes only with the version', async () => {
   if (process.env['RECORD'] === 'checkout')
     writeFileSync(file, JSON.stringify({ version, numbers, digests }, null, 2) + '\n')
   const released = JSON.parse(readFileSync(file, 'utf8'))
-  if (!isNewer(version, released.version))
-    expect({ version, numbers, digests }, 'a stored format has changed: raise the version in package.json').toEqual(
-      released,
-    )
+  // Between releases, the package still has the number of the last one, and only `neededVersion` names the next
+  const isUnreleased = /^## Unreleased$/m.test(read('CHANGELOG.md'))
+  const nextVersion = isUnreleased && isNewer(neededVersion, version) ? neededVersion : version
+  if (!isNewer(nextVersion, released.version))
+    expect({ version, numbers, digests }, 'a stored format has changed: raise layoutVersion').toEqual(released)
   // A new number means that the last release refuses the files, and it must be able to name the version that reads them
   if (!isDeepStrictEqual(numbers, released.numbers))
-    expect(neededVersion, 'a format has a new number: set neededVersion').toBe(version)
-  expect(isNewer(neededVersion, version)).toBe(false)
+    expect(neededVersion, 'a format has a new number: set neededVersion').toBe(nextVersion)
+  expect(isNewer(neededVersion, nextVersion)).toBe(false)
 })
 
 it('the lock file, the chart, the image, the changelog and the docs have the version of the package', () => {

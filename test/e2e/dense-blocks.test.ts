@@ -6,12 +6,10 @@ import { crc32 } from 'node:zlib'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { nodeDisk } from '../../src/core/ports/node/disk.ts'
 import { missingPrograms, Process, until } from '../support/processes.ts'
-import { launcherOf } from '../support/releases.ts'
-import { node, ServerHome } from '../support/server.ts'
+import { ServerHome } from '../support/server.ts'
 import { writeBlock } from '../support/tsdb/blocks.ts'
 
 const prometheus = process.env['PROMETHEUS'] ?? 'prometheus'
-const release07 = '6b3aa632'
 const dayMs = 86_400_000
 const nowMs = Date.now()
 const days = [4, 6, 8, 10]
@@ -67,12 +65,6 @@ async function expectRefusal(command, args, message) {
 it.skipIf(missingPrograms(prometheus))(`Prometheus refuses the directory ${missingPrograms(prometheus)}`, () =>
   expectRefusal(prometheus, [], 'unknown index file version 100'),
 )
-
-it('release 0.7 refuses the directory', async ({ skip }) => {
-  const launcher = launcherOf(release07, home.path)
-  if (launcher === '') skip('this checkout lacks the release')
-  await expectRefusal(node, [launcher, 'serve'], 'Start Promhive 0.8.0 or newer; nothing was changed')
-})
 
 it('a server without the flag reads every sample', async () => {
   const server = await home.start()

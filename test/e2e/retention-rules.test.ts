@@ -3,13 +3,11 @@ import { afterAll, expect, it, onTestFinished } from 'vitest'
 import { spawnSync } from 'node:child_process'
 import { nodeDisk } from '../../src/core/ports/node/disk.ts'
 import { freePort, missingPrograms, Process, until } from '../support/processes.ts'
-import { launcherOf } from '../support/releases.ts'
 import { node, program, Server, ServerHome } from '../support/server.ts'
 import { timesInBlocks } from '../support/storage/retention-rules.ts'
 import { writeBlock } from '../support/tsdb/blocks.ts'
 
 const prometheus = process.env['PROMETHEUS'] ?? 'prometheus'
-const release08 = 'b63434a0'
 const dayMs = 86_400_000
 const nowMs = Date.now()
 const retention = '--storage.tsdb.retention.time=2y'
@@ -72,15 +70,6 @@ it('announces what will go, keeps its rules after a bad reload, and removes it a
   )
   await expectFiltered(server)
   expect([stored(), await notices()]).toEqual([200, expect.not.stringContaining('take effect')])
-})
-
-it('release 0.8 opens the directory', async ({ skip }) => {
-  home.launcher = launcherOf(release08, home.path)
-  if (home.launcher === '') skip('this checkout lacks the release')
-  const server = await home.start()
-  onTestFinished(() => server.stop())
-  await expectFiltered(server)
-  expect(server.log).not.toMatch(/level=ERROR/)
 })
 
 it.skipIf(missingPrograms(prometheus))(`Prometheus opens the directory ${missingPrograms(prometheus)}`, async () => {

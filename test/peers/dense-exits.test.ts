@@ -12,7 +12,6 @@ import { cluster, oldMs, tool, waitMs } from '../support/buckets/processes.ts'
 import { startThanos, thanosMissing } from '../support/buckets/thanos.ts'
 import { isLong } from '../support/long-tests.ts'
 import { freePort, missingPrograms, Process, until } from '../support/processes.ts'
-import { launcherOf } from '../support/releases.ts'
 import { compressed, encodeV1, type WireSample } from '../support/remote-write.ts'
 import { Server, ServerHome } from '../support/server.ts'
 import { writeBlock, xorChunks, type Row } from '../support/tsdb/blocks.ts'
@@ -197,10 +196,8 @@ describe.runIf(isLong)('a server that has written and converted the blocks itsel
     onTestFinished(async () => void (await sidecar.stop('SIGKILL')))
   }
 
-  it('goes back to release 0.7.0 after an export', async ({ skip }) => {
+  it('has the same samples after an export', async () => {
     const home = await convertedHome()
-    home.launcher = launcherOf('6b3aa632', home.path) || skip()
-    await expect(home.start()).rejects.toThrow('0.8.0')
     const dumped = await tool('tsdb', 'dump', home.dataDirectory)
 
     await tool('tsdb', 'export', home.dataDirectory)

@@ -1,13 +1,11 @@
 // Promhive and the Prometheus 3 in $PROMETHEUS scrape the same seeded native histograms. Every bucket must be equal: in
 // queries, at a receiver of remote write, after kill -9, and in the last release when it reads the same log.
 import { once } from 'node:events'
-import { cpSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { expect, it, onTestFinished } from 'vitest'
 import { seededRng } from '../../src/core/base/rng.ts'
 import { encodeFamilies, protoTypes } from '../support/metric-family.ts'
 import { freePort, Process, until } from '../support/processes.ts'
-import { launcherOf, releases } from '../support/releases.ts'
 import { Server, ServerHome } from '../support/server.ts'
 
 const prometheus = process.env['PROMETHEUS']
@@ -135,15 +133,10 @@ it.skipIf(prometheus === undefined)('equal histograms (skipped without PROMETHEU
   expect(await resultsOf(theirs, 'ours')).toEqual(expected)
   await ours.stop('SIGKILL')
 
-  for (const launcher of [home.launcher, launcherOf(releases.at(-1), home.path)].filter((one) => one !== '')) {
-    const copy = new ServerHome({ config: storage, launcher })
-    onTestFinished(() => copy.remove())
-    cpSync(home.dataDirectory, copy.dataDirectory, { recursive: true })
-    // From the log, then from snapshots
-    for (let starts = 0; starts < 2; starts++) {
-      const server = stoppedAtEnd(await copy.start())
-      expect(await resultsOf(server, 'ours'), launcher).toEqual(expected)
-      expect(await server.stop()).toBe(0)
-    }
+  // From the log, then from snapshots
+  for (let starts = 0; starts < 2; starts++) {
+    const server = stoppedAtEnd(await home.start())
+    expect(await resultsOf(server, 'ours')).toEqual(expected)
+    expect(await server.stop()).toBe(0)
   }
 })

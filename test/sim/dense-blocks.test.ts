@@ -71,7 +71,7 @@ async function untilConverting({ world, storage, disk }) {
 it('changes nothing without the flag', async () => {
   const { disk, original, maintain } = await begin({ denseAfterMs: 0 })
   await maintain()
-  expect([metasOf(disk), layoutOf(disk).version]).toEqual([[original], 1])
+  expect(metasOf(disk)).toEqual([original])
 })
 
 it('does not report the end of the conversion before it knows the blocks', async () => {
@@ -99,19 +99,13 @@ it('converts the old blocks of all workers, one at a time', async () => {
   expect([await setting.differences(), world.errors]).toEqual([[], []])
 })
 
-it('reads dense blocks without the flag, and locks older releases out only while there are some', async () => {
+it('reads dense blocks without the flag', async () => {
   const { disk, model, world, storage, maintain } = await begin()
   await maintain()
   await world.run(storage.close())
 
-  const again = await open(disk, model, { denseAfterMs: 0, replicaTags: true })
+  const again = await open(disk, model, { denseAfterMs: 0 })
   expect(await again.differences()).toEqual([])
-  await again.world.run(again.storage.close())
-  expect(layoutOf(disk)).toMatchObject({ version: 3, needs: '0.8.0' })
-
-  disk.remove(`/data/${metasOf(disk)[0].ulid}`)
-  await open(disk, model)
-  expect(layoutOf(disk)).toMatchObject({ version: 2, needs: '0.2.0' })
 })
 
 it('opens a marked snapshot as a new directory', async () => {
@@ -124,7 +118,7 @@ it('opens a marked snapshot as a new directory', async () => {
 
   const restored = await open(disk, model, { denseAfterMs: 0, shards: 4 })
   expect([await restored.differences(), restored.world.errors]).toEqual([[], []])
-  expect(layoutOf(disk)).toMatchObject({ version: 3, shards: 4 })
+  expect(layoutOf(disk)).toMatchObject({ version: 4, shards: 4 })
 })
 
 it.each([

@@ -4,7 +4,6 @@ import { operations } from '../../src/storage/shards/shared/operations.ts'
 import { shardDirectory } from '../../src/storage/shards/shared/shard-files.ts'
 import { shardsOf } from '../../src/storage/data-directory/layout.ts'
 import { seededRng } from '../../src/core/base/rng.ts'
-import { ByteWriter, utf8Text } from '../../src/core/base/bytes.ts'
 import { encodeLabels } from '../../src/core/model/label-bytes.ts'
 import { writeReplicaTag } from '../../src/core/model/senders/replica-tag.ts'
 import { calm } from '../../src/simulation/faults.ts'
@@ -97,7 +96,6 @@ it('keeps blocks, late samples, exemplars and deletions, with several workers', 
   world.startNode('b')
   await world.clock.advance(15_000)
   expect(await stored(world, world.node('b'))).toEqual(wanted)
-  expect(JSON.parse(utf8Text(world.disk('b').read('/data/promhive/layout.json')))).toMatchObject({ version: 2 })
   expect(shardsOf(world.disk('b'), '/data')).toBe(2)
   expect(world.log.filter((line) => / error /.test(line))).toEqual([])
   world.end()

@@ -1,6 +1,7 @@
 // Files of the storage that bad sectors or people have changed: never a wrong answer; what is damaged is named and set
 // aside, the rest is served.
 import { describe, expect, it } from 'vitest'
+import { layoutVersion } from '../../src/storage/data-directory/newer-formats.ts'
 import { seededRng, type Rng } from '../../src/core/base/rng.ts'
 import type { Storage } from '../../src/server/storage/storage.ts'
 import { storageMetrics } from '../../src/server/storage/storage-metrics.ts'
@@ -119,7 +120,8 @@ describe.each(kinds)('damaged $kind', ({ path: pattern, ending, mayLose }) => {
       const damaged = paths[rng.below(paths.length)]!
       const what = change(world, damaged, rng)
       // A higher version of the whole directory is never doubted
-      if (damaged.endsWith('.json') && /"version":[3-9],/.test(Buffer.from(world.disk.read(damaged)).toString())) {
+      const [, version] = /"version":(\d),/.exec(Buffer.from(world.disk.read(damaged)).toString()) ?? []
+      if (damaged.endsWith('layout.json') && Number(version) > layoutVersion) {
         await expect(world.open(), what).rejects.toMatchObject({ code: 'STORAGE_NEWER' })
         continue
       }

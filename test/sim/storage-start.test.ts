@@ -6,6 +6,7 @@ import { simulatedDisk } from '../../src/core/ports/simulated/disk.ts'
 import { calm } from '../../src/simulation/faults.ts'
 import { HiveWorld } from '../../src/simulation/hive-world.ts'
 import { shardsOf } from '../../src/storage/data-directory/layout.ts'
+import { layoutVersion } from '../../src/storage/data-directory/newer-formats.ts'
 import { storageMetrics } from '../../src/server/storage/storage-metrics.ts'
 import { smallWorld, StorageWorld } from '../support/storage/world.ts'
 import { counterOf } from '../support/tsdb/histograms.ts'
@@ -75,4 +76,23 @@ it('does not believe a layout whose number of shards has changed', async () => {
   const path = '/data/promhive/layout.json'
   world.disk.write(path, Buffer.from(Buffer.from(world.disk.read(path)).toString().replace('"shards":2', '"shards":4')))
   expect(await world.open()).toMatchObject({ shards: 2, filesDamaged: 1 })
+})
+
+it.each([
+  { disk: 'with room', freeBytes: 1e9, whileRunning: layoutVersion },
+  { disk: 'that is full', freeBytes: 0, whileRunning: 1 },
+])('raises the version of an older directory on a disk $disk', async ({ freeBytes, whileRunning }) => {
+  const world = worldOf()
+  await world.run((await world.open()).close())
+  const path = '/data/promhive/layout.json'
+  const older = { version: 1, shards: 2, generation: 1, clean: true, needs: '0.2.0' }
+  replaceFile(world.disk, path, Buffer.from(JSON.stringify(older)))
+  const version = () => JSON.parse(Buffer.from(world.disk.read(path)).toString()).version
+
+  world.disk.setFree(freeBytes)
+  const storage = await world.open()
+  expect(version()).toBe(whileRunning)
+  world.disk.setFree(1e9)
+  await world.run(storage.close())
+  expect(version()).toBe(layoutVersion)
 })

@@ -102,9 +102,6 @@ export class MemberStorage implements HivePart {
   #localRecords: LocalRecords | null = null
   readonly #gossipHandlers: Partial<Record<GossipKind, (request: GossipRequest) => Promise<GossipResponse>>> = {}
   #remoteWrite: HiveRemoteWrite | null = null
-  readonly #splitRequested = Promise.withResolvers<void>()
-  /** Resolves once a split has been requested. */
-  readonly whenSplit = this.#splitRequested.promise
   /** The handlers of parts that start after the storage. The defaults apply until then, or if a part does not run. */
   #peerHandlers: PeerHandlers = {
     obey: () => Promise.reject(new PromhiveError('UNAVAILABLE', 'this node is starting')),
@@ -154,10 +151,9 @@ export class MemberStorage implements HivePart {
     })
     membership.attachStorage({ isLogUnresponsive: () => this.#logStatus.isUnresponsive })
 
-    const { rows, split } = membership.table
+    const { rows } = membership.table
     // Declares that these logs exist, so that a missing one counts as lost and is not silently created again
     rows.forEach((row, shard) => deps.log.expect(shard, logStartOf(row)))
-    if (split !== undefined) this.#splitRequested.resolve()
   }
 
   /** Runs before blocks are opened. Adds the blocks with the samples that this node had before it joined the hive. */
@@ -182,9 +178,8 @@ export class MemberStorage implements HivePart {
 
   /** Points each shard's writer at the log that the table names, and notes a requested split. */
   #followLogsOfTable(): void {
-    const { rows, split } = this.#deps.membership.table
+    const { rows } = this.#deps.membership.table
     rows.forEach((row, shard) => this.#hiveLog.writer(shard).setLogStart(logStartOf(row)))
-    if (split !== undefined) this.#splitRequested.resolve()
   }
 
   get recordBytesMax(): number {

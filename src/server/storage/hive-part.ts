@@ -37,8 +37,6 @@ export interface HivePart extends RetentionInHive {
   readonly shards: number
   /** The number of shards before any split. */
   readonly firstShards: number
-  /** Resolves once a split of shards is requested. Older releases cannot read the data directory from then on. */
-  readonly whenSplit: Promise<void>
   /**
    * Keeps releases that cannot read dense blocks from joining the hive. Resolves with null on success, and otherwise
    * with a message on what the operator must do first. Throws UNAVAILABLE.

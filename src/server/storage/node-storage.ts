@@ -97,7 +97,6 @@ export function openNodeStorage(
       memory: settings.memory,
       startTimes: features.has('st-storage'),
       // With this flag, the receiver tags samples with the server of an HA pair that has sent them
-      replicaTags: flags['web.remote-write-receiver.replica-label'].length > 0,
       ...storageSettings(settings, loaded),
     },
     {

@@ -34,11 +34,6 @@ export type StorageOptions = Readonly<{
   walCompression?: LogCompression
   /** Whether samples are stored with their start times (`st-storage`). Default: false. */
   startTimes?: boolean
-  /**
-   * Whether series of HA pairs may be appended with replica tags, which say which server of the pair has sent them.
-   * Earlier releases cannot read these. Default: false.
-   */
-  replicaTags?: boolean
   /** The general retention, and how blocks are compacted and encoded. */
   blocks: BlockOptions
   /** The rules of --storage.retention.file, which keep some series for less time. Default: none. */

@@ -36,13 +36,11 @@ import { RetainedLog } from './retained-log.ts'
 import {
   hasLayout,
   hasLayoutStub,
-  neededFor,
   openLayout,
   reshardingDirectory,
   writeLayout,
   type Layout,
 } from '../../storage/data-directory/layout.ts'
-import { RunningLayout } from '../../storage/data-directory/running-layout.ts'
 import { DenseConversion, type ConversionStatus } from '../../storage/retention/dense-conversion.ts'
 import { LogMetrics } from './log-metrics.ts'
 import { warnOfEarlierDeletions } from '../../storage/data-directory/older-deletions.ts'
@@ -56,7 +54,7 @@ import {
   withRuleTimes,
   type RuleRetentionDependencies,
 } from '../../storage/retention/rules/rule-retention.ts'
-import { layoutVersion, refuseNewerFormats } from '../../storage/data-directory/newer-formats.ts'
+import { neededVersion, refuseNewerFormats } from '../../storage/data-directory/newer-formats.ts'
 import type { SeriesHolders } from '../../storage/shards/shared/operations.ts'
 import { recoverSnapshots } from '../../storage/data-directory/older-snapshots.ts'
 import type { StorageOptions, StorageSettings } from './storage-options.ts'
@@ -201,7 +199,7 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
   // The workers that must be ended if the opening fails
   let startedWorkers = null as StorageWorkers | null
   try {
-    const { layout, damaged, running: runningLayout } = beginLayout(options, deps)
+    const { layout, damaged } = beginLayout(options, deps)
     const cleanStart = layout.clean
     const logMetrics = new LogMetrics(options.walCompression ?? 'none')
     const ownLog = hive === undefined ? openOwnLog(options, deps, logMetrics) : null
@@ -281,9 +279,7 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
     // The driver runs the rewrites of blocks, both for the conversion to dense blocks and for retention rules
     const driver = new RewriteDriver({ clock, logger: deps.logger, workers })
     const maintenanceDeps = { options, disk, clock, logger: deps.logger, workers, hive, driver }
-    const conversion = new DenseConversion({ ...maintenanceDeps, layout: runningLayout })
-    // An older release must not join a hive that was founded on dense blocks
-    if (runningLayout.isDense) void conversion.lockOutOlderReleases()
+    const conversion = new DenseConversion(maintenanceDeps)
     const rules = new RuleRetention({ ...maintenanceDeps, readRules: deps.readRules }, options)
     const parts = { appender, logFiles, log: retainedLog ?? undefined, conversion, rules }
     const maintenance = new Maintenance({ ...maintenanceDeps, ...parts })
@@ -362,7 +358,7 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
         hive?.stop()
         await workers.stop()
         await log.close()
-        runningLayout.close()
+        writeLayout(disk, `${dataDirectory}/promhive`, { ...layout, clean: true })
         lock?.release()
       },
     }
@@ -396,9 +392,9 @@ function warnOfNfs(dataDirectory: string, { disk, logger }: StorageDependencies)
 
 /** Reads layout.json, and sets its `clean` to false to mark the running server. An orderly close sets it again. */
 function beginLayout(
-  { dataDirectory, shards, replicaTags, sidecarSign }: StorageOptions,
+  { dataDirectory, shards, sidecarSign }: StorageOptions,
   { disk, clock, random, logger, hive }: StorageDependencies,
-): ReturnType<typeof openLayout> & Readonly<{ running: RunningLayout }> {
+): ReturnType<typeof openLayout> {
   const promhiveDirectory = `${dataDirectory}/promhive`
   refuseNewerFormats(disk, promhiveDirectory)
   const isNew = !hasLayout(disk, dataDirectory)
@@ -417,12 +413,9 @@ function beginLayout(
     if (hive !== undefined) return undefined
     return needsSalt ? randomId(random) : stored.layout.salt
   }
-  const baseLayout = { ...stored.layout, hive: hive?.id, salt: chooseSalt() }
-  if (sidecarSign !== undefined) reportSidecar(sidecarSign, baseLayout, logger)
+  const layout = { ...stored.layout, hive: hive?.id, salt: chooseSalt() }
+  if (sidecarSign !== undefined) reportSidecar(sidecarSign, layout, logger)
 
-  // This version locks out older releases, which cannot read the replica tags of HA pairs
-  const layout =
-    replicaTags === true ? { ...baseLayout, version: Math.max(baseLayout.version, layoutVersion) } : baseLayout
   if (hive !== undefined && layout.shards !== shards)
     throw new PromhiveError(
       'CONFIG_INVALID',
@@ -433,33 +426,26 @@ function beginLayout(
   // A snapshot that was copied into the directory has erased the hive's id from the stored layout, so the layout
   // with that id is passed. Otherwise the node would take the snapshot's blocks for those of its own shards, and not
   // import them
-  hive?.prepareBlocks(hasSnapshotBlocks ? baseLayout : stored.layout)
+  hive?.prepareBlocks(hasSnapshotBlocks ? layout : stored.layout)
   disk.remove(`${promhiveDirectory}/layout.json.tmp`)
   // Left by a failed attempt to found a hive. Its hard links would keep blocks beyond their retention
   disk.remove(reshardingDirectory(dataDirectory))
 
-  // The file is written only if it changes. After a crash, it already says `clean: false`. `needs` names the oldest
-  // release that can read the directory
-  const isCurrent =
-    layout.needs === neededFor(layout) &&
-    layout.version === stored.layout.version &&
-    disk.exists(`${promhiveDirectory}/layout.json`)
-  const hasChanged = layout.clean || !isCurrent || layout.hive !== stored.layout.hive
+  // The file is written only if it changes. After a crash, it already says `clean: false`
+  const isRecorded = layout.needs !== ''
+  const hasChanged = layout.clean || !isRecorded || layout.hive !== stored.layout.hive
+  const isOfOlderRelease = layout.needs !== neededVersion
   try {
-    if (hasChanged) writeLayout(disk, promhiveDirectory, { ...layout, clean: false })
+    if (hasChanged || isOfOlderRelease) writeLayout(disk, promhiveDirectory, { ...layout, clean: false })
   } catch (thrown) {
-    // Outside a hive, only a metric depends on `clean`, which is no reason to stop alerting on a full disk
-    const isWriteOptional = isCurrent && hive === undefined
+    // Outside a hive, only a metric depends on `clean`. Neither that nor the version, which the close writes too, is a
+    // reason to stop alerting on a full disk
+    const isWriteOptional = isRecorded && (hive === undefined || !hasChanged)
     const isDiskFull = thrown instanceof PromhiveError && thrown.code === 'STORAGE_FULL'
     if (!isWriteOptional || !isDiskFull) throw thrown
     logger.error({ err: thrown.message }, 'The disk is full: starting, but samples may not be stored')
   }
-
-  const running = new RunningLayout(dataDirectory, layout, { disk, logger })
-  // Raises or lowers the layout's version, depending on whether the directory has dense blocks
-  running.matchBlocks()
-  void hive?.whenSplit.then(() => running.markSplit())
-  return { ...stored, layout, running }
+  return { ...stored, layout }
 }
 
 /** Tries to recover the head snapshots that an earlier start could not read, and has renamed ("set aside"). */

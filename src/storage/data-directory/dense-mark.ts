@@ -1,12 +1,11 @@
-// Marks a directory with dense blocks by the version in its layout.json. Older releases then refuse to start; otherwise
-// they would take these blocks for damaged ones. An open storage marks its own directory (running-layout.ts).
+// Marks a snapshot or restored directory that has dense blocks with a stub of layout.json. Releases before 0.8 then
+// refuse to start on it; otherwise they would take these blocks for damaged ones.
 import { utf8Bytes } from '../../core/base/bytes.ts'
 import { unlessUnusable } from '../../core/base/file-errors.ts'
 import { makeDurableDirectory, replaceFile, type Disk } from '../../core/ports/disk.ts'
 import { blockNames } from '../tsdb/block/directory.ts'
 import { isDense, readMeta } from '../tsdb/block/meta.ts'
-import { hasLayout, layoutStub, readLayout, writeLayout } from './layout.ts'
-import { denseLayout, layoutVersion } from './newer-formats.ts'
+import { hasLayout, layoutStub } from './layout.ts'
 
 export function hasDenseBlocks(disk: Disk, directory: string): boolean {
   return blockNames(disk, directory).some((name) =>
@@ -16,10 +15,7 @@ export function hasDenseBlocks(disk: Disk, directory: string): boolean {
 
 /** The message for users who make or restore a snapshot or backup with dense blocks. */
 export function denseNotice(directory: string): string {
-  return (
-    `Some blocks are dense. For Prometheus, or Promhive before ${denseLayout.needs}, convert them: ` +
-    `promhive tool tsdb export ${directory}`
-  )
+  return `Some blocks are dense. For Prometheus, convert them: promhive tool tsdb export ${directory}`
 }
 
 /**
@@ -35,13 +31,9 @@ export function isUsedByServer(disk: Disk, directory: string): boolean {
   return !hasOnlyStub
 }
 
-/** Marks a snapshot, or a data directory that is not in use. */
+/** For a directory that no server has opened yet. */
 export function markDense(disk: Disk, directory: string): void {
   const promhiveDirectory = `${directory}/promhive`
-  const layout = readLayout(disk, `${promhiveDirectory}/layout.json`).value
-  if (layout !== null) return writeLayout(disk, promhiveDirectory, { ...layout, version: denseLayout.version })
-
-  // Without a valid layout, as in a snapshot, only a stub is written
   makeDurableDirectory(disk, promhiveDirectory)
   replaceFile(disk, `${promhiveDirectory}/layout.json`, utf8Bytes(layoutStub))
 }
@@ -51,9 +43,5 @@ export function unmarkDense(disk: Disk, directory: string): void {
   const promhiveDirectory = `${directory}/promhive`
   // Older releases restore no backup that has this folder
   if (!isUsedByServer(disk, directory)) return disk.remove(promhiveDirectory)
-  if (!hasLayout(disk, directory)) return disk.remove(`${promhiveDirectory}/layout.json`)
-
-  const layout = readLayout(disk, `${promhiveDirectory}/layout.json`).value
-  if (layout?.version === denseLayout.version)
-    writeLayout(disk, promhiveDirectory, { ...layout, version: layoutVersion })
+  if (!hasLayout(disk, directory)) disk.remove(`${promhiveDirectory}/layout.json`)
 }

@@ -1,6 +1,5 @@
 // ‹data›/promhive/layout.json: how many shards a data directory has before any split, and whether the last run was shut
-// down cleanly. Its version keeps older releases from opening the directory: it rises when the directory uses a newer
-// format, such as dense blocks (Promhive's own, smaller format of blocks).
+// down cleanly. Its version keeps older releases from opening the directory.
 import { utf8Text } from '../../core/base/bytes.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { unlessUnusable } from '../../core/base/file-errors.ts'
@@ -9,12 +8,11 @@ import { failure, success, type Result } from '../../core/base/result.ts'
 import { count, fail, flag, integer, object, text, withDefault } from '../../core/base/shape.ts'
 import type { Disk } from '../../core/ports/disk.ts'
 import { listNumbered } from '../../core/ports/foreign-files.ts'
-import { denseLayout, layoutVersion, neededVersion } from './newer-formats.ts'
+import { layoutVersion, neededVersion } from './newer-formats.ts'
 import { readState, writeState, type StateFormat } from '../../core/ports/state-file.ts'
 
-const firstVersion = 1
 const isSupportedVersion = (value: unknown): value is number =>
-  value === firstVersion || value === layoutVersion || value === denseLayout.version
+  typeof value === 'number' && Number.isInteger(value) && value >= 1 && value <= layoutVersion
 
 const layoutShape = object({
   version: (value, path): number =>
@@ -45,13 +43,13 @@ const format: StateFormat<Layout> = {
   checked: ({ version, shards, generation, clean }) => JSON.stringify([version, shards, generation, clean]),
   mayLackCheck: () => true,
 }
-const newLayout = { version: firstVersion, generation: 1, needs: '', hive: undefined, salt: undefined } as const
+const newLayout = { version: layoutVersion, generation: 1, needs: '', hive: undefined, salt: undefined } as const
 
 /** Where a server that founds a hive prepares its samples for another number of shards (founder-shards.ts). */
 export const reshardingDirectory = (dataDirectory: string): string => `${dataDirectory}/promhive/resharding`
 
 /** The whole content of layout.json in a snapshot or restored directory with dense blocks, until it is opened. */
-export const layoutStub = JSON.stringify(denseLayout)
+export const layoutStub = JSON.stringify({ version: 3, needs: '0.8.0' })
 
 /** Whether layout.json is `layoutStub`. Also true of a used data directory into which such a snapshot was copied. */
 export function hasLayoutStub(disk: Disk, dataDirectory: string): boolean {
@@ -122,11 +120,7 @@ function isPowerOfTwoOrZero(value: number): boolean {
   return (value & (value - 1)) === 0
 }
 
+/** From then on, older releases refuse the directory. */
 export function writeLayout(disk: Disk, directory: string, layout: Layout): void {
-  writeState(disk, `${directory}/layout.json`, format, { ...layout, needs: neededFor(layout) })
-}
-
-/** The oldest release that can read a directory with this layout. */
-export function neededFor({ version }: Layout): string {
-  return version === denseLayout.version ? denseLayout.needs : neededVersion
+  writeState(disk, `${directory}/layout.json`, format, { ...layout, version: layoutVersion, needs: neededVersion })
 }

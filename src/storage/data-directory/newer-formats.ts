@@ -1,32 +1,30 @@
-// Checks, before a start changes anything, whether a newer Promhive has written to the data directory.
-// An older version would take the new files for damaged ones and rename them.
+// Checks, before a start changes anything, whether the data directory has formats that this program cannot read: those
+// of a newer Promhive, or of a build before the first release. It would take such files for damaged ones.
 //
-// To change a format so that released versions cannot read it, raise the version of the file and `layoutVersion`, and
-// set `neededVersion`. A test (test/compatibility/version.test.ts) fails if a format changes while the version in
-// package.json does not.
+// When a release writes anything that the previous one would misread, raise `layoutVersion`, and set `neededVersion`.
+// test/compatibility/version.test.ts notices changes of most formats.
 import { utf8Text } from '../../core/base/bytes.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { unlessUnusable } from '../../core/base/file-errors.ts'
 import type { Disk } from '../../core/ports/disk.ts'
-import { checkSegmentHead, segmentMagic, segmentVersion } from '../../../cluster/embedded/log-format.ts'
+import {
+  checkSegmentHead,
+  recordBytes,
+  recordField,
+  recordHeadBytes,
+  segmentHeadBytes,
+  segmentMagic,
+  segmentVersion,
+} from '../../../cluster/embedded/log-format.ts'
 import { listNumbered } from '../../core/ports/foreign-files.ts'
 import { snapshotMagic, snapshotVersion } from '../tsdb/head/snapshot.ts'
-import { checkSnapshot } from '../tsdb/head/snapshot-read.ts'
+import { checkSnapshot, oldestSnapshotVersion } from '../tsdb/head/snapshot-read.ts'
 import { baseMagic } from '../remote-write/positions-file.ts'
 
-/**
- * Newest version of layout.json, and thereby of the whole data directory, without dense blocks. A directory gets
- * version 2 only when its hive splits shards, or its log may have replica tags, which say from which server of an HA
- * pair a series comes (src/core/model/senders/replica-tag.ts). So earlier releases still open all other directories.
- */
-export const layoutVersion = 2
-/**
- * The first release that can read the files of this one. It is written to layout.json, so that older versions can name
- * it.
- */
-export const neededVersion = '0.2.0'
-/** Replaces both values while a directory has dense blocks: those in Promhive's own, smaller format (dense-mark.ts). */
-export const denseLayout = { version: 3, needs: '0.8.0' } as const
+/** The version of layout.json, and thereby of the whole data directory. Each start raises a lower one. */
+export const layoutVersion = 4
+/** The first release that reads `layoutVersion`. It is written to layout.json, so that older ones can name it. */
+export const neededVersion = '0.12.0'
 /** The version of takeover.json, which records that the head of a Prometheus has been imported. */
 export const takeoverVersion = 2
 /** The version of remote-write/places.json, which records how far remote write has sent the log. */
@@ -36,24 +34,29 @@ export const placesVersion = 1
 const versionMax = 1_000
 /** Log segments and snapshots begin with a magic number and a version, of four little-endian bytes each. */
 const versionOffset = 4
-const headerBytes = 8
+/** "PWB1", the magic number of write batches before the first release. */
+const unreleasedBatchMagic = 0x31425750
 const littleEndian = true
 
 type BinaryFormat = Readonly<{
   /** How the names of such files begin. */
   prefix: string
   magic: number
+  oldestVersion: number
   supportedVersion: number
   /** Returns null if a file is valid, else the problem. */
   check: (bytes: Uint8Array, name: string) => string | null
 }>
 
-/** Throws STORAGE_NEWER if files below the directory, ‹data›/promhive, need a newer version. */
+/**
+ * Throws STORAGE_NEWER if files below the directory, ‹data›/promhive, need a newer version, and CONFIG_INVALID if they
+ * are older than the first release.
+ */
 export function refuseNewerFormats(disk: Disk, promhiveDirectory: string): void {
   const refuseIfNewer = (name: string, version: number, supportedVersion: number): void => {
     if (version <= supportedVersion || version > versionMax) return
-    const { needs } = readJsonObject(disk, `${promhiveDirectory}/layout.json`)
-    const namesNewerRelease = typeof needs === 'string' && needs !== neededVersion && needs !== denseLayout.needs
+    const { needs, version: layout } = readJsonObject(disk, `${promhiveDirectory}/layout.json`)
+    const namesNewerRelease = typeof needs === 'string' && typeof layout === 'number' && layout > layoutVersion
     const releaseToStart = namesNewerRelease
       ? `Promhive ${needs} or newer`
       : 'the Promhive that wrote it, or a newer one'
@@ -67,7 +70,7 @@ export function refuseNewerFormats(disk: Disk, promhiveDirectory: string): void 
   }
 
   const jsonFiles = {
-    'layout.json': denseLayout.version,
+    'layout.json': layoutVersion,
     'takeover.json': takeoverVersion,
     'remote-write/places.json': placesVersion,
   }
@@ -75,27 +78,37 @@ export function refuseNewerFormats(disk: Disk, promhiveDirectory: string): void 
     const { version } = readJsonObject(disk, `${promhiveDirectory}/${name}`)
     if (typeof version === 'number') refuseIfNewer(name, version, supportedVersion)
   }
+  const takeoverPath = `${promhiveDirectory}/takeover.json`
+  if (readJsonObject(disk, takeoverPath)['version'] === 1) throw unreleasedFormat(takeoverPath)
 
   const checkBinaryFiles = (directory: string, format: BinaryFormat): void => {
     for (const name of disk.list(`${promhiveDirectory}/${directory}`)) {
       if (!name.startsWith(format.prefix) || name.endsWith('.tmp')) continue
       const path = `${promhiveDirectory}/${directory}/${name}`
-      const { magic, version } = readHeader(disk, path)
-      if (magic !== format.magic || version <= format.supportedVersion) continue
-      if (!hasDamagedVersion(disk.read(path), name, format))
-        refuseIfNewer(`${directory}/${name}`, version, format.supportedVersion)
+      if (readU32(disk, path, 0) !== format.magic) continue
+      const version = readU32(disk, path, versionOffset)
+      const isSupported = version >= format.oldestVersion && version <= format.supportedVersion
+      if (version === 0 || isSupported || hasDamagedVersion(disk.read(path), name, format)) continue
+      if (version < format.oldestVersion) throw unreleasedFormat(path)
+      refuseIfNewer(`${directory}/${name}`, version, format.supportedVersion)
     }
   }
   checkBinaryFiles('log', {
     prefix: '',
     magic: segmentMagic,
+    oldestVersion: 1,
     supportedVersion: segmentVersion,
     check: (bytes, name) => checkSegmentHead(bytes, Number.parseInt(name)),
   })
+  for (const name of disk.list(`${promhiveDirectory}/log`)) {
+    const path = `${promhiveDirectory}/log/${name}`
+    if (hasUnreleasedBatches(disk, path)) throw unreleasedFormat(path)
+  }
   for (const shard of listNumbered(disk, `${promhiveDirectory}/shards`))
     checkBinaryFiles(`shards/${shard}`, {
       prefix: 'snapshot-',
       magic: snapshotMagic,
+      oldestVersion: oldestSnapshotVersion,
       supportedVersion: snapshotVersion,
       check: checkSnapshot,
     })
@@ -103,11 +116,28 @@ export function refuseNewerFormats(disk: Disk, promhiveDirectory: string): void 
   const supportedBase = splitBaseMagic(baseMagic)
   for (const name of disk.list(`${promhiveDirectory}/remote-write`)) {
     if (!name.startsWith('base-')) continue
-    const { magic } = readHeader(disk, `${promhiveDirectory}/remote-write/${name}`)
+    const magic = readU32(disk, `${promhiveDirectory}/remote-write/${name}`, 0)
     const { fixedBytes, version } = splitBaseMagic(magic)
     if (fixedBytes === supportedBase.fixedBytes && version < 10)
       refuseIfNewer(`remote-write/${name}`, version, supportedBase.version)
   }
+}
+
+function unreleasedFormat(path: string): PromhiveError {
+  const problem = 'a build before release 0.1.0 wrote it, and this program does not read its format'
+  const remedy = 'Take a snapshot with that build or with Promhive 0.11, and start on the snapshot'
+  return new PromhiveError('CONFIG_INVALID', `cannot open ${path}: ${problem}. ${remedy}; nothing was changed`, {
+    path,
+  })
+}
+
+/** Looks at the first record after the segment's table. Segments of version 1 have no packed records. */
+function hasUnreleasedBatches(disk: Disk, segment: string): boolean {
+  if (readU32(disk, segment, versionOffset) !== 1) return false
+  const tableBytes = recordBytes(readU32(disk, segment, segmentHeadBytes + recordField.bodyBytes))
+  return (
+    tableBytes > 0 && readU32(disk, segment, segmentHeadBytes + tableBytes + recordHeadBytes) === unreleasedBatchMagic
+  )
 }
 
 /** The magic number of remote write's base files is three fixed bytes, and then the version as one ASCII digit. */
@@ -117,12 +147,16 @@ function splitBaseMagic(magic: number): Readonly<{ fixedBytes: number; version: 
 }
 
 /**
- * Whether the file's checksum matches once a known version is put back. Then damage has changed that number, not a
- * newer program.
+ * Whether the file's checksum matches once a known version is put back. Then damage has changed that number, not
+ * another program.
  */
-function hasDamagedVersion(file: Uint8Array, name: string, { supportedVersion, check }: BinaryFormat): boolean {
+function hasDamagedVersion(
+  file: Uint8Array,
+  name: string,
+  { oldestVersion, supportedVersion, check }: BinaryFormat,
+): boolean {
   const bytes = new Uint8Array(file)
-  for (let version = supportedVersion; version >= 1; version--) {
+  for (let version = supportedVersion; version >= oldestVersion; version--) {
     new DataView(bytes.buffer).setUint32(versionOffset, version, littleEndian)
     if (check(bytes, name) === null) return true
   }
@@ -135,18 +169,17 @@ function readJsonObject(disk: Disk, path: string): Readonly<Record<string, unkno
   return typeof value === 'object' && value !== null ? (value as Record<string, unknown>) : {}
 }
 
-/** Both numbers are 0 if the file cannot be read. */
-function readHeader(disk: Disk, path: string): Readonly<{ magic: number; version: number }> {
-  const bytes = new Uint8Array(headerBytes)
+/** 0 if the file cannot be read there. */
+function readU32(disk: Disk, path: string, position: number): number {
+  const bytes = new Uint8Array(Uint32Array.BYTES_PER_ELEMENT)
   // The code that needs the file reports why it is unusable
   unlessUnusable(() => {
     const file = disk.open(path, 'read')
     try {
-      file.read(bytes, 0)
+      file.read(bytes, position)
     } finally {
       file.close()
     }
   })
-  const view = new DataView(bytes.buffer)
-  return { magic: view.getUint32(0, littleEndian), version: view.getUint32(versionOffset, littleEndian) }
+  return new DataView(bytes.buffer).getUint32(0, littleEndian)
 }

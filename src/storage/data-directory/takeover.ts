@@ -321,12 +321,11 @@ function headFingerprint(disk: Disk, dataDirectory: string): string {
 
 const recordFormat: StateFormat<Readonly<{ version: number; head: string }>> = {
   shape: object({
-    version: (value, path) => (value === 1 || value === takeoverVersion ? value : fail(path, 'is unknown')),
+    version: (value, path) => (value === takeoverVersion ? value : fail(path, 'is unknown')),
     head: text,
   }),
   checked: ({ head }) => head,
   checkKey: 'crc',
-  mayLackCheck: ({ version }) => version === 1,
 }
 
 /** Reads the state of the head that a takeover has recorded. The value is null if there was no takeover. */

@@ -34,8 +34,6 @@ export type DenseConversionDependencies = Readonly<{
   options: Readonly<{ denseAfterMs?: number; sidecarSign?: string | undefined }>
   clock: Clock
   driver: RewriteDriver
-  /** `markDense` records in the data directory that it has dense blocks, so that older releases refuse to open it. */
-  layout: Readonly<{ markDense(): void }>
   /** Undefined on a single server. `allowDenseBlocks` resolves with null, or with the reason why it cannot. */
   hive: Readonly<{ allowDenseBlocks(): Promise<string | null> }> | undefined
 }>
@@ -113,15 +111,11 @@ export class DenseConversion implements RewritePlan {
     this.#totals.savedBytes += outcome.freed.bytes
   }
 
-  /** Closes the hive and the data directory to releases that cannot read dense blocks, or returns what prevents it. */
+  /** Closes the hive to releases that cannot read dense blocks, or returns what prevents it. */
   async lockOutOlderReleases(): Promise<RewriteHold | null> {
-    const { hive, layout, driver } = this.#deps
     try {
-      const hiveProblem = (await hive?.allowDenseBlocks()) ?? null
-      // A node may have joined with dense blocks. Its directory then needs the mark, whatever the other members run
-      const isAllowed = hiveProblem === null
-      if (!driver.isStopped && (isAllowed || this.#denseBlocks().length > 0)) layout.markDense()
-      return isAllowed ? null : { reason: 'members', why: hiveProblem }
+      const hiveProblem = (await this.#deps.hive?.allowDenseBlocks()) ?? null
+      return hiveProblem === null ? null : { reason: 'members', why: hiveProblem }
     } catch (thrown) {
       return { reason: lacksRoom(thrown) ? 'space' : 'busy', why: messageOf(thrown) }
     }

@@ -11,7 +11,7 @@ import { nodeDisk } from '../../../src/core/ports/node/disk.ts'
 import { nodeRandom } from '../../../src/core/ports/node/random.ts'
 import { staleHistogram } from '../../../src/storage/tsdb/chunks/histogram.ts'
 import { operations } from '../../../src/storage/shards/shared/operations.ts'
-import { denseLayout } from '../../../src/storage/data-directory/newer-formats.ts'
+import { layoutVersion } from '../../../src/storage/data-directory/newer-formats.ts'
 import { OwnHead } from '../../../src/storage/offline/head.ts'
 import { openStorage, type Storage } from '../../../src/server/storage/storage.ts'
 import { variants } from '../../support/long-tests.ts'
@@ -169,13 +169,21 @@ describe('storage of one machine', () => {
     // A newer file differs in more than its version, if only in the checksum
     const version = (value) => (bytes) => void bytes.fill(1, 8, 20).writeUInt32LE(value, 4)
     const json = (value) => () => Buffer.from(JSON.stringify(value))
+    const unreleased = 'a build before release 0.1.0 wrote it'
+    const withUnreleasedBatch = (bytes) => {
+      bytes.writeUInt32LE(1, 4)
+      bytes.write('PWB1', bytes.indexOf('PWB2'))
+    }
     const rows = [
-      [join(own, 'layout.json'), json({ version: denseLayout.version + 1, needs: '0.3.0', parts: 3 }), 'Start Promhive 0.3.0 or newer; nothing was changed'],
+      [join(own, 'layout.json'), json({ version: layoutVersion + 1, needs: '0.3.0', parts: 3 }), 'Start Promhive 0.3.0 or newer; nothing was changed'],
       [find('snapshot-'), version(4), 'it has version 4 of its format, and this program reads 3. Start the Promhive that wrote it, or a newer one'],
       [find('.log'), version(3), 'has version 3'],
       [join(own, 'takeover.json'), json({ version: 3 }), 'has version 3'],
       [join(own, 'remote-write/places.json'), json({ version: 2 }), 'has version 2'],
       [join(own, 'remote-write/base-0-1'), () => Buffer.from('PRB2 and more'), 'has version 2'],
+      [join(own, 'takeover.json'), json({ version: 1 }), unreleased],
+      [find('snapshot-'), version(1), unreleased],
+      [find('.log'), withUnreleasedBatch, unreleased],
     ] // prettier-ignore
     mkdirSync(join(own, 'remote-write'), { recursive: true })
     for (const [file, change, message] of rows) {
@@ -184,7 +192,7 @@ describe('storage of one machine', () => {
       writeFileSync(file, change(bytes) ?? bytes)
       const all = files()
       await expect(open(path)).rejects.toMatchObject({
-        code: 'STORAGE_NEWER',
+        code: message === unreleased ? 'CONFIG_INVALID' : 'STORAGE_NEWER',
         message: expect.stringContaining(message),
       })
       expect(() => OwnHead.load(nodeDisk(), path, () => {})).toThrow(message)

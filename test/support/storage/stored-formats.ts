@@ -21,9 +21,8 @@ import { encodeLabels } from '../../../src/core/model/label-bytes.ts'
 import { equals } from '../../../src/core/model/matcher.ts'
 import { simulatedClock } from '../../../src/core/ports/simulated/clock.ts'
 import { simulatedDisk } from '../../../src/core/ports/simulated/disk.ts'
-import { openLayout, writeLayout } from '../../../src/storage/data-directory/layout.ts'
+import { layoutStub, openLayout, writeLayout } from '../../../src/storage/data-directory/layout.ts'
 import {
-  denseLayout,
   layoutVersion,
   neededVersion,
   placesVersion,
@@ -153,7 +152,7 @@ export async function storedFormats() {
       'remote write positions on NATS': digest(encodeSent({ owner: 1, endpoints })),
       'meta.json': digest(encodeMeta(meta)),
       'meta.json of a dense block': digest(encodeMeta({ ...meta, format: 'dense' })),
-      'versions with dense blocks': digest(`${denseLayout.version} ${denseTableFormat}`),
+      'versions with dense blocks': digest(`${JSON.parse(layoutStub).version} ${denseTableFormat}`),
       ...Object.fromEntries(Object.entries(await storedRecords()).map(([name, bytes]) => [name, digest(bytes)])),
       ...Object.fromEntries(
         filesBelow('/data/promhive').map((path) => [path.slice('/data/'.length), digest(contentOf(path))]),

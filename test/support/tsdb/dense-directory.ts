@@ -2,6 +2,7 @@
 import { seededRng } from '../../../src/core/base/rng.ts'
 import { finishSteps } from '../../../src/core/base/steps.ts'
 import { markDense } from '../../../src/storage/data-directory/dense-mark.ts'
+import { hasLayout } from '../../../src/storage/data-directory/layout.ts'
 import type { Disk } from '../../../src/core/ports/disk.ts'
 import { deleteBlock } from '../../../src/storage/tsdb/block/directory.ts'
 import type { BlockMeta } from '../../../src/storage/tsdb/block/meta.ts'
@@ -16,7 +17,7 @@ export function makeDense(disk: Disk, directory: string, ulid: string): BlockMet
   const meta = finishSteps(convertBlock(disk, directory, block))!
   block.close()
   deleteBlock(disk, directory, ulid)
-  markDense(disk, directory)
+  if (!hasLayout(disk, directory)) markDense(disk, directory)
   return meta
 }
 

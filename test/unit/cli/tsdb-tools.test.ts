@@ -2,6 +2,7 @@ import { existsSync, readFileSync } from 'node:fs'
 import { pathToFileURL } from 'node:url'
 import { describe, expect, it } from 'vitest'
 import { utf8Bytes } from '../../../src/core/base/bytes.ts'
+import { crc32c } from '../../../src/core/base/crc32c.ts'
 import { printGoTime } from '../../../src/core/base/time/text.ts'
 import { labelsFromObject, printLabels } from '../../../src/core/model/labels.ts'
 import type { RuleGroup } from '../../../src/alerting/rules/options.ts'
@@ -134,11 +135,9 @@ describe('tsdb dump', () => {
     const taken = new MemoryDisk()
     const segment = logSegment([seriesRecord([[1, ['a', 'x']]]), samplesRecord([[1, 20, 8]])])
     taken.write('/data/wal/00000000', segment)
+    const takeoverOf = (head: string) => ({ version: 2, head, crc: crc32c(utf8Bytes(head)) })
     const record = (sizeBytes: number): void =>
-      taken.write(
-        '/data/promhive/takeover.json',
-        utf8Bytes(JSON.stringify({ version: 1, head: `wal/00000000:${sizeBytes}` })),
-      )
+      taken.write('/data/promhive/takeover.json', utf8Bytes(JSON.stringify(takeoverOf(`wal/00000000:${sizeBytes}`))))
     record(segment.length)
     expect(await dump(taken)).toEqual([])
     // a Prometheus has run on it since

@@ -1,73 +1,13 @@
-// Converts the snapshots of older releases to the current form (snapshot.ts). Those releases ignore the fields of
-// `meta` that they do not know.
-//
-// In version 2, the sections are not packed. Version 1 has the magic number, the version, and then the sections, with
-// `meta` first. Each section is `length u32 │ zeroes to a multiple of 8 │ bytes`. Its open chunks have no padding
-// between them, and its checksum is CRC-32C.
-import { ByteReader, ByteWriter } from '../../../core/base/bytes.ts'
-import { crc32 } from '../../../core/base/crc32.ts'
-import { crc32c } from '../../../core/base/crc32c.ts'
-import { PromhiveError } from '../../../core/base/errors.ts'
+// Adds to the snapshots of older releases what the current form (snapshot.ts) has in addition.
 import { HistogramSlot, slotBytesFor } from './histogram-slot.ts'
 import type { LimiterState } from './series-limiter.ts'
-import {
-  checksumBytes,
-  sectionsOf,
-  snapshotHeadBytes,
-  uint16s,
-  uint32s,
-  xorBytes,
-  type SnapshotMeta,
-  type SnapshotParts,
-} from './snapshot.ts'
+import type { SnapshotMeta, SnapshotParts } from './snapshot.ts'
 
 type AddedLater = 'log' | 'arrivals' | 'dated' | 'samples' | 'marked'
 export type AnyMeta = Omit<SnapshotMeta, AddedLater> & Partial<Pick<SnapshotMeta, AddedLater>>
 
-/** From this version on, the header has the numbers of series and chunks. */
-export const versionWithSizes = 2
-const version1HeadBytes = 8
-/** Version 1 does not pad the end of a section. */
-const version1SectionAlignBytes = 1
-const openChunkAlignBytes = 4
 /** The positions of some sections in the list of all. */
-const sectionIndex = { hashes: 2, counts: 4, positions: 5, open: 10, chunkTimes: 12 }
-
-export function checksumOf(bytes: Uint8Array, version: number): number {
-  return version === 1 ? crc32c(bytes) : crc32(bytes)
-}
-
-/** The sections of version 1 or 2. Throws PromhiveError. */
-export function olderSections(bytes: Uint8Array, version: number): Uint8Array[] {
-  const end = bytes.length - checksumBytes
-  if (version !== 1) return sectionsOf(new ByteReader(bytes, snapshotHeadBytes, end))
-
-  const [meta, ...sections] = sectionsOf(new ByteReader(bytes, version1HeadBytes, end), version1SectionAlignBytes)
-  const open = sections[sectionIndex.open]
-  if (open !== undefined) {
-    const counts = uint16s(sections[sectionIndex.counts]!)
-    const positions = uint32s(sections[sectionIndex.positions]!)
-    sections[sectionIndex.open] = withPadding(open, counts, positions)
-  }
-  return meta === undefined ? [] : [...sections, meta]
-}
-
-/** Pads each open chunk of version 1 to a multiple of 4 bytes. `positions` are the chunks' lengths in bits. */
-function withPadding(open: Uint8Array, counts: Uint16Array, positions: Uint32Array): Uint8Array {
-  const out = new ByteWriter(open.length + openChunkAlignBytes * counts.length)
-  let from = 0
-  positions.forEach((position, i) => {
-    if (counts[i] !== 0) {
-      const to = from + xorBytes(position)
-      out.raw(open.subarray(from, to))
-      from = to
-    }
-    out.align(openChunkAlignBytes)
-  })
-  if (from !== open.length)
-    throw new PromhiveError('STORAGE_CORRUPT', 'cannot restore a snapshot: its parts do not fit (open chunks)')
-  return out.written()
-}
+const sectionIndex = { hashes: 2, chunkTimes: 12 }
 
 /**
  * Adds what later releases have introduced. Sizes come from the sections, because the numbers in `meta` are not checked

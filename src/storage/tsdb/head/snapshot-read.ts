@@ -3,6 +3,7 @@
 // A snapshot has one shard's part of the head. `meta` is its last section, and the others are columns with an entry for
 // each series or chunk. A publisher's `refs` map its numbers for series to the snapshot's numbers + 1, or to 0.
 import { ByteReader } from '../../../core/base/bytes.ts'
+import { crc32 } from '../../../core/base/crc32.ts'
 import { PromhiveError } from '../../../core/base/errors.ts'
 import { freeColumn } from '../../../core/base/short-lived-columns.ts'
 import { noLink, placeOffsetMask } from './chunk-table.ts'
@@ -11,7 +12,7 @@ import type { Head } from './head.ts'
 import { HistogramSlot } from './histogram-slot.ts'
 import { labelPageEntries } from './label-lists.ts'
 import { unpackPieces } from './snapshot-pack.ts'
-import { checksumOf, olderSections, versionWithSizes, withNewerParts, type AnyMeta } from './older-snapshots.ts'
+import { withNewerParts, type AnyMeta } from './older-snapshots.ts'
 import {
   checksumBytes,
   columnSections,
@@ -54,6 +55,8 @@ type Columns = Readonly<{
 /** Makes the error for a part that contradicts the others. */
 type UnfitError = (what: string) => PromhiveError
 
+/** Only builds before the first release wrote a lower one. */
+export const oldestSnapshotVersion = 2
 const headerOffsets = { magic: 0, version: 4, series: 8, chunks: 12 }
 const littleEndian = true
 /** `LateSnapshot.chunks` has these four numbers for each chunk. */
@@ -73,7 +76,7 @@ function readU32(bytes: Uint8Array, offset: number): number {
 export function snapshotSize(header: Uint8Array): Readonly<{ series: number; chunks: number }> | null {
   if (header.length < snapshotHeadBytes) return null
   if (readU32(header, headerOffsets.magic) !== snapshotMagic) return null
-  if (readU32(header, headerOffsets.version) < versionWithSizes) return null
+  if (readU32(header, headerOffsets.version) < oldestSnapshotVersion) return null
   return { series: readU32(header, headerOffsets.series), chunks: readU32(header, headerOffsets.chunks) }
 }
 
@@ -82,10 +85,10 @@ export function checkSnapshot(bytes: Uint8Array): string | null {
   if (bytes.length < snapshotHeadBytes) return `it has ${bytes.length} bytes`
   if (readU32(bytes, headerOffsets.magic) !== snapshotMagic) return 'it is not a snapshot'
   const version = readU32(bytes, headerOffsets.version)
-  if (version < 1 || version > snapshotVersion) return `version ${version} is not supported`
+  if (version < oldestSnapshotVersion || version > snapshotVersion) return `version ${version} is not supported`
 
   const end = bytes.length - checksumBytes
-  const isIntact = readU32(bytes, end) === checksumOf(bytes.subarray(0, end), version)
+  const isIntact = readU32(bytes, end) === crc32(bytes.subarray(0, end))
   return isIntact ? null : 'checksum does not match'
 }
 
@@ -97,7 +100,9 @@ export function partsOf(bytes: Uint8Array): SnapshotParts & Readonly<{ unpacked:
   const version = readU32(bytes, headerOffsets.version)
   const end = bytes.length - checksumBytes
   const unpacked = version === snapshotVersion ? unpackPieces(bytes, snapshotHeadBytes, end) : null
-  const sections = unpacked === null ? olderSections(bytes, version) : sectionsOf(new ByteReader(unpacked))
+  const sections = sectionsOf(
+    unpacked === null ? new ByteReader(bytes, snapshotHeadBytes, end) : new ByteReader(unpacked),
+  )
   const meta = sections.pop()
   if (meta === undefined) throw new PromhiveError('STORAGE_CORRUPT', 'cannot restore a snapshot: it has no sections')
   // Copied, because unpacked values refer to these bytes, and the bytes belong to the caller

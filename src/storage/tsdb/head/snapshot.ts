@@ -15,7 +15,7 @@
 //   created   f64 per series, µs
 //   meta      msgpack: shard, applied, times, publishers' ids and sequences, segments, open histograms, exemplars
 //
-// older-snapshots.ts converts the versions that are no longer written.
+// In version 2, the sections are not packed. older-snapshots.ts adds the parts that older releases did not write.
 //
 // Local numbers count pairs and series within the snapshot. Full chunks stay in the files of the chunk store's
 // segments; the snapshot has only their segment and their offset, in units of 16 bytes.
@@ -115,13 +115,13 @@ export type LateSnapshot = LateState & Readonly<{ chunks: readonly number[] }>
 export type SnapshotParts = Readonly<{ meta: SnapshotMeta; sections: Uint8Array[] }>
 
 /** Reads all remaining sections. @param endAlignBytes the end of each section is padded to a multiple of this. */
-export function sectionsOf(reader: ByteReader, endAlignBytes = sectionAlignBytes): Uint8Array[] {
+export function sectionsOf(reader: ByteReader): Uint8Array[] {
   const sections: Uint8Array[] = []
   while (reader.remaining() > 0) {
     const length = reader.u32()
     reader.align(sectionAlignBytes)
     sections.push(reader.raw(length))
-    reader.align(endAlignBytes)
+    reader.align(sectionAlignBytes)
   }
   return sections
 }

@@ -19,7 +19,6 @@ import { Head } from '../../../../src/storage/tsdb/head/head.ts'
 import { readSeries } from '../../../../src/storage/tsdb/head/read.ts'
 import { encodeSnapshot } from '../../../../src/storage/tsdb/head/snapshot-write.ts'
 import { restoreSnapshot } from '../../../../src/storage/tsdb/head/snapshot-read.ts'
-import { smallWorld, StorageWorld } from '../../../support/storage/world.ts'
 
 /**
  * `b15` is a record with a sample and an exemplar of replica b at 15 s. `|` is a restart from a snapshot, and `b=`
@@ -91,16 +90,4 @@ it.each([false, true])('late samples only fill gaps; histograms: %s', (isHistogr
     stored: 'a0 a15 a30 b50 b65 b80 a90 a105',
     refusals: [],
   })
-})
-
-it('a directory gets the version that earlier releases refuse only with replica tags, and keeps it', async () => {
-  const disk = simulatedDisk(seededRng(1))
-  const versions = []
-  for (const replicaTags of [false, true, false]) {
-    const world = new StorageWorld(disk, 0, { ...smallWorld, replicaTags })
-    const storage = await world.open()
-    versions.push(JSON.parse(new TextDecoder().decode(disk.read('/data/promhive/layout.json'))).version)
-    await world.run(storage.close())
-  }
-  expect(versions).toEqual([1, 2, 2])
 })

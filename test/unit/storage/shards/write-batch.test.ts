@@ -198,45 +198,6 @@ it('start times come back, and cost little where many are the same', () => {
   expect(record.length - plain.length).toBeLessThan(400)
 })
 
-it('reads batches of the first version', () => {
-  // two samples in a run of one time, an announcement and a released ref
-  const labels = labelBytes(labelsFromObject({ __name__: 'up' }))
-  const bytes = new Uint8Array(48 + 8 + 16 + 16 + 12 + 2 + labels.length)
-  const view = new DataView(bytes.buffer)
-  view.setUint32(0, 0x31425750, true)
-  view.setUint32(4, 1 | 2 | 4, true)
-  view.setUint32(8, 2, true)
-  view.setUint32(12, 1, true)
-  view.setFloat64(16, 123, true)
-  view.setUint32(24, 2 + labels.length, true)
-  view.setUint32(44, 1, true)
-  view.setFloat64(48, 60_000, true)
-  view.setFloat64(56, 1.5, true)
-  view.setFloat64(64, -2, true)
-  view.setFloat64(72, 5_000, true)
-  view.setFloat64(80, 2, true)
-  view.setUint32(88, 3, true)
-  view.setUint32(92, 4, true)
-  view.setUint32(96, 9, true)
-  bytes.set([3, labels.length], 100)
-  bytes.set(labels, 102)
-  for (const record of [bytes, new Uint8Array([0, ...bytes]).subarray(1)]) {
-    const batch = decodeWriteBatch(record)
-    expect(samplesOf(batch)).toEqual(texts([[3, 5000, 1.5], [4, 5000, -2]])) // prettier-ignore
-    expect([batch.appendedMs, batch.outOfOrderWindowMs, batch.cutStaleSeries, ...batch.released]).toEqual([
-      123,
-      60_000,
-      true,
-      9,
-    ])
-    const announced: string[] = []
-    readAnnouncements(batch.announcements, (ref, from, start, end) =>
-      announced.push(`${ref} ${Buffer.from(from.subarray(start, end)).toString('hex')}`),
-    )
-    expect(announced).toEqual([`3 ${Buffer.from(labels).toString('hex')}`])
-  }
-})
-
 it('reads announcements without creation times', () => {
   // ref 3 is abc; ref 1 shares its first and last byte
   const section = [6, 0, 0, 3, ...Buffer.from('abc'), 5, 1, 1, 2, ...Buffer.from('xy')]

@@ -16,7 +16,6 @@ import { snapshotCodec, snapshotHeadBytes, type ShardState } from '../../../../s
 import { checkSnapshot, restoreSnapshot } from '../../../../src/storage/tsdb/head/snapshot-read.ts'
 import { snapshotBytes, snapshotSteps } from '../../../support/tsdb/snapshot-bytes.ts'
 import { unpackPieces } from '../../../../src/storage/tsdb/head/snapshot-pack.ts'
-import { encodeSnapshotVersion1 } from '../../../support/tsdb/snapshot-version-1.ts'
 import { appendFloat } from '../../../support/tsdb/floats.ts'
 
 function newHead(disk: SimulatedDisk): Head {
@@ -143,24 +142,6 @@ describe('a snapshot', () => {
     const before = rig.head.arena.byteLength
     for (let i = 0; i < 5_000; i++) rig.next()
     expect(rig.head.arena.byteLength).toBe(before)
-  })
-
-  it.each(seeds)('of version 1 is read, seed %i', (seed) => {
-    const rig = new Rig(seed)
-    const old = encodeSnapshotVersion1(rig.head, rig.state).slice()
-    expect(old[4]).toBe(1)
-    const before = rig.restored(old)
-    const now = rig.restored(snapshotBytes(rig.head, rig.state))
-    expect(before.states).toEqual(now.states)
-    // when its series were created it does not say: the order they have in it has to do
-    expect([...before.head.created.subarray(0, 3)]).toEqual([0, 1, 2])
-    before.head.created.fill(0)
-    // nor how many samples its chunks have, and where staleness markers are
-    before.head.chunks.samples = now.head.chunks.samples
-    before.head.mayHaveStaleMarkers = now.head.mayHaveStaleMarkers
-    expect(snapshotBytes(before.head, before.states[0]!)).toEqual(snapshotBytes(now.head, now.states[0]!))
-    old[old.length >> 1]! ^= 1
-    expect(checkSnapshot(old)).toBe('checksum does not match')
   })
 })
 
