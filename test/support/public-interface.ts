@@ -1,6 +1,6 @@
 // What users of a Promhive can depend on, one item a line: commands, flags, routes, metric names, exports and npm
 // scripts. Works on the sources of any release.
-import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, globSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { exportedNames } from './exported-names.ts'
 import { freePort, Process, temporaryDirectory, until } from './processes.ts'
@@ -119,4 +119,27 @@ export async function publicInterface(root) {
   const ofServers = await Promise.all(servers.map((command) => serverItems(root, command, has)))
   const ofCommands = await Promise.all(commands.map((command) => commandItems(root, command)))
   return new Set([...ofServers.flat(), ...ofCommands.flat(), ...packageItems(root), ...metricsInSources(root)])
+}
+
+/** The words by which a manual shows an item. */
+function nameInDocs(item) {
+  const [kind, ...words] = item.split(' ')
+  const last = words.at(-1)
+  if (kind === 'script') return last === 'test' || last === 'start' ? `npm ${last}` : `npm run ${last}`
+  // The manual names a path once, although it is also served below these prefixes
+  if (kind === 'route') return last.replace(/^(\/(mimir|prometheus|alertmanager)(?=\/))+|\/[:*].*/g, '')
+  if (kind === 'flag') return last.replace(/^--(no-)?|=.*/g, '')
+  return last.split('.').at(-1)
+}
+
+/** The manual promises upstream's metrics, APIs, tools and library as a whole, and does not list their parts. */
+const ofUpstream = /^(metric (?!promhive_)|route .*\/(api\/v\d\/|grpc\.)|flag (am)?tool |export promhive\/prom-client )/
+
+/** The items that the user docs of a checkout show. An item stays if another one has the same name there. */
+export function documented(items, root) {
+  const pages = globSync(['README.md', 'SECURITY.md', 'docs/**/*.md'], { cwd: root, exclude: ['docs/internals/**'] })
+  const text = pages.map((page) => readFileSync(join(root, page), 'utf8')).join('\n')
+  return [...items].filter(
+    (item) => ofUpstream.test(item) || new RegExp(`${RegExp.escape(nameInDocs(item))}(?!\\w)`).test(text),
+  )
 }
