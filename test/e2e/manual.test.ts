@@ -74,8 +74,7 @@ describe.skipIf(missing !== '')(`the manual ${missing}`, { timeout: 120_000 }, (
 
     expect(await text('manual/')).toContain('(manual?page=runbook)')
     expect(await text('manual?page=migration')).toMatch(/^# Migration/)
-    expect(await text('manual?page=nats-subjects')).toContain('# NATS subjects')
-    expect(await text('manual?page=dense-blocks')).toContain('## Dense blocks')
+    expect(await text('manual?page=reference/alerts')).toContain('[#hivetargetslost](manual?page=runbook#')
     expect((await get('manual?page=none')).status).toBe(404)
     expect((await get('manual?page=../../../../README')).status).toBe(404)
     expect((await fetch(`${urls[program]}/manual/search.json`)).status).toBe(401)
@@ -125,10 +124,8 @@ describe.skipIf(missing !== '')(`the manual ${missing}`, { timeout: 120_000 }, (
   })
 
   it.each([
-    { former: 'second-day#restore-on-a-new-machine', present: 'backups#restore-on-a-new-machine' },
-    { former: 'dense-blocks', present: 'retention#dense-blocks' },
-    { former: 'storage#leave-headroom', present: 'retention#leave-headroom' },
-    { former: 'retention#before-you-begin', present: 'retention#keep-some-metrics-longer' },
+    { former: 'reference/alerts#hivetargetslost', present: 'runbook#targets-are-lost' },
+    { former: 'reference/alerts#blindspot-1', present: 'reference/alerts#blindspot' },
   ])('leads from the former address $former to its text', async ({ former, present }) => {
     await page.goto(`${urls.server}/manual?page=${former}`)
 

@@ -1,5 +1,5 @@
-// Follows docs/getting-started.md on Debian machines, and then the steps for the service in backups.md, upgrades.md and
-// internals/older-releases.md. Only intervals and thresholds differ.
+// Follows docs/getting-started.md on Debian machines, and then the steps for the service in backups.md and
+// upgrades.md. Only intervals and thresholds differ.
 import { execFileSync } from 'node:child_process'
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:https'
@@ -30,7 +30,6 @@ const secondDay = [
   sectionOf('backups', 'Restore on a new machine'),
   sectionOf('upgrades', 'A single server'),
 ].flatMap(stepsOf)
-const upgrades = stepsOf(sectionOf('internals/older-releases', 'A service of 0.3'))
 
 /** Runs the next block of a page, with the strict umask of a hardened machine. */
 async function nextStep(steps, machine, adapt = (commands) => commands, input = '') {
@@ -291,7 +290,7 @@ describe.skipIf(work === undefined)(
       const filesBefore = await files()
       const idBefore = await processId()
       await shell(typo)
-      expect(await nextStep(secondDay, old)).toMatch(/typo.yml:1[^]*NOT restarted[^]*older-releases.md/)
+      expect(await nextStep(secondDay, old)).toMatch(/typo.yml:1[^]*NOT restarted/)
       await expectData(old)
       expect(await processId()).toBe(idBefore)
       expect(await shell('rm /etc/promhive/rules/typo.yml; dpkg --install promhive_*.deb')).toContain(
@@ -301,10 +300,7 @@ describe.skipIf(work === undefined)(
       expect(await files()).toBe(filesBefore)
       expect((await api(old, 'status/flags'))['config.fallback-path']).toBe('/var/cache/promhive')
       await shell('promhive backup backup-without-admin-api')
-      await nextStep(upgrades, old)
-      expect([...secondDay, ...upgrades]).toEqual([])
-      await untilCount(old, 'mine', 1)
-      await shell('promhive cluster backup backup')
+      expect(secondDay).toEqual([])
       await sleep(2 * downAfterSeconds * 1000)
       expect(received('/old')).toHaveLength(1)
       expect(await shell('journalctl --unit promhive | grep -v typo.yml')).not.toMatch(/level=error/i)

@@ -61,47 +61,47 @@ it('notices and the trial link to sections that exist', () => {
 })
 
 /** Where a browser arrives that opens `NAME` or `NAME#ANCHOR`. */
-function follow(link: string): string {
+function follow(link: string, manual = served): string {
   const [name, anchor = ''] = link.split('#')
-  const page = served.get(name)?.page
+  const page = manual.get(name)?.page
   return (page && movedLink(page, anchor))?.replace(manualLink(''), '') ?? link
 }
 
+const rearranged = servedPages(pages, {
+  'bucket-labels': 'bucket-maintenance',
+  tools: 'reference/command-line',
+  'tools#backfill': 'import#backfill',
+  'single-sign-on': 'access#single-sign-on',
+  'storage#leave-headroom': 'retention#leave-headroom',
+})
+
 it.each([
   { former: 'bucket-labels#changing-external-labels', present: 'bucket-maintenance#changing-external-labels' },
-  { former: 'bucket-labels#restores-and-copies', present: 'bucket-maintenance#restores-and-copies' },
-  { former: 'nats-subjects#nats-subjects', present: 'reference/nats-subjects#nats-subjects' },
-  { former: 'nats-subjects#permissions', present: 'reference/nats-subjects#permissions' },
-  {
-    former: 'internals/notification-sizes#sizes-of-notifications',
-    present: 'reference/receivers#sizes-of-notifications',
-  },
-  { former: 'internals/upstream#event-recorder', present: 'reference/compatibility#event-recorder' },
   { former: 'tools', present: 'reference/command-line' },
   { former: 'tools#backfill', present: 'import#backfill' },
   { former: 'single-sign-on#signing-in', present: 'access#single-sign-on' },
   { former: 'storage#leave-headroom', present: 'retention#leave-headroom' },
   { former: 'storage#a-full-disk', present: 'storage#a-full-disk' },
 ])('the address $former leads to $present', ({ former, present }) => {
-  expect(follow(former)).toBe(present)
+  expect(follow(former, rearranged)).toBe(present)
   expect(deadOf([present])).toEqual([])
 })
 
 const releasedLinksPath = 'test/compatibility/released-manual-links.txt'
-/** Every page and heading below docs/ of the releases since 0.9.0, as `NAME` or `NAME#ANCHOR`. */
+/** Every page and heading of the last release's user docs, as `NAME` or `NAME#ANCHOR`. */
 const releasedLinks = read(releasedLinksPath).trim().split('\n')
 
-// `npm run release:record` adds those of this checkout
+// `npm run release:record` replaces them with those of this checkout
 if (process.env['RECORD'] === 'checkout') {
   const current = [...pages]
-    .filter(([name]) => existsSync(join(root, `docs/${name}.md`)))
+    .filter(([name]) => existsSync(join(root, `docs/${name}.md`)) && !name.startsWith('internals/'))
     .flatMap(([name, { page }]) => [name, ...page.headings.map(({ anchor }) => `${name}#${anchor}`)])
-  writeFileSync(join(root, releasedLinksPath), [...new Set([...releasedLinks, ...current])].join('\n') + '\n')
+  writeFileSync(join(root, releasedLinksPath), current.join('\n') + '\n')
 }
 
-it('the links of earlier releases lead to their text in the served manual', () => {
-  expect(releasedLinks.length).toBeGreaterThan(1_000)
-  expect(deadOf(releasedLinks.map(follow))).toEqual([])
+it('the links of the last release lead to their text in the served manual', () => {
+  expect(releasedLinks.length).toBeGreaterThan(900)
+  expect(deadOf(releasedLinks.map((link) => follow(link)))).toEqual([])
 })
 
 it('redirects lead to sections that exist, and hide none', () => {
@@ -110,9 +110,9 @@ it('redirects lead to sections that exist, and hide none', () => {
 })
 
 it('a client without a browser gets the text of a page that is gone, and a link for a section that has moved', () => {
-  expect(served.get('tools').markdown).toContain(pages.get('reference/command-line').markdown)
-  expect(served.get('tools').markdown).toContain(pages.get('import').markdown)
-  expect(served.get('storage').markdown).toContain('[#leave-headroom](manual?page=retention#leave-headroom)')
+  expect(rearranged.get('tools').markdown).toContain(pages.get('reference/command-line').markdown)
+  expect(rearranged.get('tools').markdown).toContain(pages.get('import').markdown)
+  expect(rearranged.get('storage').markdown).toContain('[#leave-headroom](manual?page=retention#leave-headroom)')
 })
 
 it.each([

@@ -7,9 +7,9 @@ export type ServedPage = Readonly<{ page: ManualPage; markdown: string }>
 type Redirect = Readonly<{ name: string; anchor: string; target: string }>
 
 /** The present pages and those that are gone, by name. */
-export function servedPages(pages: Collected['pages']): Map<string, ServedPage> {
+export function servedPages(pages: Collected['pages'], table = redirects): Map<string, ServedPage> {
   const served = new Map<string, ServedPage>(pages)
-  const all = Object.entries(redirects).map(([former, target]): Redirect => {
+  const all = Object.entries(table).map(([former, target]): Redirect => {
     const [name = '', anchor = ''] = former.split('#')
     return { name, anchor, target }
   })
