@@ -13,11 +13,10 @@ import { subjects, type InventoryListing } from '../../protocols/bus/subjects.ts
 import { sendRequest, serve } from '../../cluster/messaging.ts'
 import type { Inventory } from '../../cluster/placement/node-facts.ts'
 import type { WorkItem } from '../../cluster/placement/work-item.ts'
-import { fetchOlderInventory } from './older-nodes.ts'
 import { viewDeadlineMs } from './timers.ts'
 
-/** `checksum` is that of the listing; null for a node of release 0.1, which sends no listings. */
-type CachedInventory = Readonly<{ checksum: number | null; inventory: Inventory }>
+/** `checksum` is that of the listing. */
+type CachedInventory = Readonly<{ checksum: number; inventory: Inventory }>
 
 export class Inventories {
   readonly #localNode: NodeId
@@ -53,11 +52,8 @@ export class Inventories {
     return this.#cached.get(node)?.inventory ?? null
   }
 
-  /**
-   * Refreshes the inventories of these nodes, and forgets all others.
-   * @param sendsNoListing true for nodes whose inventories must be built from their status pages.
-   */
-  poll(nodes: readonly NodeId[], sendsNoListing: (node: NodeId) => boolean): void {
+  /** Refreshes the inventories of these nodes, and forgets all others. */
+  poll(nodes: readonly NodeId[]): void {
     this.#polledNodes = nodes
     for (const node of this.#cached.keys()) if (!nodes.includes(node)) this.#cached.delete(node)
 
@@ -65,16 +61,13 @@ export class Inventories {
     if (this.#ownListing !== null && this.#ownListing.checksum !== this.#cached.get(this.#localNode)?.checksum)
       this.#cached.set(this.#localNode, toCacheEntry(this.#ownListing))
 
-    for (const node of nodes)
-      if (node !== this.#localNode && !this.#refreshingNodes.has(node)) void this.#refresh(node, sendsNoListing(node))
+    for (const node of nodes) if (node !== this.#localNode && !this.#refreshingNodes.has(node)) void this.#refresh(node)
   }
 
-  async #refresh(node: NodeId, sendsNoListing: boolean): Promise<void> {
+  async #refresh(node: NodeId): Promise<void> {
     this.#refreshingNodes.add(node)
     try {
-      const changed = sendsNoListing
-        ? await fetchOlderInventory(this.#bus, node, this.get(node))
-        : await this.#request(node)
+      const changed = await this.#request(node)
       // A later poll may have dropped the node while the request was in progress
       if (changed === null || !this.#polledNodes.includes(node)) return
       this.#cached.set(node, changed)

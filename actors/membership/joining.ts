@@ -15,13 +15,14 @@ import type { Random } from '../../src/core/ports/random.ts'
 import type { Bus, Table } from '../../cluster/ports.ts'
 import { workSlots as slotsDefault } from '../../cluster/placement/plan-work.ts'
 import { nodeOf, scopeOf, tableFormat, type ClusterNode, type ClusterTable } from '../../protocols/bus/cluster-table.ts'
-import { newestFormat } from '../../protocols/bus/older-members.ts'
+import { currentProtocol } from '../../protocols/bus/protocol.ts'
 import { subjects } from '../../protocols/bus/subjects.ts'
 import { sendRequest } from '../../cluster/messaging.ts'
 import type { MinorityPolicy } from './minority.ts'
 import { withFormerNames } from './former-names.ts'
 import { readIdentity, writeIdentity, type Identity } from './identity.ts'
 import { LocalTable, type LocalTableDependencies } from './local-table.ts'
+import { checkReleases } from './release-check.ts'
 import { readTargetOwners, withRestoredTargets } from './work/target-owners.ts'
 import { pollEveryMs, replyMs } from './timers.ts'
 import type { NodeId } from '../../src/core/model/ids.ts'
@@ -70,8 +71,6 @@ export type Joined = Readonly<{
   localTable: LocalTable
   /** Whether the node had left the hive before this start. */
   wasDrained: boolean
-  /** The table as the node's previous run has left it; null for a new node. */
-  savedTable: ClusterTable | null
 }>
 export type ReachedBy = Required<Pick<ClusterNode, 'address' | 'certificate'>>
 export type MembershipDependencies = Readonly<{
@@ -115,8 +114,7 @@ export async function join(
     isMember && table !== null && hasLeft(nodeOf(table, identity.number))
   // Check the saved table first: if an operator took this node back while it was down, the table in NATS no longer
   // shows the drain
-  const savedTable = localTable.table
-  const wasDrained = showsDrain(savedTable)
+  const wasDrained = showsDrain(localTable.table)
 
   // A returning member can start from the table on its disk, so it does not wait for NATS
   const canStartWithoutNats = isMember && localTable.table !== null
@@ -132,7 +130,7 @@ export async function join(
       { err: messageOf(thrown) },
       'NATS is down: this node starts with its saved list of members and shards, and spools new samples',
     )
-    return { number: identity.number, localTable, wasDrained, savedTable }
+    return { number: identity.number, localTable, wasDrained }
   }
 
   if (isMember) checkOtherHive(options, identity, localTable, tableInNats)
@@ -140,7 +138,7 @@ export async function join(
   // The hive may have moved to other NATS servers. A member starts as during an outage, and lost-table.ts then searches
   // for the hive.
   const isMemberWithTable = isMember && localTable.table !== null
-  if (tableInNats === null && isMemberWithTable) return { number: identity.number, localTable, wasDrained, savedTable }
+  if (tableInNats === null && isMemberWithTable) return { number: identity.number, localTable, wasDrained }
 
   if (tableInNats === null) {
     // A missing table must not lead to a second hive
@@ -149,8 +147,9 @@ export async function join(
     else await foundHive(localTable, options, deps)
   }
 
+  await checkReleases(localTable, identity?.number, deps)
   const number = await becomeMember(localTable, options, identity, deps)
-  return { number, localTable, wasDrained: wasDrained || showsDrain(tableInNats), savedTable }
+  return { number, localTable, wasDrained: wasDrained || showsDrain(tableInNats) }
 }
 
 function waitForRestoredTable(localTable: LocalTable, deps: MembershipDependencies): Promise<ClusterTable> {
@@ -315,8 +314,7 @@ async function writeOwnEntry(
       zone: options.zone ?? oldEntry?.zone ?? '',
       address,
       certificate,
-      // The newest format of records that this node can apply
-      reads: newestFormat,
+      reads: currentProtocol,
       headBytes: headBytesOf(options),
       // The node's spool may still have writes of its previous run
       receivesWrites: oldEntry?.receivesWrites,

@@ -1,7 +1,7 @@
 // The label `__promhive_node__` names the node that scrapes a local target, such as localhost:9100. This file copies
 // that choice into the table (`localInstances`), so that nodes that do not see the label choose the same machine. Such
-// nodes run a release up to 0.9, or have not loaded the label yet. Because of this record, a target also keeps its
-// machine when the label is removed.
+// nodes have not loaded the label yet. Because of this record, a target also keeps its machine when the label is
+// removed.
 //
 // A record is a pair of the hash of a target's labels and the number of its node.
 import { localInstancesMax, withRecords } from '../../cluster/placement/local-records.ts'

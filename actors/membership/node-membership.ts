@@ -24,8 +24,9 @@ import {
   type TableRow,
   type StatedRules,
 } from '../../protocols/bus/cluster-table.ts'
-import type { DiskReport, Heartbeat, ScrapeTrouble, SentHeartbeat, SlowPart } from '../../protocols/bus/heartbeat.ts'
+import type { DiskReport, Heartbeat, ScrapeTrouble, SlowPart } from '../../protocols/bus/heartbeat.ts'
 import type { SpooledId } from '../../protocols/bus/peer-message.ts'
+import { currentProtocol } from '../../protocols/bus/protocol.ts'
 import { subjects } from '../../protocols/bus/subjects.ts'
 import { publish, serve, subscribe } from '../../cluster/messaging.ts'
 import { LifeCycle } from '../runtime/life-cycle.ts'
@@ -55,7 +56,6 @@ import type { IdleReason } from './work/working-nodes.ts'
 import type { OwnWork } from './work/work-share.ts'
 import { busyPollMs, heartbeatEveryMs, lostMs, quickStartMs, unresponsiveMs } from './timers.ts'
 import type { NodeId, Offset, ShardId } from '../../src/core/model/ids.ts'
-import { currentHeartbeat, knowsOfJoin } from './older-nodes.ts'
 import { NodeWarnings } from './node-warnings.ts'
 import { OwnIncarnation } from './own-incarnation.ts'
 import { OwnEntry } from './own-entry.ts'
@@ -123,7 +123,7 @@ export class NodeMembership implements Membership {
   #isStopped = false
 
   private constructor(
-    { number, localTable, wasDrained, savedTable }: Joined,
+    { number, localTable, wasDrained }: Joined,
     options: MembershipOptions,
     deps: MembershipDependencies,
     invariants: InvariantMonitor,
@@ -162,7 +162,6 @@ export class NodeMembership implements Membership {
 
     this.#assigner = new WorkAssigner(this, {
       localTable,
-      savedTable,
       bus: this.bus,
       clock: deps.clock,
       liveness: this.#liveness,
@@ -186,7 +185,7 @@ export class NodeMembership implements Membership {
     })
 
     this.#cleanups = [
-      subscribe(this.bus, subjects.heartbeat, (sent) => this.#onHeartbeat(currentHeartbeat(sent))),
+      subscribe(this.bus, subjects.heartbeat, (heartbeat) => this.#onHeartbeat(heartbeat)),
       // Shows a starting node that a hive exists. That node has no table yet, so the bus must be the unscoped one.
       serve(deps.bus, subjects.anyMember, () => null),
       localTable.onChange((table) => this.#retiredLogs.note(table)),
@@ -615,7 +614,8 @@ export class NodeMembership implements Membership {
     const unapplied = this.#storage.unapplied()
     if (disk !== undefined) this.fullNodes.checkOwnDisk(disk.freeBytes, this.#storage.isNatsRefusing())
 
-    const heartbeat: Heartbeat & SentHeartbeat = {
+    const heartbeat: Heartbeat = {
+      protocol: currentProtocol,
       ...this.clocks.read(),
       ...this.#assigner.report(),
       ...(this.#workEndedMs !== null && { idleMs: this.#deps.clock.monotonicMs() - this.#workEndedMs }),
@@ -655,11 +655,12 @@ export class NodeMembership implements Membership {
     this.#absences.noteHeartbeat(heartbeat)
 
     // A joining node is admitted, and may take writes, once a node with replicas or work has a table that lists it
-    if (this.#isJoining && knowsOfJoin(heartbeat, this.#joinedRevision) && isEstablished(this.table, number))
+    if (this.#isJoining && heartbeat.revision >= this.#joinedRevision && isEstablished(this.table, number))
       this.#lifeCycle.send({ type: 'admitted' })
 
     // The sender is alive, even if polls by HTTP have failed
     this.#unreachedNodes.forgetFailures(number)
+    this.#warnings.checkRelease(heartbeat)
     this.#warnings.checkSkew(number, this.clocks.skewMs(number), this.#slowNodes.roundTripMsTo(number))
   }
 

@@ -1,6 +1,9 @@
-// Logs when another node becomes unresponsive, returns, or has a skewed clock. Each change is logged once.
+// Logs when another node becomes unresponsive, returns, has a skewed clock, or is too old. Each change is logged
+// once.
 import { hasLeft } from '../../protocols/http/node-states.ts'
 import { nodeOf } from '../../protocols/bus/cluster-table.ts'
+import type { Heartbeat } from '../../protocols/bus/heartbeat.ts'
+import { isTooOld, upgradeAdvice } from '../../protocols/bus/protocol.ts'
 import type { Membership } from './membership.ts'
 import { unresponsiveMs } from './timers.ts'
 import type { NodeId } from '../../src/core/model/ids.ts'
@@ -18,6 +21,8 @@ export class NodeWarnings {
   readonly #skewed = new Set<number>()
   /** The nodes that have been logged as unresponsive. */
   readonly #unresponsive = new Set<number>()
+  /** The nodes that have been logged as too old. */
+  readonly #tooOld = new Set<number>()
   /** By node: since when this node has seen it in the table in a state other than `left`. */
   readonly #listedSinceMs = new Map<NodeId, number>()
 
@@ -25,6 +30,16 @@ export class NodeWarnings {
     this.#membership = membership
     this.#clock = clock
     this.#logger = logger
+  }
+
+  checkRelease(heartbeat: Heartbeat): void {
+    const node = nodeOf(this.#membership.table, heartbeat.number)
+    if (node === undefined || hasLeft(node)) return
+    if (!isTooOld(node, heartbeat)) return void this.#tooOld.delete(node.number)
+    if (this.#tooOld.has(node.number)) return
+
+    this.#tooOld.add(node.number)
+    this.#logger.warn({ node: node.name }, `A node of the hive gets no work: ${upgradeAdvice([node.name])}`)
   }
 
   /**

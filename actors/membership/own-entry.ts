@@ -1,9 +1,9 @@
-// Keeps this node's entry in the table up to date: its incarnation, its memory, the formats that it reads, whether it
+// Keeps this node's entry in the table up to date: its incarnation, its memory, its protocol number, whether it
 // receives writes, its retention rules, its former names, and the address and certificate by which others reach it.
 //
 // The incarnation identifies the current run of the node's process.
 import { nodeOf, type ClusterTable, type Incarnation, type StatedRules } from '../../protocols/bus/cluster-table.ts'
-import { newestFormat } from '../../protocols/bus/older-members.ts'
+import { currentProtocol } from '../../protocols/bus/protocol.ts'
 import { withFormerNames } from './former-names.ts'
 import { headBytesOf, reachedBy, type MembershipOptions, type ReachedBy } from './joining.ts'
 import type { Membership } from './membership.ts'
@@ -72,8 +72,7 @@ export class OwnEntry {
     if (entry === undefined || fence !== null) return null
 
     // These fields are checked on every call, because an older release drops them when it changes the table.
-    // `reads` is the newest format of records that this node can apply.
-    const reads = newestFormat
+    const reads = currentProtocol
     const headBytes = this.#headBytes
     const incarnation = this.#deps.incarnation() ?? entry.incarnation
     const receivesWrites = this.#hasReceivedWrite || entry.receivesWrites

@@ -11,25 +11,12 @@ type Item = Readonly<{ nameHash: number | null; keyHash: number }>
 /** The candidates that have a version of an item, and the key that selects its slot. */
 type Placement = Readonly<{ holders: readonly NodeFacts[]; key: number }>
 
-/**
- * @param usesFullKeys whether a candidate of an older release also puts a target's scrape options into its key (a full
- * key), so that all must.
- */
-export function placementOf(
-  candidates: readonly NodeFacts[],
-  item: Item,
-  { usesFullKeys }: Readonly<{ usesFullKeys: boolean }>,
-): Placement {
-  const { nameHash, keyHash } = item
+export function placementOf(candidates: readonly NodeFacts[], item: Item): Placement {
+  const { nameHash } = item
   // Every node has an item without a name, and a node without an inventory is assumed to have every item
   const hasName = ({ inventory }: NodeFacts): boolean =>
     nameHash === null || inventory === null || inventory.names.has(nameHash)
-  const nodesWithName = candidates.filter(hasName)
-  if (!usesFullKeys) return placementByVersion(nodesWithName, item)
-
-  // An older node that places by full keys knows only the last key of each name, so all nodes use that key
-  const lastKeys = nodesWithName.flatMap((candidate) => keysForName(candidate, nameHash).slice(-1))
-  return { holders: nodesWithName, key: lastKeys[0] ?? keyHash }
+  return placementByVersion(candidates.filter(hasName), item)
 }
 
 /**

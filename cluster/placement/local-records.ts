@@ -18,16 +18,10 @@ type Records = readonly LocalInstance[]
 /**
  * Records a node for those of its targets that have no record yet. Returns null if there is nothing to add, or no room.
  * Records outlast their targets, which other nodes may still have. They are dropped only to make room.
- * @param recordsLabels whether to add records for the hashes of all labels too, which release 0.8 needs.
  */
-export function withScraped(
-  records: Records,
-  node: NodeId,
-  scraped: readonly WorkItem[],
-  { recordsLabels }: Readonly<{ recordsLabels: boolean }>,
-): Records | null {
+export function withScraped(records: Records, node: NodeId, scraped: readonly WorkItem[]): Records | null {
   const hashesInUse = new Set(scraped.flatMap((target) => [instanceHashOf(target), target.labelsHash!]))
-  const wantedHashes = recordsLabels ? hashesInUse : new Set(scraped.map(instanceHashOf))
+  const wantedHashes = new Set(scraped.map(instanceHashOf))
   const recordedHashes = new Set(records.map(({ hash }) => hash))
   const added = Array.from(wantedHashes.difference(recordedHashes), (hash) => ({ hash, node }))
 

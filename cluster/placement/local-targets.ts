@@ -22,11 +22,6 @@ export type Machines = Readonly<{
   localInstances?: readonly LocalInstance[] | undefined
   /** From the table: the records of a backup whose nodes have not joined yet. */
   awaitedOwners?: readonly NamedOwner[] | undefined
-  /**
-   * False while a member runs an older release, which does not read the label. Rule 2 then comes before rule 1, and a
-   * label that names no node is ignored.
-   */
-  followsNodeLabels?: boolean
 }>
 
 /** What a target says about its machine. */
@@ -48,17 +43,11 @@ export function machineOfTarget(hive: Machines, target: LocalTarget): TargetMach
   const { nodes } = hive
 
   // Rule 1
-  const labelledMachine = target.nodeLabel === undefined ? undefined : machineOfLabel(nodes, target.nodeLabel)
-  if (labelledMachine !== undefined && hive.followsNodeLabels === true) return labelledMachine
+  if (target.nodeLabel !== undefined) return machineOfLabel(nodes, target.nodeLabel)
 
   // Rule 2
   const namedNodes = nodes.filter((node) => isNamedAfter(target, node))
   if (namedNodes.length > 0) return { chosenBy: 'instance', name: namedNodes[0]!.name, nodes: namedNodes }
-
-  // Rule 1 during an upgrade. Nodes of older releases do not read the label, and follow it only once a newer node has
-  // recorded its choice in the table (rule 3). This node follows the label at once, so that it does not scrape the
-  // target on the wrong machine meanwhile
-  if (labelledMachine !== undefined && labelledMachine.nodes.length > 0) return labelledMachine
 
   // Rule 3
   const recorded = recordedMachine(hive, target.labelsHash) ?? recordedMachine(hive, instanceHashOf(target))
@@ -137,8 +126,8 @@ export function replaces(node: Pick<NodeFacts, 'name' | 'number'>, old: Pick<Nod
 
 /** Whether the target itself names this node, by rule 1 or 2. */
 export function namesNode(hive: Machines, target: LocalTarget, node: NodeFacts): boolean {
-  const hasLabel = hive.followsNodeLabels === true && target.nodeLabel !== undefined
-  return hasLabel ? nodeNamed(hive.nodes, target.nodeLabel) === node : isNamedAfter(target, node)
+  const { nodeLabel } = target
+  return nodeLabel === undefined ? isNamedAfter(target, node) : nodeNamed(hive.nodes, nodeLabel) === node
 }
 
 /**

@@ -7,10 +7,7 @@ import type { WorkItem } from './work-item.ts'
 
 /** The items of one node. */
 export type Inventory = Readonly<{
-  /**
-   * The key hashes for each name hash. There are several if targets of a job share a URL, and none if the node does not
-   * report keys.
-   */
+  /** The key hashes for each name hash. There are several if targets of a job share a URL. */
   names: ReadonlyMap<number, readonly number[]>
   /** All key hashes. */
   keys: ReadonlySet<number>
@@ -21,7 +18,7 @@ export type Inventory = Readonly<{
  * - `left`: it was drained.
  * - `down`: it is unresponsive, or shutting down.
  * - `unheard`: no heartbeat has come from it, because the deciding node has started without NATS.
- * - `not-ready`: it is starting, or its process must stop acting as a member.
+ * - `not-ready`: it is starting, its process must stop acting as a member, or its release is too old.
  * - `wrong-clock`: its clock disagrees with those of the other nodes.
  * - `full`: it can store no samples.
  * - `minority`: it is the deciding node, and waits until it reaches half of the members.
@@ -50,13 +47,6 @@ export type NodeFacts = NodeCondition &
     formerNames?: readonly string[] | undefined
     /** The host in its address. */
     host: string
-    /**
-     * Whether the node runs a release up to 0.7, which ties no targets to machines, and decides without `isLongAbsent`,
-     * `isSlow` and `missingTargets` (actors/membership/older-nodes.ts).
-     */
-    assumesEqualTargets?: boolean
-    /** Whether its release is too old to run checks, and drops their targets. */
-    dropsChecks?: boolean
     missingTargets?: MissingTargets | undefined
     /** Null while all nodes have the same configuration. */
     inventory: Inventory | null
@@ -81,9 +71,9 @@ export function mayHoldSlots({ absence, isSlow }: NodeCondition): boolean {
   return absence !== 'left' && absence !== 'down' && isSlow !== true
 }
 
-/** Whether a node does not know a target, as its release or a comparison of targets has shown. */
-export function lacks({ missingTargets, dropsChecks }: NodeFacts, { keyHash, isCheck }: WorkItem): boolean {
-  return (isCheck === true && dropsChecks === true) || missingTargets?.has(keyHash) === true
+/** Whether a node does not know a target, as a comparison of targets has shown. */
+export function lacks({ missingTargets }: NodeFacts, { keyHash }: WorkItem): boolean {
+  return missingTargets?.has(keyHash) === true
 }
 
 /** The nodes that pass the test, or all if none does. */

@@ -22,7 +22,7 @@ export type WorkItem = Readonly<{
    * its series.
    */
   keyHash: number
-  /** The hash of a target's full key, which adds the options. Only targets have it. See `withFullKey`. */
+  /** The hash of a target's full key, which adds the options. Only targets have it. */
   fullKeyHash?: number
   /** Identifies the item across configurations; null if every node can do it, whatever its configuration. */
   nameHash: number | null
@@ -40,8 +40,6 @@ export type WorkItem = Readonly<{
   local?: 'loopback' | 'socket' | 'probe'
   /** Set for a target on loopback that gives the same samples on every machine. */
   isSharedLoopback?: true
-  /** Set for a target that is a check (src/ingest/checks/). */
-  isCheck?: true
 }>
 
 /** `allLabels` also has the labels that begin with `__`. `key` is the full key: URL, labels and scrape options. */
@@ -75,7 +73,7 @@ function itemByAddress(
   if (check !== null) {
     // The address of a cron job is only a name
     const isLocal = isLoopbackUrl(url) && !url.startsWith('cron:') && !isSameEverywhere
-    return { ...item, isCheck: true, ...(isLocal && { ...seriesIdentity(labels), local: 'loopback' }) }
+    return isLocal ? { ...item, ...seriesIdentity(labels), local: 'loopback' } : item
   }
 
   const hasLoopbackUrl = isLoopbackUrl(url)
@@ -100,14 +98,6 @@ function seriesIdentity(labels: Labels): Readonly<{ instance: string; labelsHash
 /** Whether an item is a target on a loopback address, local or not. Probes do not count. */
 export function isLoopback({ local, isSharedLoopback }: WorkItem): boolean {
   return local === 'loopback' || isSharedLoopback === true
-}
-
-/**
- * The item as it is placed while a node of an older release selects slots by full keys
- * (actors/membership/older-nodes.ts).
- */
-export function withFullKey(item: WorkItem): WorkItem {
-  return { ...item, keyHash: item.fullKeyHash ?? item.keyHash }
 }
 
 /**

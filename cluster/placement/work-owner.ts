@@ -12,29 +12,21 @@
 // `lacks` a target if its service discovery has not found that target. A node's `inventory` lists its items, and is
 // known only while the configurations of the nodes differ.
 //
-// Each node decides for itself, so all must get the same result. During an upgrade, a node of a release up to 0.7
-// assumes that equal configurations have equal targets (`assumesEqualTargets`). It pins none, so the other two rules
-// place its loopback targets. It also ignores which nodes are slow or lack a target.
+// Each node decides for itself, so all must get the same result.
 import type { NodeId } from '../../src/core/model/ids.ts'
 import { lacksKey, placementOf } from './item-versions.ts'
 import { instanceHostOf, isMember, machineOfTarget, namesNode, type Machines } from './local-targets.ts'
 import { candidatesOf, lacks, preferring, type Absence, type NodeFacts } from './node-facts.ts'
 import { standIn } from './plan-work.ts'
-import { isLoopback, withFullKey, type WorkItem } from './work-item.ts'
+import { isLoopback, type WorkItem } from './work-item.ts'
 
 /** All that ownership depends on. */
 export type Assignment = Machines &
   Readonly<{
     /** The table's node for each slot. */
     slots: readonly NodeId[]
-    /** Whether a target's key includes its scrape options, as it must while any candidate's does. */
-    usesFullKeys?: boolean
     /** Whether the rule "pinned" is in use for local targets. */
     pinsLocalTargets?: boolean
-    /**
-     * Whether that rule leaves out probes of loopback addresses, as it must while a member runs a release up to 0.8.
-     */
-    placesProbesBySlot?: boolean
     /** Whether the rule "first node" is in use. */
     prefersFirstNode?: boolean
   }>
@@ -59,19 +51,13 @@ export type Ownership = Readonly<
   | { node: NodeId; reason: 'stand-in' | 'unscraped'; insteadOf: NodeId; obstacle: Obstacle }
 >
 
-const runsOlderRelease = (node: NodeFacts): boolean => node.assumesEqualTargets === true
-
 /** All nodes with the same assignment get the same owner, even if they know a target under different labels. */
 export function ownerOf(assignment: Assignment, item: WorkItem): Ownership {
   return isPinned(assignment, item) ? ownerOfPinned(assignment, item) : ownerOfUnpinned(assignment, item)
 }
 
-export function isPinned(assignment: Assignment, { local, nodeLabel }: WorkItem): boolean {
-  const { followsNodeLabels, pinsLocalTargets, placesProbesBySlot } = assignment
-  if (nodeLabel !== undefined && followsNodeLabels === true) return true
-
-  const isExemptProbe = local === 'probe' && placesProbesBySlot === true
-  return pinsLocalTargets === true && local !== undefined && !isExemptProbe
+export function isPinned({ pinsLocalTargets }: Assignment, { local, nodeLabel }: WorkItem): boolean {
+  return nodeLabel !== undefined || (pinsLocalTargets === true && local !== undefined)
 }
 
 function ownerOfPinned(assignment: Assignment, target: WorkItem): Ownership {
@@ -85,10 +71,6 @@ function ownerOfPinned(assignment: Assignment, target: WorkItem): Ownership {
   // have reached only some nodes so far, which is not an outage
   const [owner] = preferring(working, (node) => !lacks(node, target))
   if (owner === undefined) return ownerOfUnscraped(target, onMachine, candidates)
-
-  // An owner of an older release pins no targets. All nodes must then follow its rules, or each could leave the target
-  // to another
-  if (runsOlderRelease(owner) && !lacks(owner, target)) return ownerOfUnpinned(assignment, target)
   return { node: owner.number, reason: 'own-machine' }
 }
 
@@ -107,8 +89,8 @@ function ownerOfUnscraped(
 
 /** The first candidate that knows a pinned target, and so can record `up` 0 for it. */
 function chooseDownRecorder(target: WorkItem, candidates: readonly NodeFacts[]): NodeId {
-  const { holders } = placementOf(candidates, target, { usesFullKeys: false })
-  const recorder = holders.find((node) => !runsOlderRelease(node) && !lacks(node, target))
+  const { holders } = placementOf(candidates, target)
+  const recorder = holders.find((node) => !lacks(node, target))
   return recorder?.number ?? nobody
 }
 
@@ -135,9 +117,7 @@ function ownerPreferringFirstNode(assignment: Assignment, target: WorkItem): Own
   return canScrape ? { node: firstNode.number, reason: 'own-machine' } : ownerBySlot(assignment, target)
 }
 
-function ownerBySlot({ slots, nodes, usesFullKeys = false }: Assignment, originalItem: WorkItem): Ownership {
-  const item = usesFullKeys ? withFullKey(originalItem) : originalItem
-
+function ownerBySlot({ slots, nodes }: Assignment, item: WorkItem): Ownership {
   // A shortcut for the usual case, because every node decides this for every target of the hive
   const areConfiguredAlike = nodes.every(({ inventory }) => inventory === null)
   const slotNodeNumber = slots[item.keyHash % slots.length]
@@ -146,7 +126,7 @@ function ownerBySlot({ slots, nodes, usesFullKeys = false }: Assignment, origina
     return { node: slotNode.number, reason: 'assigned' }
 
   // The holders may know a target under different keys. `key` is the one by which all of them select its slot.
-  const { holders, key } = placementOf(candidatesOf(nodes), item, { usesFullKeys })
+  const { holders, key } = placementOf(candidatesOf(nodes), item)
   const slot = key % slots.length
   const assigned = slots[slot]!
 
@@ -160,26 +140,23 @@ function ownerBySlot({ slots, nodes, usesFullKeys = false }: Assignment, origina
 
 /** The node of the slot if it is able to do the item, or else a stand-in. */
 function chooseHolder(holders: readonly NodeFacts[], item: WorkItem, slot: number, assigned: NodeId): NodeId {
-  const allAvoidSlowNodes = !holders.some(runsOlderRelease)
   const chooseAmong = (nodes: readonly NodeFacts[]): NodeId => {
     // If the job fails everywhere, `preferring` keeps all nodes, and each continues with the targets that it knows
     const ableNodes = preferring(nodes, ({ failingJobs }) => !failingJobs.includes(item.job))
     // The node of the slot keeps the item even if it is slow, until the planner moves the slot
     if (numbersOf(ableNodes).includes(assigned)) return assigned
 
-    const fastNodes = allAvoidSlowNodes ? preferring(ableNodes, ({ isSlow }) => isSlow !== true) : ableNodes
+    const fastNodes = preferring(ableNodes, ({ isSlow }) => isSlow !== true)
     return standIn(slot, numbersOf(fastNodes))
   }
 
-  // To agree with nodes of an older release, choose among all holders first. Choose again only if the chosen holder
-  // lacks the target.
+  // Only nodes that have a target know who lacks it. So that they agree with the others where possible, they choose
+  // again only if the chosen holder lacks the target.
   const firstChoice = chooseAmong(holders)
   // A holder with an inventory is known to have the target, though perhaps with other labels
   const holdersThatKnowTarget = holders.filter((node) => node.inventory !== null || !lacks(node, item))
   if (numbersOf(holdersThatKnowTarget).includes(firstChoice)) return firstChoice
-
-  // A node of an older release would not notice that it has to stand in
-  return chooseAmong(holdersThatKnowTarget.filter((node) => !runsOlderRelease(node)))
+  return chooseAmong(holdersThatKnowTarget)
 }
 
 function numbersOf(nodes: readonly NodeFacts[]): NodeId[] {
@@ -195,9 +172,8 @@ function obstacleOf(node: NodeFacts, item: WorkItem): Obstacle | undefined {
 }
 
 /** Whether the candidates have different keys for the item, because only some of them have loaded a change. */
-export function hasDifferentKeys({ nodes, usesFullKeys }: Assignment, { nameHash, keyHash }: WorkItem): boolean {
-  // Full keys may differ in scrape options alone, and the target's series are then the same
-  return usesFullKeys !== true && candidatesOf(nodes).some((candidate) => lacksKey(candidate, nameHash, keyHash))
+export function hasDifferentKeys({ nodes }: Assignment, { nameHash, keyHash }: WorkItem): boolean {
+  return candidatesOf(nodes).some((candidate) => lacksKey(candidate, nameHash, keyHash))
 }
 
 /**

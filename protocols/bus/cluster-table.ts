@@ -40,7 +40,7 @@ export type ClusterNode = Readonly<{
    * SHA-256 of the certificate of its HTTP server, '' if it has none; missing if an older version registered the node.
    */
   certificate?: string | undefined
-  /** The newest format that the node reads, which tells its capabilities (older-members.ts). Missing means 1. */
+  /** The node's protocol number (protocol.ts). Release 0.1 has left entries without it. */
   reads?: number | undefined
   /** The node's memory for series, 0 for no limit; missing if its release has no series limits. */
   headBytes?: number | undefined

@@ -20,7 +20,7 @@ export type DiskReport = Readonly<{
   /** The size above which retention deletes history; 0 if there is none. */
   limitBytes: number
   freeBytes: number
-  /** The file system reports no sizes. `freeBytes` is then huge, because releases up to 0.8 read only that. */
+  /** The file system reports no sizes. `freeBytes` is then huge. */
   isSizeUnknown?: true
   /** The free space that new replicas must leave for new samples. Releases up to 0.7 do not send it. */
   reservedBytes?: number
@@ -61,15 +61,16 @@ export type ScrapeTrouble =
   /** The sender has left some jobs to nodes that can reach their targets. */
   | 'handed-over'
 
-/** A heartbeat as this release uses it. */
 export type Heartbeat = ClockReading &
   Readonly<{
+    /** See protocol.ts. Release 0.11 omits it, and states its number only in the table. */
+    protocol?: number
     /** Checksum of the configuration in use; '' if the node takes no work. */
     checksum: string
-    /** Says that the node can place targets without regard to their options. Releases up to 0.3 omit it. */
-    placesByLabels?: true
-    /** Checksum of the discovered targets (actors/membership/work/target-comparison.ts). Releases up to 0.7 omit it. */
-    targets?: number
+    /** Only release 0.11 reads it, which would otherwise place targets in another way. */
+    placesByLabels: true
+    /** Checksum of the discovered targets (actors/membership/work/target-comparison.ts). */
+    targets: number
     /**
      * Scrape jobs that this node leaves to others, because its service discovery is failing or it cannot reach their
      * targets. A node with `isBacklogged` gives up all of its work: it lists all jobs, and the entry '', which stands
@@ -114,10 +115,3 @@ export type Heartbeat = ClockReading &
     /** The members that are down, and for how long (cluster/placement/absences.ts). Releases up to 0.10 omit it. */
     absences?: readonly (readonly [node: NodeId, absentMs: number])[]
   }>
-
-/** Builds of release 0.1 omit these fields. actors/membership/older-nodes.ts fills them in. */
-type LaterField = 'checksum' | 'trustedMs' | 'firsts' | 'revision'
-/** The form on the wire, for all releases. Release 0.1 has its checksum in `configuration`. */
-export type SentHeartbeat = Omit<Heartbeat, LaterField> &
-  Partial<Pick<Heartbeat, LaterField>> &
-  Readonly<{ configuration: string }>

@@ -7,7 +7,7 @@ import type { ReceiverStatus } from '../http/cluster-responses.ts'
 import type { NodeId, Offset, ShardId } from '../../src/core/model/ids.ts'
 import type { AppendReport } from './append-report.ts'
 import type { DocumentDigests, DocumentLock, Version } from './document-messages.ts'
-import type { SentHeartbeat } from './heartbeat.ts'
+import type { Heartbeat } from './heartbeat.ts'
 import type { HistorySummary, TargetCoverage } from './history-messages.ts'
 import type { Claim, Timeline } from './pair-claims.ts'
 import type { ClaimReport } from './sender-claims.ts'
@@ -74,7 +74,7 @@ export type ProbeResult = Readonly<{ reached: readonly number[]; isScraping: boo
 /** The parameter `node` is always the receiver. Any message may be lost, so the comments say what happens then. */
 export const subjects = {
   /** The next heartbeat replaces a lost one. */
-  heartbeat: topic<SentHeartbeat>('hive.beat'),
+  heartbeat: topic<Heartbeat>('hive.beat'),
   /** From shard leaders to a writer. Acks are cumulative, so the next one covers a lost one. */
   acks: (node: NodeId) => topic<AckBatch>(`hive.applied.${node}`),
   /** Says how far the logs may be trimmed. A lost message only delays the trimming. */

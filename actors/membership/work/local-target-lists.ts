@@ -5,8 +5,6 @@ import { isMember } from '../../../cluster/placement/local-targets.ts'
 import { lacks, type NodeFacts } from '../../../cluster/placement/node-facts.ts'
 import type { WorkItem } from '../../../cluster/placement/work-item.ts'
 import type { Bus } from '../../../cluster/ports.ts'
-import type { ClusterTable } from '../../../protocols/bus/cluster-table.ts'
-import { nodeSupports } from '../../../protocols/bus/older-members.ts'
 import { subjects, type ListedLocalTarget } from '../../../protocols/bus/subjects.ts'
 import { messageOf, PromhiveError } from '../../../src/core/base/errors.ts'
 import type { NodeId } from '../../../src/core/model/ids.ts'
@@ -28,25 +26,19 @@ export class LocalTargetLists {
 
   /** Throws UNAVAILABLE if a working member does not respond. */
   async fetchFromMembers(
-    table: ClusterTable,
     nodes: readonly NodeFacts[],
     instances: readonly string[],
   ): Promise<Map<NodeId, readonly ListedLocalTarget[]>> {
     const entries = nodes
       .filter(isMember)
-      .map(async (node) => [node.number, await this.#fetchFrom(table, node, instances)] as const)
+      .map(async (node) => [node.number, await this.#fetchFrom(node, instances)] as const)
     return new Map(await Promise.all(entries))
   }
 
-  async #fetchFrom(
-    table: ClusterTable,
-    node: NodeFacts,
-    instances: readonly string[],
-  ): Promise<readonly ListedLocalTarget[]> {
+  async #fetchFrom(node: NodeFacts, instances: readonly string[]): Promise<readonly ListedLocalTarget[]> {
     const { number, name, absence } = node
-    // `absence` is why a node takes no work, such as being down. Older releases do not serve this request
-    const canRespond =
-      number !== this.#localNode && absence === undefined && nodeSupports(table, number, 'localTargetLists')
+    // `absence` is why a node takes no work, such as being down
+    const canRespond = number !== this.#localNode && absence === undefined
     // A node that cannot be asked is assumed to have this node's targets, except those that it is known to lack
     if (!canRespond) {
       const assumedTargets = this.#ownTargets().filter((target) => !lacks(node, target))

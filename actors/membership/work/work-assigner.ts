@@ -11,17 +11,14 @@
 //
 // The assignment is all that decides the owners: the slots and the facts about the nodes. A record is an entry in the
 // table's `localInstances`, which ties a local target to a node.
-//
-// During an upgrade, all nodes must choose the same owners. older-nodes.ts says how newer nodes adapt to the others.
 import type { ClusterNode, ClusterTable } from '../../../protocols/bus/cluster-table.ts'
-import { allSupport, nodeSupports } from '../../../protocols/bus/older-members.ts'
 import type { NodeId } from '../../../src/core/model/ids.ts'
 import { machineOf } from '../../../src/core/model/net/url.ts'
 import { ownMetricsJob } from '../../../src/ingest/scrape/own-metrics.ts'
-import { candidatesOf, type NodeFacts } from '../../../cluster/placement/node-facts.ts'
+import type { NodeFacts } from '../../../cluster/placement/node-facts.ts'
 import type { SlotWeights } from '../../../cluster/placement/plan-work.ts'
 import { costsBySlot, SlotCosts } from '../../../cluster/placement/slot-costs.ts'
-import { withFullKey, type WorkItem } from '../../../cluster/placement/work-item.ts'
+import type { WorkItem } from '../../../cluster/placement/work-item.ts'
 import { localTargetHomes, type LocalTargetHome } from '../../../cluster/placement/local-target-homes.ts'
 import { planAssignment, type AssignmentPlan } from '../../../cluster/placement/local-assignment.ts'
 import { withScraped } from '../../../cluster/placement/local-records.ts'
@@ -29,7 +26,7 @@ import { isNamedAfter } from '../../../cluster/placement/local-targets.ts'
 import { asUnscraped, type UnscrapedTarget } from '../../../cluster/placement/unscraped-targets.ts'
 import { isPinned, ownerOf, soleTargets, type Assignment } from '../../../cluster/placement/work-owner.ts'
 import type { Bus } from '../../../cluster/ports.ts'
-import type { Heartbeat, SentHeartbeat, WorkCosts } from '../../../protocols/bus/heartbeat.ts'
+import type { Heartbeat, WorkCosts } from '../../../protocols/bus/heartbeat.ts'
 import { Inventories } from '../inventories.ts'
 import { LabelRecords } from '../label-records.ts'
 import { LocalTargetLists } from './local-target-lists.ts'
@@ -40,7 +37,6 @@ import { compareEveryMs, TargetComparison } from './target-comparison.ts'
 import { otherNodes } from '../../../protocols/http/node-states.ts'
 import { heartbeatEveryMs, lostMs } from '../timers.ts'
 import { OfferedJobs } from './offered-jobs.ts'
-import { OlderProbes } from './older-probes.ts'
 import {
   noWorkChecksum,
   unwrittenMs,
@@ -49,28 +45,15 @@ import {
   type WorkingNodesDependencies,
 } from './working-nodes.ts'
 import { movingMs, OwnWork, type Restart } from './work-share.ts'
-import {
-  allWorkOn,
-  assumesEqualTargets,
-  checksumForOlder,
-  hasTakenAllWork,
-  sharesByChecksum,
-  usesFullKeys,
-} from '../older-nodes.ts'
 
 type WorkAssignerDependencies = WorkingNodesDependencies &
   Readonly<{
     bus: Bus
     localTable: Pick<LocalTable, 'change'>
-    /** The table as this node's previous run has left it; null for a new node. */
-    savedTable: ClusterTable | null
     sendHeartbeat: () => void
   }>
 
-type WorkReport = Pick<
-  Heartbeat & SentHeartbeat,
-  'checksum' | 'placesByLabels' | 'targets' | 'configuration' | 'unseen' | 'isBacklogged' | 'costs'
->
+type WorkReport = Pick<Heartbeat, 'checksum' | 'placesByLabels' | 'targets' | 'unseen' | 'isBacklogged' | 'costs'>
 
 const costsEveryMs = 30_000
 
@@ -85,7 +68,6 @@ export class WorkAssigner {
   readonly #offeredJobs: OfferedJobs
   readonly #inventories: Inventories
   readonly #comparison: TargetComparison
-  readonly #olderProbes: OlderProbes
   readonly #labelRecords: LabelRecords
   readonly #localTargetLists: LocalTargetLists
   /** When the targets were last compared with those of the other nodes. */
@@ -109,10 +91,9 @@ export class WorkAssigner {
       candidates: () => this.workingNodes.candidates,
     })
 
-    const items = () => [...this.#targets, ...this.knownWork.groups()]
+    const items = () => [...this.knownWork.targets(), ...this.knownWork.groups()]
     this.#inventories = new Inventories(node.number, deps.bus, items, () => this.updateShare())
     this.#comparison = new TargetComparison(deps.bus)
-    this.#olderProbes = new OlderProbes(node.number, deps.savedTable)
     this.#labelRecords = new LabelRecords(deps.localTable)
     this.#localTargetLists = new LocalTargetLists(node.number, deps.bus, () => this.knownWork.targets())
   }
@@ -137,7 +118,7 @@ export class WorkAssigner {
     this.poll()
   }
 
-  /** Passes a heartbeat to `Liveness`, and moves work if the sender has restarted or reloaded its configuration. */
+  /** Passes a heartbeat to `Liveness`, and moves work if the sender has restarted. */
   noteHeartbeat(heartbeat: Heartbeat): void {
     const { number, costs } = heartbeat
     if (costs !== undefined) this.#noteCosts(costs)
@@ -153,7 +134,6 @@ export class WorkAssigner {
     const hasRestarted =
       previousChecksum !== noWorkChecksum && this.workingNodes.configurationOf(number) === noWorkChecksum
     if (hasRestarted) this.#takeOverFromRestarted(number, lastWorkedMs)
-    if (hasTakenAllWork(heartbeat, previousChecksum)) this.#takeShareBackFrom(number)
   }
 
   #noteCosts({ groups, targets }: WorkCosts): void {
@@ -169,26 +149,6 @@ export class WorkAssigner {
     if (isGapShort) this.updateShare({ node, stoppedMs: lastWorkedMs - unwrittenMs })
   }
 
-  /** After a reload, a node of release 0.1 does all work until the others' heartbeats repeat its new checksum. */
-  #takeShareBackFrom(node: NodeId): void {
-    // Giving up all work first causes a handover, which pauses the rule groups here until that node has stopped them
-    this.work.update(allWorkOn(node, this.#localNode.table.work))
-    this.#deps.sendHeartbeat()
-    this.updateShare()
-  }
-
-  /**
-   * Whether a candidate chooses a target's slot by its full key: URL, labels and scrape options. All nodes must then do
-   * so.
-   */
-  get #usesFullKeys(): boolean {
-    return this.workingNodes.candidates.some((node) => usesFullKeys(this.#liveness.latestOf(node)))
-  }
-
-  get #targets(): readonly WorkItem[] {
-    return this.#usesFullKeys ? this.knownWork.targets().map(withFullKey) : this.knownWork.targets()
-  }
-
   /** Makes the part of the next heartbeat that concerns work. */
   report(): WorkReport {
     const { number } = this.#localNode
@@ -198,17 +158,14 @@ export class WorkAssigner {
 
     const { candidates, ownChecksum } = this.workingNodes
     const isIdleForFullDisk = full.has(number) && !candidates.includes(number)
-    // An empty checksum says that a node takes no work, even to releases that know nothing of full disks
     const checksum = isIdleForFullDisk || this.#localNode.minority.isWaiting ? noWorkChecksum : ownChecksum
     const offeredJobs = this.#offeredJobs.ownJobs
     const costs = this.#takeCostsIfDue()
 
     return {
       checksum,
-      // Tells the others that this node does not need full keys
       placesByLabels: true,
       targets: this.#comparison.checksum,
-      ...checksumForOlder(checksum, candidates, this.#liveness),
       // `unseen` is the name on the wire for the jobs that this node leaves to others
       ...(offeredJobs.length > 0 && { unseen: offeredJobs }),
       ...(backlogged.has(number) && { isBacklogged: true }),
@@ -223,11 +180,7 @@ export class WorkAssigner {
     this.#costsReportedMs = nowMs
 
     const { groups, targets } = this.knownWork.costs()
-    return {
-      groups: costsBySlot(groups, this.#slotCount),
-      // With full keys, the costs of targets would be attributed to the wrong slots
-      targets: this.#usesFullKeys ? [] : costsBySlot(targets, this.#slotCount),
-    }
+    return { groups: costsBySlot(groups, this.#slotCount), targets: costsBySlot(targets, this.#slotCount) }
   }
 
   get #slotCount(): number {
@@ -238,7 +191,7 @@ export class WorkAssigner {
   get weights(): SlotWeights {
     return {
       groups: this.#costs.groups.weights(this.knownWork.groups(), this.#slotCount),
-      targets: this.#costs.targets.weights(this.#targets, this.#slotCount),
+      targets: this.#costs.targets.weights(this.knownWork.targets(), this.#slotCount),
     }
   }
 
@@ -264,34 +217,24 @@ export class WorkAssigner {
     this.workingNodes.poll()
     this.updateShare()
     this.#checkTargetsIfDue(candidatesWithChecksum)
-    // During an upgrade, another machine may scrape a newly labelled target until its record is written
-    if (!this.#followsNodeLabels) this.#recordNodeLabels(this.knownWork.targets())
   }
 
   #pollInventories(candidates: readonly NodeId[]): void {
     const checksums = new Set(candidates.map((node) => this.workingNodes.configurationOf(node)))
     const configurationsDiffer = checksums.size > 1
-    const sendsNoListing = (node: NodeId): boolean => sharesByChecksum(this.#liveness.latestOf(node))
-    this.#inventories.poll(configurationsDiffer ? candidates : [], sendsNoListing)
+    this.#inventories.poll(configurationsDiffer ? candidates : [])
   }
 
   #checkTargetsIfDue(candidates: readonly NodeId[]): void {
     const nowMs = this.#deps.clock.monotonicMs()
     if (nowMs - this.#comparedMs < compareEveryMs || this.#localNode.isPartitioned) return
-    // Inventories with full keys would match none of the keys that the comparison uses
-    if (this.#usesFullKeys) return
     this.#comparedMs = nowMs
 
     const targets = this.knownWork.targets()
     this.#compareTargets(targets, candidates)
     this.#recordLocalTargets(targets)
-    this.#recordNodeLabels(targets)
-  }
-
-  /** Copies each target's choice of a node by the label `__promhive_node__` into a record. */
-  #recordNodeLabels(targets: readonly WorkItem[]): void {
-    if (!this.#localNode.isPartitioned)
-      void this.#labelRecords.poll(this.#localNode.table, this.#buildAssignment(), targets)
+    // Copies each target's choice of a node by the label `__promhive_node__` into a record
+    void this.#labelRecords.poll(this.#localNode.table, this.#buildAssignment(), targets)
   }
 
   #compareTargets(targets: readonly WorkItem[], candidates: readonly NodeId[]): void {
@@ -321,26 +264,12 @@ export class WorkAssigner {
       return node === number && reason === 'own-machine'
     })
 
-    const olderProbes = this.#olderProbes.poll(assignment, targets)
-    // Older nodes, and probes taken over from them, need a record for each target's labels, not only for its `instance`
-    const recordsLabels = !this.#allPinByInstance || olderProbes.length > 0
-
     const computeChange = ({ localInstances: records = [] }: ClusterTable): Partial<ClusterTable> | null => {
-      const localInstances = withScraped(records, number, [...scrapedTargets, ...olderProbes], { recordsLabels })
+      const localInstances = withScraped(records, number, scrapedTargets)
       return localInstances === null ? null : { localInstances }
     }
     const needsChange = computeChange(table) !== null
     if (needsChange) this.#deps.localTable.change(computeChange, heartbeatEveryMs).catch(() => {})
-  }
-
-  /** Whether all members run a release that ties local targets to machines by their `instance`. */
-  get #allPinByInstance(): boolean {
-    return allSupport(this.#localNode.table, 'localInstances')
-  }
-
-  /** Whether all members run a release that obeys the label `__promhive_node__`. */
-  get #followsNodeLabels(): boolean {
-    return allSupport(this.#localNode.table, 'nodeLabels')
   }
 
   /** The targets that no other member knows; undefined while this node takes no work. */
@@ -372,11 +301,7 @@ export class WorkAssigner {
     node: NodeId,
     instances: readonly string[],
   ): Promise<(table: ClusterTable) => AssignmentPlan> {
-    const targets = await this.#localTargetLists.fetchFromMembers(
-      this.#localNode.table,
-      this.#buildAssignment().nodes,
-      instances,
-    )
+    const targets = await this.#localTargetLists.fetchFromMembers(this.#buildAssignment().nodes, instances)
     return (table) => planAssignment(this.#buildAssignment(table), node, instances, targets)
   }
 
@@ -392,9 +317,6 @@ export class WorkAssigner {
       nodes,
       localInstances: table.localInstances,
       awaitedOwners: table.awaitedOwners,
-      usesFullKeys: this.#usesFullKeys,
-      placesProbesBySlot: !this.#allPinByInstance,
-      followsNodeLabels: this.#followsNodeLabels,
       ...rulesForLocalTargets(nodes, table),
     }
   }
@@ -408,8 +330,6 @@ export class WorkAssigner {
       name,
       formerNames,
       host: machineOf(address),
-      assumesEqualTargets: assumesEqualTargets(this.#liveness.latestOf(number)),
-      dropsChecks: !nodeSupports(this.#localNode.table, number, 'checks'),
       missingTargets: this.#comparison.missingOn(number),
       inventory: this.#inventories.get(number),
       failingJobs: offersToWork ? this.#offeredJobs.offeredBy(number) : [],
@@ -422,13 +342,10 @@ function rulesForLocalTargets(
   nodes: readonly NodeFacts[],
   { nats, awaitedOwners = [] }: ClusterTable,
 ): Pick<Assignment, 'pinsLocalTargets' | 'prefersFirstNode'> {
-  // If the hive runs NATS itself, a node of a release up to 0.7 (`assumesEqualTargets`) keeps loopback targets on the
-  // first node. Otherwise it places such targets by slot, and all nodes must do the same.
   const hiveRunsNats = nats !== undefined
   const prefersFirstNode = hiveRunsNats && nodes.some(({ host }) => host !== 'localhost')
-  const mustPlaceBySlot = !prefersFirstNode && candidatesOf(nodes).some((node) => node.assumesEqualTargets)
 
   // On a single machine, a local target means the same program to all nodes. A restored hive may await more machines
   const hasSeveralMachines = awaitedOwners.length > 0 || nodes.some(({ host }) => host !== nodes[0]!.host)
-  return { pinsLocalTargets: hasSeveralMachines && !mustPlaceBySlot, prefersFirstNode }
+  return { pinsLocalTargets: hasSeveralMachines, prefersFirstNode }
 }

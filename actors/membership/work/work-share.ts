@@ -242,12 +242,9 @@ export class OwnWork implements WorkShare {
 
 function isSameAssignment(a: Assignment, b: Assignment): boolean {
   return (
-    a.usesFullKeys === b.usesFullKeys &&
     isSameList(a.slots, b.slots) &&
     a.pinsLocalTargets === b.pinsLocalTargets &&
-    a.placesProbesBySlot === b.placesProbesBySlot &&
     isSameList(a.localInstances ?? [], b.localInstances ?? [], (x, y) => x.hash === y.hash && x.node === y.node) &&
-    a.followsNodeLabels === b.followsNodeLabels &&
     isSameList(a.awaitedOwners ?? [], b.awaitedOwners ?? [], (x, y) => x.name === y.name) &&
     a.prefersFirstNode === b.prefersFirstNode &&
     isSameList(a.nodes, b.nodes, hasSameFacts)

@@ -8,6 +8,7 @@
 // unit of work that the table assigns to a node.
 import { candidatesOf, mayHoldSlots, type Absence, type NodeCondition } from '../../../cluster/placement/node-facts.ts'
 import type { ClusterNode } from '../../../protocols/bus/cluster-table.ts'
+import { isTooOld } from '../../../protocols/bus/protocol.ts'
 import { hasLeft } from '../../../protocols/http/node-states.ts'
 import type { NodeId } from '../../../src/core/model/ids.ts'
 import type { Clock } from '../../../src/core/ports/clock.ts'
@@ -73,7 +74,8 @@ export class WorkingNodes {
       number,
       absence: this.#absenceOf(node),
       isFull: this.#deps.full.has(number),
-      isLongAbsent: hasLeft(node) || idleMs >= lostMs,
+      // A node that is too old still scrapes its own machine, so no other node may record those targets as down
+      isLongAbsent: hasLeft(node) || (idleMs >= lostMs && !this.#runsTooOldRelease(node)),
       isSlow: this.#localNode.slowPartOf(number) !== undefined,
     }
   }
@@ -97,6 +99,11 @@ export class WorkingNodes {
     return !this.#deps.unreached.has(node) && this.#deps.liveness.idleMs(node) <= unresponsiveMs
   }
 
+  #runsTooOldRelease(node: ClusterNode): boolean {
+    const heartbeat = this.#deps.liveness.latestOf(node.number)
+    return heartbeat !== undefined && isTooOld(node, heartbeat) && this.isUp(node.number)
+  }
+
   /** Why a node takes no work; undefined if it offers to work. */
   #absenceOf(node: ClusterNode): Absence | undefined {
     const { number } = node
@@ -104,6 +111,7 @@ export class WorkingNodes {
     // A waiting node assumes that the others do all work, so that it gets its share back in an ordinary handover
     if (this.#localNode.minority.isWaiting) return number === this.#localNode.number ? 'minority' : undefined
     if (!this.isUp(number)) return 'down'
+    if (this.#runsTooOldRelease(node)) return 'not-ready'
 
     const checksum = this.configurationOf(number)
     // A node without a heartbeat so far is assumed to take work, unless this node receives no heartbeats at all

@@ -20,21 +20,6 @@ async function settled() {
   return { clock, works, update, owners }
 }
 
-it('hands a target over when the last node that places it by its full key stops', async () => {
-  const { clock, works, owners } = await settled()
-  const item = { ...target, fullKeyHash: 1 }
-  const candidates = [1, 2].map((number) => ({ number, inventory: null, failingJobs: [] }))
-  for (const [usesFullKeys, owner] of [
-    [true, 2],
-    [false, 1],
-  ]) {
-    for (const work of works) work.update({ slots: [1, 2], nodes: candidates, usesFullKeys })
-    expect([owners(item), owners(group)]).toEqual([[1, 2], [1]])
-    await clock.advance(3_000)
-    expect(owners(item)).toEqual([owner])
-  }
-})
-
 it('hands a target over without a gap, and a group without an overlap', async () => {
   const { clock, works, update, owners } = await settled()
   let notified = 0

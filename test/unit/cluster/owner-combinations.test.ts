@@ -2,6 +2,7 @@
 import { expect, it } from 'vitest'
 import { planAssignment } from '../../../cluster/placement/local-assignment.ts'
 import { localInstancesMax, withScraped } from '../../../cluster/placement/local-records.ts'
+import { instanceHashOf } from '../../../cluster/placement/local-targets.ts'
 import { targetItem } from '../../../cluster/placement/work-item.ts'
 import { ownerOf } from '../../../cluster/placement/work-owner.ts'
 
@@ -10,15 +11,13 @@ const localAt = (instance) => itemAt('localhost', { labels: ['instance', instanc
 const remote = itemAt('app')
 const local = itemAt('localhost')
 const missingTargets = new Set([remote.keyHash, local.keyHash])
-const byInstance = { recordsLabels: false }
-const localInstances = withScraped([], 1, [local], byInstance)
+const localInstances = withScraped([], 1, [local])
 
 const conditions = [
   [{}, { absence: 'down' }, { absence: 'wrong-clock', isLongAbsent: true }, { isFull: true, isLongAbsent: true }],
   [{}, { failingJobs: ['j'] }],
   [{}, { missingTargets }],
   [{}, { isSlow: true }],
-  [{}, { assumesEqualTargets: true }],
 ]
 const states = conditions.reduce((all, some) => all.flatMap((one) => some.map((other) => ({ ...one, ...other }))))
 const nodeWith = (state, i) => ({
@@ -30,26 +29,21 @@ const nodeWith = (state, i) => ({
   ...state,
 })
 
-/** All pairs of states, with a third node that is healthy, older or down. */
+/** All pairs of states, with a third node that is healthy or down. */
 const hives = states.flatMap((a) =>
-  states.flatMap((b) => [{}, { assumesEqualTargets: true }, { absence: 'down' }].map((c) => [a, b, c].map(nodeWith))),
+  states.flatMap((b) => [{}, { absence: 'down' }].map((c) => [a, b, c].map(nodeWith))),
 )
-const decide = (nodes, item, pinsLocalTargets = true) =>
-  ownerOf({ slots: [1], nodes, localInstances, pinsLocalTargets, prefersFirstNode: true }, item)
+const decide = (nodes, item) =>
+  ownerOf({ slots: [1], nodes, localInstances, pinsLocalTargets: true, prefersFirstNode: true }, item)
 
 const isPresent = ({ absence }) => absence === undefined
 const works = (node, nodes) =>
   isPresent(node) && (!node.isFull || nodes.filter(isPresent).every(({ isFull }) => isFull))
-const couldScrape = (node, nodes) => works(node, nodes) && !node.missingTargets && !node.assumesEqualTargets
+const couldScrape = (node, nodes) => works(node, nodes) && !node.missingTargets
 
-/** The nodes that know the item and take it. An older one decides with the facts that its release has. */
-function takersOf(nodes, item) {
-  const olderView = nodes.map((node) => ({ ...node, isSlow: false, missingTargets: undefined }))
-  return nodes.filter(({ number, assumesEqualTargets, missingTargets: lacks }) => {
-    const { node } = assumesEqualTargets ? decide(olderView, item, false) : decide(nodes, item)
-    return node === number && !lacks
-  })
-}
+/** The nodes that know the item and take it. */
+const takersOf = (nodes, item) =>
+  nodes.filter((node) => decide(nodes, item).node === node.number && !node.missingTargets)
 
 it.each([
   {
@@ -62,10 +56,7 @@ it.each([
   },
   {
     name: 'a stand-in is healthy if any node is',
-    applies: (nodes) =>
-      isPresent(nodes[2]) &&
-      !nodes.some(({ assumesEqualTargets }) => assumesEqualTargets) &&
-      decide(nodes, remote).node !== 1,
+    applies: (nodes) => isPresent(nodes[2]) && decide(nodes, remote).node !== 1,
     holds: (nodes) =>
       takersOf(nodes, remote).every((node) => !node.isSlow && !node.isFull && node.failingJobs.length === 0),
   },
@@ -145,9 +136,9 @@ it('a namesake does not stand in for a node that is only down', () => {
   expect(decide(nodes, local).reason).toBe('unscraped')
 })
 
-const ownerIn = (records, item, rules = {}) => {
+const ownerIn = (records, item) => {
   const nodes = [{}, {}, {}].map(nodeWith)
-  return ownerOf({ slots: [3], nodes, localInstances: records, pinsLocalTargets: true, ...rules }, item).node
+  return ownerOf({ slots: [3], nodes, localInstances: records, pinsLocalTargets: true }, item).node
 }
 
 it.each([
@@ -162,14 +153,16 @@ it.each([
 ])('a local prober with the target %s is scraped by node %i', (target, owner) => {
   const probe = itemAt(`localhost:9115/probe?target=${target}&module=`)
   expect(ownerIn([], probe)).toBe(owner)
-  expect(ownerIn([], probe, { placesProbesBySlot: true, prefersFirstNode: true }), 'beside 0.8').toBe(3)
   expect(ownerIn([], itemAt(`prober:9115/probe?target=${target}&module=`)), 'on another host').toBe(3)
 })
 
 it('the owners of release 0.8 stay, even if they share an instance, until that is assigned', () => {
   const [own, common] = ['own', 'common'].map((job) => itemAt('localhost', { labels: ['instance', 'i', 'job', job] }))
-  const recordsLabels = true
-  const records = withScraped(withScraped([], 1, [common], { recordsLabels }), 2, [own], { recordsLabels })
+  const records = [
+    { hash: instanceHashOf(common), node: 1 },
+    { hash: common.labelsHash, node: 1 },
+    { hash: own.labelsHash, node: 2 },
+  ]
   expect([common, own].map((item) => ownerIn(records, item))).toEqual([1, 2])
 
   const hive = { nodes: [{}, {}, {}].map(nodeWith), localInstances: records }
@@ -180,13 +173,13 @@ it('the owners of release 0.8 stay, even if they share an instance, until that i
 
 it('a node never replaces the record of another, and drops its former ones only for room', () => {
   const many = Array.from({ length: localInstancesMax }, (_, port) => localAt(`localhost:${port}`))
-  expect(withScraped(localInstances, 2, [local], byInstance)).toBeNull()
-  expect(withScraped(localInstances, 1, [many[0]], byInstance)).toHaveLength(2)
+  expect(withScraped(localInstances, 2, [local])).toBeNull()
+  expect(withScraped(localInstances, 1, [many[0]])).toHaveLength(2)
 
-  const full = withScraped(localInstances, 2, many, byInstance)
+  const full = withScraped(localInstances, 2, many)
   expect(full).toHaveLength(localInstancesMax)
-  expect(withScraped(full, 2, many, byInstance)).toBeNull()
-  expect(withScraped(full, 2, many.slice(-1), byInstance).map(({ node }) => node)).toEqual([1, 2])
+  expect(withScraped(full, 2, many)).toBeNull()
+  expect(withScraped(full, 2, many.slice(-1)).map(({ node }) => node)).toEqual([1, 2])
 })
 
 const labelled = (node, host = 'localhost', instance = 'n0:80') =>
@@ -201,19 +194,7 @@ it.each([
   { name: 'by a former name', item: labelled('x'), states: [{}, { formerNames: ['x'] }], owner: 2 },
   { name: 'by a name before a former one', item: labelled('n1'), states: [{ formerNames: ['n1'] }, {}], owner: 2 },
   { name: 'for a replacement', item: labelled('n1'), states: [{}, { absence: 'left' }, { name: 'n1-3' }], owner: 3 },
-  {
-    name: 'over a record beside older nodes',
-    item: labelled('n1', 'localhost', ''),
-    rules: { followsNodeLabels: false },
-    owner: 2,
-  },
-  {
-    name: 'over `instance` only once all nodes know it',
-    item: labelled('n1'),
-    rules: { followsNodeLabels: false },
-    owner: 1,
-  },
 ])('the label __promhive_node__ decides $name', ({ item, states = [{}, {}], rules, owner }) => {
   const hive = { slots: [1], nodes: states.map(nodeWith), localInstances, pinsLocalTargets: true }
-  expect(ownerOf({ ...hive, followsNodeLabels: true, ...rules }, item)).toEqual({ node: owner, reason: 'own-machine' })
+  expect(ownerOf({ ...hive, ...rules }, item)).toEqual({ node: owner, reason: 'own-machine' })
 })

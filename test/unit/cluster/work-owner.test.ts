@@ -17,20 +17,18 @@ const candidatesWith = (lists) =>
   }))
 
 it.each([
-  { keys: [1, 1], usesFullKeys: false, differ: false },
-  { keys: [1, 2], usesFullKeys: false, differ: true },
-  { keys: [1, 2], usesFullKeys: true, differ: false },
-])('tells whether nodes give a target different labels: %j', ({ keys, usesFullKeys, differ }) => {
+  { keys: [1, 1], differ: false },
+  { keys: [1, 2], differ: true },
+])('tells whether nodes give a target different labels: %j', ({ keys, differ }) => {
   const nodes = candidatesWith(keys.map((key) => [key]))
-  expect(hasDifferentKeys({ nodes, usesFullKeys }, { nameHash: 7, keyHash: 1 })).toBe(differ)
+  expect(hasDifferentKeys({ nodes }, { nameHash: 7, keyHash: 1 })).toBe(differ)
 })
 
-it('moves only the changed one of the targets that share a URL, unless an older node takes work', () => {
+it('moves only the changed one of the targets that share a URL', () => {
   const assignment = { slots: [1, 2, 1, 2], nodes: candidatesWith([[0, 1], [0, 2]]) } // prettier-ignore
   const items = [0, 1, 2].map((keyHash) => ({ nameHash: 7, keyHash }))
   expect(items.map((item) => nodeOf(assignment, item))).toEqual([1, 2, 2])
   expect(items.map((item) => hasDifferentKeys(assignment, item))).toEqual([false, true, true])
-  expect(items.map((item) => nodeOf({ ...assignment, usesFullKeys: true }, item))).toEqual([2, 2, 2])
 })
 
 it('gives a target to a node that has it, if the others have only another one with its URL', () => {
@@ -62,18 +60,10 @@ it.each([
   ['no node that lacks it', [candidate(1), candidate(2, lacking)], {}, 1],
   ['nobody if all lack it', [candidate(2, lacking)], {}, 0],
   ['any node if it needs no configuration', [candidate(1), candidate(2, lacking)], { nameHash: null }, 2],
-  ['the node of its slot if that reports no keys', [candidate(1, having([1])), candidate(2, having([]))], {}, 2],
   ['the same node if another one has changed it', [candidate(1, having([1])), candidate(2), candidate(3, having([2]))], {}, 2],
   ['the node of the known version if it is newer than all inventories', [1, 2, 3].map((node) => candidate(node, having([2]))), {}, 3],
 ])('gives an item to %s', (_, nodes, change, owner) => {
-  expect(nodeOf({ slots: [1, 2, 3], nodes }, { keyHash: 1, fullKeyHash: 0, nameHash: 7, job: 'j', ...change })).toBe(owner)
-})
-
-it('places a target by its full key while an older node takes work', () => {
-  const ownerAmong = (nodes) =>
-    nodeOf({ slots: [1, 2, 3], nodes, usesFullKeys: true }, { keyHash: 1, fullKeyHash: 0, nameHash: 7 })
-  expect(ownerAmong([candidate(1), candidate(2), candidate(3)])).toBe(1)
-  expect(ownerAmong([candidate(1), candidate(2), candidate(3, having([2]))])).toBe(3)
+  expect(nodeOf({ slots: [1, 2, 3], nodes }, { keyHash: 1, nameHash: 7, job: 'j', ...change })).toBe(owner)
 })
 
 it('does not take a node that lacks a target for one that has changed it', () => {
@@ -88,12 +78,6 @@ it('identifies a rule group by the base name of its file, and keeps only groups 
 })
 
 const checkItem = (url) => targetItem('checks', { url, labels: ['instance', url], key: url, check: {} })
-
-it('gives a check to no node of a release that drops checks, without waiting for a comparison of targets', () => {
-  const assignment = { slots: [2], nodes: [candidate(1), candidate(2, { dropsChecks: true })] }
-  expect(nodeOf(assignment, checkItem('tcp://db1:5432'))).toBe(1)
-  expect(nodeOf(assignment, { nameHash: 7, keyHash: 1 })).toBe(2)
-})
 
 it.each([
   ['tcp://127.0.0.1:5432', 'loopback'],
