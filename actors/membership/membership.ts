@@ -9,7 +9,6 @@
 // each machine. Each run of a node's process is an incarnation, whose number, the epoch, grows with each start.
 import { nodeOf, type ClusterTable, type TableRow, type StatedRules } from '../../protocols/bus/cluster-table.ts'
 import type { DiskReport, ScrapeTrouble, SlowPart, WorkCosts } from '../../protocols/bus/heartbeat.ts'
-import { nodeSupports } from '../../protocols/bus/older-members.ts'
 import type { SpooledId } from '../../protocols/bus/peer-message.ts'
 import { DiskSpace, listsShard } from '../../cluster/placement/disk-space.ts'
 import { currentNodes } from '../../protocols/http/node-states.ts'
@@ -129,8 +128,7 @@ export function isLost(membership: Pick<Membership, 'sinceHeartbeatMs'>, node: N
 /** Whether a node is opening its storage, so that its heartbeats do not name its replicas and its spool yet. */
 export function isStarting(membership: Pick<Membership, 'table' | 'diskOf'>, node: NodeId): boolean {
   const hasHadStorage = nodeOf(membership.table, node)?.incarnation !== undefined
-  const willReportDisk = nodeSupports(membership.table, node, 'diskReports')
-  return hasHadStorage && willReportDisk && membership.diskOf(node) === undefined
+  return hasHadStorage && membership.diskOf(node) === undefined
 }
 
 /** How much longer a node may be down before its replicas are replaced; 0 once the wait is over, or it is drained. */
@@ -305,8 +303,8 @@ export interface Membership {
    */
   changeRow(shard: ShardId, step: (row: TableRow) => TableRow | null): Promise<void>
   /**
-   * Bars releases that cannot read dense blocks, the more compact block format, from the hive. Does nothing while a
-   * member runs such a release. Throws UNAVAILABLE.
+   * Bars releases that cannot read dense blocks, the more compact block format, from the hive.
+   * Throws UNAVAILABLE.
    */
   requireDenseFormat(): Promise<void>
   /**

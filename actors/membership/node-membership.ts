@@ -16,6 +16,7 @@ import { withWantedShards } from '../../cluster/placement/plan-splits.ts'
 import { planWork, workShares } from '../../cluster/placement/plan-work.ts'
 import type { Bus } from '../../cluster/ports.ts'
 import {
+  denseTableFormat,
   isOlder,
   nodeOf,
   scopeOf,
@@ -59,7 +60,6 @@ import type { NodeId, Offset, ShardId } from '../../src/core/model/ids.ts'
 import { NodeWarnings } from './node-warnings.ts'
 import { OwnIncarnation } from './own-incarnation.ts'
 import { OwnEntry } from './own-entry.ts'
-import { withDenseFormat } from '../../protocols/bus/older-members.ts'
 import { withDemoted, withPartialDropped, withPromoted } from './replica-changes.ts'
 import { beforeStorageOpens, type StorageFacts } from './storage-facts.ts'
 import { InvariantMonitor } from './invariant-monitor.ts'
@@ -460,7 +460,8 @@ export class NodeMembership implements Membership {
   }
 
   requireDenseFormat(): Promise<void> {
-    return this.#localTable.change(withDenseFormat, heartbeatEveryMs)
+    const raise = ({ format }: ClusterTable) => (format < denseTableFormat ? { format: denseTableFormat } : null)
+    return this.#localTable.change(raise, heartbeatEveryMs)
   }
 
   /** Records which nodes run the hive's own NATS servers next. @param step returns null if no change is necessary. */

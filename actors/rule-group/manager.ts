@@ -475,9 +475,8 @@ export class RuleManager {
       const stopping = this.#stopGroup(group).then(() => {
         timer.cancel()
         this.#movedGroupStops.delete(stopping)
-        // The group has moved back meanwhile, and uses its records and metrics again
+        // The group has moved back meanwhile, and uses its metrics again
         if (this.#groups.has(key)) return
-        group.state.release()
         this.#environment.metrics.removeGroup(key)
       })
       this.#movedGroupStops.add(stopping)

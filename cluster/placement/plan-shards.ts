@@ -15,7 +15,6 @@ import { balanceLeaders, balanceReplicas, withLeader, relieveNodeNearLimit, spre
 import { DiskSpace } from './disk-space.ts'
 import { Hosts } from './hosts.ts'
 import { isMarkedLost } from './lost-replicas.ts'
-import { repairingNodes } from '../../protocols/bus/older-members.ts'
 
 type NodeTest = (node: NodeId) => boolean
 
@@ -138,14 +137,13 @@ function newLeader({ isNotLost, isSlow, isCatchingUp, isDown, mayLead }: Step, r
  * Removes surplus replicas, but only after the remaining nodes have checked that theirs are intact. An empty `verified`
  * in the row requests that check, and each node then adds itself to the list.
  */
-function withoutSurplusOnceVerified({ table, isNotLost }: Step, row: TableRow, surplus: readonly NodeId[]): TableRow {
+function withoutSurplusOnceVerified({ isNotLost }: Step, row: TableRow, surplus: readonly NodeId[]): TableRow {
   const { verified, ...withoutCheck } = row
   const isCheckRequested = verified !== undefined
   if (surplus.length === 0) return isCheckRequested ? withoutCheck : row
 
   const ready = row.ready.filter((node) => !surplus.includes(node))
-  // Nodes of releases that cannot do the check are not waited for
-  const checkers = repairingNodes(table, ready.filter(isNotLost))
+  const checkers = ready.filter(isNotLost)
   if (checkers.every((node) => verified?.includes(node) === true)) return { ...withoutCheck, ready }
   return isCheckRequested ? row : { ...row, verified: [] }
 }

@@ -5,7 +5,6 @@ import { firstShardsOf, type ClusterTable, type LaterLog, type TableRow } from '
 import { PromhiveError } from '../../src/core/base/errors.ts'
 import type { ShardId } from '../../src/core/model/ids.ts'
 import { hiveShardsMax, parentOf, powerOfTwoAtLeast } from '../../protocols/bus/shard-numbers.ts'
-import { upgradeForSplits } from '../../protocols/bus/older-members.ts'
 
 /** The number of shards that the hive will have when all splits are done. */
 export function wantedShards({ split, rows }: Pick<ClusterTable, 'split' | 'rows'>): number {
@@ -33,10 +32,6 @@ export function withWantedShards(table: ClusterTable, to: number): Partial<Clust
   if (!isValidCount) refuse(`the number of shards must be a power of two up to ${hiveShardsMax}`)
   if (to < rows.length) refuse(`the hive has ${rows.length} shards, and shards cannot be merged`)
   if (to === wantedShards(table)) return null
-
-  // Says what must be upgraded first, if a member's release cannot split
-  const upgradeAdvice = upgradeForSplits(table)
-  if (upgradeAdvice !== null) refuse(upgradeAdvice)
   return { split: { from: firstShardsOf(table), to } }
 }
 

@@ -20,8 +20,8 @@ export const olderBacklogMs = dayMs
 /** The version of today's rule. Readers only check whether it is present. */
 const currentPairRule = 2
 
-/** The origin that a sample gets while a hive has nodes of releases 0.3 to 0.8. */
-export function olderOrigin(current: Origin): Origin {
+/** The origin of a sample in a record of releases 0.3 to 0.8. */
+function olderOrigin(current: Origin): Origin {
   if (current === origin.elected) return origin.olderElected
   return current === origin.standby ? origin.olderStandby : current
 }

@@ -106,8 +106,6 @@ export type PeerRequest =
   | WindowRequest
   | Readonly<{ kind: 'read'; copy: string; name: string; position: number; bytesMax: number }>
   | Readonly<{ kind: 'release'; copy: string }>
-  /** Makes the receiver fetch the blocks that node `from` had before it joined the hive. */
-  | Readonly<{ kind: 'bring'; from: number; files: readonly CopiedFile[] }>
   /**
    * Requests the mapping from series refs to labels at an offset below `before`, so that remote write can resume there.
    */

@@ -78,8 +78,6 @@ export type PeerResponses = Readonly<{
   window: FileTransfer
   read: Uint8Array
   release: null
-  /** The node was asked to fetch the blocks of a node that has joined. */
-  bring: null
   base: Base | null
   /** The progress of remote write, encoded by src/replication/sending/sent-positions.ts. Null if it is not known. */
   sent: Uint8Array | null

@@ -4,7 +4,6 @@
 import { assert } from '../../src/core/base/assert.ts'
 import type { NodeId } from '../../src/core/model/ids.ts'
 import { firstShardsOf, nodeOf, type ClusterTable, type TableRow } from './cluster-table.ts'
-import { repairingNodes } from './older-members.ts'
 
 const isDistinct = (numbers: readonly number[]): boolean => new Set(numbers).size === numbers.length
 const isPowerOfTwo = (n: number): boolean => n > 0 && (n & (n - 1)) === 0
@@ -86,11 +85,9 @@ export function assertPlan(
 
     const remaining = row.ready.filter(isPresent)
     const removed = ready.filter((node) => !row.ready.includes(node))
-    // Nodes of older releases cannot verify their replicas, so `repairingNodes` leaves them out. A partial replica
-    // needs no verification, because it is promoted only when no other one is left to compare it with.
-    const areRemainingVerified = repairingNodes(table, remaining).every(
-      (node) => verified.includes(node) || partial.includes(node),
-    )
+    // A partial replica needs no verification, because it is promoted only when no other one is left to compare it
+    // with.
+    const areRemainingVerified = remaining.every((node) => verified.includes(node) || partial.includes(node))
     assert(areRemainingVerified || removed.length === 0, `shard ${shard}: the remaining replicas are not verified`)
     assert(
       remaining.length >= table.copies || removed.every((node) => nodeOf(table, node)?.state !== 'member'),

@@ -7,10 +7,8 @@
 // not count towards an alert's `for`. RuleStore (src/alerting/rules/environment.ts) documents the methods that rules
 // call.
 import { HivePeer, type GossipHive } from '../../cluster/shared-state/hive-peer.ts'
-import { requestIfSupported } from '../../cluster/shared-state/older-peers.ts'
 import type { SharedState } from '../../cluster/shared-state/state.ts'
 import { splitDelimited, type Delimited } from '../../protocols/alertmanager/delimited.ts'
-import { hiveSupports } from '../../protocols/bus/older-members.ts'
 import { decodeEntry, encodeEntry, type Period } from '../../protocols/bus/rule-records.ts'
 import type { Membership } from '../../actors/membership/membership.ts'
 import { StateFile } from '../alerting/alertmanager/state-file.ts'
@@ -122,8 +120,6 @@ export class DurableRuleStore implements RuleStore, GossipedState {
         })
       },
       isShared: hive !== null,
-      // False while some node of the hive runs an older release, which has no such records
-      allWriteRecords: () => hiveSupports(hive, 'ruleRecords'),
     })
     if (disk.exists(this.#path)) this.#open()
   }
@@ -135,10 +131,8 @@ export class DurableRuleStore implements RuleStore, GossipedState {
     this.#lastSweepMs = this.#startedMs
 
     if (hive !== null) {
-      const { membership, gossip } = hive
-      const request = requestIfSupported(gossip, membership, 'ruleRecords')
       const sharedStates = [this, ...(this.#deps.companions ?? [])]
-      this.#peer = new HivePeer(this.key, { ...gossip, request }, sharedStates, clock)
+      this.#peer = new HivePeer(this.key, hive.gossip, sharedStates, clock)
     }
     this.#poll()
   }
@@ -367,8 +361,6 @@ export class DurableRuleStore implements RuleStore, GossipedState {
     this.#peer?.poll(neverProbeIdleLinks)
     this.minoritySinceMs = this.#peer?.isInMinority === true ? (this.minoritySinceMs ?? wallMs) : null
 
-    // Publishes the records that were withheld while some node ran a release without records
-    this.records.publishAfterUpgrade()
     // The tolerance of half a poll keeps a slightly early poll from missing its turn
     if (monotonicMs - this.#uptimePublishedMs >= uptimeEveryMs - pollEveryMs / 2) this.#publishUptime()
 

@@ -1,6 +1,6 @@
 // Dense blocks in a hive: when it may write them, and how they travel between its nodes.
 import { expect, it, onTestFinished } from 'vitest'
-import { decodeTable, denseTableFormat, encodeTable, tableFormat } from '../../protocols/bus/cluster-table.ts'
+import { denseTableFormat, tableFormat } from '../../protocols/bus/cluster-table.ts'
 import { utf8Bytes } from '../../src/core/base/bytes.ts'
 import { finishSteps } from '../../src/core/base/steps.ts'
 import { layoutStub } from '../../src/storage/data-directory/layout.ts'
@@ -32,18 +32,6 @@ function formatsOf(hive, name, shard = 0) {
   return [...new Set(metas.map((meta) => (isDense(meta) ? 'dense' : 'plain')))].join()
 }
 
-/** Stops a node, and leaves its entry in the table as release 0.7 would. */
-async function stopAsOlder(hive, name) {
-  const { world } = hive
-  world.crash(name)
-  const { table } = world.nats.connect('operator')
-  const { value, version } = await world.run(table.read())
-  const known = decodeTable(value)
-  const nodes = known.nodes.map((node) => (node.name === name ? { ...node, reads: 5 } : node))
-  await world.run(table.write(encodeTable({ ...known, nodes, revision: known.revision + 1 }), version))
-  await hive.wait(1)
-}
-
 function backfillDense(hive, name) {
   const disk = hive.world.disk(name)
   const block = BlockReader.open(disk, new PageCache(0), hive.backfill(name))
@@ -53,16 +41,13 @@ function backfillDense(hive, name) {
   return dense
 }
 
-it('waits for an older member, also while it is down, and then raises the format of the table', async () => {
+it('raises the format of the table before it converts a block', async () => {
   const hive = await hiveOf('ab')
-  const { storage, membership } = hive.world.node('a')
+  const { membership } = hive.world.node('a')
   await hive.write(3)
-  await stopAsOlder(hive, 'b')
-  await maintain(hive, 'a')
-  expect([formatsOf(hive, 'a'), membership.table.format]).toEqual(['plain', tableFormat])
-  expect(storage.conversion.holds).toMatchObject([{ reason: 'members', why: expect.stringMatching(/0\.8\.0: b$/) }])
+  await hive.wait(1)
+  expect(membership.table.format).toBe(tableFormat)
 
-  await hive.start('b')
   await maintain(hive, 'a')
   expect([formatsOf(hive, 'a'), membership.table.format]).toEqual(['dense', denseTableFormat])
   expect(await hive.readReplicas()).toMatchObject(equal)

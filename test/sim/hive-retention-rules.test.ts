@@ -75,7 +75,7 @@ it('waits for a member of an older release', async () => {
   await maintain(hive)
   expect([hasOldest(hive, 'a'), statusOf(hive, 'a').holds]).toMatchObject([
     true,
-    [{ why: expect.stringMatching(/before 0\.9\.0: b$/) }],
+    [{ why: expect.stringMatching(/other rules, or none: b\./) }],
   ])
 })
 

@@ -263,17 +263,13 @@ describe('unused metrics', () => {
     const first = await server(['here', 'there', 'idle'])
     await first.query('there')
     await first.observe(7)
-    const state = { isUpgraded: false, isAlive: true }
+    const state = { isAlive: true }
     const hive = {
-      allRecord: () => state.isUpgraded,
       rows: async (onMissing) => (state.isAlive ? state.rows : (onMissing('a'), [])),
     }
     state.rows = await first.rows()
     const joined = await server(['here', 'there', 'idle'], { hive })
     await joined.query('here')
-    expect(await joined.report()).toMatchObject({ data: { observedMs: 0 }, warnings: [expect.stringMatching('0.9')] })
-
-    state.isUpgraded = true
     await joined.pass(minuteMs)
     state.isAlive = false
     await joined.restart()

@@ -52,7 +52,7 @@ it.each([
   storage.appender.outOfOrderWindowMs = windowMs
   const elections = new Elections()
   const elect = async (claims) => elections.elect(claims, 0)
-  const options = { labels: ['replica'], isSupported: () => true, isElecting: () => true, elect, clock: world.clock }
+  const options = { labels: ['replica'], elect, clock: world.clock }
   const appender = new PairAppender(storage.appender, options, 100, 100)
   appender.refresh()
   for (const samples of requests) {

@@ -75,7 +75,7 @@ export class FakeBackend implements ApiBackend {
   names = ['__name__', 'instance', 'job']
   values = ['down', 'up', 'up_total']
   readonly appender = new RecordingAppender()
-  pairs = { isSupported: () => true, isElecting: () => false, elect: async () => [] }
+  pairs = { elect: async () => [] }
   readonly registry = new MetricsRegistry()
   otlp: ApiBackend['otlp'] = null
   blindSpots = { noteSource: () => {} }

@@ -213,14 +213,6 @@ export class GroupRecords {
     this.#isClosed = true
   }
 
-  /**
-   * To be called when the group has moved to another node.
-   * Drops the records that were never shared with other nodes, because the new owner will not update them.
-   */
-  release(): void {
-    for (const { entry } of this.#saved.values()) this.#environment.store!.records.release(entry, entry.id)
-  }
-
   /** Whether a rule of the current configuration has taken over this rule's record. */
   isContinued(rule: Rule): boolean {
     const entry = this.#saved.get(rule)?.entry

@@ -478,11 +478,6 @@ export class GroupState {
     for (const { alerting } of this.#rules) alerting?.memory.close()
   }
 
-  /** To be called after `close` if the group has moved to another node. */
-  release(): void {
-    this.#records.release()
-  }
-
   /** Like `stop`, and also cancels running queries. */
   cancel(): void {
     this.#isStopped = true

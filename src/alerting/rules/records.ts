@@ -30,11 +30,6 @@ export type RecordsDependencies = Readonly<{
   publish: (entry: RecordEntry) => void
   /** Whether other nodes evaluate rules too, possibly with another configuration. */
   isShared: boolean
-  /**
-   * Whether all nodes that may evaluate rules write records. If not, only the records of the rules that run here are up
-   * to date.
-   */
-  allWriteRecords: () => boolean
 }>
 
 /** The rules and records with one identity. */
@@ -108,8 +103,6 @@ function compareVersions(a: RecordEntry, b: RecordEntry): number {
 export class RuleRecords {
   readonly #deps: RecordsDependencies
   readonly #byIdentity = new Map<string, Namesakes>()
-  /** Entries written while some node wrote no records. They are published once all do. */
-  readonly #unpublished = new Set<RecordEntry>()
   /** Entries with firing alerts that this process has written. */
   readonly #writtenWithFiring = new WeakSet<RecordEntry>()
   /** Entries of recording rules that have failed to write samples; see `incompleteUntilMs` of `write`. */
@@ -117,7 +110,7 @@ export class RuleRecords {
   /** The records of rules that reloads have removed, the latest first. */
   #removed: RecordEntry[] = []
 
-  constructor(deps: RecordsDependencies = { publish: () => {}, isShared: false, allWriteRecords: () => true }) {
+  constructor(deps: RecordsDependencies = { publish: () => {}, isShared: false }) {
     this.#deps = deps
   }
 
@@ -164,7 +157,6 @@ export class RuleRecords {
 
   #delete(entry: RecordEntry): void {
     this.#namesakes(entry).entries.delete(entry.id)
-    this.#unpublished.delete(entry)
     this.#incomplete.delete(entry)
   }
 
@@ -183,16 +175,13 @@ export class RuleRecords {
   }
 
   /**
-   * The rule's entry; undefined if there is none, or if a node that writes no records may have made it outdated.
+   * The rule's entry; undefined if there is none.
    * @param id the id of the rule's record; null to find the record by the rule's address.
    */
   find(rule: RuleAddress, id: number | null): RecordEntry | undefined {
     const namesakes = this.#namesakes(rule)
     const recordId = id ?? this.#idsByPlace(namesakes).get(rule.place)
-    const entry = recordId === undefined ? undefined : namesakes.entries.get(recordId)
-    if (entry === undefined) return undefined
-    const isUpToDate = this.#unpublished.has(entry) || this.#deps.allWriteRecords()
-    return isUpToDate ? entry : undefined
+    return recordId === undefined ? undefined : namesakes.entries.get(recordId)
   }
 
   /** Whether a rule of the current configuration has this record. */
@@ -231,18 +220,8 @@ export class RuleRecords {
 
     this.#put(namesakes, entry)
     if (record.alerts.some(({ state }) => state === 'firing')) this.#writtenWithFiring.add(entry)
-    if (!this.#deps.allWriteRecords()) this.#unpublished.add(entry)
-    else if (body.length <= publishedBytesMax) this.#deps.publish(entry)
+    if (body.length <= publishedBytesMax) this.#deps.publish(entry)
     return entry
-  }
-
-  /**
-   * To be called when a rule has moved to another node. Drops an unpublished entry, which that node will not update.
-   */
-  release(rule: RuleAddress, id: number | null): void {
-    const { entries } = this.#namesakes(rule)
-    const entry = id === null ? undefined : entries.get(id)
-    if (entry !== undefined && this.#unpublished.has(entry)) this.#delete(entry)
   }
 
   /** Takes an entry from the disk or from another node. Returns whether it is newer than the stored one. */
@@ -268,16 +247,7 @@ export class RuleRecords {
   /** The entries that belong on the disk and on other nodes. */
   published(): RecordEntry[] {
     const allEntries = this.#byIdentity.values().flatMap(({ entries }) => entries.values())
-    return allEntries
-      .filter((entry) => !this.#unpublished.has(entry) && entry.body.length <= publishedBytesMax)
-      .toArray()
-  }
-
-  /** Publishes the withheld entries once all nodes write records. To be called regularly. */
-  publishAfterUpgrade(): void {
-    if (this.#unpublished.size === 0 || !this.#deps.allWriteRecords()) return
-    for (const entry of this.#unpublished) if (entry.body.length <= publishedBytesMax) this.#deps.publish(entry)
-    this.#unpublished.clear()
+    return allEntries.filter((entry) => entry.body.length <= publishedBytesMax).toArray()
   }
 
   /**
@@ -306,7 +276,6 @@ export class RuleRecords {
 
   #put({ entries }: Namesakes, entry: RecordEntry): void {
     const replaced = entries.get(entry.id) ?? entry
-    this.#unpublished.delete(replaced)
     this.#incomplete.delete(replaced)
     entries.set(entry.id, entry)
     if (entry.incompleteUntilMs !== undefined) this.#incomplete.add(entry)

@@ -7,7 +7,6 @@
 // A bucket here is a subset of the incidents, chosen by the hash of their labels. A digest has the sum of the checksums
 // in each bucket. A frame is one encoded message: an incident, a digest, a pull, or the bounds of what a store keeps.
 import { HivePeer, type GossipHive } from '../../../cluster/shared-state/hive-peer.ts'
-import { requestIfSupported } from '../../../cluster/shared-state/older-peers.ts'
 import {
   checksumOf,
   decodeFrame,
@@ -20,8 +19,8 @@ import type { GossipRequest, GossipResponse } from '../../../protocols/bus/peer-
 import type { GossipedState } from '../../alerting/alertmanager/state-options.ts'
 import { messageOf } from '../../core/base/errors.ts'
 import { takeSlices } from '../../core/base/slices.ts'
-import type { Steps } from '../../core/base/steps.ts'
 import type { IncidentStore } from './store.ts'
+import type { Steps } from '../../core/base/steps.ts'
 import type { NodeId } from '../../core/model/ids.ts'
 
 /** The key of the part of a request that carries a pull. */
@@ -57,8 +56,7 @@ export class IncidentExchange implements GossipedState {
     this.#store = store
     this.#hive = hive
 
-    // Nodes of older releases do not know this request
-    const request = requestIfSupported(hive, hive.membership, 'incidents')
+    const request: GossipHive['request'] = (...args) => hive.request(...args)
     // `peer` handles each request first. If the request is a pull, `#withPulled` then puts incidents in the response.
     const serve: GossipHive['serve'] = (respond) =>
       hive.serve((received) => this.#withPulled(received, respond(received)))

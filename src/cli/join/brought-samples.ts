@@ -1,8 +1,6 @@
 // A joining machine may bring samples of its own into the hive. This checks beforehand which of them the hive's
 // retention would remove.
 import { resolve } from 'node:path'
-import type { ClusterTable } from '../../../protocols/bus/cluster-table.ts'
-import { upgradeForArrivals } from '../../../protocols/bus/older-members.ts'
 import { smallest } from '../../core/base/extremes.ts'
 import { dayMs } from '../../core/base/time/units.ts'
 import { printDuration } from '../../core/model/duration.ts'
@@ -23,9 +21,9 @@ export type BroughtSamples = Readonly<{
 }>
 
 /** `flags` are those of the new service. `fetched` are the configuration files that a member of the hive has sent. */
-type Hive = Readonly<{ flags: ServeFlags; fetched: MemberFiles; table: ClusterTable }>
+type Hive = Readonly<{ flags: ServeFlags; fetched: MemberFiles }>
 
-export function checkBroughtSamples({ flags, fetched, table }: Hive, { host, files }: NodeService): BroughtSamples {
+export function checkBroughtSamples({ flags, fetched }: Hive, { host, files }: NodeService): BroughtSamples {
   const metas = readableMetas(host.disk, files.locate(dataDirectoryOf(flags)))
   if (metas.length === 0) return { problem: null, warnings: [] }
 
@@ -39,7 +37,7 @@ export function checkBroughtSamples({ flags, fetched, table }: Hive, { host, fil
   const nowMs = host.clock.nowMs()
   const oldestMs = smallest(metas.map(({ minTime }) => minTime))
   return {
-    problem: immediateLoss(metas, retention, table, nowMs),
+    problem: immediateLoss(metas, retention, nowMs),
     warnings: removalWarnings(retention, { oldestMs, nowMs }, 'hive').map(
       (warning) => `this machine brings samples of its own. ${oneLine(warning)}`,
     ),
@@ -53,7 +51,6 @@ export function checkBroughtSamples({ flags, fetched, table }: Hive, { host, fil
 function immediateLoss(
   metas: readonly BlockMeta[],
   { timeMs: retentionMs, rules, delayMs }: StatedRetention,
-  table: ClusterTable,
   nowMs: number,
 ): string | null {
   const ageMs = nowMs - smallest(metas.map(({ minTime }) => minTime))
@@ -70,11 +67,6 @@ function immediateLoss(
 
   const shorterRules = rules.filter((rule) => isUnlimited || rule.timeMs < retentionMs)
   const isRemovedByRules = shorterRules.some((rule) => ageMs > rule.timeMs)
-  if (!isRemovedByRules) return null
-  if (delayMs === 0) return `${ageText}, to which the retention rules would apply at once, so give their file a delay`
-
-  // Nodes of older releases do not delay the rules for imported blocks. The advice is null if the hive has none
-  const upgradeAdvice = upgradeForArrivals(table)
-  if (upgradeAdvice === null) return null
-  return `${ageText}, to which older nodes would apply the retention rules without a delay, so ${upgradeAdvice}`
+  if (!isRemovedByRules || delayMs > 0) return null
+  return `${ageText}, to which the retention rules would apply at once, so give their file a delay`
 }

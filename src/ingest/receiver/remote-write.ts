@@ -208,8 +208,6 @@ export class WriteReceiver {
     try {
       // Throws UNAVAILABLE if the storage is behind.
       this.#options.appender.admit?.()
-      // If the handling of replica labels was switched on or off, all cached series must be opened again.
-      if (this.#pairAppender?.refresh() === true) this.#releaseAll()
 
       const length = this.#decompress(body)
       if (!isV2 && length > wholeBytesMax) return this.#receiveInParts(length, scope)

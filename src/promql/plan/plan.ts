@@ -49,7 +49,7 @@ export type PlanOptions = Readonly<{
   lookbackMs: number
   /** Step of subqueries that do not state one. May depend on the range. */
   defaultSubqueryStepMs: number | ((rangeMs: number) => number)
-  /** Leaves get no `operations`, because some node of the hive cannot run them. */
+  /** Leaves get no `operations`. Tests compare the results of the usual plans with those of such a plan. */
   plainLeaves?: boolean
   /** Default: none. */
   features?: Partial<PromqlFeatures>

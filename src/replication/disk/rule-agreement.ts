@@ -5,7 +5,6 @@
 // New rules are `isInForce` once their delay has passed. Retention rules give series their own retention times.
 import type { Membership } from '../../../actors/membership/membership.ts'
 import type { ClusterNode, StatedRules } from '../../../protocols/bus/cluster-table.ts'
-import { upgradeForRetentionRules } from '../../../protocols/bus/older-members.ts'
 import { currentNodes } from '../../../protocols/http/node-states.ts'
 import { sha256Hex } from '../../core/base/digests.ts'
 import { rulesKey, type RetentionRules } from '../../core/model/retention-rules.ts'
@@ -38,11 +37,7 @@ export class TableRuleAgreement implements RuleAgreement {
       .filter((node) => node.number !== number && node.retentionRules?.digest !== this.#published?.digest)
       .map(({ name }) => name)
     if (differing.length === 0) return null
-    // If an older release cannot have rules, advise an upgrade instead
-    return (
-      upgradeForRetentionRules(table) ??
-      `these nodes have other rules, or none: ${differing.join(', ')}. Give all nodes the same file, or drain those that are gone`
-    )
+    return `these nodes have other rules, or none: ${differing.join(', ')}. Give all nodes the same file, or drain those that are gone`
   }
 
   /** Whether the delay of these rules has passed on another live member. */

@@ -11,7 +11,7 @@ import { heartbeatEveryMs, unresponsiveMs } from '../../../actors/membership/tim
 import { taskItem } from '../../../cluster/placement/work-item.ts'
 import { nobody } from '../../../cluster/placement/work-owner.ts'
 import { forwardedBodyBytesMax, type ForwardedDeltas } from '../../../protocols/bus/forwarded-deltas.ts'
-import { allSupport } from '../../../protocols/bus/older-members.ts'
+import { allSupport } from '../../../protocols/bus/protocol.ts'
 import { otlpTypes, type OtlpOutcome } from '../../../protocols/otlp/response.ts'
 import { hasDeltas } from '../../../protocols/otlp/temporality.ts'
 import { Cancel } from '../../core/base/cancel.ts'

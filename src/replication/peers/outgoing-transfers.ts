@@ -15,8 +15,6 @@ type OpenTransfer = {
   readonly directory: string
   /** The files that may be read. */
   readonly names: ReadonlySet<string>
-  /** Whether the transfer is removed when nobody has read it for `abandonedMs`. */
-  readonly expires: boolean
   /** When the transfer was created or last read. */
   usedMs: number
 }
@@ -33,18 +31,9 @@ export class OutgoingTransfers {
     deps.disk.remove(this.#root)
     // Remove abandoned transfers, because their hard links would keep deleted blocks on the disk.
     this.stop = every(deps.clock, abandonedMs, () => {
-      for (const [transferId, { expires, usedMs }] of this.#transfers)
-        if (expires && deps.clock.monotonicMs() - usedMs > abandonedMs) this.release(transferId)
+      for (const [transferId, { usedMs }] of this.#transfers)
+        if (deps.clock.monotonicMs() - usedMs > abandonedMs) this.release(transferId)
     })
-  }
-
-  /**
-   * Offers existing files as a transfer with the given id. Unlike other transfers, it never expires: the caller removes
-   * the directory.
-   */
-  offerExisting(transferId: string, directory: string, files: readonly CopiedFile[]): void {
-    const names = new Set(files.map(({ name }) => name))
-    this.#transfers.set(transferId, { directory, names, expires: false, usedMs: this.#deps.clock.monotonicMs() })
   }
 
   get #root(): string {
@@ -73,7 +62,6 @@ export class OutgoingTransfers {
     this.#transfers.set(transferId, {
       directory,
       names: new Set(files.map(({ name }) => name)),
-      expires: true,
       usedMs: clock.monotonicMs(),
     })
     return { copy: transferId, files }

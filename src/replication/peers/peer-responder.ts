@@ -12,7 +12,6 @@ import type { Disk } from '../../core/ports/disk.ts'
 import type { Random } from '../../core/ports/random.ts'
 import type {
   AdminOrder,
-  CopiedFile,
   ExtractResponse,
   FileTransfer,
   OperationRequest,
@@ -36,7 +35,6 @@ import { priorities } from '../../core/base/query-memory/pool.ts'
 import type { Offset, ShardId } from '../../core/model/ids.ts'
 import { repairOperations } from '../../storage/shards/shared/repair-operations.ts'
 import type { ExtractRequest, ImportState, TimeSpan } from '../../../protocols/bus/repair-messages.ts'
-import { allSupport } from '../../../protocols/bus/older-members.ts'
 import { modulusOf } from '../../../protocols/bus/shard-numbers.ts'
 import { foreignBlocksWorker } from '../../storage/shards/shared/worker-protocol.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
@@ -75,8 +73,6 @@ export type PeerResponderDependencies = Readonly<{
   sentOf: (shard: ShardId) => Uint8Array | null
   /** Number of spooled records that NATS has yet to accept. */
   recordsSpooled: () => number
-  /** Fetches blocks that another node had before it joined the hive. */
-  bring: (files: readonly CopiedFile[], from: number) => Promise<void>
 }>
 
 /** The other kinds are handled elsewhere; gossip, for example, must work before the storage is open. */
@@ -136,11 +132,6 @@ export class PeerResponder {
     this.#transfers.stop()
   }
 
-  /** Offers existing files as a transfer that never expires. */
-  give(transferId: string, directory: string, files: readonly CopiedFile[]): void {
-    this.#transfers.offerExisting(transferId, directory, files)
-  }
-
   /** @param finished fires when the response has been sent, or the requesting node has disconnected. */
   respond<Request extends StorageRequest>(request: Request, finished: Cancellation): Promise<PeerResponse<Request>>
   async respond(request: StorageRequest, finished: Cancellation): Promise<PeerResponse<StorageRequest>> {
@@ -172,9 +163,6 @@ export class PeerResponder {
         return this.#transfers.read(request)
       case 'release':
         this.#transfers.release(request.copy)
-        return null
-      case 'bring':
-        await this.#deps.bring(request.files, request.from)
         return null
       case 'base':
         return this.#deps.baseOf(request.shard, request.before)
@@ -278,13 +266,11 @@ export class PeerResponder {
    * has the ranges that this node lacks too.
    */
   async extract({ shard, total, offset, span, key: foreignKey }: ExtractRequest): Promise<ExtractResponse> {
-    const { workers, disk, membership } = this.#deps
+    const { workers, disk } = this.#deps
     let lacking: readonly TimeSpan[] = []
     const transfer = await this.#transfers.create(async (directory) => {
-      // Dense blocks are a more compact format, which older releases cannot read
-      const mayBeDense = allSupport(membership.table, 'denseBlocks')
       // A series belongs to the shard if its hash modulo `modulus` is the shard's number
-      const extraction = { shard, modulus: modulusOf(shard, total), span, directory, mayBeDense }
+      const extraction = { shard, modulus: modulusOf(shard, total), span, directory }
       if (foreignKey === undefined) {
         const options = { ...readAtLogEnd([shard], total), offsets: [offset] }
         const responses = await this.#replicaReader.request(repairOperations.extract, extraction, options)

@@ -8,7 +8,6 @@ import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import type { Bus } from '../../../cluster/ports.ts'
 import { channels, statusSubject, type Channel } from '../../../protocols/bus/control.ts'
-import { nodeSupports, type Capability } from '../../../protocols/bus/older-members.ts'
 import { encodePeerMessage } from '../../../protocols/bus/peer-message.ts'
 import { requestPieces, servePieces } from '../../../cluster/messaging.ts'
 import type { NodeMembership } from '../../../actors/membership/node-membership.ts'
@@ -19,8 +18,8 @@ import { mergeRuleGroups, mergeTargetCounts, mergeTargets, type NodeLists } from
 export type RequestOwn = <Q, A>(channel: Channel<Q, A>, request: Q) => Promise<A>
 /** Asks all nodes. `onMissing` gets the name of each member whose part the response lacks. */
 export type RequestAll = <Q, A>(channel: Channel<Q, A>, request: Q, onMissing?: OnMissing) => Promise<A>
-/** `unresponsive`: the node counts as alive, but the request has failed. `older`: its release lacks the channel. */
-type OnMissing = (node: string, absence: 'down' | 'unresponsive' | 'older') => void
+/** `unresponsive`: the node counts as alive, but the request has failed. */
+type OnMissing = (node: string, absence: 'down' | 'unresponsive') => void
 export type EveryoneDependencies = Readonly<{
   bus: Bus
   membership: NodeMembership
@@ -35,18 +34,15 @@ const pieceBytesMax = 128 << 10
 type HiveChannel<Q, Item> = Readonly<{
   channel: Channel<Q, readonly Item[]>
   merge: (lists: NodeLists<Item>) => readonly Item[]
-  /** Nodes without this capability are not asked. */
-  needs: Capability | null
 }>
 
 /** An entry of `hiveChannels`. By default, the lists are concatenated. */
 function channelEntry<Q, Item>(
   channel: Channel<Q, readonly Item[]>,
   merge = (lists: NodeLists<Item>): readonly Item[] => lists.flat(),
-  { needs = null }: Readonly<{ needs?: Capability | null }> = {},
 ) {
   // The table below holds channels of different types
-  return [channel.name, { channel, merge, needs } as HiveChannel<unknown, unknown>] as const
+  return [channel.name, { channel, merge } as HiveChannel<unknown, unknown>] as const
 }
 
 /** By name: the channels on which nodes respond to each other. */
@@ -67,7 +63,7 @@ const hiveChannels = new Map([
   channelEntry(channels.shardReplicas),
   channelEntry(channels.historyWork),
   channelEntry(channels.metricUse),
-  channelEntry(channels.queryCosts, mergeCosts, { needs: 'queryCosts' }),
+  channelEntry(channels.queryCosts, mergeCosts),
 ])
 
 /** Divides a list into pieces whose encoding has at most `pieceBytesMax`, unless a single item is larger. */
@@ -131,12 +127,10 @@ export function requestEveryone({
       const hiveChannel = hiveChannels.get(channel.name)
       if (hiveChannel === undefined) return requestLocal(channel, payload)
 
-      const { needs } = hiveChannel
       const localResponse = requestLocal(hiveChannel.channel, payload)
       const otherResponses: Promise<readonly unknown[]>[] = []
       for (const { number, name } of otherNodes(membership.table, membership.number)) {
         if (!membership.isAlive(number)) onMissing?.(name, 'down')
-        else if (needs !== null && !nodeSupports(membership.table, number, needs)) onMissing?.(name, 'older')
         else
           otherResponses.push(
             requestOther(number, hiveChannel.channel, payload, () => onMissing?.(name, 'unresponsive')),

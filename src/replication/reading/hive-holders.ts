@@ -52,7 +52,6 @@ import type { HiveView } from './hive-view.ts'
 import { ViewPoller } from './view-poller.ts'
 import type { OwnReplicas } from './replica-responder.ts'
 import { narrowIsolation } from './shard-isolation.ts'
-import { allSupport, type Capability } from '../../../protocols/bus/older-members.ts'
 import { PartialReads, type ReplicaKind } from './partial-reads.ts'
 import type { UnsentSpools } from './unsent-spools.ts'
 import { SettledLeaders } from './settled-leaders.ts'
@@ -167,10 +166,6 @@ export class HiveHolders implements SeriesHolders {
   holdsAll(): boolean {
     const { table, number } = this.#membership
     return table.rows.every(({ ready }) => ready.includes(number)) && this.#membership.slowPartOf(number) === undefined
-  }
-
-  supports(capability: Capability): boolean {
-    return allSupport(this.#membership.table, capability)
   }
 
   /**
@@ -460,17 +455,14 @@ export class HiveHolders implements SeriesHolders {
 
     if (node === this.#membership.number) return this.#replicaReader.request(operation, request, options, signal)
 
-    const fullRequest = operationRequest(operation, request, options)
-    // Where possible, send only the part of the isolation (the appends that the query must not see) that concerns these
-    // shards
-    const mayNarrow = allSupport(this.#membership.table, 'shardIsolation')
-    const message = mayNarrow ? narrowIsolation(fullRequest) : fullRequest
+    // Send only the part of the isolation (the appends that the query must not see) that concerns these shards
+    const message = narrowIsolation(operationRequest(operation, request, options))
     const reservation = reservationOf(signal)
     if (reservation === null || operation.name !== operations.runLeaves.name)
       return this.#peers.request(node, message, longDeadlineMs, signal)
 
     // The other node's work counts towards the costs of the query. With `reportsWork`, the node appends the
-    // milliseconds of that work to its responses, unless it runs an older release
+    // milliseconds of that work to its responses
     return this.#peers.request(node, { ...message, reportsWork: true }, longDeadlineMs, signal).then((responses) => {
       if (typeof responses.at(-1) === 'number') reservation.workMs += responses.pop() as number
       return responses

@@ -8,7 +8,6 @@
 // Its `unapplied` are records that a client's query must see (unapplied-records.ts).
 import { hasLeft } from '../../../protocols/http/node-states.ts'
 import type { Bus } from '../../../cluster/ports.ts'
-import { allSupport } from '../../../protocols/bus/older-members.ts'
 import type { AppendReport, HiddenAppends } from '../../../protocols/bus/append-report.ts'
 import { subjects } from '../../../protocols/bus/subjects.ts'
 import { serve } from '../../../cluster/messaging.ts'
@@ -59,9 +58,6 @@ export function isolationSource(
   return async (ruleTimeMs) => {
     const isRule = ruleTimeMs !== undefined
     const { table } = membership
-    // Nothing is hidden while a member runs a release that cannot list its appends
-    if (!allSupport(table, 'isolation')) return { isolation: [] }
-
     const startMs = clock.monotonicMs()
     // A node's report is null if the node was not asked, or has not responded in time.
     const requests = table.nodes.map(async ({ number, state }) => {

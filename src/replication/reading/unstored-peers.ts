@@ -1,7 +1,7 @@
 // Chooses the nodes from which rules read samples that are only in memory (src/storage/unstored/). Nodes scrape and
 // evaluate for each other, so if all disks are full, no node alone has what its rules need.
 import type { Membership } from '../../../actors/membership/membership.ts'
-import { nodeSupports } from '../../../protocols/bus/older-members.ts'
+import { nodeSupports } from '../../../protocols/bus/protocol.ts'
 import type { UnstoredResponse } from '../../../protocols/bus/unstored-samples.ts'
 import { otherNodes } from '../../../protocols/http/node-states.ts'
 import type { NodeId } from '../../core/model/ids.ts'

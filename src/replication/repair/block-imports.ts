@@ -10,7 +10,6 @@
 import { otherNodes } from '../../../protocols/http/node-states.ts'
 import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
 import { nodeOf, type TableRow } from '../../../protocols/bus/cluster-table.ts'
-import { allSupport } from '../../../protocols/bus/older-members.ts'
 import type { ForeignBlock, ImportState, Loss } from '../../../protocols/bus/repair-messages.ts'
 import type { NodeId, ShardId } from '../../core/model/ids.ts'
 import type { Peers } from '../peers/peers.ts'
@@ -69,18 +68,9 @@ export class BlockImports {
     this.#sizes = new MeasuredSizes(deps, directory)
     this.#room = new ImportRoom({
       ...deps,
-      isEnabled: () => this.isEnabled,
       pending: () => this.#pendingImports,
       blockOf: (key) => this.holders(key)[0]!.block,
     })
-  }
-
-  /**
-   * While imports are off, replicas read foreign blocks where they are. They are off while a member runs a release
-   * without them.
-   */
-  get isEnabled(): boolean {
-    return allSupport(this.#deps.membership.table, 'blockImports')
   }
 
   /** The live nodes that have a block: intact copies before damaged ones, and this node before others. */
@@ -125,7 +115,6 @@ export class BlockImports {
   /** Whether a node may still have a foreign block. A node that is known to have such a block gets time to restart. */
   mayHaveBlocks(node: NodeId): boolean {
     const { membership } = this.#deps
-    if (!this.isEnabled) return false
     const blocks = this.#states.get(node)?.blocks
     if (blocks === undefined) return membership.isAlive(node)
     return membership.sinceHeartbeatMs(node) <= lostMs && blocks.length > 0
@@ -150,7 +139,7 @@ export class BlockImports {
 
   /** Ends the wait for room, on an operator's order. Returns whether imports were waiting. */
   async stopWaiting(): Promise<boolean> {
-    if (!this.isEnabled || !(await this.awaitsRoom())) return false
+    if (!(await this.awaitsRoom())) return false
     for (const { id } of this.#deps.workers.losses.all) this.#room.forcedKeys.add(id)
     return true
   }
@@ -189,7 +178,7 @@ export class BlockImports {
   /** Returns the states of the nodes that respond, including this one. */
   async #exchangeWithLive(deletions: readonly BatchDeletion[]): Promise<ImportState[]> {
     const localState = await this.#updateWorkers({ blocks: [], deletions })
-    const live = this.#otherNodes.filter((node) => this.isEnabled && this.#deps.membership.isAlive(node))
+    const live = this.#otherNodes.filter((node) => this.#deps.membership.isAlive(node))
     const otherStates = await this.#exchangeWith(live, { ...localState, deletions })
     return [localState, ...otherStates]
   }
@@ -255,7 +244,7 @@ export class BlockImports {
     // A drain waits until the node is known to have no blocks, so do not pause then
     if (membership.table.nodes.some(({ number, state }) => state === 'draining' && this.mayHaveBlocks(number)))
       this.#polling = { kind: 'active' }
-    if (!this.isEnabled || this.#isPaused) return
+    if (this.#isPaused) return
 
     const wasActive = this.#polling.kind === 'active'
     const state = await this.#updateWorkers(noAnnouncements)

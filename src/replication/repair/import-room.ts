@@ -11,8 +11,6 @@ import { noSizeLimit, type MeasuredSizesDependencies } from './measured-sizes.ts
 
 type ImportRoomDependencies = MeasuredSizesDependencies &
   Readonly<{
-    /** Whether all members run a release that imports blocks. */
-    isEnabled: () => boolean
     /**
      * The imports whose blocks a live node has. Each is recorded as a loss of one replica (a time range in which it
      * lacks samples), with the block's key as its `id`.
@@ -91,7 +89,7 @@ export class ImportRoom {
 
     const waitMs = waitMsOf(fit)
     this.#logWait(fit)
-    this.#waitMs = this.#deps.isEnabled() ? waitMs : 0
+    this.#waitMs = waitMs
     return waitMs > 0
   }
 
@@ -108,8 +106,8 @@ export class ImportRoom {
 
   /** Warns once when a wait begins, and once if it runs out. */
   #logWait(fit: Fit): void {
-    const { isEnabled, logger } = this.#deps
-    const isWaiting = isEnabled() && waitMsOf(fit) > 0
+    const { logger } = this.#deps
+    const isWaiting = waitMsOf(fit) > 0
     if (!isWaiting) this.#hasWarned = false
 
     // Do not warn while replicas move, because the room is not known yet

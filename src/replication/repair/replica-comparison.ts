@@ -9,9 +9,8 @@
 // have removed because of these rules: those before its `cutoffs`.
 import { totalOf } from '../../../protocols/bus/cluster-table.ts'
 import type { BlockSummary, ReplicaSummary, TimeSpan } from '../../../protocols/bus/repair-messages.ts'
-import { nodeSupports } from '../../../protocols/bus/older-members.ts'
 import { currentNodes } from '../../../protocols/http/node-states.ts'
-import { cutoffsKey, latestCutoffMs, type Cutoffs } from '../../core/model/retention/cutoffs.ts'
+import { cutoffsKey, type Cutoffs } from '../../core/model/retention/cutoffs.ts'
 import { operationRequest, readAtLogEnd } from '../peers/operation-request.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import type { NodeId, ShardId } from '../../core/model/ids.ts'
@@ -62,12 +61,8 @@ export class ReplicaComparison {
     const { number } = this.#deps.membership
     const initialSummary = await this.summary(shard, number)
     const cutoffs = this.#cutoffsOf(initialSummary)
-    // An older release ignores cutoffs and would count expired samples, so compare only later ranges with it
-    const knowsRules = nodeSupports(this.#deps.membership.table, node, 'retentionRules')
     const otherSummary = await this.summary(shard, node)
-    const differences = findDifferences(initialSummary, otherSummary, cutoffs).filter(
-      ({ startMs }) => knowsRules || startMs >= latestCutoffMs(cutoffs),
-    )
+    const differences = findDifferences(initialSummary, otherSummary, cutoffs)
 
     // Forget the differences that no longer exist
     const harmlessBefore = this.#harmless.get(`${shard} ${node}`)

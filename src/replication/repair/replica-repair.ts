@@ -24,7 +24,6 @@ import { isGap, overlaps, printSpan } from '../../storage/shards/shared/losses.t
 import { repairOperations } from '../../storage/shards/shared/repair-operations.ts'
 import type { BlockImports, BlockImportsDependencies } from './block-imports.ts'
 import { ReplicaComparison, type ReplicaComparisonDependencies } from './replica-comparison.ts'
-import { repairingNodes } from '../../../protocols/bus/older-members.ts'
 import { doubledWaitMs } from '../../core/base/back-off.ts'
 import { RepairDownloads, type RepairDownloadsDependencies } from './repair-downloads.ts'
 
@@ -126,9 +125,7 @@ export class ReplicaRepair {
    * is covered: queries read its samples from a local foreign block.
    */
   #lossesOf(shard: ShardId): Loss[] {
-    return this.#deps.workers.losses.all.filter(
-      (loss) => loss.shard === shard && (this.imports.isEnabled || loss.isCovered !== true),
-    )
+    return this.#deps.workers.losses.all.filter((loss) => loss.shard === shard)
   }
 
   #isInSync(shard: ShardId): boolean {
@@ -142,7 +139,7 @@ export class ReplicaRepair {
   #otherReplicasOf(shard: ShardId): NodeId[] {
     const { membership } = this.#deps
     const { table, number } = membership
-    return repairingNodes(table, table.rows[shard]!.ready).filter((node) => node !== number && membership.isAlive(node))
+    return table.rows[shard]!.ready.filter((node) => node !== number && membership.isAlive(node))
   }
 
   /** Starts an attempt for each replica whose next one is due, or whose inputs have changed. */

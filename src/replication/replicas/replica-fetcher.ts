@@ -31,8 +31,6 @@ export type ReplicaFetcherDependencies = Readonly<{
   /** The hive's identity, which its blocks carry. */
   hive: string
   bytesPerSecond: number
-  /** Whether replicas import their series from foreign blocks, so that foreign blocks need not be copied. */
-  importsBlocks: () => boolean
   workers: StorageWorkers
 }>
 
@@ -154,8 +152,8 @@ export class ReplicaFetcher {
 
   #isNeeded({ name, local }: OfferedBlock, manifest: Manifest | null): boolean {
     if (local === 'foreign') return false
-    if (name === headGroup || manifest === null || !this.#deps.importsBlocks()) return true
-    // Blocks outside the source's manifest are foreign ones, which are not needed once replicas import them
+    if (name === headGroup || manifest === null) return true
+    // Blocks outside the source's manifest are foreign ones, which are not needed, because replicas import them
     return manifest.blocks.some(({ ulid }) => ulid === name)
   }
 
@@ -277,11 +275,6 @@ export class ReplicaFetcher {
     const blocksToKeep: string[] = []
     removeReplicaFiles(disk, dataDirectory, shard, hive, blocksToKeep)
   }
-
-  /** Moves the blocks that `fetchTransfer` has downloaded into the data directory. */
-  placeBlocks(staging: string): void {
-    this.#installer.placeBlocks(staging)
-  }
 }
 
 function filesOf(blocks: readonly OfferedBlock[]): CopiedFile[] {
@@ -304,9 +297,9 @@ function isIdentifiedBySize({ name, bytes }: CopiedFile): boolean {
   return !name.endsWith('/deletions') && !name.endsWith('/manifest')
 }
 
-/** The files below a folder of a transfer's directory, with the names by which other nodes fetch them. */
-export function transferredFiles(disk: Disk, directory: string, folder = directory): CopiedFile[] {
-  return filesBelow(disk, folder).map((path) => ({
+/** The files of a transfer's directory, with the names by which other nodes fetch them. */
+export function transferredFiles(disk: Disk, directory: string): CopiedFile[] {
+  return filesBelow(disk, directory).map((path) => ({
     name: path.slice(directory.length + 1),
     bytes: disk.stat(path).sizeBytes,
   }))

@@ -95,7 +95,7 @@ export class ReplicaInstaller {
   #place(shard: ShardId, staging: string, rescuedBlocks: readonly string[]): void {
     const { disk, dataDirectory, hive } = this.#deps
     removeReplicaFiles(disk, dataDirectory, shard, hive, rescuedBlocks)
-    this.placeBlocks(staging)
+    this.#placeBlocks(staging)
 
     const shardPath = shardDirectory(dataDirectory, shard)
     makeDurableDirectory(disk, `${dataDirectory}/promhive/shards`)
@@ -105,7 +105,7 @@ export class ReplicaInstaller {
   }
 
   /** Moves downloaded blocks into the data directory. */
-  placeBlocks(staging: string): void {
+  #placeBlocks(staging: string): void {
     const { disk, dataDirectory } = this.#deps
     for (const name of disk.list(`${staging}/blocks`)) {
       const path = `${dataDirectory}/${name}`

@@ -1,7 +1,7 @@
 // Settings that work on a single server, but in a hive only under a condition that the operator has to meet.
 import { isNamedAfter } from '../../../cluster/placement/local-targets.ts'
 import { nodeLabelName, type WorkItem } from '../../../cluster/placement/work-item.ts'
-import { allSupport } from '../../../protocols/bus/older-members.ts'
+import { allSupport } from '../../../protocols/bus/protocol.ts'
 import { currentNodes } from '../../../protocols/http/node-states.ts'
 import { quote } from '../../core/model/labels.ts'
 import { isLoopbackUrl } from '../../core/model/net/url.ts'

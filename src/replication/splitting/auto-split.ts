@@ -4,7 +4,6 @@
 // no split.
 import { currentNodes } from '../../../protocols/http/node-states.ts'
 import { wantedShards } from '../../../cluster/placement/plan-splits.ts'
-import { allSupport } from '../../../protocols/bus/older-members.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import { hourMs } from '../../core/base/time/units.ts'
@@ -78,7 +77,7 @@ export class AutoSplit {
     const areAllMembersUp =
       !isPartitioned && nodes.every(({ number, state }) => state === 'member' && membership.isAlive(number))
     const isSplitPending = shardCount !== wantedShards(table)
-    const canHaveMoreShards = shardCount < hiveShardsMax && allSupport(table, 'splits')
+    const canHaveMoreShards = shardCount < hiveShardsMax
     const mayGrow = areAllMembersUp && !isSplitPending && canHaveMoreShards
     const series = mayGrow ? await this.#seriesOfLargestShard() : 0
 

@@ -7,7 +7,6 @@ import type { ScrapeManager } from '../../../actors/scrape-pool/manager.ts'
 import { taskItem } from '../../../cluster/placement/work-item.ts'
 import type { SubjectRecord } from '../../../protocols/bus/blind-spot-records.ts'
 import { nodeOf } from '../../../protocols/bus/cluster-table.ts'
-import { hiveSupports } from '../../../protocols/bus/older-members.ts'
 import type { BlindSpotKind } from '../../../protocols/http/blind-spots.ts'
 import { currentNodes } from '../../../protocols/http/node-states.ts'
 import { BlindSpotAlerts } from '../../alerting/blind-spots/alerts.ts'
@@ -233,9 +232,7 @@ export class BlindSpotChecks {
 
   #isResponsibleForSenders(): boolean {
     const { hive } = this.#context.ports
-    // Every node checks the senders while older members of the hive do not know this task
-    if (hive === null || !hiveSupports(hive, 'blindSpots')) return true
-    return hive.membership.work.isOwn(sendersTask)
+    return hive === null || hive.membership.work.isOwn(sendersTask)
   }
 
   /** Lists the integrations of receivers, such as an email or a webhook, whose notifications fail. */

@@ -9,7 +9,7 @@ import type { Disk } from '../../core/ports/disk.ts'
 import type { Http } from '../../core/ports/http.ts'
 import type { Random } from '../../core/ports/random.ts'
 import type { Bus, SharedLog, VersionedValue } from '../../../cluster/ports.ts'
-import { broughtBlocksReceiver, distributeBroughtBlocks } from '../../replication/older-releases/brought-blocks.ts'
+import { broughtDirectory } from '../../storage/data-directory/sealed-blocks.ts'
 import { ReplicaResponder } from '../../replication/reading/replica-responder.ts'
 import { UnsentSpools } from '../../replication/reading/unsent-spools.ts'
 import { ReplicaFetcher } from '../../replication/replicas/replica-fetcher.ts'
@@ -98,8 +98,6 @@ export type OpenMember = Pick<PeerResponderDependencies, 'obey' | 'pushgateway' 
     outdated: Iterable<ShardId>
     /** Whether a replica that ends at this offset may have lost applied records in a crash. */
     isTorn: (shard: ShardId, offset: Offset) => boolean
-    /** Whether all members run a release that can import foreign blocks. */
-    importsBlocks: () => boolean
     /** The size above which retention deletes blocks; 0 if there is none. */
     limitBytes: () => number
   }>
@@ -183,13 +181,10 @@ export function startMemberParts(deps: MemberStorageDependencies & OpenMember): 
   // Rebuilds the replicas that could not follow their logs
   for (const shard of deps.outdated) replicas.renew(shard)
 
-  // Requests of other nodes, and repair. Brought blocks are those that a node had before it joined. They are normally
-  // imported as foreign blocks. Only while a member runs a release that cannot import are they sent to every node
-  const receiveBrought = broughtBlocksReceiver(fetcher, deps)
-  // A round of maintenance makes the workers open the blocks that have appeared on the disk
-  const openBlocks = async (): Promise<void> => {
-    await workers.requestAll(operations.maintain, null)
-  }
+  // The blocks that this node had before it joined are in its storage by now, from where the hive imports them
+  deps.disk.remove(broughtDirectory(deps.dataDirectory))
+
+  // Requests of other nodes, and repair
   const availability = new Availability({ ...deps, replicas, own: localReader })
   membership.attachStorage({ isCatchingUp: () => availability.isCatchingUp })
   const responder = new PeerResponder({
@@ -198,7 +193,6 @@ export function startMemberParts(deps: MemberStorageDependencies & OpenMember): 
     replicas,
     own: localReader,
     recordsSpooled: () => hiveLog.spool.unsentCount,
-    bring: (files, from) => receiveBrought(files, from).then(openBlocks),
     exchangeImports: (...args) => imports.exchange(...args),
   })
   const repair = new ReplicaRepair({ ...deps, imports, replicas, own: localReader, fetcher, responder })
@@ -207,14 +201,13 @@ export function startMemberParts(deps: MemberStorageDependencies & OpenMember): 
   // Background tasks, each of which returns the function that stops it
   const stops = [
     syncTimer.probe(deps.disk, `${deps.dataDirectory}/promhive/received`),
-    origins.watch(clock, () => void openBlocks().catch(() => {})),
+    // A round of maintenance makes the workers open the blocks that have appeared on the disk
+    origins.watch(clock, () => void workers.requestAll(operations.maintain, null).catch(() => {})),
     () => availability.stop(),
     () => refusedRecords.stop(),
     logDataLoss(deps),
     // Hands this node's work to other nodes while its spool has more samples than `hints` can make visible to rules
     checkBacklog({ ...deps, own: localReader }),
-    // Offers this node's brought blocks to the other nodes
-    distributeBroughtBlocks({ ...deps, give: (...args) => responder.give(...args) }),
     // Removes the records from the logs that nobody needs any more
     trimLogs({ ...deps, needed: (shard) => (workers.holds(shard) ? hiveLog.needed(shard) : undefined) }),
     // Frees the series that removed nodes have left open

@@ -12,13 +12,14 @@ import { Cancel, type Cancellation } from '../../core/base/cancel.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import type { MetricFamily } from '../../core/base/metrics.ts'
 import { peerPath, type AdminOrder } from '../../../protocols/bus/peer-message.ts'
-import { firstShardsOf, logStartOf, shardHeadBytes, totalOf } from '../../../protocols/bus/cluster-table.ts'
 import {
-  accountingOf,
-  allSupport,
-  upgradeForDenseBlocks,
-  withDenseFormat,
-} from '../../../protocols/bus/older-members.ts'
+  denseTableFormat,
+  firstShardsOf,
+  logStartOf,
+  shardHeadBytes,
+  totalOf,
+} from '../../../protocols/bus/cluster-table.ts'
+import { allSupport } from '../../../protocols/bus/protocol.ts'
 import type { ReplicaStatus } from '../../../protocols/http/cluster-responses.ts'
 import { HiveDeltaForwarder } from '../../replication/forwarding/delta-forwarder.ts'
 import { HiveForwarder } from '../../replication/forwarding/hive-forwarder.ts'
@@ -305,7 +306,6 @@ export class MemberStorage implements HivePart {
       hasCrashed: !this.#lastRunEndedCleanly,
       outdated: this.recovery.outdatedAtStart,
       isTorn: (...replica) => this.recovery.isTorn(...replica),
-      importsBlocks: () => this.importsBlocks,
       limitBytes,
       obey: (order) => this.#peerHandlers.obey(order),
       pushgateway: (request) => this.#peerHandlers.pushgateway(request),
@@ -337,20 +337,10 @@ export class MemberStorage implements HivePart {
     return this.#remoteWrite
   }
 
-  /**
-   * Closes the hive to releases that cannot read dense blocks, which have Promhive's own format. Returns null, or what
-   * the operator must do first.
-   */
-  async allowDenseBlocks(): Promise<string | null> {
+  /** Closes the hive to releases that cannot read dense blocks, which have Promhive's own format. */
+  async allowDenseBlocks(): Promise<void> {
     const { membership } = this.#deps
-    const canRaiseFormat = withDenseFormat(membership.table) !== null
-    if (canRaiseFormat) await membership.requireDenseFormat()
-    return upgradeForDenseBlocks(membership.table)
-  }
-
-  /** Whether all members can import blocks of another storage. */
-  get importsBlocks(): boolean {
-    return allSupport(this.#deps.membership.table, 'blockImports')
+    if (membership.table.format < denseTableFormat) await membership.requireDenseFormat()
   }
 
   get recordsSpooled(): number {
@@ -524,9 +514,7 @@ export class MemberStorage implements HivePart {
     return this.#deps.membership.clocks.isDoubted
   }
 
-  /** The newest method for counting the memory of series that all members support. */
   completesHistograms = (): boolean => allSupport(this.#deps.membership.table, 'wholeHistograms')
-  accounting: HivePart['accounting'] = () => accountingOf(this.#deps.membership.table)
 
   acceptsLongBacklogs(): boolean {
     return allSupport(this.#deps.membership.table, 'longBacklogs')

@@ -8,7 +8,7 @@
 //   none ──▶ new, none ──▶ new                  old ──▶ old, new ──▶ new
 import { createHmac, timingSafeEqual } from 'node:crypto'
 import type { ClusterTable } from '../../../protocols/bus/cluster-table.ts'
-import { allSupport } from '../../../protocols/bus/older-members.ts'
+import { allSupport } from '../../../protocols/bus/protocol.ts'
 import { utf8Bytes } from '../../core/base/bytes.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import { decodeText } from '../../core/base/text-file.ts'

@@ -4,7 +4,6 @@
 //
 // An incident also lists the deployments around it: changes of the `version` label in the build metrics of targets.
 import type { GossipHive } from '../../../cluster/shared-state/hive-peer.ts'
-import { hiveSupports } from '../../../protocols/bus/older-members.ts'
 import { incidentsFile } from '../../../protocols/http/backup-responses.ts'
 import { ClockSteps } from '../../alerting/alertmanager/alerts/clock-steps.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
@@ -96,10 +95,7 @@ export class Incidents {
       sizeMax: Math.min(flags['incidents.max-size'], clientBytes(memory.limitBytes, 'incidents')),
     })
     this.#deployments = new DeploymentRecorder(this.store, scopeLabel)
-    // These marks are made only if all members of the hive run a release that knows them
-    this.#dataEnds = new DataEndRecorder(this.store, () =>
-      hiveSupports(hive, 'dataEnds') ? this.sampleSource() : null,
-    )
+    this.#dataEnds = new DataEndRecorder(this.store, () => this.sampleSource())
 
     // Whether the store has what other nodes have recorded. Until then, an incident that has ended may look active
     const isCurrent = (): boolean => hive === null || this.#exchange?.isCurrent === true

@@ -8,7 +8,7 @@ import type { TargetsBackend } from '../../web/api/prometheus/target-routes.ts'
 import type { Clock } from '../../core/ports/clock.ts'
 import { channels, type Channel, type Pause, type RuleGroupAddress } from '../../../protocols/bus/control.ts'
 import type { Loaded } from './configuration.ts'
-import { countTargets, countTargetsOnce, selectTargets } from '../../web/api/prometheus/target-selection.ts'
+import { countTargetsOnce, selectTargets } from '../../web/api/prometheus/target-selection.ts'
 import type { RuleGroup } from '../../alerting/rules/options.ts'
 import { recentlyRemoved } from '../targets/tombstones.ts'
 
@@ -16,10 +16,7 @@ export type ControlDependencies = Readonly<{
   clock: Clock
   loaded: () => Loaded
   metadata: WrittenMetadata
-  /** Whether other nodes can be asked for the metadata that they have received by remote write and OTLP. */
-  isMetadataShared: () => boolean
-  /** Whether the releases of all nodes can send counts of their targets, and metadata by job. */
-  supportsTargetCounts: () => boolean
+  isHive: boolean
   /** Sends a request to this node's actors, or in a hive to all nodes. Adds to `warnings` if some do not respond. */
   request: <Q, A>(channel: Channel<Q, A>, request: Q, warnings?: Set<string>) => Promise<A>
 }>
@@ -75,23 +72,14 @@ function pauseOrder(clock: Clock, subject: Pick<Pause, 'kind' | 'of' | 'one'>, f
   return { ...subject, untilMs: orderedMs + forMs, orderedMs }
 }
 
-export function targetsBackend({
-  request,
-  loaded,
-  clock,
-  supportsTargetCounts,
-  metadata,
-  isMetadataShared,
-}: ControlDependencies): TargetsBackend {
+export function targetsBackend({ request, loaded, clock, metadata, isHive }: ControlDependencies): TargetsBackend {
   return {
     // The selection is applied again to the merged responses: its limits hold for all nodes together, and a node may
     // have ignored it
     active: async (selection = {}, warnings) =>
       selectTargets(await request(channels.activeTargets, selection, warnings), selection),
     counts: async (filter, warnings) =>
-      supportsTargetCounts()
-        ? countTargetsOnce((counting) => request(channels.targetCounts, counting, warnings), filter)
-        : countTargets(await request(channels.activeTargets, null, warnings), filter),
+      countTargetsOnce((counting) => request(channels.targetCounts, counting, warnings), filter),
     dropped: (pool = allPools) => request(channels.droppedTargets, pool),
     droppedCounts: () => request(channels.droppedCounts, null),
     scrapePools: () => request(channels.scrapePools, null),
@@ -108,9 +96,8 @@ export function targetsBackend({
     relabelSteps: (pool, labels) => request(channels.relabelSteps, { pool, labels }),
     removed: async (instances) => recentlyRemoved(instances, loaded().config.file, clock.nowMs()),
     metadata: (metric) => request(channels.metadata, metric),
-    writtenMetadata: async (metric) =>
-      isMetadataShared() ? request(channels.writtenMetadata, metric) : metadata.list(metric),
-    jobMetadata: (metric) => request(supportsTargetCounts() ? channels.jobMetadata : channels.metadata, metric),
+    writtenMetadata: async (metric) => (isHive ? request(channels.writtenMetadata, metric) : metadata.list(metric)),
+    jobMetadata: (metric) => request(channels.jobMetadata, metric),
     alertmanagers: () => request(channels.alertmanagers, null),
     scrapeNow: (address) => request(channels.scrapeNow, address),
     pause: (address, forMs) => {

@@ -29,11 +29,10 @@ export function queryCostsBackend({ queries, scopeLabel, requestAll }: QueryCost
       if (requestAllNodes === null) return costs.list({ table, range })
 
       // The callback is called for each node that gives no response
-      return requestAllNodes(channels.queryCosts, { table, range }, (node, absence) => {
+      return requestAllNodes(channels.queryCosts, { table, range }, (node) => {
         // Tenants may not see the status of the hive, which includes the names of nodes
         const who = scope === undefined ? `node ${node}` : 'a node'
-        const why = absence === 'older' ? 'runs a release before 0.10.0' : 'does not respond'
-        warnings.add(`partial response: ${who} ${why}, so the queries that it has received are missing`)
+        warnings.add(`partial response: ${who} does not respond, so the queries that it has received are missing`)
       })
     }
 

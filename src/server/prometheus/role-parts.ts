@@ -2,7 +2,6 @@
 // write. Each translates flags and ports into the dependencies of one part.
 import type { SharedState } from '../../../cluster/shared-state/state.ts'
 import { alertBytes } from '../../core/base/memory/memory-budget.ts'
-import { hiveSupports } from '../../../protocols/bus/older-members.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import type { MetricsRegistry } from '../../core/base/metrics.ts'
 import type { Tracer } from '../../core/base/span.ts'
@@ -190,7 +189,6 @@ export function createQueries(
     lookbackMs: flags['query.lookback-delta'],
     reusesSteps: flags['query.reuse-steps'],
     evaluationIntervalMs: () => loaded().config.global.evaluationIntervalMs,
-    supportsLeafOperations: () => hiveSupports(ports.hive, 'leafOperations'),
     scopeLabel: () => ports.scopeLabel?.() ?? '',
     // The limits on concurrent queries of the scope's tenants. A limit of 0 means none
     quotasOf: (scope) =>

@@ -14,7 +14,6 @@ import { DiscoveryManager } from '../../ingest/discovery/manager.ts'
 import type { DiscoveryPorts } from '../../ingest/discovery/mechanism.ts'
 import { embeddedBus } from '../../../cluster/embedded/bus.ts'
 import { channels, type Channel } from '../../../protocols/bus/control.ts'
-import { hiveSupports } from '../../../protocols/bus/older-members.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
 import { assignAlerting, discoveredAlertmanagers } from '../../../actors/notifier/control.ts'
 import type { AlertmanagerConnection, Notifier } from '../../../actors/notifier/notifier.ts'
@@ -158,10 +157,9 @@ export class Roles {
     this.ruleStore = store
 
     // `slots` gives the time of each rule's last recorded evaluation, by which the record of incidents finds rules
-    // that no longer run. These times are complete only if the releases of all nodes share them (`ruleRecords`)
+    // that no longer run
     const slots = ruleSlots(store, clock)
-    if (ports.incidents !== undefined)
-      ports.incidents.ruleSlots = () => (hiveSupports(hive, 'ruleRecords') ? slots : null)
+    if (ports.incidents !== undefined) ports.incidents.ruleSlots = () => slots
 
     const deletions = new DeletionTimes(disk, clock, loaded.config.file)
     this.#rules = createRules(context, {

@@ -58,8 +58,6 @@ import type { HistoryOverview } from '../../../protocols/http/history-responses.
 import { storageSettings } from '../storage/node-storage.ts'
 import { collectUseEveryMs, type UseRecorder } from '../../storage/metric-use/use-recorder.ts'
 import type { Storage } from '../storage/storage.ts'
-import { hiveSupports } from '../../../protocols/bus/older-members.ts'
-import { withSupportedOrigins } from './receiving/older-sample-origins.ts'
 import { channels } from '../../../protocols/bus/control.ts'
 import { incidentRoutes } from '../../web/api/prometheus/rules/incident-routes.ts'
 import type { Route } from '../../web/api/edge/routes.ts'
@@ -369,7 +367,7 @@ export class Server {
     const { settings, receiverAppender, clock, member } = context
 
     if (!settings.isAgent) await importPrometheusData(context)
-    receiverAppender.connect(withSupportedOrigins(storage.appender.receiving(), member?.hive ?? null))
+    receiverAppender.connect(storage.appender.receiving())
     collectStorageMetrics(context)
 
     const history = await openHistoryIfConfigured(context)
@@ -598,8 +596,7 @@ export class Server {
       deltaForwarder: member?.storage.deltaForwarder ?? null,
       pairs: this.#shared.pairs,
       metadata: this.#shared.writtenMetadata,
-      isMetadataShared: () => member !== null && hiveSupports(member.hive, 'writtenMetadata'),
-      supportsTargetCounts: () => hiveSupports(member?.hive ?? null, 'targetCounts'),
+      isHive: member !== null,
       startTimeMs: this.#shared.startTimeMs,
       state: () => this.#state,
       reload: async () => {

@@ -6,7 +6,6 @@
 //   ref          a number that stands for a series in records, after the publisher has announced the labels once
 //   ack          a replica's message that it has applied a publisher's record
 //   dense block  a block in Promhive's own, smaller format
-import type { Accounting } from '../../core/model/series-limits.ts'
 import type { HiveRemoteWriteDependencies } from '../../replication/sending/remote-write.ts'
 import type { RetentionInHive } from '../../storage/retention/maintenance.ts'
 import type { RuleAgreement } from '../../storage/retention/rules/rule-retention.ts'
@@ -37,11 +36,8 @@ export interface HivePart extends RetentionInHive {
   readonly shards: number
   /** The number of shards before any split. */
   readonly firstShards: number
-  /**
-   * Keeps releases that cannot read dense blocks from joining the hive. Resolves with null on success, and otherwise
-   * with a message on what the operator must do first. Throws UNAVAILABLE.
-   */
-  allowDenseBlocks(): Promise<string | null>
+  /** Keeps releases that cannot read dense blocks from joining the hive. Throws UNAVAILABLE. */
+  allowDenseBlocks(): Promise<void>
   /** The shards of which this node has replicas. */
   readonly held: readonly ShardId[]
   /** Resolves when the start and end of the logs are known, or when they are found to be unavailable. */
@@ -71,8 +67,6 @@ export interface HivePart extends RetentionInHive {
   refusal(isScrape: boolean): string | null
   /** The memory for the series of one shard; null while a member runs a release without series limits. */
   shardHeadBytes(shard: ShardId): number | null
-  /** The newest version of the method for counting the memory of series that all members support. */
-  accounting(): Accounting
   /** Whether all members admit the remaining buckets of a classic histogram at a series limit. */
   completesHistograms(): boolean
   /** Whether all members accept a sender's backlog up to the age that a record states. */

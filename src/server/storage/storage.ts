@@ -619,7 +619,7 @@ function shardLimits(
     labels: enforced,
     shards,
     headBytesMax,
-    accounting: hive?.accounting() ?? newestAccounting,
+    accounting: newestAccounting,
     completesHistograms: hive?.completesHistograms() ?? true,
   }
 }

@@ -27,7 +27,7 @@ export type SealDependencies = Readonly<{
   origin: () => Promise<StorageOrigin | null>
 }>
 
-/** Where the sealed blocks wait, after `startOver`, until the hive's nodes have got them. */
+/** Where the sealed blocks wait, after `startOver`, until the node has joined and opened them. */
 export const broughtDirectory = (dataDirectory: string): string => `${dataDirectory}/promhive/brought`
 const sealedDirectory = (dataDirectory: string): string => `${dataDirectory}/promhive/sealed`
 
@@ -117,8 +117,7 @@ export function removeOldBlocks(disk: Disk, dataDirectory: string): void {
 /** Links the sealed blocks into the data directory, once. To be called before the storage opens its blocks. */
 export function placeSealed(disk: Disk, dataDirectory: string, node: number): void {
   const waitingDirectory = broughtDirectory(dataDirectory)
-  // The empty file `told-‹node›` records that this node has got the blocks. brought-blocks.ts writes such files for the
-  // other nodes, and finally removes the directory
+  // The empty file `told-‹node›` records that this node has got the blocks.
   const placedMarker = `${waitingDirectory}/told-${node}`
   if (!disk.exists(waitingDirectory) || disk.exists(placedMarker)) return
 

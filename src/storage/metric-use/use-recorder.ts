@@ -27,8 +27,6 @@ export type UseRecorderDependencies = Readonly<{
   recentUse: (fromMs: number) => Promise<readonly RecentUse[]>
   /** Null outside a hive. */
   hive: Readonly<{
-    /** False while a member runs a release that keeps no record. */
-    allRecord: () => boolean
     /** The rows of all nodes. `onMissing` gets the name of each node that has not responded. */
     rows: (onMissing: (node: string) => void) => Promise<readonly MetricUseRow[]>
   }> | null
@@ -105,7 +103,7 @@ export class UseRecorder {
   }
 
   #collect(): Promise<void> {
-    const { clock, hive, recentUse } = this.#deps
+    const { clock, recentUse } = this.#deps
     return this.#serial.run(async () => {
       const now = { wallMs: clock.nowMs(), monotonicMs: clock.monotonicMs() }
       const elapsedMs = now.monotonicMs - this.#lastCollection.monotonicMs
@@ -116,9 +114,8 @@ export class UseRecorder {
       const reports = await recentUse(fromMs)
       this.#lastCollection = now
 
-      // The elapsed time counts as observed only if no read on any node can have gone unrecorded
       const observedMs = Math.round(Math.min(elapsedMs, intervalMsMax))
-      if (hive === null || hive.allRecord()) this.#table.advance(observedMs)
+      this.#table.advance(observedMs)
 
       for (const report of reports) {
         // A report is urgent if a metric in use would count as unused without it. The file is then written soon
@@ -145,7 +142,6 @@ export class UseRecorder {
   async #mergeOtherNodes(): Promise<string[]> {
     const { clock, hive } = this.#deps
     if (hive === null) return []
-    if (!hive.allRecord()) return ['the use of metrics is not observed until all nodes run release 0.9.0 or newer']
 
     const warnings: string[] = []
     const onMissing = (node: string): void =>

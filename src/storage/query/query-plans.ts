@@ -27,10 +27,10 @@ export function planOf(request: QueryRequest, poll: () => void, slices = 1): Pla
   // A request with `ranking` asks "what changed". Its plan joins those of several selectors
   if (ranking !== undefined) return changesPlan(ranking, (query) => planOf({ ...withoutRanking, query }, poll))
 
-  const { query, promql, external, scope, lookbackMs, plainLeaves } = request
+  const { query, promql, external, scope, lookbackMs } = request
   // Rules request the form `vector`. Their cached plan only has to be moved to the new evaluation time
   const isRule = request.form === 'vector'
-  const options = isRule ? JSON.stringify([promql, external, scope, lookbackMs, plainLeaves]) : null
+  const options = isRule ? JSON.stringify([promql, external, scope, lookbackMs]) : null
   const cached = isRule ? rulePlans.get(query) : undefined
   if (cached !== undefined && cached.options === options) return movedPlan(cached.plan, request.startMs)
 
@@ -44,7 +44,6 @@ export function planOf(request: QueryRequest, poll: () => void, slices = 1): Pla
     stepMs: request.stepMs,
     lookbackMs,
     defaultSubqueryStepMs: request.defaultSubqueryStepMs,
-    plainLeaves: plainLeaves === true,
     features: promql,
     scope,
     slices,

@@ -83,8 +83,6 @@ export type QueryServiceOptions = Readonly<{
   reusesSteps?: boolean
   /** `global.evaluation_interval`: the default step of subqueries. */
   evaluationIntervalMs: () => number
-  /** Whether all nodes can run leaves that also apply functions and operators to their series. Default: they can. */
-  supportsLeafOperations?: () => boolean
   /** The limits of the configuration; null if the feature query-cost is off. */
   costLimits: () => CostLimits | null
   /** The label whose values are tenants; default: none. */
@@ -308,7 +306,6 @@ export class QueryService {
       samplesReadMax: limits?.samplesReadMax ?? 0,
       estimate: null,
       defaultSubqueryStepMs: options.evaluationIntervalMs(),
-      plainLeaves: options.supportsLeafOperations?.() === false,
       promql:
         input.useStartTimestamps === null
           ? options.promql

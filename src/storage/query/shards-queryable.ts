@@ -38,9 +38,7 @@ export function shardsQueryable({
 
   return {
     latest: (request, read) => readRange(operations.latest, request, read),
-    // With null, the caller encodes the samples itself, because a node of an older release cannot
-    federate: async (request, read) =>
-      holders.supports?.('writtenFederation') === false ? null : readRange(operations.federate, request, read),
+    federate: (request, read) => readRange(operations.federate, request, read),
     lastFloats: (request, read) => readRange(operations.lastFloats, request, read),
     samples: (request, read) => readRange(operations.samples, request, read),
     chunks: (request, read) => readRange(operations.chunks, request, read),
@@ -51,9 +49,8 @@ export function shardsQueryable({
       const hasAllShards = isSingleServer || holders.holdsAll?.() === true
       return hasAllShards ? directReads : null
     },
-    // Joins and label functions may run on the shards for all times (-Infinity), unless `plainLeaves` says that a node
-    // of an older release cannot run them
-    pushdownFromMs: async ({ plainLeaves }) => (plainLeaves === true ? Infinity : -Infinity),
+    // Joins and label functions may run on the shards for all times
+    pushdownFromMs: async () => -Infinity,
     async leaves(stage, query, read) {
       return {
         results: await requestAll(operations.runLeaves, stage, gapsOf(stage, query, read), read),

@@ -34,8 +34,8 @@ export type DenseConversionDependencies = Readonly<{
   options: Readonly<{ denseAfterMs?: number; sidecarSign?: string | undefined }>
   clock: Clock
   driver: RewriteDriver
-  /** Undefined on a single server. `allowDenseBlocks` resolves with null, or with the reason why it cannot. */
-  hive: Readonly<{ allowDenseBlocks(): Promise<string | null> }> | undefined
+  /** Undefined on a single server. */
+  hive: Readonly<{ allowDenseBlocks(): Promise<void> }> | undefined
 }>
 
 export class DenseConversion implements RewritePlan {
@@ -114,8 +114,8 @@ export class DenseConversion implements RewritePlan {
   /** Closes the hive to releases that cannot read dense blocks, or returns what prevents it. */
   async lockOutOlderReleases(): Promise<RewriteHold | null> {
     try {
-      const hiveProblem = (await this.#deps.hive?.allowDenseBlocks()) ?? null
-      return hiveProblem === null ? null : { reason: 'members', why: hiveProblem }
+      await this.#deps.hive?.allowDenseBlocks()
+      return null
     } catch (thrown) {
       return { reason: lacksRoom(thrown) ? 'space' : 'busy', why: messageOf(thrown) }
     }

@@ -69,8 +69,6 @@ export interface RetentionInHive {
    * clock.
    */
   readonly isClockDoubted: boolean
-  /** Whether foreign blocks are divided into shards, and then removed. */
-  readonly importsBlocks: boolean
   /**
    * Nodes with the same size limit keep the same history. Each publishes the oldest time that it has room for, and
    * `fromMs` returns the start of the history that all of them have room for.
@@ -371,8 +369,8 @@ export class Maintenance {
   #countedSizes(responses: readonly MaintainResponse[]): Pick<MaintainResponse, 'blocks' | 'headBytes'> {
     const { hive } = this.#deps
     const isServed = ({ shard }: Readonly<{ shard: number }>): boolean => hive?.serves(shard) ?? true
-    const isCounted = ({ shard }: BlockMeta): boolean =>
-      shard === null ? hive?.importsBlocks !== true : isServed(shard)
+    // A hive divides foreign blocks into shards, and then removes them
+    const isCounted = ({ shard }: BlockMeta): boolean => (shard === null ? hive === undefined : isServed(shard))
     const servedHeadBytes = ({ heads, headBytes }: MaintainResponse): number =>
       (headBytes * heads.filter(isServed).length) / Math.max(1, heads.length)
 

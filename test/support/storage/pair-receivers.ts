@@ -48,8 +48,6 @@ export async function stored(
     elect = pairElections(clock, null)
     const replicas = {
       labels: ['__replica__'],
-      isSupported: () => true,
-      isElecting: () => true,
       elect: (claims) => elect(claims),
       clock,
     }

@@ -376,13 +376,8 @@ describe('join', { timeout }, () => {
     expect(young.second.state.output).not.toContain('samples of its own')
   })
 
-  it('brings samples that are too old for a rule only once all members give them the delay', async () => {
+  it('brings samples that are too old for a rule if that has a delay', async () => {
     const { first, second } = await bringingSamples(365.5)
-    const node = { number: 1, name: 'first', zone: '', address: 'http://127.0.0.1:1', state: 'member' }
-    first.state.nodes = [{ ...node, reads: 7 }]
-    await expect(second.join(first)).rejects.toThrow(/without a delay.*before 0\.10\.0: first/)
-
-    first.state.nodes = [{ ...node, reads: 8 }]
     await second.join(first)
     expect(second.state.output).toContain('2d after it has found them')
   })

@@ -26,14 +26,13 @@ const printRow = ({ ready, learning, partial, verified }) =>
 /** Each replica has the size `bytes`. `limits` has the retention limit of each node, and `zones` a letter for each. */
 function hive(
   rows,
-  { count = 3, copies = 2, down = [], draining = [], left = [], zones = '', reads = 1, limits = [], bytes = 10 } = {},
+  { count = 3, copies = 2, down = [], draining = [], left = [], zones = '', limits = [], bytes = 10 } = {},
 ) {
   const stateOf = (node) => (draining.includes(node) ? 'draining' : left.includes(node) ? 'left' : 'member')
   const nodes = Array.from({ length: count }, (_, i) => ({
     number: i + 1,
     zone: zones[i] ?? '',
     state: stateOf(i + 1),
-    reads,
   }))
   const table = { copies, nodes, rows: rows.split(' ').map(parseRow) }
   const replicas = (node) => table.rows.flatMap(({ ready }, shard) => (ready.includes(node) ? [[shard, bytes, 0]] : []))
@@ -63,12 +62,12 @@ it.each([
   ['keeps it while fewer than all are replaced', '1234', { count: 4, copies: 3, down: [3, 4] }, null],
   ['removes it once it is replaced', '123', { down: [2] }, '13'],
   ['removes surplus replicas evenly', '123 123 123', {}, '12 13 23'],
-  ['has the remaining replicas verified before it removes one', '123', { reads: 3 }, '123?'],
-  ['waits for all of them', '123?13', { reads: 3 }, null],
-  ['then removes the replica', '123?12', { reads: 3 }, '12'],
-  ['ends the verification if no replica is surplus any more', '12?1', { reads: 3 }, '12'],
+  ['has the remaining replicas verified before it removes one', '123', {}, '123?'],
+  ['waits for all of them', '123?13', {}, null],
+  ['then removes the replica', '123?12', {}, '12'],
+  ['ends the verification if no replica is surplus any more', '12?1', {}, '12'],
   ['balances nothing while a replica is built', '12+3 12 12', {}, null],
-  ['balances nothing while a removal waits', '123? 12 12', { reads: 3 }, null],
+  ['balances nothing while a removal waits', '123? 12 12', {}, null],
   ['balances nothing while a replica has no room', '13 12 12', { down: [3], limits: [0, 20] }, null],
   ['balances although all replicas of a shard are down', '34 12 12', { count: 4, down: [3, 4] }, '34 21 12'],
   ['makes the least busy replica the leader', '123 123 123', { copies: 3 }, '213 312 123'],

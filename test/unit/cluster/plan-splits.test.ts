@@ -10,7 +10,7 @@ import { decodeTable, encodeTable, shardHeadBytes } from '../../../protocols/bus
 import { assertChange } from '../../../protocols/bus/table-invariants.ts'
 import { modulusOf, parentOf, shardOfHash } from '../../../protocols/bus/shard-numbers.ts'
 
-const node = { number: 1, name: 'a', zone: '', address: '', state: 'member', reads: 2, headBytes: 800 }
+const node = { number: 1, name: 'a', zone: '', address: '', state: 'member', headBytes: 800 }
 const row = { ready: [1], learning: [] }
 const table = {
   format: 1,
@@ -43,7 +43,6 @@ it.each([
   [table, 2, 'has 4 shards, and shards cannot be merged'],
   [five, 4, 'has 5 shards'],
   ...[6, 0, -8, 8.5, 512, NaN].map((to) => [table, to, 'a power of two up to 256']),
-  [{ ...table, nodes: [node, { number: 2, name: 'old', state: 'draining' }] }, 8, 'a release before 0.2.0: old'],
 ])('refuses order %#', (before, to, message) => expect(() => withWantedShards(before, to)).toThrow(message))
 
 it('takes back an order that has not begun', () => {

@@ -119,7 +119,6 @@ it('adds up the costs of queries, and says why the part of a node is missing', a
     number,
     name: `n${number}`,
     state: 'member',
-    reads: number === 3 ? 7 : 8,
   }))
   const entry = { key: 'k', title: '', queries: 1, ms: 2, samples: 3, missedMs: 0 }
   const [one] = [1, 2].map((number) =>
@@ -136,5 +135,5 @@ it('adds up the costs of queries, and says why the part of a node is missing', a
   const response = one.request(channels.queryCosts, request, (node, absence) => (missing[node] = absence))
   await clock.advance(20_000)
   expect(await response).toEqual([{ ...entry, queries: 2, ms: 4, samples: 6 }])
-  expect(missing).toEqual({ n3: 'older', n4: 'down', n5: 'unresponsive' })
+  expect(missing).toEqual({ n3: 'unresponsive', n4: 'down', n5: 'unresponsive' })
 })

@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest'
 import { serverOn } from '../../../cluster/placement/plan-nats.ts'
-import { newestFormat } from '../../../protocols/bus/older-members.ts'
+import { currentProtocol } from '../../../protocols/bus/protocol.ts'
 import { simulatedClock } from '../../../src/core/ports/simulated/clock.ts'
 import { simulatedRandom } from '../../../src/core/ports/simulated/random.ts'
 import { ServerChanges } from '../../../cluster/generations/server-changes.ts'
@@ -18,7 +18,7 @@ it.each([
     number: i + 1,
     zone: '',
     state: name === 'c' ? 'draining' : 'member',
-    reads: newestFormat,
+    reads: currentProtocol,
   }))
   const generation = { id: 'first', number: 1, servers: nodes.map(serverOn), takeovers: [] }
   const membership = {

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { targetItem } from '../../../cluster/placement/work-item.ts'
 import { simulatedNats } from '../../../cluster/simulated/nats.ts'
-import { newestFormat } from '../../../protocols/bus/older-members.ts'
+import { currentProtocol } from '../../../protocols/bus/protocol.ts'
 import { silentLogger } from '../../../src/core/base/logger.ts'
 import { seededRng } from '../../../src/core/base/rng.ts'
 import { parseConfig } from '../../../src/config/prometheus-config.ts'
@@ -35,7 +35,7 @@ function newHive() {
     unscrapedTargets = [],
     labels = [],
     files = {},
-    reads = newestFormat,
+    reads = currentProtocol,
   }) {
     const number = nodes.length
     nodes.push({

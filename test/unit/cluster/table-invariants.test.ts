@@ -68,16 +68,13 @@ it('lets a plan drop a replica only when the others are verified, or cannot veri
 })
 
 it('lets a plan keep a row without in-sync replicas, with a draining learner, or with unverified replicas', () => {
-  const nodes = [
-    { ...node(1), reads: 3 },
-    { ...node(2), state: 'draining' },
-  ]
+  const nodes = [node(1), { ...node(2), state: 'draining' }]
   for (const ready of [[], [1]])
     expect(() => assertPlan({ nodes, rows: [{ ...row, ready }] }, [{ ...row, ready }])).not.toThrow()
 })
 
 it('lets a plan promote a partial replica, which nothing is left to verify against', () => {
-  const before = { nodes: [{ ...node(1), reads: 3 }], rows: [{ ready: [2], learning: [], partial: [1] }] }
+  const before = { nodes: [node(1)], rows: [{ ready: [2], learning: [], partial: [1] }] }
   expect(() => assertPlan(before, [{ ready: [1], learning: [] }])).not.toThrow()
 })
 

@@ -17,7 +17,6 @@ function hive({ nodes = 3, shards = 4, copies = 2, series = 0, last = {}, isAliv
     nodes: Array.from({ length: nodes }, (_, i) => ({
       number: i + 1,
       state: 'member',
-      reads: 2,
       ...(i === nodes - 1 && last),
     })),
     rows: Array.from({ length: shards }, () => ({ ready: [1], learning: [] })),
@@ -47,7 +46,6 @@ it.each([
   ['many more nodes', { nodes: 50, shards: 16 }, outnumberedForMs + 2 * minute, 64],
   ['a node that has left', { nodes: 5, last: { state: 'left' } }, 2 * outnumberedForMs, 4],
   ['a node that is draining', { nodes: 6, last: { state: 'draining' } }, 2 * outnumberedForMs, 4],
-  ['a node of an older release', { nodes: 5, last: { reads: undefined } }, 2 * outnumberedForMs, 4],
   [
     'a node that is down now and then',
     { nodes: 5, isAlive: (node, ms) => node < 5 || ms % (20 * minute) > 0 },

@@ -7,7 +7,6 @@ import { simulatedClock } from '../../../src/core/ports/simulated/clock.ts'
 import { simulatedDisk } from '../../../src/core/ports/simulated/disk.ts'
 import { readTombstones, Tombstones, writeTombstones } from '../../../src/storage/tsdb/block/tombstones.ts'
 import { writeBlock } from '../../support/tsdb/blocks.ts'
-import { broughtBlocksReceiver } from '../../../src/replication/older-releases/brought-blocks.ts'
 
 it('leaves nothing of a block that only an interrupted transfer had', async () => {
   const disk = simulatedDisk(seededRng(1))
@@ -71,14 +70,6 @@ it.each(['meta.json', 'index', null])(
     expect(contentOf('/data')).toEqual(contentOf('/source/blocks'))
   },
 )
-
-it('fetches brought blocks once if their node repeats its request during the download', async () => {
-  const { disk, files, reads, fetcher, settle, contentOf } = fetcherWithSource()
-  const receive = broughtBlocksReceiver(fetcher, { disk, dataDirectory: '/data' })
-  await settle(receive(files, 2), receive(files, 2))
-  expect(reads).toHaveLength(files.length)
-  expect(contentOf('/data')).toEqual(contentOf('/source/blocks'))
-})
 
 it.each([
   ['its old replica', '/data'],

@@ -63,7 +63,7 @@ function node(manifest = null, deps = {}) {
     world.events.push(tombstones)
   }
   const parts = { peers: { request }, workers: { request: merge }, disk, clock, dataDirectory: '/data', hive: 'hive' }
-  const fetcher = new ReplicaFetcher({ ...parts, bytesPerSecond: Infinity, importsBlocks: () => false, ...deps })
+  const fetcher = new ReplicaFetcher({ ...parts, bytesPerSecond: Infinity, ...deps })
   /** Resolves with the state at the moment at which the fetcher has finished. */
   const make = async (reusesBlocks?, clear = () => slowly('dropped')) => {
     const state = (made) => ({
@@ -141,11 +141,10 @@ it.each([
 })
 
 it.each([
-  ['all blocks if replicas do not import foreign ones', { blocks: [{ ulid: a }] }, false, [a, b]],
-  ['all blocks from an older release', null, true, [a, b]],
-  ['only the blocks of the manifest otherwise', { blocks: [{ ulid: a }] }, true, [a]],
-])('fetches %s, and marks those of the shard as the hive’s', async (_, manifest, imports, expected) => {
-  const { disk, block, make } = node(manifest, { importsBlocks: () => imports })
+  ['all blocks if there is no manifest', null, [a, b]],
+  ['only the blocks of the manifest otherwise', { blocks: [{ ulid: a }] }, [a]],
+])('fetches %s, and marks those of the shard as the hive’s', async (_, manifest, expected) => {
+  const { disk, block, make } = node(manifest)
   block(source, a, { ...own, hive: undefined })
   block(source, b, null)
   await make()

@@ -1,7 +1,6 @@
 // The records of rules and the uptime, on a simulated disk and between the nodes of a hive.
 import { describe, expect, it } from 'vitest'
 import { splitDelimited } from '../../../protocols/alertmanager/delimited.ts'
-import { firstFormats } from '../../../protocols/bus/older-members.ts'
 import { decodeEntry } from '../../../protocols/bus/rule-records.ts'
 import { silentLogger } from '../../../src/core/base/logger.ts'
 import { seededRng } from '../../../src/core/base/rng.ts'
@@ -275,7 +274,7 @@ describe('in a hive', () => {
     const clock = newClock()
     const table = {
       revision: 1,
-      nodes: [0, 1].map((number) => ({ number, state: 'member', reads: firstFormats.ruleRecords })),
+      nodes: [0, 1].map((number) => ({ number, state: 'member' })),
     }
     const hive = { clock, table, delayMs: 0, isCut: false, requested: new Set() }
     const handlers = []
@@ -418,19 +417,5 @@ describe('in a hive', () => {
     const closed = here.store.close().then(() => there.store.uptime.receivedMs)
     await hive.clock.advance(50)
     expect(await closed).toBe(startMs + 100)
-  })
-
-  it('a node of an older release gets no requests, and the records after its upgrade', async () => {
-    const hive = hiveOf()
-    const [here, there] = hive.nodes
-    hive.table.nodes[1].reads--
-    here.store.start()
-    write(here.store, 1)
-    await hive.clock.advance(1_000)
-    expect([hive.requested.size, versionsOf(here.afterCrash())]).toEqual([0, []])
-    hive.table.nodes[1].reads++
-    there.store.start()
-    await hive.clock.advance(1_000)
-    expect([versionsOf(here.afterCrash()), versionsOf(there.store)]).toEqual([[1], [1]])
   })
 })

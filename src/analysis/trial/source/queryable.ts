@@ -71,7 +71,7 @@ export function withPast(
       const readAll = (readOne: (selector: ReadQuery) => Promise<FlatSeries[]>): Promise<FlatSeries[][]> =>
         Promise.all(
           stage.leaves.map(async (leaf) => {
-            const selectors = selectorsOf(leaf, { isPlain: false })
+            const selectors = selectorsOf(leaf)
             const results = await Promise.all(selectors.map(readOne))
             return results.flat()
           }),

@@ -15,13 +15,6 @@ export type PairOptions = Pick<PairWriterDependencies, 'elect' | 'clock'> &
   Readonly<{
     /** The names of replica labels. Empty: all series are stored as they are sent. */
     labels: readonly string[]
-    /** Whether the storage understands tags. In a hive, this is false until all nodes are upgraded. */
-    isSupported: () => boolean
-    /**
-     * Whether the storage understands the results of elections. While it does not, the storage chooses a server for
-     * each series on its own.
-     */
-    isElecting: () => boolean
     /** Called for the first series with a common replica label, if no replica labels are configured. */
     onUnexpected: (label: string) => void
   }>
@@ -43,7 +36,7 @@ export class PairAppender implements Appender {
   readonly #options: PairOptions
   readonly #replicaLabels: ReplicaLabels
   readonly #taggedBuffer = new ByteWriter(1024)
-  #isTagging = false
+  readonly #isTagging: boolean
   /** Whether `onUnexpected` may still be called. */
   #mayReportUnexpected: boolean
 
@@ -59,17 +52,8 @@ export class PairAppender implements Appender {
     this.#appender = appender
     this.#options = options
     this.#replicaLabels = new ReplicaLabels(options.labels)
-    this.#mayReportUnexpected = options.labels.length === 0
-  }
-
-  /**
-   * Must be called before each request. Returns true if tagging has started or stopped: all series must then be opened
-   * again.
-   */
-  refresh(): boolean {
-    const wasTagging = this.#isTagging
-    this.#isTagging = this.#options.labels.length > 0 && this.#options.isSupported()
-    return this.#isTagging !== wasTagging
+    this.#isTagging = options.labels.length > 0
+    this.#mayReportUnexpected = !this.#isTagging
   }
 
   openBytes: Appender['openBytes'] = (labels) => {
@@ -102,7 +86,7 @@ export class PairAppender implements Appender {
 
   append: Appender['append'] = (batch) => {
     // Synthetic samples, such as zeros at start times, were added by Promhive and come from no scrape.
-    const isElecting = this.#isTagging && batch.origin !== origin.synthetic && this.#options.isElecting()
+    const isElecting = this.#isTagging && batch.origin !== origin.synthetic
     return isElecting ? this.#writer.append(batch) : this.#appender.append(batch)
   }
 

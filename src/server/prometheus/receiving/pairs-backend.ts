@@ -1,5 +1,4 @@
 // What the receiver of remote write needs from the server to choose between the servers of an HA pair.
-import { hiveSupports } from '../../../../protocols/bus/older-members.ts'
 import type { Clock } from '../../../core/ports/clock.ts'
 import { pairElections } from '../../../replication/writing/pair-elections.ts'
 import type { ApiBackend } from '../../../web/api/prometheus/backend.ts'
@@ -16,11 +15,5 @@ export function pairsBackend(
   hive: Pick<Hive, 'bus' | 'membership'> | null,
   headBytes = Infinity,
 ): ApiBackend['pairs'] {
-  return {
-    // Pairs need samples that are tagged with their sender, which all members of a hive must understand
-    isSupported: () => hiveSupports(hive, 'replicaTags'),
-    // Elections came with a later release, together with the capability `origins`
-    isElecting: () => hiveSupports(hive, 'origins'),
-    elect: pairElections(clock, hive, headBytes),
-  }
+  return { elect: pairElections(clock, hive, headBytes) }
 }

@@ -24,7 +24,6 @@ import { randomId } from '../../../core/ports/random.ts'
 import { noteRunWithoutBucket } from '../../../storage/data-directory/origin.ts'
 import { UseRecorder } from '../../../storage/metric-use/use-recorder.ts'
 import { usageOperations } from '../../../storage/shards/shared/usage-operations.ts'
-import { hiveSupports } from '../../../../protocols/bus/older-members.ts'
 import type { ServerDependencies, SharedParts } from './shared-parts.ts'
 
 export type StorageContext = SharedParts & ServerDependencies & Readonly<{ storage: Storage }>
@@ -154,7 +153,7 @@ export function connectToHive(
 
 /** Creates the record of which metrics are read, and lets other nodes request it. */
 export function createUseRecorder(
-  { settings, storage, member, outside, clock, logger }: StorageContext,
+  { settings, storage, outside, clock, logger }: StorageContext,
   { control }: Roles,
   everyone: ReturnType<typeof requestEveryone> | null,
 ): UseRecorder {
@@ -165,8 +164,6 @@ export function createUseRecorder(
     dataDirectory: settings.dataDirectory,
     recentUse: (fromMs) => storage.workers.requestAll(usageOperations.recentUse, { fromMs }),
     hive: everyone && {
-      // Whether the releases of all members record the use of metrics
-      allRecord: () => hiveSupports(member?.hive ?? null, 'metricUse'),
       rows: (onMissing) => everyone.request(channels.metricUse, null, onMissing),
     },
   })

@@ -7,18 +7,11 @@ import type { Queryable } from '../queryable.ts'
 import { hintsOf } from './hints.ts'
 import type { RemoteRead } from './reader.ts'
 
-/**
- * The selectors to request for a leaf: its own, and one for the native histograms that it shows as classic ones.
- * @param isPlain whether the query has `plainLeaves`, which means that some nodes run an older release. Native
- * histograms are then not requested, because those nodes would return them unconverted.
- */
-export function selectorsOf(
-  leaf: LeavesRequest['leaves'][number],
-  { isPlain }: Readonly<{ isPlain: boolean }>,
-): AskedQuery[] {
+/** The selectors to request for a leaf: its own, and one for the native histograms that it shows as classic ones. */
+export function selectorsOf(leaf: LeavesRequest['leaves'][number]): AskedQuery[] {
   const { matchers, startMs, endMs, features } = leaf
   const leafQuery = { matchers, startMs, endMs, ...hintsOf(leaf) }
-  const histogramMatchers = features.nativeAsClassic === true && !isPlain ? nativeMatchers(matchers) : null
+  const histogramMatchers = features.nativeAsClassic === true ? nativeMatchers(matchers) : null
   if (histogramMatchers === null) return [leafQuery]
   return [leafQuery, { matchers: histogramMatchers, startMs, endMs, stepMs: leafQuery.stepMs }]
 }
@@ -31,7 +24,7 @@ export function withRemoteRead(inner: Queryable, remote: Pick<RemoteRead, 'isOn'
     async leaves(stage, query, read) {
       if (!remote.isOn) return inner.leaves(stage, query, read)
 
-      const queries = stage.leaves.map((leaf) => selectorsOf(leaf, { isPlain: query.plainLeaves === true }))
+      const queries = stage.leaves.map(selectorsOf)
       const { series, warnings } = await remote.read(queries.flat(), read.signal, read.span)
       read.note({ warnings })
 

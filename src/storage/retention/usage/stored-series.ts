@@ -25,8 +25,8 @@ import {
 export type StoredSeriesDependencies = Readonly<{
   workers: Pick<StorageWorkers, 'requestAll'>
   clock: Pick<Clock, 'nowMs'>
-  /** A hive may import a block that has no shard into its shards. The samples are then there twice, and count once. */
-  hive: Readonly<{ importsBlocks: boolean }> | undefined
+  /** A hive imports a block that has no shard into its shards. The samples are then there twice, and count once. */
+  hive: object | undefined
 }>
 
 export type GroupsQuery = Readonly<{
@@ -74,7 +74,7 @@ export class StoredSeries {
     for (const [key, part] of headResponses.flat()) head.set(key, addHeadParts(head.get(key) ?? emptyHeadPart, part))
 
     const usages = await workers.requestAll(usageOperations.usage, null, signal)
-    const isBeingImported = ({ shard }: BlockFacts): boolean => shard === null && hive?.importsBlocks === true
+    const isBeingImported = ({ shard }: BlockFacts): boolean => shard === null && hive !== undefined
     const blocks = usages.flatMap((usage) => usage.blocks).filter((block) => !isBeingImported(block))
     const totalBytes = sumOfBytes(blocks)
     const plainEndMs = largest(blocks.filter(({ isDense }) => !isDense).map(({ endMs }) => endMs))

@@ -12,7 +12,6 @@ import type { CopiedFile, MapsIn } from '../../../../protocols/bus/peer-message.
 import type { ReplicaSize } from '../../../../protocols/bus/heartbeat.ts'
 import type { HiddenAppends, ShardProgress } from '../../../../protocols/bus/append-report.ts'
 import type { Base } from '../../../../protocols/bus/peer-responses.ts'
-import type { Capability } from '../../../../protocols/bus/older-members.ts'
 import type { FederationFormat, FederationPart } from '../../../../protocols/exposition/federation.ts'
 import type { LastSamples } from '../../../alerting/rules/querying.ts'
 import type { WholeBlockPlan } from '../../tsdb/compact/whole-blocks.ts'
@@ -149,8 +148,6 @@ export interface SeriesHolders {
   ): Promise<A[]>
   /** In a hive: whether this node has an in-sync replica of every shard. */
   holdsAll?(): boolean
-  /** In a hive: whether all members have a capability. */
-  supports?(capability: Capability): boolean
   /**
    * In a hive: waits until this node can serve a query from its own replicas alone. Resolves with null if it cannot be
    * sure of that.

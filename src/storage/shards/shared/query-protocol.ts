@@ -47,8 +47,6 @@ export type QueryRequest = Readonly<{
   /** Estimated cost, which the response shows next to the actual cost. */
   estimate: QueryCost | null
   defaultSubqueryStepMs: number
-  /** Plans leaves that apply no further functions and operators, because a node of an older release could not. */
-  plainLeaves?: boolean
   /**
    * Joins and label functions may run on the shards only with leaves that read no samples before this time, because
    * older samples may come from elsewhere, such as the bucket. Default: Infinity.

@@ -20,8 +20,6 @@ export type Extraction = Readonly<{
   modulus: number
   span: TimeSpan
   directory: string
-  /** Whether all members can read dense blocks, those in Promhive's own format. Default: false. */
-  mayBeDense?: boolean
 }>
 /**
  * An extracted block that repairs the loss `id`. `path` is null if the source has no samples. `rest` is the range in

@@ -74,7 +74,7 @@ export interface ApiBackend {
   /** Receives the metadata of remote write. Requests read it through `targets`, which filters it for tenants. */
   readonly metadata: WrittenMetadata
   /** Of two servers that send the same targets by remote write (an HA pair), elects the one to store samples from. */
-  readonly pairs: Pick<PairOptions, 'isSupported' | 'isElecting' | 'elect'>
+  readonly pairs: Pick<PairOptions, 'elect'>
   /** Null if disabled: then OTLP requests get status 404 and the name of the flag. */
   readonly otlp: OtlpBackend | null
   /** Console templates; null if disabled: then paths below /consoles get status 404. */

@@ -17,13 +17,9 @@ const jobsOf = (alerts) => Array.from(alerts, ({ labels }) => labels.at(-1)).joi
 
 /** Records that all groups share, as the nodes of a hive do. */
 function hiveOf(flags = defaultRuleFlags) {
-  const hive = { nowMs: startMs, downMs: 0, hasOlderNodes: false, written: [] }
+  const hive = { nowMs: startMs, downMs: 0, written: [] }
   const publish = ({ body }) => hive.written.push(unpackRecord(body))
-  const records = (hive.records = new RuleRecords({
-    publish,
-    isShared: true,
-    allWriteRecords: () => !hive.hasOlderNodes,
-  }))
+  const records = (hive.records = new RuleRecords({ publish, isShared: true }))
   const store = { ...memoryRuleStore(records), uptime: { downMs: () => hive.downMs } }
   const environment = { store, flags, features: allFeatures, nowMs: () => hive.nowMs, nameOf: ({ name }) => name }
   /** Starts a group. Its `evaluate` moves the clock, and gives the first rule an alert for each letter. */
@@ -182,15 +178,6 @@ describe('loading', () => {
     expect(await third.evaluate('ab')).toEqual(['ab'])
   })
 
-  it('a rule keeps its alerts when a node of an older release joins, and its record no longer counts', async () => {
-    const hive = hiveOf()
-    const { evaluate, jobs } = hive.open()
-    await evaluate('a')
-    hive.hasOlderNodes = true
-    await evaluate('a', 10_000)
-    expect(jobs()).toBe('a')
-  })
-
   it('a rule does not load what it has written itself', async () => {
     const { rule, evaluate } = hiveOf().open()
     await evaluate('a')
@@ -246,15 +233,6 @@ describe('the end of a group', () => {
     rule.alerting.forget()
     group.close()
     expect(hive.written).toMatchObject([{ alerts: [] }])
-  })
-
-  it('drops the records that a node of an older release will not keep up to date', async () => {
-    const hive = Object.assign(hiveOf(), { hasOlderNodes: true })
-    const { group, evaluate } = hive.open()
-    await evaluate('a')
-    expect(hive.open().jobs()).toBe('a')
-    group.release()
-    expect(hive.open().jobs()).toBe('')
   })
 
   it('pairs the rules that a reload keeps', async () => {

@@ -31,7 +31,6 @@ it('other nodes know of the failure until it expires, or the rule has written sa
   const records = new RuleRecords({
     publish: (entry) => other.merge(entry),
     isShared: true,
-    allWriteRecords: () => true,
   })
   const { id } = records.write(addressOf(), null, record, 100)
   expect([99, 100].map((timeMs) => other.incompleteAt(timeMs).length)).toEqual([1, 0])

@@ -19,12 +19,8 @@ const entry = (name, id, version = 1, body = Uint8Array.of(1)) => ({ kind: 'reco
 const idsOf = (records) => records.published().map(({ id }) => id)
 
 function nodeOf(isShared = true) {
-  const node = { sent: [], hasOlderNodes: false }
-  node.records = new RuleRecords({
-    publish: (one) => node.sent.push(one),
-    isShared,
-    allWriteRecords: () => !node.hasOlderNodes,
-  })
+  const node = { sent: [] }
+  node.records = new RuleRecords({ publish: (one) => node.sent.push(one), isShared })
   return node
 }
 
@@ -155,40 +151,6 @@ describe('between nodes', () => {
   })
 })
 
-describe('beside a node of an older release', () => {
-  function mixedNode() {
-    const node = Object.assign(nodeOf(), { hasOlderNodes: true })
-    node.records.merge(entry('g1', 7))
-    for (const slotMs of [1, 2]) node.own = node.records.write(rule('h2'), 8, record(slotMs))
-    return node
-  }
-
-  it('only the records of running rules count', () => {
-    const { records, own } = mixedNode()
-    expect([records.find(rule('g1'), 7), records.find(rule('h2'), 8)]).toEqual([undefined, own])
-  })
-
-  it('the latest records are published once, after the upgrade', () => {
-    const node = mixedNode()
-    node.records.publishAfterUpgrade()
-    expect([node.sent, idsOf(node.records)]).toEqual([[], [7]])
-    node.hasOlderNodes = false
-    for (let i = 0; i < 2; i++) node.records.publishAfterUpgrade()
-    expect([node.sent, idsOf(node.records)]).toEqual([[node.own], [7, 8]])
-  })
-
-  it.each([
-    ['has moved', (records) => [7, 8, 9].forEach((id) => records.release(rule('h2'), id)), [7]],
-    ['was removed long ago', (records) => records.sweep(10), []],
-  ])('the record of a rule that %s is never published', (_, end, kept) => {
-    const node = mixedNode()
-    end(node.records)
-    node.hasOlderNodes = false
-    node.records.publishAfterUpgrade()
-    expect([node.sent, idsOf(node.records)]).toEqual([[], kept])
-  })
-})
-
 describe('limits', () => {
   it('a sweep forgets only old records of removed rules', () => {
     const { records } = nodeOf()
@@ -229,17 +191,12 @@ describe('limits', () => {
     expect(unpackRecord(body).alerts[0].annotations.length).toBe(texts)
   })
 
-  it.each([false, true])(
-    'a record above 32 MiB stays in the memory of its node (written before an upgrade: %s)',
-    (hasOlderNodes) => {
-      const node = Object.assign(nodeOf(), { hasOlderNodes })
-      node.records.write(rule('g1'), 7, record(1, { series: new Float64Array(4 * mebibyte) }))
-      node.hasOlderNodes = false
-      node.records.publishAfterUpgrade()
-      node.records.merge(entry('h2', 8, 1, new Uint8Array(32 * mebibyte)))
-      expect([node.sent.length, idsOf(node.records), node.records.find(rule('g1'), 7).version]).toEqual([0, [8], 1])
-    },
-  )
+  it('a record above 32 MiB stays in the memory of its node', () => {
+    const node = nodeOf()
+    node.records.write(rule('g1'), 7, record(1, { series: new Float64Array(4 * mebibyte) }))
+    node.records.merge(entry('h2', 8, 1, new Uint8Array(32 * mebibyte)))
+    expect([node.sent.length, idsOf(node.records), node.records.find(rule('g1'), 7).version]).toEqual([0, [8], 1])
+  })
 })
 
 describe('when the record of the other side of a partition wins', () => {

@@ -48,8 +48,8 @@ function hive(rules, holds, ownAlertmanager) {
   }
   const away = { samples: false, alerts: false }
   const lacksIf = (isAway) => (isAway ? { lacks: ['partial response'] } : {})
-  const move = { atMs: 0, down: [0, 0], hasOlderNodes: false }
-  const records = new RuleRecords({ publish: () => {}, isShared: true, allWriteRecords: () => !move.hasOlderNodes })
+  const move = { atMs: 0, down: [0, 0] }
+  const records = new RuleRecords({ publish: () => {}, isShared: true })
   const downMs = (fromMs, toMs) => Math.max(0, Math.min(toMs, move.down[1]) - Math.max(fromMs, move.down[0]))
   let slot = 0
   let sent = []
@@ -95,7 +95,6 @@ function hive(rules, holds, ownAlertmanager) {
   /** @param back how many slots of the previous node this one evaluates again. */
   function takeOver(slots, back = 0) {
     // The previous node has crashed, so its group is not closed
-    group?.release()
     move.atMs = Math.max(move.atMs, (slot - 1) * intervalMs)
     slot -= back
     group = new GroupState(options, intervalMs, true, environment)
@@ -262,26 +261,20 @@ it('a slot of a downtime begins no alert', async () => {
   expect(await takeOver(8)).toEqual([])
 })
 
-describe.each([false, true])('with nodes that write no records: %s', (hasOlderNodes) => {
-  const mixed = (...setup) => {
-    const world = hive(...setup)
-    world.move.hasOlderNodes = hasOlderNodes
-    return world
-  }
-
+describe('moves', () => {
   it.each([
     { name: 'goes on after a move', skipped: 0, healthySlot: -1, firingSlot: 30 },
     { name: 'goes on after two quick moves', skipped: 3, healthySlot: -1, firingSlot: 30 },
     { name: 'begins again if the alert ended during the move', skipped: 0, healthySlot: 20, firingSlot: 51 },
   ])('the `for` of a pending alert $name', async ({ skipped, healthySlot, firingSlot }) => {
-    const { takeOver, goOn } = mixed([alert('a', 30 * intervalMs)], (slot) => slot !== healthySlot)
+    const { takeOver, goOn } = hive([alert('a', 30 * intervalMs)], (slot) => slot !== healthySlot)
     await takeOver(20)
     expect(await takeOver(firingSlot - 20 - skipped, -skipped)).toEqual([])
     expect(await goOn(1)).toEqual(['firing'])
   })
 
   it('a rule does not send the alert of a rule with the same name in another group', async () => {
-    const { takeOver, store } = mixed([alert('a')], () => false)
+    const { takeOver, store } = hive([alert('a')], () => false)
     await takeOver(2)
     store(labelsFromObject({ __name__: 'ALERTS_FOR_STATE', alertname: 'Down', job: 'other' }), 10_000, 0)
     expect(await takeOver(4)).toEqual([])
@@ -289,7 +282,7 @@ describe.each([false, true])('with nodes that write no records: %s', (hasOlderNo
 
   it('a pending alert fires in the first slot after a move, and its series ends before later rules read it', async () => {
     let seen
-    const { takeOver, markers } = mixed(
+    const { takeOver, markers } = hive(
       [alert('a', 4 * intervalMs), { ...alert('ALERTS'), name: 'Over' }],
       (_, expr) => {
         if (expr === 'ALERTS') seen = markers()
@@ -301,7 +294,7 @@ describe.each([false, true])('with nodes that write no records: %s', (hasOlderNo
   })
 
   it('a firing alert that only the first result lacks resolves and waits again', async () => {
-    const { takeOver } = mixed([alert('a', 5 * intervalMs)], (slot) => slot !== 7)
+    const { takeOver } = hive([alert('a', 5 * intervalMs)], (slot) => slot !== 7)
     await takeOver(7)
     expect(await takeOver(4)).toEqual(['inactive'])
   })
@@ -309,21 +302,21 @@ describe.each([false, true])('with nodes that write no records: %s', (hasOlderNo
   it.each([0, intervalMs])(
     'repeated slots do not page for an alert that has ended since (for: %d ms)',
     async (forMs) => {
-      const { takeOver } = mixed([alert('a', forMs)], (slot) => slot < 6)
+      const { takeOver } = hive([alert('a', forMs)], (slot) => slot < 6)
       await takeOver(7)
-      expect(await takeOver(5, 3)).toEqual(hasOlderNodes ? [] : ['inactive'])
+      expect(await takeOver(5, 3)).toEqual(['inactive'])
     },
   )
 
   it('nor for one that has ended and is pending again', async () => {
-    const { takeOver } = mixed([alert('a', 5 * intervalMs)], (slot) => slot !== 7)
+    const { takeOver } = hive([alert('a', 5 * intervalMs)], (slot) => slot !== 7)
     await takeOver(9)
     expect(await takeOver(5, 3)).not.toContain('firing')
   })
 
   it.each([[[]], [[alert('b')]]])('keep_firing_for keeps a flapping alert firing beside %j', async (others) => {
     const rule = { ...alert('a', 2 * intervalMs), keepFiringForMs: 4 * intervalMs }
-    const { takeOver, goOn } = mixed([rule, ...others], (slot, expr) => expr === 'a' && (slot < 4 || slot % 2 === 0))
+    const { takeOver, goOn } = hive([rule, ...others], (slot, expr) => expr === 'a' && (slot < 4 || slot % 2 === 0))
     await takeOver(6)
     expect(await takeOver(7)).not.toContain('inactive')
     expect(await goOn(7)).toEqual(['firing'])

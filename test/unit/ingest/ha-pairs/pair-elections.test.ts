@@ -4,9 +4,7 @@ import { expect, it } from 'vitest'
 import { Elections } from '../../../../src/ingest/ha-pairs/election/elections.ts'
 import { TargetElection } from '../../../../src/ingest/ha-pairs/election/target-election.ts'
 import { roleOfSample } from '../../../../src/ingest/ha-pairs/election/terms.ts'
-import { origin } from '../../../../src/core/model/senders/sample-origin.ts'
 import { simulatedClock } from '../../../../src/core/ports/simulated/clock.ts'
-import { withSupportedOrigins } from '../../../../src/server/prometheus/receiving/older-sample-origins.ts'
 import { pairsBackend } from '../../../../src/server/prometheus/receiving/pairs-backend.ts'
 
 function claim(replica: string, times: number[], more = {}) {
@@ -41,19 +39,6 @@ it('a backlog with more gaps than the terms that are kept is elected as a whole'
   const [timeline, next] = elections.elect([claim('a', times), claim('a', times.slice(-1))], 0)
   expect(new Set(times.map((timeMs) => roleOfSample(timeline, 'a', timeMs)))).toEqual(new Set(['elected']))
   expect([timeline.terms.length, next.terms.length]).toEqual([100, 32])
-})
-
-it.each([
-  [2, origin.plain],
-  [3, origin.received],
-])('a hive with a node that reads format %i writes the origin %i', async (reads, expected) => {
-  const membership = { number: 1, table: { nodes: [3, reads].map((one) => ({ state: 'member', reads: one })) } }
-  const hive = { bus: { subscribe: () => {} }, membership }
-  const appender = withSupportedOrigins({ append: async (batch) => batch.origin }, hive)
-  expect([
-    await appender.append({ origin: origin.received }),
-    pairsBackend(simulatedClock(), hive).isElecting(),
-  ]).toEqual([expected, reads === 3])
 })
 
 it.each([

@@ -1,6 +1,6 @@
 // Which node adds up a request of OTLP, and when a node forgets its totals.
 import { expect, it } from 'vitest'
-import { newestFormat } from '../../../../protocols/bus/older-members.ts'
+import { currentProtocol } from '../../../../protocols/bus/protocol.ts'
 import { protobufOfJson } from '../../../../protocols/otlp/json.ts'
 import { otlpTypes } from '../../../../protocols/otlp/response.ts'
 import { Scope } from '../../../../src/core/model/scope.ts'
@@ -14,7 +14,7 @@ const bodyOf = (...metrics) => protobufOfJson(requestOf({}, metrics))
 const deltas = bodyOf(metricOf('sum', delta))
 
 /** The node 1 of three. Requests to the nodes in `frozen` hang, and those to the nodes in `ended` fail at once. */
-function firstNode({ owner = 2, reads = newestFormat } = {}) {
+function firstNode({ owner = 2, reads = currentProtocol } = {}) {
   const clock = simulatedClock(0, afterPromises)
   const state = { owner, mayRunElsewhere: false, frozen: [], ended: [], sent: [], resets: 0 }
   const handlers = new Set<() => void>()

@@ -72,7 +72,6 @@ function storage({ hive, shipping = null, copies = '', losses = [], logBytes = 0
     conversion: new DenseConversion({ options: {} }),
     hive: hive && {
       isClockDoubted: false,
-      importsBlocks: false,
       horizon,
       isLeader: () => true,
       serves: () => true,
@@ -134,14 +133,9 @@ describe('retention', () => {
       { bytes: 350 },
       '0-2 2-4 4-6',
     ],
-    ['counts foreign blocks', { hive: {}, blocks: withOther(null) }, { bytes: 200 }, '2-4 2-4/null'],
-    [
-      'ignores them until they are imported',
-      { hive: { importsBlocks: true }, blocks: withOther(null) },
-      { bytes: 200 },
-      '0-2 2-4 2-4/null',
-    ],
-    ['still counts own blocks then', { hive: { importsBlocks: true } }, { bytes: 200 }, '2-4 4-6'],
+    ['counts foreign blocks on a single server', { blocks: withOther(null) }, { bytes: 200 }, '2-4 2-4/null'],
+    ['ignores them until they are imported', { hive: {}, blocks: withOther(null) }, { bytes: 200 }, '0-2 2-4 2-4/null'],
+    ['still counts own blocks then', { hive: {} }, { bytes: 200 }, '2-4 4-6'],
   ])('%s', async (_, state, settings, left) => expect(await storage(state).run(settings)).toBe(left))
 
   it('reports which limit has removed a block, and from when there is room', async () => {

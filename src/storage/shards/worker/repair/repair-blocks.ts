@@ -16,7 +16,6 @@ import {
   newCompaction,
   repairHint,
   writeMeta,
-  type BlockFormat,
 } from '../../../tsdb/block/meta.ts'
 import { PageCache } from '../../../tsdb/block/pages.ts'
 import { blockNames } from '../../../tsdb/block/directory.ts'
@@ -268,7 +267,7 @@ function* linkSteps(
   name?: string,
 ): Steps<boolean> {
   const { shard, modulus, span, directory } = request
-  if (!isImportedWhole(blocks, modulus) || extractedFormat(blocks, request) !== mergedFormat(blocks)) return false
+  if (!isImportedWhole(blocks, modulus)) return false
   const { path, meta } = blocks[0]!
   const { minTime, maxTime, stats, format } = meta
   if (span.startMs > minTime || span.endMs < maxTime - 1) return false
@@ -302,10 +301,6 @@ function* linkSteps(
   return true
 }
 
-function extractedFormat(blocks: readonly BlockReader[], { mayBeDense = false }: Extraction): BlockFormat {
-  return mayBeDense ? mergedFormat(blocks) : 'plain'
-}
-
 /** Like `writeSteps`, but throws STORAGE_FULL if the disk has no room for the block. */
 function writeIfRoom(state: WorkerState, blocks: readonly BlockReader[], request: Extraction, name?: string): Steps {
   const { span, modulus } = request
@@ -335,7 +330,7 @@ function* writeSteps(state: WorkerState, blocks: readonly BlockReader[], request
   const generation = modulus > setup.shardsTotal ? modulus : unsplitGeneration
   yield* writeReplacement(ports.disk, directory, {
     ulid,
-    format: extractedFormat(blocks, request),
+    format: mergedFormat(blocks),
     segmentBytesMax: setup.blockSegmentBytesMax,
     series: () => mergedSeries(blocks, minTime, maxTime, seriesFilterOf(state, { id: shard, modulus })),
     describe: () => ({ minTime, maxTime, compaction: newCompaction(ulid), shard: { shard, generation } }),
