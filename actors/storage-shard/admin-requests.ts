@@ -22,7 +22,7 @@ import type { Operations, RequestOf, ResponseOf } from '../../src/storage/shards
 import type { StepCache } from '../../src/storage/query/reuse/step-cache.ts'
 import type { QueryOperation } from '../../src/storage/query/worker-query.ts'
 import { replicaSizes } from '../../src/storage/shards/worker/replica-sizes.ts'
-import { beginsWithGap, gapsIn, refuseLosses } from '../../src/storage/shards/shared/losses.ts'
+import { beginsWithGap, gapsIn } from '../../src/storage/shards/shared/losses.ts'
 import { writeManifest } from '../../src/storage/shards/shared/manifest-file.ts'
 import type { CopiedFile } from '../../protocols/bus/peer-message.ts'
 import { uncutSamples } from '../../src/storage/shards/worker/window-block.ts'
@@ -232,25 +232,15 @@ function requestedStatus(
 }
 
 /** Links a shard's files into a directory, from which another node copies the replica. */
-function linkShard(
-  state: WorkerState,
-  { shard, directory, withManifest }: RequestOf<Operations['linkShard']>,
-): CopiedFile[] {
+function linkShard(state: WorkerState, { shard, directory }: RequestOf<Operations['linkShard']>): CopiedFile[] {
   const { ports, setup, blocks, manifests } = state
   const files = [
     ...linkShardFiles(ports.disk, setup.dataDirectory, shard, directory),
     ...blocks.linkTo(shard, directory),
     ...offerOlderProgress(ports.disk, directory, manifests.of(shard).deletedUntil),
   ]
-  if (withManifest) {
-    const bytes = writeManifest(ports.disk, `${directory}/shard`, manifests.of(shard))
-    return [...files, { name: 'shard/manifest', bytes }]
-  }
-
-  // An older release takes no manifest, so it would not learn of losses, and would take the copy for complete. A
-  // covered loss does not count, because an intact foreign block has its samples.
-  refuseLosses(manifests.losses.filter((loss) => loss.shard === shard && loss.isCovered !== true))
-  return files
+  const bytes = writeManifest(ports.disk, `${directory}/shard`, manifests.of(shard))
+  return [...files, { name: 'shard/manifest', bytes }]
 }
 
 /**

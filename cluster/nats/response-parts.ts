@@ -7,19 +7,13 @@ export const responseBytesMax = 32 * 1024 * 1024
 /** Room for the other fields of a part. */
 const envelopeBytes = 512
 
-/**
- * `from` is the responder's id. `position` and `total` count bytes of the encoded response. `code` and `message` are
- * only for releases up to 0.1, which treat a reply of an unknown kind as a failure, and report these two fields as its
- * cause.
- */
+/** `from` is the responder's id. `position` and `total` count bytes of the encoded response. */
 export type ResponsePart = Readonly<{
   from: string
   kind: 'part'
   position: number
   total: number
   bytes: Uint8Array
-  code: 'TOO_LARGE'
-  message: string
 }>
 
 /** Throws TOO_LARGE if the response exceeds `responseBytesMax`. */
@@ -33,7 +27,7 @@ export function splitIntoParts(from: string, encoded: Uint8Array, payloadBytesMa
   return Array.from({ length: Math.ceil(total / partBytes) }, (_, i) => {
     const position = i * partBytes
     const bytes = encoded.subarray(position, position + partBytes)
-    return { from, kind: 'part', position, total, bytes, code: 'TOO_LARGE', message }
+    return { from, kind: 'part', position, total, bytes }
   })
 }
 

@@ -17,7 +17,6 @@ import type { Loss, RepairRequest, TimeSpan } from './repair-messages.ts'
 import type { VerificationAction } from '../http/verification-responses.ts'
 import type { HiddenAppends, SpooledId } from './append-report.ts'
 import type { BatchDeletion, DeletionRequest } from './batch-parts.ts'
-import { olderFailureDetail } from './older-failures.ts'
 import type { ForwardedDeltas } from './forwarded-deltas.ts'
 import type { ForwardedWrite } from './sender-claims.ts'
 
@@ -101,7 +100,10 @@ export type PeerRequest =
   | UnstoredRequest
   /** An admin command for the whole hive, which each node runs on its own data. */
   | AdminOrder
-  /** Starts the transfer of a shard's files. They stay unchanged for `read` requests until `release`. */
+  /**
+   * Starts the transfer of a shard's files. They stay unchanged for `read` requests until `release`. Only release 0.11
+   * reads `withManifest`.
+   */
   | Readonly<{ kind: 'copy'; shard: ShardId; withManifest?: boolean }>
   | WindowRequest
   | Readonly<{ kind: 'read'; copy: string; name: string; position: number; bytesMax: number }>
@@ -233,8 +235,8 @@ export type AdminOrder =
   | Readonly<{ kind: 'verify'; action: VerificationAction }>
   | Readonly<{ kind: 'snapshot'; name: string; skipHead: boolean; origin?: StorageOrigin | null }>
   /**
-   * `withState` also asks for the state: all files besides blocks. Release 0.2 neither sets nor reads it.
-   * `stateFolders` lists the folders of state that the sender knows. Releases up to 0.4 neither set nor read it.
+   * `withState` also asks for the state: all files besides blocks.
+   * `stateFolders` lists the folders of state that the sender knows.
    */
   | Readonly<{
       kind: 'startBackup'
@@ -332,5 +334,5 @@ export function encodeFailure(thrown: unknown): Uint8Array {
 
 export function decodeFailure(bytes: Uint8Array): PromhiveError {
   const { code, message, ...detail } = decodePeerMessage(bytes) as PeerFailure
-  return new PromhiveError(code, message, { ...olderFailureDetail(code, message), ...detail })
+  return new PromhiveError(code, message, detail)
 }

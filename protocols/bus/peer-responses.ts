@@ -46,8 +46,7 @@ export type PushgatewayResponses = Readonly<{ digests: GroupDigests; read: Uint8
 export type Reachability = Readonly<{ isReached: boolean; isAvailable: boolean }>
 
 /**
- * The response to each `kind` of `PeerRequest`, as this release sends it. Responses of older releases are converted to
- * this form before callers get them. The keys are names on the wire, which peer-message.ts explains.
+ * The response to each `kind` of `PeerRequest`. The keys are names on the wire, which peer-message.ts explains.
  */
 export type PeerResponses = Readonly<{
   /** The results of a storage operation: one for each storage worker that has run it. */
@@ -70,8 +69,7 @@ export type PeerResponses = Readonly<{
   verify: NodeVerification
   /** Descriptions of what the snapshot lacks. */
   snapshot: readonly string[]
-  /** Undefined from releases before 0.2. */
-  startBackup: readonly BackupFile[] | undefined
+  startBackup: readonly BackupFile[]
   readBackup: Uint8Array
   endBackup: null
   copy: ShardTransfer
@@ -83,24 +81,12 @@ export type PeerResponses = Readonly<{
   sent: Uint8Array | null
   /** The node's uptime in milliseconds. */
   ping: number
-  /** The result of a ping back to the requesting node. Undefined from releases before 0.8. */
-  reach: Reachability | undefined
+  /** The result of a ping back to the requesting node. */
+  reach: Reachability
   appends: HiddenAppends
   /** The state of the hive as the responding node sees it. */
   look: PeerView
 }>
-
-/**
- * What older releases respond instead. They omit the fields that were added later, and respond with nothing to a
- * request that they do not know. src/replication/older-releases/peer-responses.ts completes or refuses these responses.
- */
-export type OlderResponses = Readonly<{
-  look: Pick<PeerView, 'isCutOff' | 'ends' | 'table'> & Partial<PeerView>
-  copy: FileTransfer & Partial<ShardTransfer>
-}> &
-  Partial<
-    Pick<PeerResponses, 'early' | 'snapshot' | 'window' | 'gossip' | 'verify' | 'pushgateway' | 'appends' | 'write'>
-  >
 
 /**
  * Attaches the type of an operation's response to an `ask` request, so that `PeerResponse` can find it. The field

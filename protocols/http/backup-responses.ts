@@ -13,8 +13,6 @@ export const stateFolders: readonly string[] = [
   'saved',
   'target-owners',
 ]
-/** The state folders that clients of releases 0.3 and 0.4 expect. They would mistake any other folder for a block. */
-export const olderStateFolders: readonly string[] = ['alertmanager', 'dashboards', 'origin', 'saved']
 /** The external labels and deletions of the storage that was backed up (src/storage/shards/shared/origin-file.ts). */
 export const originFile = 'origin/server.json'
 /** The retention of the server that was backed up (src/storage/retention/restored-retention.ts). */

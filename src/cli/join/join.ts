@@ -220,10 +220,7 @@ async function checkMachine(
   // These warnings come first, because they may explain the problems below
   for (const warning of environment.warnings) io.printError(`Warning: ${warning}.`)
 
-  const samplesCheck = checkBroughtSamples(
-    { flags: parseServiceFlags(args), fetched, table: tableOf(introduction) },
-    service,
-  )
+  const samplesCheck = checkBroughtSamples({ flags: parseServiceFlags(args), fetched }, service)
   const hasPings = endpoints.some(({ kind }) => kind === 'ping')
   const problems = [
     samplesCheck.problem,

@@ -19,10 +19,7 @@ import { readState, writeState } from '../../core/ports/state-file.ts'
 
 export type PushgatewayMembership = Readonly<{
   number: NodeId
-  /**
-   * Whether this node was not a member before it started. It may be the only node that knows this, because members of
-   * older releases do not record drains (older-drains.ts).
-   */
+  /** Whether this node was not a member before it started. */
   wasDrained: boolean
   table: Readonly<{ revision: number; nodes: readonly Pick<ClusterNode, 'number' | 'name' | 'state'>[] }>
 }>

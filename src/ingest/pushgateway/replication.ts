@@ -26,7 +26,6 @@ import { hourMs } from '../../core/base/time/units.ts'
 import type { Clock, Timer } from '../../core/ports/clock.ts'
 import type { DrainRecord, PushgatewayMembership } from './drains.ts'
 import { groupKey, type GroupLabels } from './grouping.ts'
-import { knowsDrains } from './older-drains.ts'
 import { readVersionedGroups, writeGroups, type Persistence } from './persistence.ts'
 import type { PushStore } from './store.ts'
 import {
@@ -45,8 +44,6 @@ import {
 export type PushgatewayPeers = Readonly<{
   membership: PushgatewayMembership
   request: SendToPeer<PushgatewayRequest>
-  /** Adopts another node's table of the hive, if that is newer. */
-  learnTable(node: number): Promise<void>
 }>
 export type ReplicationDependencies = Readonly<{
   store: PushStore
@@ -168,10 +165,8 @@ export class PushReplication {
         return writeGroups(groups, versions)
       }
       case 'pull':
-        // If either node was drained, refuse the offer and report the drains. If the sender would not understand
-        // the refusal and was drained, `#pull` throws instead
-        if (knowsDrains(request) && (this.#isDrained || drainRecord.isDrained(request.from)))
-          return { groups: null, drains: drainRecord.drains }
+        // If either node was drained, refuse the offer and report the drains
+        if (this.#isDrained || drainRecord.isDrained(request.from)) return { groups: null, drains: drainRecord.drains }
         await this.#pull(request.from, request.keys)
         return null
     }
@@ -215,9 +210,6 @@ export class PushReplication {
       this.#unreachable.delete(node)
       if (groups === null) return true
 
-      // This node may have been drained without noticing, while its process was suspended. If the other node is too old
-      // to report drains, its table of the hive shows them
-      if (!knowsDrains({ drains })) await peers.learnTable(node)
       const peerDigests = new Map(groups)
       return transfers.run(async () => {
         // Stop if either node has turned out to be drained

@@ -14,7 +14,6 @@ import { otherNodes } from '../../../protocols/http/node-states.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import type { NodeId, ShardId } from '../../core/model/ids.ts'
 import type { Clock, Timer } from '../../core/ports/clock.ts'
-import { assumedReachability } from '../older-releases/reachability.ts'
 import { readAtLogEnd } from '../peers/operation-request.ts'
 import type { Peers } from '../peers/peers.ts'
 import type { OwnReplicas } from '../reading/replica-responder.ts'
@@ -117,11 +116,9 @@ export class Availability {
 
   /** Asks another node whether it reaches this node (`isReached`), and whether it is available itself. */
   async #requestReachability({ number }: ClusterNode): Promise<Reachability> {
-    const { membership, peers, clock } = this.#deps
+    const { membership, peers } = this.#deps
     try {
-      const report = await peers.request(number, { kind: 'reach', node: membership.number }, requestDeadlineMs)
-      // Older releases do not know this request, and respond with nothing
-      return report ?? assumedReachability(clock.monotonicMs() - this.#startMs)
+      return await peers.request(number, { kind: 'reach', node: membership.number }, requestDeadlineMs)
     } catch {
       // A node that is down or starting counts as reaching this one, so that it is not waited for. But a node whose
       // heartbeats have a disk report has opened its storage, and may just be busy

@@ -150,7 +150,7 @@ export class PeerResponder {
       case 'pushgateway':
         return this.#deps.pushgateway(request)
       case 'copy':
-        return this.#transferShard(request.shard, request.withManifest === true)
+        return this.#transferShard(request.shard)
       case 'extract':
         return this.extract(request)
       case 'imports':
@@ -226,7 +226,7 @@ export class PeerResponder {
    * Offers a replica's files to a node that builds its own replica. That node checks that the files and the log
    * together reach the offset `until`.
    */
-  async #transferShard(shard: ShardId, withManifest: boolean): Promise<ShardTransfer> {
+  async #transferShard(shard: ShardId): Promise<ShardTransfer> {
     const { workers, replicas } = this.#deps
     if (!replicas.matchesTable(shard))
       throw new PromhiveError('UNAVAILABLE', `cannot copy shard ${shard}: this node has no current replica`, { shard })
@@ -234,7 +234,7 @@ export class PeerResponder {
     // The last offset that the replica has received
     const until = workers.receivedTo(shard)
     const transfer = await this.#transfers.create((directory) =>
-      workers.requestOwner(shard, operations.linkShard, { shard, directory, withManifest }),
+      workers.requestOwner(shard, operations.linkShard, { shard, directory }),
     )
     return { ...transfer, until }
   }

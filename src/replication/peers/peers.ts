@@ -23,7 +23,6 @@ import { ReservedBody } from '../../core/ports/reserved-body.ts'
 import type { NodeId } from '../../core/model/ids.ts'
 import type { LeavesRequest } from '../../storage/shards/shared/query-protocol.ts'
 import { operations } from '../../storage/shards/shared/operations.ts'
-import { currentResponse } from '../older-releases/peer-responses.ts'
 import { PeerLink, pingEveryMs } from './peer-link.ts'
 
 /** Protects the requesting node's memory from huge query results. */
@@ -125,8 +124,7 @@ export class Peers {
 
     // Throws if the query had no memory for the whole response
     reservedBody?.checkComplete()
-    // `currentResponse` fills in what the responses of older releases lack
-    if (response.status === 200) return currentResponse(node, request, decodePeerMessage(response.body))
+    if (response.status === 200) return decodePeerMessage(response.body) as PeerResponse<Request>
     if (response.status === 500) {
       const failure = decodeFailure(response.body)
       // The peer had no memory for its part of the query. Free the query's memory on this node and restart the query,
@@ -174,7 +172,7 @@ export class Peers {
     const peer = nodeOf(this.#membership.table, node)
     if (peer === undefined) throw new PromhiveError('UNAVAILABLE', 'the hive does not know it')
     const { status, body } = await this.#send(peer, pingRequest, pingEveryMs)
-    return status === 200 ? currentResponse(node, pingRequest, decodePeerMessage(body)) : 0
+    return status === 200 ? (decodePeerMessage(body) as PeerResponse<typeof pingRequest>) : 0
   }
 
   async close(): Promise<void> {

@@ -12,7 +12,7 @@ import type { LogAppender } from '../../storage/shards/main/appender.ts'
 import type { StorageWorkers } from '../../storage/shards/main/workers.ts'
 import { operations, type SeriesHolders } from '../../storage/shards/shared/operations.ts'
 import type { AdminOrder } from '../../../protocols/bus/peer-message.ts'
-import { olderStateFolders, stateFolders, type BackupFile } from '../../../protocols/http/backup-responses.ts'
+import { stateFolders, type BackupFile } from '../../../protocols/http/backup-responses.ts'
 import type { AdminBackend } from '../../web/api/prometheus/admin-routes.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { quote } from '../../core/model/labels.ts'
@@ -322,7 +322,7 @@ export class Admin implements AdminBackend {
 
       if (isBackup && order.withState === true && this.#deps.isDrained?.() !== true) {
         const pushedGroups = await this.#deps.pushedGroups?.()
-        const folders = order.stateFolders ?? olderStateFolders
+        const folders = order.stateFolders ?? stateFolders
         copyState({ ...this.#deps, pushedGroups }, temporaryPath, folders)
         await takeSlices(copyIncidents(this.#deps, temporaryPath, folders), this.#deps.clock)
       }

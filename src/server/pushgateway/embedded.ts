@@ -1,7 +1,5 @@
 // The Pushgateway inside `promhive serve`. It has its own address, file and metrics. In a hive, its groups are
 // replicated.
-import { viewDeadlineMs } from '../../../actors/membership/timers.ts'
-import { decodeTable } from '../../../protocols/bus/cluster-table.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import { clientBytes } from '../../core/base/memory/client-memory.ts'
@@ -14,7 +12,6 @@ import type { HiveNode } from '../hive/open.ts'
 import { budgetOf } from '../prometheus/settings.ts'
 import { ownNamesOf } from '../loopback-only.ts'
 import { PushgatewayServer } from './server.ts'
-import { viewRequest } from '../../replication/peers/questions.ts'
 
 /** Only a standalone Pushgateway obeys a request to quit. */
 const ignoreQuit = (): void => {}
@@ -34,14 +31,6 @@ export function embeddedPushgateway(
 
   const { membership } = member.hive
   const request = member.storage.requestPeer
-  // Fetches the hive's table directly from another node, if that node has a newer revision
-  const learnTable = async (node: number): Promise<void> => {
-    const { revision } = membership.table
-    // A node's "view" is its table, and the state of the shards that the request lists
-    const noShards: number[] = []
-    const { table } = await request(node, viewRequest(noShards, revision), viewDeadlineMs)
-    if (table !== null) membership.learn(decodeTable(table))
-  }
 
   // This records which nodes were drained from the hive, after which their groups may be outdated. The record has
   // revisions of the table, which are valid in only one hive. So its file is in promhive/, which is emptied when the
@@ -54,7 +43,7 @@ export function embeddedPushgateway(
   })
   const server = new PushgatewayServer(gatewayFlags, logger, ignoreQuit, {
     ...options,
-    hive: { peers: { membership, request, learnTable }, record },
+    hive: { peers: { membership, request }, record },
   })
   member.storage.serve({ pushgateway: (received) => server.replication!.respond(received) })
   return server

@@ -12,8 +12,7 @@ import { matcherOfValues } from '../../core/model/scope.ts'
 import { comparisonOf, endOfStep, type Comparison } from '../../promql/changes/comparison.ts'
 import { declaredTypesOf, type Declaration } from '../../promql/changes/declared-types.ts'
 import { commonLabels, groupsOf } from '../../promql/changes/grouping.ts'
-import { asSeriesSet } from '../../promql/changes/older-results.ts'
-import { profileSteps, type Profiles } from '../../promql/changes/profiles.ts'
+import type { Profiles } from '../../promql/changes/profiles.ts'
 import { rankingSteps, type Change } from '../../promql/changes/ranking.ts'
 import { withReplacements } from '../../promql/changes/replacements.ts'
 import type { Budget, LeafResult, Plan } from '../../promql/engine.ts'
@@ -76,18 +75,11 @@ export function changesPlan(ranking: RankingRequest, planQuery: (query: string) 
 /** Ranks the series in the results of the leaves, and builds the response. A `limit` of 0 means all series. */
 export function* changesSteps(
   { limit, external }: QueryRequest,
-  { comparison, isGrouped, profileOptions, lastTargets }: RankingRequest,
+  { comparison, isGrouped, lastTargets }: RankingRequest,
   results: readonly LeafResult[],
   budget: Budget,
 ): Steps<Changes> {
   const profiles: Profiles[] = results.flatMap((result) => result.profiles ?? [])
-  // A node of an older release returns raw samples instead of profiles
-  for (const { raw } of results) {
-    if (raw === null) continue
-    const unusedCounter = new Float64Array(1)
-    profiles.push(yield* profileSteps(asSeriesSet(raw), comparison, profileOptions, unusedCounter, budget))
-  }
-
   const changes = yield* rankingSteps(profiles, comparison, budget)
   // `withReplacements` merges a series that has ended with the one that replaces it, as after a change of a version
   const toGroups = (ranked: Change[]) =>

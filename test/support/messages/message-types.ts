@@ -1,7 +1,7 @@
 // Names the types of all messages between nodes, for message-fields.ts. Only the compiler reads this file.
 import type { channels, Channel } from '../../../protocols/bus/control.ts'
 import type { PeerFailure, PeerRequest } from '../../../protocols/bus/peer-message.ts'
-import type { OlderResponses, PeerResponses } from '../../../protocols/bus/peer-responses.ts'
+import type { PeerResponses } from '../../../protocols/bus/peer-responses.ts'
 import type { documentSubjects, subjects } from '../../../protocols/bus/subjects.ts'
 import type { Operation, operations } from '../../../src/storage/shards/shared/operations.ts'
 import type { repairOperations } from '../../../src/storage/shards/shared/repair-operations.ts'
@@ -13,7 +13,6 @@ type TypesOf<Subject> = Subject extends { types: infer Types }
     : never
 type BySubject<Table> = { [Key in keyof Table]: TypesOf<Table[Key]> }
 type AllOperations = typeof operations & typeof repairOperations
-type Responses = Omit<PeerResponses, keyof OlderResponses> & OlderResponses
 
 export declare const messages: {
   subjects: BySubject<typeof subjects>
@@ -29,7 +28,7 @@ export declare const messages: {
       : never
   }
   peers: {
-    [Kind in PeerRequest['kind']]: { request: Extract<PeerRequest, { kind: Kind }>; response: Responses[Kind] }
+    [Kind in PeerRequest['kind']]: { request: Extract<PeerRequest, { kind: Kind }>; response: PeerResponses[Kind] }
   } & {
     failure: { response: PeerFailure }
   }

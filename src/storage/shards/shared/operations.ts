@@ -248,9 +248,7 @@ export const operations = {
    */
   snapshotTo: operation<Readonly<{ directory: string; skipHead: boolean }>, null>('snapshotTo'),
   /** Hard-links a shard's files and blocks into a directory, in the state that a restart after a crash would find. */
-  linkShard: operation<Readonly<{ shard: number; directory: string; withManifest: boolean }>, readonly CopiedFile[]>(
-    'linkShard',
-  ),
+  linkShard: operation<Readonly<{ shard: number; directory: string }>, readonly CopiedFile[]>('linkShard'),
   /**
    * Makes records visible to queries before the log delivers them (see `IdentifiedRecord`). Returns false, and does
    * nothing, if the worker does not have the shard or lacks a record listed in `after`.

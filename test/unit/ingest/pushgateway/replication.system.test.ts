@@ -65,7 +65,6 @@ async function startHive(skewsMs = [0, 0, 0]) {
         if ([number, other].some((one) => partitioned.has(one) || frozen.has(one))) throw new Error('unreachable')
         return nodes[other].replication.respond(request)
       },
-      learnTable: async () => void staleTables.delete(number),
     }
     await persistence.open()
     const record = new DrainRecord({ membership, disk: disks[number], path: '/d/drains', logger })
