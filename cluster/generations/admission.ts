@@ -3,6 +3,7 @@
 // CONFIG_INVALID otherwise.
 import { decodeTable, type ClusterTable } from '../../protocols/bus/cluster-table.ts'
 import type { Introduction } from '../../protocols/bus/member-messages.ts'
+import { isTooOld, upgradeAdvice } from '../../protocols/bus/protocol.ts'
 import { currentNodes } from '../../protocols/http/node-states.ts'
 import { utf8Bytes } from '../../src/core/base/bytes.ts'
 import { PromhiveError } from '../../src/core/base/errors.ts'
@@ -65,6 +66,9 @@ export function checkApplicant(applicant: Applicant, introduction: Introduction)
     throw refusal(
       `this is Promhive ${release} and the hive runs ${introduction.release}, so upgrade this machine first`,
     )
+
+  const tooOld = nodes.filter((node) => introduction.alive.includes(node.number) && isTooOld(node))
+  if (tooOld.length > 0) throw refusal(upgradeAdvice(tooOld.map((node) => node.name)))
 
   const skewMs = applicant.nowMs - introduction.nowMs
   if (Math.abs(skewMs) > applicant.skewMsMax) {

@@ -2,7 +2,6 @@
 // returned separately, so that the addresses can be logged.
 import { PromhiveError } from '../../src/core/base/errors.ts'
 import { Secret } from '../../src/core/base/secret.ts'
-import { fromLegacyIpv4 } from '../../src/core/model/net/legacy-ipv4.ts'
 import { parseHttpUrl } from '../../src/core/ports/http-url.ts'
 import type { NatsCredentials } from './credentials.ts'
 
@@ -60,7 +59,7 @@ function parseServerAddress(
   const hasPath = url.pathname !== '/' && url.pathname !== ''
   if (hasPath || url.search !== '') throw refusal('nothing may follow the port')
 
-  const host = fromLegacyIpv4(url.hostname)
+  const host = url.hostname
   // NATS' client parses the host like a browser, and would send the credentials for 010.0.0.1 to 8.0.0.1.
   if (URL.parse(`http://${host}`)?.hostname !== host)
     throw refusal('the host must be a name, or an IP address without leading zeros or a zone')

@@ -114,12 +114,10 @@ export type ServiceVariables = Readonly<{ proxy: Readonly<Record<string, string>
 export type ServiceConfiguration = ServiceFiles &
   Readonly<{
     elsewhere: readonly FileElsewhere[]
-    /** Absent in release 0.7. */
-    named?: NamedPaths
-    /** The files of `named` that are outside the service's directory, by absolute paths. Absent in release 0.7. */
-    outside?: ServiceFiles
-    /** Absent before release 0.9. */
-    variables?: ServiceVariables
+    named: NamedPaths
+    /** The files of `named` that are outside the service's directory, by absolute paths. */
+    outside: ServiceFiles
+    variables: ServiceVariables
   }>
 
 /**

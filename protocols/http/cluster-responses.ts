@@ -168,8 +168,8 @@ export type ClusterStatus = Readonly<{
   machineLoss?: MachineLoss
 }>
 
-/** The response to an assignment. `assigned` is missing before release 0.10. */
-export type AssignmentStatus = ClusterStatus & Readonly<{ assigned?: readonly AssignedTarget[] }>
+/** The response to an assignment. */
+export type AssignmentStatus = ClusterStatus & Readonly<{ assigned: readonly AssignedTarget[] }>
 
 /** Whether the hive can do without `node` for a while. If not, `reasons` describe what must change first. */
 export type StopCheck = Readonly<{

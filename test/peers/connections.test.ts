@@ -75,13 +75,6 @@ describe.skipIf(missingPrograms('openssl') !== '')('connections', { timeout: 60_
     ['Kafka', kafka, {}],
     ['NATS', nats, { plain: ['INFO {"version":"2.10.0","proto":1,"tls_required":true}'] }],
   ])('%s', (_, connect, greeting) => {
-    if (connect !== http && connect !== stream)
-      it.each(['127.1', '127.000.000.001'])('%s, as 0.3.0 accepted it', async (host) => {
-        const { seen, address, tls } = await serveRow(directory, { what: host, host }, greeting)
-        const message = String(await connect(address, { ...defaultTlsOptions, ...tls }).catch(messageOf))
-        expect(seen.isAccepted, message).toBe(true)
-      })
-
     // NATS has no setting for the server name
     it.each(rows.filter(({ serverName }) => connect !== nats || serverName === undefined))('$what', async (row) => {
       const { seen, address, tls } = await serveRow(directory, row, greeting)

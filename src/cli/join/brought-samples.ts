@@ -27,7 +27,7 @@ export function checkBroughtSamples({ flags, fetched }: Hive, { host, files }: N
   const metas = readableMetas(host.disk, files.locate(dataDirectoryOf(flags)))
   if (metas.length === 0) return { problem: null, warnings: [] }
 
-  const sentFiles = [...fetched.files, ...(fetched.outside?.files ?? [])]
+  const sentFiles = [...fetched.files, ...fetched.outside.files]
   // Reads a file as the new service will see it: the member's copy if there is one, or else this machine's
   const readFile = (path: string): Uint8Array => {
     const file = sentFiles.find((candidate) => resolve(serviceDirectory, candidate.path) === path)

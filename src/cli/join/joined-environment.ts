@@ -13,7 +13,6 @@ import type { NewFile } from '../init/new-files.ts'
 import { variablesFile } from '../init/setup.ts'
 import { contentOf, type MemberFiles } from './member-files.ts'
 import { serviceUnit, type NodeService } from './node-service.ts'
-import { olderMemberWarnings } from './older-member.ts'
 
 type Variable = readonly [name: string, value: string]
 
@@ -35,8 +34,6 @@ export async function joinedEnvironment(fetched: MemberFiles, service: NodeServi
   const localVariables = await readLocalVariables(service)
   const baseVariables = Object.fromEntries([...localVariables, ...copiedVariables(fetched)])
   const withoutProxyFile = { variables: baseVariables, files: [], unitSettings: [], notices: [] }
-  // A member before release 0.9 does not report its variables
-  if (fetched.variables === null) return { ...withoutProxyFile, warnings: olderMemberWarnings(fetched, baseVariables) }
 
   const isLacking = (name: string): boolean => !Object.hasOwn(baseVariables, name)
   const warnings = lackingWarnings(fetched.variables.otherNames.filter(isLacking))

@@ -13,7 +13,7 @@ import { PromhiveError } from '../../core/base/errors.ts'
 import type { ConfigFiles } from '../../config/config-files.ts'
 import { parseAccessConfig } from '../../config/access-config.ts'
 import { decodeText } from '../../core/base/text-file.ts'
-import { serviceDirectory, targetDirectories } from '../../config/init-layout.ts'
+import { serviceDirectory } from '../../config/init-layout.ts'
 import { namedPaths } from '../../config/node/named-paths.ts'
 import type { Address } from '../../core/model/net/address.ts'
 import type { MemberClient } from '../../../cluster/nats/managed/member-client.ts'
@@ -34,12 +34,11 @@ export type MemberFiles = Readonly<{
   skipped: readonly string[]
   /** All paths that the member's flags and configuration name. */
   named: NamedPaths
-  /** The files of `named` outside `serviceDirectory`. Null if the member runs 0.7, which does not send them. */
-  outside: ServiceFiles | null
+  /** The files of `named` outside `serviceDirectory`. */
+  outside: ServiceFiles
   /** Digests of the outside files with jobs, rules or routes, which must be equal on all nodes. */
   elsewhere: readonly FileElsewhere[]
-  /** Null if the member runs a release before 0.9, which does not send them. */
-  variables: ServiceVariables | null
+  variables: ServiceVariables
   /** The file with the member's flags. */
   flags: ServiceFile
   /** The command-line arguments in that file. */
@@ -53,32 +52,22 @@ export const isFlagsFile = ({ path }: ServiceFile): boolean => path === basename
 export function mayHaveSingleSignOn({ args, files, outside }: MemberFiles): boolean {
   const path = parseServiceFlags(args)['web.access.file']
   if (path === '') return false
-  const file = [...files, ...(outside?.files ?? [])].find((sent) => resolve(serviceDirectory, sent.path) === path)
+  const file = [...files, ...outside.files].find((sent) => resolve(serviceDirectory, sent.path) === path)
   return file === undefined || parseAccessConfig(decodeText(contentOf(file)), path).config?.oidc !== null
 }
 
 export async function fetchFiles(
   client: MemberClient,
   member: Address,
-  { io, service }: CommandDependencies,
+  { io }: CommandDependencies,
 ): Promise<MemberFiles> {
   const refusal = (why: string): Error => new PromhiveError('BAD_REQUEST', `cannot copy the configuration: ${why}`)
-  const {
-    files: sentFiles,
-    skipped,
-    elsewhere,
-    named,
-    outside = null,
-    variables = null,
-  } = await client.send(member, 'serviceFiles', null)
-
-  // Releases up to 0.10 send the checks that they have from a later one. Running nodes exchange these
-  const files = sentFiles.filter(({ path }) => !path.startsWith(`${targetDirectories.checks}/`))
+  const { files, skipped, elsewhere, named, outside, variables } = await client.send(member, 'serviceFiles', null)
 
   // A path must be one of those that are copied from the service's directory, or a normalized absolute one outside it
   const isValidOutsidePath = (path: string): boolean => path === resolve(path) && isOutside(path)
   const forbidden =
-    files.find(({ path }) => !isCopied(path)) ?? outside?.files.find(({ path }) => !isValidOutsidePath(path))
+    files.find(({ path }) => !isCopied(path)) ?? outside.files.find(({ path }) => !isValidOutsidePath(path))
   if (forbidden !== undefined) throw refusal(`the member has sent the forbidden path ${JSON.stringify(forbidden.path)}`)
 
   const flags = files.find(isFlagsFile)
@@ -89,21 +78,7 @@ export async function fetchFiles(
   for (const path of skipped)
     io.printError(`${join(serviceDirectory, path)} is not copied: the member cannot read it as a file.`)
 
-  // Reads the member's copy of a file if it has sent one, or else this machine's
-  const readFile = (path: string): Buffer => {
-    const sentFile = files.find((file) => join(serviceDirectory, file.path) === path)
-    return sentFile === undefined ? service.files.readFile(path) : contentOf(sentFile)
-  }
-  return {
-    files: files.filter((file) => file !== flags),
-    skipped,
-    named: named ?? namedByService(args, { readFile, glob: service.files.glob }),
-    outside,
-    elsewhere,
-    variables,
-    flags,
-    args,
-  }
+  return { files: files.filter((file) => file !== flags), skipped, named, outside, elsewhere, variables, flags, args }
 }
 
 /** The paths that a service with these command-line arguments names in its flags and configuration. */

@@ -38,9 +38,8 @@ export async function planOutside(
   options: OutsideOptions,
   deps: CommandDependencies,
 ): Promise<OutsidePlan> {
-  // `outside` has the member's files, and is null if its release does not send them. `named` has the paths that its
-  // configuration names. `elsewhere` lists the files with jobs, rules or routes, which must be equal on all nodes
-  if (outside === null) return { writes: [], removals: [], problems: [], warnings: [] }
+  // `outside` has the member's files, and `named` the paths that its configuration names. `elsewhere` lists the files
+  // with jobs, rules or routes, which must be equal on all nodes
   const { files } = deps.service
 
   const mayCreate = (path: string): boolean => files.entry(path) === null && !isWithin(path, temporaryDirectories)

@@ -5,7 +5,7 @@
 // in-sync replica, `settled` means that all replicas are in place, and `cutOff` that the responding node is
 // partitioned.
 import { Command } from 'commander'
-import { findNode, hasLeft } from '../../../protocols/http/node-states.ts'
+import { hasLeft } from '../../../protocols/http/node-states.ts'
 import {
   natsFullText,
   secretStepTexts,
@@ -196,9 +196,6 @@ export function clusterCommands(io: ToolIo, setExitCode: (code: number) => void)
   return onlyOnce(program, { repeatable: ['--copy-into'] })
 }
 
-/** The parameters that select targets. The job is sent twice: servers before release 0.5.0 know only `scrapePool`. */
-const targetParameters = (job: string, scrapeUrl: string) => ({ job, scrapePool: job, scrapeUrl })
-
 /** The subcommands that call the API. Each prints its result, and returns the exit code. */
 class Hive {
   readonly #client: ApiClient
@@ -256,13 +253,7 @@ class Hive {
     }
 
     const parameters = names.map((name): [string, string] => ['node', name])
-    let status = await this.#sendOrder('drain', parameters)
-
-    // Servers before release 0.7.0 read only the first name, so repeat the order for each node that is not draining
-    for (const name of names.slice(1)) {
-      const node = findNode(status.nodes, name)
-      if (node === undefined || node.state === 'member') status = await this.#sendOrder('drain', [['node', name]])
-    }
+    const status = await this.#sendOrder('drain', parameters)
     return this.#followDrain(status, names, wait)
   }
 
@@ -343,7 +334,7 @@ class Hive {
 
   /** Scrapes targets now. Fails if the scrape of a target fails. */
   async scrape(job: string, scrapeUrl: string): Promise<ExitCode> {
-    const { activeTargets } = await this.#post<TargetsData>('targets/scrape', targetParameters(job, scrapeUrl))
+    const { activeTargets } = await this.#post<TargetsData>('targets/scrape', { job, scrapeUrl })
     for (const { scrapeUrl: url, health, lastScrapeDuration, lastError } of activeTargets)
       this.#io.print(`${url}: ${health}, took ${lastScrapeDuration.toFixed(3)} s${errorSuffix(lastError)}`)
     return activeTargets.every(({ health }) => health === 'up') ? exitCodes.success : exitCodes.failure
@@ -360,7 +351,8 @@ class Hive {
 
   async pauseTargets(job: string, scrapeUrl: string, duration: string): Promise<ExitCode> {
     const { activeTargets } = await this.#post<TargetsData>('targets/pause', {
-      ...targetParameters(job, scrapeUrl),
+      job,
+      scrapeUrl,
       duration,
     })
     for (const { scrapeUrl: url, pausedUntil } of activeTargets) this.#io.print(`${url}: ${pauseText(pausedUntil)}`)

@@ -278,15 +278,6 @@ describe('join and the environment', { timeout }, () => {
     await second.join(first, { force: true })
     expect(second.read(proxyFile) !== null).toBe(port === 1)
   })
-
-  it('warns of the proxy that a member of release 0.8 does not tell', async () => {
-    const files = { '/etc/alertmanager/main.yml': 'global: { http_config: { proxy_from_environment: true } }' }
-    const { first, second } = await twoMachines({ files })
-    first.state.send = ({ variables: _, ...older }) => older
-    await second.join(first)
-
-    expect(second.state.output).toMatch(/Warning: .*proxy_from_environment.*service has no proxy/)
-  })
 })
 
 describe('join', { timeout }, () => {
@@ -402,18 +393,6 @@ describe('join', { timeout }, () => {
     first.write(rulesFile, 'typo: 1')
     await expect(second.join(first)).rejects.toThrow('a.rules:1')
     expect(second.snapshot()).toEqual({})
-  })
-
-  it('names the files to copy from a member of release 0.7', async () => {
-    const { first, second } = await twoMachines()
-    first.state.send = ({ files, skipped, elsewhere }) => ({ files, skipped, elsewhere })
-    await expect(second.join(first)).rejects.toThrow(`${rulesFile}, so copy that from a member`)
-
-    for (const [path, text] of Object.entries(configuration)) if (path !== tokenFile) second.write(path, text)
-    await expect(second.join(first)).rejects.toThrow(`needs ${tokenFile}`)
-    second.write(tokenFile, 'secret')
-    await second.join(first)
-    await expectToRunAfterReboot(second)
   })
 
   it('continues after it was killed at each step', async () => {

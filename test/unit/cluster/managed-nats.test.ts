@@ -7,6 +7,7 @@ import { localNetwork } from '../../../cluster/nats/managed/node-ports.ts'
 import { findNatsServer, natsVersion } from '../../../cluster/nats/managed/program.ts'
 import { readSecrets } from '../../../cluster/nats/managed/secret.ts'
 import { chooseServers, needsNewServers } from '../../../cluster/placement/plan-nats.ts'
+import { currentProtocol } from '../../../protocols/bus/protocol.ts'
 import { encodeTable, type ClusterNode } from '../../../protocols/bus/cluster-table.ts'
 import { relationOf, type Generation } from '../../../protocols/bus/nats-generation.ts'
 import { parseServiceFlags } from '../../../src/cli/join/service-flags.ts'
@@ -206,8 +207,14 @@ it.each([
   { name: 'the name of a member', own: { name: 'n1' }, refusal: 'drain --dead n1' },
   { name: 'the address of a member', own: { advertised: { host: 'n1', port: 7090 } }, refusal: 'n1 has the address' },
   { name: 'no quorum', hasQuorum: false, refusal: 'NATS does not work' },
-])('a new node with $name', ({ own, hasQuorum = true, refusal }) => {
-  const nodes = [nodeOf(1), { ...nodeOf(2), state: 'left' }]
+  { name: 'a member of the previous release', reads: currentProtocol - 1 },
+  { name: 'an older member that is down', reads: currentProtocol - 2, alive: [] },
+  { name: 'an older member that runs', reads: currentProtocol - 2, refusal: 'n1 runs a release before' },
+])('a new node with $name', ({ own, hasQuorum = true, reads = currentProtocol, alive = [1], refusal }) => {
+  const nodes = [
+    { ...nodeOf(1), reads },
+    { ...nodeOf(2), state: 'left' },
+  ]
   const table = String(
     Buffer.from(encodeTable({ format: 1, revision: 1, hive: '', secret: '', copies: 3, nodes, rows: [], work: [] })),
   )
@@ -222,7 +229,7 @@ it.each([
     ...own,
   }
   const check = () =>
-    checkApplicant(applicant, { table, hasQuorum, release: '0.10.1', nowMs: 0, usedBytes: 100e6, seenAs: 'new' })
+    checkApplicant(applicant, { table, hasQuorum, alive, release: '0.10.1', nowMs: 0, usedBytes: 100e6, seenAs: 'new' })
 
   if (refusal === undefined) expect(check).not.toThrow()
   else expect(check).toThrow(refusal)

@@ -12,13 +12,10 @@ export function assignmentReport(
   nameOrNumber: string,
   instances: readonly string[],
 ): string[] {
-  const { name, localTargets = [] } = findNode(status.nodes, nameOrNumber)!
-  // Release 0.9 does not report `assigned`. It assigns all targets with these instances
-  const assignedTargets =
-    status.assigned ?? localTargets.map((target) => ({ ...target, outcome: 'assigned', node: name }) as const)
+  const { name } = findNode(status.nodes, nameOrNumber)!
 
   return instances.flatMap((instance) => {
-    const targets = assignedTargets.filter((target) => target.instance === instance)
+    const targets = status.assigned.filter((target) => target.instance === instance)
     if (targets.length === 0)
       return `${status.node} knows no target on loopback with the instance ${instance}. If one is added, it means the machine of ${name}`
 

@@ -6,7 +6,6 @@ import type { Clock } from '../../../core/ports/clock.ts'
 import type { ApiClient } from '../api-client.ts'
 import { exitCodes, type ExitCode } from '../check/io.ts'
 import { readClusterStatus } from './cluster-status.ts'
-import { olderStopCheck } from './older-stop-check.ts'
 import type { ToolIo } from '../tool-io.ts'
 
 export type OkToStopDependencies = Readonly<{ client: ApiClient; io: ToolIo; clock: Clock }>
@@ -57,10 +56,9 @@ async function requestCheck(client: ApiClient, node: string): Promise<StopCheck>
     const response = await client.request('GET', '/api/v1/cluster/ok-to-stop', [['node', node]], requestTimeoutMs)
     return response.data as StopCheck
   } catch (thrown) {
-    if (!(thrown instanceof PromhiveError) || thrown.detail['httpStatus'] !== 404) throw thrown
-    // A node before release 0.8 lacks the endpoint. A single server and an unknown node give 404 too, and for these,
-    // `readClusterStatus` and `olderStopCheck` throw an error that names the cause
-    return olderStopCheck(client, await readClusterStatus(client), node)
+    // A single server lacks the endpoint, and `readClusterStatus` then throws an error that names this cause
+    if (thrown instanceof PromhiveError && thrown.detail['httpStatus'] === 404) await readClusterStatus(client)
+    throw thrown
   }
 }
 

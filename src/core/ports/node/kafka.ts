@@ -5,7 +5,6 @@ import type { TLSSocket } from 'node:tls'
 import type { Broker, Producer } from '@platformatic/kafka'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { parseAddress } from '../../model/net/address.ts'
-import { fromLegacyIpv4 } from '../../model/net/legacy-ipv4.ts'
 import { nameToResolve } from '../http-url.ts'
 import type { KafkaFailure, KafkaProducer, KafkaProducerOptions, KafkaRecord } from '../kafka.ts'
 import { certificateRemedy } from './net/errors.ts'
@@ -131,7 +130,7 @@ const bufferOf = (bytes: Uint8Array): Buffer => Buffer.from(bytes.buffer, bytes.
 function addressesOf(brokers: readonly string[]): Broker[] {
   const valid = brokers.flatMap((broker) => parseAddress(broker, defaultPort) ?? []).filter(({ port }) => port > 0)
   if (valid.length === 0) throw new PromhiveError('CONFIG_INVALID', `no broker has a valid port: ${brokers.join(', ')}`)
-  return valid.map(({ host, port }) => ({ host: nameToResolve(fromLegacyIpv4(host)), port }))
+  return valid.map(({ host, port }) => ({ host: nameToResolve(host), port }))
 }
 
 /** @param isProducing false for errors before the batch was sent, which are never the batch's fault */

@@ -7,7 +7,6 @@ import { onFirstUse } from '../../base/first-use.ts'
 import type { Cancellation } from '../../base/cancel.ts'
 import type { TlsOptions } from '../../model/http-options.ts'
 import { printAddress } from '../../model/net/address.ts'
-import { fromLegacyIpv4 } from '../../model/net/legacy-ipv4.ts'
 import type { Mail, MailFailure, MailServer, OutgoingMail, UnreachedRecipients } from '../mail.ts'
 import { openSocket } from './net/dial.ts'
 import { canceledError, failureReason } from './net/errors.ts'
@@ -56,7 +55,7 @@ export function nodeMail({ connectMs, greetingMs, replyMs } = smtpTimeouts): Mai
 
       // Reads certificate files and reports their errors before connecting
       const { options: tls } = tlsSourceOf(server.tls).current()
-      const address = { host: fromLegacyIpv4(server.host || 'localhost'), port: server.port }
+      const address = { host: server.host || 'localhost', port: server.port }
       // The socket is opened here, because the library would ask DNS before /etc/hosts, and cache the address
       const socket = await openSocket(address, connectMs, signal).catch((thrown: unknown) =>
         Promise.reject(toMailError(thrown, server, signal)),
