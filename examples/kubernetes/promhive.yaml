@@ -3336,25 +3336,6 @@ data:
         expr: increase(promhive_actor_restarts_total{job="promhive"}[15m]) > 0
         labels:
           severity: warning
-      - alert: PromhiveRuleMetricVanished
-        annotations:
-          description: '{{ $labels.rule }} needs {{ $labels.metric }}. /rules says when
-            it ended, and suggests similar names.'
-          summary: A rule has no result, because its metric has vanished while the targets
-            are up.
-        expr: |
-          max by (rule, metric) (promhive_rule_metric_vanished{
-            job="promhive",
-            metric!~"kube_(job|cronjob|daemonset|statefulset|replicationcontroller|horizontalpodautoscaler|poddisruptionbudget).*",
-            metric!~"kube_(persistentvolume|volumeattachment|resourcequota|limitrange|ingress|networkpolicy|certificatesigningrequest).*",
-            metric!~"kube_(node_spec_taint|pod_status_reason|pod_status_unschedulable|pod_deletion_timestamp|pod_completion_time)",
-            metric!~"kube_pod_(init_container_|container_status_(waiting_reason|terminated_reason|last_terminated_)).*",
-            metric!~"(kubelet_volume_stats|prometheus_remote_storage|prometheus_sd|promhive_history|promhive_kubernetes)_.+"
-          })
-        for: 10m
-        keep_firing_for: 5m
-        labels:
-          severity: warning
       - alert: PromhiveResourceRejected
         annotations:
           description: '{{ $value }} of kind {{ $labels.kind }}: /monitors and the events

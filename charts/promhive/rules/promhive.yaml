@@ -38,23 +38,6 @@ groups:
         annotations:
           summary: A part of Promhive has failed and started again.
           description: 'The log of {{ $labels.namespace }}/{{ $labels.pod }} says what has happened. Please report it as a bug.'
-      - alert: PromhiveRuleMetricVanished
-        # The excluded metrics end with the last object of their kind, or with a section of the configuration
-        expr: |
-          max by (rule, metric) (promhive_rule_metric_vanished{
-            job="promhive",
-            metric!~"kube_(job|cronjob|daemonset|statefulset|replicationcontroller|horizontalpodautoscaler|poddisruptionbudget).*",
-            metric!~"kube_(persistentvolume|volumeattachment|resourcequota|limitrange|ingress|networkpolicy|certificatesigningrequest).*",
-            metric!~"kube_(node_spec_taint|pod_status_reason|pod_status_unschedulable|pod_deletion_timestamp|pod_completion_time)",
-            metric!~"kube_pod_(init_container_|container_status_(waiting_reason|terminated_reason|last_terminated_)).*",
-            metric!~"(kubelet_volume_stats|prometheus_remote_storage|prometheus_sd|promhive_history|promhive_kubernetes)_.+"
-          })
-        for: 10m
-        keep_firing_for: 5m
-        labels: { severity: warning }
-        annotations:
-          summary: A rule has no result, because its metric has vanished while the targets are up.
-          description: '{{ $labels.rule }} needs {{ $labels.metric }}. /rules says when it ended, and suggests similar names.'
       - alert: PromhiveResourceRejected
         expr: max by (kind) (promhive_kubernetes_monitors{job="promhive",state="rejected"}) > 0
         for: 10m

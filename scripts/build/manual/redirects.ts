@@ -7,5 +7,6 @@
 export const redirects: Readonly<Record<string, string>> = {
   'reference/alerts#blindspot-1': 'reference/alerts#blindspot',
   'reference/alerts#hivetargetslost': 'runbook#targets-are-lost',
+  'reference/alerts#promhiverulemetricvanished': 'runbook-server#a-metric-has-vanished',
   'reference/alerts#promhivetargetslost': 'runbook#targets-are-lost',
 }
