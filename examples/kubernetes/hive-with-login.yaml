@@ -4546,7 +4546,7 @@ spec:
             - --cluster.hive=promhive
             - --cluster.name=$(POD_NAME)
             - --cluster.address=http://$(POD_NAME).promhive-nodes:9090
-            - --cluster.copies=2
+            - --cluster.replicas=2
             - --cluster.stateful-set=promhive
             - --cluster.nats-log-size=268435456B
             - --cluster.nats-password-file=/etc/nats-login/password

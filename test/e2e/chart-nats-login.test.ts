@@ -56,7 +56,6 @@ describe.skipIf(helmMissing)('without a cluster', () => {
     ['set hive.nats.login.existingSecret', hive({ mode: 'required' })],
     ['set hive.nats.login.existingSecret', hive()],
     ['needs another user', hive({ ...locked, second: { ...second, user: 'promhive' } })],
-    ['needs an image', hive(locked, { image: { tag: '0.10.0' } })],
     ['cannot be combined', hive(locked, { hive: { nats: { credentialsSecret: 'seed' } } })],
     ["the chart's own NATS", hive(locked, external('nats://ann@127.0.0.1'))],
     ["the chart's own NATS", hive({ second }, external('nats://ann@127.0.0.1'))],

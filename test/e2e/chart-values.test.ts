@@ -253,17 +253,16 @@ describe.skipIf(helmMissing)('zones', { timeout: 120_000 }, () => {
 describe.skipIf(helmMissing)('upgrades', () => {
   it.each([
     [{}, true],
-    [{ tag: '0.10.1' }, true],
     [{ tag: '3f2a9c1' }, true],
-    [{ tag: 'v0.7.0-patched' }, false],
-    [{ tag: '3f2a9c1', version: '0.7.0' }, false],
+    [{ tag: 'v0.11.0-patched' }, false],
+    [{ tag: '3f2a9c1', version: '0.11.0' }, false],
   ])('give the image %j only what it knows', (image, isCurrent) => {
-    const objects = renderSmall({ image })
-    const { metadata, spec } = named(objects, 'StatefulSet', 'promhive-alertmanager').spec.template
-    expect(spec.containers[0].args.includes('--config.auto-reload')).toBe(isCurrent)
-    expect(metadata.annotations?.['checksum/config'] === undefined).toBe(isCurrent)
-    const { readinessProbe } = podOf(objects, 'promhive').containers[0]
-    expect(readinessProbe.httpGet.path).toBe(isCurrent ? '/-/available' : '/-/ready')
+    const { args } = podOf(renderSmall({ image }), 'promhive-alertmanager').containers[0]
+    expect(args.includes('--silences.send-resolved')).toBe(isCurrent)
+  })
+
+  it.each([{ tag: '0.10.1' }, { tag: '3f2a9c1', version: '0.7.0' }])('refuse the image %j', (image) => {
+    expect(() => renderSmall({ image })).toThrow('needs an image of Promhive 0.11 or later')
   })
 
   const single = { args: ['serve'] }

@@ -169,7 +169,6 @@ describe.skipIf(missingPrograms(helm))('the Helm chart', () => {
       ['server.retention=1y52w', 'set server.retention=2y'],
       ['server.retention=2y,extraConfig.storage.tsdb.retention.time=90d', 'only shorten the retention of 90d'],
       ['server.retention=2y,server.extraArgs.objstore\\.config-file=/bucket.yml', 'cannot be used with a bucket'],
-      ['server.retention=2y,image.tag=0.8.0', 'needs an image'],
     ])('are refused if a pod would not start: %s', (values, message) => {
       expect(() => template(...withRules, '--set', values)).toThrow(message)
     })

@@ -45,9 +45,6 @@ receivers but keeps its route. The Alertmanager reports all other mistakes.
 {{/* Finds the retention rules with which a pod would not start. */}}
 {{- define "promhive.checkRetentionRules" -}}
 {{- $flags := fromJson (include "promhive.userFlags" .Values.server) -}}
-{{- if not (include "promhive.imageIsAtLeast" (list . "0.9")) -}}
-{{- fail "server.retentionRules needs an image of Promhive 0.9 or later" -}}
-{{- end -}}
 {{- if or (get $flags "objstore.config-file") (get $flags "objstore.config") -}}
 {{- fail "server.retentionRules cannot be used with a bucket, which keeps all series for its own retention" -}}
 {{- end -}}

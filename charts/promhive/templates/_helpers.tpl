@@ -34,7 +34,7 @@ helm.sh/chart: {{ printf "%s-%s" .root.Chart.Name .root.Chart.Version | replace 
 {{- end -}}
 
 {{/*
-Not empty if the image has the flags and routes of a release: (list $ "0.8"). An image whose version is unknown counts as that of the chart.
+Not empty if the image has the flags and routes of a release: (list $ "0.12"). An image whose version is unknown counts as that of the chart.
 */}}
 {{- define "promhive.imageIsAtLeast" -}}
 {{- $image := (first .).Values.image -}}

@@ -95,9 +95,7 @@ exec nats-server "$@"
 {{- end -}}
 {{- if $logins -}}
 {{- $without := ternary "remove hive.nats.login.existingSecret" "set hive.nats.login.mode=disabled, which leaves NATS open" (empty $mode) -}}
-{{- if not (include "promhive.imageIsAtLeast" (list . "0.11")) -}}
-{{- fail (print "the login of NATS needs an image of Promhive 0.11 or later: change that, or " $without) -}}
-{{- else if or .Values.hive.nats.credentialsSecret (hasKey $flags "cluster.nats-credentials") (hasKey $flags "cluster.nats") -}}
+{{- if or .Values.hive.nats.credentialsSecret (hasKey $flags "cluster.nats-credentials") (hasKey $flags "cluster.nats") -}}
 {{- fail (print "the login of NATS cannot be combined with hive.nats.credentialsSecret, --cluster.nats-credentials or --cluster.nats: change that, or " $without) -}}
 {{- else if eq $values.user (toString ($values.second).user) -}}
 {{- fail "hive.nats.login.second needs another user than hive.nats.login.user, because NATS has one password for each" -}}

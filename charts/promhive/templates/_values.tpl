@@ -6,6 +6,9 @@ these. They are recognized by the absence of the newest value.
 {{- if not (((.Values.hive).nats).login).user -}}
 {{- fail "hive.nats.login.user is missing, so these are the defaults of an older chart: upgrade with --reset-then-reuse-values or your values file, instead of --reuse-values" -}}
 {{- end -}}
+{{- if not (include "promhive.imageIsAtLeast" (list . "0.11")) -}}
+{{- fail "this chart needs an image of Promhive 0.11 or later: raise image.tag and image.version, or remove them" -}}
+{{- end -}}
 {{- if and (gt (int .Values.server.replicaCount) 1) (not .Values.hive.enabled) -}}
 {{- fail "server.replicaCount is more than 1: several nodes need hive.enabled" -}}
 {{- end -}}

@@ -19,14 +19,8 @@
 {{- end }}
 {{- $prefix := include "promhive.routePrefix" . }}
 {{- $flags := list "config.file=/etc/alertmanager/config/alertmanager.yml" "storage.path=/data" }}
-{{- $annotations := deepCopy (default dict .podAnnotations) }}
-{{- if include "promhive.imageIsAtLeast" (list $ "0.8") }}
 {{- $flags = concat $flags (list "config.auto-reload" "config.auto-reload-interval=10s" "config.fallback-path=/data/last-valid-config") }}
-{{- else }}
-{{- /* older releases do not notice a change of the configuration, so it must restart them */}}
-{{- $_ := set $annotations "checksum/config" (toJson (list .config .templates) | sha256sum) }}
-{{- end }}
-{{- /* older releases would let a request that hangs last that long */}}
+{{- /* release 0.11 would let a request that hangs last that long */}}
 {{- if include "promhive.imageIsAtLeast" (list $ "0.12") }}
 {{- $flags = concat $flags (list "notify.retry-for=72h" "silences.send-resolved") }}
 {{- end }}
@@ -126,7 +120,7 @@ spec:
         {{- with .podLabels }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
-      {{- with $annotations }}
+      {{- with .podAnnotations }}
       annotations: {{ toYaml . | nindent 8 }}
       {{- end }}
     spec:

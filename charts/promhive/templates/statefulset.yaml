@@ -7,9 +7,7 @@
 {{- with .Values.server }}
 {{- $prefix := include "promhive.routePrefix" . }}
 {{- $flags := list "config.file=/etc/promhive/prometheus.yml" "config.auto-reload" "storage.tsdb.path=/data" (print "storage.tsdb.retention.time=" .retention) }}
-{{- if include "promhive.imageIsAtLeast" (list $ "0.4") }}
 {{- $flags = append $flags "config.fallback-path=/data/last-valid-config" }}
-{{- end }}
 {{- with .retentionSize }}
 {{- $flags = append $flags (print "storage.tsdb.retention.size=" .) }}
 {{- end }}
@@ -51,7 +49,7 @@
   (print "cluster.hive=" $.Values.hive.name)
   "cluster.name=$(POD_NAME)"
   (printf "cluster.address=%s://$(POD_NAME).%s-nodes:9090%s" (lower .probeScheme) $name $prefix)
-  (print "cluster.copies=" $.Values.hive.copies)
+  (print "cluster.replicas=" $.Values.hive.copies)
   (print "cluster.stateful-set=" $name)) }}
 {{- with include "promhive.natsLogSize" $ }}
 {{- $flags = append $flags (printf "cluster.nats-log-size=%sB" .) }}
@@ -131,7 +129,7 @@ spec:
             {{- include "promhive.livenessTimes" . | nindent 12 }}
           # rollouts and the disruption budget stop the next pod when this one is ready, so it must have its replicas by then
           readinessProbe:
-            httpGet: { path: {{ $prefix }}/-/{{ if include "promhive.imageIsAtLeast" (list $ "0.8") }}available{{ else }}ready{{ end }}, port: http, scheme: {{ .probeScheme }} }
+            httpGet: { path: {{ $prefix }}/-/available, port: http, scheme: {{ .probeScheme }} }
             {{- include "promhive.readinessTimes" . | nindent 12 }}
           resources: {{ toYaml .resources | nindent 12 }}
           volumeMounts:
