@@ -22,12 +22,12 @@ export type DiskReport = Readonly<{
   freeBytes: number
   /** The file system reports no sizes. `freeBytes` is then huge. */
   isSizeUnknown?: true
-  /** The free space that new replicas must leave for new samples. Releases up to 0.7 do not send it. */
+  /** The free space that new replicas must leave for new samples. */
   reservedBytes?: number
   replicas: readonly ReplicaSize[]
   /** The number of shards in the hive when the replicas were measured. */
   shards: number
-  /** What the replicas have yet to import from blocks that are not divided by shard. Release 0.4 does not send it. */
+  /** What the replicas have yet to import from blocks that are not divided by shard. */
   pending?: readonly PendingSize[]
 }>
 
@@ -101,17 +101,16 @@ export type Heartbeat = ClockReading &
      * they get no report (append-report.ts) from the sender.
      */
     unapplied?: readonly SpooledId[]
-    /** Releases up to 0.5 omit it. */
     latency?: LatencyReport
-    /** The sender's --cluster.replace-after. Releases up to 0.10 omit it. */
+    /** The sender's --cluster.replace-after. */
     replaceAfterMs?: number
     /** The sender has --cluster.minority=wait. */
     waitsInMinority?: true
     /**
      * The sender's Alertmanager may begin a request, or has not shared the result of one yet
-     * (actors/membership/leaving-nodes.ts). Releases up to 0.10 omit it.
+     * (actors/membership/leaving-nodes.ts).
      */
     mayNotify?: true
-    /** The members that are down, and for how long (cluster/placement/absences.ts). Releases up to 0.10 omit it. */
+    /** The members that are down, and for how long (cluster/placement/absences.ts). */
     absences?: readonly (readonly [node: NodeId, absentMs: number])[]
   }>

@@ -120,10 +120,6 @@ export class ReplicaRepair {
     return this.#progress[shard]
   }
 
-  /**
-   * The losses to repair. While imports are off, because a member runs an older release, a loss needs no repair if it
-   * is covered: queries read its samples from a local foreign block.
-   */
   #lossesOf(shard: ShardId): Loss[] {
     return this.#deps.workers.losses.all.filter((loss) => loss.shard === shard)
   }
