@@ -1,6 +1,6 @@
-// Nodes of different releases must understand each other. released-messages.txt lists the subjects and fields of all
-// releases since 0.4.0 together, in the form that test/support/messages/message-fields.ts describes.
-// `npm run release:record` adds those of this checkout.
+// Nodes of neighbouring releases must understand each other. released-messages.txt lists the subjects and fields of the
+// previous release, in the form that test/support/messages/message-fields.ts describes. `npm run release:record`
+// replaces them by those of this checkout.
 import { readFileSync, writeFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
 import { compareText } from '../../src/core/model/labels.ts'
@@ -9,17 +9,11 @@ import { messageFields } from '../support/messages/message-fields.ts'
 const file = new URL('released-messages.txt', import.meta.url)
 const read = () => readFileSync(file, 'utf8').split('\n').slice(0, -1)
 const present = messageFields()
-if (process.env['RECORD'] === 'checkout')
-  writeFileSync(file, [...new Set([...read(), ...present])].sort(compareText).join('\n') + '\n')
+if (process.env['RECORD'] === 'checkout') writeFileSync(file, [...new Set(present)].sort(compareText).join('\n') + '\n')
 
-/**
- * Release 0.4 publishes its firing alerts and expects no response. The records of rules replace these
- * (mixed-rules.test.ts).
- */
-const isRetired = (line) => line.startsWith('nats hive.alerts ')
-/** Only a trial sets this field, for its own workers. It is never a node of a hive. */
-const isLocal = (line) => line.startsWith('operation runLeaves request.flat?')
-const released = read().filter((line) => !isRetired(line) && !isLocal(line))
+/** Release 0.11 needs these only beside releases before 0.3. */
+const isRetired = (line) => line.startsWith('http bring ') || line.startsWith('nats hive.beat message.configuration ')
+const released = read().filter((line) => !isRetired(line))
 
 const withoutMarks = (text) => text.replaceAll('?', '')
 const pathOf = (line) => line.split(' ', 3).join(' ')
@@ -29,7 +23,7 @@ function removed(before, now) {
   return before.filter((line) => !kept.has(withoutMarks(line)))
 }
 
-/** The required fields that an earlier release omits from an object that it sends. */
+/** The required fields that the previous release omits from an object that it sends. */
 function wronglyRequired(before, now) {
   const paths = before.map(pathOf)
   const sent = new Set(paths.map(withoutMarks))
@@ -40,12 +34,12 @@ function wronglyRequired(before, now) {
     .filter((path) => sent.has(path.replace(/\.\w+$/, '')) && (!sent.has(path) || optional.has(path)))
 }
 
-it('every subject and field of earlier releases still exists, with its type', () => {
+it('every subject and field of the previous release still exists, with its type', () => {
   expect(released.length).toBeGreaterThan(2000)
   expect(removed(released, present)).toEqual([])
 })
 
-it('a field that an earlier release omits is optional', () => {
+it('a field that the previous release omits is optional', () => {
   expect(wronglyRequired(released, present)).toEqual([])
 })
 

@@ -2,11 +2,9 @@
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { bearer, startGuarded, tokenLine } from '../support/access/guarded.ts'
 import { boxInView, eventually, expectAccessible, screenshot, startBrowser } from '../support/browser.ts'
-import { realHive, write } from '../support/hive/real-hive.ts'
-import { isLong } from '../support/long-tests.ts'
+import { write } from '../support/hive/real-hive.ts'
 import { natsMissing } from '../support/nats/server.ts'
-import { missingPrograms, Process, temporaryDirectory, until } from '../support/processes.ts'
-import { launcherOf } from '../support/releases.ts'
+import { missingPrograms, Process, until } from '../support/processes.ts'
 import { compressed, encodeV1 } from '../support/remote-write.ts'
 import { node, program, ServerHome } from '../support/server.ts'
 
@@ -90,21 +88,6 @@ describe.skipIf(natsMissing)(`a hive ${natsMissing}`, { timeout: 240_000 }, () =
       .poll(async () => (await ask({ partial_response: 'true' })).warnings?.join(), { timeout: 120_000 })
       .toMatch(/partial response/)
     expect((await ask()).error).toContain('partial_response=true')
-  })
-
-  it.skipIf(!isLong)('reads the shards of release 0.8.0', async ({ skip }) => {
-    const directory = temporaryDirectory()
-    onTestFinished(() => directory.remove())
-    const launcher = launcherOf('b63434a0', directory.path)
-    if (launcher === '') skip()
-
-    const hive = await realHive(['--cluster.shards=4', '--cluster.replicas=1'])
-    await hive.start('a', { launcher })
-    const current = await hive.start('b')
-    await until('both nodes are members', async () => (await hive.status()).nodes.length === 2)
-    await hive.settled()
-    expect(await write(current, seriesOf())).toBe(204)
-    expect(rowsOf(await changes(current.url))).toEqual(expected)
   })
 })
 

@@ -97,7 +97,7 @@ describe.skipIf(missing)(`foreign blocks ${missing}`, { timeout: 2 * waitMs }, (
     expect(await countWithWarnings(hive.servers.a)).toEqual([samples, []])
   })
 
-  it('of release 0.2.0 are divided after an upgrade node by node, under writes', async ({ skip }) => {
+  it('of release 0.2.0 are divided after an upgrade of all nodes, under writes', async ({ skip }) => {
     const hive = await realHive(['--cluster.shards=4'])
     const first = await hive.prepare('a')
     const released = (first.launcher = launcherOf('ea783b1', first.path))
@@ -107,9 +107,14 @@ describe.skipIf(missing)(`foreign blocks ${missing}`, { timeout: 2 * waitMs }, (
     await hive.settled()
     const remove = (i) =>
       fetch(`${hive.servers.a.url}/api/v1/admin/tsdb/delete_series?match[]=old{i="${i}"}`, { method: 'POST' })
+    expect((await remove(0)).status).toBe(204)
+    await Promise.all(Object.values(hive.servers).map((server) => server.stop()))
+    for (const home of Object.values(hive.homes)) home.launcher = launcher
+    await Promise.all(Object.keys(hive.homes).map((name) => hive.start(name)))
+
     let isOver = false
     let acked = 0
-    let wanted = 2_000
+    const wanted = 1_900
     const writing = (async () => {
       for (let turn = 0, timeMs = Date.now(); !isOver; turn++) {
         const series = Array.from({ length: 16 }, (_, i) => ({
@@ -122,15 +127,9 @@ describe.skipIf(missing)(`foreign blocks ${missing}`, { timeout: 2 * waitMs }, (
       }
     })()
     try {
-      for (const [i, name] of ['b', 'a', 'c'].entries()) {
-        expect((await remove(i)).status).toBe(204)
-        wanted -= 50
-        await hive.servers[name].stop()
-        hive.homes[name].launcher = launcher
-        await hive.start(name)
-        await hive.settled()
-        for (const server of Object.values(hive.servers)) expect(await countWithWarnings(server)).toEqual([wanted, []])
-      }
+      await hive.settled()
+      expect((await remove(1)).status).toBe(204)
+      for (const server of Object.values(hive.servers)) expect(await countWithWarnings(server)).toEqual([wanted, []])
       await expect.poll(() => foreignBlocks(hive), polling).toBe(0)
     } finally {
       isOver = true

@@ -6,7 +6,6 @@ import { hourMs, launcher, realHive, waitMs } from '../support/hive/real-hive.ts
 import { isLong } from '../support/long-tests.ts'
 import { natsMissing } from '../support/nats/server.ts'
 import { freePort, missingPrograms, Process, temporaryDirectory, until } from '../support/processes.ts'
-import { launcherOf } from '../support/releases.ts'
 import { ServerHome } from '../support/server.ts'
 
 const options = { timeout: 300_000 }
@@ -194,41 +193,3 @@ it.skipIf(natsMissing !== '')('the log and the status warn of loopback targets a
   await until('both are logged', () => /WARN.*OTLP deltas[^]*WARN.*loopback address/.test(server.log), 60_000)
   expect((await hive.tool('status')).log).toMatch(/OTLP deltas.*\n.*loopback address.* job "own"/)
 })
-
-it.skipIf(!isLong || natsMissing !== '')(
-  'an upgrade from release 0.3.0 merges the groups, and can be undone',
-  options,
-  async (context) => {
-    const directory = temporaryDirectory()
-    onTestFinished(directory.remove)
-    const released = launcherOf('69c792d5', directory.path)
-    if (released === '') context.skip()
-    const { hive, addressOf, ready, start, push, expectOn } = await gateways()
-    const upgrade = async (name, signal) => {
-      await hive.servers[name].stop(signal, 60_000)
-      hive.homes[name].launcher = launcher
-      await start(name)
-    }
-    for (const name of 'ab') {
-      await start(name, { launcher: released })
-      await push(name, 'PUT', name, 'y 1\n')
-      await push(name, 'PUT', 'deleted', 'y 1\n')
-    }
-    await upgrade('a', 'SIGTERM')
-    await push('a', 'DELETE', 'deleted')
-    await push('a', 'PUT', 'backup', 'x 1\n')
-    await push('b', 'PUT', 'backup', 'x 2\n')
-    await upgrade('b', 'SIGKILL')
-    await expectOn('ab', ['x@backup 2', 'y@a 1', 'y@b 1'])
-
-    await hive.servers.b.stop('SIGKILL')
-    const flags = [
-      `--web.listen-address=${await addressOf('old')}`,
-      `--persistence.file=${hive.homes.b.dataDirectory}/pushgateway/metrics`,
-    ]
-    const old = new Process(process.execPath, [released, 'pushgateway', ...flags])
-    onTestFinished(async () => void (await old.stop('SIGKILL')))
-    await ready('old')
-    await expectOn(['a', 'old'], ['x@backup 2', 'y@a 1', 'y@b 1'])
-  },
-)

@@ -6,7 +6,7 @@ import { compareText } from '../../src/core/model/labels.ts'
 import { Exporter } from '../support/exporter.ts'
 import { natsMissing, startNats } from '../support/nats/server.ts'
 import { freePort, temporaryDirectory, until } from '../support/processes.ts'
-import { launcherOf } from '../support/releases.ts'
+import { launcherOf, releases } from '../support/releases.ts'
 import { program, ServerHome } from '../support/server.ts'
 
 /** LAUNCHER=… tests another checkout. */
@@ -117,9 +117,7 @@ async function rollOut(launchers, order) {
       expect(count, `targets: ${after.targets}`).toBeLessThanOrEqual(Math.max(...before.targets) + 2)
     expect(after.targets.reduce((sum, count) => sum + count)).toBe(targets)
     expect(after.groups.flat().sort(compareText)).toEqual(groups)
-    // A node of release 0.1 scrapes a job that only it has in part, depending on the targets' hashes (docs/upgrades.md)
-    const isOnlyOlder = n === order[0] && launchers[n] !== own
-    expect(isOnlyOlder ? [0, 1] : [1]).toContain((await shares('added')).targets.reduce((sum, count) => sum + count))
+    expect((await shares('added')).targets.reduce((sum, count) => sum + count)).toBe(1)
   }
   const recorded = await nodes[0].samples(`version[${Date.now() - startMs + 5_000}ms]`)
   const changes = recorded.map(({ values }) =>
@@ -128,9 +126,7 @@ async function rollOut(launchers, order) {
       .filter((value, i, all) => value !== all[i - 1])
       .join(),
   )
-  // A node of the last release that reloads first evaluates all groups for some seconds, whatever the others do
-  const isOlderFirst = launchers[order[0]] !== own
-  for (const one of changes) expect(isOlderFirst ? ['1,2', '1,2,1,2'] : ['1,2']).toContain(one)
+  for (const one of changes) expect(one).toBe('1,2')
   const gaps = recorded.flatMap(({ metric, values }) =>
     values.flatMap(([timeMs], i) =>
       i > 0 && timeMs - values[i - 1][0] > 1_000 ? [`${metric.g} before ${timeMs - startMs}`] : [],
@@ -155,7 +151,7 @@ it.skipIf(natsMissing).for([
   async ([, order], { skip }) => {
     const { path, remove } = temporaryDirectory()
     onTestFinished(remove)
-    const released = launcherOf('80019cb', path)
+    const released = launcherOf(releases.at(-1), path)
     skip(released === '', 'this checkout does not have the release')
     expect((await rollOut([released, own, own], order)).sort(compareText)).toEqual(firedAndResolved)
   },

@@ -1,10 +1,12 @@
 // A hive of a released version becomes one of this version, node by node, while clients write, hosts are scraped and a
 // pager is called. Nodes take their data directories along, and both versions work together meanwhile. The checkout
 // must have the release's commit. The scenario bounds the gaps in scrapes and evaluations, so it needs a machine that
-// runs nothing else.
-import { afterAll, expect, it } from 'vitest'
+// runs nothing else. A hive that is more than one release behind is upgraded with all nodes stopped.
+import { setTimeout as sleep } from 'node:timers/promises'
+import { afterAll, expect, it, onTestFinished } from 'vitest'
 import { ownLauncher } from '../../src/simulation/chaos/installation.ts'
 import { runScenario } from '../../src/simulation/chaos/scenario.ts'
+import { launcher as current, realHive } from '../support/hive/real-hive.ts'
 import { natsMissing } from '../support/nats/server.ts'
 import { temporaryDirectory } from '../support/processes.ts'
 import { launcherOf, releases } from '../support/releases.ts'
@@ -36,4 +38,56 @@ it.skipIf(launcher === '')('a hive is upgraded from the last release', { timeout
   console.log(figures)
   expect(broken).toEqual([])
   expect(figures?.acknowledged).toBeGreaterThan(1_000)
+})
+
+const advice = 'runs a release before 0.11. Upgrade it to 0.11 first, or stop all nodes and upgrade them together'
+const targetCount = 12
+
+/** A hive of the release before the last, with some hours of samples. */
+async function olderHive() {
+  const older = launcherOf(releases.at(-2), path)
+  const config =
+    'global: { scrape_interval: 2s }\nscrape_configs: [{ job_name: j, static_configs: [{ targets: TARGETS }] }]'
+  // Nothing listens there, which still gives each target its `up`
+  const targets = Array.from({ length: targetCount }, (_, i) => `127.0.0.1:${i + 1}`)
+  const hive = await realHive(['--cluster.shards=2'], { config: config.replace('TARGETS', JSON.stringify(targets)) })
+  for (const name of 'ab') await hive.start(name, { launcher: older })
+  await hive.settled()
+  return { hive, older, samples: await hive.writeHistory(3, 20, 10) }
+}
+
+it.skipIf(launcher === '')('a node does not start beside one that is too old', { timeout: 600_000 }, async () => {
+  const { hive, older, samples } = await olderHive()
+  await hive.servers.a.stop()
+  hive.homes.a.launcher = current
+  const refused = hive.homes.a.spawn()
+  onTestFinished(() => refused.signal('SIGKILL'))
+  expect([await refused.exited, refused.log]).toEqual([1, expect.stringContaining(`b ${advice}`)])
+
+  // The refused node has changed nothing that keeps its former release from starting
+  hive.homes.a.launcher = older
+  await hive.start('a')
+  await hive.settled()
+  expect(await hive.countHistory()).toBe(samples)
+})
+
+it.skipIf(launcher === '')('an older hive is upgraded with all nodes stopped', { timeout: 600_000 }, async () => {
+  const { hive, samples } = await olderHive()
+  await Promise.all([hive.servers.a.stop(), hive.servers.b.stop()])
+  hive.homes.a.launcher = current
+  const a = await hive.start('a')
+  await expect.poll(() => hive.countHistory(a).catch(() => null), { timeout: 90_000 }).toBe(samples)
+
+  // A node that was forgotten returns without the upgrade, and gets no targets
+  await hive.start('b')
+  await expect.poll(() => a.log).toContain(`b ${advice}`)
+  await sleep(10_000)
+  expect(await a.metric('prometheus_target_scrape_pool_targets{scrape_job="j"}')).toBe(targetCount)
+
+  await hive.servers.b.stop()
+  hive.homes.b.launcher = current
+  const b = await hive.start('b')
+  await hive.settled()
+  expect([await hive.countHistory(a), await hive.countHistory(b)]).toEqual([samples, samples])
+  expect(await hive.tool('verify')).toEqual({ code: 0, log: 'this node: intact\nb: intact\n' })
 })

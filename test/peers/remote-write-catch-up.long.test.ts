@@ -5,7 +5,7 @@ import { describe, expect, it, onTestFinished } from 'vitest'
 import { hourMs, launcher, realHive, waitMs, write } from '../support/hive/real-hive.ts'
 import { natsMissing } from '../support/nats/server.ts'
 import { freePort, missingPrograms, Process, temporaryDirectory, until } from '../support/processes.ts'
-import { launcherOf } from '../support/releases.ts'
+import { launcherOf, releases } from '../support/releases.ts'
 import { Server, ServerHome } from '../support/server.ts'
 
 const seriesCount = 100
@@ -111,10 +111,10 @@ describe.skipIf(missingPrograms('prometheus') || natsMissing)('a backlog of six 
     expect(await receiver.received([hive.servers.a, hive.servers.b])).toBe(written)
   })
 
-  it('of a hive whose last node of release 0.4.0 is upgraded during the outage', async ({ skip }) => {
+  it('of a hive whose last node of the previous release is upgraded during the outage', async ({ skip }) => {
     const directory = temporaryDirectory()
     onTestFinished(directory.remove)
-    const { hive, receiver } = await hiveWithBacklog(launcherOf('397c80a7', directory.path) || skip())
+    const { hive, receiver } = await hiveWithBacklog(launcherOf(releases.at(-1), directory.path) || skip())
     await hive.servers.c.stop('SIGTERM', 60_000)
     hive.homes.c.launcher = launcher
     await hive.start('c')

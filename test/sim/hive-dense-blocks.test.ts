@@ -82,23 +82,14 @@ it('copies and splits keep blocks dense', async () => {
   expect(await hive.readReplicas()).toMatchObject(equal)
 })
 
-it.each([
-  { shards: 1, hasOlder: false, format: 'dense' },
-  { shards: 2, hasOlder: false, format: 'dense' },
-  { shards: 1, hasOlder: true, format: 'plain' },
-  { shards: 2, hasOlder: true, format: 'plain' },
-])(
-  'a dense block is imported into $shards shards as $format; older member: $hasOlder',
-  async ({ shards, hasOlder, format }) => {
-    const hive = await hiveOf('ab', { shards, denseAfterMs: 0 })
-    if (hasOlder) await stopAsOlder(hive, 'b')
-    backfillDense(hive, 'a')
-    await maintain(hive, 'a')
-    await hive.wait(20)
-    expect([formatsOf(hive, 'a'), await hive.read('a')]).toEqual([format, complete])
-    expect(hive.world.node('a').membership.table.format).toBe(hasOlder ? tableFormat : denseTableFormat)
-  },
-)
+it.each([1, 2])('a dense block stays dense when it is imported into %i shards', async (shards) => {
+  const hive = await hiveOf('ab', { shards, denseAfterMs: 0 })
+  backfillDense(hive, 'a')
+  await maintain(hive, 'a')
+  await hive.wait(20)
+  expect([formatsOf(hive, 'a'), await hive.read('a')]).toEqual(['dense', complete])
+  expect(hive.world.node('a').membership.table.format).toBe(denseTableFormat)
+})
 
 it.each([false, true])('imports the snapshot of a single server; it has replaced layout.json: %s', async (replaces) => {
   const hive = await hiveOf('ab', { shards: 2, denseAfterMs: 0 })

@@ -174,7 +174,7 @@ it.each([
 it('an uploaded foreign block that retention removes before its import leaves no loss', async () => {
   const hive = await hiveOf('a', { storage: { blocks: { retentionMs: 10 * windowMs } } })
   const { storage, member } = hive.world.node('a')
-  // No import begins while a member runs an older release
+  // Keeps the import from beginning
   member.repair.stop()
   storage.shipping = {
     onCut: null,

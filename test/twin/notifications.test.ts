@@ -9,7 +9,7 @@ import { afterAll, describe, it, type TestContext } from 'vitest'
 import { seededRng } from '../../src/core/base/rng.ts'
 import { natsMissing } from '../support/nats/server.ts'
 import { temporaryDirectory } from '../support/processes.ts'
-import { launcherOf } from '../support/releases.ts'
+import { launcherOf, releases } from '../support/releases.ts'
 import { program } from '../support/server.ts'
 import { hiveEvents, serverEvents, upgrade, type Event } from './notifications/events.ts'
 import { Installation } from './notifications/installation.ts'
@@ -31,8 +31,7 @@ const isDrawn = env['TWIN'] === '1'
 const current = env['TWIN_LAUNCHER'] ?? program
 const directory = temporaryDirectory()
 afterAll(directory.remove)
-/** Release 0.3.0, the last one that stored no alerts. */
-const released = isDrawn ? launcherOf('69c792d5', directory.path) : ''
+const released = isDrawn ? launcherOf(releases.at(-1)!, directory.path) : ''
 /** The default. On a busy machine, the notification log can take longer than a few seconds to reach a peer. */
 const peerTimeoutSeconds = 15
 const commonFlags = [`--rules.alert.resend-delay=${resendSeconds}s`]
@@ -100,8 +99,7 @@ async function run(
     // A duplicate would come when the last peer has its turn
     if (isDrawn) await sleep(nodes * peerTimeoutSeconds * 1000)
     await twin.compare()
-    // Release 0.3.0 has notified without a record
-    if (!upgrades) await twin.compareRecords()
+    await twin.compareRecords()
   } catch (thrown) {
     const path = join(mkdtempSync(join(tmpdir(), 'promhive-twin-')), 'notifications.log')
     writeFileSync(
@@ -119,7 +117,7 @@ const seeds = isDrawn ? Array.from({ length: Number(env['TWIN_RUNS'] ?? 2) }, (_
 const planOf = isDrawn ? drawnPlan : shortPlan
 
 if (isDrawn && released === '')
-  it.skip('the upgrade begins with release 0.3.0: its commit is not in this checkout', () => {})
+  it.skip('the upgrade begins with the previous release: its commit is not in this checkout', () => {})
 
 describe.skipIf(referenceMissing).each(seeds)(`seed %i ${referenceMissing}`, { timeout: 1_800_000 }, (seed) => {
   it.concurrent('one server pages like Prometheus and Alertmanager', (context) => run(planOf(seed, 1), context))

@@ -16,14 +16,20 @@ const table = (nodes, rows, extra = {}) => ({
   work: Array(workSlots).fill(nodes[0].number),
   ...extra,
 })
-/** Plans until nothing changes; learners become ready at once. */
+/** Learners become ready, and requested verifications succeed. */
+const withWorkDone = ({ ready, learning, verified }) => ({
+  ready: [...ready, ...learning],
+  learning: [],
+  ...(verified && { verified: ready }),
+})
+/** Plans until nothing changes. The nodes do each step at once. */
 function settle(start, isThere = () => true) {
   let now = start
   for (let step = 0; step < 500; step++) {
     const rows = planShards(now, isThere)
     if (rows === now.rows) return now
     for (const { ready } of rows) expect(ready.length).toBeGreaterThan(0)
-    now = { ...now, rows: rows.map(({ ready, learning }) => ({ ready: [...ready, ...learning], learning: [] })) }
+    now = { ...now, rows: rows.map(withWorkDone) }
   }
   throw new Error('never settles')
 }
@@ -224,7 +230,7 @@ it('replicas that were made while there was one zone come apart when another one
   for (let step = 0; step < 100; step++) {
     const next = planShards({ copies: 2, nodes, rows }, () => true)
     if (next === rows) break
-    rows = next.map(({ ready, learning }) => ({ ready: [...ready, ...learning], learning: [] }))
+    rows = next.map(withWorkDone)
   }
   expect(planShards({ copies: 2, nodes, rows }, () => true)).toBe(rows)
   expect(rows.map(({ ready }) => [ready.length, ready.includes(3)])).toEqual(rows.map(() => [2, true]))
@@ -247,7 +253,7 @@ function settleOnDisks(start, sizes, limits, isThere = () => true) {
     }))
     const rows = planShards(now, isThere, space)
     if (rows === now.rows) return { loads: loads(now), waiting: shardsWithoutRoom(now, isThere, space).length }
-    now = { ...now, rows: rows.map(({ ready, learning }) => ({ ready: [...ready, ...learning], learning: [] })) }
+    now = { ...now, rows: rows.map(withWorkDone) }
     for (const node of rows.flatMap(({ learning }) => learning))
       if (used(now, node) > limits[node - 1]) throw new Error('beyond the limit')
   }

@@ -57,14 +57,12 @@ it.each([
   expect(() => assertPlan(table, [{ ...row, ...change }])).toThrow(message)
 })
 
-it('lets a plan drop a replica only when the others are verified, or cannot verify', () => {
-  const drop = (reads, verified) => () =>
-    assertPlan({ nodes: [{ ...node(1), reads }], rows: [{ ready: [1, 2], learning: [], verified }] }, [
-      { ready: [1], learning: [] },
-    ])
-  expect(drop(3, [2])).toThrow('not verified')
-  expect(drop(3, [1])).not.toThrow()
-  expect(drop(2, undefined)).not.toThrow()
+it('lets a plan drop a replica only when the others are verified', () => {
+  const drop = (verified) => () =>
+    assertPlan({ nodes: [node(1)], rows: [{ ready: [1, 2], learning: [], verified }] }, [{ ready: [1], learning: [] }])
+  expect(drop([2])).toThrow('not verified')
+  expect(drop([1])).not.toThrow()
+  expect(drop(undefined)).toThrow('not verified')
 })
 
 it('lets a plan keep a row without in-sync replicas, with a draining learner, or with unverified replicas', () => {

@@ -35,6 +35,10 @@ function node(manifest = null, deps = {}) {
       Uint8Array.from({ length }, (_, i) => i + 1),
     )
   }
+  const sourceBlocks = []
+  const writeSourceManifest = () => {
+    if (manifest !== null) writeManifest(disk, '/source/shard', { ...emptyManifest, blocks: sourceBlocks, ...manifest })
+  }
   /** Writes a block from the time 10 to 19. Its series has the given name. */
   const block = (directory, ulid, shard = own, name = 'm') => {
     makeDurableDirectory(disk, directory)
@@ -43,9 +47,11 @@ function node(manifest = null, deps = {}) {
       shard,
       maxTime: 20,
     })
+    if (directory === source && shard !== null) sourceBlocks.push({ ulid })
+    writeSourceManifest()
   }
   put('/source/shard/snapshot-1', 500)
-  if (manifest !== null) writeManifest(disk, '/source/shard', { ...emptyManifest, ...manifest })
+  writeSourceManifest()
   const slowly = (event) => clock.sleep(10).then(() => void world.events.push(event))
   const request = async (_, { kind, name, position, withManifest }) => {
     const isOffered = (file) => withManifest || file.name !== 'shard/manifest'
