@@ -73,12 +73,8 @@ export class IncidentExchange implements GossipedState {
     return this.peer.isMember && !this.isCatchingUp && this.#merging === null
   }
 
-  /**
-   * Whether any responding node has an embedded Alertmanager. A node that shares no incidents (`absent`) is assumed to
-   * have one.
-   */
+  /** Whether any responding node has an embedded Alertmanager. */
   get hasAlertmanager(): boolean {
-    if (this.peer.addresses('absent').length > 0) return true
     return this.peer.members().some(({ name }) => name === nameWithAlertmanager)
   }
 

@@ -171,8 +171,6 @@ export class Incidents {
     if (!peer.isMember) warnings.push('this node is not a member of its hive, so it lacks the latest incidents')
     if (isCatchingUp) warnings.push('this node is still fetching incidents from the others')
     if (peer.mayMissAlerts) warnings.push('a node of the hive does not respond, so its latest incidents may be missing')
-    const hasNodesWithoutRecord = peer.addresses('absent').length > 0
-    if (hasNodesWithoutRecord) warnings.push('some nodes run a release before 0.5, which records no incidents')
     return warnings
   }
 

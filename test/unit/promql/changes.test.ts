@@ -18,7 +18,7 @@ const times = { baselineMs: 30 * minuteMs, startMs: 30 * minuteMs, endMs: 40 * m
 /** @param lines series as in promqltest, where `1x29` is 30 samples. `shards` get them in turn. */
 function changesOf(
   lines: string[],
-  { shards = 1, isOlder = false, isGrouped = false, match = [], limit = 0, declared = [], lastTargets = [] } = {},
+  { shards = 1, isGrouped = false, match = [], limit = 0, declared = [], lastTargets = [] } = {},
 ) {
   const storages = Array.from({ length: shards }, () => new MemoryStorage())
   for (const [i, line] of lines.entries()) {
@@ -42,7 +42,7 @@ function changesOf(
   const budget = new Budget({ samplesMax: 1e6 })
   const results = planOf(request, () => {}).leaves.flatMap(({ leaf }) =>
     storages.map((storage) => {
-      const result = runLeaf(isOlder ? { ...leaf, comparison: undefined } : leaf, storage, budget)
+      const result = runLeaf(leaf, storage, budget)
       return unpackLeafResult(packLeafResult(result).message)
     }),
   )
@@ -134,8 +134,6 @@ const rows: [title: string, lines: string[], sentences: string[]][] = [
 it.each(rows)('%s', (_, lines, sentences) => {
   expect(sentencesOf(lines)).toEqual(sentences)
   expect(sentencesOf(lines, { shards: 3 })).toEqual(sentences)
-  // Older nodes return no staleness markers
-  if (!lines[0].endsWith('stale')) expect(sentencesOf(lines, { shards: 2, isOlder: true })).toEqual(sentences)
 })
 
 // prettier-ignore

@@ -114,6 +114,6 @@ it.each([
   expect(leaves.map(({ leaf }) => runLeaf(leaf, storage, budget()).vector?.length ?? 0)).toEqual([rows])
 })
 
-it('leaves operations to the coordinator while a node of an older release is a member', () => {
+it('leaves operations to the coordinator in the plan that these tests compare with', () => {
   expect(planOf('sum(x * 8)', { plainLeaves: true }).leaves.map(({ leaf }) => leaf.operations)).toEqual([[]])
 })

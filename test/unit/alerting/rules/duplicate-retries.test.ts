@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { duplicateText } from '../../../../src/promql/vector.ts'
 import { onDuplicates, withRetries } from '../../../../src/alerting/rules/retries.ts'
 import { duplicateError } from '../../../../src/promql/budget.ts'
-import { decodeFailure, encodeFailure, encodePeerMessage } from '../../../../protocols/bus/peer-message.ts'
+import { decodeFailure, encodeFailure } from '../../../../protocols/bus/peer-message.ts'
 
 it('waits for duplicates to end, unless that has not helped the last time', async () => {
   let nowMs = 0
@@ -27,12 +27,6 @@ it('waits for duplicates to end, unless that has not helped the last time', asyn
 
 it('recognizes duplicates on another node, whatever the wording', () => {
   expect(onDuplicates.isTransient(decodeFailure(encodeFailure(duplicateError('reworded'))))).toBe(true)
-})
-
-it('recognizes duplicates on an older node, which sends only the text', () => {
-  const received = (message: string) => decodeFailure(encodePeerMessage({ code: 'PROMQL_EXECUTION', message }))
-  expect(onDuplicates.isTransient(received('vector cannot contain metrics with the same labelset'))).toBe(true)
-  expect(onDuplicates.isTransient(received('invalid label name'))).toBe(false)
 })
 
 it('waits only once for all rules of an evaluation', async () => {

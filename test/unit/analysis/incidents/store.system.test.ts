@@ -209,11 +209,11 @@ it('removes what has ended before the retention, and does not take it back', asy
   expect(store.index.entries().map(({ startMs }) => startMs)).toEqual([1, 2])
 })
 
-it('a new node gets everything, equal nodes exchange only digests, and a node of release 0.4 gets nothing', async () => {
+it('a new node gets everything, and equal nodes exchange only digests', async () => {
   const clock = simulatedClock(100_000)
-  const nodes = [4, 4, 3].map((reads, number) => ({ number, reads, state: 'member', address: `http://${number}` }))
+  const nodes = [0, 1].map((number) => ({ number, state: 'member', address: `http://${number}` }))
   const handlers = []
-  const traffic = { bytes: 0, toOlder: 0 }
+  const traffic = { bytes: 0 }
   const join = (store: IncidentStore, number: number) => {
     const membership = {
       number,
@@ -223,7 +223,6 @@ it('a new node gets everything, equal nodes exchange only digests, and a node of
       sinceHeartbeatMs: () => 0,
     }
     const request = async (node: number, message) => {
-      traffic.toOlder += Number(node === 2)
       const response = handlers[node](message)
       for (const { data } of [...message.parts, ...response.parts]) traffic.bytes += data.length
       return response
@@ -258,7 +257,7 @@ it('a new node gets everything, equal nodes exchange only digests, and a node of
   expect([countOf(stores[1], 'Other'), countOf(stores[1], 'Flapping') > 700]).toEqual([75, true])
   traffic.bytes = 0
   await run(120)
-  expect([traffic.bytes > 0, traffic.bytes < 20_000, traffic.toOlder]).toEqual([true, true, 0])
+  expect([traffic.bytes > 0, traffic.bytes < 20_000]).toEqual([true, true])
 })
 
 it('the repeated notifications of a storm push out no other rule', async () => {
@@ -304,7 +303,7 @@ it.each([
       store.put(incidentRecord({ alertname: 'A', id: String(i) }, 0, (i % 80) * dayMs + 1), 'local')
   clock.jumpWall(15.5 * dayMs)
   stores[1].removeExpired()
-  const nodes = [0, 1].map((number) => ({ number, reads: 4, state: 'member', address: `http://${number}` }))
+  const nodes = [0, 1].map((number) => ({ number, state: 'member', address: `http://${number}` }))
   const handlers = []
   const traffic = { pulls: 0, pulledBytes: 0 }
   const exchanges = stores.map((store, number) => {

@@ -1,5 +1,4 @@
-// The memory of elections, and their absence while a hive has older nodes. test/sim/ha-pair-model.test.ts tests their
-// results.
+// The memory of elections. test/sim/ha-pair-model.test.ts tests their results.
 import { expect, it } from 'vitest'
 import { Elections } from '../../../../src/ingest/ha-pairs/election/elections.ts'
 import { TargetElection } from '../../../../src/ingest/ha-pairs/election/target-election.ts'

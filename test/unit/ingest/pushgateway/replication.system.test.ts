@@ -275,26 +275,14 @@ it('a push that was handed over after a partition does not outlive its deletion'
   expectEqual()
 })
 
-it('members refuse the groups of a drained node of release 0.4', async () => {
+it('members refuse the groups of a drained node', async () => {
   const { nodes, frozen, expectEqual } = await withFrozenNode()
   frozen.clear()
   const keys = [...nodes[2].persistence.versions.keys()]
   const read = await nodes[2].replication.respond({ step: 'read', keys })
   nodes[2].replication.respond = async () => read
-  await expect(nodes[0].replication.respond({ step: 'pull', from: 2, keys })).rejects.toThrow('it was drained')
+  expect(await nodes[0].replication.respond({ step: 'pull', from: 2, keys })).toMatchObject({ groups: null })
   expectEqual([0, 1])
-})
-
-it('a node that wakes offers nothing to members of release 0.4 before it has their table', async () => {
-  const { clock, nodes, frozen } = await withFrozenNode()
-  const steps = new Set()
-  for (const { replication } of nodes.slice(0, 2)) {
-    replication.stop()
-    replication.respond = async ({ step }) => (steps.add(step), { groups: [] })
-  }
-  frozen.clear()
-  await clock.advance(10_000)
-  expect([...steps]).toEqual(['digests'])
 })
 
 it('a drained node keeps its groups if no other node runs a Pushgateway', async () => {

@@ -51,7 +51,7 @@ it('gives a snapshot its name when it is whole, and removes what is left of othe
 
 it.each([
   ['this release', { stateFolders }, false, ['alertmanager/alerts', 'pushgateway/metrics', 'rule-state/records']],
-  ['release 0.4, which would take new folders for blocks', {}, false, ['alertmanager/alerts']],
+  ['a release that knows fewer folders', { stateFolders: ['alertmanager'] }, false, ['alertmanager/alerts']],
   ['a drained node', { stateFolders }, true, []],
 ])('adds the state to a backup for %s', async (_, order, isDrained, paths) => {
   const disk = simulatedDisk(seededRng(1))
