@@ -7,6 +7,7 @@
 import { Command } from 'commander'
 import { hasLeft } from '../../../protocols/http/node-states.ts'
 import {
+  type AssignmentStatus,
   natsFullText,
   secretStepTexts,
   troubledNatsServers,
@@ -229,7 +230,7 @@ class Hive {
 
   async assign(node: string, instances: readonly string[]): Promise<ExitCode> {
     const parameters = instances.map((instance): [string, string] => ['instance', instance])
-    const status = await this.#sendOrder('assign', [['node', node], ...parameters])
+    const status = (await this.#sendOrder('assign', [['node', node], ...parameters])) as AssignmentStatus
     for (const line of assignmentReport(status, node, instances)) this.#io.print(line)
     return exitCodes.success
   }
