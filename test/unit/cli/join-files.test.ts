@@ -109,7 +109,11 @@ remote_write: [{ tls_config: { ca_file: "\${env:CA}", cert_file: /own.pem, key_f
     },
   ])('link to a member only for single sign-on: $access', ({ access, expected }) => {
     const args = ['--web.external-url=http://first:9090', '--web.access.file=/etc/promhive/access.yml']
-    const hasSingleSignOn = mayHaveSingleSignOn({ args, files: [{ path: 'access.yml', base64: btoa(access) }] })
+    const hasSingleSignOn = mayHaveSingleSignOn({
+      outside: { files: [] },
+      args,
+      files: [{ path: 'access.yml', base64: btoa(access) }],
+    })
     const words = inheritedArgs(args, '10.0.0.2', { memberHosts: ['first'], hasSingleSignOn })
     expect(words).toContain(`--web.external-url=${expected}`)
   })
