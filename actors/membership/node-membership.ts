@@ -16,10 +16,10 @@ import { withWantedShards } from '../../cluster/placement/plan-splits.ts'
 import { planWork, workShares } from '../../cluster/placement/plan-work.ts'
 import type { Bus } from '../../cluster/ports.ts'
 import {
-  denseTableFormat,
   isOlder,
   nodeOf,
   scopeOf,
+  withDenseFormat,
   type ClusterNode,
   type ClusterTable,
   type TableRow,
@@ -460,8 +460,7 @@ export class NodeMembership implements Membership {
   }
 
   requireDenseFormat(): Promise<void> {
-    const raise = ({ format }: ClusterTable) => (format < denseTableFormat ? { format: denseTableFormat } : null)
-    return this.#localTable.change(raise, heartbeatEveryMs)
+    return this.#localTable.change(withDenseFormat, heartbeatEveryMs)
   }
 
   /** Records which nodes run the hive's own NATS servers next. @param step returns null if no change is necessary. */

@@ -357,3 +357,8 @@ export function isOlder(table: ClusterTable, other: ClusterTable): boolean {
   if (table.foundedMs === other.foundedMs) return table.hive < other.hive // The ids break a tie
   return (table.foundedMs ?? -Infinity) < other.foundedMs
 }
+
+/** Keeps releases that cannot read dense blocks out of the hive. Null if the format has been raised already. */
+export function withDenseFormat({ format }: ClusterTable): Pick<ClusterTable, 'format'> | null {
+  return format < denseTableFormat ? { format: denseTableFormat } : null
+}

@@ -53,7 +53,10 @@ async function olderHive() {
   onTestFinished(() => void exporter.close())
   const targets = [`127.0.0.1:${exporter.address().port}`]
   const groups = Array.from({ length: targetCount }, (_, i) => ({ targets, labels: { i: String(i) } }))
-  const config = JSON.stringify({ scrape_configs: [{ job_name: 'j', static_configs: groups }] })
+  const config = JSON.stringify({
+    storage: { tsdb: { out_of_order_time_window: '1d' } },
+    scrape_configs: [{ job_name: 'j', static_configs: groups }],
+  })
 
   const hive = await realHive(['--cluster.shards=2'], { config }, { hasDefaultStorage: true })
   await Promise.all(['a', 'b'].map((name) => hive.start(name, { launcher: older })))

@@ -13,7 +13,7 @@ import { PromhiveError } from '../../core/base/errors.ts'
 import type { MetricFamily } from '../../core/base/metrics.ts'
 import { peerPath, type AdminOrder } from '../../../protocols/bus/peer-message.ts'
 import {
-  denseTableFormat,
+  withDenseFormat,
   firstShardsOf,
   logStartOf,
   shardHeadBytes,
@@ -340,7 +340,7 @@ export class MemberStorage implements HivePart {
   /** Closes the hive to releases that cannot read dense blocks, which have Promhive's own format. */
   async allowDenseBlocks(): Promise<void> {
     const { membership } = this.#deps
-    if (membership.table.format < denseTableFormat) await membership.requireDenseFormat()
+    if (withDenseFormat(membership.table) !== null) await membership.requireDenseFormat()
   }
 
   get recordsSpooled(): number {
