@@ -73,7 +73,7 @@ it.skipIf(launcher === '')(
     hive.homes.a.launcher = current
     const refused = hive.homes.a.spawn()
     onTestFinished(() => refused.signal('SIGKILL'))
-    expect([await refused.exited, refused.log]).toEqual([1, expect.stringContaining(`b ${advice}`)])
+    expect([await refused.exited, refused.log]).toEqual([2, expect.stringContaining(`b ${advice}`)])
 
     // The refused node has changed nothing that keeps its former release from starting
     hive.homes.a.launcher = older
