@@ -54,7 +54,6 @@ it.each([
   const elect = async (claims) => elections.elect(claims, 0)
   const options = { labels: ['replica'], elect, clock: world.clock }
   const appender = new PairAppender(storage.appender, options, 100, 100)
-  appender.refresh()
   for (const samples of requests) {
     const zeros = new StartZeros()
     const columns = new WriteColumns()

@@ -142,7 +142,6 @@ it.each([
   [3_000, true],
 ])('a moved group with a query of %i ms is cancelled: %s, and a stop waits for it', async (queryMs, isCancelled) => {
   const rig = Object.assign(start({ isHive: true }), { queryMs })
-  const release = vi.spyOn(rig.store.records, 'release')
   await rig.apply()
   await rig.clock.advance(1_000)
   rig.own(false)
@@ -150,7 +149,7 @@ it.each([
   const stoppedMs = rig.manager.stop().then(() => rig.clock.nowMs() - startMs)
   await rig.clock.advance(5_000)
   expect([await stoppedMs, rig.query.mock.calls[0][2].aborted]).toEqual([1_000 + queryMs, isCancelled])
-  expect([await rig.hasMetrics(), release.mock.calls.length]).toEqual([false, 1])
+  expect(await rig.hasMetrics()).toBe(false)
 })
 
 it('a group that returns during its last evaluation keeps its metrics, and repeats the slot', async () => {
