@@ -30,7 +30,7 @@ import { printIsoSeconds } from '../../core/base/time/text.ts'
 import { alertForMs, forAnnotation } from '../../core/model/alerts/hold-duration.ts'
 import { pausedTargetAnnotation } from '../../core/model/alerts/paused-target.ts'
 import type { Removal } from '../../core/model/alerts/removal.ts'
-import { hasOtherProblem } from '../../core/model/alerts/problem.ts'
+import { hasOtherProblem, withContinuedProblem } from '../../core/model/alerts/problem.ts'
 import type { Labels } from '../../core/model/labels.ts'
 import { labelPairs, labelsKey, labelValue, metricNameLabel, withLabel } from '../../core/model/labels.ts'
 import { metadataLabels } from '../../core/model/metadata.ts'
@@ -229,16 +229,24 @@ export class AlertingRule {
     for (const [key, alert] of found) {
       const existing = this.active.get(key)
       if (existing !== undefined && existing.state !== 'inactive') {
-        const wasUnknownWhenSent = existing.seenAtMs < (existing.lastSentAtMs ?? -Infinity)
-        if (hasTimedOut(existing, timeMs) || wasUnknownWhenSent) existing.lastSentAtMs = null
-        if (hasOtherProblem(existing.annotations, alert.annotations)) existing.lastSentAtMs = null
-
         const isUnconfirmed =
           evaluation.mayBeOutdated === true && existing.state === 'firing' && isWarmingUp(existing, evaluation)
+        const annotations =
+          existing.state === 'firing'
+            ? withContinuedProblem(existing.annotations, alert.annotations, !isUnconfirmed)
+            : alert.annotations
+
+        const wasUnknownWhenSent = existing.seenAtMs < (existing.lastSentAtMs ?? -Infinity)
+        if (hasTimedOut(existing, timeMs) || wasUnknownWhenSent) existing.lastSentAtMs = null
+        if (hasOtherProblem(existing.annotations, annotations)) {
+          existing.lastSentAtMs = null
+          this.changes++
+        }
+
         Object.assign(existing, {
           seenAtMs: isUnconfirmed ? existing.seenAtMs : timeMs,
           value: alert.value,
-          annotations: withChangeNote(alert.annotations, existing),
+          annotations: withChangeNote(annotations, existing),
         })
       } else {
         this.active.set(key, existing === undefined ? alert : { ...alert, replaced: existing })

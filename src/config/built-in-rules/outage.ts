@@ -14,6 +14,7 @@ import { ruleAnnotations } from '../../../protocols/http/rules/annotations.ts'
 import { hourMs, minuteMs } from '../../core/base/time/units.ts'
 import { forAnnotation } from '../../core/model/alerts/hold-duration.ts'
 import { targetDownAnnotation } from '../../core/model/alerts/outage.ts'
+import { problemAnnotation } from '../../core/model/alerts/problem.ts'
 import { printDuration } from '../../core/model/duration.ts'
 import { infoLabels, severityTemplate, targetMetrics, thresholdLabel } from '../../core/model/targets/target-series.ts'
 import { defaultDownAfterMs, type BuiltInRule, type RuleSettings } from './rule.ts'
@@ -35,7 +36,9 @@ export const causeLabel = 'promhive_cause'
 const recoveredLabel = 'promhive_recovered'
 /** Marks a target that keeps failing, but with long pauses. Its alert must outlast these. */
 const sporadicLabel = 'promhive_sporadic'
-const joinedLabels = [causeLabel, recoveredLabel, sporadicLabel]
+/** Marks a target that failed now and then, and now fails every check. An alert that was held must page for that. */
+const steadyLabel = 'promhive_steady'
+const joinedLabels = [causeLabel, recoveredLabel, sporadicLabel, steadyLabel]
 
 /** A metric's selector, and the value that means a failure. */
 export type Signal = Readonly<{ selector: string; failure: 0 | 1 }>
@@ -65,6 +68,7 @@ function historyOf({ selector, failure }: Signal, settings: RuleSettings) {
   return {
     over,
     hasFailed: (ms: number): string => `${worst(ms)} == ${failure}`,
+    hasOnlyFailed: (ms: number): string => `${over('avg_over_time', ms)} == ${failure}`,
     failsMoreThan: (share: number, ms: number): string =>
       `${over('avg_over_time', ms)} ${failure === 0 ? `< ${1 - share}` : `> ${share}`}`,
     // The changes within ten minutes and within an hour. A single outage has two
@@ -124,7 +128,8 @@ export function withCause(expr: string, selector: string, metric: string, fallba
 /** Adds the labels on which the timing of `outageRule` depends, to elements that all have a series of the signal. */
 export function withHistory(expr: string, signal: Signal, settings: RuleSettings): string {
   const { selector, failure } = signal
-  const { failsMoreThan, recentChanges, allChanges, hasPausedBefore } = historyOf(signal, settings)
+  const history = historyOf(signal, settings)
+  const { over, hasOnlyFailed, failsMoreThan, recentChanges, allChanges, hasPausedBefore } = history
   const marked = (label: string, condition: string): string =>
     `\n+ ignoring (${joinedLabels.join(', ')}) group_left (${label}) 0 * ` +
     `(label_replace(${condition}, "${label}", "true", "", "") or ignoring (${label}) ${selector})`
@@ -136,7 +141,12 @@ export function withHistory(expr: string, signal: Signal, settings: RuleSettings
   const isSporadic =
     `${allChanges} > 10 and ${hasPausedBefore} and ${failsMoreThan(0.05, shareMs)} ` +
     `unless ${failsMoreThan(0.35, shareMs)}`
-  return expr + marked(recoveredLabel, hasRecovered) + marked(sporadicLabel, isSporadic)
+  // A target with a long interval has too few samples in the shorter range
+  const downMs = Math.max(windowMsOf(settings), settings.downAfterMs)
+  const isSteady =
+    `${allChanges} > 2 and (${hasOnlyFailed(downMs)} and ${over('count_over_time', downMs)} > 3 ` +
+    `or ${hasOnlyFailed(Math.max(shareMs, downMs))} and ${over('count_over_time', Math.max(shareMs, downMs))} > 1)`
+  return expr + marked(recoveredLabel, hasRecovered) + marked(sporadicLabel, isSporadic) + marked(steadyLabel, isSteady)
 }
 
 /**
@@ -212,6 +222,7 @@ export function outageRule(
         `{{ if $labels.${sporadicLabel} }}${resultGapAbove(longRecoveryMs, range(longRecoveryMs))}` +
         `{{ else }}${resultGapAbove(recoveryMs)}{{ end }}`,
       [ruleAnnotations.staysPending]: `{{ $labels.${recoveredLabel} }}`,
+      [problemAnnotation]: `{{ if $labels.${steadyLabel} }}down{{ else if $labels.${sporadicLabel} }}sporadic{{ end }}`,
       [ruleAnnotations.graph]: `${selector} == ${failure}`,
       [ruleAnnotations.partialData]: 'true',
       ...annotations,

@@ -164,6 +164,34 @@ it('a target that fails a fifth to a third of its checks rarely pages twice', as
   expect(pages.length).toBeLessThanOrEqual(histories.length + 1)
 })
 
+const sporadic = 'x.x..'.repeat(7) + '......x..x......x.x.......x..x.......x.x.......x'
+
+it('a complete outage pages again while the alert for sporadic failures is held', async () => {
+  const pauses = { soon: '.'.repeat(8), late: '.'.repeat(32), blips: `${'.'.repeat(15)}x`.repeat(3) }
+  const targets = Object.entries(pauses).map(([name, pause]) => [name, following(sporadic + pause + failures(40))])
+  const server = watch({ ...Object.fromEntries(targets), control: following(sporadic) }, { rules: ['TargetDown'] })
+  await server.begin(600)
+  await server.pass(2800)
+
+  expect(server.messages.control.map(({ status }) => status)).toEqual(['firing', 'resolved'])
+  for (const [name, pause] of Object.entries(pauses)) {
+    const messages = server.messages[name]
+    expect(messages.map(({ status }) => status)).toEqual(['firing', 'firing', 'resolved'])
+    expect(messages[1].seconds - server.scrapes[name][sporadic.length + pause.length]).toBeLessThanOrEqual(320)
+  }
+})
+
+it('a held alert pages for an outage that reaches five minutes while the server is down', async () => {
+  const server = watch({ db: following(sporadic + '.'.repeat(20) + failures(60)) }, { rules: ['TargetDown'] })
+  await server.begin(600)
+  await server.pass((sporadic.length + 20) * 15 + 200)
+  server.world.crash('a')
+  await server.pass(120)
+  server.world.startNode('a')
+  await server.pass(120)
+  expect(server.messages.db.map(({ status }) => status)).toEqual(['firing', 'firing'])
+})
+
 const texts = (messages) => messages.map(({ status, summary }) => `${status}: ${summary}`)
 
 async function seriesNames(server, selector: string, node = 'a'): Promise<string[]> {
