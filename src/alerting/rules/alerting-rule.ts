@@ -43,6 +43,7 @@ import type { ContinuityContext, ResultElement } from './alert-continuity.ts'
 import { AlertMemory, annotationBytesOf, bytesPerCharacter, labelBytesOf, type AlertAccount } from './alert-memory.ts'
 import { AlertTexts, compileTexts, type TextEvaluation, type Texts } from './alert-texts.ts'
 import type { AlertingRuleOptions, RulePairs } from './options.ts'
+import { withTargetSeverities } from './target-changes.ts'
 import type { QueryVector } from './querying.ts'
 import type { RuleSamples } from './samples.ts'
 import { mergePairs, overrideLabels } from '../../core/model/label-changes.ts'
@@ -168,7 +169,10 @@ export class AlertingRule {
   async evaluate(vector: QueryVector, evaluation: AlertEvaluation): Promise<void> {
     const { timeMs, limit, isSureWhereSeen, intervalMs = Infinity } = evaluation
     const isPartial = vector.lacks !== undefined
-    const trustedVector = isPartial && !isSureWhereSeen ? { ...vector, labels: [] } : vector
+    const trustedVector =
+      isPartial && !isSureWhereSeen
+        ? { ...vector, labels: [] }
+        : withTargetSeverities(vector, this.options.labels, evaluation.continuity?.targets)
     const continuity = evaluation.continuity && new AlertContinuity(this.active, timeMs, evaluation.continuity)
     const { found, omissions } = await this.#buildAlerts(trustedVector, evaluation, continuity)
     if (continuity?.hasChanged === true) this.changes++

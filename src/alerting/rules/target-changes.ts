@@ -6,6 +6,9 @@ import { labelPairs, labelsKey, labelValue, withLabel, type Labels } from '../..
 import { formerNamesOf } from '../../core/model/targets/former-names.ts'
 import type { KnownTarget, TargetLookup } from '../../core/model/targets/lookup.ts'
 import { machineLabel, settingLabels, type FormerName } from '../../core/model/targets/setting-labels.ts'
+import { infoLabels, severityTemplate } from '../../core/model/targets/target-series.ts'
+import type { RulePairs } from './options.ts'
+import type { QueryVector } from './querying.ts'
 
 export type TargetSource = Readonly<{
   lookup: () => TargetLookup
@@ -124,4 +127,20 @@ export function withNameOf(target: KnownTarget, labels: Labels): Labels {
   const name = nameOf(target)
   const changes = nameLabels.flatMap((label) => (labelValue(labels, label) === '' ? [] : [label, name[label]]))
   return overrideLabels(labels, mergePairs(changes))
+}
+
+/**
+ * A built-in rule joins a target's severity from a series, which may be in a shard that cannot be read. Its alert would
+ * then page again, with the default severity. So a partial result gets the severities from the targets themselves.
+ */
+export function withTargetSeverities(
+  vector: QueryVector,
+  ruleLabels: RulePairs,
+  targets: Pick<TargetChanges, 'severityOf'> | undefined,
+): QueryVector {
+  if (vector.lacks === undefined || targets === undefined || !ruleLabels.includes(severityTemplate)) return vector
+  const labels = vector.labels.map((one) =>
+    withLabel(one, infoLabels.severity, labelValue(one, infoLabels.severity) || targets.severityOf(one)),
+  )
+  return { ...vector, labels }
 }

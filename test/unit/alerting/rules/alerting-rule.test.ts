@@ -1,9 +1,12 @@
 // The alerts of one rule: unknown results, records of other nodes, downtimes, validity and memory. rules.test.ts has
 // the ordinary cases.
 import { describe, expect, it } from 'vitest'
-import { labelsKey } from '../../../../src/core/model/labels.ts'
+import { labelsFromObject, labelsKey, labelValue } from '../../../../src/core/model/labels.ts'
+import { settingLabels } from '../../../../src/core/model/targets/setting-labels.ts'
+import { infoLabels, severityTemplate } from '../../../../src/core/model/targets/target-series.ts'
 import { AlertMemory, labelBytesOf } from '../../../../src/alerting/rules/alert-memory.ts'
 import { AlertingRule, pendingAlert } from '../../../../src/alerting/rules/alerting-rule.ts'
+import { TargetChanges } from '../../../../src/alerting/rules/target-changes.ts'
 import { labelsMap } from '../../../../src/alerting/template/alert-template.ts'
 import { vectorOf } from '../../../support/rules.ts'
 
@@ -55,6 +58,27 @@ describe('promhive_for', () => {
     rule.skipDowntime(10, 500, { intervalMs: 10, toleranceMs: 100, graceMs: 50, isKept: true })
     expect(alertsOf(rule)[0].activeAtMs).toBe(450)
   })
+})
+
+it("keeps a target's severity while the series of its settings cannot be read", async () => {
+  const allLabels = labelsFromObject({ instance: 'db', job: 'a', [settingLabels.severity]: 'warning' })
+  const known = [{ labels: ['instance', 'db', 'job', 'a'], allLabels }]
+  const lookup = () => ({ all: () => known, customized: () => known })
+  const targets = new TargetChanges({ lookup, isComplete: () => true, deletedAtMs: () => null }, [])
+  const evaluation = {
+    limit: 0,
+    isSureWhereSeen: true,
+    continuity: { targets, lagMs: 0, lookbackMs: 0, reachMs: 0, outlastMs: 0 },
+    externalLabels: labelsMap([]),
+    monotonicMs: () => 0,
+    expanded: () => {},
+  }
+  const rule = ruleOf({ labels: [infoLabels.severity, '', 'severity', severityTemplate] })
+  const series = { instance: 'db', job: 'a' }
+
+  await rule.evaluate(vectorOf([{ ...series, [infoLabels.severity]: 'warning' }, 0]), { ...evaluation, timeMs: 10 })
+  await rule.evaluate({ ...vectorOf([series, 0]), lacks: ['a shard'] }, { ...evaluation, timeMs: 20 })
+  expect(alertsOf(rule).map(({ labels }) => labelValue(labels, 'severity'))).toEqual(['warning'])
 })
 
 describe('evaluations', () => {
