@@ -33,6 +33,7 @@ export function confinedPorts({ http, mail }: Ports, destinations: Destinations)
         throw new PromhiveError('FORBIDDEN', 'a saved configuration cannot read files')
       },
     },
-    environment: {},
+    // An allowed destination may lead to the metadata service, which has the credentials of the server's machine
+    environment: { AWS_EC2_METADATA_DISABLED: 'true' },
   }
 }
