@@ -4,9 +4,16 @@
 // Each bundle gets a `.places` file: a compact source map, which gives the source file and line for a position.
 import { decode } from '@jridgewell/sourcemap-codec'
 import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
-import { dirname, join, relative } from 'node:path'
+import { basename, dirname, join, relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { rolldown, type InputOptions, type OutputChunk, type OutputOptions, type PluginContext } from 'rolldown'
+import {
+  rolldown,
+  type InputOptions,
+  type OutputChunk,
+  type OutputOptions,
+  type Plugin,
+  type PluginContext,
+} from 'rolldown'
 import { appendAll } from '../../src/core/base/append-all.ts'
 import { unicodeEscape } from '../../src/core/base/escapes.ts'
 import { encodePlaces } from '../../src/core/ports/node/source-places.ts'
@@ -46,6 +53,10 @@ const stages = {
   server: ['server/prometheus/server.ts'],
 }
 
+/** The adapters with the libraries of clouds. Each is built once, as a file that any program loads at its first use. */
+const cloudAdapters = join(sources, 'core/ports/node/clouds')
+const clouds = ['aws']
+
 type ModuleInfo = Pick<PluginContext, 'getModuleInfo'>
 
 /**
@@ -72,6 +83,11 @@ export async function build(target = join(root, 'dist')): Promise<void> {
   // These programs should use little memory, so code that they may never need has files of its own
   for (const program of ['alertmanager', 'pushgateway', 'try'] as const)
     await bundle(modules, entries[program], { dir: join(draft, 'cli', program) })
+
+  for (const cloud of clouds) {
+    const entry = relative(sources, join(cloudAdapters, `${cloud}.ts`))
+    await bundle(modules, entry, { dir: join(draft, 'cli/clouds'), codeSplitting: false })
+  }
 
   await buildLibraries(root, join(draft, 'lib'))
   // The web application's sources are left out of inputs.json (below): dist/ui/ is served even if it is outdated
@@ -112,7 +128,7 @@ async function bundle(modules: Set<string>, entry: string, options: OutputOption
     },
     // In a bundle, no module is the main module
     transform: { define: { 'import.meta.main': 'false' } },
-    plugins: [classList],
+    plugins: [classList, separateClouds(options.dir!)],
   }
 
   const built = await rolldown({ ...input, logLevel: 'warn', checks: { eval: false } })
@@ -122,6 +138,7 @@ async function bundle(modules: Set<string>, entry: string, options: OutputOption
     footer: '})',
     entryFileNames: '[name].cjs',
     chunkFileNames: '[name].cjs',
+    dynamicImportInCjs: false, // so that load-built.js loads these files too
     ...options,
     comments: { legal: true, annotation: false, jsdoc: false },
     // Names are not shortened, because profiles and stacks show them
@@ -133,6 +150,18 @@ async function bundle(modules: Set<string>, entry: string, options: OutputOption
     if (chunk.type !== 'chunk') continue
     for (const id of chunk.moduleIds) if (id.startsWith(root)) modules.add(id)
     writeAsciiAndPlaces(join(options.dir!, chunk.fileName), chunk.map)
+  }
+}
+
+/** Keeps the adapters of clouds out of a bundle in `directory`, which then refers to their own files. */
+function separateClouds(directory: string): Plugin {
+  const cli = basename(directory) === 'cli' ? '.' : '..'
+  return {
+    name: 'separate-clouds',
+    resolveDynamicImport: (source, importer) =>
+      importer === join(cloudAdapters, 'clouds.ts')
+        ? { id: `${cli}/clouds/${basename(source, '.ts')}.cjs`, external: true }
+        : null,
   }
 }
 

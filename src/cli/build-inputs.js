@@ -10,6 +10,7 @@
 //   dist/cli/sim/         the simulation
 //   dist/cli/try/         `promhive try`
 //   dist/cli/chaos/       `promhive chaos`
+//   dist/cli/clouds/      the libraries for logins to clouds, which any program loads at their first use
 //   dist/lib/             what other programs import, with its types (see libraries.ts)
 //   dist/cli/worker.cjs   the program of a storage worker; history-thread.cjs, the thread that reads a bucket
 // Beside each file: the code that V8 compiled (.code, see src/core/ports/node/load-built.js), and a table of source

@@ -664,6 +664,7 @@ export class HiveWorld {
         destinations: new Destinations([team.destination]),
         http: machine.http(this.network.http(name)),
         mail: { send: unused },
+        clouds: { aws: unused },
         files: disk,
         templateFiles: { readFile: () => new Uint8Array(0), glob: () => [] },
         localZone: utc,

@@ -9,6 +9,7 @@ export const unused = (): never => {
 export const idlePorts = {
   resolver: { resolve: async () => [] },
   keys: { sign: unused, token: unused, newPair: unused, certificate: unused },
+  clouds: { aws: unused },
   programs: { run: unused },
   prober: { lookUp: unused, connect: unused, get: unused },
   watcher: { watch: () => ({ close: () => {} }) },

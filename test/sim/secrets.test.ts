@@ -19,6 +19,7 @@ import { parseConfig } from '../../src/config/prometheus-config.ts'
 import { prometheusConfig } from '../../src/config/prometheus-schema.ts'
 import { parseServeFlags } from '../../src/config/serve-flags.ts'
 import { openBucket } from '../../src/storage/bucket/clients/open.ts'
+import { nodeClouds } from '../../src/core/ports/node/clouds/clouds.ts'
 import { nodeKeys } from '../../src/core/ports/node/keys.ts'
 import { simulatedDisk } from '../../src/core/ports/simulated/disk.ts'
 import { simulatedNetwork } from '../../src/core/ports/simulated/http.ts'
@@ -68,6 +69,7 @@ function simulation(behaviour) {
     programs: { run: refuse },
     watcher: { watch: () => ({ close: () => {} }) },
     keys: nodeKeys(),
+    clouds: nodeClouds(),
     environment: {},
     hostname: 'node',
     userAgent: 'test',

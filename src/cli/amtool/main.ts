@@ -452,7 +452,8 @@ function additionalCommands(program: Command, addCommand: AddCommand): void {
         annotation: flags['annotation'] as string[],
         timeoutMs: program.opts<GlobalFlags>().timeout,
       }
-      const ports = { clock: toolPorts.clock, http, mail: nodeMail(), files: toolPorts.disk, environment: process.env }
+      const { clock, clouds, disk } = toolPorts
+      const ports = { clock, clouds, http, mail: nodeMail(), files: disk, environment: process.env }
       return testReceiver(name, labels, test, session, ports)
     },
   )

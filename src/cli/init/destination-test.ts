@@ -49,12 +49,13 @@ export async function sendTestTo(
   io: ToolIo,
 ): Promise<TestOutcome> {
   io.flush()
-  const { clock, http, disk } = toolPorts
+  const { clock, clouds, http, disk } = toolPorts
   const test = { integration, resolved: false, externalUrl, annotation: [], timeoutMs: testTimeoutMs }
   const session = { io, mode: 'fallback', nowMs: () => clock.nowMs() } as const
   const alertLabels: string[] = []
   const results = await sendTest(config, receiver, alertLabels, test, session, {
     clock,
+    clouds,
     http,
     mail: nodeMail(),
     files: disk,

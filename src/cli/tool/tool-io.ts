@@ -1,6 +1,7 @@
 // The I/O of the command-line tools: buffered output, files, standard input, progress reports, and the real adapters
 // for clock, disk and network.
 import { SharedWatches } from '../../ingest/discovery/kubernetes/shared.ts'
+import { nodeClouds } from '../../core/ports/node/clouds/clouds.ts'
 import { loadMachineZones } from '../../core/ports/node/machine-zone.ts'
 import { nodePrograms } from '../../core/ports/node/programs.ts'
 import { existsSync, readFileSync, statSync, writeSync } from 'node:fs'
@@ -132,6 +133,7 @@ const userAgent = `promtool/${buildInfo.version}`
 
 export const toolPorts = {
   clock: nodeClock(),
+  clouds: nodeClouds(),
   disk: nodeDisk(),
   http: nodeHttp({ environment: process.env, userAgent }),
 } as const

@@ -44,17 +44,22 @@ export class Api {
 
   /** For every status except 2xx, throws a DISCOVERY error with the server's message, and `detail.status`. */
   async request(url: string, overrides: RequestOverrides = {}): Promise<HttpResponse> {
+    const response = await this.exchange(url, overrides)
+    const { status } = response
+    if (status >= 200 && status <= 299) return response
+
+    const serverMessage = new TextDecoder().decode(response.body.subarray(0, quotedBytesMax)).trim()
+    const reason = serverMessage === '' ? '' : `: ${serverMessage}`
+    throw new PromhiveError('DISCOVERY', `${redactUrl(url)} answered ${status}${reason}`, { status })
+  }
+
+  /** Like `request`, but returns a response of any status. */
+  async exchange(url: string, overrides: RequestOverrides): Promise<HttpResponse> {
     for (let retries = 0; ; retries++) {
       const response = await this.#send(url, overrides)
-      const { status } = response
-      if (status >= 200 && status <= 299) return response
       const waitMs = retries === retriesMax ? null : retryWaitMs(response, retries, this.#clock.nowMs())
       // In discovery, the timeout is the refresh interval, so a longer wait would last beyond the next refresh
-      if (waitMs === null || waitMs > this.#timeoutMs) {
-        const serverMessage = new TextDecoder().decode(response.body.subarray(0, quotedBytesMax)).trim()
-        const reason = serverMessage === '' ? '' : `: ${serverMessage}`
-        throw new PromhiveError('DISCOVERY', `${redactUrl(url)} answered ${status}${reason}`, { status })
-      }
+      if (waitMs === null || waitMs > this.#timeoutMs) return response
       await pause(this.#clock, waitMs, this.#signal)
     }
   }

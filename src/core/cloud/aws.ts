@@ -8,24 +8,25 @@
 // 5. container metadata
 // 6. instance metadata
 //
-// With `role_arn`, these credentials are then used to assume that role.
+// With `role_arn`, these credentials are then used to assume that role. Profiles are the work of AWS' library, which is
+// loaded only if a file with profiles exists. So saved receivers, which have no files, never run it.
 import { awsHost } from '../base/aws/domain.ts'
 import { PromhiveError } from '../base/errors.ts'
-import { unlessUnusable } from '../base/file-errors.ts'
+import { isShortage } from '../base/file-errors.ts'
+import type { AwsFile, AwsProfile, AwsSession as Session, StsParameters } from '../ports/clouds.ts'
 import { hasOptionalFile } from '../ports/disk.ts'
 import { signRequest, type AwsCredentials, type AwsRequest } from '../base/aws/sigv4.ts'
 import { decodeText } from '../base/text-file.ts'
 import type { SigV4Options } from '../model/http-options.ts'
 import { withRetries, type Api } from './api.ts'
+import { libraryLogin } from './library-login.ts'
 import type { LoginPorts } from './login-ports.ts'
 import { Renewal } from './renewal.ts'
-import { readXml, type Xml } from './xml.ts'
+import { readXml } from './xml.ts'
 
 type OptionalSetting = 'useFipsStsEndpoint' | 'sessionName' | 'tags'
 /** The settings of a configuration section, such as `sigv4`. A text that is not set is ''. */
 type AwsSettings = Omit<SigV4Options, 'serviceName' | OptionalSetting> & Partial<Pick<SigV4Options, OptionalSetting>>
-/** Credentials, and the time at which they expire. */
-type Session = Readonly<{ credentials: AwsCredentials; untilMs: number }>
 type Call = Readonly<{
   service: string
   /** '' for the endpoint of the environment, or AWS' default. */
@@ -51,12 +52,14 @@ const metadataTimeoutMs = 5_000
 const renewEarlyMs = 300_000
 /** In place of a profile's name: the profile that `AWS_PROFILE` names, or else `default`. */
 const defaultProfile = ''
-/** The longest chain of `source_profile` links. It ends a cycle. */
-const profileDepthMax = 5
+/** The keys of a profile that lead to credentials. */
+const credentialKey = /^(aws_access_key_id|role_arn|sso_\w+|login_session|credential_process|credential_source)$/
+/** The keys that name the credentials with which a profile's role is assumed. */
+const roleSourceKeys = ['source_profile', 'credential_source', 'web_identity_token_file']
 
 /** The ports that finding an account needs. */
 type AwsPorts = Pick<LoginPorts, 'clock' | 'environment'> &
-  Readonly<{ disk: Pick<LoginPorts['disk'], 'read' | 'exists'> }>
+  Readonly<{ clouds: Pick<LoginPorts['clouds'], 'aws'>; disk: Pick<LoginPorts['disk'], 'read' | 'exists'> }>
 
 export class AwsAccount {
   readonly #settings: AwsSettings
@@ -99,7 +102,7 @@ export class AwsAccount {
     const { region } = this.#settings
     this.#region ||= region || this.#env('AWS_REGION') || this.#env('AWS_DEFAULT_REGION')
     for (const profile of [this.#regionProfile, defaultProfile])
-      this.#region ||= this.#readProfile(profile).get('region') ?? ''
+      this.#region ||= (await this.#profileKeys(profile)).get('region') ?? ''
     if (this.#region === '') {
       // Prometheus requests the region without the section's proxy, although it uses that proxy for credentials
       const readMetadata = await this.#metadataReader(api, { isDirect: true })
@@ -137,34 +140,32 @@ export class AwsAccount {
     this.#session.forget()
   }
 
+  /** Without `credentials`, the request is not signed. */
   async #send(
     api: Api,
     { service, endpoint, headers, path = '/', body }: Call,
-    credentials: AwsCredentials,
+    credentials: AwsCredentials | null,
   ): Promise<Uint8Array> {
-    const url = `${(endpoint || this.#serviceUrl(service)).replace(/\/+$/, '')}${path}`
+    const url = `${(endpoint || (await this.#serviceUrl(service))).replace(/\/+$/, '')}${path}`
     const method = body === undefined ? 'GET' : 'POST'
     const scope = { region: this.#region, service }
-    const signedHeaders = signRequest(
-      { method, url, headers, body: body ?? '' },
-      scope,
-      credentials,
-      this.#ports.clock.nowMs(),
-    )
+    const request = { method, url, headers, body: body ?? '' }
+    const signedHeaders = credentials ? signRequest(request, scope, credentials, this.#ports.clock.nowMs()) : headers
     const bodyOption = body === undefined ? {} : { body: new TextEncoder().encode(body) }
     return (await api.request(url, { method, headers: signedHeaders, ...bodyOption })).body
   }
 
   /** The service's URL in this account's region, unless the environment overrides it, as for AWS' own tools. */
-  #serviceUrl(service: string): string {
+  async #serviceUrl(service: string): Promise<string> {
     const overrideUrl = this.#env(`AWS_ENDPOINT_URL_${service.toUpperCase()}`) || this.#env('AWS_ENDPOINT_URL')
     const ignoresOverride = this.#env('AWS_IGNORE_CONFIGURED_ENDPOINT_URLS').toLowerCase() === 'true'
     if (overrideUrl !== '' && !ignoresOverride) return overrideUrl
 
     const isFips =
       (service === 'sts' && this.#settings.useFipsStsEndpoint === true) ||
-      (this.#followsFipsSetting && this.#isOn('use_fips_endpoint'))
-    return `https://${awsHost(service, this.#region, { isFips, isDualStack: this.#isOn('use_dualstack_endpoint') })}`
+      (this.#followsFipsSetting && (await this.#isOn('use_fips_endpoint')))
+    const isDualStack = await this.#isOn('use_dualstack_endpoint')
+    return `https://${awsHost(service, this.#region, { isFips, isDualStack })}`
   }
 
   /** The current credentials. Logs in if there are none, or if they expire soon. */
@@ -173,9 +174,16 @@ export class AwsAccount {
   }
 
   async #logIn(api: Api): Promise<Session> {
-    const { roleArn, externalId, sessionName, tags } = this.#settings
+    const { roleArn, externalId, sessionName, tags = {} } = this.#settings
     const base = await this.#baseSession(api)
-    return roleArn === '' ? base : this.#assumeRole(api, roleArn, externalId, base.credentials, sessionName, tags)
+    if (roleArn === '') return base
+
+    const tagParameters = Object.entries(tags).flatMap(([key, value], i): [string, string][] => [
+      [`Tags.member.${i + 1}.Key`, key],
+      [`Tags.member.${i + 1}.Value`, value],
+    ])
+    const role = { RoleArn: roleArn, RoleSessionName: sessionName, ExternalId: externalId || undefined }
+    return this.#assumeRole(api, { ...role, ...Object.fromEntries(tagParameters) }, base.credentials)
   }
 
   /** The base credentials, before `role_arn` is assumed. */
@@ -190,98 +198,54 @@ export class AwsAccount {
 
     const tokenFile = this.#env('AWS_WEB_IDENTITY_TOKEN_FILE')
     const role = this.#env('AWS_ROLE_ARN')
-    if (tokenFile !== '' && role !== '')
-      return this.#webIdentitySession(api, role, tokenFile, this.#env('AWS_ROLE_SESSION_NAME'))
+    if (tokenFile === '' || role === '') return this.#profileSession(api, defaultProfile)
 
-    if (this.#readProfile(defaultProfile).size > 0 && !lacksCredentials(this.#readProfile(defaultProfile)))
-      return this.#profileSession(api, defaultProfile)
-    return this.#hostSession(api)
-  }
-
-  /** The credentials of the container's role, or else of the instance's. */
-  async #hostSession(api: Api): Promise<Session> {
-    return (await this.#containerSession(api)) ?? (await this.#instanceSession(api))
-  }
-
-  /** @param depth the number of `source_profile` links that have led to this profile. */
-  async #profileSession(api: Api, name: string, depth = 0): Promise<Session> {
-    const keys = this.#readProfile(name)
-    const value = (field: string): string => keys.get(field) ?? ''
-    const profileName = name || this.#env('AWS_PROFILE') || 'default'
-    if (keys.size === 0) throw new PromhiveError('DISCOVERY', `failed to get shared config profile, ${profileName}`)
-
-    const keySession =
-      value('aws_access_key_id') === ''
-        ? null
-        : permanentSession(value('aws_access_key_id'), value('aws_secret_access_key'), value('aws_session_token'))
-    if (value('role_arn') !== '') {
-      const sessionName = value('role_session_name')
-      if (value('web_identity_token_file') !== '')
-        return this.#webIdentitySession(api, value('role_arn'), value('web_identity_token_file'), sessionName)
-
-      // The role is assumed with this profile's keys, or with the credentials of the profile that it names
-      const source = value('source_profile')
-      const isOwnSource = source === profileName || source === ''
-      if (isOwnSource && keySession !== null)
-        return this.#assumeRole(api, value('role_arn'), value('external_id'), keySession.credentials, sessionName)
-      if (!isOwnSource && depth < profileDepthMax) {
-        const { credentials } = await this.#profileSession(api, source, depth + 1)
-        return this.#assumeRole(api, value('role_arn'), value('external_id'), credentials, sessionName)
-      }
-    }
-
-    if (keySession !== null) return keySession
-    if (depth === 0 && lacksCredentials(keys)) return this.#hostSession(api)
-    throw new PromhiveError(
-      'DISCOVERY',
-      `profile ${profileName} has no keys and no role with a source_profile: other ways to log in are not supported`,
-    )
-  }
-
-  /** Exchanges `credentials` for those of a role, at AWS' Security Token Service (STS). */
-  async #assumeRole(
-    api: Api,
-    role: string,
-    externalId: string,
-    credentials: AwsCredentials,
-    sessionName = '',
-    tags: SigV4Options['tags'] = {},
-  ): Promise<Session> {
-    const form = {
-      Action: 'AssumeRole',
-      Version: '2011-06-15',
-      RoleArn: role,
-      RoleSessionName: sessionName || this.#sessionName(),
-    }
-    const tagParameters = Object.entries(tags).flatMap(([key, value], i): [string, string][] => [
-      [`Tags.member.${i + 1}.Key`, key],
-      [`Tags.member.${i + 1}.Value`, value],
-    ])
-    const externalIdParameters: [string, string][] = externalId === '' ? [] : [['ExternalId', externalId]]
-    const body = new URLSearchParams([...Object.entries(form), ...externalIdParameters, ...tagParameters]).toString()
-    await this.region(api)
-    const response = await this.#send(api, { service: 'sts', endpoint: '', headers: formHeaders, body }, credentials)
-    return sessionFromXml(readXml(response, 'AssumeRoleResponse').get('AssumeRoleResult', 'Credentials'))
-  }
-
-  async #webIdentitySession(api: Api, role: string, tokenFile: string, sessionName: string): Promise<Session> {
     const WebIdentityToken = decodeText(this.#ports.disk.read(tokenFile)).trim()
-    const form = {
-      Action: 'AssumeRoleWithWebIdentity',
-      Version: '2011-06-15',
-      RoleArn: role,
-      RoleSessionName: sessionName || this.#sessionName(),
-    }
-    const body = new TextEncoder().encode(new URLSearchParams({ ...form, WebIdentityToken }).toString())
-    await this.region(api)
-    const response = await api.request(`${this.#serviceUrl('sts').replace(/\/+$/, '')}/`, {
-      method: 'POST',
-      headers: formHeaders,
-      body,
-    })
-    return sessionFromXml(
-      readXml(response.body, 'AssumeRoleWithWebIdentityResponse').get('AssumeRoleWithWebIdentityResult', 'Credentials'),
+    const RoleSessionName = this.#env('AWS_ROLE_SESSION_NAME')
+    return this.#assumeRole(api, { RoleArn: role, RoleSessionName, WebIdentityToken }, null)
+  }
+
+  /** Uses the role of the container or instance only if the profile has no credentials, and never because they fail. */
+  async #profileSession(api: Api, name: string): Promise<Session> {
+    const profile = this.#profile(name)
+    const keys = await this.#profileKeys(name)
+    if (keys.size === 0 && (name !== defaultProfile || profile.name !== 'default'))
+      throw new PromhiveError('DISCOVERY', `failed to get shared config profile, ${profile.name}`)
+    if (!keys.keys().some((key) => credentialKey.test(key)))
+      return (await this.#containerSession(api)) ?? this.#instanceSession(api)
+
+    const library = await this.#ports.clouds.aws()
+    const session = await libraryLogin(api, (send) =>
+      library.logIn(profile, (parameters, credentials) => this.#assumeRole(api, parameters, credentials), send),
     )
+    if (!keys.has('role_arn') || roleSourceKeys.some((key) => keys.has(key))) return session
+
+    // The library ignores a role without a source. Prometheus assumes it with the profile's own credentials
+    const role = {
+      RoleArn: keys.get('role_arn'),
+      RoleSessionName: keys.get('role_session_name'),
+      ExternalId: keys.get('external_id'),
+    }
+    return this.#assumeRole(api, role, session.credentials)
+  }
+
+  /** Exchanges `credentials`, or without them a web identity, for those of a role. */
+  async #assumeRole(api: Api, parameters: StsParameters, credentials: AwsCredentials | null): Promise<Session> {
+    const action = credentials === null ? 'AssumeRoleWithWebIdentity' : 'AssumeRole'
+    const form = new URLSearchParams({ Action: action, Version: '2011-06-15' })
+    for (const [name, value] of Object.entries(parameters)) if (value !== undefined) form.set(name, String(value))
+    if (!form.get('RoleSessionName')) form.set('RoleSessionName', `promhive-${Math.floor(this.#ports.clock.nowMs())}`)
+
+    await this.region(api)
+    const call = { service: 'sts', endpoint: '', headers: formHeaders, body: form.toString() }
+    const xml = readXml(await this.#send(api, call, credentials), `${action}Response`)
+    const text = (name: string): string => xml.get(`${action}Result`, 'Credentials', name).text.trim()
+    return toSession({
+      AccessKeyId: text('AccessKeyId'),
+      SecretAccessKey: text('SecretAccessKey'),
+      Token: text('SessionToken'),
+      Expiration: text('Expiration'),
+    })
   }
 
   /** Returns null outside containers with a role. */
@@ -315,7 +279,7 @@ export class AwsAccount {
   ): Promise<(path: string) => Promise<string>> {
     if (this.#env('AWS_EC2_METADATA_DISABLED').toLowerCase() === 'true')
       throw new PromhiveError('DISCOVERY', 'no AWS credentials or region found')
-    const url = this.#metadataUrl()
+    const url = await this.#metadataUrl()
     const request = async (method: 'GET' | 'PUT', path: string, headers: Record<string, string>): Promise<string> => {
       const response = await api.request(`${url}/${path}`, { method, headers, timeoutMs: metadataTimeoutMs, isDirect })
       return new TextDecoder().decode(response.body)
@@ -326,53 +290,54 @@ export class AwsAccount {
         'x-aws-ec2-metadata-token-ttl-seconds': '300',
       })
     } catch (thrown) {
-      if (this.#isOn('ec2_metadata_v1_disabled')) throw thrown
+      if (await this.#isOn('ec2_metadata_v1_disabled')) throw thrown
     }
     return (path) => request('GET', `meta-data/${path}`, headers)
   }
 
-  #metadataUrl(): string {
-    const mode = this.#setting('ec2_metadata_service_endpoint_mode').toLowerCase() || 'ipv4'
+  async #metadataUrl(): Promise<string> {
+    const mode = (await this.#setting('ec2_metadata_service_endpoint_mode')).toLowerCase() || 'ipv4'
     if (mode !== 'ipv4' && mode !== 'ipv6')
       throw new PromhiveError('CONFIG_INVALID', `AWS_EC2_METADATA_SERVICE_ENDPOINT_MODE is ${mode}, not IPv4 or IPv6`)
 
-    const endpoint = this.#setting('ec2_metadata_service_endpoint') || instanceMetadata[mode]
+    const endpoint = (await this.#setting('ec2_metadata_service_endpoint')) || instanceMetadata[mode]
     return `${endpoint.replace(/\/+$/, '')}/latest`
   }
 
   /** A key of the profile, which the variable `AWS_<KEY>` overrides; '' if neither is set. */
-  #setting(key: string): string {
+  async #setting(key: string): Promise<string> {
     const fromEnvironment = this.#env(`AWS_${key.toUpperCase()}`)
     if (fromEnvironment !== '') return fromEnvironment
-    return unlessUnusable(() => this.#readProfile(this.#settings.profile))?.get(key) ?? ''
-  }
-
-  #isOn(key: string): boolean {
-    return this.#setting(key).toLowerCase() === 'true'
-  }
-
-  /** The keys of a profile, from the config file and the credentials file. */
-  #readProfile(name: string): ReadonlyMap<string, string> {
-    const profile = name || this.#env('AWS_PROFILE') || 'default'
-    const home = `${this.#env('HOME')}/.aws`
-    const files = [
-      {
-        path: this.#env('AWS_CONFIG_FILE') || `${home}/config`,
-        sections: profile === 'default' ? ['profile default', 'default'] : [`profile ${profile}`],
-      },
-      { path: this.#env('AWS_SHARED_CREDENTIALS_FILE') || `${home}/credentials`, sections: [profile] },
-    ]
-
-    const { disk } = this.#ports
-    const keys = new Map<string, string>()
-    for (const { path, sections } of files) {
-      if (hasOptionalFile(disk, path)) readSections(decodeText(disk.read(path)), sections, keys)
+    try {
+      return (await this.#profileKeys(this.#settings.profile)).get(key) ?? ''
+    } catch (thrown) {
+      // An unusable file must not stop a login that does not need it
+      if (isShortage(thrown)) throw thrown
+      return ''
     }
-    return keys
   }
 
-  #sessionName(): string {
-    return `promhive-${Math.floor(this.#ports.clock.nowMs())}`
+  async #isOn(key: string): Promise<boolean> {
+    return (await this.#setting(key)).toLowerCase() === 'true'
+  }
+
+  async #profileKeys(name: string): Promise<ReadonlyMap<string, string>> {
+    const profile = this.#profile(name)
+    if (profile.config.text === '' && profile.credentials.text === '') return new Map()
+    return (await this.#ports.clouds.aws()).profileKeys(profile)
+  }
+
+  #profile(name: string): AwsProfile {
+    const { disk } = this.#ports
+    const read = (variable: string, fileName: string): AwsFile => {
+      const path = this.#env(variable) || `${this.#env('HOME')}/.aws/${fileName}`
+      return { path, text: hasOptionalFile(disk, path) ? decodeText(disk.read(path)) : '' }
+    }
+    return {
+      name: name || this.#env('AWS_PROFILE') || 'default',
+      config: read('AWS_CONFIG_FILE', 'config'),
+      credentials: read('AWS_SHARED_CREDENTIALS_FILE', 'credentials'),
+    }
   }
 
   #env(name: string): string {
@@ -382,52 +347,9 @@ export class AwsAccount {
 
 export const formHeaders = { 'Content-Type': 'application/x-www-form-urlencoded; charset=utf-8' }
 
-/** Matches a line `[name]` of an INI file, and captures the name. */
-const headerPattern = /^\s*\[\s*(.*?)\s*\]/
-/** Matches a line `key = value` that is no comment, and captures both. */
-const pairPattern = /^\s*([^#;=\s][^=]*?)\s*=\s*(.*?)\s*$/
-
-/** Adds the keys that an INI file has in these sections to `keys`. */
-function readSections(text: string, sections: readonly string[], keys: Map<string, string>): void {
-  let isInSection = false
-  // Indented lines after a key without a value, such as `s3 =`, belong to that key
-  let isNested = false
-  for (const line of text.split(/\r\n?|\n/)) {
-    const [, section] = headerPattern.exec(line) ?? []
-    const [, key, value] = pairPattern.exec(line) ?? []
-    if (section !== undefined) {
-      isInSection = sections.includes(section.replace(/\s+/g, ' '))
-      isNested = value === ''
-      continue
-    }
-    if (key === undefined || (isNested && /^\s/.test(line))) continue
-
-    isNested = value === ''
-    if (isInSection) keys.set(key.toLowerCase(), profileValue(value!))
-  }
-}
-
-/** A value in a profile, without a trailing comment and surrounding quotes. */
-function profileValue(text: string): string {
-  return text
-    .replace(/[ \t][#;].*/, '')
-    .trim()
-    .replace(/^(["'])(.*)\1$/, '$2')
-}
-
 /** A session that never expires. */
 function permanentSession(accessKey: string, secretKey: string, sessionToken = ''): Session {
   return { credentials: { accessKey, secretKey, sessionToken }, untilMs: Infinity }
-}
-
-function sessionFromXml(xml: Xml): Session {
-  const text = (name: string): string => xml.get(name).text.trim()
-  return toSession({
-    AccessKeyId: text('AccessKeyId'),
-    SecretAccessKey: text('SecretAccessKey'),
-    Token: text('SessionToken'),
-    Expiration: text('Expiration'),
-  })
 }
 
 function toSession({
@@ -439,9 +361,4 @@ function toSession({
   if (AccessKeyId === '' || SecretAccessKey === '') throw new PromhiveError('DISCOVERY', 'AWS gave no credentials')
   const untilMs = Expiration === '' ? Infinity : Date.parse(Expiration)
   return { credentials: { accessKey: AccessKeyId, secretKey: SecretAccessKey, sessionToken: Token }, untilMs }
-}
-
-function lacksCredentials(keys: ReadonlyMap<string, string>): boolean {
-  const credentialKeys = ['aws_access_key_id', 'role_arn', 'sso_session', 'sso_start_url', 'credential_process']
-  return !credentialKeys.some((key) => keys.has(key))
 }

@@ -1,6 +1,7 @@
 // The interface of all discovery mechanisms: after its start, a mechanism emits target groups until it is stopped.
 import type { Logger } from '../../core/base/logger.ts'
 import type { TargetGroup } from '../../core/model/target-group.ts'
+import type { Clouds } from '../../core/ports/clouds.ts'
 import type { Clock } from '../../core/ports/clock.ts'
 import type { Disk } from '../../core/ports/disk.ts'
 import type { Http } from '../../core/ports/http.ts'
@@ -23,6 +24,7 @@ export type DiscoveryPorts = Readonly<{
   disk: Disk
   http: Http
   keys: Keys
+  clouds: Clouds
   resolver: Resolver
   sockets: Sockets
   watcher: Watcher

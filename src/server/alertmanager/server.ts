@@ -30,6 +30,7 @@ import {
 import type { DocumentStore } from '../../config/saved/store.ts'
 import type { AlertmanagerConfigs } from '../../config/operator/alertmanager-configs.ts'
 import { leadsToListener } from '../../alerting/notifier/own-url.ts'
+import { nodeClouds } from '../../core/ports/node/clouds/clouds.ts'
 import { every, within, type Timer } from '../../core/ports/clock.ts'
 import { nodeClock } from '../../core/ports/node/clock.ts'
 import { nodeProfiler } from '../../core/ports/node/profiler.ts'
@@ -235,6 +236,7 @@ export class AlertmanagerServer {
         mail,
         standIn: this.#trial?.standIn,
         files: disk,
+        clouds: nodeClouds(),
         environment: process.env,
         templateFiles: this.#reads,
         localZone: localZone(),

@@ -16,6 +16,7 @@ import { isRefusal } from '../../storage/bucket/clients/bucket.ts'
 import { CatalogReader, emptyCatalog, type Catalog } from '../../storage/bucket/catalog.ts'
 import { deletionsOfOrigin, deletionsSinceReuse } from '../../storage/bucket/identity/own-deletions.ts'
 import type { Labels } from '../../core/model/labels.ts'
+import { nodeClouds } from '../../core/ports/node/clouds/clouds.ts'
 import type { Clock } from '../../core/ports/clock.ts'
 import type { Disk } from '../../core/ports/disk.ts'
 import { nodeHttp } from '../../core/ports/node/http/http.ts'
@@ -88,7 +89,14 @@ function readCatalog({ flags }: Settings, deps: Dependencies): Promise<Catalog> 
   const file = flags['objstore.config-file']
   const environment = process.env
   const userAgent = `Promhive/${buildInfo.version}`
-  const ports = { ...deps, environment, userAgent, http: nodeHttp({ environment, userAgent }), keys: nodeKeys() }
+  const ports = {
+    ...deps,
+    environment,
+    userAgent,
+    http: nodeHttp({ environment, userAgent }),
+    keys: nodeKeys(),
+    clouds: nodeClouds(),
+  }
   const readConfig = (): string => (file === '' ? flags['objstore.config'] : decodeText(deps.disk.read(file)))
   const bucket = new ConfiguredBucket(readConfig, file || '--objstore.config', ports)
 

@@ -2,6 +2,7 @@
 // they are sent first.
 import { MetricsRegistry } from '../../core/base/metrics.ts'
 import type { Logger } from '../../core/base/logger.ts'
+import { nodeClouds } from '../../core/ports/node/clouds/clouds.ts'
 import { nodeClock } from '../../core/ports/node/clock.ts'
 import { nodeDisk } from '../../core/ports/node/disk.ts'
 import { nodeHttp } from '../../core/ports/node/http/http.ts'
@@ -47,6 +48,7 @@ export async function sendRemoteWriteBacklog(
     userAgent,
     environment: process.env,
     keys: nodeKeys(),
+    clouds: nodeClouds(),
     flushDeadlineMs,
   })
   await remoteWrite.apply(config.remoteWrite, config.global.externalLabels)

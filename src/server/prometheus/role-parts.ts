@@ -6,6 +6,7 @@ import type { Logger } from '../../core/base/logger.ts'
 import type { MetricsRegistry } from '../../core/base/metrics.ts'
 import type { Tracer } from '../../core/base/span.ts'
 import { printLabels } from '../../core/model/labels.ts'
+import type { Clouds } from '../../core/ports/clouds.ts'
 import type { Clock } from '../../core/ports/clock.ts'
 import type { Disk } from '../../core/ports/disk.ts'
 import { namedHttp, type Http } from '../../core/ports/http.ts'
@@ -97,6 +98,7 @@ export type RolePorts = Readonly<{
   resolver: Resolver
   sockets: Sockets
   keys: Keys
+  clouds: Clouds
   watcher: Watcher
   environment: DiscoveryPorts['environment']
   programs: Programs
@@ -410,6 +412,7 @@ export function createRemoteWrite(
     typeAndUnitLabels: features.has('type-and-unit-labels'),
     environment: ports.environment,
     keys: ports.keys,
+    clouds: ports.clouds,
     flushDeadlineMs: flags['storage.remote.flush-deadline'],
     ...(settings.isAgent && { ageMsMax: flags['storage.agent.retention.max-time'], retriesDenied: true }),
   }
@@ -464,9 +467,9 @@ function targetPorts({ targets, http, sockets, programs }: RolePorts): TargetPor
 
 export function createDiscoveryPorts(ports: RolePorts): Omit<DiscoveryPorts, 'trouble'> {
   const { discoveryHttp: http, kubernetesHttp, sockets, programs } = targetPorts(ports)
-  const { clock, disk, resolver, keys, watcher, environment, hostname, metrics, logger } = ports
+  const { clock, disk, resolver, keys, clouds, watcher, environment, hostname, metrics, logger } = ports
   const log = logger.child({ component: 'discovery manager' })
-  const machinePorts = { clock, disk, http, resolver, sockets, keys, watcher, hostname, environment }
+  const machinePorts = { clock, disk, http, resolver, sockets, keys, clouds, watcher, hostname, environment }
   const mechanismMetrics = discoveryMetrics(metrics)
   const kubernetes = new SharedWatches(
     { http: namedHttp(kubernetesHttp, 'kubernetes_sd'), clock, programs },

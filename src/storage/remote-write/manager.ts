@@ -97,6 +97,7 @@ export type RemoteWriteDependencies = Readonly<{
   /** The environment variables that may contain credentials for clouds. */
   environment?: LoginPorts['environment']
   keys: LoginPorts['keys']
+  clouds: LoginPorts['clouds']
   flushDeadlineMs: number
   bounds?: BacklogBounds
   /** Replaces the maximum age in `bounds`. */
@@ -258,12 +259,12 @@ export class RemoteWrite implements Backlog {
 
   /** Creates clients for all endpoints that do not run yet, by key. */
   #createClients(wanted: readonly Readonly<{ key: string; identity: Identity }>[]): ReadonlyMap<string, HttpClient> {
-    const { http, disk, clock, environment = {}, keys, userAgent } = this.#deps
+    const { http, disk, clock, environment = {}, keys, clouds, userAgent } = this.#deps
     const clients = new Map<string, HttpClient>()
     try {
       for (const { key, identity } of wanted) {
         if (this.#running.some((running) => running.key === key && sameValue(identity, running.identity))) continue
-        clients.set(key, sendingClient(identity.options, http, { disk, clock, environment, keys }, userAgent))
+        clients.set(key, sendingClient(identity.options, http, { disk, clock, environment, keys, clouds }, userAgent))
       }
       return clients
     } catch (thrown) {

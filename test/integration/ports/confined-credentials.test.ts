@@ -9,12 +9,13 @@ import { parseAlertmanagerConfig } from '../../../src/config/alertmanager/alertm
 import { Cancel } from '../../../src/core/base/cancel.ts'
 import { silentLogger } from '../../../src/core/base/logger.ts'
 import { utc } from '../../../src/core/base/time-zone.ts'
+import { nodeClouds } from '../../../src/core/ports/node/clouds/clouds.ts'
 import { nodeClock } from '../../../src/core/ports/node/clock.ts'
 import { nodeDisk } from '../../../src/core/ports/node/disk.ts'
 import { nodeHttp } from '../../../src/core/ports/node/http/http.ts'
 import { receiverOpener } from '../../../src/server/alertmanager/receivers.ts'
 import { notification } from '../../support/alertmanager/notification.ts'
-import { fakeAws } from '../../support/clouds/aws.ts'
+import { fakeAws, keyProgram, ssoProfile } from '../../support/clouds/aws.ts'
 import { memoryFiles } from '../../support/config-files.ts'
 import { temporaryDirectory } from '../../support/processes.ts'
 
@@ -25,6 +26,11 @@ const sources = {
   environment: () => ({ variables: { AWS_ACCESS_KEY_ID: 'SERVER', AWS_SECRET_ACCESS_KEY: 's' } }),
   'the default profile': () => ({ config: `[default]\n${keys}` }),
   'a named profile': () => ({ config: `[profile server]\n${keys}`, profile: 'server' }),
+  credential_process: ({ home }) => ({
+    config: `[default]\ncredential_process = touch ${home}/ran && ${keyProgram('SERVER')}`,
+  }),
+  credential_source: () => ({ config: '[default]\nrole_arn = SERVER\ncredential_source = Ec2InstanceMetadata' }),
+  SSO: ({ home }) => ({ config: ssoProfile(home, 'SERVER') }),
   'a web identity': ({ home }) => ({
     variables: { AWS_ROLE_ARN: 'SERVER', AWS_WEB_IDENTITY_TOKEN_FILE: join(home, 'token') },
   }),
@@ -51,6 +57,7 @@ async function serverWith(source) {
     clock: nodeClock(),
     http: aws.asEveryHost(nodeHttp({ environment: {}, userAgent: 'test' })),
     files: nodeDisk(),
+    clouds: nodeClouds(),
     environment,
     logger: silentLogger,
     templateFiles: memoryFiles({}),

@@ -9,6 +9,7 @@ import { SharedWatches } from '../../../src/ingest/discovery/kubernetes/shared.t
 import { discoveryMetrics } from '../../../src/ingest/discovery/metrics.ts'
 import { labelPairs, labelsToObject } from '../../../src/core/model/labels.ts'
 import type { TargetGroup } from '../../../src/core/model/target-group.ts'
+import { nodeClouds } from '../../../src/core/ports/node/clouds/clouds.ts'
 import { nodeDisk } from '../../../src/core/ports/node/disk.ts'
 import { nodeKeys } from '../../../src/core/ports/node/keys.ts'
 import { nodeSockets } from '../../../src/core/ports/node/sockets.ts'
@@ -64,6 +65,7 @@ export function discoveryBench(): DiscoveryBench {
       resolver,
       sockets: nodeSockets(),
       keys: nodeKeys(),
+      clouds: nodeClouds(),
       watcher: nodeWatcher(),
       log: recorder(logged),
       metrics,

@@ -6,7 +6,7 @@ import { printAddress } from '../../../core/model/net/address.ts'
 import type { ReceiverDependencies } from './dependencies.ts'
 import type { Destinations } from './destinations.ts'
 
-type Ports = Pick<ReceiverDependencies, 'http' | 'mail' | 'files' | 'environment'>
+type Ports = Pick<ReceiverDependencies, 'http' | 'mail' | 'files' | 'clouds' | 'environment'>
 
 export function confinedPorts({ http, mail }: Ports, destinations: Destinations): Ports {
   // `refusal` is the reason to refuse a destination, or null if it is allowed
@@ -32,6 +32,9 @@ export function confinedPorts({ http, mail }: Ports, destinations: Destinations)
       read() {
         throw new PromhiveError('FORBIDDEN', 'a saved configuration cannot read files')
       },
+    },
+    clouds: {
+      aws: () => Promise.reject(new PromhiveError('FORBIDDEN', "a saved configuration cannot use the server's login")),
     },
     // An allowed destination may lead to the metadata service, which has the credentials of the server's machine
     environment: { AWS_EC2_METADATA_DISABLED: 'true' },

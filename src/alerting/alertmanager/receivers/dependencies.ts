@@ -4,6 +4,7 @@ import type { Cancellation } from '../../../core/base/cancel.ts'
 import type { Logger } from '../../../core/base/logger.ts'
 import type { Report, Schema } from '../../../core/schema/schema.ts'
 import type { HttpClientOptions } from '../../../core/model/http-options.ts'
+import type { Clouds } from '../../../core/ports/clouds.ts'
 import type { Clock } from '../../../core/ports/clock.ts'
 import type { Disk } from '../../../core/ports/disk.ts'
 import type { Http, HttpClient } from '../../../core/ports/http.ts'
@@ -19,6 +20,7 @@ export type ReceiverDependencies = Readonly<{
   clock: Clock
   http: Http
   mail: Mail
+  clouds: Pick<Clouds, 'aws'>
   /** Files with passwords, tokens and URLs, which are read each time they are used. */
   files: Pick<Disk, 'read' | 'exists'>
   templates: Templates

@@ -2,6 +2,7 @@
 // in which they appear here.
 import { hostname } from 'node:os'
 import { hasLeft } from '../../../../protocols/http/node-states.ts'
+import { nodeClouds } from '../../../core/ports/node/clouds/clouds.ts'
 import { nodeKeys } from '../../../core/ports/node/keys.ts'
 import { nodeResolver } from '../../../core/ports/node/resolver.ts'
 import { nodeWatcher } from '../../../core/ports/node/watcher.ts'
@@ -88,6 +89,7 @@ export function createRoles(context: StorageContext, history: ServerHistory | nu
     tracer: tracing,
     resolver: nodeResolver(),
     keys: nodeKeys(),
+    clouds: nodeClouds(),
     watcher: nodeWatcher(),
     environment: process.env,
     scopeLabel: context.scopeLabel,

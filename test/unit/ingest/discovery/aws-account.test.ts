@@ -10,6 +10,9 @@ import { defaultHttpClientOptions } from '../../../../src/core/model/http-option
 import { memoryFiles } from '../../../support/config-files.ts'
 import { discoveryBench } from '../../../support/discovery/discovery.ts'
 
+// Virtual time does not wait for an import
+await discoveryBench().ports.clouds.aws()
+
 const home = mkdtempSync(join(tmpdir(), 'promhive-aws-'))
 afterAll(() => rmSync(home, { recursive: true }))
 const config = join(home, 'config')

@@ -138,8 +138,8 @@ function validAttributes(options: SnsOptions, texts: Texts): Attribute[] {
   return [...new Map(valid)]
 }
 
-function open(options: SnsOptions, { client, clock, files, environment }: IntegrationDependencies): Send {
-  const account = AwsAccount.forSns(toSigV4Options(options.sigv4), { clock, disk: files, environment })
+function open(options: SnsOptions, { client, clock, clouds, files, environment }: IntegrationDependencies): Send {
+  const account = AwsAccount.forSns(toSigV4Options(options.sigv4), { clock, clouds, disk: files, environment })
 
   return async ({ notification, texts, plain, signal }) => {
     const endpoint = texts.required(options.api_url)

@@ -1,0 +1,36 @@
+import type { AwsCredentials } from '../base/aws/sigv4.ts'
+import type { HttpRequest, HttpResponse } from './http.ts'
+
+/**
+ * Loads the libraries that the makers of clouds publish for logins. They read the real environment and files of the
+ * process, and may run programs, so saved receivers must not get them. Adapter: node/clouds/clouds.ts.
+ */
+export interface Clouds {
+  aws(): Promise<AwsLibrary>
+}
+
+/** Sends a library's request with the proxy and TLS settings of a section. Any status is a result. */
+export type SendLogin = (
+  url: string,
+  request: Pick<HttpRequest, 'method' | 'headers' | 'body' | 'isDirect'>,
+) => Promise<HttpResponse>
+
+export interface AwsLibrary {
+  /** The keys of a profile in both files. Empty if there is no such profile. */
+  profileKeys(profile: AwsProfile): Promise<ReadonlyMap<string, string>>
+  /** Logs in as the profile says: with keys, a role, a web identity, SSO or a program. */
+  logIn(profile: AwsProfile, assumeRole: AssumeRole, send: SendLogin): Promise<AwsSession>
+}
+
+/** The name of a profile, and the two files that may have it. An absent file has the text ''. */
+export type AwsProfile = Readonly<{ name: string; config: AwsFile; credentials: AwsFile }>
+export type AwsFile = Readonly<{ path: string; text: string }>
+/** Credentials, and the time at which they expire. */
+export type AwsSession = Readonly<{ credentials: AwsCredentials; untilMs: number }>
+/**
+ * Requests the credentials of a role from AWS' Security Token Service (STS).
+ * @param credentials null if `parameters` have a `WebIdentityToken` instead.
+ */
+export type AssumeRole = (parameters: StsParameters, credentials: AwsCredentials | null) => Promise<AwsSession>
+/** Parameters that are undefined are not sent. */
+export type StsParameters = Readonly<Record<string, string | number | undefined>>

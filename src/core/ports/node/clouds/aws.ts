@@ -1,0 +1,93 @@
+// AWS' library for the profiles in ~/.aws. Its default chain is not used: that goes on to the instance's role when a
+// profile fails, and reaches metadata services without the proxy and TLS settings of the section.
+import { exec } from 'node:child_process'
+import { fromIni } from '@aws-sdk/credential-provider-ini'
+import { externalDataInterceptor, parseKnownFiles } from '@smithy/core/config'
+import { buildQueryString, HttpResponse, type HttpRequest } from '@smithy/core/protocols'
+import type { AssumeRole, AwsProfile, AwsSession, SendLogin } from '../../clouds.ts'
+
+type Identity = Readonly<{ accessKeyId: string; secretAccessKey: string; sessionToken?: string; expiration?: Date }>
+
+/** As in AWS' SDK for Go. */
+const programTimeoutMs = 60_000
+
+export async function profileKeys(profile: AwsProfile): Promise<ReadonlyMap<string, string>> {
+  const profiles = await parseKnownFiles(supplyFiles(profile))
+  return new Map(Object.entries(profiles[profile.name] ?? {}) as [string, string][])
+}
+
+export async function logIn(profile: AwsProfile, assumeRole: AssumeRole, send: SendLogin): Promise<AwsSession> {
+  const provider = fromIni({
+    ...supplyFiles(profile),
+    profile: profile.name,
+    roleAssumer: async (source, parameters) =>
+      toIdentity(await assumeRole({ ...parameters }, toSession(source).credentials)),
+    roleAssumerWithWebIdentity: async ({ RoleArn, RoleSessionName, WebIdentityToken }) =>
+      toIdentity(await assumeRole({ RoleArn, RoleSessionName, WebIdentityToken: WebIdentityToken.trim() }, null)),
+    clientConfig: { requestHandler: { handle: (request: HttpRequest) => handle(request, send) }, maxAttempts: 1 },
+  })
+  return toSession(await provider())
+}
+
+/**
+ * Gives the library the texts that the caller has read, and returns the options that name them. By itself, it reads a
+ * file only once, and takes one that is unreadable or in UTF-16 for an empty one.
+ */
+function supplyFiles({ config, credentials }: AwsProfile): Readonly<{ filepath: string; configFilepath: string }> {
+  for (const { path, text } of [config, credentials]) externalDataInterceptor.interceptFile(path, normalize(text))
+  return { filepath: credentials.path, configFilepath: config.path }
+}
+
+/** Rewrites what Prometheus accepts and the library does not: spaces in a header, capitals in keys, quoted values. */
+function normalize(text: string): string {
+  return text
+    .replace(/\r\n?/g, '\n')
+    .replace(/^[ \t]*\[(.*?)\].*/gm, (_, name: string) => `[${name.trim().replace(/\s+/g, ' ')}]`)
+    .replace(/^[ \t]*\w+(?=[ \t]*=)/gm, (key) => key.toLowerCase())
+    .replace(/^([ \t]*\w+[ \t]*=[ \t]*)(["'])([^"'\n]*)\2(?=[ \t]*([#;].*)?$)/gm, '$1$3')
+}
+
+/** Sends a request of the library's clients for SSO. */
+async function handle(request: HttpRequest, send: SendLogin): Promise<{ response: HttpResponse }> {
+  const { protocol, hostname, port, path, query, body } = request
+  const url = new URL(`${protocol}//${hostname}:${port ?? ''}${path}`)
+  url.search = buildQueryString(query)
+  // The HTTP client sets these two itself
+  const { host: _host, 'content-length': _length, ...headers } = request.headers
+  const response = await send(url.href, {
+    method: request.method as 'GET' | 'POST',
+    headers,
+    ...(body instanceof Uint8Array && { body: new Uint8Array(body) }),
+  })
+  return { response: new HttpResponse({ ...response, statusCode: response.status }) }
+}
+
+// The library would wait for a `credential_process` for ever, and quote its command line, which may have a secret
+externalDataInterceptor.interceptToken('exec', runProgram)
+
+function runProgram(
+  command: string,
+  _: unknown,
+  done: (error: Error | null, result?: { stdout: string }) => void,
+): void {
+  // `sudo promhive notify` takes the service's rights only for a while, and a shell would get those of root back
+  if (process.getuid?.() !== process.geteuid?.())
+    return done(new Error("credential_process cannot be run on behalf of another user: test from the server's pages"))
+
+  const child = exec(command, { timeout: programTimeoutMs, killSignal: 'SIGKILL' }, (error, stdout, stderr) => {
+    if (error === null) return done(null, { stdout })
+    const outcome = error.killed === true ? 'did not end in time' : `failed with ${error.signal ?? error.code}`
+    done(new Error(`credential_process ${outcome}: ${stderr.trim().slice(0, 500)}`))
+  })
+  child.stdin?.end()
+}
+
+function toSession({ accessKeyId, secretAccessKey, sessionToken = '', expiration }: Identity): AwsSession {
+  const credentials = { accessKey: accessKeyId, secretKey: secretAccessKey, sessionToken }
+  return { credentials, untilMs: expiration?.getTime() ?? Infinity }
+}
+
+function toIdentity({ credentials: { accessKey, secretKey, sessionToken }, untilMs }: AwsSession): Identity {
+  const expiry = Number.isFinite(untilMs) && { expiration: new Date(untilMs) }
+  return { accessKeyId: accessKey, secretAccessKey: secretKey, sessionToken, ...expiry }
+}
