@@ -1,7 +1,8 @@
+import { decodeJwt } from 'jose'
 import { expect, it } from 'vitest'
 import { seededRng } from '../../src/core/base/rng.ts'
 import type { Bucket } from '../../src/storage/bucket/clients/bucket.ts'
-import type { HttpClientOptions } from '../../src/core/model/http-options.ts'
+import { nodeKeys } from '../../src/core/ports/node/keys.ts'
 import { nodeClock } from '../../src/core/ports/node/clock.ts'
 import { simulatedDisk } from '../../src/core/ports/simulated/disk.ts'
 import { simulatedNetwork } from '../../src/core/ports/simulated/http.ts'
@@ -13,7 +14,7 @@ import { bucketConformance } from './bucket.ts'
 function onGcs(
   settings = 'bucket: blocks, chunk_size_bytes: 5242880',
   token = 'good',
-): { bucket: Bucket; clients: HttpClientOptions[] } {
+): { bucket: Bucket; assertions: object[] } {
   const clock = nodeClock()
   const network = simulatedNetwork(clock, seededRng(1))
   network.serve('storage.googleapis.com', gcsHost('blocks', 'good'))
@@ -21,13 +22,16 @@ function onGcs(
     status: 200,
     body: new TextEncoder().encode(`{"access_token":"${token}","expires_in":3600}`),
   }))
-  const clients: HttpClientOptions[] = []
-  const http = { client: (options: HttpClientOptions) => (clients.push(options), network.http('here').client(options)) }
+  const assertions: object[] = []
+  network.serve('tokens', ({ body }) => {
+    assertions.push(decodeJwt(new URLSearchParams(Buffer.from(body).toString()).get('assertion')))
+    return { status: 200, body: Buffer.from('{"access_token":"good","expires_in":3600}') }
+  })
   const ports = {
-    ...testPorts(clock, simulatedDisk(seededRng(1)), http),
+    ...testPorts(clock, simulatedDisk(seededRng(1)), network.http('here')),
     environment: { GCE_METADATA_HOST: 'metadata' },
   }
-  return { bucket: bucketOf(`type: GCS\nprefix: some/where\nconfig: { ${settings} }\n`, ports), clients }
+  return { bucket: bucketOf(`type: GCS\nprefix: some/where\nconfig: { ${settings} }\n`, ports), assertions }
 }
 
 bucketConformance('GCS', async () => onGcs().bucket)
@@ -44,22 +48,25 @@ it.each([
   await expect(onGcs(settings, token).bucket.get('x')).rejects.toMatchObject({ code: 'CONFIG_INVALID', message })
 })
 
-it('GCS takes the key of a service account from the configuration', () => {
+it('GCS takes the key of a service account from the configuration', async () => {
   const account = {
     type: 'service_account',
     client_email: 'me@there',
-    private_key: 'pem',
-    private_key_id: '7',
+    private_key: nodeKeys().newPair().privateKey,
     token_uri: 'https://tokens',
   }
-  const { clients } = onGcs(`bucket: blocks, service_account: '${JSON.stringify(account)}'`)
-  expect(clients.find(({ oauth2 }) => oauth2 !== undefined)?.oauth2).toMatchObject({
-    clientId: 'me@there',
-    clientCertificateKey: 'pem',
-    tokenUrl: 'https://tokens',
-    scopes: ['https://www.googleapis.com/auth/devstorage.read_write'],
-  })
-  expect(() => onGcs(`bucket: blocks, service_account: '{"type":"external_account"}'`)).toThrow(
-    'cannot use the service account: credentials of type "external_account" are not supported',
+  const { bucket, assertions } = onGcs(`bucket: blocks, service_account: '${JSON.stringify(account)}'`, 'bad')
+  await expect(bucket.get('x')).rejects.toMatchObject({ code: 'NOT_FOUND' })
+  expect(assertions).toEqual([
+    {
+      iss: 'me@there',
+      aud: 'https://tokens',
+      scope: 'https://www.googleapis.com/auth/devstorage.read_write',
+      iat: expect.any(Number),
+      exp: expect.any(Number),
+    },
+  ])
+  expect(() => onGcs(`bucket: blocks, service_account: '{"type":"other"}'`)).toThrow(
+    'cannot use the service account: credentials of type "other" are not supported',
   )
 })

@@ -4,18 +4,18 @@ import { redactUrl } from '../model/net/url.ts'
 import type { SendLogin } from '../ports/clouds.ts'
 import type { Api } from './api.ts'
 
-/** Throws the error of a request that got no response, or else DISCOVERY with the library's message. */
+/** Throws the error of a request that got no response, or else DISCOVERY, with `detail.status` after a refusal. */
 export async function libraryLogin<T>(api: Api, logIn: (send: SendLogin) => Promise<T>): Promise<T> {
   // Libraries reduce the outcome of their last request to words such as "network_error"
   let networkError: unknown = null
-  let refusal = ''
+  let refusal = null as Readonly<{ url: string; status: number }> | null
   const send: SendLogin = async (url, request) => {
     const response = await api.exchange(url, request).catch((thrown: unknown) => {
       networkError = thrown
       throw thrown
     })
     networkError = null
-    refusal = response.status < 300 ? '' : `${redactUrl(url)} answered ${response.status}: `
+    refusal = response.status < 300 ? null : { url: redactUrl(url), status: response.status }
     return response
   }
 
@@ -23,8 +23,13 @@ export async function libraryLogin<T>(api: Api, logIn: (send: SendLogin) => Prom
     return await logIn(send)
   } catch (thrown) {
     if (thrown instanceof PromhiveError) throw thrown
-    // Both could reveal a secret: the message of JSON.parse quotes its text, and a cause may hold the request
-    const message = thrown instanceof SyntaxError ? 'a token is not valid JSON' : messageOf(thrown)
-    throw networkError ?? new PromhiveError('DISCOVERY', `${refusal}${message}`)
+    if (networkError !== null) throw networkError
+
+    // These errors quote the value that they are about, which may be a token. So may the request in a `cause`
+    const isQuoting = thrown instanceof SyntaxError || thrown instanceof TypeError
+    const message = isQuoting ? 'a key, token or response has an invalid format' : messageOf(thrown)
+    if (refusal === null) throw new PromhiveError('DISCOVERY', message)
+    const { url, status } = refusal
+    throw new PromhiveError('DISCOVERY', `${url} answered ${status}: ${message}`, { status })
   }
 }

@@ -7,6 +7,7 @@ import type { HttpRequest, HttpResponse } from './http.ts'
  */
 export interface Clouds {
   aws(): Promise<AwsLibrary>
+  google(): Promise<GoogleLibrary>
 }
 
 /** Sends a library's request with the proxy and TLS settings of a section. Any status is a result. */
@@ -34,3 +35,18 @@ export type AwsSession = Readonly<{ credentials: AwsCredentials; untilMs: number
 export type AssumeRole = (parameters: StsParameters, credentials: AwsCredentials | null) => Promise<AwsSession>
 /** Parameters that are undefined are not sent. */
 export type StsParameters = Readonly<Record<string, string | number | undefined>>
+
+/** A bearer token; '' if the service gave none. */
+export type Token = Readonly<{ token: string; validForMs: number }>
+
+export interface GoogleLibrary {
+  logIn(key: GoogleKey, scope: string, send: SendLogin): Promise<Token>
+}
+
+export const googleKeyTypes = ['service_account', 'authorized_user', 'external_account'] as const
+/** The content of a key file. Only the library reads its other fields. */
+export type GoogleKey = Readonly<{
+  type: (typeof googleKeyTypes)[number]
+  token_uri?: string
+  credential_source?: object
+}>

@@ -35,14 +35,10 @@ export function sendingClient(
   const httpOptions = options.roundRobinDns ? { ...options.http, roundRobinDns: true } : options.http
   const { sigv4, azureAd, googleIam } = options
 
-  if (googleIam !== null) {
-    const login = googleLogin(ports, googleScope, { file: googleIam.credentialsFile })
-    const { oauth2 } = login.http
-    const client = http.client(oauth2 === undefined ? httpOptions : { ...httpOptions, oauth2 }, dialerName)
-    return signingClient(client, http, ports.clock, userAgent, login.authorize)
-  }
-
+  // The key is checked before a client is opened
+  const google = googleIam && googleLogin(ports, googleScope, { file: googleIam.credentialsFile })
   const client = http.client(httpOptions, dialerName)
+  if (google !== null) return signingClient(client, http, ports.clock, userAgent, google)
   if (azureAd !== null) {
     const { scope, authority } = azureClouds[azureAd.cloud]!
     const authorize = azureTokens(azureIdentity(azureAd), azureAd.scope || scope, authority, ports)

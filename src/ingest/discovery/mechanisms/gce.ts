@@ -2,6 +2,7 @@
 import { appendAll } from '../../../core/base/append-all.ts'
 import { alwaysPrinted, duration, field, int, text } from '../../../core/schema/schema.ts'
 import type { Labels } from '../../../core/model/labels.ts'
+import { cloudHttpClientOptions } from '../../../core/model/http-options.ts'
 import { googleLogin } from '../../../core/cloud/google.ts'
 import { discoverySection, type OptionsOf, plainOptions } from '../section.ts'
 import { listOf } from '../../../core/cloud/api.ts'
@@ -52,10 +53,10 @@ const oauthScope = 'https://www.googleapis.com/auth/compute.readonly'
 
 function open(options: GceDiscovery, configName: string, ports: DiscoveryPorts): Mechanism {
   const { project, zone, filter, port, tagSeparator } = options
-  const { http, authorize } = googleLogin(ports, oauthScope)
+  const authorize = googleLogin(ports, oauthScope)
   const projectUrl = `https://compute.googleapis.com/compute/v1/projects/${encodeURIComponent(project)}`
   const url = `${projectUrl}/zones/${encodeURIComponent(zone)}/instances`
-  return pollingApi({ ...options, http }, configName, ports, async (api) => {
+  return pollingApi({ ...options, http: cloudHttpClientOptions }, configName, ports, async (api) => {
     const headers = await authorize(api)
     const targets: Labels[] = []
     let pageToken = ''

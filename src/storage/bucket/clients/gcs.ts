@@ -3,6 +3,7 @@
 import { crc32c } from '../../../core/base/crc32c.ts'
 import type { GcsOptions } from '../../../config/objstore/clouds.ts'
 import { googleLogin } from '../../../core/cloud/google.ts'
+import { cloudHttpClientOptions } from '../../../core/model/http-options.ts'
 import { BucketClient } from './client.ts'
 import { loginApi, type BucketPorts } from './requests.ts'
 import { S3Bucket, type S3Dialect } from './s3.ts'
@@ -12,10 +13,11 @@ const scope = 'https://www.googleapis.com/auth/devstorage.read_write'
 
 /** Throws CONFIG_INVALID for credentials of a kind that is not supported. */
 export function gcsBucket(options: GcsOptions & Readonly<{ prefix: string }>, ports: BucketPorts): S3Bucket {
-  const { bucket, serviceAccount, http, timeoutMs, partBytes } = options
-  const login = googleLogin(ports, scope, { text: serviceAccount.reveal() })
+  const { bucket, serviceAccount, timeoutMs, partBytes } = options
+  const http = { ...cloudHttpClientOptions, ...options.http }
+  const authorize = googleLogin(ports, scope, { text: serviceAccount.reveal() })
   const logins = loginApi(ports, http)
-  const client = new BucketClient({ ...options, http: { ...login.http, ...http } }, ports)
+  const client = new BucketClient({ ...options, http }, ports)
   const dialect: S3Dialect = {
     name: `gs://${bucket}`,
     host,
@@ -28,7 +30,7 @@ export function gcsBucket(options: GcsOptions & Readonly<{ prefix: string }>, po
     listsByMarker: false,
     checksumHeaders: (body: Uint8Array) => ({ 'x-goog-hash': `crc32c=${crc32cText(body)}` }),
     async send(request) {
-      const headers = { 'user-agent': ports.userAgent, ...request.headers, ...(await login.authorize(logins)) }
+      const headers = { 'user-agent': ports.userAgent, ...request.headers, ...(await authorize(logins)) }
       return client.request({ ...request, headers })
     },
     // No error response has a cause that this client could remove

@@ -16,6 +16,9 @@ import { memoryFiles } from '../../../support/config-files.ts'
 import { discoveryBench } from '../../../support/discovery/discovery.ts'
 import { shortCertificate, shortKey } from '../../../support/odd-certificates.ts'
 
+// Virtual time does not wait for an import
+await discoveryBench().ports.clouds.google()
+
 const directory = mkdtempSync(join(tmpdir(), 'promhive-logins-'))
 afterAll(() => rmSync(directory, { recursive: true }))
 const written = (name: string, text: string): string => {
@@ -118,7 +121,7 @@ function noting(http: Http, seen: Map<string, boolean>): Http {
 const googleKey = JSON.stringify({
   type: 'service_account',
   client_email: 'e',
-  private_key: shortKey,
+  private_key: discoveryBench().ports.keys.newPair().privateKey,
   token_uri: 'https://google/token',
 })
 const kubeconfig = `{current-context: c, contexts: [{name: c, context: {cluster: c, user: u}}], clusters: [{name: c, cluster: {server: 'https://api'}}],
@@ -151,6 +154,7 @@ it.each<[section: string, through: Record<string, boolean>]>([
   const seen = new Map<string, boolean>()
   const http = noting(bench.ports.http, seen)
   bench.network.serve('login.microsoftonline.com', () => json({ access_token: 't', expires_in: 3600 }))
+  bench.network.serve('google', () => json({ access_token: 't', expires_in: 3600 }))
   const yaml = `scrape_configs: [{job_name: j, ${section}}]`
   const { config, problems } = loadConfig('/p.yml', { ...memoryFiles({ '/p.yml': yaml }), env: () => undefined })
   expect(problems).toEqual([])
@@ -177,7 +181,8 @@ it.each<[section: string, through: Record<string, boolean>]>([
   [`azuread: {oauth: {client_id: ${id}, client_secret: s, tenant_id: ${id}}}`, { 'login.microsoftonline.com': true }],
   [`google_iam: {credentials_file: '${written('iam.json', googleKey)}'}`, { google: true, receiver: false }],
 ])("remote write's login by the proxy of the environment: %s", async (section, through) => {
-  const { ports, clock } = discoveryBench()
+  const { network, ports, clock } = discoveryBench()
+  network.serve('google', () => json({ access_token: 't', expires_in: 3600 }))
   const seen = new Map<string, boolean>()
   const yaml = `remote_write: [{url: "http://receiver/w", ${section}}]`
   const { config } = loadConfig('/p.yml', { ...memoryFiles({ '/p.yml': yaml }), env: () => undefined })
@@ -205,7 +210,7 @@ it.each(['Azure', 'Google'])('%s: while its renewal fails, a token is used until
   const authorize =
     cloud === 'Azure'
       ? azureTokens({ kind: 'machine', clientId: '' }, 'https://x/.default', 'https://home', { ...ports, environment })
-      : googleLogin({ ...ports, environment }, 'x').authorize
+      : googleLogin({ ...ports, environment }, 'x')
   const api = new Api(ports.http.client(defaultHttpClientOptions), clock, 5_000, 't', new AbortController().signal)
   const after = async (seconds: number) => {
     await clock.advance(seconds * 1000)

@@ -10,6 +10,9 @@ import { caCertificate, clientCertificate } from '../../../support/certificates.
 import { memoryFiles } from '../../../support/config-files.ts'
 import { discoveryBench } from '../../../support/discovery/discovery.ts'
 
+// Virtual time does not wait for an import
+await discoveryBench().ports.clouds.google()
+
 const id = '00000000-0000-0000-0000-000000000001'
 const key = join(mkdtempSync(join(tmpdir(), 'google-')), 'key.json')
 writeFileSync(key, '{"type":"authorized_user","client_id":"c","client_secret":"s","refresh_token":"r"}')

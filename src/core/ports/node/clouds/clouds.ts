@@ -5,5 +5,6 @@ import type { Clouds } from '../../clouds.ts'
 export function nodeClouds(): Clouds {
   return {
     aws: () => import('./aws.ts'),
+    google: () => import('./google.ts'),
   }
 }
